@@ -1,7 +1,7 @@
 //! `kvarter config`: saves the operators' settings for a whole city in a file that another cluster can load.
 //!
-//! These are the kinds that are not built in, the operators' settings of services, and the bindings of roles. Not here:
-//! devices (`kvarter twin import`), credentials, and settings of nodes.
+//! These are the kinds that are not built in, the operators' settings of services, schedules, and the bindings of roles.
+//! Not here: devices (`kvarter twin import`), credentials, and settings of nodes.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -22,6 +22,7 @@ use serde_json::{Value as Json, json};
 
 use crate::call::{Call, succeed_if};
 use crate::role::binding::{self, Portable};
+use crate::schedule::portable;
 use crate::{json, kind};
 
 const OPENING: &str = "# To copy this to another cluster: kvarter config apply FILE\n";
@@ -30,7 +31,7 @@ const BETWEEN: &str = "\n---\n";
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum ConfigCommand {
-    /// Print your own kinds, the settings of services and the roles that you may see, as YAML
+    /// Print your own kinds, the settings of services, and the schedules and roles that you may see, as YAML
     #[command(after_help = "\
 Examples:
   kvarter config export > city.yaml")]
@@ -41,8 +42,8 @@ Examples:
   kvarter config apply city.yaml --dry-run                what would change
   kvarter config apply city.yaml
 
-Kinds, settings and roles that are not in the file stay as they are. A service exists once its district has a device: before \
-that, its settings are skipped, and the exit code is 1.")]
+Kinds, settings, schedules and roles that are not in the file stay as they are. A service exists once its district has a \
+device: before that, its settings are skipped, and the exit code is 1. So is a schedule that `kvarter schedule put` would refuse.")]
     Apply {
         /// YAML file
         file: PathBuf,
@@ -58,6 +59,9 @@ that, its settings are skipped, and the exit code is 1.")]
 struct Settings {
     /// The desired value of each setting, by service, DISTRICT/SERVICE.
     services: BTreeMap<String, BTreeMap<String, Json>>,
+    /// By DISTRICT/NAME.
+    #[serde(default)]
+    schedules: BTreeMap<String, Json>,
     #[serde(default)]
     roles: Vec<Portable>,
 }
@@ -67,10 +71,11 @@ impl Call for ConfigCommand {
         match self {
             Self::Export => {
                 let services = of_services(&client.services(None, Duration::ZERO).await?);
-                let settings = Settings { services, roles: roles(client).await? };
+                let schedules = portable::export(client).await?;
+                let settings = Settings { services, schedules, roles: roles(client).await? };
                 let own = own_kinds(client.stored_kinds().await?);
                 let kinds: Vec<_> = own.iter().map(json::kind).collect();
-                let json = json!({ "services": settings.services, "roles": settings.roles, "kinds": kinds });
+                let json = json::fields!(settings: services, schedules, roles; "kinds": kinds);
                 Ok(output.say(&json, text(&settings, &own))?)
             }
             Self::Apply { file, dry_run } => {
@@ -78,11 +83,12 @@ impl Call for ConfigCommand {
                 let (settings, kinds) = parse(&text).with_context(|| file.display().to_string())?;
                 let kinds = put_kinds(&kinds, dry_run, client, output).await?;
                 let (services, missing) = set_services(&settings, dry_run, client, output).await?;
+                let (schedules, skipped) = portable::apply(&settings.schedules, dry_run, client, output).await?;
                 let roles = grant_roles(&settings.roles, dry_run, client, output).await?;
-                if kinds + services + roles + missing == 0 && !output.is_json() {
+                if kinds + services + schedules + roles + missing + skipped == 0 && !output.is_json() {
                     output.line("nothing to change")?;
                 }
-                succeed_if(missing == 0)
+                succeed_if(missing + skipped == 0)
             }
         }
     }
@@ -135,14 +141,16 @@ fn own_kinds(kinds: Vec<v1::Kind>) -> Vec<v1::Kind> {
     kinds.into_iter().filter(|kind| !built_in.contains(kind)).collect()
 }
 
-fn text(Settings { services, roles }: &Settings, kinds: &[v1::Kind]) -> String {
+fn text(Settings { services, schedules, roles }: &Settings, kinds: &[v1::Kind]) -> String {
     // JSON is YAML, so texts need no other quoting.
     let lines = services.iter().map(|(name, settings)| format!("\n  {name}: {}", json!(settings)));
     let lines = if services.is_empty() { " {}".to_owned() } else { lines.collect() };
+    let schedules: String = schedules.iter().map(|(name, schedule)| format!("\n  {name}: {schedule}")).collect();
+    let schedules = if schedules.is_empty() { schedules } else { format!("\nschedules:{schedules}") };
     let roles: String = roles.iter().map(|binding| format!("\n  - {}", json!(binding))).collect();
     let roles = if roles.is_empty() { roles } else { format!("\nroles:{roles}") };
     let kinds: String = kinds.iter().map(|kind| BETWEEN.to_owned() + &kind::yaml::text(kind)).collect();
-    format!("{OPENING}services:{lines}{roles}{kinds}")
+    format!("{OPENING}services:{lines}{schedules}{roles}{kinds}")
 }
 
 fn parse(text: &str) -> anyhow::Result<(Settings, Vec<v1::Kind>)> {
@@ -160,6 +168,9 @@ fn parse(text: &str) -> anyhow::Result<(Settings, Vec<v1::Kind>)> {
     });
     for (index, role) in settings.roles.iter().enumerate() {
         role.to_binding().with_context(|| format!("role {} of the file", index + 1))?;
+    }
+    for (name, schedule) in &settings.schedules {
+        portable::from_json(name, schedule).with_context(|| format!("schedule {name} of the file"))?;
     }
     Ok((settings, kinds.collect::<anyhow::Result<_>>()?))
 }
@@ -235,7 +246,9 @@ mod tests {
             BTreeMap::from([("mode".to_owned(), json!("automatic")), ("minimumLevel".to_owned(), json!(40.0))]);
         for services in [BTreeMap::new(), BTreeMap::from([("harbour/lighting".to_owned(), lighting)])] {
             let role = json!({ "role": "crew", "subject": "group:a: b", "districts": ["quay"] });
-            let services = Settings { services, roles: vec![serde_json::from_value(role).unwrap()] };
+            let fountain = json!({ "kind": "fountain", "except": ["06-05"], "set": { "mode": "on" }, "paused": true });
+            let schedules = BTreeMap::from([("park/summer".to_owned(), fountain)]);
+            let services = Settings { services, schedules, roles: vec![serde_json::from_value(role).unwrap()] };
             let text = text(&services, &kinds);
             let (read, read_kinds) = parse(&text.replace('\n', "\r\n")).expect(&text);
             assert_eq!((read, read_kinds.as_slice()), (services, kinds.as_slice()), "{text}");

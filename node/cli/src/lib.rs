@@ -33,6 +33,7 @@ mod permissions;
 mod report;
 mod restore;
 mod role;
+mod schedule;
 mod secret;
 mod service;
 mod subjects;
@@ -76,13 +77,15 @@ pub enum Command {
     Command(ClientCommand<command::CommandCommand>),
     /// Let the cluster send a command to many devices; list, halt and undo such orders
     Order(ClientCommand<order::OrderCommand>),
+    /// Set values on devices by the calendar, the clock, the sun or a reading
+    Schedule(ClientCommand<schedule::ScheduleCommand>),
     /// Follow readings, commands and changes as they are committed
     Feed(ClientCommand<feed::FeedCommand>),
     /// Read and check the files that `feed archive` writes
     History(history::HistoryArguments),
     /// Show the kinds of devices, and add your own
     Kind(ClientCommand<kind::KindCommand>),
-    /// Copy your own kinds, the settings of services and the roles to another cluster
+    /// Copy your own kinds, the settings of services, schedules and roles to another cluster
     Config(ClientCommand<config::ConfigCommand>),
     /// List, acknowledge and shelve alarms, and send notifications
     Alarm(ClientCommand<alarm::AlarmCommand>),
@@ -143,6 +146,7 @@ impl Command {
             Self::Twin(command) => command.run(),
             Self::Command(command) => command.run(),
             Self::Order(command) => command.run(),
+            Self::Schedule(command) => command.run(),
             Self::Feed(command) => command.run(),
             Self::History(command) => command.run(),
             Self::Kind(command) => command.run(),

@@ -30,6 +30,7 @@ use super::query::{Query, matches};
 use super::table::Table;
 use super::{duration, json};
 use change::Change;
+pub(super) use change::read_value;
 use export::ExportArguments;
 use history::HistoryArguments;
 use holds::Holds;

@@ -157,7 +157,7 @@ fn desired(kind: &Kind, name: &str, typed: &str, zone: &TimeZone) -> anyhow::Res
 }
 
 /// As [`value::parse_as`]; for a list with columns, `@FILE` reads its rows from a file.
-pub(super) fn read_value(kind: &Kind, name: &str, typed: &str, zone: &TimeZone) -> anyhow::Result<Value> {
+pub(crate) fn read_value(kind: &Kind, name: &str, typed: &str, zone: &TimeZone) -> anyhow::Result<Value> {
     let list = kind.attributes.iter().find(|attribute| attribute.name == name && !attribute.columns.is_empty());
     match list.zip(typed.strip_prefix('@')) {
         Some((list, file)) => read_rows(list, Path::new(file), zone).with_context(|| format!("`{name}`")),
