@@ -31,7 +31,7 @@ pub(crate) struct CommonArguments {
     no_register: bool,
     /// Find devices by the value of this label, such as `deveui`, instead of by their names. Implies --no-register
     #[arg(long, value_name = "LABEL", global = true)]
-    id_label: Option<String>,
+    pub(crate) id_label: Option<String>,
 }
 
 fn label(text: &str) -> Result<(String, String), String> {
@@ -48,7 +48,7 @@ fn place(text: &str) -> Result<Point, String> {
 }
 
 impl CommonArguments {
-    fn district(&self) -> Option<String> {
+    pub(crate) fn district(&self) -> Option<String> {
         self.district.as_deref().map(name_part)
     }
 
@@ -61,8 +61,8 @@ impl CommonArguments {
         name_part(self.name.as_ref().unwrap_or(&description.name))
     }
 
-    fn registers(&self) -> bool {
-        !self.no_register && self.id_label.is_none()
+    fn registers(&self, description: &Description) -> bool {
+        !self.no_register && self.id_label.is_none() && description.served_kinds.is_empty()
     }
 
     /// The connector's twin. `server` is given if others run the connector too: each has its own counts and status.
@@ -81,7 +81,8 @@ impl CommonArguments {
     }
 
     pub(crate) fn naming(&self, description: &Description, kinds: Kinds) -> Naming {
-        let template = Template { labels: self.labels(description), location: self.at, registers: self.registers() };
+        let registers = self.registers(description);
+        let template = Template { labels: self.labels(description), location: self.at, registers };
         Naming::new(self.district(), description.has_districts, self.id_label.clone(), kinds, template)
     }
 
@@ -94,12 +95,15 @@ impl CommonArguments {
             districts.insert(district);
             districts.extend(description.also_in.iter().map(String::as_str).map(name_part));
         }
-        let mut kinds = BTreeSet::new();
+        let mut kinds: BTreeSet<_> = description.served_kinds.iter().cloned().collect();
         // A mapping that registers nothing is the way to serve imported devices of several kinds.
-        if (description.has_fixed_kind || self.registers())
+        if (description.has_fixed_kind || self.registers(description))
             && let Some(kind) = &description.kind
         {
-            kinds.extend([plain_kind(kind), health::KIND.to_owned()]);
+            kinds.insert(plain_kind(kind));
+        }
+        if !kinds.is_empty() {
+            kinds.insert(health::KIND.to_owned());
         }
         grant("gateway", &Vec::from_iter(districts), &Vec::from_iter(kinds))
     }

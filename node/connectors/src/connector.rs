@@ -83,6 +83,8 @@ pub(crate) struct Description {
     pub(crate) kind: Option<String>,
     /// It can serve no device of another kind.
     pub(crate) has_fixed_kind: bool,
+    /// If there are any, it serves the registered devices of these kinds, and registers none.
+    pub(crate) served_kinds: Vec<String>,
     /// Messages may say that a device is offline.
     pub(crate) has_availability: bool,
     pub(crate) placement: Placement,

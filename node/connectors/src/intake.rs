@@ -74,14 +74,19 @@ impl Intake {
     /// Waits while too much is in flight. Dropping the receipt does not withdraw the message.
     pub(crate) async fn submit(&self, message: Message) -> Receipt {
         let arrived = Timestamp::now();
-        let overhead = MESSAGE_OVERHEAD_BYTES * message.observations.len().max(1);
-        let bytes = (message.bytes + message.origin.len() + overhead).min(IN_FLIGHT_BYTES_MAX);
-        let room = Arc::clone(&self.room).acquire_many_owned(u32::try_from(bytes).expect("below the limit")).await;
+        let room = Arc::clone(&self.room).acquire_many_owned(room_for(&message)).await;
         let room = room.expect("the semaphore is never closed");
         let (receipt, receipt_rx) = oneshot::channel();
         // If the connector is ending, the receipt fails.
         drop(self.submissions.send(Submission { message, arrived, receipt, room }).await);
         receipt_rx
+    }
+
+    /// For a source that has newer values next time, and must not wait. Returns whether the message was taken.
+    pub(crate) fn offer(&self, message: Message) -> bool {
+        let Ok(room) = Arc::clone(&self.room).try_acquire_many_owned(room_for(&message)) else { return false };
+        let (receipt, _unread) = oneshot::channel();
+        self.submissions.try_send(Submission { message, arrived: Timestamp::now(), receipt, room }).is_ok()
     }
 
     /// Whether all messages are committed.
@@ -93,6 +98,12 @@ impl Intake {
     pub(crate) fn has_room(&self, bytes: usize) -> bool {
         self.room.available_permits() >= bytes + MESSAGE_OVERHEAD_BYTES
     }
+}
+
+fn room_for(message: &Message) -> u32 {
+    let overhead = MESSAGE_OVERHEAD_BYTES * message.observations.len().max(1);
+    let bytes = (message.bytes + message.origin.len() + overhead).min(IN_FLIGHT_BYTES_MAX);
+    u32::try_from(bytes).expect("below the limit")
 }
 
 /// Runs until the intake is dropped, or the cluster refuses the connector itself.

@@ -26,6 +26,7 @@ mod intake;
 mod last_readings;
 mod lease;
 mod mapping;
+mod modbus;
 mod mqtt;
 mod naming;
 mod observation;
@@ -57,13 +58,14 @@ Examples:
   kvarter connect mqtt --mapping bins.yaml --district street --try recorded.txt
   kvarter connect http --listen 127.0.0.1:8080 --kind waste_container --district street
   kvarter connect ocpp --district garage
+  kvarter connect modbus --mapping pump.yaml --network 10.20.0.0/24 --district storm
   kvarter connect prices --area DK1 --district street
   kvarter connect gtfs-realtime --url https://buses.example/positions.pb --district transit
 
 A connector runs until it is stopped. Its twin shows its health, its counts and the last refused messages: see \
 `kvarter twin list --kind connector`.";
 
-/// Bring in devices, prices and weather from MQTT, HTTP, OCPP and data providers
+/// Bring in devices, prices and weather from MQTT, HTTP, OCPP, Modbus and data providers
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct ConnectArguments {
@@ -83,6 +85,7 @@ enum Source {
     Mqtt(mqtt::MqttArguments),
     Http(http::HttpArguments),
     Ocpp(ocpp::OcppArguments),
+    Modbus(modbus::ModbusCommand),
     Prices(provider::PricesArguments),
     Weather(provider::WeatherArguments),
     GtfsRealtime(gtfs_realtime::GtfsRealtimeArguments),
@@ -104,6 +107,10 @@ impl ConnectArguments {
             Source::Mqtt(mqtt) => run(mqtt.connector(is_dry_run)?, common, connection, recorded),
             Source::Http(http) => run(http.connector()?, common, connection, recorded),
             Source::Ocpp(ocpp) => run(ocpp.connector()?, common, connection, recorded),
+            Source::Modbus(modbus) => match modbus.action {
+                Some(modbus::ModbusAction::Read(read)) => read.run(&connection),
+                None => run(modbus.arguments.connector(&common)?, common, connection, recorded),
+            },
             Source::Prices(prices) => run(prices.connector(is_dry_run)?, common, connection, recorded),
             Source::Weather(weather) => run(weather.connector(common.at, is_dry_run)?, common, connection, recorded),
             Source::GtfsRealtime(feed) => run(feed.connector(is_dry_run)?, common, connection, recorded),

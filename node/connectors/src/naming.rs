@@ -247,7 +247,7 @@ fn label_of<'d>(device: &'d Device, label: &str) -> Option<&'d str> {
 }
 
 /// The devices of a district or the city that pass `filter`, each with what `keep` finds in its twin.
-async fn list<T>(
+pub(crate) async fn list<T>(
     client: &Client,
     district: Option<&str>,
     filter: TwinFilter,

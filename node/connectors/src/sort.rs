@@ -8,12 +8,13 @@ use crate::blame::TableKeys;
 use crate::connector::Connector;
 use crate::gtfs_realtime::GtfsRealtimeArguments;
 use crate::http::HttpArguments;
+use crate::modbus::ModbusArguments;
 use crate::mqtt::MqttArguments;
 use crate::ocpp::OcppArguments;
 use crate::part::ConnectorPart;
 use crate::provider::{PricesArguments, WeatherArguments};
 
-const SOURCES: [&str; 6] = ["mqtt", "http", "ocpp", "prices", "weather", "gtfs-realtime"];
+const SOURCES: [&str; 7] = ["mqtt", "http", "ocpp", "modbus", "prices", "weather", "gtfs-realtime"];
 
 type Read = Result<Box<dyn Part>, Vec<Fault>>;
 
@@ -47,6 +48,7 @@ fn read(settings: Settings) -> Read {
         "mqtt" => part(&table, server, |mqtt: MqttArguments, _| mqtt.connector(false)),
         "http" => part(&table, server, |http: HttpArguments, _| http.connector()),
         "ocpp" => part(&table, server, |ocpp: OcppArguments, _| ocpp.connector()),
+        "modbus" => part(&table, server, |modbus: ModbusArguments, common| modbus.connector(common)),
         "prices" => part(&table, server, |prices: PricesArguments, _| prices.connector(false)),
         "weather" => part(&table, server, |weather: WeatherArguments, common| weather.connector(common.at, false)),
         "gtfs-realtime" => part(&table, server, |feed: GtfsRealtimeArguments, _| feed.connector(false)),
@@ -71,15 +73,20 @@ fn part<A: clap::Args, C: Connector + 'static>(
     Ok(Box::new(part))
 }
 
-/// The keys whose options take a `FILE`, each with its path.
+/// The keys whose options take a `FILE`, once with each of their paths.
 fn files<A: clap::Args>(table: &Table) -> Vec<(String, String)> {
     let command = A::augment_args(clap::Command::new("connect"));
-    let file = |option: &clap::Arg| {
-        let key = option.get_long()?.replace('-', "_");
-        let path = table.get(&key)?.as_str()?.to_owned();
-        (option.get_value_names()?.first()?.as_str() == "FILE").then_some((key, path))
+    let takes_file = |option: &&clap::Arg| {
+        option.get_value_names().and_then(|names| names.first()).is_some_and(|name| name.as_str() == "FILE")
     };
-    command.get_arguments().filter_map(file).collect()
+    let mut files = Vec::new();
+    for long in command.get_arguments().filter(takes_file).filter_map(clap::Arg::get_long) {
+        let key = long.replace('-', "_");
+        let Some(value) = table.get(&key) else { continue };
+        let paths = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
+        files.extend(paths.iter().filter_map(Value::as_str).map(|path| (key.clone(), path.to_owned())));
+    }
+    files
 }
 
 #[cfg(test)]

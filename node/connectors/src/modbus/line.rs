@@ -154,7 +154,7 @@ impl Line {
     }
 
     /// Calls only addresses that it has checked, so a name cannot lead elsewhere in between.
-    async fn connect(&mut self) -> Result<TcpStream, LineError> {
+    async fn connect(&self) -> Result<TcpStream, LineError> {
         let addresses = lookup_host((self.endpoint.host.as_str(), self.endpoint.port)).await;
         let mut failure = None;
         for address in addresses.map_err(|error| no_connection(&error))? {
@@ -215,13 +215,9 @@ impl Connection {
         Self { context, socket, framing, used_at: Instant::now() }
     }
 
-    /// Does not borrow the connection, which is not `Sync`.
-    fn pause(&self, settings: &LineSettings) -> impl Future<Output = ()> + use<> {
-        let end = self.used_at + settings.pause;
-        async move {
-            if end > Instant::now() {
-                sleep_until(end).await;
-            }
+    async fn pause(&self, settings: &LineSettings) {
+        if !settings.pause.is_zero() {
+            sleep_until(self.used_at + settings.pause).await;
         }
     }
 }

@@ -19,7 +19,8 @@ pub(super) trait Model {
     fn fields(&self, registers: &Registers) -> Vec<Field>;
 
     /// What the device must contain to follow this value, in the order of writing. The caller leaves out what it
-    /// contains already. An error says why the attribute or the value cannot be written.
+    /// contains already. Further writes may follow once `registers` show these. An error says why the attribute or the
+    /// value cannot be written.
     fn take(&self, attribute: &str, value: &Value, registers: &Registers) -> Result<Vec<Write>, Refusal>;
 
     /// What returns an attribute to local control while the values in `held` stay. Empty if only the device's timer does.

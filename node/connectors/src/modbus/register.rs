@@ -1,6 +1,7 @@
 //! Addresses and contents of registers, as they are on the wire. Pure.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Table {
@@ -47,6 +48,30 @@ impl Registers {
     pub(super) fn words(&self, Block { first, count }: Block) -> Option<Vec<u16>> {
         let word = |offset| self.0.get(&Register { address: first.address.checked_add(offset)?, ..first }).copied();
         (0..count).map(word).collect()
+    }
+}
+
+impl Block {
+    pub(super) fn overlaps(self, other: Self) -> bool {
+        let end = |block: Self| u32::from(block.first.address) + u32::from(block.count);
+        let later = self.first.address.max(other.first.address);
+        self.first.table == other.first.table && u32::from(later) < end(self).min(end(other))
+    }
+}
+
+impl fmt::Display for Block {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Register { table, address } = self.first;
+        let table = match table {
+            Table::Coil => "coil",
+            Table::Discrete => "discrete",
+            Table::Input => "input",
+            Table::Holding => "holding",
+        };
+        match self.count {
+            0 | 1 => write!(formatter, "{table} {address} (counted from 0)"),
+            count => write!(formatter, "{table} {address} to {} (counted from 0)", address.saturating_add(count - 1)),
+        }
     }
 }
 

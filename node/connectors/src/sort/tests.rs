@@ -65,6 +65,20 @@ fn a_source_that_listens_runs_everywhere_and_one_that_steers_hands_back() {
 }
 
 #[test]
+fn modbus_has_several_files_and_gets_the_kinds_of_all() {
+    let dir = tempfile::tempdir().unwrap();
+    let files = ["pump", "flood_level"].map(|kind| dir.path().join(kind));
+    std::fs::write(&files[0], "{kind: pump, address_base: 0, attributes: {flow: {input: 1}}}").unwrap();
+    std::fs::write(&files[1], "{kind: flood_level, address_base: 0, attributes: {currentLevel: {input: 2}}}").unwrap();
+    let keys = format!("source = 'modbus'; mapping = ['{}', '{}']", files[0].display(), files[1].display());
+    assert_eq!(fault(&keys).key, "network");
+    let keys = format!("{keys}; network = ['10.20.0.0/24']");
+    assert_eq!(needs(&keys).files, files);
+    assert_eq!(grants(&keys), ["gateway connector flood_level pump"]);
+    assert_eq!(grants(&format!("{keys}; district = 'storm'")), ["gateway storm connector flood_level pump"]);
+}
+
+#[test]
 fn a_fault_has_the_key_that_causes_it() {
     let cases = [
         ("source = 'mqt'", "source"),

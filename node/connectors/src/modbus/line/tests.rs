@@ -1,1 +1,190 @@
-//! The line against servers that misbehave.
+//! The line against loopback servers that misbehave. A register's content is its address.
+
+use std::collections::VecDeque;
+use std::convert::Infallible;
+
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpListener;
+
+use super::*;
+
+const UNIT: u8 = 3;
+
+/// What a server does with its next request. After the last of them, it is sound.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Deed {
+    Answer,
+    /// It passes the reply on in place of that to the next request, which it loses.
+    AnswerLate,
+    AnswerTwice,
+    AnswerAndClose,
+    AnswerShort,
+    AnswerAsOtherUnit,
+    Refuse(u8),
+    Close,
+}
+
+fn holding(address: u16, count: u16) -> Block {
+    Block { first: Register { table: Table::Holding, address }, count }
+}
+
+fn checksum(bytes: &[u8]) -> [u8; 2] {
+    let step = |crc: u16, _: u8| if crc & 1 == 1 { (crc >> 1) ^ 0xA001 } else { crc >> 1 };
+    bytes.iter().fold(0xFFFF, |crc: u16, byte| (0..8).fold(crc ^ u16::from(*byte), step)).to_le_bytes()
+}
+
+/// To a read, or to a write of one register. Both have the unit in front.
+fn reply(request: &[u8], deed: Deed) -> Vec<u8> {
+    let word = |index: usize| u16::from_be_bytes([request[index], request[index + 1]]);
+    let unit = request[0] + u8::from(deed == Deed::AnswerAsOtherUnit);
+    match (deed, request[1]) {
+        (Deed::Refuse(code), function) => vec![unit, function | 0x80, code],
+        (Deed::AnswerShort, 6) => vec![unit, 6, 0xFF, 0xFF, 0, 0],
+        (_, 6) => request.to_vec(),
+        (_, function) => {
+            let count = word(4) - u16::from(deed == Deed::AnswerShort);
+            let words = (word(2)..word(2) + count).flat_map(u16::to_be_bytes);
+            [unit, function, u8::try_from(2 * count).unwrap()].into_iter().chain(words).collect()
+        }
+    }
+}
+
+/// Takes one connection at a time. Like a gateway, it gives a late reply the number of the request that waits.
+async fn serve(listener: &TcpListener, framing: Framing, deeds: &[Deed]) -> Infallible {
+    let mut deeds = VecDeque::from(deeds.to_vec());
+    let mut late = None;
+    loop {
+        let (mut stream, _) = listener.accept().await.unwrap();
+        let mut frame = vec![0_u8; if framing == Framing::Tcp { 12 } else { 8 }];
+        while stream.read_exact(&mut frame).await.is_ok() {
+            let request = if framing == Framing::Tcp { &frame[6..] } else { &frame[..6] };
+            let deed = deeds.pop_front().unwrap_or(Deed::Answer);
+            let own = reply(request, deed);
+            let body = match deed {
+                Deed::Close => break,
+                Deed::AnswerLate => {
+                    late = Some(own);
+                    continue;
+                }
+                _ => late.take().unwrap_or(own),
+            };
+            let mut sent = Vec::new();
+            if framing == Framing::Tcp {
+                sent.extend_from_slice(&frame[..5]);
+                sent.push(u8::try_from(body.len()).unwrap());
+            }
+            sent.extend_from_slice(&body);
+            if framing == Framing::Rtu {
+                sent.extend(checksum(&body));
+            }
+            let sent = sent.repeat(if deed == Deed::AnswerTwice { 2 } else { 1 });
+            if stream.write_all(&sent).await.is_err() || deed == Deed::AnswerAndClose {
+                break;
+            }
+        }
+    }
+}
+
+/// Runs `test` with each framing. Its first settings are for requests that must fail, and the second for the others.
+async fn against(deeds: &[Deed], test: impl AsyncFn(&mut Line, &LineSettings, &LineSettings)) {
+    for framing in [Framing::Tcp, Framing::Rtu] {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut line = Line::new(listener.local_addr().unwrap().to_string().parse().unwrap(), None);
+        let patient = LineSettings { framing, timeout: Duration::from_secs(60), ..LineSettings::default() };
+        let hasty = LineSettings { timeout: Duration::from_millis(200), ..patient };
+        let calls = async {
+            // So that no request has to connect in a hurry.
+            assert_eq!(line.read(UNIT, holding(1, 1), &patient).await, Ok(vec![1]));
+            test(&mut line, &hasty, &patient).await;
+        };
+        let deeds = [[Deed::Answer].as_slice(), deeds].concat();
+        tokio::select! {
+            () = Box::pin(calls) => {}
+            never = Box::pin(serve(&listener, framing, &deeds)) => match never {},
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_late_reply_on_the_next_connection_is_not_taken_for_other_registers() {
+    against(&[Deed::AnswerLate], async |line, hasty, _| {
+        assert_eq!(line.read(UNIT, holding(10, 2), hasty).await, Err(LineError::Timeout(hasty.timeout)));
+        let next = line.read(UNIT, holding(20, 2), hasty).await;
+        assert!(next.is_err(), "{next:?}");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_short_reply_or_that_of_another_unit_is_no_value() {
+    for deed in [Deed::AnswerShort, Deed::AnswerAsOtherUnit] {
+        against(&[deed], async |line, hasty, patient| {
+            let wrong = line.read(UNIT, holding(10, 2), hasty).await;
+            assert!(matches!(wrong, Err(LineError::WrongReply(_) | LineError::Timeout(_))), "{wrong:?}");
+            assert_eq!(line.read(UNIT, holding(20, 2), patient).await, Ok(vec![20, 21]));
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+async fn a_doubled_reply_and_a_closed_connection_cost_no_poll() {
+    for deed in [Deed::AnswerTwice, Deed::AnswerAndClose, Deed::Close] {
+        against(&[deed], async |line, _, patient| {
+            for address in [10, 20] {
+                assert_eq!(line.read(UNIT, holding(address, 1), patient).await, Ok(vec![address]), "{deed:?}");
+            }
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+async fn the_exception_of_a_gateway_is_not_that_of_its_unit() {
+    against(&[Deed::Refuse(2), Deed::Refuse(11)], async |line, _, patient| {
+        let refused = line.read(UNIT, holding(10, 1), patient).await;
+        assert_eq!(refused, Err(LineError::Exception(ExceptionCode::IllegalDataAddress)));
+        let dead = line.read(UNIT, holding(10, 1), patient).await;
+        assert_eq!(dead.unwrap_err().to_string(), "its gateway cannot reach the unit (exception 11)");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_write_counts_only_with_the_echo_of_its_register() {
+    against(&[Deed::Answer, Deed::AnswerShort], async |line, hasty, patient| {
+        let write = Write { first: holding(10, 1).first, words: vec![80] };
+        assert_eq!(line.write(UNIT, &write, patient).await, Ok(()));
+        assert!(line.write(UNIT, &write, hasty).await.is_err());
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn an_address_outside_of_the_networks_is_not_called() {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    listener.set_nonblocking(true).unwrap();
+    let address = listener.local_addr().unwrap();
+    let networks = Networks(vec!["127.0.0.2/32".parse().unwrap()]);
+    let mut line = Line::new(address.to_string().parse().unwrap(), Some(networks));
+    let refused = line.read(UNIT, holding(10, 1), &LineSettings::default()).await;
+    assert_eq!(refused, Err(LineError::NotAllowed(address.ip())));
+    assert_eq!(listener.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
+}
+
+#[test]
+fn a_read_waits_for_markers_until_no_reply_of_its_length_can_follow() {
+    let now = Instant::now();
+    let mut unanswered = Unanswered::default();
+    unanswered.note_request(UNIT, holding(10, 2), now);
+    unanswered.note_request(UNIT, holding(20, 1), now);
+    assert_eq!(unanswered.marker(UNIT + 1, holding(30, 1), now), None);
+    // Each exception may be the late reply to the oldest read.
+    for count in [3, 2] {
+        assert_eq!(unanswered.marker(UNIT, holding(30, 1), now), Some(holding(30, count)));
+        unanswered.note_request(UNIT, holding(30, count), now);
+        unanswered.note_reply(UNIT, holding(30, count), true);
+    }
+    assert_eq!(unanswered.marker(UNIT, holding(30, 1), now), None);
+    assert_eq!(unanswered.marker(UNIT, holding(40, 2), now + Duration::from_secs(60)), None);
+}

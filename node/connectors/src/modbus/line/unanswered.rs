@@ -1,9 +1,9 @@
 //! The reads whose replies may still come. Pure.
 //!
 //! The reply to a read does not name its registers. A new connection and a transaction number do not help, since a
-//! gateway passes a late serial reply to whichever request waits. But a unit answers in order, and a reply has a length.
-//! So a read is never sent while one of the same table and length is unanswered. A *marker* of another length goes
-//! first, and its reply shows that no earlier one will follow.
+//! gateway passes a late serial reply to whichever request waits. But a unit answers in order, and a reply has a
+//! length. So a read is never sent while one of the same table and length is unanswered. A *marker* of another length
+//! goes first, and its reply shows that no earlier one will follow.
 
 use std::time::Duration;
 

@@ -1,0 +1,274 @@
+//! One twin on a line: its next request, and what follows from the reply. Pure.
+//!
+//! It goes one request at a time, so that the units of a line can take turns. `steering.rs` decides what is written.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kvarter_conventions::Backoff;
+use tokio::time::Instant;
+use tokio_modbus::ExceptionCode;
+
+use super::condition::{LineCondition, ModbusStatus};
+use super::line::LineError;
+use super::mapping::Layout;
+use super::model::Model;
+use super::register::{Block, Registers, Write};
+use super::roster::Assignment;
+use super::steering::{Budget, Steering};
+use super::sunspec::Discovery;
+use super::turn::{Need, Rhythm};
+use crate::observation::{Field, Refusal};
+
+/// After a request without an answer, and after a poll that has failed.
+const BACKOFF: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(10) };
+/// After this many requests in a row without an answer, a unit is only probed. One may be a lost frame.
+const SILENCES_OF_DEAD: u32 = 2;
+/// A new device is polled within this time.
+const FIRST_POLL: Duration = Duration::from_secs(5);
+/// While its polls fail, a SunSpec device is discovered again after this many.
+const POLLS_PER_DISCOVERY: u32 = 30;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum DeviceRequest {
+    Read(Block),
+    Write(Write),
+}
+
+pub(super) struct PolledDevice {
+    pub(super) assignment: Assignment,
+    pub(super) steering: Steering,
+    /// `None` during a discovery.
+    model: Option<Arc<dyn Model>>,
+    discovery: Discovery,
+    poll: Option<OpenPoll>,
+    rhythm: Rhythm,
+    poll_at: Instant,
+    /// It sends no request before this.
+    resume_at: Instant,
+    silences: u32,
+    /// Polls in a row in which a block has failed.
+    flawed_polls: u32,
+    /// Without what the steering says. `None` before the first result.
+    condition: Option<LineCondition>,
+    has_lease: bool,
+}
+
+struct OpenPoll {
+    began_at: Instant,
+    /// When it was due, unless only the steering has asked for it.
+    due_at: Option<Instant>,
+    /// The index of the next block.
+    next: usize,
+    registers: Registers,
+    flaw: Option<Refusal>,
+}
+
+impl PolledDevice {
+    pub(super) fn new(assignment: Assignment, budget: Budget, rhythm: Rhythm, now: Instant) -> Self {
+        let is_shared = matches!(assignment.mapping.layout, Layout::SunSpec(_));
+        let mut device = Self {
+            steering: Steering::new(budget, is_shared, now),
+            model: None,
+            discovery: Discovery::new(),
+            poll: None,
+            rhythm,
+            poll_at: rhythm.next(assignment.mapping.poll.min(FIRST_POLL), now),
+            resume_at: now,
+            silences: 0,
+            flawed_polls: 0,
+            condition: None,
+            has_lease: true,
+            assignment,
+        };
+        device.find_model();
+        device
+    }
+
+    pub(super) fn advance(&mut self, now: Instant, day: i64, has_lease: bool) {
+        if has_lease != self.has_lease {
+            self.has_lease = has_lease;
+            self.poll_at = self.rhythm.next(self.assignment.mapping.poll, now);
+        }
+        self.steering.advance(now, day, has_lease);
+    }
+
+    /// Otherwise it uses the line only to end holds.
+    pub(super) fn reports(&self) -> bool {
+        self.has_lease && !self.steering.is_leaving()
+    }
+
+    pub(super) fn is_dead(&self) -> bool {
+        self.silences >= SILENCES_OF_DEAD
+    }
+
+    /// Steering is due at once, and a poll before the next one. A slow poll lets others go between its requests.
+    pub(super) fn need(&self) -> Option<Need> {
+        let mapping = &self.assignment.mapping;
+        let steering_at = self.steering.due_at().map(|at| at.max(self.resume_at));
+        let poll_at = self.poll.as_ref().map(|poll| poll.began_at).or(self.reports().then_some(self.poll_at));
+        let at = poll_at.into_iter().chain(steering_at).min()?.max(self.resume_at);
+        let is_slow = self.condition.as_ref().is_some_and(|condition| condition.status == ModbusStatus::Slow);
+        let deadline = poll_at.filter(|_| !is_slow && !self.is_dead()).unwrap_or(at) + mapping.poll;
+        let deadline = steering_at.map_or(deadline, |steering_at| steering_at.min(deadline));
+        Some(Need { at, deadline, probe: self.is_dead().then_some(mapping.line.timeout) })
+    }
+
+    /// `None`: the steering has nothing more to write.
+    pub(super) fn next_request(&mut self, now: Instant) -> Option<DeviceRequest> {
+        let Some(model) = self.model.clone() else { return self.discovery.next().map(DeviceRequest::Read) };
+        let blocks = model.blocks();
+        if self.is_dead() {
+            // In turn, since a unit may ignore one block.
+            return Some(DeviceRequest::Read(blocks[self.silences as usize % blocks.len()]));
+        }
+        if self.steering.has_round() {
+            return self.steering.next_write(model.as_ref(), now).map(DeviceRequest::Write);
+        }
+        let due_at = (self.reports() && self.poll_at <= now).then_some(self.poll_at.max(self.resume_at));
+        let begun = || OpenPoll { began_at: now, due_at, next: 0, registers: Registers::default(), flaw: None };
+        Some(DeviceRequest::Read(blocks[self.poll.get_or_insert_with(begun).next]))
+    }
+
+    /// Returns the readings of a poll that is complete.
+    pub(super) fn finish_read(&mut self, result: Result<Vec<u16>, LineError>, now: Instant) -> Vec<Field> {
+        let was_dead = self.is_dead();
+        self.resume_at = now;
+        match &result {
+            Ok(_) | Err(LineError::Exception(_)) => self.silences = 0,
+            Err(error) => self.note_silence(error, now),
+        }
+        if self.is_dead() {
+            return Vec::new();
+        }
+        match (self.model.clone(), self.poll.take()) {
+            _ if was_dead => {
+                self.poll_at = now;
+                self.find_model();
+            }
+            (Some(model), Some(poll)) => return self.continue_poll(model.as_ref(), poll, result, now),
+            _ => self.discover(result, now),
+        }
+        Vec::new()
+    }
+
+    pub(super) fn note_silence(&mut self, error: &LineError, now: Instant) {
+        self.silences = self.silences.saturating_add(1);
+        self.resume_at = now + BACKOFF.longest(self.silences);
+        if self.is_dead() {
+            let is_fault = matches!(error, LineError::NotAllowed(_) | LineError::Broadcast | LineError::WrongReply(_));
+            let status = if is_fault { ModbusStatus::Failing } else { ModbusStatus::Unreachable };
+            self.condition = Some(status.because(&error.to_string()));
+            self.poll = None;
+            self.flawed_polls = 0;
+            self.steering.may_have_rebooted = true;
+        }
+    }
+
+    pub(super) fn condition(&self) -> Option<LineCondition> {
+        let condition = self.condition.as_ref()?;
+        Some(match self.steering.problem() {
+            _ if self.is_dead() => condition.clone(),
+            _ if self.steering.is_spent => ModbusStatus::BudgetSpent.because(&format!(
+                "its `writes_per_day` of {} are spent; until midnight in UTC, it follows only operators",
+                self.steering.budget.writes_max
+            )),
+            Some(problem) => ModbusStatus::Failing.because(problem),
+            None => condition.clone(),
+        })
+    }
+
+    fn continue_poll(
+        &mut self,
+        model: &dyn Model,
+        mut poll: OpenPoll,
+        result: Result<Vec<u16>, LineError>,
+        now: Instant,
+    ) -> Vec<Field> {
+        let block = model.blocks()[poll.next];
+        match result {
+            Ok(words) => poll.registers.insert(block.first, &words),
+            Err(error) => poll.flaw = poll.flaw.or(Some(format!("{block}: {error}"))),
+        }
+        poll.next += 1;
+        if poll.next < model.blocks().len() {
+            self.poll = Some(poll);
+            return Vec::new();
+        }
+        let is_wanted = self.reports() && (poll.due_at.is_some() || self.steering.is_settling());
+        let fields = if is_wanted { model.fields(&poll.registers) } else { Vec::new() };
+        self.finish_poll(model, poll, now);
+        fields
+    }
+
+    /// The first poll with a flaw is repeated. After that, the device is steered with the blocks that it has.
+    fn finish_poll(&mut self, model: &dyn Model, poll: OpenPoll, now: Instant) {
+        let OpenPoll { began_at, due_at, registers, flaw, .. } = poll;
+        let interval = self.assignment.mapping.poll;
+        let has_read = registers != Registers::default();
+        self.flawed_polls = if flaw.is_some() { self.flawed_polls.saturating_add(1) } else { 0 };
+        if has_read {
+            self.silences = 0;
+        }
+        if self.flawed_polls % POLLS_PER_DISCOVERY == 1 {
+            self.resume_at = now + BACKOFF.first;
+            self.find_model();
+            return;
+        }
+        if has_read {
+            self.steering.observe(model, registers, began_at, now);
+        } else {
+            self.resume_at = now + BACKOFF.longest(self.flawed_polls);
+        }
+        let Some(due_at) = due_at else { return };
+        self.poll_at = self.rhythm.next(interval, now);
+        self.condition = Some(match flaw {
+            Some(flaw) => ModbusStatus::Failing.because(&flaw),
+            None if now > due_at + interval => ModbusStatus::Slow
+                .because(&format!("its poll takes more than {interval:?}: raise `poll_s`, or read less")),
+            None => ModbusStatus::Ok.because(""),
+        });
+    }
+
+    /// New firmware or another device may have moved the models of SunSpec.
+    fn find_model(&mut self) {
+        self.discovery = Discovery::new();
+        self.model = None;
+        if let Layout::Registers(map) = self.assignment.mapping.layout.clone() {
+            self.use_model(map);
+        }
+    }
+
+    fn use_model(&mut self, model: Arc<dyn Model>) {
+        self.steering.timer = model.timer();
+        self.model = Some(model);
+    }
+
+    fn discover(&mut self, result: Result<Vec<u16>, LineError>, now: Instant) {
+        match result {
+            Ok(words) => self.discovery.take(Some(words.as_slice())),
+            Err(busy @ LineError::Exception(ExceptionCode::Acknowledge | ExceptionCode::ServerDeviceBusy)) => {
+                return self.fail_discovery(&busy.to_string(), now);
+            }
+            Err(LineError::Exception(_)) => self.discovery.take(None),
+            Err(_) => return,
+        }
+        let Layout::SunSpec(settings) = self.assignment.mapping.layout else { return };
+        if self.discovery.next().is_none() {
+            match self.discovery.model(&self.assignment.kind.name, &settings) {
+                Ok(plant) if plant.blocks().is_empty() => self.fail_discovery("its SunSpec models are empty", now),
+                Ok(plant) => self.use_model(Arc::new(plant)),
+                Err(refusal) => self.fail_discovery(&refusal, now),
+            }
+        }
+    }
+
+    fn fail_discovery(&mut self, cause: &str, now: Instant) {
+        self.condition = Some(ModbusStatus::Failing.because(cause));
+        self.resume_at = now + BACKOFF.max;
+        self.find_model();
+    }
+}
+
+#[cfg(test)]
+mod tests;

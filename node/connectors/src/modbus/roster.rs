@@ -1,0 +1,202 @@
+//! Which devices the connector serves, and how: lists their twins, and gives each an address and a mapping.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use jiff::Timestamp;
+use kvarter_api::DeviceName;
+use kvarter_api::v1::{AttributeCondition, Comparison, Kind, Twin, TwinFilter, Value};
+use kvarter_kit::whole;
+use kvarter_records::modbus::{ADDRESS, ERROR, MODEL, STATUS, UNIT, WRITES};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep};
+
+use super::endpoint::Endpoint;
+use super::mapping::{Layout, Mapping};
+use super::steering::Budget;
+use crate::connector::Kinds;
+use crate::directory::Directory;
+use crate::naming;
+use crate::observation::{Refusal, is_same_name, listed, quoted};
+
+/// The pause between two listings is this many times the last one's duration, within the two bounds.
+const LISTING_PAUSES: u32 = 20;
+const LISTING_PAUSE_SHORT: Duration = Duration::from_secs(2);
+const LISTING_PAUSE_LONG: Duration = Duration::from_secs(10);
+const DAY_S: i64 = 86_400;
+
+pub(super) struct Listing {
+    pub(super) began_at: Instant,
+    pub(super) twins: Vec<(DeviceName, ListedTwin)>,
+}
+
+/// What the connector needs of a twin.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ListedTwin {
+    pub(super) kind: String,
+    pub(super) registered_at: Option<SystemTime>,
+    pub(super) address: String,
+    pub(super) unit: Option<f64>,
+    /// Empty: it names none.
+    pub(super) model: String,
+    pub(super) status: String,
+    pub(super) error: String,
+    /// The budgeted writes of a day.
+    pub(super) writes: u32,
+    pub(super) writes_day: i64,
+    /// The attributes that have a desired value.
+    pub(super) held: Vec<String>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Assignment {
+    pub(super) name: DeviceName,
+    pub(super) kind: Arc<Kind>,
+    pub(super) endpoint: Endpoint,
+    pub(super) unit: u8,
+    pub(super) mapping: Rc<Mapping>,
+}
+
+#[derive(Debug, PartialEq)]
+pub(super) enum Unserved {
+    /// No mapping has its kind.
+    OtherKind,
+    /// It is left to another connector.
+    OtherModel(Refusal),
+    Refused(Refusal),
+}
+
+/// Gives out the assignments of one listing. Earlier twins go first.
+pub(super) struct Assigner<'a> {
+    mappings: &'a [Rc<Mapping>],
+    kinds: &'a Kinds,
+    addresses_max: u64,
+    /// For each address, the devices that write.
+    writers: BTreeMap<Endpoint, Vec<Assignment>>,
+}
+
+/// Since 1970, in UTC.
+pub(super) fn day_of(time: Timestamp) -> i64 {
+    time.as_second().div_euclid(DAY_S)
+}
+
+/// Lists the devices that have an address, again and again. A listing that fails changes nothing.
+pub(super) async fn watch(
+    district: Option<&str>,
+    directory: &Directory<'_>,
+    listings: mpsc::Sender<Listing>,
+) -> Infallible {
+    let comparison = Comparison::NotEqual.into();
+    let has_address = AttributeCondition { attribute: ADDRESS.to_owned(), comparison, value: Some("".into()) };
+    let filter = TwinFilter { r#where: vec![has_address], ..TwinFilter::default() };
+    loop {
+        let began_at = Instant::now();
+        match naming::list(directory.client, district, filter.clone(), ListedTwin::of).await {
+            Ok(mut twins) => {
+                twins.sort_by_key(|(_, twin)| twin.registered_at);
+                // The receiver ends only with the connector.
+                drop(listings.send(Listing { began_at, twins }).await);
+            }
+            Err(error) => directory.health.fail(format_args!("the devices cannot be listed: {error}")),
+        }
+        sleep((began_at.elapsed() * LISTING_PAUSES).clamp(LISTING_PAUSE_SHORT, LISTING_PAUSE_LONG)).await;
+    }
+}
+
+impl ListedTwin {
+    /// Only properties say what is called. A gateway could report the same attributes.
+    fn of(twin: &Twin) -> Option<Self> {
+        let device = twin.device.as_ref()?;
+        let text = |value: Option<&Value>| value.and_then(Value::text).unwrap_or_default().trim().to_owned();
+        let writes = twin.reported.iter().find(|reported| reported.attribute == WRITES);
+        let count = writes.and_then(|writes| whole(writes.value.as_ref()?.number()?));
+        let observed = writes.and_then(|writes| Timestamp::from_second(writes.observe_time?.seconds).ok());
+        let listed = Self {
+            kind: device.kind.clone(),
+            registered_at: twin.register_time.and_then(|time| SystemTime::try_from(time).ok()),
+            address: text(device.properties.get(ADDRESS)),
+            unit: device.properties.get(UNIT).and_then(Value::number),
+            model: text(device.properties.get(MODEL)),
+            status: text(twin.value(STATUS)),
+            error: text(twin.value(ERROR)),
+            writes: count.and_then(|count| u32::try_from(count).ok()).unwrap_or(0),
+            writes_day: observed.map_or(0, day_of),
+            held: twin.desired.iter().map(|desired| desired.attribute.clone()).collect(),
+        };
+        (!listed.address.is_empty()).then_some(listed)
+    }
+
+    pub(super) fn budget(&self, mapping: &Mapping) -> Budget {
+        let writes_max = if mapping.writes() { mapping.writes_per_day } else { 0 };
+        Budget { day: self.writes_day, writes: self.writes, writes_max }
+    }
+}
+
+impl Assignment {
+    pub(super) fn is_same(&self, other: &Self) -> bool {
+        self.endpoint == other.endpoint && self.unit == other.unit && Rc::ptr_eq(&self.mapping, &other.mapping)
+    }
+
+    /// Also bits of one register, since each device would write the other's bit as it has last read it.
+    fn collides_with(&self, other: &Self) -> bool {
+        self.unit == other.unit
+            && match (&self.mapping.layout, &other.mapping.layout) {
+                (Layout::Registers(own), Layout::Registers(others)) => {
+                    let others = others.written_blocks();
+                    own.written_blocks().iter().any(|own| others.iter().any(|other| own.overlaps(*other)))
+                }
+                _ => self.kind.name == other.kind.name,
+            }
+    }
+}
+
+impl<'a> Assigner<'a> {
+    pub(super) fn new(mappings: &'a [Rc<Mapping>], kinds: &'a Kinds, addresses_max: u64) -> Self {
+        Self { mappings, kinds, addresses_max, writers: BTreeMap::new() }
+    }
+
+    pub(super) fn assign(&mut self, name: &DeviceName, twin: &ListedTwin) -> Result<Assignment, Unserved> {
+        let mapping = Rc::clone(self.mapping(twin)?);
+        let kind = Arc::clone(self.kinds.get(&twin.kind).ok_or(Unserved::OtherKind)?);
+        let endpoint: Endpoint = twin.address.parse().map_err(Unserved::Refused)?;
+        let unit = twin.unit.map_or(Some(mapping.unit_id), |unit| u8::try_from(whole(unit)?).ok());
+        let unit = unit.ok_or_else(|| Unserved::Refused(format!("its `{UNIT}` must be from 0 to 255")))?;
+        if self.writers.len() as u64 >= self.addresses_max && !self.writers.contains_key(&endpoint) {
+            return Err(Unserved::Refused(format!(
+                "the connector calls {} addresses, which is its limit or that of open files",
+                self.addresses_max
+            )));
+        }
+        let writers = self.writers.entry(endpoint.clone()).or_default();
+        let assignment = Assignment { name: name.clone(), kind, endpoint, unit, mapping };
+        if assignment.mapping.writes() {
+            if let Some(earlier) = writers.iter().find(|earlier| assignment.collides_with(earlier)) {
+                return Err(Unserved::Refused(format!(
+                    "{} writes the same registers: correct `{ADDRESS}`, `{UNIT}` or `{MODEL}` of one of them",
+                    earlier.name.short()
+                )));
+            }
+            writers.push(assignment.clone());
+        }
+        Ok(assignment)
+    }
+
+    fn mapping(&self, twin: &ListedTwin) -> Result<&'a Rc<Mapping>, Unserved> {
+        let of_kind: Vec<_> = self.mappings.iter().filter(|mapping| mapping.kinds().contains(&twin.kind)).collect();
+        let models = || listed(of_kind.iter().map(|mapping| mapping.model.as_str()));
+        match (of_kind.as_slice(), twin.model.trim_end_matches(".yaml")) {
+            ([], _) => Err(Unserved::OtherKind),
+            ([only], "") => Ok(*only),
+            (_, "") => Err(Unserved::Refused(format!("set its `{MODEL}` to one of {}", models()))),
+            (_, model) => of_kind.iter().copied().find(|it| is_same_name(&it.model, model)).ok_or_else(|| {
+                Unserved::OtherModel(format!("its `{MODEL}` is {}, and this one has {}", quoted(model), models()))
+            }),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,39 @@
+//! Which twins get an assignment, and why the others do not.
+
+use super::*;
+use crate::modbus::test_harness::{CONTROL, KINDS, mapping, pump_at, pump_mapping};
+
+/// For each twin, its model or why it is not served.
+fn outcomes(mappings: &[Rc<Mapping>], twins: &[ListedTwin]) -> Vec<String> {
+    let mut assigner = Assigner::new(mappings, &KINDS, 2);
+    let outcome = |(index, twin): (usize, &ListedTwin)| match assigner
+        .assign(&DeviceName::new("storm", &format!("pump-{index}")).unwrap(), twin)
+    {
+        Ok(assignment) => assignment.mapping.model.clone(),
+        Err(Unserved::OtherKind | Unserved::OtherModel(_)) => "left".to_owned(),
+        Err(Unserved::Refused(refusal)) => refusal,
+    };
+    twins.iter().enumerate().map(outcome).collect()
+}
+
+#[test]
+fn a_device_names_its_model_only_if_several_mappings_have_its_kind() {
+    let mappings = ["old", "new"].map(|model| mapping(model, &pump_mapping("")));
+    let twins = ["", "New.yaml", "other"].map(|model| ListedTwin { model: model.to_owned(), ..pump_at("a") });
+    assert_eq!(outcomes(&mappings, &twins), ["set its `modbusModel` to one of old, new", "new", "left"]);
+    assert_eq!(outcomes(&mappings[..1], &twins), ["old", "left", "left"]);
+}
+
+#[test]
+fn of_two_twins_that_would_write_one_register_the_later_is_refused() {
+    let other_unit = ListedTwin { unit: Some(2.0), ..pump_at("a") };
+    let found = outcomes(&[mapping("pump", &pump_mapping(CONTROL))], &[pump_at("a"), other_unit, pump_at("A:502")]);
+    assert_eq!(found[..2], ["pump", "pump"]);
+    assert!(found[2].starts_with("storm/pump-0 writes the same registers"), "{found:?}");
+}
+
+#[test]
+fn an_address_beyond_the_limit_is_refused() {
+    let found = outcomes(&[mapping("pump", &pump_mapping(""))], &["a", "b", "c", "a"].map(pump_at));
+    assert_eq!(Vec::from_iter(found.iter().map(|outcome| outcome == "pump")), [true, true, false, true]);
+}

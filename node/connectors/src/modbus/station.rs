@@ -1,0 +1,254 @@
+//! One address: carries the requests of its devices over its line, and their results to the cluster.
+//!
+//! Deliveries change the devices at once, also while a request waits. A device that has left stays in its place, so it
+//! can still confirm a release.
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+use std::time::{Duration, SystemTime};
+
+use jiff::Timestamp;
+use kvarter_api::v1::Priority;
+use kvarter_api::{DesiredSetting, DeviceCommand};
+use kvarter_kit::random;
+use kvarter_records::modbus::STATUS;
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout_at};
+
+use super::condition::{LineCondition, ModbusStatus};
+use super::device::{DeviceRequest, PolledDevice};
+use super::line::{Line, LineError};
+use super::model::Held;
+use super::roster::{Assignment, day_of};
+use super::steering::{Answer, Budget, Command, Hold, Steering};
+use super::turn::{Rhythm, Turn, next_turn};
+use super::uplink::Uplink;
+
+/// On a busy line, sound units get this many times the duration of a probe before the next one.
+const PROBE_PAUSES: u32 = 9;
+/// The longest interval of polls.
+const OFFSET_MS: u64 = 3_600_000;
+
+pub(super) struct Station {
+    units: RefCell<Vec<Served>>,
+    rhythm: Rhythm,
+    has_changed: Notify,
+    is_stopping: Cell<bool>,
+}
+
+/// A device, and what its answers to the cluster need.
+pub(super) struct Served {
+    pub(super) device: PolledDevice,
+    releases: Vec<DesiredSetting>,
+    commands: Vec<DeviceCommand>,
+    /// Its condition and its count of writes, as they were last reported.
+    shown: Option<(LineCondition, Option<u32>)>,
+}
+
+/// What a station does next.
+enum Step {
+    Send { index: usize, assignment: Assignment, request: DeviceRequest, is_probe: bool },
+    Wait { until: Option<Instant>, keeps_connection: bool },
+}
+
+impl Station {
+    pub(super) fn new() -> Self {
+        let rhythm = Rhythm { start: Instant::now(), offset: Duration::from_millis(random() % OFFSET_MS) };
+        Self { units: RefCell::default(), rhythm, has_changed: Notify::new(), is_stopping: Cell::new(false) }
+    }
+
+    /// Returns its index.
+    pub(super) fn add(&self, assignment: Assignment, budget: Budget) -> usize {
+        let device = PolledDevice::new(assignment, budget, self.rhythm, Instant::now());
+        let mut units = self.units.borrow_mut();
+        units.push(Served { device, releases: Vec::new(), commands: Vec::new(), shown: None });
+        self.wake();
+        units.len() - 1
+    }
+
+    pub(super) fn look<T>(&self, index: usize, visit: impl FnOnce(&mut Served) -> T) -> T {
+        visit(&mut self.units.borrow_mut()[index])
+    }
+
+    pub(super) fn wake(&self) {
+        self.has_changed.notify_one();
+    }
+
+    pub(super) fn stop(&self) {
+        self.is_stopping.set(true);
+        self.units.borrow_mut().iter_mut().for_each(|served| served.device.steering.stop(Instant::now()));
+        self.wake();
+    }
+
+    /// Runs until it is stopped, and then until its devices are handed back.
+    pub(super) async fn run(self: Rc<Self>, mut line: Line, uplink: &Uplink<'_>) {
+        let mut probe_at = Instant::now();
+        while !self.has_ended() {
+            match self.next_step(probe_at, uplink) {
+                None => {}
+                Some(Step::Send { index, assignment, request, is_probe }) => {
+                    let began_at = Instant::now();
+                    Box::pin(self.send(index, &assignment, request, &mut line, uplink)).await;
+                    if is_probe {
+                        probe_at = Instant::now() + began_at.elapsed() * PROBE_PAUSES;
+                    }
+                }
+                Some(Step::Wait { until, keeps_connection }) => {
+                    if !keeps_connection {
+                        line.disconnect();
+                    }
+                    match until {
+                        _ if self.has_ended() => {}
+                        Some(until) => drop(timeout_at(until, self.has_changed.notified()).await),
+                        None => self.has_changed.notified().await,
+                    }
+                }
+            }
+        }
+    }
+
+    fn has_ended(&self) -> bool {
+        self.is_stopping.get() && self.units.borrow().iter().all(|served| served.device.steering.has_left())
+    }
+
+    /// `None`: a device has ended its round.
+    fn next_step(&self, probe_at: Instant, uplink: &Uplink<'_>) -> Option<Step> {
+        let now = Instant::now();
+        let day = day_of(Timestamp::now());
+        let has_lease = uplink.lease.is_held();
+        let mut units = self.units.borrow_mut();
+        for served in units.iter_mut() {
+            served.device.advance(now, day, has_lease);
+            served.answer(uplink);
+        }
+        let needs: Vec<_> = units.iter().map(|served| served.device.need()).collect();
+        match next_turn(&needs, probe_at, now) {
+            Turn::Device(index) => {
+                let device = &mut units[index].device;
+                let request = device.next_request(now)?;
+                Some(Step::Send { index, assignment: device.assignment.clone(), request, is_probe: device.is_dead() })
+            }
+            Turn::Wait(until) => {
+                units.iter_mut().for_each(|served| served.report_condition(uplink));
+                let wakes = units.iter().filter_map(|served| served.device.steering.wake_at(now));
+                let keeps_connection = units.iter().any(|served| served.device.reports());
+                Some(Step::Wait { until: wakes.chain(until).min(), keeps_connection })
+            }
+        }
+    }
+
+    async fn send(
+        &self,
+        index: usize,
+        Assignment { name, unit, mapping, .. }: &Assignment,
+        request: DeviceRequest,
+        line: &mut Line,
+        uplink: &Uplink<'_>,
+    ) {
+        match request {
+            DeviceRequest::Read(block) => {
+                let result = line.read(*unit, block, &mapping.line).await;
+                if let Err(error @ (LineError::NoConnection(_) | LineError::NotAllowed(_))) = &result {
+                    self.share_silence(index, error);
+                }
+                let fields = self.look(index, |served| served.device.finish_read(result, Instant::now()));
+                uplink.report(name, fields);
+            }
+            DeviceRequest::Write(write) => {
+                let result = line.write(*unit, &write, &mapping.line).await;
+                let result = result.map_err(|error| format!("{}: {error}", write.block()));
+                match &result {
+                    Ok(()) => uplink.directory.health.count_sent(),
+                    Err(refusal) => uplink.refuse(name, refusal),
+                }
+                self.look(index, |served| served.device.steering.finish(result, Instant::now()));
+            }
+        }
+        // A line may never be idle.
+        self.look(index, |served| served.report_condition(uplink));
+    }
+
+    /// The other devices that wait for the line would each find the same, after a timeout of their own.
+    fn share_silence(&self, index: usize, error: &LineError) {
+        let now = Instant::now();
+        for (other, Served { device, .. }) in self.units.borrow_mut().iter_mut().enumerate() {
+            if other != index && !device.steering.has_round() && device.need().is_some_and(|need| need.at <= now) {
+                device.note_silence(error, now);
+            }
+        }
+    }
+}
+
+impl Served {
+    pub(super) fn steering(&mut self) -> &mut Steering {
+        &mut self.device.steering
+    }
+
+    pub(super) fn accept_setting(&mut self, setting: &DesiredSetting) {
+        let DesiredSetting { attribute, value, until, priority, .. } = setting;
+        self.releases.retain(|release| release.attribute != *attribute);
+        if setting.is_released {
+            self.releases.push(setting.clone());
+            self.steering().release(attribute, value, Instant::now());
+        } else {
+            let is_persons = matches!(priority, Priority::Emergency | Priority::Operator);
+            let hold = Hold { value: value.clone(), is_persons, has_end: until.is_some() };
+            self.steering().hold(attribute, hold, Instant::now());
+        }
+    }
+
+    /// `values` are what it sets.
+    pub(super) fn accept_command(&mut self, command: DeviceCommand, values: Held) {
+        let now = SystemTime::from(Timestamp::now());
+        let Ok(left) = command.deadline.duration_since(now) else { return };
+        self.commands.retain(|open| open.deadline > now);
+        let steered = Command { id: command.id.clone(), values, deadline: Instant::now() + left };
+        self.steering().command(steered, Instant::now());
+        self.commands.push(command);
+    }
+
+    /// Reports its condition again if the twin has another status, as after a restore.
+    pub(super) fn compare_status(&mut self, status: &str) {
+        let has_status = || self.device.assignment.kind.attributes.iter().any(|attribute| attribute.name == STATUS);
+        self.shown.take_if(|(shown, _)| shown.status.name() != status && has_status());
+    }
+
+    fn answer(&mut self, uplink: &Uplink<'_>) {
+        for answer in std::mem::take(&mut self.device.steering.answers) {
+            match answer {
+                Answer::Released(attribute) => {
+                    let confirmed = self.releases.extract_if(.., |release| release.attribute == attribute);
+                    confirmed.for_each(|release| uplink.directory.gateway.confirm_release(&release));
+                }
+                Answer::Completed(id, result) => {
+                    let completed = self.commands.extract_if(.., |command| command.id == id);
+                    completed.for_each(|command| uplink.complete(command, result.clone()));
+                }
+            }
+        }
+    }
+
+    /// Reports what has changed.
+    fn report_condition(&mut self, uplink: &Uplink<'_>) {
+        let Some(condition) = self.device.condition().filter(|_| self.device.reports()) else { return };
+        let budget = self.device.steering.budget;
+        let writes = (budget.writes_max > 0).then_some(budget.writes);
+        if self.shown.as_ref().is_some_and(|(shown, shown_writes)| *shown == condition && *shown_writes == writes) {
+            return;
+        }
+        let Assignment { name, kind, .. } = &self.device.assignment;
+        let mut fields = condition.fields(writes, kind);
+        let mut is_news = condition.status != ModbusStatus::Ok;
+        if let Some((shown, shown_writes)) = &self.shown {
+            let shown_fields = shown.fields(*shown_writes, kind);
+            fields.retain(|field| !shown_fields.contains(field));
+            is_news = *shown != condition;
+        }
+        if uplink.report(name, fields) {
+            if is_news {
+                uplink.note(name, &condition);
+            }
+            self.shown = Some((condition, writes));
+        }
+    }
+}

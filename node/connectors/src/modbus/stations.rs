@@ -1,0 +1,230 @@
+//! Runs a station for each address, and gives the stations their devices and deliveries.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::time::Duration;
+
+use futures::StreamExt as _;
+use futures::future::LocalBoxFuture;
+use futures::stream::FuturesUnordered;
+use kvarter_api::{Delivery, DesiredSetting, DeviceCommand, DeviceName};
+use kvarter_kit::counted;
+use kvarter_records::modbus::ADDRESS;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, timeout};
+use tokio_util::sync::CancellationToken;
+
+use super::condition::ModbusStatus;
+use super::line::{Endpoint, Line, Networks};
+use super::mapping::Mapping;
+use super::model::Held;
+use super::roster::{Assigner, Assignment, ListedTwin, Listing, Unserved};
+use super::station::{Served, Station};
+use super::uplink::Uplink;
+use crate::connector::{Kinds, Order};
+use crate::open_files;
+
+/// Of one connector.
+const MODBUS_ADDRESSES_MAX: u32 = 20_000;
+/// For the releases of a stop. The connector has a little longer.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(4);
+const NOT_SERVED: &str = "the Modbus connector does not serve it: see its `modbusAddress` and `modbusError`";
+
+pub(super) struct Stations<'a> {
+    mappings: &'a [Rc<Mapping>],
+    kinds: &'a Kinds,
+    networks: Networks,
+    uplink: &'a Uplink<'a>,
+    addresses_max: u64,
+    stations: BTreeMap<Endpoint, Rc<Station>>,
+    running: FuturesUnordered<LocalBoxFuture<'a, ()>>,
+    members: BTreeMap<DeviceName, Member>,
+}
+
+#[derive(Default)]
+struct Member {
+    /// Its last station, and its index there.
+    place: Option<(Rc<Station>, usize)>,
+    /// `None`: it is not served at present.
+    assignment: Option<Assignment>,
+    /// For its next address, each with the time of its delivery. The cluster does not repeat them.
+    holds: Vec<(DesiredSetting, Instant)>,
+}
+
+impl<'a> Stations<'a> {
+    pub(super) fn new(
+        mappings: &'a [Rc<Mapping>],
+        kinds: &'a Kinds,
+        networks: Networks,
+        uplink: &'a Uplink<'a>,
+    ) -> Self {
+        Self {
+            mappings,
+            kinds,
+            networks,
+            uplink,
+            addresses_max: open_files::make_room_for(MODBUS_ADDRESSES_MAX),
+            stations: BTreeMap::new(),
+            running: FuturesUnordered::new(),
+            members: BTreeMap::new(),
+        }
+    }
+
+    pub(super) async fn run(
+        mut self,
+        mut listings: mpsc::Receiver<Listing>,
+        mut orders: mpsc::Receiver<Order>,
+        stop: &CancellationToken,
+    ) {
+        let lease = self.uplink.lease;
+        let mut is_listed = false;
+        loop {
+            let has_lease = lease.is_held();
+            tokio::select! {
+                biased;
+                () = stop.cancelled() => break,
+                () = lease.lost(), if has_lease => self.stations.values().for_each(|station| station.wake()),
+                () = lease.held(), if !has_lease => self.stations.values().for_each(|station| station.wake()),
+                Some(listing) = listings.recv() => {
+                    self.follow(listing);
+                    is_listed = true;
+                }
+                Some(order) = orders.recv(), if is_listed => self.deliver(order.delivery),
+                Some(()) = self.running.next() => {}
+            }
+        }
+        self.stations.values().for_each(|station| station.stop());
+        drop(timeout(RELEASE_TIMEOUT, self.running.count()).await);
+    }
+
+    fn follow(&mut self, Listing { began_at, twins }: Listing) {
+        let uplink = self.uplink;
+        let mut assigner = Assigner::new(self.mappings, self.kinds, self.addresses_max);
+        let mut served = BTreeSet::new();
+        for (name, twin) in &twins {
+            match assigner.assign(name, twin) {
+                Ok(assignment) => {
+                    self.serve(assignment, twin, began_at);
+                    served.insert(name);
+                }
+                Err(Unserved::OtherKind) => {}
+                Err(Unserved::OtherModel(cause)) => {
+                    let notice = format!("{} is left to another connector: {cause}", name.short());
+                    uplink.directory.health.keep_notice("other models", &notice);
+                }
+                Err(Unserved::Refused(refusal)) => {
+                    let condition = ModbusStatus::Failing.because(&refusal);
+                    let is_shown = twin.status == condition.status.name() && twin.error == condition.error;
+                    if !is_shown && uplink.lease.is_held() {
+                        uplink.directory.health.keep_refusal(&name.short(), &refusal);
+                        uplink.report(name, condition.fields(None, &self.kinds[&twin.kind]));
+                    }
+                }
+            }
+        }
+        self.members.iter_mut().filter(|(name, _)| !served.contains(*name)).for_each(|(_, member)| member.leave());
+        self.report_health(served.len());
+    }
+
+    fn serve(&mut self, assignment: Assignment, twin: &ListedTwin, listed_at: Instant) {
+        let station = self.station(&assignment.endpoint);
+        let member = self.members.entry(assignment.name.clone()).or_default();
+        // After a restore, or a new registration of its name, no release will end these.
+        let is_gone =
+            |(hold, at): &mut (DesiredSetting, Instant)| *at < listed_at && !twin.held.contains(&hold.attribute);
+        let gone: Vec<_> = member.holds.extract_if(.., is_gone).collect();
+        for (DesiredSetting { attribute, value, .. }, _) in gone {
+            member.change(|served| served.steering().release(&attribute, &value, Instant::now()));
+        }
+        if member.assignment.as_ref().is_some_and(|current| current.is_same(&assignment)) {
+            member.look(|served| served.compare_status(&twin.status));
+            return;
+        }
+        member.leave();
+        let index = station.add(assignment.clone(), twin.budget(&assignment.mapping));
+        member.place = Some((station, index));
+        member.assignment = Some(assignment);
+        member.change(|served| member.holds.iter().for_each(|(hold, _)| served.accept_setting(hold)));
+    }
+
+    fn station(&mut self, endpoint: &Endpoint) -> Rc<Station> {
+        if let Some(station) = self.stations.get(endpoint) {
+            return Rc::clone(station);
+        }
+        let station = Rc::new(Station::new());
+        let line = Line::new(endpoint.clone(), Some(self.networks.clone()));
+        self.running.push(Box::pin(Rc::clone(&station).run(line, self.uplink)));
+        self.stations.insert(endpoint.clone(), Rc::clone(&station));
+        station
+    }
+
+    /// The connector fails only if all its devices do.
+    fn report_health(&self, served: usize) {
+        let health = self.uplink.directory.health;
+        let is_dead = |member: &Member| member.look(|served| served.device.is_dead()) == Some(true);
+        if served == 0 {
+            health.keep_notice("devices", &format!("none has the kind of a mapping and a usable `{ADDRESS}` yet"));
+            health.succeed();
+        } else if self.members.values().filter(|member| member.assignment.is_some()).all(is_dead) {
+            health.fail(format_args!("no answer from its {}: see their `modbusError`", counted(served, "device")));
+        } else {
+            health.succeed();
+        }
+    }
+
+    fn deliver(&mut self, delivery: Delivery) {
+        match delivery {
+            Delivery::Command(command) => self.deliver_command(command),
+            Delivery::Desired { device, settings, .. } => {
+                let member = self.members.entry(device.clone()).or_default();
+                if member.assignment.is_none() && (member.place.is_none() || settings.iter().any(|it| !it.is_released))
+                {
+                    self.uplink.refuse(&device, NOT_SERVED);
+                }
+                for setting in settings {
+                    member.change(|served| served.accept_setting(&setting));
+                    member.holds.retain(|(hold, _)| hold.attribute != setting.attribute);
+                    if !setting.is_released {
+                        member.holds.push((setting, Instant::now()));
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn deliver_command(&self, command: DeviceCommand) {
+        let described = command.kind.commands.iter().filter(|described| described.name == command.action);
+        let sets = described.flat_map(|described| &described.sets);
+        let values: Held = sets
+            .filter_map(|(argument, attribute)| Some((attribute.clone(), command.arguments.get(argument)?.clone())))
+            .collect();
+        match self.members.get(&command.device).filter(|member| member.assignment.is_some()) {
+            None => self.uplink.complete(command, Err(NOT_SERVED.to_owned())),
+            Some(_) if values.is_empty() => {
+                self.uplink.complete(command, Err("Modbus carries only commands that set an attribute".to_owned()));
+            }
+            Some(member) => member.change(|served| served.accept_command(command, values)),
+        }
+    }
+}
+
+impl Member {
+    fn look<T>(&self, visit: impl FnOnce(&mut Served) -> T) -> Option<T> {
+        self.place.as_ref().map(|(station, index)| station.look(*index, visit))
+    }
+
+    fn change(&self, change: impl FnOnce(&mut Served)) {
+        if let Some((station, index)) = &self.place {
+            station.look(*index, change);
+            station.wake();
+        }
+    }
+
+    /// Its plant is handed back at its old address.
+    fn leave(&mut self) {
+        if self.assignment.take().is_some() {
+            self.change(|served| served.steering().leave(Instant::now()));
+        }
+    }
+}

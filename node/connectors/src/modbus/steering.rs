@@ -1,0 +1,439 @@
+//! Brings one plant to its holds, and hands it back when they end. Pure.
+//!
+//! It writes only in a *round*, which follows a poll: first releases, then the timer, then values. After a release or a
+//! value it asks for the next poll, which shows what the plant has made of it. `desired.rs` has what the cluster wants,
+//! and `setpoint.rs` how far each attribute has come.
+
+mod desired;
+mod setpoint;
+
+use std::collections::VecDeque;
+
+use kvarter_api::v1::Value;
+use tokio::time::Instant;
+
+use self::desired::Desired;
+pub(super) use self::desired::{Command, Hold};
+use self::setpoint::{CHECK_PAUSE, Setpoint, Stage, View};
+use super::model::{Held, Model, Timer};
+use super::register::{Registers, Write};
+use crate::observation::Refusal;
+
+/// The writes of one day, without releases, feeds and persons' values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Budget {
+    /// Since 1970, in UTC.
+    pub(super) day: i64,
+    pub(super) writes: u32,
+    /// 0: the mapping only reads.
+    pub(super) writes_max: u32,
+}
+
+/// For the cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Answer {
+    /// The attribute is under local control.
+    Released(String),
+    /// With the id of the command. One that reaches its deadline gets no answer.
+    Completed(String, Result<(), Refusal>),
+}
+
+pub(super) struct Steering {
+    /// That of the model, once that is known.
+    pub(super) timer: Option<Timer>,
+    /// The plant has not answered for a while.
+    pub(super) may_have_rebooted: bool,
+    pub(super) answers: Vec<Answer>,
+    pub(super) budget: Budget,
+    /// A value did not fit into the budget, so the device is handed back for the rest of the day.
+    pub(super) is_spent: bool,
+    /// Others write the same registers, as a grid operator does with an inverter's limit.
+    is_shared: bool,
+    /// Without it, there may be a successor.
+    has_lease: bool,
+    /// It takes no further holds.
+    is_leaving: bool,
+    desired: Desired,
+    setpoints: Vec<Setpoint>,
+    round: Option<Round>,
+    check_at: Option<Instant>,
+    feed_at: Instant,
+    beat: u16,
+    feed_problem: Option<Refusal>,
+    /// No write of this run or an earlier one has restarted the plant's timer since.
+    touched_at: Instant,
+}
+
+struct Round {
+    registers: Registers,
+    polled_at: Instant,
+    has_fed: bool,
+    job: Option<Job>,
+}
+
+struct Job {
+    /// The index of its setpoint. `None`: it feeds the timer.
+    setpoint: Option<usize>,
+    is_budgeted: bool,
+    writes: VecDeque<Write>,
+}
+
+/// What the plant is to follow now.
+#[derive(Default)]
+struct Plan {
+    held: Held,
+    /// The first of them that has to be written.
+    job: Option<Job>,
+}
+
+impl Steering {
+    pub(super) fn new(budget: Budget, is_shared: bool, now: Instant) -> Self {
+        Self {
+            timer: None,
+            may_have_rebooted: false,
+            answers: Vec::new(),
+            budget,
+            is_spent: false,
+            is_shared,
+            has_lease: true,
+            is_leaving: false,
+            desired: Desired::default(),
+            setpoints: Vec::new(),
+            round: None,
+            check_at: None,
+            feed_at: now,
+            beat: 0,
+            feed_problem: None,
+            touched_at: now,
+        }
+    }
+
+    pub(super) fn hold(&mut self, attribute: &str, hold: Hold, now: Instant) {
+        self.setpoint(attribute, &hold.value, now).is_unconfirmed = false;
+        if !self.is_leaving {
+            self.desired.set(attribute, Some(hold));
+            self.follow_desired(now);
+        }
+    }
+
+    /// `last` is the value that has ended.
+    pub(super) fn release(&mut self, attribute: &str, last: &Value, now: Instant) {
+        let setpoint = self.setpoint(attribute, last, now);
+        let is_news = !setpoint.is_unconfirmed && setpoint.stage != Stage::Free;
+        setpoint.is_unconfirmed = true;
+        if is_news {
+            self.ask_for_poll(now);
+        }
+        self.desired.set(attribute, None);
+        self.follow_desired(now);
+    }
+
+    /// Without the lease its result could not be stored, so it expires.
+    pub(super) fn command(&mut self, command: Command, now: Instant) {
+        if self.has_lease && !self.is_leaving {
+            for (attribute, value) in &command.values {
+                self.setpoint(attribute, value, now).forget_failures(now);
+            }
+            self.desired.open.push(command);
+            self.follow_desired(now);
+            self.ask_for_poll(now);
+        }
+    }
+
+    /// Ends all holds.
+    pub(super) fn leave(&mut self, now: Instant) {
+        self.is_leaving = true;
+        self.desired = Desired::default();
+        self.follow_desired(now);
+    }
+
+    /// Ends the holds that nothing else would end. A timer lets the next run go on without a gap.
+    pub(super) fn stop(&mut self, now: Instant) {
+        self.is_leaving = true;
+        if self.timer.is_some() {
+            self.setpoints.clear();
+            self.round = None;
+        }
+        self.desired.keep_endless();
+        self.follow_desired(now);
+    }
+
+    /// Lets the time pass. Call it before the other methods, and at [`Steering::wake_at`].
+    pub(super) fn advance(&mut self, now: Instant, day: i64, has_lease: bool) {
+        if day > self.budget.day {
+            self.budget = Budget { day, writes: 0, ..self.budget };
+            self.is_spent = false;
+        }
+        if has_lease != self.has_lease {
+            self.has_lease = has_lease;
+            self.desired.open.clear();
+            self.follow_desired(now);
+            self.ask_for_poll(now);
+        }
+        if self.desired.first_deadline().is_some_and(|deadline| deadline <= now) {
+            self.desired.expire(now);
+            self.follow_desired(now);
+        }
+        // A successor may feed the timer.
+        let has_lapsed = has_lease && self.has_lapsed(now);
+        for setpoint in &mut self.setpoints {
+            let is_abandoned = self.is_leaving && self.may_have_rebooted;
+            if (setpoint.stage == Stage::Lapsing && self.timer.is_none())
+                || (has_lapsed && (setpoint.stage == Stage::Lapsing || is_abandoned))
+            {
+                setpoint.free();
+            }
+            if setpoint.is_unconfirmed && setpoint.hold.is_none() && (has_lapsed || setpoint.stage == Stage::Free) {
+                setpoint.is_unconfirmed = false;
+                self.answers.push(Answer::Released(setpoint.attribute.clone()));
+            }
+        }
+    }
+
+    pub(super) fn wake_at(&self, now: Instant) -> Option<Instant> {
+        let lapses_at = self.timer.map(|timer| self.touched_at + timer.timeout).filter(|at| *at > now);
+        self.desired.first_deadline().into_iter().chain(lapses_at).min()
+    }
+
+    /// When it needs a poll, or its round needs the line.
+    pub(super) fn due_at(&self) -> Option<Instant> {
+        match &self.round {
+            Some(round) => Some(round.polled_at),
+            None => self.check_at.filter(|_| self.setpoints.iter().any(|setpoint| self.is_in_charge(setpoint))),
+        }
+    }
+
+    pub(super) fn has_round(&self) -> bool {
+        self.round.is_some()
+    }
+
+    /// Whether the next poll may show the effect of a write.
+    pub(super) fn is_settling(&self) -> bool {
+        self.setpoints.iter().any(|setpoint| matches!(setpoint.stage, Stage::Written | Stage::Released))
+    }
+
+    pub(super) fn is_leaving(&self) -> bool {
+        self.is_leaving
+    }
+
+    /// Whether it is leaving, and has nothing more to hand back.
+    pub(super) fn has_left(&self) -> bool {
+        let is_done = |setpoint: &Setpoint| setpoint.hold.is_some() || !self.is_in_charge(setpoint);
+        self.is_leaving && self.setpoints.iter().all(is_done)
+    }
+
+    pub(super) fn problem(&self) -> Option<&Refusal> {
+        self.setpoints.iter().find_map(|setpoint| setpoint.problem.as_ref()).or(self.feed_problem.as_ref())
+    }
+
+    /// Begins a round with the poll that began at `polled_at`.
+    pub(super) fn observe(&mut self, model: &dyn Model, registers: Registers, polled_at: Instant, now: Instant) {
+        let may_have_rebooted = std::mem::take(&mut self.may_have_rebooted) || self.has_lapsed(now);
+        if self.setpoints.is_empty() {
+            return;
+        }
+        for setpoint in &mut self.setpoints {
+            setpoint.observe(View { model, registers: &registers, now }, may_have_rebooted);
+        }
+        self.round = Some(Round { registers, polled_at, has_fed: false, job: None });
+    }
+
+    /// The next write, whose result goes to [`Steering::finish`]. `None` ends the round.
+    pub(super) fn next_write(&mut self, model: &dyn Model, now: Instant) -> Option<Write> {
+        let mut round = self.round.take()?;
+        let view = View { model, registers: &round.registers, now };
+        let job = round.job.take().or_else(|| self.next_job(view, round.has_fed))?;
+        let write = job.writes.front().cloned();
+        self.budget.writes += u32::from(job.is_budgeted);
+        self.touched_at = now;
+        self.round = Some(Round { job: Some(job), ..round });
+        write
+    }
+
+    /// An error: it is perhaps written.
+    pub(super) fn finish(&mut self, result: Result<(), Refusal>, now: Instant) {
+        self.touched_at = now;
+        let Some(mut round) = self.round.take() else { return };
+        let Some(mut job) = round.job.take() else { return };
+        // A watchdog's bit may share its register with the next write.
+        if let Some(write) = job.writes.pop_front().filter(|write| round.registers.words(write.block()).is_some()) {
+            round.registers.insert(write.first, &write.words);
+        }
+        match (job.setpoint, result) {
+            (_, Ok(())) if !job.writes.is_empty() => self.round = Some(Round { job: Some(job), ..round }),
+            (Some(index), result) => {
+                self.setpoints[index].finish(result, now);
+                self.check_at = Some(now);
+            }
+            (None, Ok(())) => {
+                self.feed_at = self.timer.map_or(now, |timer| round.polled_at + timer.interval);
+                self.feed_problem = None;
+                self.round = Some(Round { has_fed: true, ..round });
+            }
+            (None, Err(cause)) => self.fail_feed(&cause, now),
+        }
+    }
+
+    /// Without a job, it sets the time of the next poll.
+    fn next_job(&mut self, view: View<'_>, has_fed: bool) -> Option<Job> {
+        let plan = loop {
+            let was_spent = self.is_spent;
+            let plan = self.plan(view);
+            if !self.complete_command(view.now) && self.is_spent == was_spent {
+                break plan;
+            }
+        };
+        if let Some(job) = self.next_release(&plan.held, view) {
+            return Some(job);
+        }
+        let timer = self.timer.filter(|_| self.may_feed(&plan.held, view));
+        // A poll that comes shortly before the feed's time saves another one.
+        if timer.is_some_and(|timer| !has_fed && view.now + timer.interval / 4 >= self.feed_at) {
+            let mut kept = plan.held.clone();
+            kept.retain(|attribute, value| self.setpoints.iter().any(|it| it.attribute == *attribute && it.has(value)));
+            let writes = view.model.feed(&kept, self.beat, view.registers);
+            if !writes.is_empty() {
+                self.beat = self.beat.wrapping_add(1);
+                return Some(Job { setpoint: None, is_budgeted: false, writes: writes.into() });
+            }
+            if !kept.is_empty() {
+                self.fail_feed("its register cannot be read", view.now);
+                return None;
+            }
+        }
+        if let Some(mut job) = plan.job {
+            let setpoint = &mut self.setpoints[job.setpoint?];
+            setpoint.take(&plan.held[&setpoint.attribute], job.writes.make_contiguous(), view);
+            return Some(job);
+        }
+        if timer.is_none() {
+            self.feed_problem = None;
+        }
+        let checks = self.setpoints.iter().filter_map(|setpoint| setpoint.check_at(view.now));
+        self.check_at = checks.chain(timer.map(|_| self.feed_at)).min();
+        None
+    }
+
+    /// Leaves out the holds that must not or cannot be written. They are handed back, so no old value stays.
+    fn plan(&mut self, view: View<'_>) -> Plan {
+        let mut plan = Plan::default();
+        for (index, setpoint) in self.setpoints.iter_mut().enumerate() {
+            let Some(Hold { value, is_persons, .. }) = setpoint.hold.clone() else { continue };
+            if self.is_spent && !is_persons {
+                continue;
+            }
+            if !setpoint.has(&value) {
+                if !self.has_lease || !setpoint.may_take(view.now) {
+                    continue;
+                }
+                let writes = match view.model.take(&setpoint.attribute, &value, view.registers) {
+                    Ok(writes) => view.needed(writes),
+                    Err(refusal) => {
+                        setpoint.problem = Some(refusal);
+                        continue;
+                    }
+                };
+                let writes_left = self.budget.writes_max.saturating_sub(self.budget.writes);
+                if writes.is_empty() {
+                    setpoint.take(&value, &writes, view);
+                } else if !is_persons && writes.len() > writes_left as usize {
+                    self.is_spent = true;
+                    continue;
+                } else if plan.job.is_none() {
+                    plan.job = Some(Job { setpoint: Some(index), is_budgeted: !is_persons, writes: writes.into() });
+                }
+            }
+            plan.held.insert(setpoint.attribute.clone(), value);
+        }
+        plan
+    }
+
+    /// Returns whether the command in force has ended.
+    fn complete_command(&mut self, now: Instant) -> bool {
+        let Some(Command { values, .. }) = self.desired.open.first() else { return false };
+        let mut set = self.setpoints.iter().filter(|setpoint| values.contains_key(&setpoint.attribute));
+        let is_kept = |setpoint: &Setpoint| setpoint.stage == Stage::Kept && setpoint.has(&values[&setpoint.attribute]);
+        let result = match set.clone().find_map(|setpoint| setpoint.problem.clone()) {
+            Some(problem) => Err(problem),
+            None if set.all(is_kept) => Ok(()),
+            None => return false,
+        };
+        let id = self.desired.complete(result.is_ok());
+        self.answers.push(Answer::Completed(id, result));
+        self.follow_desired(now);
+        true
+    }
+
+    fn next_release(&mut self, held: &Held, view: View<'_>) -> Option<Job> {
+        (0..self.setpoints.len()).find_map(|index| {
+            if held.contains_key(&self.setpoints[index].attribute) || !self.is_in_charge(&self.setpoints[index]) {
+                return None;
+            }
+            let writes = self.setpoints[index].release(held, self.is_shared, view)?;
+            Some(Job { setpoint: Some(index), is_budgeted: false, writes: writes.into() })
+        })
+    }
+
+    /// A plant may refuse remote control while its watchdog has run out, so that is fed before a value is written.
+    /// Not so if only the timer can hand the plant back, since it would go on with an old value if the new one failed.
+    fn may_feed(&self, held: &Held, view: View<'_>) -> bool {
+        self.setpoints.iter().any(|setpoint| {
+            let Some(value) = held.get(&setpoint.attribute) else { return false };
+            let release = || view.model.release(&setpoint.attribute, &Held::new(), view.registers);
+            (setpoint.has(value) && setpoint.stage != Stage::Written) || release().is_ok_and(|it| !it.is_empty())
+        })
+    }
+
+    /// No value is written while the timer does not work.
+    fn fail_feed(&mut self, cause: &str, now: Instant) {
+        self.feed_problem = Some(format!("its timer cannot be fed: {cause}"));
+        self.check_at = Some(now + CHECK_PAUSE);
+    }
+
+    /// Whether this process may have to write it.
+    fn is_in_charge(&self, setpoint: &Setpoint) -> bool {
+        match setpoint.stage {
+            _ if !self.has_lease => setpoint.is_ours(),
+            Stage::Unknown => !self.is_leaving,
+            Stage::Lapsing | Stage::Free => setpoint.hold.is_some(),
+            _ => true,
+        }
+    }
+
+    fn has_lapsed(&self, now: Instant) -> bool {
+        self.timer.is_some_and(|timer| now >= self.touched_at + timer.timeout)
+    }
+
+    fn setpoint(&mut self, attribute: &str, value: &Value, now: Instant) -> &mut Setpoint {
+        let index = self.setpoints.iter().position(|setpoint| setpoint.attribute == attribute).unwrap_or_else(|| {
+            let stage = if self.is_leaving || self.budget.writes_max == 0 { Stage::Free } else { Stage::Unknown };
+            self.setpoints.push(Setpoint::new(attribute, value, stage, now));
+            self.setpoints.len() - 1
+        });
+        &mut self.setpoints[index]
+    }
+
+    fn follow_desired(&mut self, now: Instant) {
+        let mut has_news = false;
+        for setpoint in &mut self.setpoints {
+            let hold = self.desired.in_force(&setpoint.attribute);
+            if hold != setpoint.hold {
+                setpoint.hold = hold;
+                setpoint.forget_failures(now);
+                has_news = true;
+            }
+        }
+        if has_news {
+            self.ask_for_poll(now);
+        }
+    }
+
+    /// Also ends the round, so that no outdated write follows.
+    fn ask_for_poll(&mut self, now: Instant) {
+        self.round = None;
+        self.check_at = Some(self.check_at.map_or(now, |at| at.min(now)));
+    }
+}
+
+#[cfg(test)]
+mod tests;

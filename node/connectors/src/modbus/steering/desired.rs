@@ -1,0 +1,74 @@
+//! What the cluster wants of one device: its holds, and the commands that set values. Pure.
+
+use std::collections::BTreeMap;
+
+use kvarter_api::v1::Value;
+use tokio::time::Instant;
+
+use crate::modbus::model::Held;
+
+/// The desired value of an attribute. The gateway delivers its end.
+#[derive(Clone, Debug, PartialEq)]
+pub(in crate::modbus) struct Hold {
+    pub(in crate::modbus) value: Value,
+    /// Of an operator or an emergency order, which the budget does not limit.
+    pub(in crate::modbus) is_persons: bool,
+    pub(in crate::modbus) has_end: bool,
+}
+
+#[derive(Clone, Debug)]
+pub(in crate::modbus) struct Command {
+    pub(in crate::modbus) id: String,
+    pub(in crate::modbus) values: Held,
+    pub(in crate::modbus) deadline: Instant,
+}
+
+#[derive(Default)]
+pub(super) struct Desired {
+    holds: BTreeMap<String, Hold>,
+    /// Oldest first. Only the first is in force.
+    pub(super) open: Vec<Command>,
+    /// Their values stay until the cluster delivers them as holds, or else until their deadlines.
+    done: Vec<Command>,
+}
+
+impl Desired {
+    pub(super) fn in_force(&self, attribute: &str) -> Option<Hold> {
+        let mut commands = self.open.first().into_iter().chain(self.done.iter().rev());
+        match commands.find_map(|command| command.values.get(attribute)) {
+            Some(value) => Some(Hold { value: value.clone(), is_persons: true, has_end: true }),
+            None => self.holds.get(attribute).cloned(),
+        }
+    }
+
+    pub(super) fn set(&mut self, attribute: &str, hold: Option<Hold>) {
+        for command in &mut self.done {
+            command.values.remove(attribute);
+        }
+        self.holds.remove(attribute);
+        self.holds.extend(hold.map(|hold| (attribute.to_owned(), hold)));
+    }
+
+    /// Ends the command in force, and returns its id.
+    pub(super) fn complete(&mut self, has_succeeded: bool) -> String {
+        let command = self.open.remove(0);
+        let id = command.id.clone();
+        self.done.extend(has_succeeded.then_some(command));
+        id
+    }
+
+    pub(super) fn first_deadline(&self) -> Option<Instant> {
+        self.open.iter().chain(&self.done).map(|command| command.deadline).min()
+    }
+
+    pub(super) fn expire(&mut self, now: Instant) {
+        self.open.retain(|command| now < command.deadline);
+        self.done.retain(|command| now < command.deadline);
+    }
+
+    pub(super) fn keep_endless(&mut self) {
+        self.open.clear();
+        self.done.clear();
+        self.holds.retain(|_, hold| !hold.has_end);
+    }
+}

@@ -1,0 +1,220 @@
+//! A dull pump controller, and a device that serves it in simulated time.
+
+use std::path::Path;
+use std::rc::Rc;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use kvarter_api::DeviceName;
+use tokio::time::Instant;
+use tokio_modbus::ExceptionCode;
+
+use super::commissioning::built_in_kinds;
+use super::condition::ModbusStatus;
+use super::device::{DeviceRequest, PolledDevice};
+use super::line::LineError;
+use super::mapping::Mapping;
+use super::register::{Block, Table, Write};
+use super::roster::{Assigner, ListedTwin};
+use super::steering::{Answer, Hold};
+use super::turn::Rhythm;
+use crate::connector::Kinds;
+
+pub(super) static KINDS: LazyLock<Kinds> = LazyLock::new(built_in_kinds);
+
+/// Holding registers.
+pub(super) const REMOTE: u16 = 0;
+pub(super) const SETPOINT: u16 = 1;
+pub(super) const HEARTBEAT: u16 = 2;
+
+pub(super) const CONTROL: &str = "control: {holding: 0}";
+pub(super) const WATCHDOG: &str = "control: {holding: 0}, watchdog: {holding: 2, every_s: 10, timeout_s: 30}";
+const WATCHDOG_TIMEOUT: Duration = Duration::from_secs(30);
+const REPLY_TIME: Duration = Duration::from_millis(10);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Habit {
+    Sound,
+    Dead,
+    /// It carries out writes, and does not acknowledge them.
+    Mute,
+    /// Each reply takes this many seconds.
+    Slow(u64),
+    Clamps(u16),
+    IgnoresSetpoint,
+    RefusesSetpoint,
+    RefusesHeartbeat,
+    RefusesInputs,
+}
+
+pub(super) struct Bench {
+    pub(super) device: PolledDevice,
+    pub(super) habit: Habit,
+    pub(super) holding: [u16; 3],
+    /// The registers and contents of all write requests.
+    pub(super) writes: Vec<(u16, u16)>,
+    pub(super) reads: usize,
+    /// The attributes of the last readings.
+    pub(super) reported: Vec<String>,
+    pub(super) answers: Vec<Answer>,
+    pub(super) now: Instant,
+    pub(super) day: i64,
+    pub(super) has_lease: bool,
+    has_watchdog: bool,
+    fed_at: Instant,
+}
+
+pub(super) fn mapping(model: &str, text: &str) -> Rc<Mapping> {
+    let mut mapping = Mapping::parse(Path::new(model), text).unwrap();
+    mapping.check(&KINDS).unwrap();
+    Rc::new(mapping)
+}
+
+/// With these keys in its `down`. Without any, it only reads.
+pub(super) fn pump_mapping(down: &str) -> String {
+    let head = "kind: pump\naddress_base: 0\nattributes:\n  flow: {input: 0}\n";
+    if down.is_empty() {
+        return head.to_owned();
+    }
+    format!("{head}  speed: {{holding: {SETPOINT}, down: {{holding: {SETPOINT}}}}}\ndown: {{{down}}}\n")
+}
+
+pub(super) fn pump_at(address: &str) -> ListedTwin {
+    ListedTwin { kind: "pump".to_owned(), address: address.to_owned(), ..ListedTwin::default() }
+}
+
+impl Bench {
+    pub(super) fn new(down: &str) -> Self {
+        let now = Instant::now();
+        let mappings = [mapping("pump", &pump_mapping(down))];
+        let twin = pump_at("plant.example");
+        let name = DeviceName::new("storm", "pump-1").unwrap();
+        let assignment = Assigner::new(&mappings, &KINDS, 1).assign(&name, &twin).unwrap();
+        let rhythm = Rhythm { start: now, offset: Duration::ZERO };
+        Self {
+            device: PolledDevice::new(assignment, twin.budget(&mappings[0]), rhythm, now),
+            habit: Habit::Sound,
+            holding: [0; 3],
+            writes: Vec::new(),
+            reads: 0,
+            reported: Vec::new(),
+            answers: Vec::new(),
+            now,
+            day: 1,
+            has_lease: true,
+            has_watchdog: down.contains("watchdog"),
+            fed_at: now,
+        }
+    }
+
+    /// A service's.
+    pub(super) fn hold(&mut self, speed: u16) {
+        self.hold_as(speed, false);
+    }
+
+    /// A person's has no end.
+    pub(super) fn hold_as(&mut self, speed: u16, is_persons: bool) {
+        let hold = Hold { value: f64::from(speed).into(), is_persons, has_end: !is_persons };
+        self.device.steering.hold("speed", hold, self.now);
+    }
+
+    pub(super) fn release(&mut self) {
+        self.device.steering.release("speed", &0.0.into(), self.now);
+    }
+
+    /// The setpoint under remote control.
+    pub(super) fn obeyed(&self) -> Option<u16> {
+        (self.holding[usize::from(REMOTE)] == 1).then_some(self.holding[usize::from(SETPOINT)])
+    }
+
+    pub(super) fn writes_to(&self, register: u16) -> usize {
+        self.writes.iter().filter(|(address, _)| *address == register).count()
+    }
+
+    pub(super) fn status(&self) -> ModbusStatus {
+        self.device.condition().unwrap().status
+    }
+
+    pub(super) fn error(&self) -> String {
+        self.device.condition().unwrap().error
+    }
+
+    pub(super) fn is_confirmed(&self) -> bool {
+        self.answers.contains(&Answer::Released("speed".to_owned()))
+    }
+
+    /// Fails if a release is confirmed while the pump obeys, or if the device is never idle.
+    pub(super) fn run(&mut self, seconds: u64) {
+        let end = self.now + Duration::from_secs(seconds);
+        for _ in 0..100 * (seconds + 1) {
+            if self.has_watchdog && self.now >= self.fed_at + WATCHDOG_TIMEOUT {
+                self.holding[usize::from(REMOTE)] = 0;
+            }
+            self.device.advance(self.now, self.day, self.has_lease);
+            for answer in std::mem::take(&mut self.device.steering.answers) {
+                assert!(!matches!(answer, Answer::Released(_)) || self.obeyed().is_none(), "{:?}", self.writes);
+                self.answers.push(answer);
+            }
+            if self.now >= end {
+                return;
+            }
+            match self.device.need().map(|need| need.at) {
+                Some(at) if at <= self.now => self.serve(),
+                at => self.now = at.into_iter().chain(self.device.steering.wake_at(self.now)).fold(end, Instant::min),
+            }
+        }
+        panic!("the device is never idle");
+    }
+
+    fn serve(&mut self) {
+        let Some(request) = self.device.next_request(self.now) else { return };
+        let result = match &request {
+            DeviceRequest::Read(block) => self.read(*block),
+            DeviceRequest::Write(write) => self.write(write).map(|()| Vec::new()),
+        };
+        self.now += match (&result, self.habit) {
+            (Err(LineError::Timeout(timeout)), _) => *timeout,
+            (_, Habit::Slow(seconds)) => Duration::from_secs(seconds),
+            _ => REPLY_TIME,
+        };
+        if matches!(request, DeviceRequest::Write(_)) {
+            return self.device.steering.finish(result.map(drop).map_err(|error| error.to_string()), self.now);
+        }
+        let fields = self.device.finish_read(result, self.now);
+        if !fields.is_empty() {
+            self.reported = fields.into_iter().map(|field| field.name).collect();
+        }
+    }
+
+    fn read(&mut self, Block { first, count }: Block) -> Result<Vec<u16>, LineError> {
+        self.reads += 1;
+        match (self.habit, first.table) {
+            (Habit::Dead, _) => Err(timeout()),
+            (Habit::RefusesInputs, Table::Input) => Err(LineError::Exception(ExceptionCode::IllegalDataAddress)),
+            (_, Table::Input) => Ok(vec![7]),
+            _ => Ok(self.holding[usize::from(first.address)..][..usize::from(count)].to_vec()),
+        }
+    }
+
+    fn write(&mut self, Write { first, words }: &Write) -> Result<(), LineError> {
+        self.writes.push((first.address, words[0]));
+        let content = match (self.habit, first.address) {
+            (Habit::Dead, _) => return Err(timeout()),
+            (Habit::IgnoresSetpoint, SETPOINT) => return Ok(()),
+            (Habit::RefusesSetpoint, SETPOINT) | (Habit::RefusesHeartbeat, HEARTBEAT) => {
+                return Err(LineError::Exception(ExceptionCode::IllegalDataValue));
+            }
+            (Habit::Clamps(limit), SETPOINT) => words[0].min(limit),
+            _ => words[0],
+        };
+        let before = std::mem::replace(&mut self.holding[usize::from(first.address)], content);
+        if first.address == HEARTBEAT && content != before {
+            self.fed_at = self.now;
+        }
+        if self.habit == Habit::Mute { Err(timeout()) } else { Ok(()) }
+    }
+}
+
+fn timeout() -> LineError {
+    LineError::Timeout(Duration::from_secs(3))
+}

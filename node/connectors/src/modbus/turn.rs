@@ -1,0 +1,80 @@
+//! Which device gets the line next, and when a station polls. Pure.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+/// What a device needs of the line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Need {
+    pub(super) at: Instant,
+    /// The earliest goes first.
+    pub(super) deadline: Instant,
+    /// For a unit that does not answer: how long its request may block the line.
+    pub(super) probe: Option<Duration>,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Turn {
+    /// With the index of its need.
+    Device(usize),
+    Wait(Option<Instant>),
+}
+
+/// The units of a station are polled together, which leaves a gap for probes. Stations differ in their offsets.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Rhythm {
+    pub(super) start: Instant,
+    pub(super) offset: Duration,
+}
+
+/// A probe goes when it delays no sound unit. On a line that has no such gap, it goes from `probe_at` on.
+pub(super) fn next_turn(needs: &[Option<Need>], probe_at: Instant, now: Instant) -> Turn {
+    let sound_at = needs.iter().flatten().filter(|need| need.probe.is_none()).map(|need| need.at).min();
+    let start = |need: &Need| match need.probe.zip(sound_at) {
+        Some((timeout, sound_at)) if need.at.max(now) + timeout > sound_at => need.at.max(probe_at),
+        _ => need.at,
+    };
+    let ready = needs.iter().enumerate().filter_map(|(index, need)| {
+        let need = need.filter(|need| start(need) <= now)?;
+        Some((need.deadline, index))
+    });
+    match ready.min() {
+        Some((_, index)) => Turn::Device(index),
+        None => Turn::Wait(needs.iter().flatten().map(start).min()),
+    }
+}
+
+impl Rhythm {
+    /// The first beat after `now`.
+    pub(super) fn next(self, interval: Duration, now: Instant) -> Instant {
+        let beats = (now - self.start + self.offset).div_duration_f64(interval);
+        now + interval.mul_f64(1.0 - beats.fract())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_dead_unit_is_probed_in_a_gap_and_on_a_busy_line_only_now_and_then() {
+        let start = Instant::now();
+        let at = |seconds: u64| start + Duration::from_secs(seconds);
+        let dead = Some(Need { at: at(0), deadline: at(10), probe: Some(Duration::from_secs(3)) });
+        let sound = |seconds: u64| Some(Need { at: at(seconds), deadline: at(seconds + 10), probe: None });
+        assert_eq!(next_turn(&[sound(5), dead], at(30), at(2)), Turn::Device(1));
+        assert_eq!(next_turn(&[sound(5), dead], at(30), at(3)), Turn::Wait(Some(at(5))));
+        assert_eq!(next_turn(&[dead, sound(5)], at(30), at(5)), Turn::Device(1));
+        assert_eq!(next_turn(&[sound(31), dead], at(30), at(30)), Turn::Device(1));
+        assert_eq!(next_turn(&[None, dead], at(30), at(3)), Turn::Device(1));
+    }
+
+    #[test]
+    fn a_poll_that_overruns_keeps_the_rhythm_of_its_station() {
+        let start = Instant::now();
+        let rhythm = Rhythm { start, offset: Duration::from_secs(2) };
+        let next = |seconds: u64| rhythm.next(Duration::from_secs(8), start + Duration::from_secs(seconds)) - start;
+        assert_eq!([0, 6, 7, 15].map(next), [6, 14, 14, 22].map(Duration::from_secs));
+    }
+}

@@ -1,0 +1,77 @@
+//! What stations send to the cluster. None of it waits for the cluster.
+
+use std::convert::Infallible;
+
+use kvarter_api::{ApiError, DeviceCommand, DeviceName};
+use kvarter_conventions::last_part;
+use tokio::sync::mpsc;
+
+use super::condition::{LineCondition, ModbusStatus};
+use crate::directory::Directory;
+use crate::intake::Intake;
+use crate::lease::Lease;
+use crate::observation::{Address, Field, Message, Observation, Refusal};
+
+/// What one field counts for in the intake.
+const FIELD_BYTES: usize = 128;
+
+type CommandResult = (DeviceCommand, Result<(), Refusal>);
+
+pub(super) struct Uplink<'a> {
+    pub(super) directory: &'a Directory<'a>,
+    pub(super) intake: Intake,
+    pub(super) lease: &'a Lease,
+    pub(super) results: mpsc::Sender<CommandResult>,
+}
+
+impl Uplink<'_> {
+    /// Returns whether the intake had room. Otherwise the next poll has newer readings.
+    pub(super) fn report(&self, name: &DeviceName, fields: Vec<Field>) -> bool {
+        if fields.is_empty() {
+            return true;
+        }
+        let bytes = fields.len() * FIELD_BYTES;
+        let by_name = || Address { id: last_part(name.as_str()).to_owned(), parts: Vec::new() };
+        let address = self.directory.contact(name).map_or_else(by_name, |contact| contact.address);
+        let district = Some(name.district().to_owned());
+        let observation = Observation { address, district, fields, ..Observation::default() };
+        let is_taken = self.intake.offer(Message { origin: name.short(), bytes, observations: vec![Ok(observation)] });
+        if !is_taken {
+            self.directory.health.keep_notice("readings", "polls are left out while the cluster does not store them");
+        }
+        is_taken
+    }
+
+    /// Logs a change, and lists it in the connector's twin.
+    pub(super) fn note(&self, name: &DeviceName, LineCondition { status, error }: &LineCondition) {
+        let health = self.directory.health;
+        if *status == ModbusStatus::Ok {
+            health.note(format_args!("{} is ok again", name.short()));
+        } else {
+            health.note(format_args!("{}: {error}", name.short()));
+            health.list_notice(&name.short(), error);
+        }
+    }
+
+    pub(super) fn refuse(&self, name: &DeviceName, refusal: &str) {
+        self.directory.health.count_unsent(&format!("a write to {}", name.short()), refusal);
+    }
+
+    pub(super) fn complete(&self, command: DeviceCommand, result: Result<(), Refusal>) {
+        if let Err(refusal) = &result {
+            self.refuse(&command.device, refusal);
+        }
+        // If so many results wait, the command expires.
+        drop(self.results.try_send((command, result)));
+    }
+
+    pub(super) async fn answer_commands(
+        &self,
+        mut results: mpsc::Receiver<CommandResult>,
+    ) -> Result<Infallible, ApiError> {
+        loop {
+            let (command, result) = results.recv().await.expect("the uplink has a sender");
+            self.directory.gateway.complete(&command, result).await?;
+        }
+    }
+}
