@@ -13,6 +13,7 @@ mod draw;
 mod enroll;
 mod latency;
 mod measure;
+mod modbus_pump;
 mod order;
 mod player;
 mod record;
@@ -38,6 +39,7 @@ pub use device::DeviceIndex;
 pub use draw::{Draw, mixed};
 pub use enroll::{EnrollError, open_attached, register, register_each};
 pub use latency::{Latencies, LatencySummary};
+pub use modbus_pump::{ModbusPump, ModbusReply, PumpOrder};
 pub use order::{Argument, LEVEL_ARGUMENT, SET_LEVEL};
 pub use player::{
     Pace, Past, PlayEnded, PlayError, PlayOptions, PlayReport, PlayStatus, Player, RecordPublisher, Speed, Steps,
