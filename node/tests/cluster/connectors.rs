@@ -12,6 +12,7 @@ mod peer;
 mod plants;
 mod poster;
 pub(crate) mod provider;
+mod pumps;
 mod site;
 mod stations;
 mod vehicles;
@@ -29,6 +30,7 @@ use self::mosquitto::Mosquitto;
 use self::peer::Peer;
 use self::poster::Poster;
 use self::provider::Provider;
+use self::pumps::Pumps;
 use self::stations::Stations;
 use self::vehicles::Vehicles;
 use crate::fleet::{Fleet, NODES};
@@ -50,6 +52,7 @@ async fn peers(dir: &Path) -> Vec<(&'static str, Box<dyn Peer>)> {
     peers.push(("energinet", Box::new(Provider::prices(&dir.join("energinet")).await)));
     peers.push(("met-norway", Box::new(Provider::weather(&dir.join("met-norway")).await)));
     peers.push((vehicles::NAME, Box::new(Vehicles::new(&dir.join(vehicles::NAME)).await)));
+    peers.push((pumps::NAME, Box::new(Pumps::new(&dir.join(pumps::NAME)))));
     for (name, subprotocol) in OCPP {
         peers.push((name, Box::new(Stations::new(&dir.join(name), subprotocol))));
     }

@@ -202,8 +202,11 @@ impl Case {
             let reason = self.peer.send_bad(flaw).await;
             match self.peer.traffic() {
                 Some(_) => refusals.push(reason),
-                None => self.shows(reason, |twin| text(twin, "error").contains(reason)).await,
+                None => self.shows_error(reason).await,
             }
+        }
+        if self.peer.error_attribute().is_some() {
+            self.peer.start().await;
         }
         self.flow().await;
         self.shows(&format!("the refusals {refusals:?}"), |twin| {
@@ -213,9 +216,19 @@ impl Case {
         .await;
     }
 
+    async fn shows_error(&self, reason: &str) {
+        let (id, attribute) = self.peer.error_attribute().unwrap_or_else(|| (self.name.to_owned(), "error"));
+        let name = DeviceName::new(DISTRICT, &id).unwrap();
+        self.shows_in(&name, reason, |twin| text(twin, attribute).contains(reason)).await;
+    }
+
     async fn shows(&self, what: &str, is_shown: impl Fn(&Twin) -> bool) {
-        let twin = async || self.client.twin(&self.twin(), Duration::ZERO).await.ok()?.twin;
-        self.eventually(&format!("its twin shows {what}"), async || twin().await.is_some_and(|it| is_shown(&it))).await;
+        self.shows_in(&self.twin(), what, is_shown).await;
+    }
+
+    async fn shows_in(&self, name: &DeviceName, what: &str, is_shown: impl Fn(&Twin) -> bool) {
+        let twin = async || self.client.twin(name, Duration::ZERO).await.ok()?.twin;
+        self.eventually(&format!("{name} shows {what}"), async || twin().await.is_some_and(|it| is_shown(&it))).await;
     }
 
     /// Fails with the connector's log, and at once if the connector has ended by itself.

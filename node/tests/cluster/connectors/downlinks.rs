@@ -3,7 +3,7 @@ use kvarter_api::CommandName;
 use kvarter_api::v1::CommandState;
 
 use super::case::{Case, DISTRICT};
-use super::peer::lamp;
+use super::peer::{Dimming, lamp};
 use crate::fleet::Fleet;
 
 /// The level of the commands that expire.
@@ -45,7 +45,8 @@ pub(super) async fn check(case: &Case, fleet: &Fleet) {
 
 impl Lamp<'_> {
     async fn set(&self, level: f64) {
-        self.fleet.command(&["twin", "set", &self.name, &format!("dimmingLevel={level}")]).await;
+        let attribute = self.case.peer.dimming().attribute;
+        self.fleet.command(&["twin", "set", &self.name, &format!("{attribute}={level}")]).await;
     }
 
     async fn command(&self, level: f64) {
@@ -58,8 +59,9 @@ impl Lamp<'_> {
     }
 
     async fn send(&self, level: f64, timeout: &str, end: CommandState) {
-        let level = format!("level={level}");
-        let arguments = ["command", "send", &self.name, "set_level", &level, "--timeout", timeout, "--json"];
+        let Dimming { command, argument, .. } = self.case.peer.dimming();
+        let level = format!("{argument}={level}");
+        let arguments = ["command", "send", &self.name, command, &level, "--timeout", timeout, "--json"];
         let command = self.fleet.json(&arguments).await;
         let name: CommandName = command["name"].as_str().unwrap().parse().unwrap();
         let has_ended = async || self.fleet.client().command(&name).await.is_ok_and(|command| command.state() == end);

@@ -13,6 +13,7 @@ use super::case::{self, Case, DISTRICT};
 use super::mosquitto::{self, Mosquitto};
 use super::peer::Peer;
 use super::plants::{Plants, Steering};
+use super::pumps::{self, Pumps};
 use super::stations::Stations;
 use super::{OCPP, each};
 use crate::fleet::{Fleet, NODES};
@@ -69,6 +70,7 @@ async fn peers(dir: &Path) -> Vec<(&'static str, Box<dyn Peer>)> {
     for (name, subprotocol) in OCPP {
         peers.push((name, Box::new(Stations::new(&dir.join(name), subprotocol))));
     }
+    peers.push((pumps::NAME, Box::new(Pumps::new(&dir.join(pumps::NAME)))));
     peers.retain(|(_, peer)| peer.plants().is_some());
     peers
 }

@@ -36,6 +36,11 @@ pub(super) trait Peer {
     /// Returns a part of the reason that the connector has to give.
     async fn send_bad(&self, flaw: Flaw) -> &'static str;
 
+    /// The id of a device and its attribute, if the reason for a bad answer is there and not in the connector's twin.
+    fn error_attribute(&self) -> Option<(String, &'static str)> {
+        None
+    }
+
     /// `None` if the connector polls the peer, and so confirms nothing to it.
     fn traffic(&self) -> Option<Traffic> {
         None
@@ -44,6 +49,7 @@ pub(super) trait Peer {
     /// Breaks all connections without notice, as if the peer's process had ended.
     async fn stop(&self);
 
+    /// Ends what `stop` and `send_bad` have begun.
     async fn start(&self) {}
 
     /// Messages between two faults.
@@ -56,6 +62,10 @@ pub(super) trait Peer {
         "activePower"
     }
 
+    fn dimming(&self) -> Dimming {
+        Dimming { attribute: "dimmingLevel", command: "set_level", argument: "level" }
+    }
+
     /// The levels that were sent to a lamp, oldest first. `None` if nothing can be sent through this peer.
     fn levels_sent_to(&self, _lamp: &str) -> Option<Vec<f64>> {
         None
@@ -65,6 +75,13 @@ pub(super) trait Peer {
     fn plants(&self) -> Option<&dyn Plants> {
         None
     }
+}
+
+/// How the level of a lamp, or of what a peer has instead, is set.
+pub(super) struct Dimming {
+    pub(super) attribute: &'static str,
+    pub(super) command: &'static str,
+    pub(super) argument: &'static str,
 }
 
 #[derive(Clone, Copy, Debug)]
