@@ -25,7 +25,7 @@ pub(crate) use commands::{
 };
 pub(crate) use edge::{PartMove, check_edge};
 pub(crate) use feed::{FeedAudit, FeedPosition};
-pub(crate) use hand_back::{Ending, HoldEnd, PlantHistory, PlantOrder, check_hand_back};
+pub(crate) use hand_back::{Ending, HoldEnd, PlantHistory, PlantOrder, check_hand_back, check_watchdogs};
 pub(crate) use history::{ToldValue, check_history};
 pub(crate) use recovery::{Inventory, check_recovery};
 pub(crate) use registers::{
@@ -119,6 +119,8 @@ pub(crate) enum Violation {
     ServiceMiscounted { service: String, heard: u64, stored: u64 },
     #[error("{device}: its hold ended by {ending:?}, and the device was not under local control when that was due")]
     NotHandedBack { device: String, ending: Ending },
+    #[error("{device}: still under remote control, although its gateway was dead for longer than its watchdog waits")]
+    WatchdogIdle { device: String },
     #[error("{device}: released while its hold lasted")]
     ReleasedEarly { device: String },
     #[error("{device}: steered or released, although nobody held it")]

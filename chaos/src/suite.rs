@@ -61,7 +61,7 @@ pub(crate) const DRILLS: [Drill; 22] = [
         .how("all network links of the busiest leader are down"),
     drill("hand-back", &HandBack, BusiestLeader, 5, 12)
         .how("holds end in every way while the leader is killed, the gateway is cut off, the leader is cut off (paused \
-              without a stage), the gateway is restarted, and all nodes are killed"),
+              without a stage), the gateway and the Modbus connector are killed, and all nodes are killed"),
     drill("garbage", &Garbage, All, 1, 0)
         .how("hostile bytes, certificates, messages and values to every node"),
     drill("overload", &Overload, All, 2, 0)

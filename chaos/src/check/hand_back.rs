@@ -1,6 +1,7 @@
 //! Promise 13: a device whose hold has ended returns to its local control in time, and no other device does.
 //!
 //! All times are counted from one moment of the drill's own clock.
+use std::ops::Range;
 use std::time::Duration;
 
 use super::{Violation, Violations};
@@ -82,6 +83,26 @@ pub(crate) fn check_hand_back(plants: &[PlantHistory], reachable: Duration, has_
     found.require("hand-back", "ways in which holds end", endings as u64, Ending::ALL.len() as u64);
     found.require("hand-back", "holds without an end", count(&|it| it.held.is_some() && it.end.is_none()), 1);
     found.require("hand-back", "devices without a hold", count(&|it| it.held.is_none()), 1);
+    found
+}
+
+/// Judges devices with a watchdog, whose gateway was `dead` for longer than that waits. All must be under local control
+/// before it returns. Those whose hold lasts must then be taken again.
+pub(crate) fn check_watchdogs(plants: &[PlantHistory], dead: &Range<Duration>) -> Violations {
+    let mut found = Violations::default();
+    let mut excused = plants.to_vec();
+    for plant in &mut excused {
+        let last_before_return = plant.orders.iter().rfind(|order| order.time < dead.end);
+        if last_before_return.is_some_and(|order| order.value.is_some()) {
+            found.add(Violation::WatchdogIdle { device: plant.device.clone() });
+        }
+        let is_due = |order: &PlantOrder| (dead.end..dead.end + HAND_BACK_MAX).contains(&order.time);
+        let is_taken_again = plant.orders.iter().any(|order| order.value.is_some() && is_due(order));
+        if plant.end.is_none() && is_taken_again {
+            plant.orders.retain(|order| order.value.is_some() || !dead.contains(&order.time));
+        }
+    }
+    found.append(check_hand_back(&excused, dead.end, false));
     found
 }
 
@@ -179,6 +200,20 @@ mod tests {
         assert!(matches!(judged(ENDLESS, &[], true)[..], [Violation::NeverTaken { .. }]));
         assert!(matches!(judged(RELEASED, &[(12, RELEASE)], true)[..], [Violation::NeverTaken { .. }]));
         assert!(matches!(judged(ENDLESS, &[(1, HELD), (5, Some(0.0))], true)[..], [Violation::ToldOtherValue { .. }]));
+    }
+
+    #[test]
+    fn a_watchdog_must_act_while_the_gateway_is_dead_and_a_lasting_hold_must_return() {
+        let with_watchdog = |got: &[(u64, Option<f64>)]| {
+            let mut plants = sound();
+            plants[ENDLESS].orders = orders(got);
+            check_watchdogs(&plants, &(Duration::from_secs(10)..Duration::from_secs(22))).first
+        };
+        assert_eq!(with_watchdog(&[(1, HELD), (18, RELEASE), (25, HELD)]), []);
+        assert!(matches!(with_watchdog(&[(1, HELD)])[..], [Violation::WatchdogIdle { .. }]));
+        for got in [&[(1, HELD), (18, RELEASE)][..], &[(1, HELD), (9, RELEASE), (25, HELD)]] {
+            assert!(matches!(with_watchdog(got)[..], [Violation::ReleasedEarly { .. }]), "{got:?}");
+        }
     }
 
     #[test]

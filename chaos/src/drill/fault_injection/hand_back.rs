@@ -1,13 +1,17 @@
 //! Holds end in every way just before and during a fault, and their devices must return to their local control.
 //!
 //! Each round has new pumps in a shard that the struck node leads, and the next [`Disturbance`]. `holds` takes the pumps
-//! and lets them go through the public API, and `plants` is their gateway and their controllers.
+//! and lets them go through the public API, and `plants` is their gateway and their controllers. `modbus` has as many
+//! pumps again, behind the real Modbus connector.
 mod holds;
+mod modbus;
 mod plants;
 
+use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use async_trait::async_trait;
 use futures::future::try_join_all;
 use kvarter_api::DeviceName;
@@ -15,9 +19,10 @@ use kvarter_simulator::wall_clock;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use self::holds::{Hold, Holder};
+use self::modbus::{ModbusPlants, WATCHDOG};
 use self::plants::Plants;
 use super::{Aftermath, Fault, FaultInjection, Kill, Partition, Pause};
-use crate::check::{Ending, HoldEnd, PlantHistory, check_hand_back};
+use crate::check::{Ending, HoldEnd, PlantHistory, PlantOrder, check_hand_back, check_watchdogs};
 use crate::drill::RECOVERY_MAX;
 use crate::drill::health::until;
 use crate::stage::CutOff;
@@ -32,6 +37,8 @@ const SECOND_DELAY: Duration = Duration::from_secs(2);
 const WAIT_MAX: Duration = Duration::from_secs(40);
 /// The pumps are watched for this long after the last release, for values and releases that must not come.
 const SETTLING: Duration = Duration::from_secs(5);
+/// For a last feed that is on its way when the connector is killed.
+const WATCHDOG_MARGIN: Duration = Duration::from_secs(1);
 /// The load's districts, of which each shard has some.
 const DISTRICT_PREFIX: &str = "districts/drill-";
 
@@ -41,9 +48,11 @@ pub(crate) struct HandBack;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Disturbance {
     LeaderKilled,
+    /// Not the Modbus connector, which follows leaders past any proxy.
     GatewayCutOff,
     /// From the other nodes. Without a stage, it is paused instead.
     LeaderCutOff,
+    /// The Modbus connector too, with SIGKILL.
     GatewayRestarted,
     AllKilled,
 }
@@ -67,48 +76,92 @@ impl Disturbance {
     }
 }
 
+/// The pumps of one round, and their gateways.
+struct Pumps {
+    grpc: Plants,
+    modbus: ModbusPlants,
+}
+
+/// When the gateways were disturbed.
+struct Outage {
+    /// From then on, they could reach a majority of the nodes.
+    reachable: Instant,
+    /// The Modbus connector was dead.
+    dead: Option<Range<Instant>>,
+}
+
 #[async_trait(?Send)]
 impl Fault for HandBack {
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
         let disturbance = Disturbance::of_round(injection.round);
-        let holds = plan(&district_of_victim(injection).await?)?;
-        let holder = Holder::prepare(injection.ctx.client, &holds).await?;
+        let district = district_of_victim(injection).await?;
+        let run = format!("{:x}", wall_clock().as_millisecond());
         let begin = Instant::now();
-        let plants = Plants::connect(injection.ctx.client, holds.iter().map(|hold| hold.pump.clone()).collect(), begin);
-        let mut plants = plants.await?;
-        plants.report_standstill(&holds[0].pump).await?;
+        let mut modbus_holds = plan(&format!("{district}/devices/modbus-{run}"))?;
+        let mut modbus = ModbusPlants::prepare(injection.ctx.fleet, &run, &mut modbus_holds, begin).await?;
+        let mut holds = plan(&format!("{district}/devices/pump-{run}"))?;
+        let names: Vec<_> = holds.iter().map(|hold| hold.pump.clone()).collect();
+        let grpc_count = holds.len();
+        holds.append(&mut modbus_holds);
+        let holder = Holder::prepare(injection.ctx.client, &holds).await?;
+        modbus.start()?;
+        let mut pumps = Pumps { grpc: Plants::connect(injection.ctx.client, names, begin).await?, modbus };
+        pumps.grpc.report_standstill(&holds[0].pump).await?;
+        pumps.modbus.wait_until_polled().await?;
 
         try_join_all(holds.iter().map(|hold| holder.take(hold))).await?;
-        let steered = || holds.iter().filter(|hold| hold.speed.is_some() && hold.ending != Some(Ending::Expiry));
-        // The checker names a pump that is not taken.
-        drop(plants.wait_until(WAIT_MAX, steered().map(|hold| &hold.pump).collect(), true).await);
+        let is_taken_now = |hold: &Hold| hold.speed.is_some() && hold.ending != Some(Ending::Expiry);
+        pumps.wait_until_taken_are(&holds, is_taken_now).await;
         let first_end = Instant::now() + LEAD;
         let ending = try_join_all(holds.iter().map(|hold| end(&holder, hold, first_end + hold.delay, begin)));
         let disturbing = async {
             sleep_until(first_end + FAULT_DELAY).await;
-            disturb(injection, disturbance, &mut plants).await
+            disturb(injection, disturbance, &mut pumps).await
         };
-        let (ends, reachable) = tokio::try_join!(ending, disturbing)?;
+        let (ends, outage) = tokio::try_join!(ending, disturbing)?;
         injection.ctx.health.wait_until_whole(RECOVERY_MAX).await?;
-        let ended = holds.iter().filter(|hold| hold.ending.is_some()).map(|hold| &hold.pump);
-        drop(plants.wait_until(WAIT_MAX, ended.collect(), false).await);
+        pumps.wait_until_taken_are(&holds, |hold| hold.speed.is_some() && hold.ending.is_none()).await;
+        holder.wait_until_confirmed(&holds, WAIT_MAX).await;
         sleep(SETTLING).await;
 
         let mut histories = Vec::new();
         for (hold, end) in holds.iter().zip(ends) {
             let is_release_pending = holder.is_release_pending(&hold.pump).await?;
-            let (device, orders) = (hold.pump.short(), plants.orders(&hold.pump));
+            let (device, orders) = (hold.pump.short(), pumps.orders(&hold.pump));
             histories.push(PlantHistory { device, held: hold.speed, end, orders, is_release_pending });
         }
-        plants.stop().await?;
+        pumps.grpc.stop().await?;
+        pumps.modbus.kill().await?;
         holder.retire(&holds).await?;
-        let has_gateway_run = disturbance != Disturbance::GatewayRestarted;
-        Ok(Aftermath {
-            acts: histories.len() as u64,
-            figures: [(disturbance.figure(), slowest(&histories).as_secs_f64())].into(),
-            violations: check_hand_back(&histories, reachable - begin, has_gateway_run),
-            ..Aftermath::default()
-        })
+        holder.retire_twin(&pumps.modbus.twin).await?;
+
+        let (by_grpc, by_modbus) = histories.split_at(grpc_count);
+        let reachable = outage.reachable - begin;
+        let mut violations = check_hand_back(by_grpc, reachable, outage.dead.is_none());
+        violations.append(match outage.dead {
+            Some(dead) => check_watchdogs(by_modbus, &(dead.start - begin..dead.end - begin)),
+            None => check_hand_back(by_modbus, reachable, true),
+        });
+        let figures =
+            [(disturbance.figure(), slowest(by_grpc)), ("with Modbus: slowest hand-back s", slowest(by_modbus))];
+        let figures = figures.map(|(name, time)| (name, time.as_secs_f64())).into();
+        Ok(Aftermath { acts: histories.len() as u64, figures, violations, ..Aftermath::default() })
+    }
+}
+
+impl Pumps {
+    fn orders(&self, pump: &DeviceName) -> Vec<PlantOrder> {
+        self.modbus.orders(pump).unwrap_or_else(|| self.grpc.orders(pump))
+    }
+
+    /// Waits until exactly these pumps are under remote control, or gives up. The checker names those that are not.
+    async fn wait_until_taken_are(&self, holds: &[Hold], is_meant: impl Fn(&Hold) -> bool) {
+        let is_taken = |hold: &Hold| self.orders(&hold.pump).last().is_some_and(|last| last.value.is_some());
+        let look = async || {
+            ensure!(holds.iter().all(|hold| is_taken(hold) == is_meant(hold)), "a pump lacks its order");
+            Ok(())
+        };
+        drop(until(WAIT_MAX, look).await);
     }
 }
 
@@ -123,19 +176,18 @@ async fn district_of_victim(injection: &FaultInjection<'_>) -> anyhow::Result<St
     until(RECOVERY_MAX, look).await
 }
 
-/// The first hold tells a pump that stands still to stay so.
-fn plan(district: &str) -> anyhow::Result<Vec<Hold>> {
+/// The first hold tells a pump that stands still to stay so. The name of each pump is `prefix` and a number.
+fn plan(prefix: &str) -> anyhow::Result<Vec<Hold>> {
     let mut cases =
         vec![(Some(0.0), None, Duration::ZERO), (Some(55.0), None, Duration::ZERO), (None, None, Duration::ZERO)];
     for (speed, delay) in [(70.0, Duration::ZERO), (90.0, SECOND_DELAY)] {
         cases.extend(Ending::ALL.map(|ending| (Some(speed), Some(ending), delay)));
     }
-    let run = wall_clock().as_millisecond();
     let mut holds = Vec::new();
     for (number, (speed, ending, delay)) in cases.into_iter().enumerate() {
-        let pump: DeviceName = format!("{district}/devices/pump-{run:x}-{number}").parse()?;
+        let pump: DeviceName = format!("{prefix}-{number}").parse()?;
         let service = format!("{pump}-control").parse()?;
-        holds.push(Hold { pump, service, speed, ending, delay });
+        holds.push(Hold { pump, properties: BTreeMap::new(), service, speed, ending, delay });
     }
     Ok(holds)
 }
@@ -147,38 +199,42 @@ async fn end(holder: &Holder<'_>, hold: &Hold, time: Instant, begin: Instant) ->
     Ok(Some(HoldEnd { ending, earliest: time - begin, latest: latest - begin }))
 }
 
-/// Returns from when on the gateway could reach a majority of the nodes.
 async fn disturb(
     injection: &FaultInjection<'_>,
     disturbance: Disturbance,
-    plants: &mut Plants,
-) -> anyhow::Result<Instant> {
-    let begin = Instant::now();
+    pumps: &mut Pumps,
+) -> anyhow::Result<Outage> {
+    let mut outage = Outage { reachable: Instant::now(), dead: None };
     match disturbance {
-        Disturbance::LeaderKilled => strike(injection, &Kill).await.map(|()| begin),
+        Disturbance::LeaderKilled => strike(injection, &Kill).await?,
         Disturbance::LeaderCutOff => {
             let partition = Partition(CutOff::Peers);
             let has_stage = partition.unable(injection.ctx.fleet)?.is_none();
             let fault: &dyn Fault = if has_stage { &partition } else { &Pause };
-            strike(injection, fault).await.map(|()| begin)
+            strike(injection, fault).await?;
         }
         Disturbance::GatewayCutOff => {
-            plants.cut_off(injection.drill.time).await;
-            Ok(Instant::now())
+            pumps.grpc.cut_off(injection.drill.time).await;
+            outage.reachable = Instant::now();
         }
         Disturbance::GatewayRestarted => {
-            plants.stop().await?;
-            sleep(injection.drill.time).await;
-            plants.start().await?;
-            Ok(Instant::now())
+            pumps.grpc.stop().await?;
+            pumps.modbus.kill().await?;
+            let killed = Instant::now();
+            sleep(injection.drill.time.max(WATCHDOG + WATCHDOG_MARGIN)).await;
+            outage.dead = Some(killed..Instant::now());
+            pumps.modbus.start()?;
+            pumps.grpc.start().await?;
+            outage.reachable = Instant::now();
         }
         Disturbance::AllKilled => {
             let struck = injection.ctx.fleet.nodes()?;
             strike(&FaultInjection { struck, ..*injection }, &Kill).await?;
             injection.ctx.health.wait_until_whole(RECOVERY_MAX).await?;
-            Ok(Instant::now())
+            outage.reachable = Instant::now();
         }
     }
+    Ok(outage)
 }
 
 /// Causes the fault of another drill, and undoes it.

@@ -1,4 +1,5 @@
 //! Takes pumps and lets them go, as operators, orders and external services do. Each call is repeated through faults.
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
@@ -29,6 +30,8 @@ const STEP_MAX: Duration = Duration::from_secs(3);
 /// What happens to one pump.
 pub(super) struct Hold {
     pub(super) pump: DeviceName,
+    /// Of the pump, beside the input of its service.
+    pub(super) properties: BTreeMap<String, Value>,
     /// Runs only if the ending is a service's.
     pub(super) service: DeviceName,
     /// `None`: nobody steers the pump.
@@ -70,8 +73,11 @@ impl<'a> Holder<'a> {
             ..Kind::default()
         };
         until(RECOVERY_MAX, async || Ok(client.put_kind(kind.clone()).await?)).await?;
-        let properties = || [(REQUIRED_INPUT.to_owned(), "gauge".into())].into();
-        let pump = |hold: &Hold| Device { properties: properties(), ..device(hold.pump.as_str(), PUMP) };
+        let pump = |hold: &Hold| {
+            let mut properties = hold.properties.clone();
+            properties.insert(REQUIRED_INPUT.to_owned(), "gauge".into());
+            Device { properties, ..device(hold.pump.as_str(), PUMP) }
+        };
         let pumps: Vec<_> = holds.iter().map(pump).collect();
         until(RECOVERY_MAX, async || Ok(client.register_all(pumps.clone()).await??)).await?;
         let config = client.config();
@@ -129,6 +135,17 @@ impl<'a> Holder<'a> {
         Ok(Instant::now())
     }
 
+    /// Waits until no release is pending, or gives up. A watchdog can hand a pump back long before its gateway confirms.
+    pub(super) async fn wait_until_confirmed(&self, holds: &[Hold], patience: Duration) {
+        let pumps: Vec<_> = holds.iter().map(|hold| hold.pump.clone()).collect();
+        let look = async || {
+            let twins = self.client.twins_named(&pumps, Duration::ZERO).await?;
+            ensure!(twins.iter().all(|twin| twin.releases.is_empty()), "a release is pending");
+            Ok(())
+        };
+        drop(until(patience, look).await);
+    }
+
     pub(super) async fn is_release_pending(&self, pump: &DeviceName) -> anyhow::Result<bool> {
         let read = until(RECOVERY_MAX, async || Ok(self.client.twin(pump, Duration::ZERO).await?)).await?;
         Ok(!read.twin.context("the answer has no twin")?.releases.is_empty())
@@ -140,7 +157,7 @@ impl<'a> Holder<'a> {
         try_join_all(retirements).await.map(drop)
     }
 
-    async fn retire_twin(&self, name: &DeviceName) -> anyhow::Result<()> {
+    pub(super) async fn retire_twin(&self, name: &DeviceName) -> anyhow::Result<()> {
         let retire = async || match self.client.retire(name).await {
             Err(error) if !error.is_not_found() => Err(error.into()),
             _ => Ok(()),

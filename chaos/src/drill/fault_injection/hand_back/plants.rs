@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, bail};
 use futures::future::try_join_all;
 use kvarter_api::v1::Value;
 use kvarter_api::{Client, ClientConfig, Confirmation, Deliveries, Delivery, DeviceName, Gateway, HandBackOptions};
@@ -93,22 +93,6 @@ impl Plants {
         let values = vec![(SPEED.to_owned(), LOCAL_SPEED.into())];
         gateway.report(pump, wall_clock().into(), values).await?.await?;
         Ok(())
-    }
-
-    /// Waits until the last order of each pump is a value if `is_taken`, or else a release.
-    pub(super) async fn wait_until(
-        &self,
-        patience: Duration,
-        pumps: Vec<&DeviceName>,
-        is_taken: bool,
-    ) -> anyhow::Result<()> {
-        let is_there =
-            |pump: &&DeviceName| self.orders(pump).last().is_some_and(|last| last.value.is_some() == is_taken);
-        let look = async || {
-            ensure!(pumps.iter().all(is_there), "a pump lacks its order");
-            Ok(())
-        };
-        until(patience, look).await
     }
 
     pub(super) fn orders(&self, pump: &DeviceName) -> Vec<PlantOrder> {
