@@ -68,7 +68,7 @@ class District:
         if self._model:
             await run_kvarter("import", *self._model, "--district", self.name)
         async with AsyncExitStack() as stack:
-            self._gateway = await stack.enter_async_context(Gateway(self._client, map(self._full, self._kinds)))
+            self._gateway = await stack.enter_async_context(Gateway(self._client, map(self._full, self._of_gateway())))
             self._feed = aiter(self._client.feed([self.name]))
             await anext(self._feed)
             await self._service_has_seen_all()
@@ -162,6 +162,10 @@ class District:
                 if state.cursor.index >= self._reported:
                     return
                 await asyncio.sleep(LOOK_PAUSE_S)
+
+    def _of_gateway(self) -> list[str]:
+        """The devices that report through gRPC."""
+        return list(self._kinds)
 
     def _full(self, name: str) -> str:
         return f"{self.name}/devices/{name}"

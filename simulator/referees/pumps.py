@@ -18,6 +18,7 @@ import json
 import logging
 import tempfile
 import warnings
+from argparse import ArgumentParser, Namespace
 from collections import defaultdict
 from contextlib import chdir
 from dataclasses import dataclass
@@ -233,7 +234,7 @@ async def let_take_turns(works: Works, district: District) -> None:
             await run_kvarter("twin", "set", twin, f"tank={name}", "startOrder=1")
 
 
-async def kvarter(works: Works, *, has_meters: bool, kills: bool) -> Score:
+async def kvarter(works: Works, *, has_meters: bool, kills: bool, district_type: type[District] = District) -> Score:
     async def counted() -> float:
         """The service takes prices to be of a MWh, and the tariffs are of a kWh."""
         return 1000 * referee.number((await district.twin("water-supply")).get("gainMoney", 0)) / works.days
@@ -243,7 +244,7 @@ async def kvarter(works: Works, *, has_meters: bool, kills: bool) -> Score:
     kinds |= {label["tariff"]: "electricity_price" for label in labels.values()}
     async with (
         Client.from_profile() as client,
-        District(client, "water_supply", kinds, labels=labels, model=["epanet", works.network.file]) as district,
+        district_type(client, "water_supply", kinds, labels=labels, model=["epanet", works.network.file]) as district,
     ):
         if works.network.takes_turns:
             await let_take_turns(works, district)
@@ -264,22 +265,27 @@ async def kvarter(works: Works, *, has_meters: bool, kills: bool) -> Score:
     return works.score
 
 
-def main() -> None:
-    parser = referee.parser(__doc__, kills="at the end of the dear hours, when the tanks are lowest")
+def with_options(parser: ArgumentParser) -> ArgumentParser:
     parser.add_argument("--days", type=int, choices=range(1, 181), metavar="1..180", default=7, help="(7)")
     parser.add_argument("--network", choices=NETWORKS, default="richmond", help="(richmond)")
     parser.add_argument("--noise", action="store_true", help="sensors with noise and drift")
     parser.add_argument("--no-meters", action="store_true", help="pumps have a rated flow instead of a flow meter")
-    options = parser.parse_args()
+    return parser
+
+
+def open_works(options: Namespace, folder: str, *, has_switches: bool = False) -> Works:
+    """EPANET makes its files in `folder`."""
     warnings.filterwarnings("ignore", "Not all curves were used")
     logging.getLogger("wntr").setLevel(logging.ERROR)
-    # EPANET makes its files where it is opened.
+    with chdir(folder):
+        return Works(NETWORKS[options.network], options.days, has_noise=options.noise, has_switches=has_switches)
+
+
+def main() -> None:
+    parser = referee.parser(__doc__, kills="at the end of the dear hours, when the tanks are lowest")
+    options = with_options(parser).parse_args()
     with tempfile.TemporaryDirectory() as folder:
-        with chdir(folder):
-            works = [
-                Works(NETWORKS[options.network], options.days, has_noise=options.noise, has_switches=has_switches)
-                for has_switches in (True, False, False)
-            ]
+        works = [open_works(options, folder, has_switches=has_switches) for has_switches in (True, False, False)]
         own = asyncio.run(kvarter(works[2], has_meters=not options.no_meters, kills=options.kill))
         referee.show(
             {"switches": [switches(works[0])], "tariff": [tariff(works[1])], "kvarter": [own]}, as_json=options.json
