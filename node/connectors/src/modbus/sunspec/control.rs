@@ -19,6 +19,7 @@ pub(super) struct Control {
     revert_time: Point,
     /// Whether it stays enabled, with another value, after the revert time.
     enable_after_revert: Option<Point>,
+    value_after_revert: Option<Point>,
 }
 
 /// What the value of a control is.
@@ -33,13 +34,14 @@ enum Form {
     Rates,
 }
 
-/// `WMaxLimPct`, `WMaxLimPctEna`, `WMaxLimPctRvrtTms`, `WMaxLimPctEnaRvrt`.
+/// `WMaxLimPct`, `WMaxLimPctEna`, `WMaxLimPctRvrtTms`, `WMaxLimPctEnaRvrt`, `WMaxLimPctRvrt`.
 const LIMIT_704: Control = Control {
     form: Form::Percent,
     value: scaled(704, 13, U16, 52),
     enable: plain(704, 12, U16),
     revert_time: plain(704, 16, U32),
     enable_after_revert: Some(plain(704, 15, U16)),
+    value_after_revert: Some(plain(704, 14, U16)),
 };
 /// `WMaxLimPct`, `WMaxLim_Ena`, `WMaxLimPct_RvrtTms`.
 const LIMIT_123: Control = Control {
@@ -48,14 +50,16 @@ const LIMIT_123: Control = Control {
     enable: plain(123, 7, U16),
     revert_time: plain(123, 5, U16),
     enable_after_revert: None,
+    value_after_revert: None,
 };
-/// `WSet`, `WSetEna`, `WSetRvrtTms`, `WSetEnaRvrt`.
+/// `WSet`, `WSetEna`, `WSetRvrtTms`, `WSetEnaRvrt`, `WSetRvrt`.
 const POWER_704: Control = Control {
     form: Form::Watts,
     value: scaled(704, 22, I32, 53),
     enable: plain(704, 20, U16),
     revert_time: plain(704, 29, U32),
     enable_after_revert: Some(plain(704, 28, U16)),
+    value_after_revert: Some(plain(704, 24, I32)),
 };
 /// `OutWRte`, `StorCtl_Mod`, `InOutWRte_RvrtTms`.
 const POWER_124: Control = Control {
@@ -64,12 +68,15 @@ const POWER_124: Control = Control {
     enable: plain(124, 3, U16),
     revert_time: plain(124, 13, U16),
     enable_after_revert: None,
+    value_after_revert: None,
 };
 /// `InWRte`, which follows `OutWRte`.
 const CHARGE_RATE: Point = scaled(124, 11, I16, 23);
 /// `WSetMod`, and its value for watts.
 const POWER_MODE: Point = plain(704, 21, U16);
 const IN_WATTS: f64 = 1.0;
+/// In percent.
+pub(super) const NO_LIMIT: f64 = 100.0;
 
 /// The controls of `powerLimit`, the preferred one first.
 pub(super) fn limits() -> Vec<Control> {
@@ -86,8 +93,10 @@ impl Control {
         poll.number(self.enable).is_some() && poll.write(self.value, 0.0).is_some()
     }
 
+    /// Whether its timer returns the device to its own control, and not to another fixed value.
     pub(super) fn reverts(self, poll: Poll<'_>) -> bool {
-        poll.number(self.revert_time).is_some()
+        let has = |point: Option<Point>| point.is_some_and(|point| poll.number(point).is_some());
+        has(Some(self.revert_time)) && (has(self.enable_after_revert) || !has(self.value_after_revert))
     }
 
     /// In percent or kW. `None`: it is not enabled, or demands no single value.
@@ -105,6 +114,12 @@ impl Control {
 
     /// `number` is in percent or kW. Gives only the settings until the device has them.
     pub(super) fn take(self, poll: Poll<'_>, number: f64, revert: Duration) -> Result<Vec<Write>, Refusal> {
+        if self.form == Form::Percent {
+            self.check_no_other_limit(poll, number, revert)?;
+            if number >= NO_LIMIT {
+                return Ok(self.release(poll));
+            }
+        }
         let write = |point, number| poll.write(point, number).ok_or_else(|| unfit(number));
         let mut writes = vec![write(self.revert_time, revert.as_secs_f64())?];
         let mode = (self.form == Form::Watts).then_some((POWER_MODE, IN_WATTS));
@@ -124,13 +139,25 @@ impl Control {
                 rates
             }
         };
-        if writes.iter().all(|setting| poll.registers.words(setting.block()).as_ref() == Some(&setting.words)) {
+        if writes.iter().all(|setting| poll.contains(setting)) {
             writes.extend([value, write(self.enable, self.enabled())?]);
         }
         Ok(writes)
     }
 
-    /// A limit of 100 % is no release: it still overrides the device's own control.
+    /// A limit with neither our value nor our revert time may be a grid operator's, and our timer would end it.
+    fn check_no_other_limit(self, poll: Poll<'_>, percent: f64, revert: Duration) -> Result<(), Refusal> {
+        let has = |point, number| poll.write(point, number).is_some_and(|write| poll.contains(&write));
+        let is_ours = has(self.revert_time, revert.as_secs_f64()) || has(self.value, percent);
+        match self.in_force(poll) {
+            Some(limit) if limit < NO_LIMIT && !is_ours => {
+                Err(format!("another controller limits the device to {limit:.0} %; it is steered once that has ended"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// An enabled limit of 100 % would still override the device's own control, such as its limit of exports.
     pub(super) fn release(self, poll: Poll<'_>) -> Vec<Write> {
         poll.write(self.enable, 0.0).into_iter().collect()
     }

@@ -108,7 +108,7 @@ impl Plant {
         if controls.is_empty() {
             return None;
         }
-        let none = if self.role == Role::Solar { 100.0 } else { 0.0 };
+        let none = if self.role == Role::Solar { control::NO_LIMIT } else { 0.0 };
         let in_force = controls.iter().filter_map(|control| control.in_force(poll)).reduce(f64::min);
         field(self.role.steered()?, Some(in_force.unwrap_or(none)))
     }

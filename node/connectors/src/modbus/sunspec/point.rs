@@ -212,6 +212,10 @@ impl Poll<'_> {
         Some(Write { first: self.block(point, point.r#type.count())?.first, words })
     }
 
+    pub(super) fn contains(self, write: &Write) -> bool {
+        self.registers.words(write.block()).as_ref() == Some(&write.words)
+    }
+
     fn factor(self, point: Point) -> Option<f64> {
         let Some(offset) = point.scale else { return Some(1.0) };
         let exponent = self.number(plain(point.model, offset, Type::I16))?;

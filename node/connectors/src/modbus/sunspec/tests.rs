@@ -268,6 +268,37 @@ fn a_limit_is_enabled_once_the_device_shows_its_revert_time_and_is_released_by_i
 }
 
 #[test]
+fn a_limit_of_100_percent_leaves_the_inverter_to_its_own_control() {
+    let mut device = inverter();
+    let writes = device.order(123, "solar", "powerLimit", 40.0);
+    device.write(123, &writes);
+    let writes = device.take("solar", "powerLimit", 100.0).unwrap();
+    assert_eq!(device.write(123, &writes), [(7, vec![0])]);
+    assert_eq!(device.report("solar")["powerLimit"], 100);
+}
+
+#[test]
+fn the_limit_of_another_controller_is_not_replaced() {
+    let mut device = inverter();
+    device.set(123, &[(3, 6_000), (7, 1)]);
+    for percent in [30.0, 100.0] {
+        let refusal = device.take("solar", "powerLimit", percent).unwrap_err();
+        assert!(refusal.starts_with("another controller limits the device to 60 %"), "{refusal}");
+    }
+    device.set(123, &[(3, 10_000)]);
+    assert_eq!(device.take("solar", "powerLimit", 30.0).unwrap().len(), 1, "100 % limits nothing");
+}
+
+#[test]
+fn a_timer_that_can_only_lead_to_another_fixed_value_is_no_revert_timeout() {
+    let mut device = container();
+    device.set(704, &[(24, 0), (25, 0), (28, 0xFFFF)]);
+    assert!(device.take("battery", "powerSetpoint", 5.0).unwrap_err().contains("no revert timeout"));
+    device.set(704, &[(24, 0x8000)]);
+    assert_eq!(device.order(704, "battery", "powerSetpoint", 5.0).len(), 4);
+}
+
+#[test]
 fn both_rates_of_a_battery_are_written_in_one_request() {
     let mut device = hybrid();
     let writes = device.order(124, "battery", "powerSetpoint", -1.234);
