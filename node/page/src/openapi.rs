@@ -1,4 +1,4 @@
-//! Describes the API's unary methods in OpenAPI 3.1, from their descriptors and comments. Pure.
+//! Describes the API's unary methods in OpenAPI 3.1, from their descriptors and comments, and the CSV files. Pure.
 //!
 //! The schemas are those of the JSON that a token gets; see `connect/json.rs`.
 
@@ -22,7 +22,32 @@ A response has all fields that are 0, false or empty. It lacks a field only if t
 are strings; requests may also have them as numbers. Descriptions write the name `pageToken` as `page_token`; requests \
 may have either. A request with an unknown field is refused. Later releases add fields and values of enums.
 
-`GET /twins.csv` and `GET /history.csv` are described in the manual. Streams need gRPC.";
+Streams need gRPC.";
+
+/// The parameters of the CSV files, which `node/export` reads, and what they mean.
+const OF_BOTH_FILES: &[(&str, &str)] = &[
+    ("district", "Only twins of this district."),
+    ("kind", "Only twins of this kind. Without it, only devices."),
+    ("search", "Only twins with these words in their name, title or labels."),
+    ("refers-to", "Only twins that refer to this one, `DISTRICT/DEVICE`."),
+    ("label", "Only twins with these labels, such as `street=Algade`."),
+    ("where", "Only twins with these values, such as `fillingLevel>0.5`."),
+    ("near", "Only twins in this circle, `LAT,LON,RADIUS_M`."),
+    ("box", "Only twins in this rectangle, `SOUTH,WEST,NORTH,EAST`."),
+    ("decimal-comma", "Semicolons, and decimal commas."),
+];
+const OF_TWINS: &[(&str, &str)] =
+    &[("limit", "At most so many twins."), ("stale", "An answer of at most this age, such as `2s`, from any replica.")];
+const OF_HISTORY: &[(&str, &str)] = &[
+    ("device", "One twin, `DISTRICT/DEVICE`, instead of a filter."),
+    ("attribute", "Default: all that the devices measure."),
+    ("since", "The begin: an age such as `7d`, a day or a time. Default: `1d`."),
+    ("until", "The end, in the same form. It is not included. Default: now."),
+    ("by", "`raw` (the default), `hour`, `day` or `month`."),
+    ("time-zone", "Such as `UTC`. Default: the town's."),
+    ("incomplete", "Accept a file although history has a gap."),
+];
+const FILES_TAG: &str = "Files";
 
 pub(crate) fn describe(pool: &DescriptorPool) -> Json {
     let mut tags = Vec::new();
@@ -46,6 +71,9 @@ pub(crate) fn describe(pool: &DescriptorPool) -> Json {
         let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
         paths.insert(path, json!({ "post": operation(method, &mut schemas) }));
     }
+    tags.push(json!({ "name": FILES_TAG, "description": "CSV. An empty cell is a missing value." }));
+    paths.insert("/twins.csv".to_owned(), csv_file("Twins", "A row for each twin.", OF_TWINS));
+    paths.insert("/history.csv".to_owned(), csv_file("History", "A row for each device and time.", OF_HISTORY));
     schemas.by_name.insert(ERROR.to_owned(), error());
     schemas
         .by_name
@@ -75,9 +103,34 @@ fn operation(method: &MethodDescriptor, schemas: &mut Schemas) -> Json {
         "requestBody": { "required": true, "content": request },
         "responses": {
             "200": { "description": "The response.", "content": response },
-            "default": { "description": "An error.", "content": content(reference(ERROR)) },
+            "default": error_response(),
         },
     })
+}
+
+fn csv_file(name: &str, rows: &str, own_parameters: &[(&str, &str)]) -> Json {
+    let parameter = |&(name, description): &(&str, &str)| {
+        let schema = match name {
+            "label" | "where" | "attribute" => json!({ "type": "array", "items": { "type": "string" } }),
+            "decimal-comma" | "incomplete" => json!({ "type": "boolean" }),
+            "limit" => json!({ "type": "integer", "minimum": 0 }),
+            _ => json!({ "type": "string" }),
+        };
+        json!({ "name": name, "in": "query", "description": description, "schema": schema })
+    };
+    let parameters: Vec<_> = OF_BOTH_FILES.iter().chain(own_parameters).map(parameter).collect();
+    let content = json!({ "text/csv": { "schema": { "type": "string" } } });
+    json!({ "get": {
+        "operationId": format!("{FILES_TAG}_{name}"),
+        "tags": [FILES_TAG],
+        "summary": name,
+        "parameters": parameters,
+        "responses": { "200": { "description": rows, "content": content }, "default": error_response() },
+    }})
+}
+
+fn error_response() -> Json {
+    json!({ "description": "An error.", "content": { "application/json": { "schema": reference(ERROR) } } })
 }
 
 fn error() -> Json {

@@ -37,7 +37,12 @@ impl Page {
     pub(crate) async fn answer_program(&self, request: Request<Body>, peer: IpAddr) -> Response {
         // A browser would answer the challenge `Basic` with a dialog, also in the page when its session has ended.
         let challenges: &[&'static str] = if is_csv(request.uri().path()) { &[BASIC, BEARER] } else { &[BEARER] };
+        let is_head = request.method() == Method::HEAD;
         let mut response = self.route(request, peer).await.into_response();
+        if is_head {
+            // With HTTP/2, hyper would send it.
+            *response.body_mut() = Body::empty();
+        }
         if response.status() == StatusCode::UNAUTHORIZED {
             for challenge in challenges {
                 response.headers_mut().append(WWW_AUTHENTICATE, HeaderValue::from_static(challenge));
@@ -55,8 +60,8 @@ impl Page {
             let requester = self.requester(&request.headers, peer)?;
             return self.api.call(&request, body, &requester).await;
         }
-        if request.method != Method::GET {
-            return Err(HttpError::only("GET"));
+        if request.method != Method::GET && request.method != Method::HEAD {
+            return Err(HttpError::only("GET, HEAD"));
         }
         if path == DESCRIPTION {
             // It needs no token: it says nothing about the town, and generators fetch it without one.

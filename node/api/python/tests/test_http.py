@@ -6,7 +6,12 @@ import os
 import ssl
 import subprocess
 import sys
+import urllib.error
 import urllib.request
+import uuid
+from collections.abc import Iterator
+from functools import partial
+from http import HTTPStatus
 from pathlib import Path
 from unittest import mock
 
@@ -15,6 +20,43 @@ from cluster import KVARTER, OnCluster
 GARAGE = "districts/centre/devices/garage-1"
 # Not the checks that take each request within the schema for valid, and each one outside of it for invalid.
 CHECKS = "not_a_server_error,content_type_conformance,response_schema_conformance,ignored_auth"
+
+LAMP = "districts/centre/devices/lamp-1"
+NUMBERS: list[object] = ["NaN", "-Infinity", 1e308]
+DURATIONS: list[object] = ["-1s", "0.000000001s", "315576000000s", "-315576000000s"]
+ODD_VALUES: dict[str, list[object]] = {
+    "number": NUMBERS,
+    "latitude": NUMBERS,
+    "integer": [str(-(2**63)), str(2**63 - 1)],
+    "timeout": DURATIONS,
+    "holdTime": DURATIONS,
+    "observeTime": ["0001-01-01T00:00:00Z", "9999-12-31T23:59:59.999999999Z"],
+    "priority": [-1, 99],
+    "waveSize": [2**32 - 1],
+}
+HOLD = {"priority": 0, "holdTime": "600s"}
+LEVEL = {"number": 50}
+COMMAND = {"action": "set_level", "arguments": [{"name": "level", "value": LEVEL}], "timeout": "60s", **HOLD}
+PLAN = {"kind": "luminaire", "parent": "districts/centre", "waveSize": 1, **COMMAND}
+PLACE = {"latitude": 56, "longitude": 10}
+READING = {"device": "garage-1", "attribute": "availableSpotNumber", "observeTime": "2025-12-01T08:00:00Z"}
+SCHEDULE = {"name": "centre/night", "kind": "luminaire", "hours": ["sunset..23:00"], "at": PLACE}
+WRITES: dict[str, object] = {
+    "TwinService/BatchRegisterDevices": {"devices": [{"name": LAMP + "0", "kind": "luminaire", "location": PLACE}]},
+    "TwinService/PatchDesired": {"name": LAMP, "set": [{"attribute": "dimmingLevel", "value": LEVEL}], **HOLD},
+    "CommandService/IssueCommand": {"device": LAMP, **COMMAND},
+    "OrderService/StartOrder": {"plan": PLAN, "requestId": "{id}"},
+    "ImportService/ImportReadings": {"parent": "districts/centre", "readings": [{**READING, "value": {"integer": 1}}]},
+    "ScheduleService/PutSchedule": {"schedule": {**SCHEDULE, "set": {"dimmingLevel": LEVEL}}},
+}
+
+
+def with_one_odd_value(message: object) -> Iterator[object]:
+    if isinstance(message, list):
+        yield from ([odd] for odd in with_one_odd_value(message[0]))
+    elif isinstance(message, dict):
+        for name, value in message.items():
+            yield from (message | {name: odd} for odd in ODD_VALUES.get(name) or with_one_odd_value(value))
 
 
 class Agency(OnCluster):
@@ -79,3 +121,26 @@ class Agency(OnCluster):
         # Both are about the speed of the machine.
         command += ["--suppress-health-check", "all", "--request-timeout", "60"]
         self.succeed(command)
+
+    def test_odd_values_in_changes_cause_no_server_error(self) -> None:
+        """Schemathesis guesses no names, so its changes would be refused before their values are read."""
+        self.admin("role", "grant", "operator", "client:agency")
+        self.admin("role", "grant", "engineer", "client:agency")
+        for method, message in WRITES.items():
+            self.eventually(partial(self.is_accepted, method, message))
+            for odd in with_one_odd_value(message):
+                self.assertNotEqual(self.post(method, odd), HTTPStatus.INTERNAL_SERVER_ERROR, (method, odd))
+
+    def is_accepted(self, method: str, message: object) -> bool:
+        return self.post(method, message) == HTTPStatus.OK
+
+    def post(self, method: str, message: object) -> int:
+        headers = {"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"}
+        body = json.dumps(message).replace("{id}", str(uuid.uuid4())).encode()
+        request = urllib.request.Request(f"{self.page}/kvarter.v1.{method}", body, headers)  # noqa: S310
+        try:
+            response = urllib.request.urlopen(request, context=self.tls)  # noqa: S310
+        except urllib.error.HTTPError as error:
+            response = error
+        with response:
+            return response.status

@@ -14,6 +14,7 @@ pub(crate) const DURATION: &str = "google.protobuf.Duration";
 /// The years 1 to 9999, and 10,000 years: JSON has no form for more.
 const TIMESTAMP_RANGE_S: (i64, i64) = (-62_135_596_800, 253_402_300_799);
 const DURATION_RANGE_S: (i64, i64) = (-315_576_000_000, 315_576_000_000);
+const NANOS_MAX: i32 = 999_999_999;
 
 /// Editors and shells of Windows put it before a text.
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
@@ -93,6 +94,9 @@ fn clamp_times(message: &mut DynamicMessage) {
     if let Some(Value::I64(seconds)) = message.get_field_by_name_mut("seconds") {
         *seconds = (*seconds).clamp(first_s, last_s);
     }
+    if let Some(Value::I32(nanos)) = message.get_field_by_name_mut("nanos") {
+        *nanos = (*nanos).clamp(-NANOS_MAX, NANOS_MAX);
+    }
 }
 
 fn clamp_times_in(value: &mut Value) {
@@ -101,5 +105,22 @@ fn clamp_times_in(value: &mut Value) {
         Value::List(values) => values.iter_mut().for_each(clamp_times_in),
         Value::Map(values) => values.values_mut().for_each(clamp_times_in),
         _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_api::v1::OrderPlan;
+    use prost_reflect::DescriptorPool;
+    use prost_reflect::prost_types::Duration;
+
+    use super::*;
+
+    #[test]
+    fn a_duration_with_more_than_a_second_of_nanoseconds_is_written() {
+        let pool = DescriptorPool::decode(kvarter_api::FILE_DESCRIPTOR_SET).unwrap();
+        let kind = pool.get_message_by_name("kvarter.v1.OrderPlan").unwrap();
+        let plan = OrderPlan { timeout: Some(Duration { seconds: 60, nanos: i32::MAX }), ..OrderPlan::default() };
+        assert_eq!(to_json(&kind, plan.encode_to_vec().into(), Zeros::Omitted), br#"{"timeout":"60.999999999s"}"#);
     }
 }

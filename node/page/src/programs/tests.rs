@@ -115,8 +115,8 @@ async fn every_error_is_json_with_a_fitting_status() {
         (post(READ, &expired), "{}", 401, "no token"),
         (post(READ, "Bearer kvt_guessed"), "not read", 401, "unknown"),
         (post(READ, TOKEN).header("origin", "https://elsewhere.example"), "{}", 403, "another site"),
-        (post("/kvarter.v1.TwinService/Guess", TOKEN), "{}", 404, "no such method"),
-        (post("/kvarter.v1.FeedService/Subscribe", TOKEN), "{}", 404, "needs gRPC"),
+        (post("/kvarter.v1.TwinService/Guess", TOKEN), "{}", 501, "no such method"),
+        (post("/kvarter.v1.FeedService/Subscribe", TOKEN), "{}", 501, "needs gRPC"),
         (get(WRITE), "", 405, "only POST"),
         (post("/twins.csv", TOKEN), "", 405, "only GET"),
         (post(READ, TOKEN), too_long.as_str(), 413, "4 MiB"),
@@ -144,6 +144,13 @@ async fn only_csv_files_make_a_browser_ask_for_a_password() {
         let challenges = response.headers().get_all(WWW_AUTHENTICATE).iter().map(|it| it.to_str().unwrap());
         assert_eq!(challenges.collect::<Vec<_>>(), expected);
     }
+}
+
+#[tokio::test]
+async fn a_program_may_ask_for_the_head_of_a_file() {
+    let response = send(&page_with(|_| {}), Request::head("/twins.csv").header("authorization", TOKEN), "").await;
+    assert_eq!(response.headers()["content-type"], "text/csv; charset=utf-8");
+    assert!(to_bytes(response.into_body(), usize::MAX).await.unwrap().is_empty());
 }
 
 #[tokio::test]
@@ -182,7 +189,8 @@ async fn a_file_that_is_not_fetched_delays_only_the_files_of_its_token() {
 #[tokio::test]
 async fn the_description_has_each_unary_method_and_all_that_they_refer_to() {
     let description = json_of(send(&page_with(|_| {}), Request::get(DESCRIPTION), "").await).await;
-    let paths = description["paths"].as_object().unwrap();
+    let mut paths = description["paths"].as_object().unwrap().clone();
+    assert!(["/twins.csv", "/history.csv"].iter().all(|file| paths.remove(*file).unwrap()["get"].is_object()));
     let ids: BTreeSet<_> = paths.values().map(|path| path["post"]["operationId"].as_str().unwrap()).collect();
     assert!(ids.len() == paths.len() && ids.contains("TwinService_ListTwins"), "{ids:?}");
     assert!(!ids.contains("FeedService_Subscribe") && !ids.contains("DeviceGateway_Connect"));

@@ -1,4 +1,6 @@
 //! A token over HTTPS has the rights and the audit entries that it has over gRPC, and gets the command line's CSV.
+use std::collections::BTreeSet;
+
 use reqwest::{Certificate, RequestBuilder};
 use serde_json::{Value as Json, json};
 
@@ -60,6 +62,17 @@ async fn check_file(fleet: &Fleet, program: &Program, address: &str, command: &s
     fleet.eventually(address, is_same).await;
 }
 
+/// The error for an unknown parameter lists those that a file has.
+async fn check_described_parameters(agency: &Agency, file: &str) {
+    let description: Json = serde_json::from_str(&agency.file("/openapi.json").await.1).unwrap();
+    let described = description["paths"][file]["get"]["parameters"].as_array().unwrap();
+    let described: BTreeSet<_> = described.iter().map(|parameter| parameter["name"].as_str().unwrap()).collect();
+    let error: Json = serde_json::from_str(&agency.file(&format!("{file}?unknown=1")).await.1).unwrap();
+    let (_, names) = error["message"].as_str().unwrap().split_once("there are ").unwrap();
+    let without_aliases: BTreeSet<_> = names.split(", ").filter(|name| !matches!(*name, "from" | "to")).collect();
+    assert_eq!(described, without_aliases);
+}
+
 async fn check_audit(fleet: &Fleet) {
     let is_recorded = async || {
         let output = fleet.program(&["audit", "--denied"]).output().await.unwrap();
@@ -102,6 +115,8 @@ async fn an_agency_reads_only_the_garages_as_json_and_as_the_csv_of_the_command_
     let command = "twin history --kind garage availableSpotNumber --from 2025-12-01 --to 2025-12-02 --by hour --csv";
     check_file(&fleet, &program, address, command, "centre/garage-1,2025-12-01 08:00:00,12.5,0,25,2,").await;
     assert_eq!(agency.file("/twins.csv?kind=garages").await.0, 400);
+    check_described_parameters(&agency, "/twins.csv").await;
+    check_described_parameters(&agency, "/history.csv").await;
 
     let stranger = Agency { token: "kvt_guessed".to_owned(), ..agency };
     assert_eq!(stranger.file("/twins.csv").await.0, 401);
