@@ -20,7 +20,7 @@ use std::cmp::Reverse;
 use std::collections::HashSet;
 
 use fnv::FnvHashMap;
-use kvarter_cluster::Timestamp;
+use kvarter_cluster::{ShardId, Timestamp};
 use kvarter_control::kinds::alarm::text;
 use prost::Message as _;
 
@@ -124,6 +124,12 @@ impl<'a> Scan<'a> {
         let twins = devices.into_iter().filter_map(|device| self.state.device(device));
         let text = text::NO_COMMANDS;
         self.conditions.extend(twins.map(|twin| Condition::of_twin("quarantined", "high", twin, text)));
+    }
+
+    /// Adds that no schedule of the shard works.
+    pub(crate) fn add_failing_scheduler(&mut self, shard: ShardId, failure: &str) {
+        let text = text::steps_fail(failure);
+        self.conditions.push(Condition::with_numbers("schedule_problem", "high", &shard.to_string(), &text));
     }
 
     /// Adds what is nearly full, if a district may have `records_max` records.

@@ -63,10 +63,12 @@ pub use kvarter_model::{
     ValueError, ValueType, YamlError, check_labels,
 };
 use kvarter_model::{catalog, kind};
+pub use operations::check_may_schedule;
 pub use priority::Priority;
 pub use read::Reader;
 pub use reading::{PART_BYTES_MAX, READING_BYTES, Reading, ReadingMark};
 pub use request::{ACCESS_VERSION, ORDERS_VERSION, PARTS_VERSION, VENDORS_VERSION};
+pub use scheduler::sensor_of;
 pub use shard::{ProposalEnd, ProposalOutcome};
 pub use state::{
     CommandState, ReportedValue, SERVICE_STATE_BYTES_MAX, ServiceRecord, ShardCounters, ShardState, Stream, TwinRef,

@@ -18,6 +18,7 @@ use kvarter_control::{AttributeKey, Value, ValueRef};
 use kvarter_model::parse_playbook;
 
 pub(crate) use self::playbook::read_playbook;
+pub use self::schedule::check_may_schedule;
 use crate::{Catalog, Kind, Priority, ShardState, TwinRef, message};
 
 /// Attributes that tell these kinds from those that a town has given the same names before.

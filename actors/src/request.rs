@@ -200,7 +200,7 @@ impl Request {
         };
         let first = |name: Option<&String>| name.map_or_else(String::new, |name| format!(", first `{name}`"));
         match self {
-            Self::RegisterDevices(message::RegisterDevices { devices }) => {
+            Self::RegisterDevices(message::RegisterDevices { devices, .. }) => {
                 let first = first(devices.first().map(|device| &device.name));
                 format!("the registration of {} devices{first}", devices.len())
             }

@@ -31,6 +31,7 @@ use crate::{Catalog, ShardState};
 pub(crate) use actor::SchedulerActor;
 pub(crate) use records::read;
 pub(crate) use selection::count;
+pub use watch::sensor_of;
 
 /// The inputs of a plan.
 #[derive(Clone, Copy)]

@@ -63,13 +63,21 @@ impl Restarts {
         self.in_a_row >= FAILURES_MAX
     }
 
+    /// Its last failure, from the begin of its quarantine until it has recovered.
+    pub(crate) fn lasting_failure(&self, now: Timestamp) -> Option<&str> {
+        (self.is_quarantined() && !self.has_recovered(now)).then_some(self.last_failure.as_str())
+    }
+
+    fn has_recovered(&self, now: Timestamp) -> bool {
+        now.0.saturating_sub(self.start_us) >= RECOVERED_AFTER_US
+    }
+
     pub(crate) fn on_start(&mut self, now: Timestamp) {
         self.start_us = now.0;
     }
 
     pub(crate) fn on_failure(&mut self, reason: &str, now: Timestamp, random: u64) {
-        let has_recovered = now.0.saturating_sub(self.start_us) >= RECOVERED_AFTER_US;
-        self.in_a_row = if has_recovered { 1 } else { self.in_a_row.saturating_add(1) };
+        self.in_a_row = if self.has_recovered(now) { 1 } else { self.in_a_row.saturating_add(1) };
         self.total += 1;
         reason.clone_into(&mut self.last_failure);
         let delay_us =
@@ -106,5 +114,17 @@ mod tests {
         assert_eq!(fail(40, 41), (ActorState::Quarantined, false));
         assert_eq!(fail(101, 102), (ActorState::Quarantined, false));
         assert_eq!(fail(162, 222), (ActorState::Restarting, true));
+    }
+
+    #[test]
+    fn a_failure_lasts_from_the_quarantine_until_the_actor_has_run_for_a_minute() {
+        let mut restarts = Restarts::default();
+        for _ in 0..FAILURES_MAX {
+            assert_eq!(restarts.lasting_failure(Timestamp(0)), None);
+            restarts.on_failure("a panic", Timestamp(0), 0);
+        }
+        restarts.on_start(Timestamp(QUARANTINE_US));
+        assert_eq!(restarts.lasting_failure(Timestamp(QUARANTINE_US + 1)), Some("a panic"));
+        assert_eq!(restarts.lasting_failure(Timestamp(QUARANTINE_US + RECOVERED_AFTER_US)), None);
     }
 }

@@ -143,7 +143,8 @@ fn value(name: &str, json: &serde_json::Value, kind: &Kind) -> Result<Value, (Mi
         return Err((Mistake::UnknownAttribute, format!("there is no attribute `{name}`; {}", settable(kind))));
     };
     if !is_settable(attribute) {
-        let what = if attribute.property { "a property" } else { "only reported" };
+        let property = "a property, which describes the device: change it with `kvarter twin set`";
+        let what = if attribute.property { property } else { "only reported" };
         return Err((Mistake::NotWritable, format!("`{name}` is {what}; {}", settable(kind))));
     }
     let wrong = || (Mistake::WrongValue, format!("`{name}` cannot be {json}: it is {}", expected(attribute)));

@@ -152,6 +152,9 @@ impl Inner {
         let mut scan = Scan::new(&view.state, &catalog, self.cluster.ports().clock.now());
         let devices = self.counters.quarantined.borrow().get(&handle.id()).cloned().unwrap_or_default();
         scan.add_quarantined(devices);
+        if let Some(failure) = self.counters.failing_schedulers.borrow().get(&handle.id()) {
+            scan.add_failing_scheduler(handle.id(), failure);
+        }
         scan.add_lack_of_room(&catalog, self.limits.district_devices_max);
         Reply::ConditionsRead(scan.finish(&read.active))
     }

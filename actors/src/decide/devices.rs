@@ -34,10 +34,25 @@ impl Decider<'_> {
         }
         let permitted = self.authorization(rights).check_registrations(&request.devices);
         let accepted = request.devices.iter().zip(&permitted).filter(|(_, permitted)| permitted.is_ok());
-        self.retire_discarded(accepted.map(|(device, _)| device));
+        let accepted = accepted.map(|(device, _)| device);
+        if request.create_only {
+            accepted.clone().try_for_each(|device| self.check_replaces_nothing(device))?;
+        }
+        self.retire_discarded(accepted);
         let outcomes =
             request.devices.iter().zip(permitted).map(|(device, permitted)| self.register_if(device, permitted));
         Ok(Reply::DevicesRegistered(message::DevicesRegistered { outcomes: outcomes.collect() }))
+    }
+
+    /// A repeated registration replaces nothing, and neither does one in the place of a closed record.
+    fn check_replaces_nothing(&self, device: &message::DeviceRegistration) -> Result<(), Failure> {
+        let Some(known) = self.scratch.device_named(&device.name) else { return Ok(()) };
+        let Some(kind) = self.catalog.kind(known.kind()) else { return Ok(()) };
+        let is_repeated = self.property_changes(kind, device, Some(known)).is_ok_and(|changes| changes.is_empty());
+        if is_repeated || setting::is_closed(kind, known) {
+            return Ok(());
+        }
+        Err(Failure::new(FailureReason::Conflict, format!("`{}` exists: choose another name", device.name)))
     }
 
     fn register_if(

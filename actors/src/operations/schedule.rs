@@ -40,7 +40,7 @@ pub(super) fn check_rights(write: &RecordWrite<'_>, rights: &Rights, state: &Sha
     let stored = write.stored(DOCUMENT.key.name).and_then(Value::text).and_then(|text| Document::parse(text).ok());
     let written = Document::parse(write.text(DOCUMENT.key.name)).ok();
     for document in stored.iter().chain(&written) {
-        check_may_steer(rights, district_of_short(write.name), document)?;
+        check_may_schedule(rights, district_of_short(write.name), document)?;
     }
     // Stopping a schedule tells nothing about its sensors.
     let is_started = write.text(STATUS.key.name) == Status::Active.name();
@@ -50,11 +50,12 @@ pub(super) fn check_rights(write: &RecordWrite<'_>, rights: &Rights, state: &Sha
     sensors.try_for_each(|(sensor, _)| check_may_read(rights, &resolve(&sensor, write.name), state))
 }
 
-/// Devices may be registered or labelled later, so all possible ones count.
-fn check_may_steer(rights: &Rights, district: &str, document: &Document) -> Result<(), String> {
+/// Whether `rights` allow steering through a schedule of `district`. Devices may be registered or labelled later, so all
+/// possible ones count.
+pub fn check_may_schedule(rights: &Rights, district: &str, document: &Document) -> Result<(), String> {
     let districts = if district == CITY { Vec::new() } else { vec![district.to_owned()] };
     let scope = Scope { districts, kinds: vec![document.kind.clone()], labels: document.labels.clone() };
-    if rights.allows_throughout(Permission::Steer, &scope) {
+    if rights.without_vendor().allows_throughout(Permission::Steer, &scope) {
         return Ok(());
     }
     Err(format!(

@@ -14,7 +14,7 @@ pub(crate) fn device(name: &str, kind: &str) -> message::DeviceRegistration {
 }
 
 pub(crate) fn register(devices: impl IntoIterator<Item = message::DeviceRegistration>) -> Request {
-    Request::RegisterDevices(message::RegisterDevices { devices: devices.into_iter().collect() })
+    Request::RegisterDevices(message::RegisterDevices { devices: devices.into_iter().collect(), create_only: false })
 }
 
 pub(crate) fn retire(name: &str) -> Request {

@@ -87,7 +87,7 @@ impl Watch {
             Ok(condition) => condition,
             Err(cause) => return Some(Err(cause)),
         };
-        let sensor = sensor(twin, kind);
+        let sensor = sensor_of(twin, kind);
         let outcome = condition.step(before, &sensor, ctx.now);
         let was_trusted = self.stored.is_some_and(|state| state.is_trusted);
         let may_reconnect = was_trusted && ctx.now.since(ctx.started) < RECONNECT_MAX;
@@ -114,7 +114,8 @@ impl ConditionState {
     }
 }
 
-fn sensor<'a>(twin: &'a message::Twin, kind: &'a Kind) -> Sensor<'a> {
+/// A twin as the conditions of schedules see it.
+pub fn sensor_of<'a>(twin: &'a message::Twin, kind: &'a Kind) -> Sensor<'a> {
     let mut sensor = Sensor { name: &twin.name, kind, reported: BTreeMap::new(), stated: BTreeMap::new() };
     for reported in &twin.reported {
         let Some((number, value)) = numbered(reported.attribute, reported.value.as_ref()) else { continue };

@@ -28,6 +28,8 @@ pub(crate) struct NodeCounters {
     pub(crate) service_times: Mutex<BTreeMap<&'static str, Duration>>,
     /// Devices that are quarantined now.
     pub(crate) quarantined: watch::Sender<BTreeMap<ShardId, BTreeSet<DeviceNumber>>>,
+    /// The last failure of each scheduler that keeps failing.
+    pub(crate) failing_schedulers: watch::Sender<BTreeMap<ShardId, String>>,
 }
 
 impl NodeCounters {

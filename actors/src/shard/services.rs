@@ -70,6 +70,17 @@ impl Services {
                 Err(error) => slot.restarts.on_failure(&error.to_string(), now, self.ctx.random()),
             }
         }
+        let scheduler = self.slots.iter().find(|slot| matches!(slot.job, Job::Scheduler));
+        self.note_scheduler(scheduler.and_then(|slot| slot.restarts.lasting_failure(now)));
+    }
+
+    /// For its alarm. The scheduler has no twin that could report a failure.
+    fn note_scheduler(&self, failure: Option<&str>) {
+        let shard = self.ctx.handle.id();
+        self.ctx.city.counters.failing_schedulers.send_modify(|failing| {
+            failing.remove(&shard);
+            failing.extend(failure.map(|failure| (shard, failure.to_owned())));
+        });
     }
 
     pub(crate) fn ended(&mut self, actor: ActorId, reason: &str) {
@@ -83,6 +94,7 @@ impl Services {
     /// Kills all actors. The next leader's actors repeat work that was not stored.
     pub(crate) fn kill(&mut self) {
         self.slots.iter_mut().filter_map(|slot| slot.actor.take()).for_each(|actor| actor.kill());
+        self.note_scheduler(None);
     }
 
     /// Adds these actors and their children to the shard's `status`, and answers with it.

@@ -127,7 +127,7 @@ async fn connect(ctx: &Context, city: &City, number: usize) -> Option<ShardId> {
         location: Some(message::Point { latitude_e7: 561_567_000, longitude_e7: 102_108_000 }),
         ..Default::default()
     });
-    let register = message::RegisterDevices { devices: devices.collect() };
+    let register = message::RegisterDevices { devices: devices.collect(), create_only: false };
     match call(city, shard, Request::RegisterDevices(register)).await {
         Ok(Reply::DevicesRegistered(registered)) if registered.outcomes.iter().all(|one| one.outcome < 3) => {}
         _ => return None,

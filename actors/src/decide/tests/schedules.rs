@@ -52,6 +52,21 @@ fn a_schedule_that_cannot_work_is_refused_however_it_is_written() {
 }
 
 #[test]
+fn creating_a_schedule_can_be_repeated_and_replaces_only_a_removed_one() {
+    let mut shard = Shard::new();
+    let admin = [binding("admin", None, None)];
+    let create = |document: &str| {
+        let devices = vec![schedule(RECORD, document)];
+        Request::RegisterDevices(message::RegisterDevices { devices, create_only: true })
+    };
+    assert_eq!(shard.error_as(&admin, create(PUMPS)), "");
+    assert_eq!(shard.error_as(&admin, create(PUMPS)), "");
+    assert!(shard.error_as(&admin, create(LAMPS)).contains("choose another name"));
+    shard.ask(Request::PatchDesired(writing("status", "removed")));
+    assert_eq!(shard.error_as(&admin, create(LAMPS)), "");
+}
+
+#[test]
 fn an_operator_keeps_the_schedules_of_her_district_and_no_others() {
     let mut shard = Shard::new();
     let operator = [in_quay("operator", None, None)];

@@ -16,7 +16,7 @@ impl Client {
     /// Stores a schedule, or replaces the one of its name.
     pub async fn put_schedule(&self, schedule: Schedule) -> Result<PutScheduleResponse, ApiError> {
         let district = district_of_short(&schedule.name).to_owned();
-        self.call(Some(&district), PutScheduleRequest { schedule: Some(schedule) }).await
+        self.call(Some(&district), PutScheduleRequest { schedule: Some(schedule), create_only: false }).await
     }
 
     /// Checks a schedule and lists its times. Changes nothing. What is wrong with it is in `errors` of the preview.

@@ -7,8 +7,8 @@ use jiff::Zoned;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{
-    Comparison, Schedule, ScheduleCondition, ScheduleDay, ScheduleFinding, SchedulePreview, ScheduleState,
-    ScheduleSwitching, StoredSchedule, Value,
+    Comparison, Schedule, ScheduleCondition, ScheduleDay, ScheduleFinding, ScheduleFindingCode, SchedulePreview,
+    ScheduleState, ScheduleSwitching, StoredSchedule, Value,
 };
 use kvarter_conventions::duration_text;
 use kvarter_import::value;
@@ -118,9 +118,11 @@ fn state(stored: &StoredSchedule) -> &'static str {
 
 fn devices(schedule: &Schedule, preview: &SchedulePreview) -> String {
     let named = &preview.devices[..preview.devices.len().min(NAMED_DEVICES)];
+    let is_partial = preview.warnings.iter().any(|warning| warning.code() == ScheduleFindingCode::ManyDevices);
     let now = match (preview.device_count as usize).saturating_sub(named.len()) {
         _ if named.is_empty() => "none".to_owned(),
         0 => named.join(", "),
+        more if is_partial => format!("{} and over {more} more", named.join(", ")),
         more => format!("{} and {more} more", named.join(", ")),
     };
     if !schedule.devices.is_empty() {

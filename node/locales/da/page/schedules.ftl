@@ -145,3 +145,5 @@ page-schedules-finding-NO_DEVICE_YET = Ingen enhed passer endnu.
 page-schedules-finding-CANNOT_HAND_BACK = Gatewayen for { $count } af enhederne kan ikke give dem tilbage, så de beholder deres sidste værdi. Se { $subject }.
 page-schedules-finding-SAFE_STATE = Når tidsplanen er slået fra, går »{ $attribute }« til sin sikre indstilling, { $value }.
 page-schedules-finding-SENSOR_UNTRUSTED = { $subject } har ingen pålidelig måling af »{ $attribute }« nu. Enhederne gives tilbage, indtil den har en.
+page-schedules-finding-MANY_DEVICES = Den styrer mere end { $count } enheder. Kun så mange er talt med og kontrolleret her.
+page-schedules-finding-MANY_SCHEDULES = Der er for mange tidsplaner til at sammenligne den med dem alle. En enhed viser, hvilken der styrer den.

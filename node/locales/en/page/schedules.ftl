@@ -153,3 +153,5 @@ page-schedules-finding-NO_DEVICE_YET = No device matches yet.
 page-schedules-finding-CANNOT_HAND_BACK = The gateway of { $count } of these devices cannot hand them back, so they keep their last value. See { $subject }.
 page-schedules-finding-SAFE_STATE = While the schedule is off, “{ $attribute }” goes to its safe setting, { $value }.
 page-schedules-finding-SENSOR_UNTRUSTED = { $subject } has no trusted reading of “{ $attribute }” now. The devices are handed back until it has one.
+page-schedules-finding-MANY_DEVICES = It steers more than { $count } devices. Only so many are counted and checked here.
+page-schedules-finding-MANY_SCHEDULES = There are too many schedules to compare it with all of them. A device shows which one steers it.

@@ -41,7 +41,11 @@ impl ScheduleService for Schedules {
         request: Request<PutScheduleRequest>,
     ) -> Result<Response<PutScheduleResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
-        let schedule = request.schedule.ok_or_else(|| status::invalid("schedule", "it is required"))?;
+        let PutScheduleRequest { schedule, create_only } = request;
+        let mut schedule = schedule.ok_or_else(|| status::invalid("schedule", "it is required"))?;
+        if create_only {
+            schedule.paused = Some(schedule.paused());
+        }
         let mut check = Check::of(&caller, schedule).await?;
         check.require_rights(&caller);
         if let Some(error) = check.errors.first() {
@@ -49,7 +53,7 @@ impl ScheduleService for Schedules {
         }
         let warnings = warnings::of(&caller, &check).await?;
         let status = record::status_of(check.is_paused);
-        let changed = record::write(&caller, &check.name, status, Some(&check.document)).await?;
+        let changed = record::write(&caller, &check.name, status, Some(&check.document), create_only).await?;
         let device_count = finding::count(check.devices.len());
         Ok(Response::new(PutScheduleResponse { schedule: Some(check.to_public()), warnings, device_count, changed }))
     }
@@ -122,7 +126,7 @@ impl ScheduleService for Schedules {
     ) -> Result<Response<PauseScheduleResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
         let stored = ScheduleRecord::required(&caller, &request.name).await?;
-        record::write(&caller, &stored.name, record::status_of(request.paused), None).await?;
+        record::write(&caller, &stored.name, record::status_of(request.paused), None, false).await?;
         Ok(Response::new(PauseScheduleResponse {}))
     }
 
@@ -132,7 +136,7 @@ impl ScheduleService for Schedules {
     ) -> Result<Response<RemoveScheduleResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
         let stored = ScheduleRecord::required(&caller, &request.name).await?;
-        record::write(&caller, &stored.name, RecordStatus::Removed, None).await?;
+        record::write(&caller, &stored.name, RecordStatus::Removed, None, false).await?;
         Ok(Response::new(RemoveScheduleResponse {}))
     }
 }

@@ -62,4 +62,9 @@ async fn an_operator_of_a_district_is_told_what_cannot_work_and_what_would_outra
             Code::SensorUntrusted
         ]
     );
+
+    // With the first lamp, there is one more than a preview checks.
+    register(fleet.client(), (0..1_000).map(|number| device(&format!("quay/lamp-{number}"), "luminaire", "a"))).await;
+    let labelled = Schedule { labels: [("vendor".to_owned(), "a".to_owned())].into(), ..night(&[]) };
+    assert_eq!(findings(&anna.client, labelled).await.last(), Some(&Code::ManyDevices));
 }

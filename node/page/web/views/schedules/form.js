@@ -1,5 +1,5 @@
 // Makes or changes a schedule. The cluster checks the draft while it is typed, and the week beside the form shows its times.
-import { change, read } from "../../api.js";
+import { CallError, change } from "../../api.js";
 import { isCityAwaited } from "../../city.js";
 import { ScheduleLink } from "../../holders.js";
 import { Heading, ReadStatus, useRead, useWork } from "../../parts.js";
@@ -79,14 +79,18 @@ function Form({ initial, heading, notice }) {
   }, [refusals]);
 
   const submit = submitting(async () => {
-    // The shown preview may be that of an earlier draft, or older than a colleague's schedule of this name.
-    const checked = /** @type {Preview} */ (await read("ScheduleService/PreviewSchedule", { schedule }));
-    if (mistakesOf(draft).length > 0 || checked.errors || (checked.exists && !draft.name)) {
+    const refuse = () => {
       setRefusals(refusals + 1);
       again();
-      return;
+    };
+    if (mistakesOf(draft).length > 0) return refuse();
+    try {
+      await change("ScheduleService/PutSchedule", { schedule, createOnly: !draft.name });
+    } catch (failure) {
+      // A new preview shows these at their fields.
+      if (failure instanceof CallError && ["INVALID", "VERSION_CONFLICT"].includes(failure.reason)) return refuse();
+      throw failure;
     }
-    await change("ScheduleService/PutSchedule", { schedule });
     go(`/schedules/${schedule.name}`);
   });
   /** @type {import("./draft.js").SectionProps} */

@@ -26,7 +26,8 @@ impl Shard {
         let kind = "traffic_flow_sensor".to_owned();
         let device = |name| message::DeviceRegistration { name, kind: kind.clone(), ..Default::default() };
         let devices = names.into_iter().map(device).collect();
-        self.answer(Request::RegisterDevices(message::RegisterDevices { devices })).expect("registered");
+        self.answer(Request::RegisterDevices(message::RegisterDevices { devices, create_only: false }))
+            .expect("registered");
     }
 
     pub(crate) fn answer(&mut self, request: Request) -> Result<Reply, Failure> {

@@ -99,8 +99,13 @@ impl Records {
             properties: attributes(checkpoint).collect(),
             ..Default::default()
         };
-        let registered =
-            ask::ask(&self.0, shard, message::RegisterDevices { devices: vec![record] }, own_context()).await?;
+        let registered = ask::ask(
+            &self.0,
+            shard,
+            message::RegisterDevices { devices: vec![record], create_only: false },
+            own_context(),
+        )
+        .await?;
         let outcome = registered.outcomes.first().ok_or_else(|| ask::unexpected(shard))?;
         if !outcome.error.is_empty() {
             return Err(status::limit(format!("the order cannot be stored: {}", outcome.error)));

@@ -1,7 +1,6 @@
 //! Completes a schedule with its kind, country and place, and finds why it cannot work.
 
-use kvarter_access::{Permission, Scope};
-use kvarter_actors::{CITY, TimeZone, message};
+use kvarter_actors::{CITY, TimeZone, check_may_schedule, message};
 use kvarter_api::v1::{self, ScheduleFinding, ScheduleFindingCode as Code};
 use kvarter_control::Time;
 use kvarter_conventions::{Country, DistrictName, Point, district_of_short};
@@ -24,7 +23,9 @@ pub(super) struct Check {
     /// A schedule of this name is stored.
     pub(super) exists: bool,
     pub(super) errors: Vec<ScheduleFinding>,
+    /// The first ones that it selects.
     pub(super) devices: Vec<message::Twin>,
+    pub(super) has_more_devices: bool,
     pub(super) conditions: Conditions,
     /// Also if the schedule does not use the sun.
     pub(super) place: Option<Place>,
@@ -55,6 +56,8 @@ impl Check {
         check.is_paused = paused.unwrap_or(check.is_paused);
         if has_district {
             check.devices = devices::select(caller, &district, &mut check.document, &mut check.errors).await?;
+            check.has_more_devices = check.devices.len() > devices::CHECKED_MAX;
+            check.devices.truncate(devices::CHECKED_MAX);
             check.conditions = conditions::check(caller, &district, &check.document, &mut check.errors).await?;
         }
         check.place = check.find_place(caller, if has_district { &district } else { CITY }).await?;
@@ -72,14 +75,9 @@ impl Check {
     /// Adds an error if the caller may not write it. Its shard decides, and also knows the stored schedule.
     pub(super) fn require_rights(&mut self, caller: &Caller) {
         let (Ok(record), Some(schedule)) = (record_of(&self.name), &self.schedule) else { return };
-        let districts = if record.district() == CITY { Vec::new() } else { vec![record.district().to_owned()] };
-        let scope = Scope { districts, kinds: vec![self.document.kind.clone()], labels: self.document.labels.clone() };
         let registration = record::registration(&record, record::status_of(self.is_paused), Some(&schedule.document));
-        let lack = if caller.rights().without_vendor().allows_throughout(Permission::Steer, &scope) {
-            caller.check_may_register(&registration).err().map(|failure| failure.message)
-        } else {
-            Some(format!("this schedule needs the role operator or admin, with a scope that contains `{scope}`"))
-        };
+        let lack = check_may_schedule(caller.rights(), record.district(), &schedule.document).err();
+        let lack = lack.or_else(|| caller.check_may_register(&registration).err().map(|failure| failure.message));
         self.errors.extend(lack.map(|message| finding(Code::NotAllowed, "name", &self.name, &message)));
     }
 

@@ -1,17 +1,16 @@
 //! Checks the conditions of a schedule against their sensors.
 
-use kvarter_actors::{Attribute, AttributeNumber, Kind, message};
+use kvarter_actors::{Attribute, sensor_of};
 use kvarter_api::v1::{Comparison, ScheduleCondition, ScheduleFinding, ScheduleFindingCode as Code};
-use kvarter_control::{Quality, Reported, Time, ValueRef, resolve};
+use kvarter_control::resolve;
 use kvarter_records::conversion::schedule::{condition_to_public, stop_limit};
-use kvarter_schedule::condition::{Condition, Latch, Sensor};
+use kvarter_schedule::condition::{Condition, Latch};
 use kvarter_schedule::{CONDITIONS_MAX, Document};
 use tonic::Status;
 
 use super::devices;
 use super::finding::finding;
 use crate::api::caller::Caller;
-use crate::api::conversion::named;
 
 #[derive(Default)]
 pub(super) struct Conditions {
@@ -58,7 +57,7 @@ pub(super) async fn check(
             errors.push(about_attribute(error));
             continue;
         }
-        if let Err(fault) = condition.step(Latch::default(), &readings(twin, kind), super::now(caller)) {
+        if let Err(fault) = condition.step(Latch::default(), &sensor_of(twin, kind), super::now(caller)) {
             let message = format!("{fault}; until it can be trusted, the devices are handed back");
             conditions.warnings.push(about_attribute(finding(Code::SensorUntrusted, &field, &name, &message)));
         }
@@ -89,26 +88,6 @@ fn out_of_reach(condition: &ScheduleCondition, attribute: &Attribute, field: &st
         _ => format!("it would stop {cause}: the hysteresis is the distance from the limit at which it stops"),
     };
     Some(ScheduleFinding { value: Some(value.into()), ..finding(code, field, &condition.sensor, &message) })
-}
-
-fn readings<'a>(twin: &'a message::Twin, kind: &'a Kind) -> Sensor<'a> {
-    use kvarter_api::v1::Quality as Stored;
-    let reported = twin.reported.iter().filter_map(|reported| {
-        let quality = match named::<Stored>(reported.quality) {
-            Stored::Uncertain => Quality::Uncertain,
-            Stored::OutOfRange => Quality::OutOfRange,
-            // The sensor applies its own limit of age.
-            Stored::Unspecified | Stored::Good | Stored::Stale => Quality::Good,
-        };
-        let value = ValueRef::from_message(reported.value.as_ref()?)?;
-        let number = AttributeNumber::from_message(reported.attribute)?;
-        Some((number, Reported { value, observed: Time(reported.observed_us), quality }))
-    });
-    // Only whether a value is there matters here, and not which one is in force.
-    let stated = twin.desired.iter().filter_map(|wish| {
-        Some((AttributeNumber::from_message(wish.attribute)?, ValueRef::from_message(wish.value.as_ref()?)?))
-    });
-    Sensor { name: &twin.name, kind, reported: reported.collect(), stated: stated.collect() }
 }
 
 #[cfg(test)]

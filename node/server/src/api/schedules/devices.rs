@@ -2,18 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use kvarter_actors::{CITY, Catalog, Class, message};
+use kvarter_actors::{CITY, Catalog, Class, Kind, message};
 use kvarter_api::v1::{ScheduleFinding, ScheduleFindingCode as Code, TwinFilter};
 use kvarter_conventions::{DeviceName, DistrictName};
 use kvarter_schedule::Document;
 use tonic::Status;
 
-use super::finding::{finding, of_error};
+use super::finding::{self, finding, of_error};
 use crate::api::caller::Caller;
 use crate::api::twins::batch;
 use crate::api::twins::list::{self, Selection};
 
-/// Fills in an empty `kind`. `district` is that of the schedule, and exists.
+/// Devices that are counted, and checked for warnings.
+pub(super) const CHECKED_MAX: usize = 1_000;
+
+/// Ends at one more than [`CHECKED_MAX`]. Fills in an empty `kind`. `district` is that of the schedule, and exists.
 pub(super) async fn select(
     caller: &Caller,
     district: &str,
@@ -30,14 +33,28 @@ pub(super) async fn select(
     }
     let catalog = caller.catalog();
     let parent = if district == CITY { "-" } else { district };
+    let filter = TwinFilter { labels: document.labels.clone(), ..TwinFilter::default() };
     if is_of_devices(&document.kind, &catalog) {
-        return all(caller, parent, &document.kind, &document.labels).await;
+        return first(caller, parent, &document.kind, &filter, CHECKED_MAX + 1).await;
     }
     if !document.kind.is_empty() || document.labels.is_empty() {
         return Ok(Vec::new());
     }
-    let twins = all(caller, parent, "", &document.labels).await?;
-    Ok(labelled(twins, document, &catalog, errors))
+    // A label such as a street is on many kinds. Those that have the attributes of `set` count first.
+    let fits = |kind: &Kind| {
+        let has_attributes = document.set.keys().all(|attribute| kind.attribute_named(attribute).is_some());
+        kind.class == Class::Device && !document.set.is_empty() && has_attributes
+    };
+    let kinds: Vec<_> = catalog.kinds().filter(|kind| fits(kind)).collect();
+    let mut twins = Vec::new();
+    for kind in kinds {
+        twins.extend(first(caller, parent, &kind.name, &filter, CHECKED_MAX + 1).await?);
+    }
+    if twins.is_empty() {
+        twins = first(caller, parent, "", &filter, CHECKED_MAX + 1).await?;
+        twins.retain(|twin| is_of_devices(&twin.kind, &catalog));
+    }
+    Ok(of_one_kind(twins, document, errors))
 }
 
 /// Those that exist of the twins `{district}/{device}`.
@@ -46,22 +63,22 @@ pub(super) async fn read(caller: &Caller, names: &[String]) -> Result<BTreeMap<S
     Ok(batch::read(caller, &names, None).await?.0)
 }
 
-/// The twins of `district`, or of all for `-`, without what they have reported. An empty `kind` is any.
-pub(super) async fn all(
+/// The first `count` twins of `district`, or of all for `-`. An empty `kind` is any.
+pub(super) async fn first(
     caller: &Caller,
     district: &str,
     kind: &str,
-    labels: &BTreeMap<String, String>,
+    filter: &TwinFilter,
+    count: usize,
 ) -> Result<Vec<message::Twin>, Status> {
     let parent = DistrictName::in_full(district);
-    let filter = TwinFilter { labels: labels.clone(), ..TwinFilter::default() };
-    let selection = Selection::from_public(&parent, kind.to_owned(), Some(filter), None, &caller.catalog())?;
+    let selection = Selection::from_public(&parent, kind.to_owned(), Some(filter.clone()), None, &caller.catalog())?;
     let mut twins = Vec::new();
     let mut page_token = String::new();
     loop {
-        let page = list::page(caller, &selection, &page_token, list::PAGE_SIZE_MAX).await?;
-        twins.extend(page.twins.into_iter().map(|twin| message::Twin { reported: Vec::new(), ..twin }));
-        if page.next_page_token.is_empty() {
+        let page = list::page(caller, &selection, &page_token, finding::count(count - twins.len())).await?;
+        twins.extend(page.twins);
+        if page.next_page_token.is_empty() || twins.len() >= count {
             return Ok(twins);
         }
         page_token = page.next_page_token;
@@ -102,21 +119,12 @@ fn named(
     devices
 }
 
-/// A label such as a street is on many kinds. Those that have the attributes of `set` count first.
-fn labelled(
+/// Gives the document the kind of the first twin.
+fn of_one_kind(
     mut twins: Vec<message::Twin>,
     document: &mut Document,
-    catalog: &Catalog,
     errors: &mut Vec<ScheduleFinding>,
 ) -> Vec<message::Twin> {
-    let has_attributes = |twin: &message::Twin| {
-        let kind = catalog.kind(&twin.kind);
-        kind.is_some_and(|kind| document.set.keys().all(|attribute| kind.attribute_named(attribute).is_some()))
-    };
-    twins.retain(|twin| is_of_devices(&twin.kind, catalog));
-    if twins.iter().any(has_attributes) {
-        twins.retain(has_attributes);
-    }
     document.kind = twins.first().map(|first| first.kind.clone()).unwrap_or_default();
     if let Some(other) = twins.iter().find(|twin| twin.kind != document.kind) {
         let kinds = format!("the kinds `{}` and `{}`", document.kind, other.kind);

@@ -91,6 +91,17 @@ pub(super) fn kind(caller: &Caller) -> Result<String, Status> {
     }
 }
 
+/// Passes the records that are neither paused nor removed.
+pub(super) fn in_use() -> v1::TwinFilter {
+    let (attribute, active) = STATUS.with(RecordStatus::Active);
+    let condition = v1::AttributeCondition {
+        attribute: attribute.to_owned(),
+        comparison: v1::Comparison::Equal.into(),
+        value: Some(conversion::value::to_public(active.to_message())),
+    };
+    v1::TwinFilter { r#where: vec![condition], ..v1::TwinFilter::default() }
+}
+
 pub(super) fn status_of(is_paused: bool) -> RecordStatus {
     if is_paused { RecordStatus::Paused } else { RecordStatus::Active }
 }
@@ -117,12 +128,13 @@ pub(super) async fn write(
     name: &str,
     status: RecordStatus,
     document: Option<&Document>,
+    create_only: bool,
 ) -> Result<bool, Status> {
     let record = record_of(name).map_err(|error| status::invalid(error.field, error.message))?;
     let registration = registration(&record, status, document);
     caller.check_may_register(&registration).map_err(|failure| status::of_failure(&failure))?;
     let shard = caller.assign_district(record.district()).await.map_err(|failure| status::of_failure(&failure))?;
-    let registered = caller.ask(shard, message::RegisterDevices { devices: vec![registration] }).await?;
+    let registered = caller.ask(shard, message::RegisterDevices { devices: vec![registration], create_only }).await?;
     let outcome = registered.outcomes.first().ok_or_else(|| ask::unexpected(shard))?;
     match conversion::named::<RegistrationOutcome>(outcome.outcome) {
         RegistrationOutcome::Registered => Ok(true),

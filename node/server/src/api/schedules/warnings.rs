@@ -1,9 +1,9 @@
 //! Warns of what would keep a valid schedule from doing what its author expects.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use kvarter_actors::{Attribute, CITY, Kind, Mode, Priority, message};
-use kvarter_api::v1::{HandBack, ScheduleFinding, ScheduleFindingCode as Code};
+use kvarter_api::v1::{HandBack, ScheduleFinding, ScheduleFindingCode as Code, TwinFilter};
 use kvarter_control::Value;
 use kvarter_conventions::district_of_short;
 use kvarter_schedule::Schedule;
@@ -15,6 +15,9 @@ use super::record::{self, ScheduleRecord};
 use super::{devices, rivals};
 use crate::api::caller::Caller;
 use crate::api::conversion::value;
+
+/// Other schedules that are read to find rivals.
+const OTHERS_MAX: usize = 250;
 
 /// None if the schedule has errors.
 pub(super) async fn of(caller: &Caller, check: &Check) -> Result<Vec<ScheduleFinding>, Status> {
@@ -36,24 +39,66 @@ pub(super) async fn of(caller: &Caller, check: &Check) -> Result<Vec<ScheduleFin
         found.extend(released(schedule, kind, attribute, &check.devices));
         warnings.extend(found.into_iter().map(|it| ScheduleFinding { attribute: attribute.name.clone(), ..it }));
     }
-    let records = within_reach(caller, schedule, &record::kind(caller)?).await?;
-    let others = records.iter().filter_map(ScheduleRecord::of).filter(|other| {
-        let shares_attribute = other.document.set.keys().any(|attribute| schedule.set.contains_key(attribute));
-        other.name != schedule.name && !other.is_paused && other.document.kind == kind.name && shares_attribute
-    });
-    let others: Vec<_> = others.filter_map(|other| Schedule::new(other.name, other.document, &catalog).ok()).collect();
+    let (others, is_complete) = others(caller, schedule, &check.devices).await?;
     warnings.extend(rivals::warnings(schedule, others, &check.devices, super::now(caller), caller.time_zone()));
     warnings.extend_from_slice(&check.conditions.warnings);
+    if check.has_more_devices {
+        let checked = count(check.devices.len());
+        let message =
+            format!("it steers more than {checked} devices: only so many are counted, and checked for warnings");
+        warnings.push(ScheduleFinding { device_count: checked, ..finding(Code::ManyDevices, "devices", "", &message) });
+    }
+    if !is_complete {
+        let message = "there are too many schedules to compare it with all: `kvarter service explain` tells which one \
+            steers a device";
+        warnings.push(finding(Code::ManySchedules, "devices", "", message));
+    }
     Ok(warnings)
 }
 
-/// The twins of a kind in the districts from which the schedule's devices can be steered.
-async fn within_reach(caller: &Caller, schedule: &Schedule, kind: &str) -> Result<Vec<message::Twin>, Status> {
+/// The schedules that could be rivals: the oldest, and those that now hold the `devices`. And whether that is all of them.
+async fn others(
+    caller: &Caller,
+    schedule: &Schedule,
+    devices: &[message::Twin],
+) -> Result<(Vec<Schedule>, bool), Status> {
+    if devices.is_empty() {
+        return Ok((Vec::new(), true));
+    }
+    let kind = &schedule.document.kind;
+    let mut records = within_reach(caller, schedule, &record::kind(caller)?, &record::in_use(), OTHERS_MAX + 1).await?;
+    let is_complete = records.len() <= OTHERS_MAX;
+    if !is_complete {
+        let wishes = devices.iter().flat_map(|device| &device.desired);
+        let scheduled = wishes.filter(|wish| wish.priority == Priority::Schedule.to_message());
+        let holders: BTreeSet<_> = scheduled.map(|wish| &wish.holder).collect();
+        let holders: Vec<_> = holders.into_iter().take(OTHERS_MAX).cloned().collect();
+        records.retain(|record| !holders.contains(&record.name));
+        records.extend(devices::read(caller, &holders).await?.into_values());
+    }
+    let others = records.iter().filter_map(ScheduleRecord::of).filter(|other| {
+        let shares_attribute = other.document.set.keys().any(|attribute| schedule.set.contains_key(attribute));
+        other.name != schedule.name && !other.is_paused && other.document.kind == *kind && shares_attribute
+    });
+    let catalog = caller.catalog();
+    Ok((others.filter_map(|other| Schedule::new(other.name, other.document, &catalog).ok()).collect(), is_complete))
+}
+
+/// The first `count` twins of a kind in the districts from which the schedule's devices can be steered.
+async fn within_reach(
+    caller: &Caller,
+    schedule: &Schedule,
+    kind: &str,
+    filter: &TwinFilter,
+    count: usize,
+) -> Result<Vec<message::Twin>, Status> {
     let districts = if schedule.district() == CITY { vec!["-"] } else { vec![schedule.district(), CITY] };
-    let labels = BTreeMap::new();
     let mut twins = Vec::new();
     for district in districts {
-        match devices::all(caller, district, kind, &labels).await {
+        if twins.len() >= count {
+            break;
+        }
+        match devices::first(caller, district, kind, filter, count - twins.len()).await {
             // A district begins with its first twin.
             Err(status) if status.code() == tonic::Code::NotFound => {}
             found => twins.extend(found?),
@@ -84,10 +129,11 @@ async fn services(
     let districts: BTreeSet<_> = devices.iter().map(|device| district_of_short(&device.name)).chain([CITY]).collect();
     let catalog = caller.catalog();
     let kinds: Vec<_> = catalog.kinds().filter(|service| sets(service, &schedule.document.kind, name)).collect();
+    let all = TwinFilter::default();
     let mut warnings = Vec::new();
     for kind in kinds {
         let mode = kind.attribute_named(Mode::ATTRIBUTE).map_or(0, |mode| mode.number.to_message());
-        let mut instances = within_reach(caller, schedule, &kind.name).await?;
+        let mut instances = within_reach(caller, schedule, &kind.name, &all, usize::MAX).await?;
         instances.retain(|instance| districts.contains(district_of_short(&instance.name)));
         let automatic = instances.iter().find(|instance| Mode::named(record::value(instance, mode)) == Mode::Automatic);
         warnings.push(automatic.map_or_else(

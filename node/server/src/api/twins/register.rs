@@ -59,7 +59,7 @@ pub(crate) async fn register(caller: &Caller, devices: Vec<Device>) -> Result<Ve
     }
     let is_split = groups.len() > 1;
     let registered = groups.into_iter().map(async |(shard, (places, devices))| {
-        match caller.try_ask(shard, message::RegisterDevices { devices }).await {
+        match caller.try_ask(shard, message::RegisterDevices { devices, create_only: false }).await {
             Ok(registered) if registered.outcomes.len() == places.len() => Ok((places, registered.outcomes)),
             Ok(_) => Err(ask::unexpected(shard)),
             Err(failure) => Err(status::of_failure(&perhaps_elsewhere(failure, is_split))),
