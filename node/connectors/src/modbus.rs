@@ -11,6 +11,7 @@
 mod commissioning;
 mod condition;
 mod device;
+mod duplex;
 mod endpoint;
 mod line;
 mod mapping;
@@ -160,7 +161,7 @@ impl Connector for Modbus {
                 if let Some(lacking) = needed.iter().find(|it| kind.attributes.iter().all(|own| own.name != **it)) {
                     return Err(blame("mapping")(format!(
                         "the kind `{name}` has no attribute `{lacking}`: copy the attributes and alarms whose names \
-                         begin with `modbus` from `kvarter kind get pump --yaml`"
+                         begin with `modbus`, and the alarm `write_budget_spent`, from `kvarter kind get pump --yaml`"
                     )));
                 }
             }

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use tokio_modbus::ExceptionCode;
 
 use super::condition::{LineCondition, ModbusStatus};
+use super::duplex::Partners;
 use super::line::LineError;
 use super::mapping::Layout;
 use super::model::Model;
@@ -52,6 +53,7 @@ pub(super) struct PolledDevice {
     /// Without what the steering says. `None` before the first result.
     condition: Option<LineCondition>,
     has_lease: bool,
+    partners: Partners,
 }
 
 struct OpenPoll {
@@ -79,6 +81,7 @@ impl PolledDevice {
             flawed_polls: 0,
             condition: None,
             has_lease: true,
+            partners: Partners::default(),
             assignment,
         };
         device.find_model();
@@ -93,6 +96,18 @@ impl PolledDevice {
         self.steering.advance(now, day, has_lease);
     }
 
+    /// Call it before [`PolledDevice::advance`], and again before [`PolledDevice::need`].
+    pub(super) fn heed(&mut self, partners: Partners) {
+        self.steering.touched_at = partners.touched_at.into_iter().fold(self.steering.touched_at, Instant::max);
+        self.partners = partners;
+    }
+
+    /// From a poll until the plant shows the writes that have followed from it.
+    pub(super) fn is_busy(&self) -> bool {
+        let is_sound = self.silences == 0 && self.flawed_polls == 0;
+        self.poll.is_some() || self.steering.has_round() || (is_sound && self.steering.is_settling())
+    }
+
     /// Otherwise it uses the line only to end holds.
     pub(super) fn reports(&self) -> bool {
         self.has_lease && !self.steering.is_leaving()
@@ -104,6 +119,9 @@ impl PolledDevice {
 
     /// Steering is due at once, and a poll before the next one. A slow poll lets others go between its requests.
     pub(super) fn need(&self) -> Option<Need> {
+        if self.partners.is_busy && !self.is_busy() {
+            return None;
+        }
         let mapping = &self.assignment.mapping;
         let steering_at = self.steering.due_at().map(|at| at.max(self.resume_at));
         let poll_at = self.poll.as_ref().map(|poll| poll.began_at).or(self.reports().then_some(self.poll_at));
@@ -123,6 +141,11 @@ impl PolledDevice {
             return Some(DeviceRequest::Read(blocks[self.silences as usize % blocks.len()]));
         }
         if self.steering.has_round() {
+            let map = self.assignment.mapping.registers().filter(|_| !self.partners.held.is_empty());
+            let model: Arc<dyn Model> = match map {
+                Some(map) => Arc::new(map.beside(&self.partners.held)),
+                None => Arc::clone(&model),
+            };
             return self.steering.next_write(model.as_ref(), now).map(DeviceRequest::Write);
         }
         let due_at = (self.reports() && self.poll_at <= now).then_some(self.poll_at.max(self.resume_at));

@@ -1,13 +1,15 @@
 //! A mapping file says how to call one model of device, and what its registers mean. Start at [`Mapping::read`].
 //!
 //! `file.rs` has the keys. `address.rs` and `slot.rs` say where a number is, `rule.rs` reads it, and `down.rs` writes
-//! it. `register_map.rs` puts them together as a model, and `survey.rs` shows them to people.
+//! it. `register_map.rs` puts them together as a model, `sharing.rs` compares two of these, and `survey.rs` shows
+//! one to people.
 
 mod address;
 mod down;
 mod file;
 mod register_map;
 mod rule;
+mod sharing;
 mod slot;
 mod survey;
 #[cfg(test)]
@@ -22,6 +24,7 @@ use kvarter_kit::text_file;
 
 use self::file::{DownKeys, File, at};
 pub(super) use self::register_map::RegisterMap;
+pub(super) use self::sharing::Collision;
 pub(super) use self::survey::{Replies, Survey};
 use super::line::{LineSettings, WriteFunction};
 use super::sunspec;
@@ -111,6 +114,14 @@ impl Mapping {
         match &self.layout {
             Layout::Registers(map) => vec![map.kind.clone()],
             Layout::SunSpec(_) => sunspec::KINDS.map(str::to_owned).into(),
+        }
+    }
+
+    /// `None` for SunSpec.
+    pub(super) fn registers(&self) -> Option<&Arc<RegisterMap>> {
+        match &self.layout {
+            Layout::Registers(map) => Some(map),
+            Layout::SunSpec(_) => None,
         }
     }
 

@@ -11,6 +11,13 @@ use crate::observation::{Field, Refusal};
 /// The desired values in force, by attribute.
 pub(super) type Held = BTreeMap<String, Value>;
 
+const MODE_MAX: f64 = 7.0;
+
+/// From half to double. So a pump that stands is never near one that runs.
+pub(super) fn is_near(shown: f64, wanted: f64) -> bool {
+    (0.5..=2.0).contains(&(shown / wanted))
+}
+
 pub(super) trait Model {
     /// What each poll reads: the readings, and the registers that are written, if they can be read back.
     fn blocks(&self) -> &[Block];
@@ -22,6 +29,22 @@ pub(super) trait Model {
     /// contains already. Further writes may follow once `registers` show these. An error says why the attribute or the
     /// value cannot be written.
     fn take(&self, attribute: &str, value: &Value, registers: &Registers) -> Result<Vec<Write>, Refusal>;
+
+    /// Whether the device has about this value, though not exactly: only numbers differ, and they are [`is_near`].
+    /// By default, the registers are signed integers, of which the small ones are switches and modes.
+    fn has_about(&self, attribute: &str, value: &Value, registers: &Registers) -> bool {
+        let number = |words: &[u16]| match *words {
+            [word] => f64::from(word.cast_signed()),
+            [high, low] => f64::from(high.cast_signed()) * 65_536.0 + f64::from(low),
+            _ => 0.0,
+        };
+        let has_about = |write: &Write| {
+            let Some(words) = registers.words(write.block()) else { return true };
+            let wanted = number(&write.words);
+            words == write.words || (wanted.abs() > MODE_MAX && is_near(number(&words), wanted))
+        };
+        self.take(attribute, value, registers).is_ok_and(|writes| writes.iter().all(has_about))
+    }
 
     /// What returns an attribute to local control while the values in `held` stay. Empty if only the device's timer does.
     fn release(&self, attribute: &str, held: &Held, registers: &Registers) -> Result<Vec<Write>, Refusal>;

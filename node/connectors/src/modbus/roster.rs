@@ -15,7 +15,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
 use super::endpoint::Endpoint;
-use super::mapping::{Layout, Mapping};
+use super::mapping::{Collision, Mapping};
 use super::steering::Budget;
 use crate::connector::Kinds;
 use crate::directory::Directory;
@@ -140,16 +140,32 @@ impl Assignment {
         self.endpoint == other.endpoint && self.unit == other.unit && Rc::ptr_eq(&self.mapping, &other.mapping)
     }
 
-    /// Also bits of one register, since each device would write the other's bit as it has last read it.
-    fn collides_with(&self, other: &Self) -> bool {
-        self.unit == other.unit
-            && match (&self.mapping.layout, &other.mapping.layout) {
-                (Layout::Registers(own), Layout::Registers(others)) => {
-                    let others = others.written_blocks();
-                    own.written_blocks().iter().any(|own| others.iter().any(|other| own.overlaps(*other)))
-                }
-                _ => self.kind.name == other.kind.name,
-            }
+    /// Whether both write one register of one unit.
+    pub(super) fn is_partner(&self, other: &Self) -> bool {
+        let maps = self.mapping.registers().zip(other.mapping.registers());
+        self.unit == other.unit && maps.is_some_and(|(own, others)| own.shares_register(others))
+    }
+
+    /// Why it cannot be steered beside an earlier twin of its address.
+    fn collision(&self, earlier: &Self) -> Option<Refusal> {
+        if self.unit != earlier.unit {
+            return None;
+        }
+        let collision = match self.mapping.registers().zip(earlier.mapping.registers()) {
+            Some((own, others)) => own.collision(others)?,
+            None => (self.kind.name == earlier.kind.name).then_some(Collision::SameRegisters)?,
+        };
+        let name = earlier.name.short();
+        Some(match collision {
+            Collision::SameRegisters => format!(
+                "{name} writes the same registers: correct `{ADDRESS}`, `{UNIT}` or `{MODEL}` of one of them. To \
+                 share a `control` or a timer, state it alike in both mappings"
+            ),
+            Collision::NoHandBack => format!(
+                "it shares a `control` or a timer with {name}, so neither could be handed back alone: give each \
+                 mapping a `control` of its own, or each written attribute a `release`"
+            ),
+        })
     }
 }
 
@@ -173,11 +189,8 @@ impl<'a> Assigner<'a> {
         let writers = self.writers.entry(endpoint.clone()).or_default();
         let assignment = Assignment { name: name.clone(), kind, endpoint, unit, mapping };
         if assignment.mapping.writes() {
-            if let Some(earlier) = writers.iter().find(|earlier| assignment.collides_with(earlier)) {
-                return Err(Unserved::Refused(format!(
-                    "{} writes the same registers: correct `{ADDRESS}`, `{UNIT}` or `{MODEL}` of one of them",
-                    earlier.name.short()
-                )));
+            if let Some(refusal) = writers.iter().find_map(|earlier| assignment.collision(earlier)) {
+                return Err(Unserved::Refused(refusal));
             }
             writers.push(assignment.clone());
         }

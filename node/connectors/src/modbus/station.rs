@@ -17,6 +17,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::condition::{LineCondition, ModbusStatus};
 use super::device::{DeviceRequest, PolledDevice};
+use super::duplex::Partners;
 use super::line::{Line, LineError};
 use super::model::Held;
 use super::roster::{Assignment, day_of};
@@ -39,6 +40,8 @@ pub(super) struct Station {
 /// A device, and what its answers to the cluster need.
 pub(super) struct Served {
     pub(super) device: PolledDevice,
+    /// Their indices in the station.
+    partners: Vec<usize>,
     releases: Vec<DesiredSetting>,
     commands: Vec<DeviceCommand>,
     /// Its condition and its count of writes, as they were last reported.
@@ -61,9 +64,17 @@ impl Station {
     pub(super) fn add(&self, assignment: Assignment, budget: Budget) -> usize {
         let device = PolledDevice::new(assignment, budget, self.rhythm, Instant::now());
         let mut units = self.units.borrow_mut();
-        units.push(Served { device, releases: Vec::new(), commands: Vec::new(), shown: None });
+        let index = units.len();
+        let mut partners = Vec::new();
+        for (other, served) in units.iter_mut().enumerate() {
+            if device.assignment.is_partner(&served.device.assignment) {
+                served.partners.push(index);
+                partners.push(other);
+            }
+        }
+        units.push(Served { device, partners, releases: Vec::new(), commands: Vec::new(), shown: None });
         self.wake();
-        units.len() - 1
+        index
     }
 
     pub(super) fn look<T>(&self, index: usize, visit: impl FnOnce(&mut Served) -> T) -> T {
@@ -117,10 +128,12 @@ impl Station {
         let day = day_of(Timestamp::now());
         let has_lease = uplink.lease.is_held();
         let mut units = self.units.borrow_mut();
+        heed_partners(&mut units);
         for served in units.iter_mut() {
             served.device.advance(now, day, has_lease);
             served.answer(uplink);
         }
+        heed_partners(&mut units);
         let needs: Vec<_> = units.iter().map(|served| served.device.need()).collect();
         match next_turn(&needs, probe_at, now) {
             Turn::Device(index) => {
@@ -179,6 +192,14 @@ impl Station {
     }
 }
 
+fn heed_partners(units: &mut [Served]) {
+    for index in 0..units.len() {
+        let Served { device, partners, .. } = &units[index];
+        let partners = Partners::of(device, partners.iter().map(|other| &units[*other].device));
+        units[index].device.heed(partners);
+    }
+}
+
 impl Served {
     pub(super) fn steering(&mut self) -> &mut Steering {
         &mut self.device.steering
@@ -205,6 +226,10 @@ impl Served {
         let steered = Command { id: command.id.clone(), values, deadline: Instant::now() + left };
         self.steering().command(steered, Instant::now());
         self.commands.push(command);
+    }
+
+    pub(super) fn shows_fault(&self) -> bool {
+        self.shown.as_ref().is_some_and(|(shown, _)| shown.status != ModbusStatus::Ok)
     }
 
     /// Reports its condition again if the twin has another status, as after a restore.

@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::future::LocalBoxFuture;
 use futures::stream::FuturesUnordered;
+use kvarter_api::v1::Kind;
 use kvarter_api::{Delivery, DesiredSetting, DeviceCommand, DeviceName};
 use kvarter_kit::counted;
 use kvarter_records::modbus::ADDRESS;
@@ -39,6 +41,8 @@ pub(super) struct Stations<'a> {
     stations: BTreeMap<Endpoint, Rc<Station>>,
     running: FuturesUnordered<LocalBoxFuture<'a, ()>>,
     members: BTreeMap<DeviceName, Member>,
+    /// Those that are not served, and whose twins show a fault that this connector has found.
+    faulty: BTreeMap<DeviceName, Arc<Kind>>,
 }
 
 #[derive(Default)]
@@ -67,6 +71,7 @@ impl<'a> Stations<'a> {
             stations: BTreeMap::new(),
             running: FuturesUnordered::new(),
             members: BTreeMap::new(),
+            faulty: BTreeMap::new(),
         }
     }
 
@@ -101,10 +106,12 @@ impl<'a> Stations<'a> {
         let uplink = self.uplink;
         let mut assigner = Assigner::new(self.mappings, self.kinds, self.addresses_max);
         let mut served = BTreeSet::new();
+        let mut refused = BTreeSet::new();
         for (name, twin) in &twins {
             match assigner.assign(name, twin) {
                 Ok(assignment) => {
                     self.serve(assignment, twin, began_at);
+                    self.faulty.remove(name);
                     served.insert(name);
                 }
                 Err(Unserved::OtherKind) => {}
@@ -113,6 +120,8 @@ impl<'a> Stations<'a> {
                     uplink.directory.health.keep_notice("other models", &notice);
                 }
                 Err(Unserved::Refused(refusal)) => {
+                    self.faulty.insert(name.clone(), Arc::clone(&self.kinds[&twin.kind]));
+                    refused.insert(name);
                     let condition = ModbusStatus::Failing.because(&refusal);
                     let is_shown = twin.status == condition.status.name() && twin.error == condition.error;
                     if !is_shown && uplink.lease.is_held() {
@@ -122,7 +131,18 @@ impl<'a> Stations<'a> {
                 }
             }
         }
-        self.members.iter_mut().filter(|(name, _)| !served.contains(*name)).for_each(|(_, member)| member.leave());
+        for (name, member) in self.members.iter_mut().filter(|(name, _)| !served.contains(*name)) {
+            let Some(Assignment { kind, .. }) = &member.assignment else { continue };
+            if member.look(|served| served.shows_fault()) == Some(true) {
+                self.faulty.insert(name.clone(), Arc::clone(kind));
+            }
+            member.leave();
+        }
+        // Nothing else would end the alarm of a device whose address is removed.
+        if uplink.lease.is_held() {
+            let ok = ModbusStatus::Ok.because("");
+            self.faulty.retain(|name, kind| refused.contains(name) || !uplink.report(name, ok.fields(None, kind)));
+        }
         self.report_health(served.len());
     }
 
@@ -175,7 +195,15 @@ impl<'a> Stations<'a> {
     fn deliver(&mut self, delivery: Delivery) {
         match delivery {
             Delivery::Command(command) => self.deliver_command(command),
-            Delivery::Desired { device, settings, .. } => {
+            Delivery::Desired { device, kind, mut settings } => {
+                // A property is for the services, and has no register.
+                let is_property = |name: &str| kind.attributes.iter().any(|it| it.name == name && it.property);
+                for property in settings.extract_if(.., |setting| is_property(&setting.attribute)) {
+                    self.uplink.directory.gateway.confirm_release(&property);
+                }
+                if settings.is_empty() {
+                    return;
+                }
                 let member = self.members.entry(device.clone()).or_default();
                 if member.assignment.is_none() && (member.place.is_none() || settings.iter().any(|it| !it.is_released))
                 {

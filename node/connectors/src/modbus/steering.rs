@@ -61,7 +61,7 @@ pub(super) struct Steering {
     beat: u16,
     feed_problem: Option<Refusal>,
     /// No write of this run or an earlier one has restarted the plant's timer since.
-    touched_at: Instant,
+    pub(super) touched_at: Instant,
 }
 
 struct Round {
@@ -210,6 +210,11 @@ impl Steering {
     /// Whether the next poll may show the effect of a write.
     pub(super) fn is_settling(&self) -> bool {
         self.setpoints.iter().any(|setpoint| matches!(setpoint.stage, Stage::Written | Stage::Released))
+    }
+
+    /// Whether it relies on remote control, and will end that itself.
+    pub(super) fn needs_control(&self) -> bool {
+        self.setpoints.iter().any(|setpoint| setpoint.needs_control() && self.is_in_charge(setpoint))
     }
 
     pub(super) fn is_leaving(&self) -> bool {

@@ -85,8 +85,13 @@ pub(super) fn pump_at(address: &str) -> ListedTwin {
 
 impl Bench {
     pub(super) fn new(down: &str) -> Self {
+        Self::of(&pump_mapping(down))
+    }
+
+    /// `text` is a whole mapping.
+    pub(super) fn of(text: &str) -> Self {
         let now = Instant::now();
-        let mappings = [mapping("pump", &pump_mapping(down))];
+        let mappings = [mapping("pump", text)];
         let twin = pump_at("plant.example");
         let name = DeviceName::new("storm", "pump-1").unwrap();
         let assignment = Assigner::new(&mappings, &KINDS, 1).assign(&name, &twin).unwrap();
@@ -102,7 +107,7 @@ impl Bench {
             now,
             day: 1,
             has_lease: true,
-            has_watchdog: down.contains("watchdog"),
+            has_watchdog: text.contains("watchdog"),
             fed_at: now,
         }
     }

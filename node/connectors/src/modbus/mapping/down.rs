@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 use super::file::{ControlKeys, RuleKeys, SlotKeys, TargetKeys, TimerKeys};
 use super::rule::{Scale, Values, fit_value, needs_values, values};
 use super::slot::{Defaults, Slot};
-use crate::modbus::model::Timer;
+use crate::modbus::model::{Timer, is_near};
 use crate::modbus::register::Table;
 use crate::values::{boolean, shown};
 
@@ -87,6 +87,12 @@ impl Target {
         Ok(())
     }
 
+    /// Whether it takes a number, and these two contents stand for about the same one.
+    pub(super) fn is_about(&self, shown: u64, wanted: u64) -> bool {
+        let number = |content: u64| self.slot.decode(content) - self.scale.down(0.0);
+        self.values.is_empty() && self.take.is_none() && is_near(number(shown), number(wanted))
+    }
+
     /// The content for a desired value. One that does not fit is refused.
     pub(super) fn content(&self, desired: &Json) -> Result<u64, String> {
         let listed = self.values.iter().find(|(_, value)| *value == desired).map(|(content, _)| *content);
@@ -109,7 +115,7 @@ fn is_alike(target: SlotKeys<'_>, rule: SlotKeys<'_>) -> bool {
 }
 
 /// A switch between local and remote control.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Control {
     pub(super) slot: Slot,
     pub(super) take: u64,
@@ -132,7 +138,7 @@ impl Control {
 }
 
 /// The register of a watchdog or of a revert time.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Feed {
     pub(super) slot: Slot,
     pub(super) signal: Signal,
@@ -141,7 +147,7 @@ pub(super) struct Feed {
     pub(super) is_revert: bool,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Signal {
     Counter,
     Toggle,

@@ -26,6 +26,8 @@ pub(in crate::modbus) struct RegisterMap {
     pub(super) attributes: BTreeMap<String, Binding>,
     pub(super) controls: Vec<Control>,
     pub(super) feed: Option<Feed>,
+    /// The controls that a release leaves as they are, since another twin needs them.
+    pub(super) kept: Vec<Control>,
     blocks: Vec<Block>,
 }
 
@@ -63,7 +65,8 @@ impl RegisterMap {
             (None, Some(keys)) => Some(Feed::revert(keys, defaults).map_err(at("down.revert"))?),
             (None, None) => None,
         };
-        let mut map = Self { kind: plain_kind(kind), base, attributes, controls, feed, blocks: Vec::new() };
+        let mut map =
+            Self { kind: plain_kind(kind), base, attributes, controls, feed, kept: Vec::new(), blocks: Vec::new() };
         map.check_hand_back()?;
         map.check_overlaps()?;
         map.blocks = map.plan_blocks(file.registers_max.unwrap_or(REGISTERS_MAX)).map_err(at("registers_max"))?;
@@ -75,11 +78,16 @@ impl RegisterMap {
             let cause = "no attribute is written: give one `down: {holding: …}`, or remove this";
             return if self.writes() { Ok(()) } else { Err(at("down")(cause.to_owned())) };
         }
-        let is_stuck = |binding: &Binding| !binding.targets.is_empty() && binding.releases().next().is_none();
-        let Some((name, _)) = self.attributes.iter().find(|(_, binding)| is_stuck(binding)) else { return Ok(()) };
+        let Some(name) = self.without_release() else { return Ok(()) };
         let cause = "it is written, but there is no way to hand it back: give its `down` a `release`, or give the file \
                      `down.control`, `down.watchdog` or `down.revert`";
         Err(at(&format!("attributes.{name}"))(cause.to_owned()))
+    }
+
+    /// An attribute that is written, and has no `release` of its own.
+    pub(super) fn without_release(&self) -> Option<&String> {
+        let is_stuck = |binding: &Binding| !binding.targets.is_empty() && binding.releases().next().is_none();
+        self.attributes.iter().find(|(_, binding)| is_stuck(binding)).map(|(name, _)| name)
     }
 
     fn check_overlaps(&self) -> anyhow::Result<()> {
@@ -93,12 +101,8 @@ impl RegisterMap {
         Ok(())
     }
 
-    pub(in crate::modbus) fn written_blocks(&self) -> Vec<Block> {
-        self.written_slots().into_iter().map(|(_, slot)| slot.block()).collect()
-    }
-
     /// Each with its key in the file.
-    fn written_slots(&self) -> Vec<(String, Slot)> {
+    pub(super) fn written_slots(&self) -> Vec<(String, Slot)> {
         let mut written = Vec::new();
         for (name, binding) in &self.attributes {
             written.extend(binding.targets.iter().map(|target| (format!("attributes.{name}"), target.slot)));
@@ -196,12 +200,26 @@ impl Model for RegisterMap {
         self.encode(&self.contents(attribute, value)?, registers)
     }
 
+    fn has_about(&self, attribute: &str, value: &Value, registers: &Registers) -> bool {
+        let (Some(binding), Ok(contents)) = (self.written(attribute), self.contents(attribute, value)) else {
+            return false;
+        };
+        contents.into_iter().all(|(slot, wanted)| {
+            let Some(words) = registers.words(slot.block()) else { return true };
+            let shown = slot.content(&words);
+            shown == wanted || binding.targets.iter().any(|it| it.slot == slot && it.is_about(shown, wanted))
+        })
+    }
+
     fn release(&self, attribute: &str, held: &Held, registers: &Registers) -> Result<Vec<Write>, Refusal> {
         let Some(binding) = self.written(attribute) else { return Ok(Vec::new()) };
         let own: Vec<_> = binding.releases().collect();
-        let released = |control: &Control| (control.slot, control.release);
+        let released = |is_first: bool| {
+            let unneeded = self.switches(is_first).filter(|control| !self.kept.contains(control));
+            unneeded.map(|control| (control.slot, control.release))
+        };
         let contents = match held.keys().find(|other| *other != attribute && self.written(other).is_some()) {
-            None => self.switches(false).map(released).chain(own).chain(self.switches(true).map(released)).collect(),
+            None => released(false).chain(own).chain(released(true)).collect(),
             Some(_) if !own.is_empty() => own,
             Some(other) => return Err(format!("{attribute} has no `release` of its own, and {other} is still held")),
         };

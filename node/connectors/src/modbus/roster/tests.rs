@@ -37,3 +37,21 @@ fn an_address_beyond_the_limit_is_refused() {
     let found = outcomes(&[mapping("pump", &pump_mapping(""))], &["a", "b", "c", "a"].map(pump_at));
     assert_eq!(Vec::from_iter(found.iter().map(|outcome| outcome == "pump")), [true, true, false, true]);
 }
+
+#[test]
+fn two_pumps_share_a_watchdog_or_a_control_only_if_each_can_be_handed_back_alone() {
+    let second = |release: &str, down: &str| {
+        let mappings = ["1", "2"].map(|pump| {
+            let speed = format!("speed: {{input: {pump}, down: {{holding: 1{pump}{release}}}}}");
+            let down = down.replace('N', pump);
+            mapping(pump, &format!("kind: pump\naddress_base: 0\nattributes:\n  {speed}\ndown: {{{down}}}\n"))
+        });
+        outcomes(&mappings, &["1", "2"].map(|model| ListedTwin { model: model.to_owned(), ..pump_at("a") })).remove(1)
+    };
+    assert_eq!(second("", "control: {holding: 0, bit: N}, watchdog: {holding: 2}"), "2");
+    assert_eq!(second(", release: 0xFFFF", "control: {holding: 0}, watchdog: {holding: 2}"), "2");
+    for down in [CONTROL, "watchdog: {holding: 2}"] {
+        assert!(second("", down).contains("neither could be handed back alone"), "{down}");
+    }
+    assert!(second(", release: 0xFFFF", "control: {holding: 0, take: N}").contains("writes the same registers"));
+}

@@ -35,7 +35,7 @@ pub(super) enum Stage {
     /// The plant has acknowledged the value, and no poll has shown it yet.
     Written,
     Kept,
-    /// The plant has made another value of it, such as its maximum.
+    /// The plant has a value near it, such as its maximum.
     Limited,
     /// The plant has ignored or forgotten the value, or somebody else has changed it.
     Lost,
@@ -61,7 +61,7 @@ pub(super) struct Setpoint {
     value: Value,
     /// The number of writes that the model has given for it.
     steps: usize,
-    /// What the last write was to replace.
+    /// What the last release was to replace.
     replaced: Vec<Write>,
     written_at: Instant,
     /// What the plant showed when it last limited a value.
@@ -145,6 +145,12 @@ impl Setpoint {
         !matches!(self.stage, Stage::Unknown | Stage::Lost | Stage::Lapsing | Stage::Free)
     }
 
+    /// Whether the plant may follow it, and its release is still to come.
+    pub(super) fn needs_control(&self) -> bool {
+        matches!(self.stage, Stage::Writing | Stage::Written | Stage::Kept | Stage::Limited)
+            || (self.stage == Stage::Unknown && self.hold.is_some())
+    }
+
     pub(super) fn may_take(&self, now: Instant) -> bool {
         now >= self.taking.at
     }
@@ -189,10 +195,9 @@ impl Setpoint {
             self.problem = None;
             return;
         };
-        let has_moved = |shown: &Write| self.replaced.iter().any(|old| old.first == shown.first && old != shown);
         let is_limited = match self.stage {
             Stage::Written if is_settling => return,
-            Stage::Written => differences == self.limit || differences.iter().all(has_moved),
+            Stage::Written => view.model.has_about(&self.attribute, &self.value, view.registers),
             stage => stage == Stage::Limited && differences == self.limit,
         };
         let written = writes.iter().find(|write| write.first == shown.first).unwrap_or(shown);
@@ -210,7 +215,6 @@ impl Setpoint {
     pub(super) fn take(&mut self, value: &Value, writes: &[Write], view: View<'_>) {
         self.value = value.clone();
         self.steps = self.writes(view).map_or(0, |all| all.len());
-        self.replaced = view.differences(writes);
         self.stage = Stage::Writing;
         if writes.is_empty() {
             self.stage = Stage::Kept;

@@ -98,6 +98,20 @@ fn a_limited_setpoint_is_shown_and_neither_written_again_nor_starved() {
 }
 
 #[test]
+fn a_setpoint_that_stands_at_its_limit_stays_held_after_a_restart_but_not_in_place_of_a_stop() {
+    let mut bench = Bench::new(WATCHDOG);
+    bench.holding = [1, 90, 0];
+    bench.habit = Habit::Clamps(90);
+    bench.hold(100);
+    bench.run(600);
+    assert_eq!((bench.obeyed(), bench.writes_to(SETPOINT), bench.writes_to(REMOTE)), (Some(90), 1, 0));
+    bench.habit = Habit::IgnoresSetpoint;
+    bench.hold(0);
+    bench.run(13);
+    assert_eq!(bench.obeyed(), None);
+}
+
+#[test]
 fn a_plant_that_does_not_take_a_new_value_is_handed_back_instead_of_keeping_the_old_one() {
     for habit in [Habit::IgnoresSetpoint, Habit::RefusesSetpoint] {
         let mut bench = held(WATCHDOG);

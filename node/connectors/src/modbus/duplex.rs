@@ -1,0 +1,99 @@
+//! What a twin must know of its *partners*: the twins of its unit that write one of its registers. Pure.
+//!
+//! Two pumps on one controller often have one watchdog, one switch to remote control, or one command word.
+//! `mapping/sharing.rs` says what they may share.
+
+use std::sync::Arc;
+
+use tokio::time::Instant;
+
+use super::device::PolledDevice;
+use super::mapping::RegisterMap;
+
+#[derive(Default)]
+pub(super) struct Partners {
+    /// The twin waits, so that none of them writes between another's poll and its writes.
+    pub(super) is_busy: bool,
+    /// Of those that need their controls.
+    pub(super) held: Vec<Arc<RegisterMap>>,
+    /// When one of them may last have restarted the twin's timer.
+    pub(super) touched_at: Option<Instant>,
+}
+
+impl Partners {
+    pub(super) fn of<'a>(device: &PolledDevice, others: impl IntoIterator<Item = &'a PolledDevice>) -> Self {
+        let mut partners = Self::default();
+        for other in others {
+            let maps = device.assignment.mapping.registers().zip(other.assignment.mapping.registers());
+            let Some((own, map)) = maps else { continue };
+            partners.is_busy |= other.is_busy();
+            if other.steering.needs_control() {
+                partners.held.push(Arc::clone(map));
+            }
+            if own.shares_timer(map) {
+                partners.touched_at = partners.touched_at.max(Some(other.steering.touched_at));
+            }
+        }
+        partners
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::modbus::test_harness::{Bench, Habit, REMOTE, WATCHDOG};
+
+    /// Both run, and have one byte each of the setpoint's register. The second is on the bench.
+    fn station() -> (Bench, PolledDevice) {
+        let [mut bench, second] = ["0..7", "8..15"].map(|bits| {
+            let speed = format!("speed: {{input: 0, down: {{holding: 1, bits: {bits}, release: 0}}}}");
+            Bench::of(&format!("kind: pump\naddress_base: 0\nattributes:\n  {speed}\ndown: {{{WATCHDOG}}}\n"))
+        });
+        let mut other = second.device;
+        bench.hold(0x11);
+        bench.run(1);
+        switch(&mut bench, &mut other);
+        bench.hold(0x22);
+        bench.run(1);
+        assert_eq!(bench.obeyed(), Some(0x2211));
+        (bench, other)
+    }
+
+    fn switch(bench: &mut Bench, other: &mut PolledDevice) {
+        std::mem::swap(&mut bench.device, other);
+        let partners = Partners::of(&bench.device, [&*other]);
+        bench.device.heed(partners);
+    }
+
+    #[test]
+    fn each_pump_changes_only_its_bits_and_the_last_releases_the_control() {
+        let (mut bench, mut other) = station();
+        bench.device.steering.leave(bench.now);
+        bench.run(1);
+        assert_eq!(bench.obeyed(), Some(0x0011));
+        switch(&mut bench, &mut other);
+        bench.device.steering.leave(bench.now);
+        bench.run(1);
+        assert_eq!((bench.holding[..2].to_vec(), bench.writes_to(REMOTE)), (vec![0, 0], 2));
+    }
+
+    #[test]
+    fn a_pump_waits_while_its_partners_write_has_not_shown() {
+        let (mut bench, mut other) = station();
+        bench.habit = Habit::IgnoresSetpoint;
+        bench.hold(0x33);
+        bench.run(1);
+        switch(&mut bench, &mut other);
+        assert_eq!(bench.device.need(), None);
+    }
+
+    #[test]
+    fn a_watchdog_that_the_partner_feeds_confirms_no_release() {
+        let (mut bench, mut other) = station();
+        bench.run(60);
+        switch(&mut bench, &mut other);
+        bench.release();
+        bench.run(0);
+        assert!(!bench.is_confirmed());
+    }
+}
