@@ -15,6 +15,8 @@ use super::{authors, is_connected, show, wished};
 use crate::kind::after_hold;
 use crate::{json, subjects};
 
+/// A device keeps its kind, and seldom changes its gateway.
+const TWIN_AGE_MAX: Duration = Duration::from_secs(60);
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -115,7 +117,7 @@ pub(super) async fn warning_before(
         return None;
     }
     // A busy shard refuses other reads. The order matters more than the warning.
-    let twin = client.twin(device, super::KIND_AGE_MAX).await.ok()?.twin?;
+    let twin = client.twin(device, TWIN_AGE_MAX).await.ok()?.twin?;
     is_impossible(&twin)
         .then(|| "the device will keep this value after the hold: its gateway cannot hand it back".to_owned())
 }
