@@ -13,7 +13,7 @@ pub const ERROR: &str = "modbusError";
 pub const WRITES: &str = "modbusWrites";
 
 /// The built-in kinds that have them.
-const KINDS: [&str; 24] = [
+const KINDS: [&str; 23] = [
     "air_quality",
     "basin",
     "battery",
@@ -33,7 +33,6 @@ const KINDS: [&str; 24] = [
     "transformer",
     "water_gauge",
     "water_meter",
-    "water_pipe",
     "water_pump",
     "water_tank",
     "weather",
