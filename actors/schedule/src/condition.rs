@@ -23,8 +23,11 @@ pub const CONDITION_BYTES_MAX: usize = 300;
 /// A reading is trusted for at least this long, so that a gateway can connect again.
 const AGE_MAX_MIN: Duration = Duration::from_secs(30);
 
+/// A reading must pass the end of a hysteresis by this much, since 1.8 − 1.2 is not exactly 0.6.
+const TOLERANCE: f64 = 1e-9;
+
 const FORM: &str = "a condition is `DEVICE.ATTRIBUTE > LIMIT`, `… < LIMIT` or `… = VALUE`, possibly with \
-                    `hysteresis NUMBER`, `for TIME` and `clear_after TIME`, such as 90s, 15m or 2h";
+                    `hysteresis NUMBER`, `for TIME` and `clear_after TIME`, such as 90s, 15m or 2h; a number has no unit";
 
 /// A rule for the readings of one kind.
 #[derive(Clone, Debug, PartialEq)]
@@ -81,6 +84,7 @@ impl Condition {
         if kind.class == Class::Record {
             return Err(format!("a {} is a record, and has no readings", kind.name));
         }
+        check_numbers(rule)?;
         let parsed = AlarmRule::parse(&format!("condition low: {rule}"), kind);
         // The form of an alarm rule has a name and a severity.
         let alarm = parsed.map_err(|fault| if fault.contains("SEVERITY") { FORM.to_owned() } else { fault })?;
@@ -111,12 +115,24 @@ impl Condition {
                     Limit::Number(limit) => Some(*limit),
                     Limit::Attribute(limit) => sensor.limit(*limit, now)?.number(),
                 };
-                let margin = if was_met { -hysteresis } else { 0.0 };
+                let margin = if was_met && *hysteresis > 0.0 { -hysteresis - TOLERANCE } else { 0.0 };
                 Ok(number.zip(limit).is_some_and(|(number, limit)| side.has(number, limit, margin)))
             }
             Trigger::Is { attribute, value } => Ok(is_named(sensor.trusted(*attribute, now)?, value)),
             Trigger::Ignored { .. } | Trigger::Uncertain { .. } | Trigger::Silent => Ok(false),
         }
+    }
+}
+
+/// Names the usual mistakes in a limit or a hysteresis.
+fn check_numbers(rule: &str) -> Result<(), String> {
+    let words: Vec<&str> = rule.split(' ').collect();
+    let mut amounts = words.windows(2).filter(|pair| [">", "<", "hysteresis"].contains(&pair[0])).map(|pair| pair[1]);
+    let is_number = |word: &str| word.trim_start_matches('-').starts_with(|sign: char| sign.is_ascii_digit());
+    match amounts.find(|word| is_number(word) && word.parse::<f64>().is_err()) {
+        Some(word) if word.contains(',') => Err(format!("`{word}`: write a decimal point, such as 1.8")),
+        Some(word) => Err(format!("`{word}`: write the number without a unit; it has that of the attribute")),
+        None => Ok(()),
     }
 }
 
@@ -213,7 +229,9 @@ mod tests {
 
     #[test]
     fn a_pump_starts_above_its_limit_and_stops_below_the_hysteresis() {
-        assert_eq!(follow("g.level > 1.8 hysteresis 1.2", [1.8, 1.9, 0.7, 0.5, 1.7]), [0, 1, 1, 0, 0]);
+        assert_eq!(follow("g.level > 1.8 hysteresis 1.2", [1.8, 1.9, 0.6, 0.59, 1.7]), [0, 1, 1, 0, 0]);
+        assert_eq!(follow("g.level < 0.6 hysteresis 1.2", [0.6, 0.5, 1.8, 1.81]), [0, 1, 1, 0]);
+        assert_eq!(follow("g.level > 0", [1.0, 0.0]), [1, 0]);
     }
 
     #[test]
@@ -235,6 +253,8 @@ mod tests {
             ("level > 1", "a condition is"),
             ("g.level >= 1", "a condition is"),
             ("g.level > 1 for ever", "a condition is"),
+            ("g.level > 1.8 hysteresis 1,2", "`1,2`: write a decimal point"),
+            ("g.level > 1.8m", "`1.8m`: write the number without a unit"),
             ("g.depth > 1", "`depth` is not a numeric attribute"),
             ("a/b/c.level > 1", "`a/b/c` is no device"),
         ] {

@@ -8,11 +8,26 @@ use kvarter_conventions::Country;
 
 const HOLIDAYS: &str = "holidays";
 const WEEKDAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
+const MONTHS: [&str; 12] = [
+    "january",
+    "february",
+    "march",
+    "april",
+    "may",
+    "june",
+    "july",
+    "august",
+    "september",
+    "october",
+    "november",
+    "december",
+];
 /// It has every day that any year has.
 const LEAP_YEAR: i16 = 2028;
 
-const DAYS_FORM: &str = "write MONTH-DAY for each year (06-05 is 5 June, 05-01..09-30 is May to September), a date \
+const DAYS_FORM: &str = "write MONTH-DAY for each year (06-05 is 5 June; 05-15..09-15), months (may..sep), a date \
                          (2027-06-05, 2027-06-01..2027-06-14), or `holidays`";
+const NO_SUCH_DAY: &str = "there is no such day in that month";
 const WEEKDAYS_FORM: &str = "write mon, tue, wed, thu, fri, sat or sun, a range such as mon..fri, or `holidays`";
 
 type MonthAndDay = (i8, i8);
@@ -73,8 +88,13 @@ impl FromStr for Days {
             return Ok(Self::Holidays);
         }
         let (first, last) = text.split_once("..").unwrap_or((&text, &text));
-        if let Some((first, last)) = yearly_day(first).zip(yearly_day(last)) {
-            return Ok(Self::Yearly(first, last));
+        let begin = yearly_day(first).or_else(|| month(first).map(|month| (month.month(), 1)));
+        let end = yearly_day(last).or_else(|| month(last).map(|month| (month.month(), month.days_in_month())));
+        if let Some((begin, end)) = begin.zip(end) {
+            return Ok(Self::Yearly(begin, end));
+        }
+        if is_after_its_month(first) || is_after_its_month(last) {
+            return Err(NO_SUCH_DAY);
         }
         let (first, last) = date(first).zip(date(last)).ok_or(DAYS_FORM)?;
         if last < first {
@@ -82,6 +102,21 @@ impl FromStr for Days {
         }
         Ok(Self::Dates(first, last))
     }
+}
+
+/// The first day of `may`, `sep` or `09`. A single digit is refused, since it may mean a day.
+fn month(text: &str) -> Option<Date> {
+    let is_meant =
+        |name: &str, number: i8| (text.len() >= 3 && name.starts_with(text)) || text == format!("{number:02}");
+    let (_, number) = MONTHS.into_iter().zip(1..=12).find(|(name, number)| is_meant(name, *number))?;
+    Date::new(LEAP_YEAR, number, 1).ok()
+}
+
+/// Such as `09-31` or `2027-02-29`.
+fn is_after_its_month(text: &str) -> bool {
+    let is_day = |text: &str| yearly_day(text).is_some() || date(text).is_some();
+    let Some((month, "29" | "30" | "31")) = text.rsplit_once('-') else { return false };
+    !is_day(text) && is_day(&format!("{month}-01"))
 }
 
 fn yearly_day(text: &str) -> Option<MonthAndDay> {
@@ -142,12 +177,24 @@ mod tests {
 
     #[test]
     fn a_day_that_does_not_exist_or_may_be_in_another_order_is_refused() {
-        for text in ["", "02-30", "13-01", "5/6", "5.6.", "05-06-2027", "05-06-27", "2027-02-29", "05-01..2027-09-30"] {
+        for text in ["", "5", "ma", "13-01", "5/6", "5.6.", "05-06-2027", "05-06-27", "05-01..2027-09-30"] {
             assert_eq!(text.parse::<Days>(), Err(DAYS_FORM), "{text}");
+        }
+        for text in ["02-30", "05-01..09-31", "2027-02-29"] {
+            assert_eq!(text.parse::<Days>(), Err(NO_SUCH_DAY), "{text}");
         }
         assert_eq!("2027-06-02..2027-06-01".parse::<Days>(), Err("its last day is before its first"));
         for text in ["", "s", "mon..", "man", "1"] {
             assert_eq!(text.parse::<Weekdays>(), Err(WEEKDAYS_FORM), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_month_stands_for_all_its_days() {
+        for (typed, stored) in
+            [("May..Sep", "05-01..09-30"), ("11-15..02", "11-15..02-29"), ("december", "12-01..12-31")]
+        {
+            assert_eq!(typed.parse::<Days>().unwrap().to_string(), stored);
         }
     }
 

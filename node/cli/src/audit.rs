@@ -12,6 +12,7 @@ use kvarter_import::sheet::{Dialect, Writer};
 use kvarter_kit::failure::explained;
 use kvarter_kit::output::Output;
 use kvarter_kit::{ConnectionArguments, time};
+use kvarter_schedule::record_of;
 
 use super::call::{succeed_if, with_client};
 use super::json::{self, fields};
@@ -58,7 +59,7 @@ pub(super) struct AuditArguments {
     /// Only calls of this subject: client:NAME, an e-mail address, or person:PSEUDONYM
     #[arg(long, value_name = "SUBJECT", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     who: Option<String>,
-    /// Only entries about this twin, which may be retired; repeat it for more twins
+    /// Only entries about this twin or schedule, which may be retired; repeat it for more twins
     #[arg(long = "twin", value_name = "DEVICE", value_parser = DeviceName::from_typed, conflicts_with = "Query")]
     twins: Vec<DeviceName>,
     #[command(flatten)]
@@ -127,6 +128,8 @@ impl AuditArguments {
         let until = self.until.as_ref().map(|until| read_time(until, &now)).transpose()?;
         ensure!(until.is_none_or(|until| since < until), "--until is not after --since {}", self.since);
         let mut twins: Vec<_> = self.twins.iter().map(ToString::to_string).collect();
+        // People know a schedule by its name, and not by that of its record.
+        twins.extend(self.twins.iter().filter_map(|twin| record_of(&twin.short()).ok()).map(String::from));
         let mut beyond_district = self.query.clone();
         beyond_district.district = None;
         if !beyond_district.is_all() {

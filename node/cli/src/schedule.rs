@@ -20,14 +20,14 @@ pub(super) enum ScheduleCommand {
     /// Store a schedule, or replace the one of this name; it takes effect at once
     #[command(after_help = "\
 Examples:
-  kvarter schedule put park/summer --device fountain-1 --days 05-01..09-30 --except 06-05 \\
-      --hours 08:00..22:00 --set jetHeight=3 --else jetHeight=0
-  kvarter schedule put centre/christmas --label use=christmas --days 12-01..12-31 \\
-      --hours sunset..23:00 --set dimmingLevel=100 --else dimmingLevel=0
-  kvarter schedule put quay/drain --device pump-1 \\
-      --when 'gauge-1.currentLevel > 1.8 hysteresis 1.2' --set speed=100 --else speed=0
+  kvarter schedule put park/summer --device fountain-1 --days may..sep --except 06-05 \\
+    --hours 08:00..22:00 --set jetHeight=3 --else jetHeight=0
+  kvarter schedule put centre/christmas --label use=christmas --days december \\
+    --hours sunset..23:00 --set dimmingLevel=100 --else dimmingLevel=0
+  kvarter schedule put quay/drain --device pump-1 --set speed=100 --else speed=0 \\
+    --when 'gauge-1.currentLevel > 1.8 hysteresis 1.2'
   kvarter schedule put city/days-off --kind building --weekdays sat..sun,holidays \\
-      --set temperatureSetpoint=16 --dry-run --from 2027-12-20 --for 14
+    --set temperatureSetpoint=16 --dry-run --from 2027-12-20 --for 14
 
 A schedule is on within its days and hours while all its conditions hold. Times are the town's, with summer time. The pump \
 above starts above 1.8 and stops 1.2 lower, below 0.6. If a reading cannot be trusted, the devices return to their own control.

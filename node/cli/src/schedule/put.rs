@@ -30,7 +30,7 @@ pub(crate) struct Put {
     /// The devices of this kind, also later ones. Default: the kind of --device or --label
     #[arg(long, value_parser = parse_kind_name, required_unless_present_any = ["devices", "labels"])]
     kind: Option<String>,
-    /// Only these days: MONTH-DAY of each year (12-24, 05-01..09-30), dates (2027-06-01..2027-06-14), or holidays
+    /// Only these days: months (may..sep), MONTH-DAY of each year (12-24, 05-01..09-30), dates (2027-06-01..2027-06-14), or holidays
     #[arg(long, value_delimiter = ',')]
     days: Vec<String>,
     /// Only these weekdays, e.g. mon..fri or sat,sun,holidays

@@ -161,21 +161,24 @@ fn condition(condition: &ScheduleCondition) -> String {
     let limit = condition.limit.as_ref();
     let start = limit.and_then(Value::number).map_or_else(|| condition.limit_attribute.clone(), amount);
     let stop = stop_limit(condition).map_or_else(|| format!("{start} by {}", amount(condition.hysteresis)), amount);
+    let at = if condition.hysteresis > 0.0 { "" } else { "at or " };
     let (start, stop) = match condition.comparison() {
-        Comparison::Greater => (format!("above {start}"), format!("below {stop}")),
-        Comparison::Less => (format!("below {start}"), format!("above {stop}")),
+        Comparison::Greater => (format!("above {start}"), format!("{at}below {stop}")),
+        Comparison::Less => (format!("below {start}"), format!("{at}above {stop}")),
         _ => (format!("at {}", value::display(limit)), "at any other value".to_owned()),
     };
     let delay = |delay: Option<prost_types::Duration>| {
         let delay = delay.and_then(|delay| Duration::try_from(delay).ok());
         delay.map(|delay| format!(" after {}", duration_text(delay))).unwrap_or_default()
     };
+    let now = condition.reading.as_ref().map(|it| format!("; now {} {}", value::display(Some(it)), condition.unit));
     format!(
-        "{} of {}: starts {start}{} and stops {stop}{}",
+        "{} of {}: starts {start}{} and stops {stop}{}{}",
         condition.attribute,
         condition.sensor,
         delay(condition.start_delay),
-        delay(condition.stop_delay)
+        delay(condition.stop_delay),
+        now.unwrap_or_default().trim_end()
     )
 }
 

@@ -26,6 +26,8 @@ use crate::{json, subjects, twin};
 const STATUS: &str = work_order::STATUS.key.name;
 const DESCRIPTION: &str = work_order::DESCRIPTION.key.name;
 
+const ONLY_ADVICE: &str = "  the schedule steers it; the advice and the service's remarks only say what the service would do if it were automatic";
+
 pub(super) async fn explain(name: &DeviceName, client: &Client, output: Output) -> anyhow::Result<()> {
     let mut twin = client.twin(name, Duration::ZERO).await?.twin.unwrap_or_default();
     let kinds = Kinds::new(client.kinds().await?);
@@ -155,7 +157,10 @@ impl Decision<'_> {
         let sentence = value::sentence(&reason.sentences).unwrap_or_else(|| value::display(reason.value.as_ref()));
         let since = reason.observe_time.filter(|_| is_of_service(reason));
         let since = since.map(|time| format!("  reason since {}", time::show_message(time, zone)));
-        [sentence].into_iter().chain(since).collect()
+        let stored = reason.value.as_ref().and_then(|value| StoredReason::parse(value.text()?));
+        let is_scheduled = self.twin.desired.iter().any(|desired| schedule_of(desired).is_some());
+        let note = (is_scheduled && stored.is_some_and(|stored| stored.is_advice)).then(|| ONLY_ADVICE.to_owned());
+        [sentence].into_iter().chain(note).chain(since).collect()
     }
 
     /// `None` for the content of a record.

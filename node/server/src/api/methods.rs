@@ -10,7 +10,7 @@ use kvarter_access::Permission::{
 };
 use kvarter_access::{Rights, Role};
 
-use self::Need::{AnyRole, Everywhere, Nothing, Somewhere};
+use self::Need::{AnyRole, Everywhere, Nothing, Scheduling, Somewhere};
 use crate::api::call_context::{DEADLINE_BATCH, DEADLINE_DEFAULT};
 
 /// A call about many twins, or a search of history, counts as this many against the caller's limit.
@@ -25,6 +25,8 @@ enum Need {
     Somewhere(&'static [Permission]),
     /// One of these permissions, for the whole city.
     Everywhere(&'static [Permission]),
+    /// `steer` in any scope. The handler refuses a vendor, so a denial does not name that role.
+    Scheduling,
 }
 
 pub(super) struct Method {
@@ -71,6 +73,12 @@ impl Method {
                 return Some("has no role: an admin can grant one with `kvarter role grant`".to_owned());
             }
             AnyRole => return None,
+            Scheduling if rights.allows_somewhere(Steer) => return None,
+            Scheduling => {
+                return Some(
+                    "lacks the permission `steer`: to keep schedules, ask an admin for the role operator".to_owned(),
+                );
+            }
             Somewhere(permissions) if permissions.iter().any(|one| rights.allows_somewhere(*one)) => return None,
             Everywhere(permissions) if permissions.iter().any(|one| rights.allows_everywhere(*one)) => return None,
             Somewhere(permissions) => (permissions, ""),
@@ -106,7 +114,7 @@ fn need(service: &str, method: &str) -> Option<Need> {
         ("OrderService", "PreviewOrder" | "StartOrder" | "HaltOrder" | "UndoOrder") => Somewhere(&[Steer]),
 
         ("ScheduleService", "GetSchedule" | "ListSchedules" | "PreviewSchedule") => Somewhere(&[Read]),
-        ("ScheduleService", "PutSchedule" | "PauseSchedule" | "RemoveSchedule") => Somewhere(&[Steer]),
+        ("ScheduleService", "PutSchedule" | "PauseSchedule" | "RemoveSchedule") => Scheduling,
 
         ("DeviceGateway", "Connect") => Somewhere(&[Report]),
         ("FeedService", "Subscribe") => Somewhere(&[Read]),

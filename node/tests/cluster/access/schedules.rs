@@ -45,6 +45,9 @@ async fn an_operator_of_a_district_is_told_what_cannot_work_and_what_would_outra
         anna.client.put_schedule(schedule).await.unwrap_err();
     }
 
+    let of_kind = Schedule { kind: "luminaire".to_owned(), ..night(&[]) };
+    assert_eq!(findings(&anna.client, of_kind).await.first(), Some(&Code::AllOfKind));
+
     // Of the two kinds with this label, one has the attribute.
     let put = "schedule put quay/all --label vendor=a --set dimmingLevel=80%";
     assert!(run_as(&anna.profile, put, true).await.contains("each luminaire with vendor=a, now quay/lamp"));

@@ -99,19 +99,30 @@ impl<'a> Summary<'a> {
         {
             return self.say(format!("paused={paused}"));
         }
+        let mut own_devices = Vec::new();
         for (field, value) in message.fields() {
             match (field.name(), value) {
                 ("devices", Value::List(devices)) => {
                     let devices = devices.iter().take(ELEMENTS_MAX).filter_map(Value::as_str);
+                    own_devices.extend(devices.clone().filter(|device| !device.contains('/')).map(str::to_owned));
                     let names = devices.map(|device| kvarter_control::resolve(device, record.district()));
                     self.objects.extend(names.filter_map(|name| DeviceName::from_short(&name).ok()).map(String::from));
                 }
                 ("otherwise", _) => {
+                    // A word is said once, but a value of `else` may repeat one of `set`.
+                    let mut words = std::mem::take(&mut self.words);
                     self.say("else".to_owned());
                     self.field(&field, field.name(), value);
+                    words.append(&mut self.words);
+                    self.words = words;
                 }
                 (name, _) => self.field(&field, name, value),
             }
+        }
+        // A search shows only the objects that it asks for. These come last, since they may fill the text.
+        own_devices.retain(|device| DeviceName::from_short(&format!("{}/{device}", record.district())).is_ok());
+        if !own_devices.is_empty() {
+            self.say(format!("devices={}", own_devices.join(",")));
         }
     }
 
@@ -273,12 +284,12 @@ mod tests {
     fn a_schedule_is_described_by_its_record_devices_times_and_values() {
         let schedule = json!({
             "name": "harbour/night", "title": "Mette", "devices": ["lamp-1"], "hours": ["sunset..23:00"],
-            "set": {"dimmingLevel": {"number": 100}}, "otherwise": {"dimmingLevel": {"number": 0}},
+            "set": {"dimmingLevel": {"number": 100}}, "otherwise": {"dimmingLevel": {"number": 100}},
         });
         let record = "districts/harbour/devices/schedule-night";
         let (objects, text) = described("PutSchedule", json!({"schedule": schedule}), &Policy::default());
         assert_eq!(objects, [LAMP, record]);
-        assert_eq!(text, "title=… hours=sunset..23:00 dimmingLevel=100 else dimmingLevel=0");
+        assert_eq!(text, "title=… hours=sunset..23:00 dimmingLevel=100 else dimmingLevel=100 devices=lamp-1");
         let resumed = described("PauseSchedule", json!({"name": "harbour/night"}), &Policy::default());
         assert_eq!(resumed, (vec![record.to_owned()], "paused=false".to_owned()));
     }

@@ -77,7 +77,8 @@ impl Check {
         let (Ok(record), Some(schedule)) = (record_of(&self.name), &self.schedule) else { return };
         let registration = record::registration(&record, record::status_of(self.is_paused), Some(&schedule.document));
         let lack = check_may_schedule(caller.rights(), record.district(), &schedule.document).err();
-        let lack = lack.or_else(|| caller.check_may_register(&registration).err().map(|failure| failure.message));
+        let lack =
+            lack.or_else(|| record::check_may_write(caller, &registration).err().map(|it| it.message().to_owned()));
         self.errors.extend(lack.map(|message| finding(Code::NotAllowed, "name", &self.name, &message)));
     }
 

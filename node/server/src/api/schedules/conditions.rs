@@ -11,6 +11,7 @@ use tonic::Status;
 use super::devices;
 use super::finding::finding;
 use crate::api::caller::Caller;
+use crate::api::conversion::value;
 
 #[derive(Default)]
 pub(super) struct Conditions {
@@ -57,11 +58,14 @@ pub(super) async fn check(
             errors.push(about_attribute(error));
             continue;
         }
-        if let Err(fault) = condition.step(Latch::default(), &sensor_of(twin, kind), super::now(caller)) {
+        let readings = sensor_of(twin, kind);
+        let now = super::now(caller);
+        if let Err(fault) = condition.step(Latch::default(), &readings, now) {
             let message = format!("{fault}; until it can be trusted, the devices are handed back");
             conditions.warnings.push(about_attribute(finding(Code::SensorUntrusted, &field, &name, &message)));
         }
-        conditions.meanings.push(meaning);
+        let reading = readings.trusted(attribute.number, now).ok().map(|it| value::to_public(it.to_message()));
+        conditions.meanings.push(ScheduleCondition { reading, ..meaning });
     }
     if conditions.meanings.len() < document.when.len() {
         conditions.meanings.clear();
@@ -75,11 +79,17 @@ fn out_of_reach(condition: &ScheduleCondition, attribute: &Attribute, field: &st
     let stop = stop_limit(condition)?;
     let minimum = attribute.minimum.unwrap_or(f64::MIN);
     let maximum = attribute.maximum.unwrap_or(f64::MAX);
+    // Without a hysteresis, it stops at the limit itself.
+    let has_hysteresis = condition.hysteresis > 0.0;
     let (code, value, side, bound) = match condition.comparison() {
         Comparison::Greater if start >= maximum => (Code::NeverStarts, start, "above", maximum),
-        Comparison::Greater if stop < minimum => (Code::NeverStops, stop, "below", minimum),
+        Comparison::Greater if stop < minimum || (has_hysteresis && stop <= minimum) => {
+            (Code::NeverStops, stop, "below", minimum)
+        }
         Comparison::Less if start <= minimum => (Code::NeverStarts, start, "below", minimum),
-        Comparison::Less if stop > maximum => (Code::NeverStops, stop, "above", maximum),
+        Comparison::Less if stop > maximum || (has_hysteresis && stop >= maximum) => {
+            (Code::NeverStops, stop, "above", maximum)
+        }
         _ => return None,
     };
     let cause = format!("{side} {value}, but `{}` is never {side} {bound}", attribute.name);
@@ -101,8 +111,9 @@ mod tests {
         let catalog = Catalog::built_in();
         let pump = catalog.kind("pump").unwrap();
         for (rule, code) in [
-            ("speed > 50 hysteresis 50", None),
-            ("speed > 50 hysteresis 51", Some(Code::NeverStops)),
+            ("speed > 50 hysteresis 49", None),
+            ("speed > 0", None),
+            ("speed > 50 hysteresis 50", Some(Code::NeverStops)),
             ("speed < 50 hysteresis 51", Some(Code::NeverStops)),
             ("speed > 100", Some(Code::NeverStarts)),
             ("speed < 0", Some(Code::NeverStarts)),

@@ -4,7 +4,7 @@ use kvarter_actors::{TimeZone, message};
 use kvarter_api::v1::{self, RegistrationOutcome, ScheduleState, StoredSchedule};
 use kvarter_control::kinds::schedule::{DEVICES, DOCUMENT, PROBLEM, STATE, STATUS, State, Status as RecordStatus};
 use kvarter_control::{Attribute, Kind as _, Time, Type, ValueRef, kinds};
-use kvarter_conventions::DeviceName;
+use kvarter_conventions::{DeviceName, district_of_short};
 use kvarter_records::conversion::schedule;
 use kvarter_schedule::{Document, Times, record_of, schedule_name};
 use tonic::Status;
@@ -122,6 +122,17 @@ pub(super) fn registration(
     }
 }
 
+/// Of the roles that may edit records, a denial names only the one that may also steer.
+pub(super) fn check_may_write(caller: &Caller, registration: &message::DeviceRegistration) -> Result<(), Status> {
+    match caller.check_may_register(registration) {
+        Err(failure) if failure.is_denial => Err(status::forbidden(format!(
+            "your roles do not cover schedules: ask an admin for the role operator with `--district {} --kind schedule`",
+            district_of_short(&registration.name)
+        ))),
+        checked => checked.map_err(|failure| status::of_failure(&failure)),
+    }
+}
+
 /// Writes the [`registration`] of the schedule `name`, and returns whether that has changed its record.
 pub(super) async fn write(
     caller: &Caller,
@@ -132,7 +143,7 @@ pub(super) async fn write(
 ) -> Result<bool, Status> {
     let record = record_of(name).map_err(|error| status::invalid(error.field, error.message))?;
     let registration = registration(&record, status, document);
-    caller.check_may_register(&registration).map_err(|failure| status::of_failure(&failure))?;
+    check_may_write(caller, &registration)?;
     let shard = caller.assign_district(record.district()).await.map_err(|failure| status::of_failure(&failure))?;
     let registered = caller.ask(shard, message::RegisterDevices { devices: vec![registration], create_only }).await?;
     let outcome = registered.outcomes.first().ok_or_else(|| ask::unexpected(shard))?;

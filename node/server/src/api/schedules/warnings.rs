@@ -32,6 +32,7 @@ pub(super) async fn of(caller: &Caller, check: &Check) -> Result<Vec<ScheduleFin
         let field = if check.document.labels.is_empty() { "kind" } else { "labels" };
         warnings.push(finding(Code::NoDeviceYet, field, "", message));
     }
+    warnings.extend(all_of_kind(schedule, check));
     let attributes: Vec<_> = schedule.set.keys().filter_map(|name| kind.attribute_named(name)).collect();
     for attribute in attributes {
         let mut found = services(caller, schedule, attribute, &check.devices).await?;
@@ -54,6 +55,32 @@ pub(super) async fn of(caller: &Caller, check: &Check) -> Result<Vec<ScheduleFin
         warnings.push(finding(Code::ManySchedules, "devices", "", message));
     }
     Ok(warnings)
+}
+
+/// A kind alone also selects the devices that its author has not thought of.
+fn all_of_kind(schedule: &Schedule, check: &Check) -> Option<ScheduleFinding> {
+    let document = &schedule.document;
+    if !document.devices.is_empty() || !document.labels.is_empty() || check.devices.is_empty() {
+        return None;
+    }
+    let area = if schedule.district() == CITY { "the town" } else { schedule.district() };
+    let over = if check.has_more_devices { "over " } else { "" };
+    let device_count = count(check.devices.len());
+    let values: Vec<_> = schedule.otherwise.iter().map(|(name, value)| format!("{name}={}", words(value))).collect();
+    let off = match &values[..] {
+        _ if !is_ever_off(schedule) => "it is never off".to_owned(),
+        [] => "while it is off they are released".to_owned(),
+        values => format!("while it is off they all get {}", values.join(" ")),
+    };
+    let message = format!(
+        "it steers every {} of {area}, now {over}{device_count}, and {off}: name devices or a label if you mean fewer",
+        document.kind
+    );
+    Some(ScheduleFinding { device_count, ..finding(Code::AllOfKind, "kind", &document.kind, &message) })
+}
+
+fn is_ever_off(schedule: &Schedule) -> bool {
+    !schedule.times.is_always_on() || !schedule.document.when.is_empty()
 }
 
 /// The schedules that could be rivals: the oldest, and those that now hold the `devices`. And whether that is all of them.
@@ -189,8 +216,7 @@ fn released(
     if kind.safe_after_s > 0
         && let Some(safe) = kind.safe_state.get(name)
     {
-        let is_ever_off = !schedule.times.is_always_on() || !schedule.document.when.is_empty();
-        if !is_ever_off || schedule.otherwise.contains_key(name) {
+        if !is_ever_off(schedule) || schedule.otherwise.contains_key(name) {
             return None;
         }
         let message = format!(
