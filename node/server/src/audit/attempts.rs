@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use jiff::Timestamp;
+
 use super::{Entry, Outcome};
 
 /// Within a period, equal attempts become two entries: the first one, and the count of the others.
@@ -24,8 +26,10 @@ const OTHERS: &str = "other callers";
 #[derive(Default)]
 pub(super) struct Attempts {
     begin_us: i64,
-    /// The calls that no entry has counted yet.
-    counts: BTreeMap<Entry, u64>,
+    /// As of the last [`Self::advance`].
+    now_us: i64,
+    /// The calls that no entry has counted yet, and the time of the last one.
+    counts: BTreeMap<Entry, (u64, i64)>,
     /// By subject, or by address if there is none.
     callers: BTreeMap<String, Tally>,
     /// The callers with many denials in the period before.
@@ -63,13 +67,13 @@ impl Attempts {
         if attempt.outcome == Outcome::Denied {
             tally.count_denial(unknown_token);
         }
-        if let Some(count) = self.counts.get_mut(&attempt) {
-            *count += 1;
+        if let Some(counted) = self.counts.get_mut(&attempt) {
+            *counted = (counted.0 + 1, self.now_us);
             return None;
         }
         if tally.different < CALLER_ATTEMPTS_MAX && self.counts.len() < ATTEMPTS_MAX {
             tally.different += 1;
-            self.counts.insert(attempt.clone(), 0);
+            self.counts.insert(attempt.clone(), (0, self.now_us));
             return Some(attempt);
         }
         let Entry { node, subject, address, outcome, .. } = attempt;
@@ -80,23 +84,32 @@ impl Attempts {
         } else if has_room {
             further.subject = subject;
         }
-        *self.counts.entry(further).or_default() += 1;
+        let counted = self.counts.entry(further).or_default();
+        *counted = (counted.0 + 1, self.now_us);
         None
     }
 
-    /// Entries for the calls that were only counted so far.
+    /// Entries for the calls that were only counted so far. Files are in the order of time, so such an entry has the
+    /// time of its writing, and its summary has that of the last call.
     pub(super) fn take_counts(&mut self) -> Vec<Entry> {
-        let counted = self.counts.iter_mut().filter(|(_, count)| **count > 0);
-        counted.map(|(entry, count)| Entry { count: Some(std::mem::take(count)), ..entry.clone() }).collect()
+        let counted = self.counts.iter_mut().filter(|(_, (count, _))| *count > 0);
+        let entries = counted.map(|(entry, (count, last_us))| {
+            let last = Timestamp::from_second(*last_us / 1_000_000).unwrap_or_default();
+            let summary = format!("{} (repeated, last at {last})", entry.summary).trim_start().to_owned();
+            Entry { count: Some(std::mem::take(count)), summary, ..entry.clone() }
+        });
+        entries.collect()
     }
 
     /// Begins a new period if it is due, and returns the counts of the old one.
     pub(super) fn advance(&mut self, now_us: i64) -> Vec<Entry> {
+        self.now_us = now_us;
         if Duration::from_micros(now_us.abs_diff(self.begin_us)) < PERIOD {
             return Vec::new();
         }
         let counts = self.take_counts();
-        *self = Self { begin_us: now_us, suspects_before: self.current_suspects().collect(), ..Self::default() };
+        *self =
+            Self { begin_us: now_us, now_us, suspects_before: self.current_suspects().collect(), ..Self::default() };
         counts
     }
 

@@ -144,6 +144,17 @@ fn a_flood_of_denials_is_counted_in_few_entries_and_hides_no_other_caller() {
 }
 
 #[test]
+fn a_count_that_is_written_later_says_when_its_last_call_was() {
+    let harness = Harness::new();
+    let log = harness.open("node", CONFIG);
+    log.record(denial("client:agency", "read"));
+    harness.pass(1);
+    log.record(denial("client:agency", "read"));
+    harness.pass(180);
+    assert_eq!(summaries(&all(&log)), ["read", "read (repeated, last at 2027-01-15T08:00:01Z)"]);
+}
+
+#[test]
 fn repeats_of_an_unknown_token_are_recorded_but_only_many_different_ones_are_a_complaint() {
     let harness = Harness::new();
     let log = harness.open("node", CONFIG);
