@@ -171,7 +171,7 @@ impl AttributeReport {
             values: values.statistics.count,
             unit: unit_symbol(&values.attribute.unit).to_owned(),
             converted_from: (!converted_from.is_empty()).then(|| converted_from.join(", ")),
-            unit_assumed: values.statistics.is_unit_assumed && !values.attribute.unit.is_empty(),
+            unit_assumed: values.statistics.is_unit_assumed && !unit_symbol(&values.attribute.unit).is_empty(),
             range: values.statistics.range,
             out_of_range: values.statistics.out_of_range,
         }
