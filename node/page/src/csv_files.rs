@@ -1,18 +1,22 @@
 //! Serves CSV files. The program says what they contain; here are their limits of time and concurrency.
 
 use std::collections::BTreeMap;
+use std::io::{self, ErrorKind};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
 use futures::future::LocalBoxFuture;
-use http::{StatusCode, Uri};
+use futures::stream;
+use http::header::CONTENT_LENGTH;
+use http::{HeaderValue, StatusCode, Uri};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::task::spawn_blocking;
-use tokio::time::{Instant, timeout_at};
+use tokio::task::{JoinSet, spawn_blocking};
+use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 use tonic::service::Routes;
@@ -24,6 +28,9 @@ use crate::requester::Requester;
 const FILES_MAX: usize = 4;
 /// From a request to its answer. Proxies commonly give up after a minute.
 const TIME_MAX: Duration = Duration::from_secs(50);
+/// From the answer to its last byte. A download that stalls must not keep its turn.
+const SEND_TIME_MAX: Duration = Duration::from_secs(120);
+const CHUNK_BYTES: usize = 64 << 10;
 
 /// Makes the whole file at an address by calls of the API. Its future runs on a thread that may block.
 pub type WriteCsv = fn(Uri, Routes) -> LocalBoxFuture<'static, Result<Vec<u8>, Status>>;
@@ -33,26 +40,22 @@ pub(crate) struct CsvFiles {
     all_turns: Arc<Semaphore>,
     /// By [`Requester::key`].
     own_turns: Mutex<BTreeMap<Vec<u8>, Weak<Semaphore>>>,
+    /// Each task keeps a file while it is sent.
+    keepers: Mutex<JoinSet<()>>,
 }
 
 /// The requester's permit, and the node's.
 type Turn = [OwnedSemaphorePermit; 2];
 
-/// Keeps its turn until it is sent.
 struct CsvFile {
     content: Vec<u8>,
     _turn: Turn,
 }
 
-impl AsRef<[u8]> for CsvFile {
-    fn as_ref(&self) -> &[u8] {
-        &self.content
-    }
-}
-
 impl CsvFiles {
     pub(crate) fn new(write: WriteCsv) -> Self {
-        Self { write, all_turns: Arc::new(Semaphore::new(FILES_MAX)), own_turns: Mutex::default() }
+        let all_turns = Arc::new(Semaphore::new(FILES_MAX));
+        Self { write, all_turns, own_turns: Mutex::default(), keepers: Mutex::default() }
     }
 
     /// Dropping the future ends the work.
@@ -76,7 +79,31 @@ impl CsvFiles {
                 "this takes longer than {TIME_MAX:?}: ask for fewer twins or attributes, or use the command line"
             ))),
         }?;
-        Ok(crate::answer(StatusCode::OK, "text/csv; charset=utf-8", Bytes::from_owner(file)))
+        let length = HeaderValue::from(file.content.len());
+        let mut response = crate::answer(StatusCode::OK, "text/csv; charset=utf-8", self.body_of(file));
+        response.headers_mut().insert(CONTENT_LENGTH, length);
+        Ok(response)
+    }
+
+    /// The body does not own the file, since nothing polls the body of a stalled download.
+    fn body_of(&self, file: CsvFile) -> Body {
+        let length = file.content.len();
+        let file = Arc::new(file);
+        let kept = Arc::downgrade(&file);
+        let ended = CancellationToken::new();
+        let end_when_dropped = ended.clone().drop_guard();
+        let mut keepers = self.keepers.lock();
+        while keepers.try_join_next().is_some() {}
+        keepers.spawn(async move {
+            let _sent_or_late = timeout(SEND_TIME_MAX, ended.cancelled()).await;
+            drop(file);
+        });
+        let chunk = move |start: usize| -> io::Result<Bytes> {
+            let _owned = &end_when_dropped;
+            let file = kept.upgrade().ok_or(ErrorKind::TimedOut)?;
+            Ok(Bytes::copy_from_slice(&file.content[start..length.min(start + CHUNK_BYTES)]))
+        };
+        Body::from_stream(stream::iter((0..length).step_by(CHUNK_BYTES).map(chunk)))
     }
 
     async fn turn(&self, requester: &Requester) -> Turn {

@@ -186,6 +186,18 @@ async fn a_file_that_is_not_fetched_delays_only_the_files_of_its_token() {
     assert_eq!(send(&page, get("kvt_slow"), "").await.status(), StatusCode::OK);
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_download_that_stalls_loses_its_turn_and_fails() {
+    let page = page_with(|_| {});
+    let get = || Request::get("/twins.csv").header("authorization", TOKEN);
+    let stalled = send(&page, get(), "").await;
+    assert_eq!(send(&page, get(), "").await.status(), StatusCode::TOO_MANY_REQUESTS);
+    tokio::time::advance(std::time::Duration::from_secs(120)).await;
+    let next = send(&page, get(), "").await;
+    assert_eq!(to_bytes(next.into_body(), usize::MAX).await.unwrap(), "device\n");
+    to_bytes(stalled.into_body(), usize::MAX).await.unwrap_err();
+}
+
 #[tokio::test]
 async fn the_description_has_each_unary_method_and_all_that_they_refer_to() {
     let description = json_of(send(&page_with(|_| {}), Request::get(DESCRIPTION), "").await).await;
