@@ -21,12 +21,14 @@ use tonic::service::Routes;
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
 
-use crate::history::{Export, Period, Resolution};
+use crate::history::{Export, NotRegistered, Period, Resolution};
 use crate::query::Query;
 use crate::twins;
 
 /// Of a file, and of the encoded twins from which it is made.
 const FILE_BYTES_MAX: usize = 32 << 20;
+
+const NO_SUCH_FILE: &str = "the files are /twins.csv and /history.csv; for JSON, see the methods in /openapi.json";
 
 #[derive(Debug, Parser)]
 struct TwinsParameters {
@@ -68,7 +70,7 @@ pub fn csv(address: Uri, api: Routes) -> LocalBoxFuture<'static, Result<Vec<u8>,
         let written = match address.path() {
             "/twins.csv" => parse::<TwinsParameters>(parameters)?.write(&client, &mut file).await,
             "/history.csv" => parse::<HistoryParameters>(parameters)?.write(&client, &mut file).await,
-            _ => return Err(status(Code::NotFound, ErrorReason::NotFound, "there are /twins.csv and /history.csv")),
+            _ => return Err(status(Code::NotFound, ErrorReason::NotFound, NO_SUCH_FILE)),
         };
         written.map_err(status_of)?;
         let length = usize::try_from(file.position()).expect("it is within the buffer");
@@ -85,7 +87,9 @@ impl TwinsParameters {
     async fn write(self, client: &Client, file: impl Write) -> anyhow::Result<()> {
         let selection = self.query.selection(client).await?;
         let selection = TwinSelection { staleness_max: self.stale.unwrap_or_default(), ..selection };
-        let export = twins::read(selection, self.limit.unwrap_or(usize::MAX), buffer(), client).await?;
+        let mut export = twins::begin(buffer(), client).await?;
+        export.show_readings_in_full(self.query.kind.as_deref());
+        twins::read(selection, self.limit.unwrap_or(usize::MAX), &mut export, client).await?;
         export.write_csv(file, Dialect { decimal_comma: self.decimal_comma })
     }
 }
@@ -131,7 +135,11 @@ fn parse<P: Parser>(query: &str) -> Result<P, Status> {
     P::try_parse_from(words).map_err(|error| {
         let text = error.to_string();
         let cause = text.trim_start_matches("error: ").split("\n\n").next().unwrap_or_default();
-        invalid(&cause.replace("'--", "'").split_whitespace().collect::<Vec<_>>().join(" "))
+        let mut cause = cause.replace("'--", "'").replace("districts/{district}/devices/{device}", "DISTRICT/DEVICE");
+        for placeholder in command.get_arguments().filter_map(clap::Arg::get_value_names).flatten() {
+            cause = cause.replace(&format!(" <{placeholder}>"), "");
+        }
+        invalid(&cause.split_whitespace().collect::<Vec<_>>().join(" "))
     })
 }
 
@@ -154,8 +162,18 @@ fn status_of(error: anyhow::Error) -> Status {
         };
         return error.reason().map_or_else(|| Status::new(code, message), |reason| status(code, reason, message));
     }
-    let invalid = |error: anyhow::Error| status(Code::InvalidArgument, ErrorReason::Invalid, &format!("{error:#}"));
+    if let Some(NotRegistered(device)) = error.downcast_ref::<NotRegistered>() {
+        let message = format!("`{}` is not registered; for a retired device, add attribute=NAME", device.short());
+        return status(Code::NotFound, ErrorReason::NotFound, &message);
+    }
+    let message = format!("{error:#}");
+    let invalid = |_other| status(Code::InvalidArgument, ErrorReason::Invalid, without_command(&message));
     error.downcast::<Status>().unwrap_or_else(invalid)
+}
+
+/// `message` without the advice at its end, if that is to run a command.
+fn without_command(message: &str) -> &str {
+    message.rsplit_once(": ").filter(|(_, advice)| advice.contains("`kvarter ")).map_or(message, |(cause, _)| cause)
 }
 
 fn status(code: Code, reason: ErrorReason, message: &str) -> Status {
@@ -190,7 +208,8 @@ mod tests {
             ("kind=garage&kind=pump", "cannot be used multiple times"),
             ("near=56,10", "write 3 numbers"),
             ("near=56,10,100&box=1,2,3,4", "cannot be used with"),
-            ("by=week", "raw, hour, day, month"),
+            ("by=week", "for 'by' [possible values: raw, hour, day, month"),
+            ("device=garage-1", "of the form `DISTRICT/DEVICE`"),
             ("time-zone=Mars", "`Mars` is not a time zone"),
         ];
         for (query, expected) in cases {
@@ -199,6 +218,14 @@ mod tests {
             assert_eq!(refused.code(), Code::InvalidArgument);
             assert!(message.contains(expected) && !message.contains("--") && !message.contains("secret"), "{message}");
         }
+    }
+
+    #[test]
+    fn errors_name_no_command() {
+        let unknown = status_of(anyhow::Error::msg(NotRegistered(DeviceName::from_typed("centre/lamp").unwrap())));
+        assert!(unknown.code() == Code::NotFound && !unknown.message().contains("kvarter"), "{unknown}");
+        let wrong = status_of(anyhow::anyhow!("no attribute `a`: see `kvarter kind get KIND`"));
+        assert_eq!((wrong.code(), wrong.message()), (Code::InvalidArgument, "no attribute `a`"));
     }
 
     #[test]

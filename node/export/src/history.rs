@@ -6,6 +6,7 @@ mod columns;
 mod span;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::fmt;
 use std::io::Write;
 
 use anyhow::{bail, ensure};
@@ -39,6 +40,17 @@ pub struct Remarks {
     pub lines: Vec<String>,
     /// Why values may be missing. Empty: the file has all that the cluster keeps.
     pub gaps: BTreeSet<String>,
+}
+
+/// The error for a device that is unknown, retired, or hidden by the caller's roles.
+#[derive(Debug)]
+pub(crate) struct NotRegistered(pub(crate) DeviceName);
+
+impl fmt::Display for NotRegistered {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let device = self.0.short();
+        write!(f, "`{device}` is not registered: see `kvarter twin list`; for a retired device, name the attributes")
+    }
 }
 
 /// The devices of an export, each with the name of its kind, and the attributes to write of each kind.
@@ -117,11 +129,9 @@ impl Export<'_> {
     async fn select_one(&self, device: DeviceName) -> anyhow::Result<Selection> {
         let kind = match kind_of(&device, self.client).await {
             Err(error) if error.is_not_found() => {
-                ensure!(
-                    !self.attributes.is_empty(),
-                    "`{}` is not registered: see `kvarter twin list`; for a retired device, name the attributes",
-                    device.short()
-                );
+                if self.attributes.is_empty() {
+                    return Err(anyhow::Error::msg(NotRegistered(device)));
+                }
                 let mut kind = Kind::default();
                 for name in &self.attributes {
                     let until = self.span.from + jiff::SignedDuration::from_secs(1);

@@ -7,23 +7,26 @@ use kvarter_api::{Client, TwinSelection};
 use kvarter_import::devices::Export;
 use kvarter_kit::time;
 
-/// At most `limit` twins; records and services only if the selection names their kind. `spool` keeps them until they
-/// are written.
+/// An export without twins. `spool` keeps them until they are written.
+pub async fn begin<S: Read + Write + Seek>(spool: S, client: &Client) -> anyhow::Result<Export<S>> {
+    Ok(Export::new(client.kinds().await?, time::city_zone(client).await?, spool))
+}
+
+/// Adds at most `limit` twins; records and services only if the selection names their kind.
 pub async fn read<S: Read + Write + Seek>(
     mut selection: TwinSelection,
     limit: usize,
-    spool: S,
+    export: &mut Export<S>,
     client: &Client,
-) -> anyhow::Result<Export<S>> {
+) -> anyhow::Result<()> {
     if selection.kind.is_none() {
         selection.class = KindClass::Device;
     }
-    let mut export = Export::new(client.kinds().await?, time::city_zone(client).await?, spool);
     let mut pages = client.twins(selection);
     while export.count < limit
         && let Some(twins) = pages.next().await?
     {
         twins.iter().take(limit - export.count).try_for_each(|twin| export.add(twin))?;
     }
-    Ok(export)
+    Ok(())
 }

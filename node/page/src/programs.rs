@@ -26,7 +26,7 @@ const BEARER: &str = r#"Bearer realm="Kvarter""#;
 const BASIC: &str = r#"Basic realm="Kvarter", charset="UTF-8""#;
 
 pub(crate) fn is_for_programs(path: &str) -> bool {
-    path.starts_with(METHODS) || path == DESCRIPTION || is_csv(path)
+    path.starts_with(METHODS) || path.ends_with(".json") || is_csv(path)
 }
 
 fn is_csv(path: &str) -> bool {

@@ -35,7 +35,8 @@ impl ExportArguments {
         ensure!(!output.is_json(), "--json cannot be combined with --csv or --geojson: choose one");
         let spool =
             tempfile::tempfile().context("a temporary file cannot be created: set TMPDIR to a writable folder")?;
-        let export = kvarter_export::twins::read(selection, limit, spool, client).await?;
+        let mut export = kvarter_export::twins::begin(spool, client).await?;
+        kvarter_export::twins::read(selection, limit, &mut export, client).await?;
         let stdout = BufWriter::new(io::stdout().lock());
         if self.csv { export.write_csv(stdout, self.dialect) } else { export.write_geojson(stdout) }
     }

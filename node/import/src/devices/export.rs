@@ -10,6 +10,8 @@ use anyhow::Context as _;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, Device, Kind, KindClass, Twin, Value};
 use kvarter_conventions::{short, unit_symbol};
+use kvarter_kit::time;
+use kvarter_model::modbus;
 use prost::Message as _;
 use serde_json::{Value as Json, json};
 
@@ -26,6 +28,8 @@ pub struct Export<S: Write> {
     cells: Cells,
     twins: BufWriter<S>,
     pub count: usize,
+    /// These come first, whichever twins there are.
+    fixed_columns: BTreeSet<Column>,
     columns: BTreeSet<Column>,
 }
 
@@ -34,7 +38,24 @@ type Column = (Role, String);
 
 impl<S: Read + Write + Seek> Export<S> {
     pub fn new(kinds: Vec<Kind>, zone: TimeZone, spool: S) -> Self {
-        Self { cells: Cells::new(kinds, zone), twins: BufWriter::new(spool), count: 0, columns: BTreeSet::new() }
+        let (cells, twins) = (Cells::new(kinds, zone), BufWriter::new(spool));
+        Self { cells, twins, count: 0, fixed_columns: BTreeSet::new(), columns: BTreeSet::new() }
+    }
+
+    /// Adds the time and quality of each reading, and the columns of `kind` even if no twin has a value for them. Call
+    /// it before [`Self::add`].
+    pub fn show_readings_in_full(&mut self, kind: Option<&str>) {
+        self.cells.has_time_and_quality = true;
+        let Some((kind, properties)) = kind.and_then(|kind| self.cells.kinds.get(kind)) else { return };
+        for attribute in kind.attributes.iter().filter(|attribute| !modbus::is_attribute(&attribute.name)) {
+            if let Some(property) = properties.get(&attribute.name) {
+                self.fixed_columns.insert(property.clone());
+                continue;
+            }
+            let roles = [Role::Reported, Role::Observed, Role::Quality];
+            let roles = roles.into_iter().chain(attribute.writable.then_some(Role::Desired));
+            self.fixed_columns.extend(roles.map(|role| column(role, attribute)));
+        }
     }
 
     pub fn add(&mut self, twin: &Twin) -> anyhow::Result<()> {
@@ -65,7 +86,8 @@ impl<S: Read + Write + Seek> Export<S> {
     }
 
     pub fn write_csv(mut self, output: impl Write, dialect: Dialect) -> anyhow::Result<()> {
-        let columns = std::mem::take(&mut self.columns);
+        let others = self.columns.difference(&self.fixed_columns);
+        let columns: Vec<Column> = self.fixed_columns.iter().chain(others).cloned().collect();
         let mut writer = Writer::new(output, dialect)?;
         let headings = columns.iter().map(|(_, heading)| heading.as_str());
         for heading in ["device", "kind", "title", "latitude", "longitude"].into_iter().chain(headings) {
@@ -128,6 +150,7 @@ struct Cells {
     /// By name, each with the columns of its properties by their names.
     kinds: BTreeMap<String, (Kind, BTreeMap<String, Column>)>,
     zone: TimeZone,
+    has_time_and_quality: bool,
 }
 
 impl Cells {
@@ -137,10 +160,11 @@ impl Cells {
             let columns = columns.collect();
             (kind.name.clone(), (kind, columns))
         };
-        Self { kinds: kinds.into_iter().map(with_columns).collect(), zone }
+        Self { kinds: kinds.into_iter().map(with_columns).collect(), zone, has_time_and_quality: false }
     }
 
-    /// Properties without a value are null, so that people can fill them in.
+    /// Properties without a value are null, so that people can fill them in. Those of Modbus, which few
+    /// devices need, are left out.
     fn of(&self, twin: &Twin) -> anyhow::Result<BTreeMap<Column, Json>> {
         let device = twin.device.as_ref().context("a twin has no device")?;
         let known = self.kinds.get(&device.kind);
@@ -148,13 +172,22 @@ impl Cells {
         let mut cells = BTreeMap::new();
         for attribute in &kind.attributes {
             let name = &attribute.name;
-            let reported = twin.reported.iter().find(|one| one.attribute == *name).and_then(|one| one.value.as_ref());
+            let reading = twin.reported.iter().find(|one| one.attribute == *name);
+            let reported = reading.and_then(|one| one.value.as_ref());
             let mut desired = twin.desired.iter().find(|one| one.attribute == *name).and_then(|one| one.value.as_ref());
             if let Some(column) = properties.get(name) {
                 // A record has its content as desired values.
                 let stated = if kind.class() == KindClass::Record { desired.take() } else { None };
                 let stated = stated.or(device.properties.get(name));
-                cells.insert(column.clone(), stated.map_or(Json::Null, |value| self.cell(attribute, value)));
+                if stated.is_some() || !modbus::is_attribute(name) {
+                    cells.insert(column.clone(), stated.map_or(Json::Null, |value| self.cell(attribute, value)));
+                }
+            }
+            if let Some(reading) = reading.filter(|_| self.has_time_and_quality) {
+                let observed = reading.observe_time.map(|observed| time::show_message(observed, &self.zone));
+                let quality = reading.quality().as_str_name().trim_start_matches("QUALITY_").to_lowercase();
+                cells.insert(column(Role::Observed, attribute), json!(observed));
+                cells.insert(column(Role::Quality, attribute), json!(quality));
             }
             for (role, value) in [(Role::Reported, reported), (Role::Desired, desired)] {
                 cells.extend(value.map(|value| (column(role, attribute), self.cell(attribute, value))));
@@ -198,8 +231,9 @@ impl Cells {
 
 /// `binCapacity (l)`, `reported:fillingLevel`, and `property:location`, which would otherwise be the place.
 fn column(role: Role, attribute: &Attribute) -> Column {
+    let has_unit = is_quantity(attribute) && !matches!(role, Role::Observed | Role::Quality);
     let heading = match unit_symbol(&attribute.unit) {
-        symbol if is_quantity(attribute) && !symbol.is_empty() => format!("{} ({symbol})", attribute.name),
+        symbol if has_unit && !symbol.is_empty() => format!("{} ({symbol})", attribute.name),
         _ => attribute.name.clone(),
     };
     let prefix = if role == Role::Property && !is_field(&heading) { "" } else { role.prefix() };

@@ -5,23 +5,27 @@ use kvarter_model::LABEL_KEY_BYTES_MAX;
 
 use kvarter_conventions::ascii_letters;
 
-/// What a heading such as `label:street` says that its column is. `twin list --csv` writes these.
+/// What a heading such as `label:street` says that its column is. Exports of twins have these.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Role {
     Property,
     Label,
     Reported,
+    Observed,
+    Quality,
     Desired,
 }
 
 impl Role {
-    const ALL: [Self; 4] = [Self::Property, Self::Label, Self::Reported, Self::Desired];
+    const ALL: [Self; 6] = [Self::Property, Self::Label, Self::Reported, Self::Observed, Self::Quality, Self::Desired];
 
     pub(super) fn prefix(self) -> &'static str {
         match self {
             Self::Property => "property:",
             Self::Label => "label:",
             Self::Reported => "reported:",
+            Self::Observed => "observed:",
+            Self::Quality => "quality:",
             Self::Desired => "desired:",
         }
     }

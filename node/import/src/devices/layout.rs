@@ -77,7 +77,7 @@ impl Layout {
     fn label_key(&self, heading: &Heading, wanted: &Wanted) -> Result<String, &'static str> {
         match heading.role {
             _ if wanted.is_skipped(heading) => return Err("named by --skip"),
-            Some(Role::Reported) => return Err("only devices report values"),
+            Some(Role::Reported | Role::Observed | Role::Quality) => return Err("only devices report values"),
             Some(Role::Desired) => return Err("`kvarter twin set` sets desired values"),
             Some(Role::Property) => return Err("the kind has no such property"),
             _ if !wanted.labels.is_empty() && !wanted.is_label(heading) => return Err("not among --label"),

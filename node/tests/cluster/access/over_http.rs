@@ -109,12 +109,17 @@ async fn an_agency_reads_only_the_garages_as_json_and_as_the_csv_of_the_command_
     let (status, error) = agency.call("TwinService/GetTwin", &json!({ "name": "lamp" })).await;
     assert_eq!((status, error["field"].as_str()), (400, Some("name")));
 
-    let command = "twin list --csv --decimal-comma";
-    check_file(&fleet, &program, "/twins.csv?decimal-comma=true", command, "garage;'=1+1;56,15;10,21").await;
+    let has_garage = |(_, file): &(u16, String)| file.contains("garage;'=1+1;56,15;10,21");
+    let twins = async || Some(agency.file("/twins.csv?kind=garage&decimal-comma=true").await).filter(has_garage);
+    let (_, file) = fleet.eventually("the file of the twins", twins).await;
+    assert!(file.contains(";quality:occupancy;"), "{file}");
+    assert!(!agency.file("/twins.csv").await.1.contains("lamp"));
     let address = "/history.csv?kind=garage&attribute=availableSpotNumber&from=2025-12-01&to=2025-12-02&by=hour";
     let command = "twin history --kind garage availableSpotNumber --from 2025-12-01 --to 2025-12-02 --by hour --csv";
     check_file(&fleet, &program, address, command, "centre/garage-1,2025-12-01 08:00:00,12.5,0,25,2,").await;
     assert_eq!(agency.file("/twins.csv?kind=garages").await.0, 400);
+    assert_eq!(agency.file("/history.csv?device=centre/lamp-1").await.0, 404);
+    assert_eq!(agency.file("/twins.json").await.0, 404);
     check_described_parameters(&agency, "/twins.csv").await;
     check_described_parameters(&agency, "/history.csv").await;
 

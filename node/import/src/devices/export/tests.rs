@@ -1,10 +1,10 @@
 //! What is exported is imported unchanged.
 
-use kvarter_api::v1::{DesiredValue, Point, ReportedAttribute};
+use kvarter_api::v1::{DesiredValue, Point, Quality, ReportedAttribute};
 use proptest::prelude::*;
 
 use super::*;
-use crate::devices::test_harness::{KINDS, import, is_unchanged};
+use crate::devices::test_harness::{KINDS, import, import_with, is_unchanged};
 
 #[derive(Clone, Copy, Debug)]
 enum Format {
@@ -62,6 +62,31 @@ fn a_row_has_properties_labels_and_reported_values_under_headings_that_say_so() 
     let map: Json = serde_json::from_slice(&exported(&twins, Format::GeoJson)).unwrap();
     assert_eq!(map["features"][0]["geometry"], json!({ "type": "Point", "coordinates": [10.21, 56.15] }));
     assert_eq!(map["features"][0]["properties"]["title"], "=Bøgevej");
+}
+
+#[test]
+fn readings_in_full_have_their_time_and_quality_in_columns_that_depend_only_on_the_kind() {
+    let kinds = vec![kvarter_records::translation::test_harness::kind("garage")];
+    let in_full = |twins: &[Twin]| {
+        let mut export = Export::new(kinds.clone(), TimeZone::UTC, std::io::Cursor::new(Vec::new()));
+        export.show_readings_in_full(Some("garage"));
+        twins.iter().for_each(|twin| export.add(twin).unwrap());
+        let mut bytes = Vec::new();
+        export.write_csv(&mut bytes, Dialect::default()).unwrap();
+        String::from_utf8(bytes).unwrap()
+    };
+    let mut free = ReportedAttribute { attribute: "availableSpotNumber".to_owned(), ..Default::default() };
+    free.value = Some(0_i64.into());
+    free.observe_time.get_or_insert_default().seconds = 60;
+    free.set_quality(Quality::Stale);
+    let garage = device("garage", "garage", &[("totalSpotNumber", 400_i64.into())]);
+    let csv = in_full(&[Twin { reported: vec![free], ..twin(garage.clone()) }]);
+    assert!(csv.starts_with(&in_full(&[])) && !csv.contains("modbus"), "{csv}");
+    let lines: Vec<_> = csv.lines().map(|line| line.split(',')).collect();
+    let row: BTreeMap<_, _> = lines[0].clone().zip(lines[1].clone()).collect();
+    let cells = ["reported", "observed", "quality"].map(|role| row[format!("{role}:availableSpotNumber").as_str()]);
+    assert_eq!(cells, ["0", "1970-01-01 00:01:00+00:00", "stale"]);
+    assert_eq!(import_with(kinds, csv.as_bytes(), "").unwrap().devices, [garage]);
 }
 
 #[test]
