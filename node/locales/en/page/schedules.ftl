@@ -3,6 +3,7 @@
 page-schedules-new = New schedule
 page-schedules-none = No schedules yet
 page-schedules-none-hint = A schedule switches devices by the clock, the calendar, the sun or a reading.
+page-schedules-who-may = Schedules are made and changed by those who may control the devices without a time limit, such as operators and admins.
 page-schedules-more = Show more schedules
 page-schedules-show = Show the schedule
 page-schedules-state-SCHEDULE_STATE_UNSPECIFIED = Starting
@@ -29,6 +30,7 @@ page-schedules-show-week = Show that week
 page-schedules-holiday = Public holiday
 page-schedules-night = Night
 page-schedules-on-if = On while its conditions hold
+page-schedules-times-if = { $times }, if conditions hold
 page-schedules-sunrise-at = Sunrise { $time }.
 page-schedules-sunset-at = Sunset { $time }.
 page-schedules-times-incomplete = Complete the hours and days to see when it is on.
@@ -79,6 +81,7 @@ page-schedules-holidays = Public holidays
 page-schedules-each-year-from = Each year from
 page-schedules-once-from = Once, from
 page-schedules-last-day = To (empty for one day)
+page-schedules-last-day-or-month = To (empty for one day or month)
 page-schedules-day = Day
 page-schedules-month = Month
 page-schedules-country = Country of the public holidays
@@ -105,8 +108,16 @@ page-schedules-while-below = { $reading }: starts below { $start } and stops abo
 page-schedules-while-equal = { $reading }: on while it is “{ $value }”.
 page-schedules-starts-after = Waits { $length } before it starts.
 page-schedules-stops-after = Waits { $length } before it stops.
+page-schedules-reading-now = Now: { $value }.
 page-schedules-preview = What it will do
 page-schedules-start = Save and start
+page-schedules-all-in-town = Steer every “{ $kind }” in the whole town?
+page-schedules-all-in-district = Steer every “{ $kind }” in { $district }?
+page-schedules-all-count = { $count ->
+    [one] That is { $count } device now. Whenever the schedule is off, also outside its season, it gets:
+   *[other] That is { $count } devices now. Whenever the schedule is off, also outside its season, they get:
+}
+page-schedules-all-more = That is more than { $count } devices. Whenever the schedule is off, also outside its season, they get:
 # Mistakes in the form.
 page-schedules-not-saved = Not saved. Correct the marked fields.
 page-schedules-changed-meanwhile = Somebody has changed this schedule since you opened it. Saving replaces that change.
@@ -155,3 +166,4 @@ page-schedules-finding-SAFE_STATE = While the schedule is off, “{ $attribute }
 page-schedules-finding-SENSOR_UNTRUSTED = { $subject } has no trusted reading of “{ $attribute }” now. The devices are handed back until it has one.
 page-schedules-finding-MANY_DEVICES = It steers more than { $count } devices. Only so many are counted and checked here.
 page-schedules-finding-MANY_SCHEDULES = There are too many schedules to compare it with all of them. A device shows which one steers it.
+page-schedules-finding-ALL_OF_KIND = It steers every “{ $subject }” in its area, { $count } now. “Otherwise” applies to all of them whenever it is off. To steer fewer, choose devices or add a label.

@@ -35,7 +35,7 @@ test("a pump gets a schedule on a phone in Danish, which holds its speed until i
   await page.getByRole("button", { name: "Gem og start" }).click();
   await page.getByText("Giv tidsplanen et navn.").waitFor();
   await page.getByLabel("Navn", { exact: true }).fill("Dræn");
-  await page.getByLabel("Når den er slået til", { exact: true }).fill("87,5");
+  await page.getByLabel("Når den er tændt", { exact: true }).fill("87,5");
   await page.getByLabel("Ellers", { exact: true }).fill("0");
   await page.getByRole("button", { name: "Tilføj en betingelse" }).click();
   await page.getByLabel("Find sensoren").fill("gauge");
@@ -47,7 +47,7 @@ test("a pump gets a schedule on a phone in Danish, which holds its speed until i
   await page.getByText("starter over 1,8 m og stopper under 0,6 m").waitFor();
   await assertAccessible(page);
   await page.getByRole("button", { name: "Gem og start" }).click();
-  await page.locator(".schedule .standing").getByText("Til", { exact: true }).waitFor();
+  await page.locator(".schedule .standing").getByText("Tændt", { exact: true }).waitFor();
   await assertAccessible(page);
   assert.match((await stored("quay/draen")).when[0], /gauge-1.currentLevel > 1.8 hysteresis 1.2$/);
 
@@ -58,6 +58,30 @@ test("a pump gets a schedule on a phone in Danish, which holds its speed until i
   await page.locator(".control").getByRole("link", { name: "Dræn" }).click();
   await page.getByRole("button", { name: "Sæt på pause" }).click();
   await until("the pump is released", async () => (await cluster.desired("quay/pump-1", "speed"))?.priority !== "PRIORITY_SCHEDULE");
+  await page.context().close();
+});
+
+test("a schedule for all of a kind is saved only after a question, and a month alone is a season", async () => {
+  const page = await openPage(browser, cluster, "/schedules/new?device=quay/lamp-1", { problems, viewport: { width: 390, height: 844 } });
+  await page.getByLabel("Name", { exact: true }).fill("Winter");
+  await page.getByText("All of this kind").click();
+  await page.getByLabel("While it is on", { exact: true }).fill("100");
+  await page.getByLabel("Otherwise", { exact: true }).fill("0");
+  await page.getByRole("button", { name: "Days of each year" }).first().click();
+  await page.getByLabel("Month", { exact: true }).first().selectOption("02");
+  await page.getByRole("button", { name: "Save and start" }).click();
+  const question = page.getByRole("dialog", { name: "in the whole town" });
+  await question.getByText(/: 0\s%/).waitFor();
+  await question.getByText("1 device now").waitFor();
+  await assertAccessible(page);
+  await page.keyboard.press("Escape");
+  await question.waitFor({ state: "detached" });
+  await assert.rejects(stored("city/winter"));
+
+  await page.getByRole("button", { name: "Save and start" }).click();
+  await question.getByRole("button", { name: "Save and start" }).click();
+  await page.getByRole("heading", { name: "Winter", exact: true }).waitFor();
+  assert.deepEqual((await stored("city/winter")).days, ["02-01..02-29"]);
   await page.context().close();
 });
 
@@ -84,7 +108,7 @@ test("editing a schedule keeps all that is not edited, and a reader sees its wee
 
   const cookie = await cookieFor((await cluster.run("page", "open")).trim());
   const reader = await openPage(browser, cluster, "/schedules/city/christmas?from=2040-12-22", { problems, cookie, timezoneId: "Asia/Tokyo" });
-  await reader.locator(".week li", { hasText: "22 Dec" }).getByText(/^05:30–08:00, 14:\d\d–23:00$/).waitFor();
+  await reader.locator(".week li", { hasText: "22 Dec" }).getByText(/^05:30–08:00, 14:\d\d–23:00, if conditions hold$/).waitFor();
   await reader.locator(".week li", { hasText: "25 Dec" }).getByText("Public holiday").waitFor();
   assert.equal(await reader.locator(".twin-head :is(button, .button)").count(), 0);
   await reader.context().close();

@@ -9,7 +9,7 @@ import { t } from "../words.js";
  */
 
 /** @param {Props & {close: () => void}} props */
-function Question({ question, consequence, readDetails, action, work, close }) {
+export function Question({ question, consequence, readDetails, action, work, close }) {
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   const { isBusy, error, run } = useWork();
   const [details, setDetails] = useState(/** @type {unknown} */ (null));

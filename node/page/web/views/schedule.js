@@ -1,16 +1,16 @@
 // One schedule: its state, its week, what it says in words, and the buttons that change it.
 import { change } from "../api.js";
-import { Act, Heading, ReadStatus, attributeOf, kindName, useRead } from "../parts.js";
+import { Act, Heading, ReadStatus, kindName, useRead } from "../parts.js";
 import { Confirmed } from "../parts/confirm.js";
 import { Icon } from "../parts/icon.js";
 import { Card } from "../parts/layout.js";
 import { go, place, refine } from "../place.js";
 import { contentOf, districtOfSchedule, mayChange, scheduleTitle } from "../schedules.js";
 import { html, useEffect } from "../vendor/preact.js";
-import { districtTitle, short, shown, t, titleOf } from "../words.js";
+import { districtTitle, short, t } from "../words.js";
 import { Findings } from "./schedules/findings.js";
 import { Week, usePreview, validDate } from "./schedules/week.js";
-import { Conditions, Problem, Selected, State, daysText, hoursText, nextText, releaseText, weekdaysText } from "./schedules/wording.js";
+import { Conditions, Problem, Selected, State, daysText, hoursText, nextText, valueTexts, weekdaysText } from "./schedules/wording.js";
 
 /** @typedef {import("../schedules.js").Schedule} Schedule */
 
@@ -31,18 +31,14 @@ function Actions({ schedule, onChange }) {
 
 /** @param {{schedule: Schedule, preview: import("../schedules.js").Preview}} props */
 function Summary({ schedule, preview }) {
-  const { kind = "", labels = {}, set = {}, otherwise = {}, days, weekdays, except, hours, when } = schedule;
+  const { kind = "", labels = {}, days, weekdays, except, hours, when } = schedule;
   const lines = (/** @type {string[]} */ texts) => texts.map((text) => html`<div>${text}</div>`);
-  const valuesOf = (/** @type {Record<string, Value>} */ values) => Object.keys(set).sort().map((name) => {
-    const attribute = attributeOf(kind, name);
-    return `${titleOf(attribute ?? { name })}: ${values[name] ? shown(values[name], attribute) : releaseText(kind, name)}`;
-  });
   const selection = html`<div>${kindName(kind)}${Object.entries(labels).map(([key, value]) => html`, <code>${key}=${value}</code>`)}</div>
     <${Selected} preview=${preview} />`;
   const rows = [
     [t("view-devices"), selection],
-    [t("schedules-while-on"), lines(valuesOf(set))],
-    [t("schedules-otherwise"), lines(valuesOf(otherwise))],
+    [t("schedules-while-on"), lines(valueTexts(schedule, "set"))],
+    [t("schedules-otherwise"), lines(valueTexts(schedule, "otherwise"))],
     [t("schedules-hours"), hours ? lines(hours.map(hoursText)) : t("schedules-all-day")],
     [t("schedules-weekdays"), weekdays && weekdaysText(weekdays)],
     [t("schedules-season"), days && lines(days.map(daysText))],

@@ -41,6 +41,7 @@ export function SchedulesView() {
       <${Heading}>${t("view-schedules")}<//>
       ${mayMakeSchedules() && html`<a class="button main" href="/schedules/new"><${Icon} name="plus" />${t("schedules-new")}</a>`}
     </div>
+    ${data && !mayMakeSchedules() && html`<p class="quiet">${t("schedules-who-may")}</p>`}
     <${ReadStatus} error=${error} isLoading=${!data} />
     ${data && html`<${Card} isFlush>
       ${all.length === 0 && html`<${Empty} icon="calendar-clock" title=${t("schedules-none")}>${t("schedules-none-hint")}<//>`}

@@ -30,6 +30,7 @@ function Subject({ finding, preview }) {
   const devices = useDevices(ABOUT_DEVICES.includes(code) ? [name] : []);
   if (ABOUT_DEVICES.includes(code)) return html`<${TwinLink} name=${name} device=${devices.get(name)} />`;
   if (ABOUT_SERVICES.includes(code)) return kindName(serviceOf(name) || subject);
+  if (code === "ALL_OF_KIND") return kindName(subject);
   if (ABOUT_SCHEDULES.includes(code)) return html`<${ScheduleLink} name=${name} />`;
   return html`<code>${subject}</code>`;
 }

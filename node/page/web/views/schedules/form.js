@@ -1,14 +1,15 @@
 // Makes or changes a schedule. The cluster checks the draft while it is typed, and the week beside the form shows its times.
-import { CallError, change } from "../../api.js";
+import { CallError, change, read } from "../../api.js";
 import { isCityAwaited } from "../../city.js";
 import { ScheduleLink } from "../../holders.js";
-import { Heading, ReadStatus, useRead, useWork } from "../../parts.js";
+import { Heading, ReadStatus, kindName, useRead, useWork } from "../../parts.js";
+import { Question } from "../../parts/confirm.js";
 import { Card } from "../../parts/layout.js";
 import { go, place } from "../../place.js";
-import { contentOf, mayChange, maySchedule, scheduleTitle } from "../../schedules.js";
+import { CITY, contentOf, districtOfSchedule, mayChange, maySchedule, scheduleTitle } from "../../schedules.js";
 import { useDevices, useSettled } from "../../twins.js";
 import { html, useEffect, useRef, useState } from "../../vendor/preact.js";
-import { ELEMENT, t, withElement } from "../../words.js";
+import { ELEMENT, districtTitle, t, withElement } from "../../words.js";
 import { ConditionFields } from "./condition.js";
 import { DeviceFields } from "./devices.js";
 import { draftOf, mistakesOf, newDraft, typedSchedule } from "./draft.js";
@@ -16,7 +17,7 @@ import { FindingText, Findings, codeOf, listOf } from "./findings.js";
 import { TimeFields } from "./times.js";
 import { ValueFields } from "./values.js";
 import { Week, usePreview } from "./week.js";
-import { Conditions, Selected } from "./wording.js";
+import { Conditions, Selected, valueTexts } from "./wording.js";
 
 /** @typedef {import("./draft.js").Draft} Draft @typedef {import("../../schedules.js").Preview} Preview */
 
@@ -61,12 +62,25 @@ function openApart(event) {
   event.target.closest("a:not(.button)")?.setAttribute("target", "_blank");
 }
 
+/** What a schedule for all devices of a kind does to them. @param {Preview} preview */
+function questionOf({ schedule, deviceCount: count = 0, warnings = [] }) {
+  const district = districtOfSchedule(schedule);
+  const kind = kindName(schedule.kind ?? "");
+  const isMore = warnings.some((warning) => codeOf(warning) === "MANY_DEVICES");
+  return {
+    question: district === CITY ? t("schedules-all-in-town", { kind }) : t("schedules-all-in-district", { kind, district: districtTitle(district) }),
+    consequence: isMore ? t("schedules-all-more", { count }) : t("schedules-all-count", { count }),
+    readDetails: () => Promise.resolve(valueTexts(schedule, "otherwise").map((text) => html`<p><strong>${text}</strong></p>`)),
+  };
+}
+
 /** @param {{initial: Draft, heading: string, notice?: string | false}} props */
 function Form({ initial, heading, notice }) {
   const [draft, setDraft] = useState(initial);
   const [spareId] = useState(() => crypto.randomUUID().slice(0, 8));
   const [firstDay, setFirstDay] = useState("");
   const [refusals, setRefusals] = useState(0);
+  const [asked, setAsked] = useState(/** @type {Preview | null} */ (null));
   const element = useRef(/** @type {HTMLElement | null} */ (null));
   const schedule = typedSchedule(draft, spareId);
   const { preview, error: previewError, again } = usePreview({ schedule: JSON.parse(useSettled(JSON.stringify(schedule))), firstDay });
@@ -78,12 +92,11 @@ function Form({ initial, heading, notice }) {
     if (refusals > 0 && field instanceof HTMLElement) field.focus();
   }, [refusals]);
 
-  const submit = submitting(async () => {
-    const refuse = () => {
-      setRefusals(refusals + 1);
-      again();
-    };
-    if (mistakesOf(draft).length > 0) return refuse();
+  const refuse = () => {
+    setRefusals(refusals + 1);
+    again();
+  };
+  const put = async () => {
     try {
       await change("ScheduleService/PutSchedule", { schedule, createOnly: !draft.name });
     } catch (failure) {
@@ -92,7 +105,16 @@ function Form({ initial, heading, notice }) {
       throw failure;
     }
     go(`/schedules/${schedule.name}`);
+  };
+  const submit = submitting(async () => {
+    if (mistakesOf(draft).length > 0) return refuse();
+    if (draft.choice === "named" || draft.labels.length > 0) return put();
+    // The preview beside the form may be of an earlier draft.
+    const checked = await read("ScheduleService/PreviewSchedule", { schedule });
+    if (checked.errors || (checked.exists && !draft.name)) return refuse();
+    setAsked(checked);
   });
+  const action = draft.name ? t("add-save") : t("schedules-start");
   /** @type {import("./draft.js").SectionProps} */
   const section = {
     draft,
@@ -130,9 +152,10 @@ function Form({ initial, heading, notice }) {
       <div class="form-foot">
         ${refusals > 0 && errors.length > 0 && html`<p class="error" role="alert">${t("schedules-not-saved")}</p>`}
         ${error && html`<p class="error" role="alert">${error}</p>`}
-        <button class="main" disabled=${isBusy}>${draft.name ? t("add-save") : t("schedules-start")}</button>
+        <button class="main" disabled=${isBusy}>${action}</button>
         <a class="button" href=${draft.name ? `/schedules/${draft.name}` : "/schedules"}>${t("cancel")}</a>
       </div>
+      ${asked && html`<${Question} ...${questionOf(asked)} action=${action} work=${put} close=${() => setAsked(null)} />`}
     </form>
   </section>`;
 }

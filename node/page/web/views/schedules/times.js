@@ -10,6 +10,7 @@ import { DAY_MINUTES, clockText, weekdayText, yearlyText } from "./wording.js";
 /** @typedef {import("./entries.js").EditorProps<string, string>} EditorProps @typedef {import("./syntax.js").Moment} Moment */
 
 const OFFSET_MINUTES_MAX = 360;
+const MONTH_DAYS = [31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
 
 /** Minutes after 00:00 of `8`, `8:00`, `08.00` or `0800`. @param {string} typed @throws {InputError} */
 function parseClock(typed) {
@@ -69,10 +70,12 @@ function range(first, last) {
   return last && last !== first ? `${first}..${last}` : first;
 }
 
-/** @param {{firstMonth: string, firstDay: string, lastMonth: string, lastDay: string}} typed */
+/** A month without a day counts whole. @param {{firstMonth: string, firstDay: string, lastMonth: string, lastDay: string}} typed */
 function typedYearly({ firstMonth, firstDay, lastMonth, lastDay }) {
-  const isComplete = firstMonth && firstDay && Boolean(lastMonth) === Boolean(lastDay);
-  return isComplete ? range(`${firstMonth}-${firstDay}`, lastMonth && `${lastMonth}-${lastDay}`) : undefined;
+  if (!firstMonth || (lastDay && !lastMonth)) return undefined;
+  if (firstDay && !lastMonth) return `${firstMonth}-${firstDay}`;
+  const month = lastMonth || firstMonth;
+  return range(`${firstMonth}-${firstDay || "01"}`, `${month}-${lastDay || MONTH_DAYS[Number(month) - 1]}`);
 }
 
 /** @param {EditorProps} props */
@@ -89,7 +92,7 @@ function YearlyEditor({ initial = "", onEdit }) {
       <option value="">–</option>${upTo(12).map((one) => html`<option value=${one}>${yearlyText(`${one}-01`, { month: "long" })}</option>`)}
     </select>
   </fieldset>`;
-  return [day("first", t("schedules-each-year-from")), day("last", t("schedules-last-day"))];
+  return [day("first", t("schedules-each-year-from")), day("last", t("schedules-last-day-or-month"))];
 }
 
 /** @param {EditorProps} props */

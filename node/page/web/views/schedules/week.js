@@ -11,7 +11,10 @@ import { DAY_MINUTES, clockText, dateText, switchingText } from "./wording.js";
 
 /** @typedef {import("../../schedules.js").Preview} Preview @typedef {import("../../schedules.js").Day} Day @typedef {import("../../schedules.js").Span} Span */
 
-const EVERY_MS = 30_000;
+/** A preview reads each selected device, so one of many devices is repeated less often. */
+const FEW_DEVICES = 200;
+const FEW_EVERY_MS = 3000;
+const MANY_EVERY_MS = 30_000;
 const MARKED_HOURS = [0, 6, 12, 18, 24];
 
 /** Empty for other texts, such as a date whose year is still being typed. @param {string | null} text */
@@ -21,8 +24,9 @@ export function validDate(text) {
 
 /** The last answer stays while the next is read. @param {{name?: string, schedule?: object, firstDay: string}} request */
 export function usePreview(request) {
-  const { data, error, again } = useRead("ScheduleService/PreviewSchedule", request, EVERY_MS);
   const latest = useRef(/** @type {Preview | null} */ (null));
+  const everyMs = (latest.current?.deviceCount ?? 0) <= FEW_DEVICES ? FEW_EVERY_MS : MANY_EVERY_MS;
+  const { data, error, again } = useRead("ScheduleService/PreviewSchedule", request, everyMs);
   if (data) latest.current = data;
   return { preview: latest.current, error, again };
 }
@@ -45,12 +49,14 @@ function sunText({ sunriseTime, sunsetTime }) {
   return [rise, set].filter(Boolean).join(" ");
 }
 
-/** @param {{day: Day, hasSun: boolean}} props */
-function DayRow({ day, hasSun }) {
+/** @param {{day: Day, hasSun: boolean, isConditional: boolean}} props */
+function DayRow({ day, hasSun, isConditional }) {
   void tick.value;
   const { date, holiday, daylight = [], windows = [] } = day;
   const isToday = date === dayOf(Date.now());
   const nowMinutes = Math.floor((toWall(Date.now()) % DAY_MS) / MINUTE_MS);
+  const times = windows.map(spanText).join(", ");
+  const text = times && isConditional ? t("schedules-times-if", { times }) : times;
   return html`<li aria-current=${isToday ? "date" : undefined}>
     <div class="week-date">${dateText(date, { weekday: "short", day: "numeric", month: "short" })}${holiday && html` <span class="week-holiday">${t("schedules-holiday")}</span>`}</div>
     <div class=${hasSun ? "week-track week-night" : "week-track"} aria-hidden="true" title=${sunText(day)}>
@@ -58,7 +64,7 @@ function DayRow({ day, hasSun }) {
       ${windows.map((span) => html`<span class="week-on" style=${extent(span)}></span>`)}
       ${isToday && html`<span class="week-now" style=${{ left: share(nowMinutes) }}></span>`}
     </div>
-    <div class="week-times">${windows.map(spanText).join(", ") || html`<span class="quiet">${t("schedules-state-SCHEDULE_STATE_OFF")}</span>`}</div>
+    <div class="week-times">${text || html`<span class="quiet">${t("schedules-state-SCHEDULE_STATE_OFF")}</span>`}</div>
     <span class="unseen">${sunText(day)}</span>
   </li>`;
 }
@@ -85,20 +91,22 @@ function Steps({ firstDay, onMove }) {
 /** @param {Position & {preview: Preview}} props While its days or hours have an error, the last days stay, without windows. */
 export function Week({ preview, firstDay, onMove }) {
   const { schedule, laterSwitching } = preview;
-  const days = useRef(/** @type {Day[]} */ ([]));
-  if (preview.days) days.current = preview.days;
+  const complete = useRef(preview);
+  if (preview.days) complete.current = preview;
+  const { days = [] } = complete.current;
   // No daylight is either the polar night, or no place is known.
-  const hasSun = Boolean(schedule.at) || days.current.some(({ daylight }) => daylight);
+  const hasSun = Boolean(complete.current.schedule.at) || days.some(({ daylight }) => daylight);
+  const isConditional = Boolean(schedule.when);
   const isIdle = preview.days?.every(({ windows }) => !windows);
   const key = (/** @type {string} */ look, /** @type {string} */ title) => html`<span><span class=${look}></span>${title}</span>`;
-  return html`<div class="week">
+  return html`<div class=${isConditional ? "week week-conditional" : "week"}>
     <${Steps} firstDay=${firstDay} onMove=${onMove} />
     <div class=${preview.days ? "" : "week-unknown"}>
       <div class="week-hours" aria-hidden="true"><div>${MARKED_HOURS.map((hour) => html`<span>${twoDigits(hour)}</span>`)}</div></div>
-      <ol aria-label=${t("schedules-week")}>${days.current.map((day) => html`<${DayRow} key=${day.date} day=${day} hasSun=${hasSun} />`)}</ol>
+      <ol aria-label=${t("schedules-week")}>${days.map((day) => html`<${DayRow} key=${day.date} day=${day} hasSun=${hasSun} isConditional=${isConditional} />`)}</ol>
     </div>
     <p class="week-legend" aria-hidden="true">
-      ${key("week-on", schedule.when ? t("schedules-on-if") : t("schedules-state-SCHEDULE_STATE_ON"))}
+      ${key("week-on", isConditional ? t("schedules-on-if") : t("schedules-state-SCHEDULE_STATE_ON"))}
       ${hasSun && key("week-night", t("schedules-night"))}
       ${key("week-now", t("device-now"))}
     </p>

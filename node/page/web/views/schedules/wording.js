@@ -105,6 +105,15 @@ export function releaseText(kind, name) {
   return safe ? t("schedules-released-to-safe", { value: shown(safe, attributeOf(kind, name)) }) : t("schedules-released");
 }
 
+/** A line for each attribute that a schedule sets. @param {Stored["schedule"]} schedule @param {"set" | "otherwise"} part */
+export function valueTexts(schedule, part) {
+  const { kind = "", set = {}, [part]: values = {} } = schedule;
+  return Object.keys(set).sort().map((name) => {
+    const attribute = attributeOf(kind, name);
+    return `${titleOf(attribute ?? { name })}: ${values[name] ? shown(values[name], attribute) : releaseText(kind, name)}`;
+  });
+}
+
 /** Such as "Water level: starts above 1.8 m and stops below 0.6 m." @param {import("../../schedules.js").Condition} condition @param {string} kind of the sensor */
 function conditionText(condition, kind) {
   const { comparison, limit, limitAttribute, hysteresis, startDelay, stopDelay } = condition;
@@ -119,6 +128,7 @@ function conditionText(condition, kind) {
     comparison === "COMPARISON_EQUAL" ? t("schedules-while-equal", { reading, value: start }) : beyond,
     delayMs(startDelay) > 0 && t("schedules-starts-after", { length: exactDuration(delayMs(startDelay)) }),
     delayMs(stopDelay) > 0 && t("schedules-stops-after", { length: exactDuration(delayMs(stopDelay)) }),
+    condition.reading && t("schedules-reading-now", { value: shown(condition.reading, attribute) }),
   ].filter(Boolean).join(" ");
 }
 
