@@ -66,7 +66,7 @@ use kvarter_model::{catalog, kind};
 pub use operations::check_may_schedule;
 pub use priority::Priority;
 pub use read::Reader;
-pub use reading::{PART_BYTES_MAX, READING_BYTES, Reading, ReadingMark};
+pub use reading::{PART_BYTES_MAX, READING_BYTES, Reading, ReadingMark, UNCERTAIN_OFFSET};
 pub use request::{ACCESS_VERSION, ORDERS_VERSION, PARTS_VERSION, VENDORS_VERSION};
 pub use scheduler::sensor_of;
 pub use shard::{ProposalEnd, ProposalOutcome};

@@ -12,6 +12,10 @@ pub const PART_BYTES_MAX: usize = 4_200 * 1024;
 /// Approximate size of a reading in an entry, bytes, without its text.
 pub const READING_BYTES: usize = 22;
 
+/// A gateway adds this to the number of an attribute to say that a reading is uncertain. Older programs then reject
+/// the reading, whereas they would ignore a new field and store it as good.
+pub const UNCERTAIN_OFFSET: u32 = 1_000_000_000;
+
 /// A device's clock is wrong if it is further ahead of the shard's time.
 const CLOCK_AHEAD_MAX_US: i64 = 10 * 1_000_000;
 
@@ -52,6 +56,7 @@ impl ReadingMark {
     const IMPORTED: u32 = 32;
     const REPEATED: u32 = 64;
     const SHARED: u32 = 128;
+    const WITHDRAWN: u32 = 256;
 
     pub fn new(is_in_range: bool, is_late: bool) -> Self {
         let quality = if is_in_range { Self::GOOD } else { Self::OUT_OF_RANGE };
@@ -80,6 +85,16 @@ impl ReadingMark {
     /// The same reading with the quality *uncertain*, unless it is out of range.
     pub(crate) fn doubted(self) -> Self {
         if self.is_good() { Self(self.0 - Self::GOOD + Self::UNCERTAIN) } else { self }
+    }
+
+    /// [`ReadingMark::doubted`] on the word of the gateway, which has no good value any more.
+    pub(crate) fn withdrawn(self) -> Self {
+        let doubted = self.doubted();
+        if doubted.is_uncertain() { Self((doubted.0 & !Self::REPEATED) | Self::WITHDRAWN) } else { self }
+    }
+
+    pub(crate) fn is_withdrawn(self) -> bool {
+        self.0 & Self::WITHDRAWN != 0
     }
 
     /// The reading has the value that the twin has, and replicas count for how long.

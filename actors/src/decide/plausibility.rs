@@ -1,12 +1,13 @@
-//! Marks the readings that an attribute's rule of plausibility doubts. Attributes without a rule never come here.
+//! Marks the readings that an attribute's rule of plausibility doubts. Attributes without a rule come here only with
+//! a reading that their gateway calls uncertain.
 //!
 //! Only the leader applies the rules. Replicas follow the marks, so that their state does not depend on their catalog.
 
-use kvarter_control::{Plausibility, Previous, Time};
+use kvarter_control::{Plausibility, Previous, Time, ValueRef};
 
 use crate::AttributeNumber;
 use crate::reading::ReadingMark;
-use crate::state::recent::{RecentPage, still_unchanged_s};
+use crate::state::recent::{Observation, RecentPage, WITHDRAWN_S, still_unchanged_s};
 
 /// What a twin's attribute with a rule has after a reading. Replicas arrive at the same in [`RecentPage::report`].
 #[derive(Clone, Copy)]
@@ -43,7 +44,8 @@ impl Candidate<'_> {
             index.map(|index| checked.swap_remove(index)).or_else(|| Checked::stored(page, slot, self.attribute));
         let mut mark = self.mark_after(last);
         let mut unchanged_s = 0;
-        if let Some(last) = last.filter(|last| last.number == self.number && self.rule.unchanged_max_s > 0) {
+        let is_repeated = |last: &Checked| last.number == self.number && !last.is_withdrawn();
+        if let Some(last) = last.filter(|last| self.rule.unchanged_max_s > 0 && is_repeated(last)) {
             mark = mark.repeated();
             unchanged_s = still_unchanged_s(last.unchanged_s, last.observed_us, self.observed_us);
         }
@@ -55,13 +57,43 @@ impl Candidate<'_> {
     }
 
     fn mark_after(self, last: Option<Checked>) -> ReadingMark {
-        let is_doubted = self.rule.doubts(self.number, Time(self.observed_us), last.map(Checked::as_previous));
+        let observed = Time(self.observed_us);
+        let is_doubted = self.rule.doubts(self.number, observed, last.map(|last| last.as_previous(observed)));
         if is_doubted { self.mark.doubted() } else { self.mark }
     }
 }
 
 impl Checked {
-    fn stored(page: &RecentPage, slot: usize, attribute: AttributeNumber) -> Option<Self> {
+    /// Notes a reading that has entered the twin, and is uncertain on the word of its gateway. `trusted` is from before.
+    pub(super) fn doubt(
+        checked: &mut Vec<Self>,
+        reading: Observation,
+        number: f64,
+        mark: ReadingMark,
+        trusted: Option<f64>,
+    ) {
+        let Observation { attribute, observed_us, .. } = reading;
+        let by_rule = checked.iter().position(|known| known.attribute == attribute).map(|at| checked.swap_remove(at));
+        let unchanged_s = if mark.is_withdrawn() { WITHDRAWN_S } else { by_rule.map_or(0, |it| it.unchanged_s) };
+        checked.push(Self { attribute, number, observed_us, unchanged_s, is_uncertain: true, trusted });
+    }
+
+    /// Whether it is about this reading of a number. Without a rule, a later good reading does not replace it.
+    pub(super) fn is_about(self, reading: Observation) -> bool {
+        let Observation { attribute, observed_us, fingerprint } = reading;
+        let own = ValueRef::Number(self.number).fingerprint();
+        self.attribute == attribute && self.observed_us == observed_us && own == fingerprint
+    }
+
+    pub(super) fn is_doubted_by_rule(self) -> bool {
+        self.is_uncertain && !self.is_withdrawn()
+    }
+
+    fn is_withdrawn(self) -> bool {
+        self.unchanged_s == WITHDRAWN_S
+    }
+
+    pub(super) fn stored(page: &RecentPage, slot: usize, attribute: AttributeNumber) -> Option<Self> {
         let reported = page.reported(slot, attribute)?;
         Some(Self {
             attribute,
@@ -73,7 +105,12 @@ impl Checked {
         })
     }
 
-    fn as_previous(self) -> Previous {
+    fn as_previous(self, next: Time) -> Previous {
+        if self.is_withdrawn() {
+            // After a gap, no value is a jump or frozen. A step to zero is still suspect.
+            let value = self.trusted.unwrap_or(self.number);
+            return Previous { value, observed: Time(0), unchanged_since: next, is_uncertain: false };
+        }
         Previous {
             value: self.number,
             observed: Time(self.observed_us),

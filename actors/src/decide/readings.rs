@@ -9,7 +9,7 @@ use crate::decide::streams::{stream_id, stream_unknown};
 use crate::decide::{Decider, PanicIsolation, THIS_ENTRY};
 use crate::kind::{Kind, ValueError};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
-use crate::reading::{PART_BYTES_MAX, Reading, ReadingMark};
+use crate::reading::{PART_BYTES_MAX, Reading, ReadingMark, UNCERTAIN_OFFSET};
 use crate::request::GUARDS_VERSION;
 use crate::state::page;
 use crate::state::recent::{self, Observation, RecentPage, Ring};
@@ -18,6 +18,9 @@ use kvarter_control::{Plausibility, Value, ValueRef};
 
 /// 2000-01-01 UTC; no correct clock of a device or a node was ever earlier.
 pub(super) const CLOCK_MIN_US: i64 = 946_684_800 * 1_000_000;
+
+/// The first cluster version in which a gateway can say that a reading is uncertain.
+const WITHDRAWALS_VERSION: u32 = 10;
 
 /// How far a device's clock may be ahead of the shard's.
 const AHEAD_MAX_US: i64 = 10 * 60 * 1_000_000;
@@ -61,7 +64,7 @@ pub(super) struct Touched {
     ring: Ring,
     /// One for each attribute that this batch stored.
     latest: Vec<Latest>,
-    /// One for each of those that has a rule of plausibility.
+    /// One for each of those that has a rule of plausibility, or that its gateway has called uncertain.
     checked: Vec<Checked>,
     stored: u64,
 }
@@ -174,9 +177,10 @@ impl Decider<'_> {
         for reading in readings.iter() {
             let judged = match isolation {
                 _ if checks_labels && !self.may_report(rights, reading.device) => Err(Rejection::Forbidden),
+                PanicIsolation::NoReading => Err(Rejection::Defect),
+                _ if reading.attribute >= UNCERTAIN_OFFSET => self.judge_uncertain(&reading),
                 PanicIsolation::Fast => self.judge(&reading),
                 PanicIsolation::EachReading => self.judge_guarded(&reading),
-                PanicIsolation::NoReading => Err(Rejection::Defect),
             };
             let outcome = match judged {
                 Ok((outcome, valid, mark)) => {
@@ -292,7 +296,7 @@ impl Decider<'_> {
         if let Some(touched) = self.touched.get(&device)
             && let Some(latest) = touched.latest(attribute)
         {
-            let checked = touched.checked.iter().find(|checked| checked.attribute == attribute);
+            let checked = touched.checked.iter().find(|checked| checked.is_about(latest.observation));
             return checked.map_or(Some(f64::from_bits(latest.observation.fingerprint)), |checked| checked.trusted);
         }
         let (number, slot) = page::place(device.0, recent::PER_PAGE);
@@ -338,6 +342,35 @@ impl Decider<'_> {
             mark = Candidate { rule, attribute, number, observed_us, mark }.check(&mut touched.checked, page, slot);
         }
         Ok((outcome, valid, mark))
+    }
+
+    /// Like `judge_guarded`, for a reading that its gateway calls uncertain. What a rule doubts stays in doubt.
+    #[cold]
+    fn judge_uncertain<'r>(&mut self, reading: &Reading<'r>) -> Result<(Outcome, Valid<'r>, ReadingMark), Rejection> {
+        let reading = Reading { attribute: reading.attribute - UNCERTAIN_OFFSET, ..*reading };
+        let attribute = AttributeNumber::from_message(reading.attribute);
+        let attribute = attribute.filter(|_| self.catalog.knows(WITHDRAWALS_VERSION));
+        let attribute = attribute.ok_or(Rejection::UnknownAttribute)?;
+        let trusted = self.trusted_number(reading.device, attribute);
+        let was_doubted = self.last_checked(reading.device, attribute).is_some_and(Checked::is_doubted_by_rule);
+        let (outcome, valid, mark) = self.judge_guarded(&reading)?;
+        let mark = if was_doubted { mark.doubted() } else { mark.withdrawn() };
+        if outcome == Outcome::Stored
+            && mark.is_uncertain()
+            && let Some(number) = valid.value.number()
+            && let Some(touched) = self.touched.get_mut(&reading.device)
+            && let Some(observation) = touched.latest(attribute).map(|latest| latest.observation)
+        {
+            Checked::doubt(&mut touched.checked, observation, number, mark, trusted);
+        }
+        Ok((outcome, valid, mark))
+    }
+
+    fn last_checked(&self, device: DeviceNumber, attribute: AttributeNumber) -> Option<Checked> {
+        let (number, slot) = page::place(device.0, recent::PER_PAGE);
+        let page = self.scratch.recent.page(number).filter(|page| page.kind(slot).is_some())?;
+        let mut in_batch = self.touched.get(&device).into_iter().flat_map(|touched| &touched.checked);
+        in_batch.find(|it| it.attribute == attribute).copied().or_else(|| Checked::stored(page, slot, attribute))
     }
 
     /// Like `judge`, but a panic rejects the reading without side effects.

@@ -27,6 +27,7 @@ pub struct ReportedValue {
     pub quality: u8,
     pub attribute: AttributeNumber,
     /// For how long the value had been the same at `observed_us`, seconds. Zero unless the attribute can freeze.
+    /// Or [`WITHDRAWN_S`].
     /// A duration, since it takes no room beside the fields above.
     pub(crate) unchanged_s: u32,
     pub observed_us: i64,
@@ -195,7 +196,7 @@ impl RecentPage {
                 reported.unchanged_s = if mark.is_repeated() {
                     still_unchanged_s(reported.unchanged_s, reported.observed_us, observed_us)
                 } else {
-                    0
+                    first_unchanged_s(mark)
                 };
                 reported.quality = mark.quality();
                 reported.observed_us = observed_us;
@@ -210,7 +211,7 @@ impl RecentPage {
                     slot: slot_byte(slot),
                     quality: mark.quality(),
                     attribute,
-                    unchanged_s: 0,
+                    unchanged_s: first_unchanged_s(mark),
                     observed_us,
                     value: value.to_value(),
                 };
@@ -264,6 +265,13 @@ impl RecentPage {
         }
         Ok(result)
     }
+}
+
+/// In place of `unchanged_s`: the gateway has withdrawn the value, so nobody knows for how long it has lasted.
+pub(crate) const WITHDRAWN_S: u32 = u32::MAX;
+
+fn first_unchanged_s(mark: ReadingMark) -> u32 {
+    if mark.is_withdrawn() { WITHDRAWN_S } else { 0 }
 }
 
 fn reported_from(reading: &Reading<'_>, quality: u32) -> Result<ReportedValue, DamagedBytes> {

@@ -40,6 +40,8 @@ const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 const CLOCK_BOUND: Duration = Duration::from_secs(60);
 /// `CommandAcknowledgement.detail`
 const DETAIL_BYTES_MAX: usize = 256;
+/// See `Reading.attribute`.
+const UNCERTAIN_OFFSET: u32 = 1_000_000_000;
 
 /// Connects devices to the cluster. All methods can be called from several tasks.
 ///
@@ -230,11 +232,36 @@ impl Gateway {
         observed: SystemTime,
         values: Vec<(String, Value)>,
     ) -> Result<Commit, ReportError> {
+        self.queue(device, observed, values, 0).await
+    }
+
+    /// [`Gateway::report`] for values that cannot be trusted. When a sensor fails, report its last value here with the
+    /// present time: services then stop relying on it. Below cluster version 10, these readings are rejected.
+    pub async fn report_uncertain(
+        &self,
+        device: &DeviceName,
+        observed: SystemTime,
+        values: Vec<(String, Value)>,
+    ) -> Result<Commit, ReportError> {
+        self.queue(device, observed, values, UNCERTAIN_OFFSET).await
+    }
+
+    /// `offset` is added to the numbers of the attributes.
+    async fn queue(
+        &self,
+        device: &DeviceName,
+        observed: SystemTime,
+        values: Vec<(String, Value)>,
+        offset: u32,
+    ) -> Result<Commit, ReportError> {
         let values_max = self.shared.stream.batch_readings_max() as usize;
         if values.len() > values_max {
             return Err(ReportError::TooManyValues { values: values.len(), values_max });
         }
-        let readings = self.shared.state.lock().roster.readings(device, observed, values)?;
+        let mut readings = self.shared.state.lock().roster.readings(device, observed, values)?;
+        for (_, reading) in &mut readings {
+            reading.attribute += offset;
+        }
         let (report, commit) = Report::new(readings, Arc::clone(&self.shared.state));
         if !report.is_resolved() {
             self.reports.send(report).await.map_err(|_closed| self.shared.state.ended(&SendError::Ended))?;

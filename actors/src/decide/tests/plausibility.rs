@@ -91,6 +91,51 @@ fn a_cluster_with_older_programs_has_the_state_that_it_has_without_rules() {
     assert_eq!(with_rule.pages(), without_rule.pages());
 }
 
+/// Submits levels a minute apart, in requests of `size`. A negative one is uncertain on the word of its gateway.
+fn report_with_doubts(shard: &mut Shard, levels: &[f64], size: usize) -> Vec<u8> {
+    let mut qualities = Vec::new();
+    for part in each_minute(levels).chunks(size) {
+        let row = |(minute, level): &(i64, f64)| (0, 1, minute * MINUTE_US - DAY_US / 2, ValueRef::Number(level.abs()));
+        let last = shard.state.stream(StreamId(1)).unwrap().totals.sequence;
+        let rows: Vec<_> = part.iter().map(row).collect();
+        let Request::SubmitReadings(mut request) = submit(1, last, last + 1, &rows) else { panic!("no readings") };
+        for (attribute, (_, level)) in request.readings.as_mut().unwrap().attribute.iter_mut().zip(part) {
+            if *level < 0.0 {
+                *attribute += crate::UNCERTAIN_OFFSET;
+            }
+        }
+        shard.ask(Request::SubmitReadings(request));
+        if let Some(fact::Fact::ReadingsReported(reported)) = &shard.facts.facts[0].fact {
+            qualities.extend(reported.mark.iter().map(|mark| ReadingMark(*mark).quality()));
+        }
+    }
+    qualities
+}
+
+#[test]
+fn a_gateway_can_call_a_value_uncertain_and_its_next_good_one_is_trusted_at_once() {
+    let without_rule = TANK.replace("plausible:", "# plausible:");
+    for size in [1, 9] {
+        for kind in [TANK, without_rule.as_str()] {
+            let levels = [50.0, 50.0, -50.0, 50.0, -50.0, 90.0];
+            assert_eq!(report_with_doubts(&mut shard_with(kind), &levels, size), [1, 1, 2, 1, 2, 1]);
+
+            // Only a trusted level trips the interlock.
+            for (levels, outflow) in [(&[12.0, -5.0][..], 7.0), (&[12.0, -12.0, 5.0], 0.0), (&[5.0, -12.0], 0.0)] {
+                let mut shard = shard_with(kind);
+                shard.ask(patch("a/tank", "outflow", ValueRef::Number(7.0), 0));
+                report_with_doubts(&mut shard, levels, size);
+                let in_force = shard.state.device_named("a/tank").unwrap().desired().next().unwrap();
+                assert_eq!(in_force.value.as_ref().number(), Some(outflow), "{levels:?}");
+            }
+        }
+        assert_eq!(report_with_doubts(&mut shard_with(TANK), &[50.0, 75.0, -75.0, 75.0], size), [1, 2, 2, 2]);
+    }
+    let mut older = shard_with(TANK);
+    older.catalog = older.catalog.clone().at(9, 0);
+    assert_eq!(report_with_doubts(&mut older, &[50.0, -50.0], 9), [1]);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 64, rng_seed: prop::test_runner::RngSeed::Fixed(1), ..Default::default() })]
 

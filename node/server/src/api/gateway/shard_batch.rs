@@ -5,7 +5,9 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use kvarter_actors::{AttributeNumber, DeviceNumber, PART_BYTES_MAX, READING_BYTES, ValueRef, message};
+use kvarter_actors::{
+    AttributeNumber, DeviceNumber, PART_BYTES_MAX, READING_BYTES, UNCERTAIN_OFFSET, ValueRef, message,
+};
 use kvarter_api::REQUEST_BYTES_MAX;
 use kvarter_api::v1::{
     Reading, ReadingBatch, ReadingOutcome, ReadingRejection, ReadingRejectionReason, ReadingTotals,
@@ -95,6 +97,11 @@ impl ShardBatch {
         // Numbers that no attribute can have become 0, which is unknown too.
         let attribute = AttributeNumber::from_message(reading.attribute).unwrap_or_default();
         self.readings.push(DeviceNumber(reading.alias), attribute, reading.observed_us, value);
+        if reading.attribute >= UNCERTAIN_OFFSET
+            && let Some(attribute) = self.readings.attribute.last_mut()
+        {
+            *attribute = reading.attribute;
+        }
     }
 
     /// Marks readings under the alias as having no device, because the alias is now used for another one.
