@@ -6,7 +6,7 @@ use std::time::SystemTime;
 
 use futures::future::try_join;
 use jiff::{SignedDuration, Timestamp};
-use kvarter_api::v1::{Kind, ReadingRejectionReason};
+use kvarter_api::v1::{Kind, ReadingRejectionReason, Value};
 use kvarter_api::{ApiError, Commit, DeviceName, ReportError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 
@@ -242,7 +242,7 @@ impl Reported {
             drop(settled.wait_for(|settled| *settled >= earlier).await);
         }
         for (time, values) in by_time {
-            match directory.gateway.report(name, SystemTime::from(time), values).await {
+            match queue(name, time, values, observation, directory).await {
                 Ok(commit) => self.commits.push((name.clone(), Arc::clone(&admitted.kind), commit)),
                 Err(ReportError::Ended(error)) => return Err(error),
                 Err(refused) => {
@@ -255,11 +255,26 @@ impl Reported {
     }
 }
 
+async fn queue(
+    name: &DeviceName,
+    time: Timestamp,
+    values: Vec<(String, Value)>,
+    observation: &Observation,
+    directory: &Directory<'_>,
+) -> Result<Commit, ReportError> {
+    if observation.is_uncertain {
+        directory.gateway.report_uncertain(name, SystemTime::from(time), values).await
+    } else {
+        directory.gateway.report(name, SystemTime::from(time), values).await
+    }
+}
+
 /// Whether this is a new message of a device that was offline. Not every source says that it is back.
 fn has_returned(name: &DeviceName, observation: &Observation, arrived: Timestamp, directory: &Directory<'_>) -> bool {
     let time = observation.time.unwrap_or(arrived);
     let was_offline = directory.with_readings(name, |last| last.was_offline_before(time)) == Some(true);
-    (was_offline || directory.doubts_offline) && observation.fields.iter().all(|field| field.name != OFFLINE)
+    let is_heard = !observation.is_uncertain && observation.fields.iter().all(|field| field.name != OFFLINE);
+    (was_offline || directory.doubts_offline) && is_heard
 }
 
 /// Notes what the source says of a device. Returns whether its twin is to be told: it is news, and the kind can show it.

@@ -13,6 +13,7 @@ mod condition;
 mod device;
 mod duplex;
 mod endpoint;
+mod gaps;
 mod line;
 mod mapping;
 mod model;

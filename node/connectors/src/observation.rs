@@ -60,6 +60,8 @@ pub(crate) struct Observation {
     pub(crate) time: Option<Timestamp>,
     /// Of several for one attribute, the first counts. Those that are no attributes are left out.
     pub(crate) fields: Vec<Field>,
+    /// The fields are the last values of a sensor that has failed since.
+    pub(crate) is_uncertain: bool,
 }
 
 /// How the source names a device.

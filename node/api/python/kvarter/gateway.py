@@ -47,6 +47,7 @@ EXPIRY_INTERVAL_S = 1.0
 CLOCK_ERROR_MAX_S = 60.0
 """Maximum difference to the cluster's clock: commands are remembered for this long after their deadline."""
 DETAIL_BYTES_MAX = 256
+UNCERTAIN_OFFSET = 1_000_000_000
 NAMED_MAX = 5
 """Devices that one message names; it counts the others."""
 
@@ -210,6 +211,17 @@ class Gateway:
         a warning in the log says why a device is not attached. Values that are `None` are left out.
         Concurrent calls share a batch.
         """
+        return await self._report(device, observed, values, 0)
+
+    async def report_uncertain(
+        self, device: str, *, observed: datetime | None = None, **values: Typed | None
+    ) -> dict[str, str]:
+        """`report` for values that cannot be trusted, such as the last one of a sensor that has failed."""
+        return await self._report(device, observed, values, UNCERTAIN_OFFSET)
+
+    async def _report(
+        self, device: str, observed: datetime | None, values: dict[str, Typed | None], offset: int
+    ) -> dict[str, str]:
         if observed and observed.utcoffset() is None:
             raise ValueError(
                 f"{observed} has no time zone: use datetime.now(timezone.utc), or add .astimezone() to local time"
@@ -223,7 +235,7 @@ class Gateway:
         report = Report(len(known))
         for name, attribute, value in known:
             try:
-                reading = _reading(alias, attribute.number, at_us, encode(attribute, value))
+                reading = _reading(alias, attribute.number + offset, at_us, encode(attribute, value))
             except TypeError:
                 report.tell(name, "WRONG_TYPE")
                 continue

@@ -139,6 +139,8 @@ class Connector(OnCluster, unittest.IsolatedAsyncioTestCase):
         await self.check_dead_and_forbidden_units()
         await self.check_only_differences_are_written()
         await self.check_budget()
+        # It has been missing since `check_readings`.
+        await self.until(lambda: self.twin("pump")["reported"].get("activePower", {}).get("quality") == "UNCERTAIN")
         self.assertEqual((self.controller.connections, self.elsewhere.connections), (1, 0))
 
     async def check_readings(self) -> None:

@@ -11,6 +11,7 @@ use tokio_modbus::ExceptionCode;
 
 use super::condition::{LineCondition, ModbusStatus};
 use super::duplex::Partners;
+use super::gaps::Gaps;
 use super::line::LineError;
 use super::mapping::Layout;
 use super::model::Model;
@@ -29,6 +30,9 @@ const SILENCES_OF_DEAD: u32 = 2;
 const FIRST_POLL: Duration = Duration::from_secs(5);
 /// While its polls fail, a SunSpec device is discovered again after this many.
 const POLLS_PER_DISCOVERY: u32 = 30;
+/// A sound device shows a fault once that has lasted for this many polls, or for [`FAULT_TIME`].
+const FAULT_POLLS: u32 = 3;
+const FAULT_TIME: Duration = Duration::from_secs(15);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum DeviceRequest {
@@ -39,6 +43,7 @@ pub(super) enum DeviceRequest {
 pub(super) struct PolledDevice {
     pub(super) assignment: Assignment,
     pub(super) steering: Steering,
+    pub(super) gaps: Gaps,
     /// `None` during a discovery.
     model: Option<Arc<dyn Model>>,
     discovery: Discovery,
@@ -52,6 +57,7 @@ pub(super) struct PolledDevice {
     flawed_polls: u32,
     /// Without what the steering says. `None` before the first result.
     condition: Option<LineCondition>,
+    faulty_since: Option<Instant>,
     has_lease: bool,
     partners: Partners,
 }
@@ -71,6 +77,7 @@ impl PolledDevice {
         let is_shared = matches!(assignment.mapping.layout, Layout::SunSpec(_));
         let mut device = Self {
             steering: Steering::new(budget, is_shared, now),
+            gaps: Gaps::new(now),
             model: None,
             discovery: Discovery::new(),
             poll: None,
@@ -80,6 +87,7 @@ impl PolledDevice {
             silences: 0,
             flawed_polls: 0,
             condition: None,
+            faulty_since: None,
             has_lease: true,
             partners: Partners::default(),
             assignment,
@@ -91,6 +99,7 @@ impl PolledDevice {
     pub(super) fn advance(&mut self, now: Instant, day: i64, has_lease: bool) {
         if has_lease != self.has_lease {
             self.has_lease = has_lease;
+            self.gaps = Gaps::new(now);
             self.poll_at = self.rhythm.next(self.assignment.mapping.poll, now);
         }
         self.steering.advance(now, day, has_lease);
@@ -157,6 +166,9 @@ impl PolledDevice {
     pub(super) fn finish_read(&mut self, result: Result<Vec<u16>, LineError>, now: Instant) -> Vec<Field> {
         let was_dead = self.is_dead();
         self.resume_at = now;
+        if matches!(result, Err(LineError::Timeout(_))) {
+            self.discovery.postpone_base();
+        }
         match &result {
             Ok(_) | Err(LineError::Exception(_)) => self.silences = 0,
             Err(error) => self.note_silence(error, now),
@@ -165,7 +177,7 @@ impl PolledDevice {
             return Vec::new();
         }
         match (self.model.clone(), self.poll.take()) {
-            _ if was_dead => {
+            _ if was_dead && (self.model.is_some() || self.discovery.has_marker()) => {
                 self.poll_at = now;
                 self.find_model();
             }
@@ -181,7 +193,7 @@ impl PolledDevice {
         if self.is_dead() {
             let is_fault = matches!(error, LineError::NotAllowed(_) | LineError::Broadcast | LineError::WrongReply(_));
             let status = if is_fault { ModbusStatus::Failing } else { ModbusStatus::Unreachable };
-            self.condition = Some(status.because(&error.to_string()));
+            self.note_condition(status.because(&error.to_string()), now);
             self.poll = None;
             self.flawed_polls = 0;
             self.steering.may_have_rebooted = true;
@@ -191,7 +203,7 @@ impl PolledDevice {
     pub(super) fn condition(&self) -> Option<LineCondition> {
         let condition = self.condition.as_ref()?;
         Some(match self.steering.problem() {
-            _ if self.is_dead() => condition.clone(),
+            _ if self.is_dead() && condition.status != ModbusStatus::Ok => condition.clone(),
             _ if self.steering.is_spent => ModbusStatus::BudgetSpent.because(&format!(
                 "its `writes_per_day` of {} are spent; until midnight in UTC, it follows only operators",
                 self.steering.budget.writes_max
@@ -211,7 +223,7 @@ impl PolledDevice {
         let block = model.blocks()[poll.next];
         match result {
             Ok(words) => poll.registers.insert(block.first, &words),
-            Err(error) => poll.flaw = poll.flaw.or(Some(format!("{block}: {error}"))),
+            Err(error) => poll.flaw = poll.flaw.or(Some(format!("{}: {error}", model.block_name(block)))),
         }
         poll.next += 1;
         if poll.next < model.blocks().len() {
@@ -220,6 +232,7 @@ impl PolledDevice {
         }
         let is_wanted = self.reports() && (poll.due_at.is_some() || self.steering.is_settling());
         let fields = if is_wanted { model.fields(&poll.registers) } else { Vec::new() };
+        self.gaps.hear(&fields, now);
         self.finish_poll(model, poll, now);
         fields
     }
@@ -245,12 +258,22 @@ impl PolledDevice {
         }
         let Some(due_at) = due_at else { return };
         self.poll_at = self.rhythm.next(interval, now);
-        self.condition = Some(match flaw {
+        let condition = match flaw {
             Some(flaw) => ModbusStatus::Failing.because(&flaw),
             None if now > due_at + interval => ModbusStatus::Slow
                 .because(&format!("its poll takes more than {interval:?}: raise `poll_s`, or read less")),
             None => ModbusStatus::Ok.because(""),
-        });
+        };
+        self.note_condition(condition, now);
+    }
+
+    fn note_condition(&mut self, condition: LineCondition, now: Instant) {
+        self.faulty_since = (condition.status != ModbusStatus::Ok).then_some(self.faulty_since.unwrap_or(now));
+        let patience = FAULT_TIME.min(self.assignment.mapping.poll * FAULT_POLLS);
+        let is_sound = self.condition.as_ref().is_some_and(|shown| shown.status == ModbusStatus::Ok);
+        if !is_sound || self.faulty_since.is_none_or(|since| now >= since + patience) {
+            self.condition = Some(condition);
+        }
     }
 
     /// New firmware or another device may have moved the models of SunSpec.
@@ -287,7 +310,7 @@ impl PolledDevice {
     }
 
     fn fail_discovery(&mut self, cause: &str, now: Instant) {
-        self.condition = Some(ModbusStatus::Failing.because(cause));
+        self.note_condition(ModbusStatus::Failing.because(cause), now);
         self.resume_at = now + BACKOFF.max;
         self.find_model();
     }

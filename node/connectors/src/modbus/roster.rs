@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime};
 
 use jiff::Timestamp;
 use kvarter_api::DeviceName;
-use kvarter_api::v1::{AttributeCondition, Comparison, Kind, Twin, TwinFilter, Value};
+use kvarter_api::v1::{AttributeCondition, Comparison, Kind, Quality, Twin, TwinFilter, Value};
 use kvarter_kit::whole;
 use kvarter_records::modbus::{ADDRESS, ERROR, MODEL, STATUS, UNIT, WRITES};
 use tokio::sync::mpsc;
@@ -49,6 +49,8 @@ pub(super) struct ListedTwin {
     pub(super) writes_day: i64,
     /// The attributes that have a desired value.
     pub(super) held: Vec<String>,
+    /// The reported values that a service may trust. It has its own limits of age.
+    pub(super) trusted: Vec<(String, Value)>,
 }
 
 #[derive(Clone, Debug)]
@@ -114,6 +116,7 @@ impl ListedTwin {
         let writes = twin.reported.iter().find(|reported| reported.attribute == WRITES);
         let count = writes.and_then(|writes| whole(writes.value.as_ref()?.number()?));
         let observed = writes.and_then(|writes| Timestamp::from_second(writes.observe_time?.seconds).ok());
+        let trusted = twin.reported.iter().filter(|it| matches!(it.quality(), Quality::Good | Quality::Stale));
         let listed = Self {
             kind: device.kind.clone(),
             registered_at: twin.register_time.and_then(|time| SystemTime::try_from(time).ok()),
@@ -125,6 +128,7 @@ impl ListedTwin {
             writes: count.and_then(|count| u32::try_from(count).ok()).unwrap_or(0),
             writes_day: observed.map_or(0, day_of),
             held: twin.desired.iter().map(|desired| desired.attribute.clone()).collect(),
+            trusted: trusted.filter_map(|it| Some((it.attribute.clone(), it.value.clone()?))).collect(),
         };
         (!listed.address.is_empty()).then_some(listed)
     }

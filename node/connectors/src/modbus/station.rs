@@ -8,18 +8,21 @@ use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
 use jiff::Timestamp;
-use kvarter_api::v1::Priority;
+use kvarter_api::v1::{Priority, Value};
 use kvarter_api::{DesiredSetting, DeviceCommand};
 use kvarter_kit::random;
 use kvarter_records::modbus::STATUS;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout_at};
+use tokio_modbus::ExceptionCode;
 
 use super::condition::{LineCondition, ModbusStatus};
 use super::device::{DeviceRequest, PolledDevice};
 use super::duplex::Partners;
 use super::line::{Line, LineError};
-use super::model::Held;
+use super::mapping::Mapping;
+use super::model::{Held, Model as _};
+use super::register::Block;
 use super::roster::{Assignment, day_of};
 use super::steering::{Answer, Budget, Command, Hold, Steering};
 use super::turn::{Rhythm, Turn, next_turn};
@@ -118,6 +121,10 @@ impl Station {
         }
     }
 
+    pub(super) fn is_vacant(&self) -> bool {
+        self.units.borrow().iter().all(Served::is_gone)
+    }
+
     fn has_ended(&self) -> bool {
         self.is_stopping.get() && self.units.borrow().iter().all(|served| served.device.steering.has_left())
     }
@@ -169,7 +176,10 @@ impl Station {
             }
             DeviceRequest::Write(write) => {
                 let result = line.write(*unit, &write, &mapping.line).await;
-                let result = result.map_err(|error| format!("{}: {error}", write.block()));
+                if matches!(result, Err(LineError::Exception(_))) {
+                    self.look(index, |served| served.steering().refund_write());
+                }
+                let result = result.map_err(|error| write_refusal(mapping, write.block(), &error));
                 match &result {
                     Ok(()) => uplink.directory.health.count_sent(),
                     Err(refusal) => uplink.refuse(name, refusal),
@@ -190,6 +200,13 @@ impl Station {
             }
         }
     }
+}
+
+fn write_refusal(mapping: &Mapping, block: Block, error: &LineError) -> String {
+    let name = mapping.registers().map_or_else(|| block.to_string(), |map| map.block_name(block));
+    let is_unknown = *error == LineError::Exception(ExceptionCode::IllegalFunction);
+    let advice = if is_unknown { ": check `write_function`, and that the device allows writing" } else { "" };
+    format!("{name}: {error}{advice}")
 }
 
 fn heed_partners(units: &mut [Served]) {
@@ -228,6 +245,11 @@ impl Served {
         self.commands.push(command);
     }
 
+    /// It has left, and has nothing more to hand back or to confirm.
+    pub(super) fn is_gone(&self) -> bool {
+        self.device.steering.has_left() && self.releases.is_empty()
+    }
+
     pub(super) fn shows_fault(&self) -> bool {
         self.shown.as_ref().is_some_and(|(shown, _)| shown.status != ModbusStatus::Ok)
     }
@@ -236,6 +258,18 @@ impl Served {
     pub(super) fn compare_status(&mut self, status: &str) {
         let has_status = || self.device.assignment.kind.attributes.iter().any(|attribute| attribute.name == STATUS);
         self.shown.take_if(|(shown, _)| shown.status.name() != status && has_status());
+    }
+
+    /// Reports those of the twin's `trusted` values as uncertain that the device has stopped giving.
+    pub(super) fn report_gaps(&mut self, trusted: &[(String, Value)], uplink: &Uplink<'_>) {
+        let device = &mut self.device;
+        if !device.reports() || !uplink.lease.is_held() {
+            return;
+        }
+        let fields = device.gaps.overdue(&device.assignment, trusted, Instant::now());
+        if uplink.report_uncertain(&device.assignment.name, fields.clone()) {
+            device.gaps.note_reported(fields);
+        }
     }
 
     fn answer(&mut self, uplink: &Uplink<'_>) {

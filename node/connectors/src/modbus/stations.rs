@@ -98,6 +98,7 @@ impl<'a> Stations<'a> {
                 Some(()) = self.running.next() => {}
             }
         }
+        self.uplink.directory.health.note("stopping; this takes up to 15 s if a plant or the cluster does not answer");
         self.stations.values().for_each(|station| station.stop());
         drop(timeout(RELEASE_TIMEOUT, self.running.count()).await);
     }
@@ -143,7 +144,20 @@ impl<'a> Stations<'a> {
             let ok = ModbusStatus::Ok.because("");
             self.faulty.retain(|name, kind| refused.contains(name) || !uplink.report(name, ok.fields(None, kind)));
         }
+        self.members.retain(|name, member| !member.is_gone() || twins.iter().any(|(listed, _)| listed == name));
+        self.end_vacant_stations();
         self.report_health(served.len());
+    }
+
+    fn end_vacant_stations(&mut self) {
+        self.stations.retain(|_, station| {
+            // Only this map and its own run have it, and no member.
+            let is_unused = Rc::strong_count(station) == 2 && station.is_vacant();
+            if is_unused {
+                station.stop();
+            }
+            !is_unused
+        });
     }
 
     fn serve(&mut self, assignment: Assignment, twin: &ListedTwin, listed_at: Instant) {
@@ -158,6 +172,7 @@ impl<'a> Stations<'a> {
         }
         if member.assignment.as_ref().is_some_and(|current| current.is_same(&assignment)) {
             member.look(|served| served.compare_status(&twin.status));
+            member.look(|served| served.report_gaps(&twin.trusted, self.uplink));
             return;
         }
         member.leave();
@@ -247,6 +262,10 @@ impl Member {
             station.look(*index, change);
             station.wake();
         }
+    }
+
+    fn is_gone(&self) -> bool {
+        self.assignment.is_none() && self.holds.is_empty() && self.look(|served| served.is_gone()) != Some(false)
     }
 
     /// Its plant is handed back at its old address.

@@ -27,14 +27,23 @@ pub(super) struct Uplink<'a> {
 impl Uplink<'_> {
     /// Returns whether the intake had room. Otherwise the next poll has newer readings.
     pub(super) fn report(&self, name: &DeviceName, fields: Vec<Field>) -> bool {
-        if fields.is_empty() {
+        self.offer(name, Observation { fields, ..Observation::default() })
+    }
+
+    /// The same for last values that are no longer good.
+    pub(super) fn report_uncertain(&self, name: &DeviceName, fields: Vec<Field>) -> bool {
+        self.offer(name, Observation { fields, is_uncertain: true, ..Observation::default() })
+    }
+
+    fn offer(&self, name: &DeviceName, observation: Observation) -> bool {
+        if observation.fields.is_empty() {
             return true;
         }
-        let bytes = fields.len() * FIELD_BYTES;
+        let bytes = observation.fields.len() * FIELD_BYTES;
         let by_name = || Address { id: last_part(name.as_str()).to_owned(), parts: Vec::new() };
         let address = self.directory.contact(name).map_or_else(by_name, |contact| contact.address);
         let district = Some(name.district().to_owned());
-        let observation = Observation { address, district, fields, ..Observation::default() };
+        let observation = Observation { address, district, ..observation };
         let is_taken = self.intake.offer(Message { origin: name.short(), bytes, observations: vec![Ok(observation)] });
         if !is_taken {
             self.directory.health.keep_notice("readings", "polls are left out while the cluster does not store them");

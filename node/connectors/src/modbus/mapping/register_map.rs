@@ -73,6 +73,10 @@ impl RegisterMap {
         Ok(map)
     }
 
+    pub(in crate::modbus) fn reads(&self, attribute: &str) -> bool {
+        self.attributes.get(attribute).is_some_and(|binding| !binding.rules.is_empty())
+    }
+
     fn check_hand_back(&self) -> anyhow::Result<()> {
         if !self.controls.is_empty() || self.feed.is_some() {
             let cause = "no attribute is written: give one `down: {holding: …}`, or remove this";
@@ -187,6 +191,10 @@ impl RegisterMap {
 impl Model for RegisterMap {
     fn blocks(&self) -> &[Block] {
         &self.blocks
+    }
+
+    fn block_name(&self, block: Block) -> String {
+        self.base.block_name(block)
     }
 
     fn fields(&self, registers: &Registers) -> Vec<Field> {
