@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, bail, ensure};
 use kvarter_api::v1::Kind;
 use kvarter_kit::ConnectionArguments;
 use kvarter_kit::output::Output;
@@ -61,6 +61,7 @@ struct Unit {
     endpoint: Endpoint,
     id: u8,
     settings: LineSettings,
+    has_answered: bool,
 }
 
 impl ReadArguments {
@@ -71,7 +72,9 @@ impl ReadArguments {
         // The look-up of a cluster's name may still be waiting.
         runtime.shutdown_background();
         let report = report?;
-        Ok(output.say(&report.json(), &report)?)
+        output.say(&report.json(), &report)?;
+        ensure!(!report.has_read_nothing, "the connector could read nothing with this mapping: see the warnings");
+        Ok(())
     }
 
     async fn read(self, connection: &ConnectionArguments) -> anyhow::Result<Report> {
@@ -93,6 +96,7 @@ impl ReadArguments {
             endpoint: self.address,
             id: self.unit.unwrap_or(mapping.unit_id),
             settings: mapping.line,
+            has_answered: false,
         };
         let name = format!("{}, unit {}", unit.endpoint, unit.id);
         let read = match &mapping.layout {
@@ -108,8 +112,17 @@ impl ReadArguments {
 }
 
 impl Unit {
+    /// Repeats a request without an answer, since that may only be late.
     async fn read(&mut self, block: Block) -> Result<Vec<u16>, LineError> {
-        self.line.read(self.id, block, &self.settings).await
+        let mut repeats = if self.has_answered { 2 } else { 1 };
+        loop {
+            let reply = self.line.read(self.id, block, &self.settings).await;
+            self.has_answered |= is_answer(&reply);
+            if is_answer(&reply) || repeats == 0 {
+                return reply;
+            }
+            repeats -= 1;
+        }
     }
 
     async fn read_registers(
@@ -122,11 +135,10 @@ impl Unit {
         let mut replies = Replies::new();
         for (index, block) in blocks.iter().enumerate() {
             let reply = self.read(*block).await;
-            let has_answered = is_answer(&reply) || replies.values().any(is_answer);
             let tries_again = index + 1 < SILENT_REQUESTS.min(blocks.len());
             match &reply {
                 Err(LineError::Timeout(_)) if tries_again => {}
-                Err(error) if !has_answered => bail!("{error}"),
+                Err(error) if !self.has_answered => bail!("{error}"),
                 _ => {}
             }
             replies.insert(*block, reply);
@@ -135,6 +147,7 @@ impl Unit {
         for block in map.blocks() {
             registers.insert(block.first, replies[block].as_deref().unwrap_or_default());
         }
+        report.has_read_nothing = registers == Registers::default();
         report.add_survey(map.survey(kind, &replies));
         if let Some(kind) = kind {
             report.add_values(kind, map.fields(&registers));
@@ -144,10 +157,15 @@ impl Unit {
 
     async fn read_sunspec(&mut self, settings: &Settings, kinds: &Kinds, report: &mut Report) -> anyhow::Result<()> {
         let mut discovery = Discovery::new();
+        let mut silences = 0;
         while let Some(block) = discovery.next() {
             match self.read(block).await {
                 Ok(words) => discovery.take(Some(words.as_slice())),
                 Err(LineError::Exception(_)) => discovery.take(None),
+                Err(LineError::Timeout(_)) if !discovery.has_marker() && silences + 1 < SILENT_REQUESTS => {
+                    silences += 1;
+                    discovery.postpone_base();
+                }
                 Err(error) => bail!("{error}"),
             }
         }
@@ -155,7 +173,7 @@ impl Unit {
         for name in &description.kinds {
             let kind = kind_named(kinds, name).map_err(anyhow::Error::msg)?;
             let plant = discovery.model(name, settings).map_err(anyhow::Error::msg)?;
-            let registers = self.poll(&plant, report).await;
+            let registers = self.poll(&plant, report).await?;
             let fields = plant.fields(&registers);
             let refusals = fields.iter().filter_map(|field| field.value.as_ref().err());
             report.warnings.extend(refusals.map(|refusal| format!("{name}: {refusal}")));
@@ -170,15 +188,18 @@ impl Unit {
         Ok(())
     }
 
-    async fn poll(&mut self, model: &impl Model, report: &mut Report) -> Registers {
+    async fn poll(&mut self, model: &impl Model, report: &mut Report) -> anyhow::Result<Registers> {
         let mut registers = Registers::default();
         for block in model.blocks() {
             match self.read(*block).await {
                 Ok(words) => registers.insert(block.first, &words),
-                Err(error) => report.warnings.push(format!("{block} cannot be read: {error}")),
+                Err(error @ LineError::Exception(_)) => {
+                    report.warnings.push(format!("{block} cannot be read: {error}"))
+                }
+                Err(error) => bail!("{block} cannot be read: {error}"),
             }
         }
-        registers
+        Ok(registers)
     }
 }
 

@@ -12,7 +12,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use tokio::net::{TcpStream, lookup_host};
-use tokio::time::{Instant, sleep_until, timeout, timeout_at};
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use tokio_modbus::client::{Client as _, Context, rtu, tcp};
 use tokio_modbus::slave::SlaveContext as _;
 use tokio_modbus::{Error, ExceptionCode, ProtocolError, Request, Response, Slave};
@@ -22,6 +22,9 @@ use self::unanswered::Unanswered;
 pub(super) use super::endpoint::{Endpoint, Networks};
 use super::register::{Block, Register, Table, Write};
 
+/// Between two calls to a device that turns the connection away after a timeout.
+const RECONNECT_PAUSE: Duration = Duration::from_millis(500);
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct LineSettings {
     pub(super) framing: Framing,
@@ -29,7 +32,7 @@ pub(super) struct LineSettings {
     pub(super) timeout: Duration,
     /// Before each request.
     pub(super) pause: Duration,
-    /// `None`: 6 for one register, and 16 for several.
+    /// `None`: 16 for several registers, and for one if the device does not know 6.
     pub(super) write_function: Option<WriteFunction>,
 }
 
@@ -82,6 +85,8 @@ pub(super) struct Line {
     allowed: Option<Networks>,
     connection: Option<Connection>,
     unanswered: Unanswered,
+    /// A device that allows one connection keeps the old one until it has sent its late reply.
+    busy_until: Option<Instant>,
 }
 
 struct Connection {
@@ -99,7 +104,7 @@ impl Default for LineSettings {
 
 impl Line {
     pub(super) fn new(endpoint: Endpoint, allowed: Option<Networks>) -> Self {
-        Self { endpoint, allowed, connection: None, unanswered: Unanswered::default() }
+        Self { endpoint, allowed, connection: None, unanswered: Unanswered::default(), busy_until: None }
     }
 
     /// Exactly the words of `block`. A coil or a discrete input is 0 or 1.
@@ -123,7 +128,12 @@ impl Line {
     /// After a timeout, a wrong reply or a closed connection, it is perhaps written.
     pub(super) async fn write(&mut self, unit: u8, write: &Write, settings: &LineSettings) -> Result<(), LineError> {
         for request in write_requests(write, settings.write_function) {
-            self.call(unit, request, settings).await?;
+            let may_choose = settings.write_function.is_none() && matches!(request, Request::WriteSingleRegister(..));
+            let mut result = self.call(unit, request, settings).await;
+            if may_choose && result == Err(LineError::Exception(ExceptionCode::IllegalFunction)) {
+                result = self.call(unit, multiple_write(write), settings).await;
+            }
+            result?;
         }
         Ok(())
     }
@@ -146,11 +156,22 @@ impl Line {
                 }
             }
         }
-        let connected = timeout(settings.timeout, self.connect()).await;
-        let stream = connected.unwrap_or_else(|_elapsed| Err(no_connection(&ErrorKind::TimedOut.into())))?;
-        let connection = Connection::new(stream, settings.framing);
-        connection.pause(settings).await;
-        self.exchange(connection, unit, request, settings).await
+        loop {
+            let connected = timeout(settings.timeout, self.connect()).await;
+            let result = match connected.unwrap_or_else(|_elapsed| Err(no_connection(&ErrorKind::TimedOut.into()))) {
+                Ok(stream) => {
+                    let connection = Connection::new(stream, settings.framing);
+                    connection.pause(settings).await;
+                    self.exchange(connection, unit, request.clone(), settings).await
+                }
+                Err(error) => Err(error),
+            };
+            let is_turned_away = matches!(result, Err(LineError::Closed | LineError::NoConnection(_)));
+            if !is_turned_away || self.busy_until.is_none_or(|until| until <= Instant::now()) {
+                return result;
+            }
+            sleep(RECONNECT_PAUSE).await;
+        }
     }
 
     /// Calls only addresses that it has checked, so a name cannot lead elsewhere in between.
@@ -199,6 +220,7 @@ impl Line {
             }
             // The right reply may still come, and a gateway would pass it to the next connection.
             Err(LineError::WrongReply(_)) => sleep_until(deadline).await,
+            Err(LineError::Timeout(_)) => self.busy_until = Some(deadline + settings.timeout),
             Err(_) => {}
         }
         result
@@ -243,7 +265,8 @@ fn block_of(request: &Request<'_>) -> Option<Block> {
     Some(Block { first: Register { table, address }, count })
 }
 
-fn write_requests(Write { first, words }: &Write, function: Option<WriteFunction>) -> Vec<Request<'_>> {
+fn write_requests(write: &Write, function: Option<WriteFunction>) -> Vec<Request<'_>> {
+    let Write { first, words } = write;
     let each = (first.address..=u16::MAX).zip(words);
     let is_single = function.map_or(words.len() == 1, |function| function == WriteFunction::Single);
     if first.table == Table::Coil {
@@ -251,8 +274,12 @@ fn write_requests(Write { first, words }: &Write, function: Option<WriteFunction
     } else if is_single {
         each.map(|(address, word)| Request::WriteSingleRegister(address, *word)).collect()
     } else {
-        vec![Request::WriteMultipleRegisters(first.address, Cow::Borrowed(words.as_slice()))]
+        vec![multiple_write(write)]
     }
+}
+
+fn multiple_write(write: &Write) -> Request<'_> {
+    Request::WriteMultipleRegisters(write.first.address, Cow::Borrowed(write.words.as_slice()))
 }
 
 /// What a read has got, with bits in whole bytes; nothing for a write. The library has compared the functions.

@@ -72,7 +72,8 @@ impl Mapping {
         let origin = Origin::of_file(file, text.to_owned());
         let stem = file.file_stem().unwrap_or_default().to_string_lossy();
         let keys = serde_saphyr::from_str::<File>(text).map_err(anyhow::Error::from);
-        let mapping = keys.and_then(|keys| Self::new(&keys, &stem)).map_err(|error| located(&origin, &error))?;
+        let mapping = keys.and_then(|keys| Self::new(&keys, &stem)).map_err(|error| located(&origin, &error));
+        let mapping = mapping.map_err(|error| decimal_comma(&error.to_string(), text).unwrap_or(error))?;
         Ok(Self { origin, ..mapping })
     }
 
@@ -146,6 +147,15 @@ fn located(origin: &Origin, error: &anyhow::Error) -> anyhow::Error {
         Ok(Blamed { fault, .. }) => blame(&fault.key)(&fault.cause),
         Err(error) => error,
     }
+}
+
+/// Between braces, YAML takes the decimals of `0,02` for the next key.
+fn decimal_comma(cause: &str, text: &str) -> Option<anyhow::Error> {
+    let (place, rest) = cause.split_once("unknown field `")?;
+    let (decimals, _) = rest.split_once('`')?;
+    let (before, _) = text.split_once(&format!(",{decimals}"))?;
+    let number = format!("{}.{decimals}", before.rsplit(' ').next()?);
+    number.parse::<f64>().is_ok().then(|| blame("mapping")(format!("{place}a number has a comma: write {number}")))
 }
 
 fn seconds(stated: Option<f64>, allowed: &RangeInclusive<f64>) -> Result<Option<Duration>, String> {

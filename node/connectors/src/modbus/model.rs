@@ -22,6 +22,11 @@ pub(super) trait Model {
     /// What each poll reads: the readings, and the registers that are written, if they can be read back.
     fn blocks(&self) -> &[Block];
 
+    /// With the numbers of the vendor's table.
+    fn block_name(&self, block: Block) -> String {
+        block.to_string()
+    }
+
     /// The readings. A sentinel, or a register that was not read, gives no field.
     fn fields(&self, registers: &Registers) -> Vec<Field>;
 
@@ -29,6 +34,11 @@ pub(super) trait Model {
     /// contains already. Further writes may follow once `registers` show these. An error says why the attribute or the
     /// value cannot be written.
     fn take(&self, attribute: &str, value: &Value, registers: &Registers) -> Result<Vec<Write>, Refusal>;
+
+    /// Whether the last write of [`Model::take`] must follow any other one, even if the device contains it.
+    fn applies_with_last_write(&self) -> bool {
+        false
+    }
 
     /// Whether the device has about this value, though not exactly: only numbers differ, and they are [`is_near`].
     /// By default, the registers are signed integers, of which the small ones are switches and modes.
@@ -51,6 +61,11 @@ pub(super) trait Model {
 
     /// The timer with which the device ends a hold by itself.
     fn timer(&self) -> Option<Timer>;
+
+    /// Whether that timer runs while the device has this value.
+    fn is_timed(&self, _value: &Value) -> bool {
+        true
+    }
 
     /// What restarts that timer. It is written even if the device contains it. `beat` counts the calls.
     fn feed(&self, held: &Held, beat: u16, registers: &Registers) -> Vec<Write>;

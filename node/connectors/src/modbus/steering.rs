@@ -19,6 +19,9 @@ use super::model::{Held, Model, Timer};
 use super::register::{Registers, Write};
 use crate::observation::Refusal;
 
+/// Fewer failed feeds in a row may be late replies, and are not shown.
+const FEED_FAILURES: u32 = 3;
+
 /// The writes of one day, without releases, feeds and persons' values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Budget {
@@ -59,7 +62,8 @@ pub(super) struct Steering {
     check_at: Option<Instant>,
     feed_at: Instant,
     beat: u16,
-    feed_problem: Option<Refusal>,
+    /// With the number of failures in a row.
+    feed_problem: Option<(Refusal, u32)>,
     /// No write of this run or an earlier one has restarted the plant's timer since.
     pub(super) touched_at: Instant,
 }
@@ -228,7 +232,8 @@ impl Steering {
     }
 
     pub(super) fn problem(&self) -> Option<&Refusal> {
-        self.setpoints.iter().find_map(|setpoint| setpoint.problem.as_ref()).or(self.feed_problem.as_ref())
+        let lasting = self.feed_problem.as_ref().filter(|(_, failures)| *failures >= FEED_FAILURES);
+        self.setpoints.iter().find_map(|setpoint| setpoint.problem.as_ref()).or(lasting.map(|(problem, _)| problem))
     }
 
     /// Begins a round with the poll that began at `polled_at`.
@@ -253,6 +258,12 @@ impl Steering {
         self.touched_at = now;
         self.round = Some(Round { job: Some(job), ..round });
         write
+    }
+
+    /// Call it before [`Steering::finish`] if the plant has refused the write, which wears nothing.
+    pub(super) fn refund_write(&mut self) {
+        let job = self.round.as_ref().and_then(|round| round.job.as_ref());
+        self.budget.writes = self.budget.writes.saturating_sub(u32::from(job.is_some_and(|job| job.is_budgeted)));
     }
 
     /// An error: it is perhaps written.
@@ -332,7 +343,7 @@ impl Steering {
                     continue;
                 }
                 let writes = match view.model.take(&setpoint.attribute, &value, view.registers) {
-                    Ok(writes) => view.needed(writes),
+                    Ok(writes) => view.needed_to_take(writes),
                     Err(refusal) => {
                         setpoint.problem = Some(refusal);
                         continue;
@@ -383,7 +394,9 @@ impl Steering {
     /// Not so if only the timer can hand the plant back, since it would go on with an old value if the new one failed.
     fn may_feed(&self, held: &Held, view: View<'_>) -> bool {
         self.setpoints.iter().any(|setpoint| {
-            let Some(value) = held.get(&setpoint.attribute) else { return false };
+            let Some(value) = held.get(&setpoint.attribute).filter(|value| view.model.is_timed(value)) else {
+                return false;
+            };
             let release = || view.model.release(&setpoint.attribute, &Held::new(), view.registers);
             (setpoint.has(value) && setpoint.stage != Stage::Written) || release().is_ok_and(|it| !it.is_empty())
         })
@@ -391,7 +404,8 @@ impl Steering {
 
     /// No value is written while the timer does not work.
     fn fail_feed(&mut self, cause: &str, now: Instant) {
-        self.feed_problem = Some(format!("its timer cannot be fed: {cause}"));
+        let earlier = self.feed_problem.as_ref().map_or(0, |(_, failures)| *failures);
+        self.feed_problem = Some((format!("its timer cannot be fed: {cause}"), earlier.saturating_add(1)));
         self.check_at = Some(now + CHECK_PAUSE);
     }
 

@@ -22,8 +22,8 @@ use crate::observation::{Refusal, listed};
 /// The kinds that a SunSpec device can be.
 pub(super) const KINDS: [&str; 3] = [Solar::NAME, Battery::NAME, ElectricityMeter::NAME];
 
-/// The default budget. `grid` may change an order each minute.
-pub(super) const WRITES_PER_DAY: u32 = 2_000;
+/// The default budget. `grid` may change an order each minute, which takes two writes.
+pub(super) const WRITES_PER_DAY: u32 = 4_000;
 
 /// The addresses at which a device may have [`MARKER`], the likeliest first.
 const BASES: [u16; 3] = [40_000, 0, 50_000];
@@ -46,6 +46,8 @@ pub(super) struct Settings {
 #[derive(Clone, Debug)]
 pub(super) struct Discovery {
     step: Step,
+    /// Those that may still have the marker, the next one first.
+    bases: Vec<u16>,
     has_marker: bool,
     identity: Option<Identity>,
     sections: Vec<Section>,
@@ -53,8 +55,7 @@ pub(super) struct Discovery {
 
 #[derive(Clone, Copy, Debug)]
 enum Step {
-    /// With an index of [`BASES`].
-    Marker(usize),
+    Marker,
     /// With the address of a model's id.
     Header(u16),
     Identity(Section),
@@ -85,13 +86,13 @@ impl Default for Settings {
 
 impl Discovery {
     pub(super) fn new() -> Self {
-        Self { step: Step::Marker(0), has_marker: false, identity: None, sections: Vec::new() }
+        Self { step: Step::Marker, bases: BASES.to_vec(), has_marker: false, identity: None, sections: Vec::new() }
     }
 
     /// What to read next. `None`: the discovery has ended.
     pub(super) fn next(&self) -> Option<Block> {
         match self.step {
-            Step::Marker(index) => BASES.get(index).map(|base| holding(*base, 2)),
+            Step::Marker => self.bases.first().map(|base| holding(*base, 2)),
             Step::Header(address) => Some(holding(address, 2)),
             Step::Identity(common) => Some(holding(common.address, IDENTITY_LENGTH)),
             Step::Done => None,
@@ -101,11 +102,14 @@ impl Discovery {
     /// Takes the reply to [`Self::next`]. `None`: the device has no such registers.
     pub(super) fn take(&mut self, reply: Option<&[u16]>) {
         self.step = match (self.step, reply) {
-            (Step::Marker(index), Some(words)) if words == MARKER => {
+            (Step::Marker, Some(words)) if words == MARKER => {
                 self.has_marker = true;
-                Step::Header(BASES[index] + 2)
+                Step::Header(self.bases[0] + 2)
             }
-            (Step::Marker(index), _) if index + 1 < BASES.len() => Step::Marker(index + 1),
+            (Step::Marker, _) if self.bases.len() > 1 => {
+                self.bases.remove(0);
+                Step::Marker
+            }
             (Step::Header(address), Some(&[id, length])) if id != END && id != 0 => self.add(address, id, length),
             (Step::Identity(common), Some(words)) => {
                 let string = |offset: usize| words.get(offset..offset + 16).map(text).unwrap_or_default();
@@ -114,6 +118,15 @@ impl Discovery {
             }
             _ => Step::Done,
         };
+    }
+
+    pub(super) fn has_marker(&self) -> bool {
+        self.has_marker
+    }
+
+    /// After no reply. Some devices ignore a request for registers that they lack, so the other bases go first.
+    pub(super) fn postpone_base(&mut self) {
+        self.bases.rotate_left(1);
     }
 
     fn add(&mut self, header: u16, id: u16, length: u16) -> Step {

@@ -29,6 +29,8 @@ pub(super) struct Report {
     values: Vec<Reported>,
     pub(super) commands: Vec<String>,
     pub(super) warnings: Vec<String>,
+    /// Each request of a poll has failed.
+    pub(super) has_read_nothing: bool,
 }
 
 struct Reported {

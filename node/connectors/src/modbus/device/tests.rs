@@ -18,12 +18,23 @@ fn a_dead_unit_shows_as_such_and_gets_single_probes_until_it_answers() {
 }
 
 #[test]
+fn only_a_fault_that_lasts_changes_the_status() {
+    let mut bench = Bench::new(CONTROL);
+    bench.run(10);
+    bench.habit = Habit::Dead;
+    bench.run(18);
+    assert_eq!((bench.device.is_dead(), bench.status()), (true, ModbusStatus::Ok));
+    bench.run(30);
+    assert_eq!(bench.status(), ModbusStatus::Unreachable);
+}
+
+#[test]
 fn a_refused_block_is_named_and_the_others_are_reported_and_steered() {
     let mut bench = Bench::new(CONTROL);
     bench.habit = Habit::RefusesInputs;
     bench.hold(80);
     bench.run(10);
-    assert_eq!(bench.error(), "input 0 (counted from 0): exception 2 (illegal data address)");
+    assert_eq!(bench.error(), "input 0: exception 2 (illegal data address)");
     assert_eq!(bench.reported, ["speed"]);
     assert_eq!(bench.obeyed(), Some(80));
 }

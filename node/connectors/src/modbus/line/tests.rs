@@ -116,6 +116,15 @@ async fn a_late_reply_on_the_next_connection_is_not_taken_for_other_registers() 
 }
 
 #[tokio::test]
+async fn a_device_that_turns_connections_away_after_a_timeout_is_called_again() {
+    against(&[Deed::Close, Deed::Close], async |line, _, patient| {
+        line.busy_until = Some(Instant::now() + patient.timeout);
+        assert_eq!(line.read(UNIT, holding(10, 2), patient).await, Ok(vec![10, 11]));
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_short_reply_or_that_of_another_unit_is_no_value() {
     for deed in [Deed::AnswerShort, Deed::AnswerAsOtherUnit] {
         against(&[deed], async |line, hasty, patient| {

@@ -80,6 +80,12 @@ impl AddressBase {
         format!("{} {}", key_and_digit(register.table).0, self.number(register))
     }
 
+    /// Such as `holding 40001 to 40003`.
+    pub(super) fn block_name(self, Block { first, count }: Block) -> String {
+        let last = Register { address: first.address.saturating_add(count.saturating_sub(1)), ..first };
+        if last == first { self.name(first) } else { format!("{} to {}", self.name(first), self.number(last)) }
+    }
+
     fn number(self, register: Register) -> String {
         let number = u32::from(register.address) + u32::from(self.counts_from_one);
         let (_, digit) = key_and_digit(register.table);

@@ -83,6 +83,16 @@ impl View<'_> {
         writes
     }
 
+    /// The same for the writes of a value.
+    pub(super) fn needed_to_take(self, writes: Vec<Write>) -> Vec<Write> {
+        let last = writes.last().filter(|last| self.model.applies_with_last_write() && self.contains(last)).cloned();
+        let mut needed = self.needed(writes);
+        if !needed.is_empty() {
+            needed.extend(last);
+        }
+        needed
+    }
+
     fn contains(self, write: &Write) -> bool {
         self.registers.words(write.block()).as_ref() == Some(&write.words)
     }
@@ -201,7 +211,8 @@ impl Setpoint {
             stage => stage == Stage::Limited && differences == self.limit,
         };
         let written = writes.iter().find(|write| write.first == shown.first).unwrap_or(shown);
-        let difference = format!("{} has {:?} instead of {:?}", shown.block(), shown.words, written.words);
+        let difference =
+            format!("{} has {:?} instead of {:?}", view.model.block_name(shown.block()), shown.words, written.words);
         if is_limited {
             self.stage = Stage::Limited;
             self.problem = self.is_current().then(|| format!("the plant limits {}: {difference}", self.attribute));

@@ -18,6 +18,8 @@ const STORAGE: &[u16] = &[124, 713, 802];
 /// They tell the power of a battery from that of panels.
 const DC_INPUTS: &[u16] = &[160, 714];
 const METER: &[u16] = &[201, 211];
+/// No reading depends on them.
+const CONTROLS: &[u16] = &[123, 704];
 
 /// Feeds within one revert time, so that one may be lost.
 const FEEDS: u32 = 3;
@@ -61,7 +63,7 @@ impl Role {
     fn polled_models(self, sections: &[Section]) -> Vec<u16> {
         let dc_inputs = if Self::Battery.is_possible(sections) { DC_INPUTS } else { &[] };
         match self {
-            Self::Solar => [INVERTER, dc_inputs, RATINGS, STORAGE, &[123, 704]].concat(),
+            Self::Solar => [INVERTER, dc_inputs, RATINGS, STORAGE, CONTROLS].concat(),
             Self::Battery => [INVERTER, dc_inputs, RATINGS, STORAGE, &[704]].concat(),
             Self::Meter => METER.to_vec(),
         }
@@ -136,19 +138,28 @@ impl Model for Plant {
     }
 
     fn fields(&self, registers: &Registers) -> Vec<Field> {
-        let Some(poll) = self.poll(registers) else { return Vec::new() };
+        let needed = self.sections.iter().copied().filter(|section| !CONTROLS.contains(&section.id));
+        if needed.flat_map(Section::blocks).any(|block| registers.words(block).is_none()) {
+            return Vec::new();
+        }
+        let poll = Poll { sections: &self.sections, registers };
         let mut fields = match self.role {
             Role::Solar => readings::of_solar(poll),
             Role::Battery => readings::of_battery(poll),
             Role::Meter => readings::of_meter(poll, &self.maker),
         };
-        fields.extend(self.order(poll));
+        fields.extend(self.poll(registers).and_then(|whole| self.order(whole)));
         fields
     }
 
     fn take(&self, attribute: &str, value: &Value, registers: &Registers) -> Result<Vec<Write>, Refusal> {
         let (control, poll) = self.control(attribute, registers)?;
         control.take(poll, value.number().ok_or("the value is not a number")?, self.settings.revert)
+    }
+
+    /// Fronius applies a new value only when its enable point is written.
+    fn applies_with_last_write(&self) -> bool {
+        true
     }
 
     fn release(&self, attribute: &str, _: &Held, registers: &Registers) -> Result<Vec<Write>, Refusal> {
@@ -159,6 +170,11 @@ impl Model for Plant {
     fn timer(&self) -> Option<Timer> {
         let Settings { steers, revert } = self.settings;
         (steers && self.role != Role::Meter).then_some(Timer { interval: revert / FEEDS, timeout: revert })
+    }
+
+    /// A limit of 100 % is not enabled.
+    fn is_timed(&self, value: &Value) -> bool {
+        self.role != Role::Solar || value.number().is_none_or(|percent| percent < control::NO_LIMIT)
     }
 
     /// Writes all again. Devices differ in the point that restarts their timer, and polling restarts none.

@@ -163,6 +163,19 @@ fn models_are_found_at_each_base_and_with_any_end() {
 }
 
 #[test]
+fn a_base_without_a_reply_is_tried_again_after_the_others() {
+    for base in BASES {
+        let device = Device { base, ..inverter() };
+        let mut discovery = Discovery::new();
+        discovery.postpone_base();
+        while let Some(block) = discovery.next() {
+            discovery.take(device.read(block));
+        }
+        assert_eq!(discovery.describe().unwrap().kinds, ["solar"]);
+    }
+}
+
+#[test]
 fn a_device_that_cannot_be_the_kind_says_what_it_is() {
     let refusal = |device: Device| device.discover().model("battery", &STEERS).unwrap_err();
     assert_eq!(refusal(inverter()), "it has no SunSpec model of a battery, only 1, 103, 120, 123; it can be solar");

@@ -19,6 +19,7 @@ fn a_mistake_in_a_file_names_its_line() {
         ("type: f32", "typ: f32", 9, "typ"),
         ("type: f32", "type: long", 9, "`long` is no `type`"),
         ("unit: l/s", "unit: kg", 9, "attributes.flow: `kg` cannot be converted to m³/h"),
+        ("unit: l/s", "factor: 0,02", 9, "write 0.02"),
         ("activePower:", "activPower:", 10, "did you mean `activePower`?"),
         ("0x80000000", "0x180000000", 10, "in `missing`"),
         ("2: blocked", "2: jammed", 11, "is not one of ok, runningDry, blocked"),
