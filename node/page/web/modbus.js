@@ -10,3 +10,9 @@ export function usesModbus({ device, desired = [] }) {
   const names = [...Object.keys(device.properties ?? {}), ...desired.map(({ attribute }) => attribute)];
   return names.some((name) => isModbus({ name }));
 }
+
+/** Why the plant may not get what is held, if the connector knows a cause. @param {Twin} twin */
+export function modbusFault({ reported = [] }) {
+  const [status, error] = ["modbusStatus", "modbusError"].map((name) => reported.find(({ attribute }) => attribute === name)?.value?.text);
+  return status && !["ok", "slow"].includes(status) ? error || status : undefined;
+}

@@ -11,6 +11,7 @@ use kvarter_conventions::{short, unit_symbol};
 use kvarter_import::value;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
+use kvarter_records::modbus;
 use serde_json::{Map, Value as Json};
 
 use super::{authors, holder, is_connected, labels, references, release, running, wished};
@@ -19,6 +20,14 @@ use crate::{json, subjects};
 
 /// The code of things that are counted.
 const PIECES: &str = "C62";
+
+/// For a twin whose plant may not get what is held.
+pub(crate) fn modbus_warning(twin: &Twin) -> Option<String> {
+    let text = |name: &str| twin.reported.iter().find(|it| it.attribute == name)?.value.as_ref()?.text();
+    let status = text(modbus::STATUS).filter(|status| !["ok", "slow"].contains(status))?;
+    let cause = text(modbus::ERROR).unwrap_or(status).replace(char::is_control, " ");
+    Some(format!("the plant may not follow what is held: {cause}"))
+}
 
 pub(crate) async fn get(name: &DeviceName, stale: Duration, client: &Client, output: Output) -> anyhow::Result<()> {
     let answer = client.twin(name, stale).await?;

@@ -15,6 +15,7 @@ page-device-reset = Nulstil
 page-device-hold-for = Hvor længe
 page-device-until-given-back = Indtil den gives tilbage
 page-device-own-control = Enheden styrer det selv
+page-device-may-not-follow = Anlægget følger måske ikke dette: { $cause }
 page-device-not-told = Frigivet, men enheden har ikke fået besked og beholder måske { $value }
 page-device-last-value-kept = Den seneste værdi fastholdes
 page-device-taken-by = Overtaget af { $who }

@@ -17,6 +17,7 @@ page-device-reset = Reset
 page-device-hold-for = For how long
 page-device-until-given-back = Until given back
 page-device-own-control = The device controls it itself
+page-device-may-not-follow = The plant may not follow this: { $cause }
 page-device-not-told = Released, but the device has not been told and may keep { $value }
 page-device-last-value-kept = The last value is kept
 page-device-taken-by = Taken over by { $who }

@@ -1,6 +1,6 @@
 // What a twin does now: its main values, why, who controls it, and the buttons that take it over and give it back.
 import { isCharted } from "../../chart.js";
-import { isModbus } from "../../modbus.js";
+import { isModbus, modbusFault } from "../../modbus.js";
 import { Act, Badge, Quality, isDoubted, isService, patch } from "../../parts.js";
 import { Figure } from "../../parts/figures.js";
 import { Icon } from "../../parts/icon.js";
@@ -48,6 +48,7 @@ function Control({ shown, attribute }) {
   const isTaken = [desired, ...outranked].some((one) => one?.priority === OPERATOR);
   const release = shown.twin.releases?.find((one) => one.attribute === attribute.name);
   const unheld = release ? t("device-not-told", { value: written(release.value, attribute) }) : t("device-own-control");
+  const cause = desired && modbusFault(shown.twin);
   const title = titleOf(attribute);
   const action = isTaken ? t("device-change") : t("device-take-over");
   const giveBack = async () => {
@@ -59,6 +60,7 @@ function Control({ shown, attribute }) {
     <div class="control-text">
       <strong>${title}${desired && `: ${written(desired.value, attribute)}`}</strong>
       <div class="small quiet">${desired ? heldText(desired, desired.priority === OPERATOR) : unheld}</div>
+      ${cause && html`<div class="small error">${t("device-may-not-follow", { cause })}</div>`}
       ${outranked.map((one) => html`<div class="small quiet">${t("device-afterwards", { value: written(one.value, attribute) })} · ${heldText(one)}</div>`)}
     </div>
     ${maySet && html`<div class="actions">
