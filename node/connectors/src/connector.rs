@@ -11,7 +11,7 @@ use kvarter_api::v1::Kind;
 use kvarter_api::{ApiError, Client, Confirmation, Deliveries, Delivery, DeviceName, HandBackOptions};
 use kvarter_kit::part::{Context, Grant, Placement};
 use tokio::sync::mpsc;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::directory::Directory;
@@ -87,6 +87,8 @@ pub(crate) struct Description {
     pub(crate) served_kinds: Vec<String>,
     /// Messages may say that a device is offline.
     pub(crate) has_availability: bool,
+    /// Its stop hands devices back, which needs neither the lease nor the cluster.
+    pub(crate) releases_at_stop: bool,
     pub(crate) placement: Placement,
     pub(crate) listen: Option<SocketAddr>,
 }
@@ -139,8 +141,12 @@ pub(crate) async fn serve(
     let (intake, submissions) = Intake::new();
     let (orders_tx, orders) = mpsc::channel(ORDERS_MAX);
     let lease = Lease(context.lease.clone());
+    let releases_at_stop = connector.describe().releases_at_stop;
     let stopping = async {
         context.stop.cancelled().await;
+        if releases_at_stop {
+            return sleep(STOP_TIMEOUT).await;
+        }
         // Without the lease, nothing that has arrived can be committed.
         drop(timeout(STOP_TIMEOUT, lease.lost()).await);
     };

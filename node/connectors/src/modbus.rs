@@ -142,6 +142,7 @@ impl Connector for Modbus {
             source: format!("{} by Modbus in {}", models.join(", "), networks.join(", ")),
             has_districts: self.district.is_none(),
             served_kinds: kinds.into_iter().collect(),
+            releases_at_stop: writes,
             placement: if writes { Placement::OnceWithHandBack } else { Placement::Once },
             ..Description::default()
         }
