@@ -252,7 +252,10 @@ fn is_synonym(heading: &Heading, attribute: &Attribute) -> bool {
 fn is_similar(heading: &Heading, attribute: &Attribute) -> bool {
     if modbus::is_attribute(&attribute.name) {
         // A column `Address`, `Unit` or `Model` is nearly always something else.
-        return plain(&heading.name).contains("modbus");
+        let own = plain(&heading.name);
+        return own.contains("modbus")
+            || (attribute.name == modbus::ADDRESS && (own == "ip" || own.starts_with("ipad")))
+            || (attribute.name == modbus::UNIT && own.starts_with("slave"));
     }
     let symbol = unit_symbol(&attribute.unit);
     let unit = heading.unit.as_ref().unwrap_or(&heading.name);
