@@ -46,6 +46,9 @@ pub(crate) struct SchedulesPlan {
     /// How long to measure the idle nodes, without schedules and with them
     #[arg(long = "for", value_name = "TIME", default_value = "2m", value_parser = parse_duration)]
     time: Duration,
+    /// Time from the first put until all schedules switch. It must suffice for the puts, `--for`, and two more minutes
+    #[arg(long, value_name = "TIME", default_value = "15m", value_parser = parse_duration)]
+    lead: Duration,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
@@ -84,8 +87,8 @@ impl SchedulesPlan {
         tell(&format!("{devices} devices without schedules: {without_schedules}"));
 
         let began = Instant::now();
-        let far = minute_after(Duration::from_hours(12))?;
-        self.put(client, 0..schedules, &hours(far, &zone), ALL_ON).await?;
+        let all_time = minute_after(self.lead)?;
+        self.put(client, 0..schedules, &hours(all_time, &zone), ALL_ON).await?;
         let put_time = began.elapsed();
         tell(&format!("{schedules} schedules are put in {put_time:.1?}"));
         switches.delays(OFF, devices, wall_clock()).await?;
@@ -93,15 +96,14 @@ impl SchedulesPlan {
         tell(&format!("with schedules: {with_schedules}"));
 
         let time = minute_after(SETTLING)?;
+        ensure!(time < all_time, "the schedules switch before the measurement is ready: raise --lead");
         self.put(client, 0..1, &hours(time, &zone), ONE_ON).await?;
         let one_switches = switches.delays(ONE_ON, devices.div_ceil(schedules), time).await?;
         tell(&format!("one schedule switches: {one_switches}"));
 
-        // A new time renews all values, so this takes as long as the first time, and a margin.
-        let time = minute_after(2 * put_time + 4 * SETTLING)?;
-        self.put(client, 0..schedules, &hours(time, &zone), ALL_ON).await?;
-        ensure!(wall_clock() < time, "the schedules were not put before their time: the machine is too busy");
-        let all_switch = switches.delays(ALL_ON, devices, time).await?;
+        self.put(client, 0..1, &hours(all_time, &zone), ALL_ON).await?;
+        tell(&format!("all schedules switch at {all_time}"));
+        let all_switch = switches.delays(ALL_ON, devices, all_time).await?;
         tell(&format!("all schedules switch: {all_switch}"));
         let put_s = put_time.as_secs_f64();
         Ok(SchedulesFigures { schedules, devices, put_s, without_schedules, with_schedules, one_switches, all_switch })
