@@ -123,7 +123,9 @@ function conditionText(condition, kind) {
   const start = limitAttribute ? titleOf(attributeOf(kind, limitAttribute) ?? { name: limitAttribute }) : shown(limit, attribute);
   const margin = hysteresis ? ` ${isAbove ? "−" : "+"} ${shown({ number: hysteresis }, attribute)}` : "";
   const limits = { reading, start, stop: limitAttribute ? start + margin : shown({ number: stopLimit(condition) }, attribute) };
-  const beyond = isAbove ? t("schedules-while-above", limits) : t("schedules-while-below", limits);
+  const withStop = isAbove ? t("schedules-while-above", limits) : t("schedules-while-below", limits);
+  const withoutStop = isAbove ? t("schedules-only-above", { reading, start }) : t("schedules-only-below", { reading, start });
+  const beyond = hysteresis ? withStop : withoutStop;
   return [
     comparison === "COMPARISON_EQUAL" ? t("schedules-while-equal", { reading, value: start }) : beyond,
     delayMs(startDelay) > 0 && t("schedules-starts-after", { length: exactDuration(delayMs(startDelay)) }),
