@@ -144,10 +144,8 @@ async fn services(
     let name = &attribute.name;
     let field = format!("set[{name}]");
     let outranks = |service: &str| {
-        let message = format!(
-            "the service `{service}` is automatic, and its `{name}` outranks this schedule: to change that, run `kvarter \
-             service set {service} advise`"
-        );
+        let message =
+            format!("the service `{service}` is automatic, and outranks this schedule whenever it sets `{name}`");
         finding(Code::ServiceOutranks, &field, service, &message)
     };
     if let Some(wish) = devices.iter().find_map(|device| hold(device, attribute, &[Priority::Service])) {
