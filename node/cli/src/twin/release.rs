@@ -127,6 +127,8 @@ pub(super) fn warning(twin: &Twin, release: &PendingRelease) -> String {
     let route = twin.device.as_ref().and_then(|device| device.route.as_ref());
     let cause = if is_impossible(twin) {
         ": its gateway cannot hand it back. Set the value that it should have, or give its mapping a `release`".into()
+    } else if let Some(fault) = show::modbus_fault(twin).filter(|_| is_connected(twin)) {
+        format!(" for now: {fault}")
     } else if is_connected(twin) {
         " for now: its gateway has not confirmed the release. Over MQTT, check that the device subscribes to it".into()
     } else if let Some(connector) = route.map(|route| &route.gateway) {

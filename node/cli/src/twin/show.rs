@@ -23,10 +23,13 @@ const PIECES: &str = "C62";
 
 /// For a twin whose plant may not get what is held.
 pub(crate) fn modbus_warning(twin: &Twin) -> Option<String> {
+    modbus_fault(twin).map(|cause| format!("the plant may not follow what is held: {cause}"))
+}
+
+pub(super) fn modbus_fault(twin: &Twin) -> Option<String> {
     let text = |name: &str| twin.reported.iter().find(|it| it.attribute == name)?.value.as_ref()?.text();
     let status = text(modbus::STATUS).filter(|status| !["ok", "slow"].contains(status))?;
-    let cause = text(modbus::ERROR).unwrap_or(status).replace(char::is_control, " ");
-    Some(format!("the plant may not follow what is held: {cause}"))
+    Some(text(modbus::ERROR).unwrap_or(status).replace(char::is_control, " "))
 }
 
 pub(crate) async fn get(name: &DeviceName, stale: Duration, client: &Client, output: Output) -> anyhow::Result<()> {
