@@ -7,6 +7,7 @@ mod socket;
 mod unanswered;
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::net::IpAddr;
 use std::time::Duration;
@@ -87,6 +88,8 @@ pub(super) struct Line {
     unanswered: Unanswered,
     /// A device that allows one connection keeps the old one until it has sent its late reply.
     busy_until: Option<Instant>,
+    /// The units that have refused function 6 and taken 16.
+    multiple_only: BTreeSet<u8>,
 }
 
 struct Connection {
@@ -104,7 +107,14 @@ impl Default for LineSettings {
 
 impl Line {
     pub(super) fn new(endpoint: Endpoint, allowed: Option<Networks>) -> Self {
-        Self { endpoint, allowed, connection: None, unanswered: Unanswered::default(), busy_until: None }
+        Self {
+            endpoint,
+            allowed,
+            connection: None,
+            unanswered: Unanswered::default(),
+            busy_until: None,
+            multiple_only: BTreeSet::new(),
+        }
     }
 
     /// Exactly the words of `block`. A coil or a discrete input is 0 or 1.
@@ -127,11 +137,20 @@ impl Line {
 
     /// After a timeout, a wrong reply or a closed connection, it is perhaps written.
     pub(super) async fn write(&mut self, unit: u8, write: &Write, settings: &LineSettings) -> Result<(), LineError> {
-        for request in write_requests(write, settings.write_function) {
-            let may_choose = settings.write_function.is_none() && matches!(request, Request::WriteSingleRegister(..));
+        let learnt = self.multiple_only.contains(&unit).then_some(WriteFunction::Multiple);
+        let function = settings.write_function.or(learnt);
+        for request in write_requests(write, function) {
+            let may_choose = function.is_none() && matches!(request, Request::WriteSingleRegister(..));
             let mut result = self.call(unit, request, settings).await;
-            if may_choose && result == Err(LineError::Exception(ExceptionCode::IllegalFunction)) {
+            let is_unknown = result == Err(LineError::Exception(ExceptionCode::IllegalFunction));
+            if is_unknown && may_choose {
                 result = self.call(unit, multiple_write(write), settings).await;
+                if result.is_ok() {
+                    self.multiple_only.insert(unit);
+                }
+            } else if is_unknown {
+                // The device may have been replaced.
+                self.multiple_only.remove(&unit);
             }
             result?;
         }

@@ -40,7 +40,7 @@ fn reply(request: &[u8], deed: Deed) -> Vec<u8> {
     match (deed, request[1]) {
         (Deed::Refuse(code), function) => vec![unit, function | 0x80, code],
         (Deed::AnswerShort, 6) => vec![unit, 6, 0xFF, 0xFF, 0, 0],
-        (_, 6) => request.to_vec(),
+        (_, 6 | 16) => request.to_vec(),
         (_, function) => {
             let count = word(4) - u16::from(deed == Deed::AnswerShort);
             let words = (word(2)..word(2) + count).flat_map(u16::to_be_bytes);
@@ -58,6 +58,10 @@ async fn serve(listener: &TcpListener, framing: Framing, deeds: &[Deed]) -> Infa
         let mut frame = vec![0_u8; if framing == Framing::Tcp { 12 } else { 8 }];
         while stream.read_exact(&mut frame).await.is_ok() {
             let request = if framing == Framing::Tcp { &frame[6..] } else { &frame[..6] };
+            if request[1] == 16 {
+                // A write of one register is three bytes longer with this function.
+                stream.read_exact(&mut [0_u8; 3]).await.unwrap();
+            }
             let deed = deeds.pop_front().unwrap_or(Deed::Answer);
             let own = reply(request, deed);
             let body = match deed {
@@ -165,6 +169,18 @@ async fn a_write_counts_only_with_the_echo_of_its_register() {
         let write = Write { first: holding(10, 1).first, words: vec![80] };
         assert_eq!(line.write(UNIT, &write, patient).await, Ok(()));
         assert!(line.write(UNIT, &write, hasty).await.is_err());
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_unit_that_has_refused_function_6_gets_16_until_it_refuses_that() {
+    against(&[Deed::Refuse(1), Deed::Answer, Deed::Refuse(1)], async |line, _, patient| {
+        let write = Write { first: holding(10, 1).first, words: vec![80] };
+        assert_eq!(line.write(UNIT, &write, patient).await, Ok(()));
+        // After function 6, this exception would lead to a second request, which the server takes.
+        assert_eq!(line.write(UNIT, &write, patient).await, Err(LineError::Exception(ExceptionCode::IllegalFunction)));
+        assert!(line.multiple_only.is_empty());
     })
     .await;
 }

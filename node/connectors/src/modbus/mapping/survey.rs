@@ -143,6 +143,9 @@ impl Surveyor<'_> {
     }
 
     fn unread(&self, slot: Slot, error: &LineError) -> String {
+        if matches!(error, LineError::Timeout(_)) {
+            return format!("timed out at {}: {error}", self.register(slot));
+        }
         let advice = if self.map.base.ignores_table_digit(slot.first) {
             "such numbers usually need `address_base: 40001`"
         } else {
