@@ -40,13 +40,22 @@ pub(super) struct Planner {
     kinds: Vec<Arc<Kind>>,
     /// Index of the last state that it has looked at.
     seen: Option<LogIndex>,
-    /// Districts and kinds, and single devices, that have to be examined.
-    unexamined_groups: BTreeSet<(String, String)>,
+    /// Groups, each with values of its label, and single devices, that have to be examined.
+    unexamined_groups: BTreeMap<Group, BTreeSet<String>>,
     unexamined: Vec<DeviceNumber>,
     /// What the next steps do, in this order. Reports are first, so that no value precedes the state of its condition.
     reports: BTreeSet<Arc<str>>,
     switchings: BTreeSet<DeviceNumber>,
     renewals: BTreeSet<DeviceNumber>,
+}
+
+/// The devices that a new schedule may select.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Group {
+    district: String,
+    kind: String,
+    /// `None`: all devices of the kind.
+    label: Option<String>,
 }
 
 /// What a planner needs from other shards.
@@ -195,7 +204,9 @@ impl Planner {
             self.index.insert(&name, district, document);
             self.unexamined.extend(document.device_names(district).iter().filter_map(|device| ctx.state.find(device)));
             if document.devices.is_empty() {
-                self.unexamined_groups.insert((district.to_owned(), document.kind.clone()));
+                let (label, value) = document.labels.first_key_value().unzip();
+                let group = Group { district: district.to_owned(), kind: document.kind.clone(), label: label.cloned() };
+                self.unexamined_groups.entry(group).or_default().extend(value.cloned());
             }
         }
         self.reports.insert(Arc::clone(&name));
@@ -212,11 +223,15 @@ impl Planner {
 
     fn take_unexamined(&mut self, ctx: &PlanContext<'_>) -> Vec<DeviceNumber> {
         let mut devices = std::mem::take(&mut self.unexamined);
-        for (district, kind) in std::mem::take(&mut self.unexamined_groups) {
+        for (Group { district, kind, label }, values) in std::mem::take(&mut self.unexamined_groups) {
+            let is_meant = |device: &TwinRef<'_>| {
+                label.as_ref().is_none_or(|label| device.labels().get(label).is_some_and(|it| values.contains(it)))
+            };
             if district == CITY {
-                devices.extend(ctx.state.of_kind(&kind, DeviceNumber(0)).map(TwinRef::number));
+                devices.extend(ctx.state.of_kind(&kind, DeviceNumber(0)).filter(is_meant).map(TwinRef::number));
             } else {
-                devices.extend(ctx.state.of_kind_in(&kind, &district, DeviceNumber(0)).map(TwinRef::number));
+                let in_district = ctx.state.of_kind_in(&kind, &district, DeviceNumber(0));
+                devices.extend(in_district.filter(is_meant).map(TwinRef::number));
             }
         }
         devices.sort_unstable();
