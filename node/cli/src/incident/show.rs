@@ -12,6 +12,7 @@ use prost_types::Timestamp;
 
 use super::playbook;
 use super::record;
+use crate::service::instance::PROBLEM;
 use crate::subjects;
 use crate::table::Table;
 
@@ -58,8 +59,8 @@ pub(super) async fn list(client: &Client, output: Output, with_closed: bool) -> 
     if text("mode") != "automatic" {
         output.note("no incident is opened or advanced until: kvarter service set city/operations automatic")?;
     }
-    if !text("problem").is_empty() {
-        output.note(text("problem"))?;
+    if !text(PROBLEM).is_empty() {
+        output.note(text(PROBLEM))?;
     }
     Ok(())
 }

@@ -4,7 +4,7 @@ use kvarter_api::v1::{Twin, Value};
 use kvarter_control::Mode;
 use kvarter_conventions::short;
 
-pub(super) const PROBLEM: &str = "problem";
+pub(crate) const PROBLEM: &str = "problem";
 pub(super) const REFUSED: &str = "refused";
 pub(super) const FALLBACK: &str = "fallback";
 pub(super) const LEARNING: &str = "learning";
