@@ -15,7 +15,7 @@ use crate::twin::View;
 use crate::weekly::WeeklyProfile;
 use crate::{
     AttributeKey, Decisions, Forecast, Input, Inspection, Kind, Lookups, Mode, Reach, Reading, Scope, Service, Time,
-    TwinId, Twins, Value, first_of, kinds,
+    TrialDesign, TwinId, Twins, Value, first_of, kinds,
 };
 
 /// The attribute in which a service says which inputs it lacks.
@@ -36,6 +36,7 @@ pub struct Definition {
     pub keeps: &'static [&'static str],
     pub reads: &'static [AttributeKey],
     pub learns_from_imports: bool,
+    pub trial: Option<TrialDesign>,
     pub inputs: Arc<[Input]>,
     create: fn(Arc<[Input]>) -> Box<dyn Controller>,
 }
@@ -62,6 +63,7 @@ impl Definition {
             keeps: S::KEEPS,
             reads: S::READS,
             learns_from_imports: S::LEARNS_FROM_IMPORTS,
+            trial: S::TRIAL,
             inputs: inputs.into(),
             create: |inputs| Box::new(Guarded::<S> { inputs, ..Guarded::default() }),
         }
@@ -102,6 +104,8 @@ pub struct Context<'a> {
     pub clock: Time,
     pub time_zone: &'a TimeZone,
     pub forecast: &'a Forecast,
+    /// As in [`Scope::runs_baseline`].
+    pub runs_baseline: bool,
 }
 
 /// An instance of any service. The methods correspond to those of [`Service`].

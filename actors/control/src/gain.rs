@@ -10,6 +10,9 @@ pub const GAIN_METRICS: [&str; 3] = ["gain", "gainMoney", "gainCo2"];
 /// The same while it advises.
 pub const POSSIBLE_GAIN_METRICS: [&str; 3] = ["possibleGain", "possibleGainMoney", "possibleGainCo2"];
 
+/// The metric that names the baseline in force. It is stored like a reason.
+pub const BASELINE: &str = "baseline";
+
 /// The baseline's result minus the service's. A loss is negative.
 #[derive(Clone, Copy, PartialEq, Message)]
 pub struct Gain {

@@ -11,9 +11,9 @@ use crate::kinds::alarm::text;
 use crate::twin::{View, resolve};
 use crate::weekly::{HOUR_US, local_us};
 use crate::{
-    Attribute, Change, Class, Context, DAY_S, Decisions, DesiredChange, Explained, Forecast, GAIN_METRICS, Gain, Gains,
-    HOUR_S, Identity, Kind, Mode, NewRecord, Numeric, POSSIBLE_GAIN_METRICS, REASON, Reach, Reason, Service,
-    StoredReason, Text, Time, Twin, TwinId, Type, Usual, Value, ValueRef,
+    Attribute, BASELINE, Change, Class, Context, DAY_S, Decisions, DesiredChange, Explained, Forecast, GAIN_METRICS,
+    Gain, Gains, HOUR_S, Identity, Kind, Mode, NewRecord, Numeric, POSSIBLE_GAIN_METRICS, REASON, Reach, Reason,
+    Service, StoredReason, Text, Time, Twin, TwinId, Type, Usual, Value, ValueRef,
 };
 
 /// The values of a city's service end after this time unless it renews them, since other shards do not see whether it
@@ -113,6 +113,12 @@ impl<'a, S: Service> Scope<'a, S> {
 
     pub fn mode(&self) -> Mode {
         Mode::named(self.own_setting(Mode::ATTRIBUTE))
+    }
+
+    /// Whether a trial has given this period to the town's previous control. The service then runs that control, or ends
+    /// its desired values if the devices run it themselves. It still protects against overload and keeps reserves.
+    pub fn runs_baseline(&self) -> bool {
+        self.ctx.runs_baseline
     }
 
     fn own_setting(&self, attribute: &str) -> Option<ValueRef<'a>> {
@@ -368,8 +374,11 @@ impl<S: Service> Scope<'_, S> {
     }
 
     /// Adds what it has gained since the last decision to its totals, and reports them. While it advises, `gain` is what
-    /// it would have gained, which has totals of its own.
+    /// it would have gained, which has totals of its own. While it runs the baseline, it gains nothing.
     pub fn count_gain(&mut self, totals: &mut Gains, gain: Gain) {
+        if self.runs_baseline() {
+            return;
+        }
         let (total, metrics) = match self.mode() {
             Mode::Automatic => (totals.achieved.get_or_insert_default(), GAIN_METRICS),
             Mode::Advise | Mode::Off => (totals.possible.get_or_insert_default(), POSSIBLE_GAIN_METRICS),
@@ -384,6 +393,11 @@ impl<S: Service> Scope<'_, S> {
         for (metric, value) in metrics.into_iter().zip(total.parts()) {
             self.decisions.metrics.extend(value.map(|value| (metric, Value::Number(value).rounded())));
         }
+    }
+
+    /// Names the baseline against which it counts now, with its settings. The template is a noun phrase.
+    pub fn report_baseline(&mut self, baseline: Reason<S::Kind>) {
+        self.decisions.metrics.insert(BASELINE, baseline.stored(false).as_str().into());
     }
 
     /// Says how far it has learnt what it needs: "has learnt 4 of 21 days".

@@ -5,7 +5,7 @@ use std::time::Duration;
 use prost::Message;
 
 use crate::weekly::WeeklyProfile;
-use crate::{Attribute, AttributeKey, Kind, Lookups, Numeric, Scope, Time, Type, Usual, ValueRef};
+use crate::{Attribute, AttributeKey, Kind, Lookups, Numeric, Scope, Time, TrialDesign, Type, Usual, ValueRef};
 
 /// Largest stored state of an instance, without its items. A step with more fails.
 pub const STATE_BYTES_MAX: usize = 512 * 1024;
@@ -42,6 +42,9 @@ pub trait Service: Message + Default + Send + 'static {
 
     /// Whether imported readings go to [`Service::on_import`]. Weekly profiles learn from them in any case.
     const LEARNS_FROM_IMPORTS: bool = false;
+
+    /// For a service of a district that can run the town's previous control; see [`Scope::runs_baseline`].
+    const TRIAL: Option<TrialDesign> = None;
 
     /// Processes a reading that is in range, plausible, and the latest of its attribute.
     fn on_reading(&mut self, _reading: &Reading<'_>, _item: &mut Self::Item) {}

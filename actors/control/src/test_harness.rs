@@ -43,6 +43,8 @@ pub struct Harness {
     pub now: Time,
     pub time_zone: TimeZone,
     pub forecast: Forecast,
+    /// As if a trial had given the time from now on to the previous control.
+    pub runs_baseline: bool,
     /// Those of the last run.
     pub decisions: Decisions,
     pub definition: Definition,
@@ -69,6 +71,7 @@ impl Harness {
             now: START,
             time_zone: TimeZone::get("Europe/Copenhagen").expect("a zone"),
             forecast: Forecast::NONE,
+            runs_baseline: false,
             decisions: Decisions::default(),
             controller: definition.create(),
             definition,
@@ -235,7 +238,9 @@ impl Harness {
         method: fn(&mut dyn Controller, &Context<'_>) -> Decisions,
     ) -> Decisions {
         let Self { name, world, time_zone, forecast, controller, .. } = self;
-        let ctx = Context { service: name, twins: world, now, elapsed, clock: self.now, time_zone, forecast };
+        let runs_baseline = self.runs_baseline;
+        let ctx =
+            Context { service: name, twins: world, now, elapsed, clock: self.now, time_zone, forecast, runs_baseline };
         method(&mut **controller, &ctx)
     }
 

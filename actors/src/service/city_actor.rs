@@ -356,6 +356,7 @@ impl Running {
             clock: self.decided,
             time_zone: &self.ctx.city.config.time_zone,
             forecast: &forecast,
+            runs_baseline: false,
         };
         let mut decisions = self.memory.controller.decide(&ctx);
         if mode == Mode::Off {

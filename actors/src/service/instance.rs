@@ -364,7 +364,16 @@ impl Instance {
         let Some(kind) = catalog.kind(self.definition.kind) else { return Decisions::default() };
         let twins = DistrictTwins { state, catalog, service: &self.name, members: &self.members };
         let clock = Time(state.time().0);
-        let context = Context { service: &self.name, twins: &twins, now, elapsed, clock, time_zone, forecast };
+        let context = Context {
+            service: &self.name,
+            twins: &twins,
+            now,
+            elapsed,
+            clock,
+            time_zone,
+            forecast,
+            runs_baseline: false,
+        };
         let mut decisions = method(&mut *self.controller, &context);
         step::fit_to_catalog(&mut decisions, kind, catalog);
         self.pending.items.extend(&decisions.changed_items);
