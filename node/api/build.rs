@@ -2,7 +2,7 @@
 
 use std::{env, error::Error, fs, path::PathBuf};
 
-const PROTOS: [&str; 23] = [
+const PROTOS: [&str; 24] = [
     "kvarter/v1/access.proto",
     "kvarter/v1/audit.proto",
     "kvarter/v1/cluster_admin.proto",
@@ -23,6 +23,7 @@ const PROTOS: [&str; 23] = [
     "kvarter/v1/service.proto",
     "kvarter/v1/service_control.proto",
     "kvarter/v1/service_results.proto",
+    "kvarter/v1/trial.proto",
     "kvarter/v1/twin.proto",
     "kvarter/v1/value.proto",
     "kvarter/v1/warning.proto",

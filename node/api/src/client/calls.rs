@@ -59,6 +59,12 @@ calls! {
         // A repeat would find it removed.
         remove_schedule(RemoveScheduleRequest) -> v1::RemoveScheduleResponse: Write,
     }
+    trial_service_client::TrialServiceClient {
+        start_trial(StartTrialRequest) -> v1::StartTrialResponse: LongWrite,
+        stop_trial(StopTrialRequest) -> v1::Trial: IdempotentWrite,
+        get_trial(GetTrialRequest) -> v1::Trial: Read,
+        list_trials(ListTrialsRequest) -> v1::ListTrialsResponse: Read,
+    }
     import_service_client::ImportServiceClient {
         // History counts a repeated reading once.
         import_readings(ImportReadingsRequest) -> v1::ImportReadingsResponse: IdempotentWrite,
