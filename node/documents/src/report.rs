@@ -98,7 +98,6 @@ fn without_data(report: &Report) -> String {
     }
     format!(
         "{month} is not in history, which begins on {begin}: choose a later month with --month\n  \
-         nodes keep history for {} days (`history.days`) or until `history.bytes` is reached; older months are gone",
-        extent.retention_days
+         nodes keep sums by day for ten years; what had expired before they kept sums is gone"
     )
 }

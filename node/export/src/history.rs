@@ -77,6 +77,7 @@ struct Totals {
     out_of_range: u64,
     uncertain: u64,
     retention_days: u64,
+    sums_until: Option<Timestamp>,
     warnings: BTreeSet<String>,
 }
 
@@ -221,7 +222,7 @@ impl Export<'_> {
     }
 
     fn report(&self, totals: &Totals, devices: usize, from: Timestamp) -> Vec<String> {
-        let Totals { rows, out_of_range, uncertain, retention_days, warnings } = totals;
+        let Totals { rows, out_of_range, uncertain, retention_days, sums_until, warnings } = totals;
         let begin = time::show(from, self.span.zone());
         let mut lines = vec![format!("{} of {}, from {begin}", counted(*rows, "row"), counted(devices, "device"))];
         if *uncertain > 0 {
@@ -232,6 +233,10 @@ impl Export<'_> {
         }
         if self.span.now.timestamp().duration_since(from).as_hours().unsigned_abs() > retention_days * 24 {
             lines.push(format!("nodes keep values for {retention_days} days after they were stored (`history.days`)"));
+        }
+        if let Some(until) = sums_until {
+            let until = time::show(*until, self.span.zone());
+            lines.push(format!("up to {until}, only sums by day remain: hours, minima and maxima are not exact"));
         }
         lines.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
         lines
@@ -273,6 +278,7 @@ impl Series<'_> {
             self.totals.out_of_range += page.out_of_range_count;
             self.totals.uncertain += page.uncertain_count;
             self.totals.retention_days = page.retention_days;
+            self.totals.sums_until = self.totals.sums_until.max(page.sums_until_time.map(time::from_message));
             self.totals.warnings.extend(page.warnings);
         }
         Ok(())
@@ -285,6 +291,7 @@ impl Totals {
         self.out_of_range += other.out_of_range;
         self.uncertain += other.uncertain;
         self.retention_days = self.retention_days.max(other.retention_days);
+        self.sums_until = self.sums_until.max(other.sums_until);
         self.warnings.extend(other.warnings);
     }
 }

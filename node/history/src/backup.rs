@@ -61,6 +61,7 @@ impl Cut {
     pub fn apply(&self, content: Bytes) -> Result<Vec<u8>, ParquetError> {
         let reader = Reader::new(content.clone(), content)?;
         let mut draft = Draft::after(0);
+        draft.is_sums = reader.is_sums();
         draft.reach(1, self.until_us);
         for group in reader.groups() {
             reader.read(group, None, |device, attribute, row| {
@@ -92,7 +93,7 @@ fn reading((device, attribute): (&str, &str), row: &Row) -> Reading {
 }
 
 /// Rows come in the order of their series.
-fn push(draft: &mut Draft, names: (&str, &str), row: &Row) {
+pub(crate) fn push(draft: &mut Draft, names: (&str, &str), row: &Row) {
     let last = u32::try_from(draft.series.len()).ok().and_then(|count| count.checked_sub(1));
     let series = match last {
         Some(last) if draft.names(last) == names => last,

@@ -28,6 +28,8 @@ pub struct Draft {
     /// When the last entry was committed, and the first one.
     pub(crate) last_us: i64,
     first_us: i64,
+    /// It is for a file that has only sums by day.
+    pub(crate) is_sums: bool,
     pub(crate) series: Vec<DraftSeries>,
     /// The series of the numbers of a device and an attribute.
     numbers: FnvHashMap<(u32, u32), u32>,

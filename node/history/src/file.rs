@@ -42,6 +42,8 @@ const WHO: usize = 6;
 
 /// Key of the footer with the time of the last entry, microseconds since 1970.
 const COMMITTED_US: &str = "kvarter.committed_us";
+/// Key of the footer of a file that has only sums by day.
+const SUMS: &str = "kvarter.sums";
 
 /// More rows would be read for one series, fewer would make the footer large.
 const GROUP_ROWS: usize = 10_000;
@@ -53,7 +55,9 @@ const TEXT_DICTIONARY_BYTES_MAX: usize = 64 << 10;
 pub(crate) fn encode(draft: &Draft, rows: &[DraftRow]) -> Result<Vec<u8>, ParquetError> {
     let schema = Arc::new(parse_message_type(SCHEMA)?);
     let time = ColumnPath::from("time");
-    let committed = KeyValue::new(COMMITTED_US.to_owned(), draft.last_us.to_string());
+    let mut footer = vec![KeyValue::new(COMMITTED_US.to_owned(), draft.last_us.to_string())];
+    footer.extend(draft.is_sums.then(|| KeyValue::new(SUMS.to_owned(), "day".to_owned())));
+    footer.push(checksums::blank(rows.len().div_ceil(GROUP_ROWS)));
     let properties = WriterProperties::builder()
         .set_writer_version(WriterVersion::PARQUET_1_0)
         .set_compression(Compression::SNAPPY)
@@ -64,7 +68,7 @@ pub(crate) fn encode(draft: &Draft, rows: &[DraftRow]) -> Result<Vec<u8>, Parque
         .set_column_dictionary_enabled(time.clone(), false)
         .set_column_encoding(time, Encoding::DELTA_BINARY_PACKED)
         .set_column_dictionary_page_size_limit(ColumnPath::from("text"), TEXT_DICTIONARY_BYTES_MAX)
-        .set_key_value_metadata(Some(vec![committed, checksums::blank(rows.len().div_ceil(GROUP_ROWS))]))
+        .set_key_value_metadata(Some(footer))
         .build();
     let mut content = Vec::new();
     let mut writer = SerializedFileWriter::new(&mut content, schema, Arc::new(properties))?;

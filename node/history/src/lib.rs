@@ -3,7 +3,8 @@
 //!
 //! Each shard has a [`Shelf`]: a directory with a file for each range of its log, and a [`Draft`] with the rows after the
 //! last file. A file is written once and never changes, so after a crash the draft is filled again from the log, and each
-//! row is there once. A [`Search`] reads both. Deliberately not here: the log, the cluster, and kinds.
+//! row is there once. A [`Search`] reads both. Files that expire leave their [`Sums`] by day. Deliberately not here: the
+//! log, the cluster, and kinds.
 
 mod backup;
 mod draft;
@@ -14,6 +15,7 @@ mod row;
 mod search;
 mod shelf;
 mod summary;
+mod sums;
 
 pub use backup::Cut;
 pub use draft::Draft;
@@ -23,3 +25,4 @@ pub use row::{Event, Row, Series, Value};
 pub use search::{Search, SearchError};
 pub use shelf::{Bounds, Gap, HistoryError, Shelf};
 pub use summary::{Aggregation, Found, Point, Query, State};
+pub use sums::{Lasting, SUMS_DAYS, Sums};

@@ -1,5 +1,7 @@
 //! The files of one shard: writes, verifies, replaces and prunes them, and knows which entries they lack.
 
+mod expiry;
+
 use std::fs::File;
 use std::io::{self, ErrorKind, Write as _};
 use std::os::unix::fs::MetadataExt as _;
@@ -26,7 +28,7 @@ const EIO: i32 = 5;
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
     pub age: Duration,
-    /// Of all files of the shard.
+    /// Of all files of the shard, without its sums.
     pub bytes: u64,
 }
 
@@ -81,6 +83,8 @@ pub(crate) struct Segment {
     bytes: u64,
     /// When its last entry was committed.
     committed_us: i64,
+    /// It has only sums by day.
+    is_sums: bool,
 }
 
 /// The history of a shard on this node. Clones are cheap and never change, so that a search does not stop the writer.
@@ -117,6 +121,7 @@ impl Shelf {
                 }
             }
         }
+        shelf.delete_merged()?;
         shelf.delete_replaced()?;
         Ok(shelf)
     }
@@ -157,14 +162,15 @@ impl Shelf {
         self.segments.last().map_or(0, |segment| segment.entries.1)
     }
 
-    /// Time of the oldest row.
+    /// Time of the oldest row, without sums.
     pub fn begins_us(&self) -> Option<i64> {
-        let times = self.segments.iter().map(|segment| segment.times);
+        let times = self.segments.iter().filter(|segment| !segment.is_sums).map(|segment| segment.times);
         times.filter(|times| *times != Times::NONE).map(|times| times.first_us).min()
     }
 
+    /// Without sums.
     pub fn bytes(&self) -> u64 {
-        self.segments.iter().map(|segment| segment.bytes).sum()
+        self.segments.iter().filter(|segment| !segment.is_sums).map(|segment| segment.bytes).sum()
     }
 
     /// What is missing before the entry `draft_first`. Pruned files leave no gap.
@@ -242,35 +248,6 @@ impl Shelf {
         self.damaged = self.damaged.iter().copied().filter(|entries| self.damaged_path(*entries).exists()).collect();
     }
 
-    /// Whether the files fill most of their room, and at their rate so far will be deleted before their age.
-    pub fn outgrows(&self, bounds: Bounds) -> bool {
-        let [oldest, .., newest] = &self.segments[..] else { return false };
-        let span_us = u128::from(newest.committed_us.abs_diff(oldest.committed_us));
-        // The oldest file was filled before that span.
-        let growth = u128::from(self.bytes() - oldest.bytes);
-        let is_nearly_full = self.bytes() >= bounds.bytes / 5 * 4;
-        is_nearly_full && growth.saturating_mul(bounds.age.as_micros()) > u128::from(bounds.bytes) * span_us
-    }
-
-    /// Deletes the oldest files beyond the bounds. Returns how many of them were deleted only for lack of room.
-    pub fn prune(&mut self, bounds: Bounds) -> Result<usize, HistoryError> {
-        let newest_us = self.segments.last().map_or(0, |segment| segment.committed_us);
-        let oldest_us = newest_us.saturating_sub(i64::try_from(bounds.age.as_micros()).unwrap_or(i64::MAX));
-        let mut deleted_early = 0;
-        // The newest file stays: it says where to continue.
-        while let [oldest, _, ..] = &self.segments[..]
-            && (self.bytes() > bounds.bytes || oldest.committed_us < oldest_us)
-        {
-            deleted_early += usize::from(oldest.committed_us >= oldest_us);
-            let (_, pruned) = oldest.entries;
-            self.delete(0)?;
-            self.delete_damaged(|(_, last)| last <= pruned)?;
-            // Older files of other replicas would be beyond the bounds, too.
-            self.set_incomplete(false)?;
-        }
-        Ok(deleted_early)
-    }
-
     /// The first entry that the shelf should have.
     fn begin(&self) -> u64 {
         let firsts = self.damaged.iter().map(|(first, _)| *first).chain(self.first());
@@ -325,7 +302,7 @@ impl Segment {
         let bytes = std::fs::metadata(path).map_err(HistoryError::at(path))?.len();
         let times = reader.groups().iter().map(|group| group.times).fold(Times::NONE, Times::union);
         let committed_us = reader.committed_us().unwrap_or(times.last_us);
-        Ok(Self { path: path.into(), times, entries, bytes, committed_us })
+        Ok(Self { path: path.into(), times, entries, bytes, committed_us, is_sums: reader.is_sums() })
     }
 
     /// For a file that cannot be opened now. It may have any time, so every search tries it and reports the reason.
@@ -333,7 +310,7 @@ impl Segment {
         let metadata = std::fs::metadata(path).map_err(HistoryError::at(path))?;
         let times = Times { first_us: 0, last_us: i64::MAX };
         let committed_us = metadata.mtime().saturating_mul(1_000_000);
-        Ok(Self { path: path.into(), times, entries, bytes: metadata.len(), committed_us })
+        Ok(Self { path: path.into(), times, entries, bytes: metadata.len(), committed_us, is_sums: false })
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! `kvarter_history` has the files. For each [`Replica`], `recorder` follows the log and `repair` verifies and replaces
 //! files. `query` searches, `peers` calls other nodes, `uploads` copies files to an object store, and `backup`
-//! gives them to `kvarter backup`.
+//! gives them to `kvarter backup`. `sums` says what outlives the files.
 
 mod answer;
 mod backup;
@@ -12,6 +12,7 @@ mod recorder;
 mod repair;
 mod replica;
 pub(crate) mod rows;
+mod sums;
 mod uploads;
 
 use std::collections::BTreeMap;

@@ -3,7 +3,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use kvarter_api::v1::{Attachment, GetTwinHistoryRequest, HistoryPoint, Reading, reading};
+use kvarter_api::v1::{Attachment, GetTwinHistoryRequest, HistoryPoint, Reading, TwinHistory, reading};
 use kvarter_api::{DeviceName, GatewayOptions, GatewayStream};
 use kvarter_cluster::Ports;
 use prost_types::Timestamp;
@@ -290,4 +290,72 @@ async fn history_is_summarised_as_the_kind_declares_also_after_retirement() {
         lines.contains("retired this water_meter").then_some(())
     };
     fleet.eventually("a line shows the retirement", has_line).await;
+}
+
+/// What a node knows of the readings that `quay/flood` has counted in the days around `now_s`.
+async fn counted(fleet: &Fleet, node: u64, now_s: i64) -> Option<TwinHistory> {
+    let request = GetTwinHistoryRequest {
+        name: "districts/quay/devices/flood".to_owned(),
+        attribute: "readingsHeard".to_owned(),
+        border_times: [-10, 10].map(|days| Timestamp { seconds: now_s + days * 86_400, nanos: 0 }).to_vec(),
+        ..GetTwinHistoryRequest::default()
+    };
+    fleet.only(node).twin_history(request).await.ok().filter(|history| history.warnings.is_empty())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sums_outlive_history_a_damaged_file_and_a_restore() {
+    let mut fleet = Fleet::start_with(|settings| {
+        set(settings, "history", "file_rows", 100);
+        set(settings, "history", "bytes", 65_536);
+    })
+    .await;
+    let now_s = Ports::system().clock.now().0 / 1_000_000;
+    fleet.register("quay/basin", "basin").await;
+    fleet.automate("quay/flood").await;
+    let volumes = [4_000, 2_000, 0].map(|minutes| (minutes, reading::Value::Number(minutes as f64)));
+    upload(&fleet, ["quay/basin", "basin", "volume"], now_s * 1_000_000, volumes.to_vec()).await;
+    let sum = |history: TwinHistory| {
+        let point = history.points.into_iter().next()?;
+        Some((point.value?.number()?, point.increase.unwrap_or(0.0)))
+    };
+    let has_all = async || sum(counted(&fleet, 1, now_s).await?).filter(|(total, _)| *total >= 3.0);
+    let before = fleet.eventually("the service has counted the readings", has_all).await;
+    let has_sums = async |fleet: &Fleet, node: u64| {
+        let history = counted(fleet, node, now_s).await?;
+        let is_expired = history.sums_until_time?.seconds >= history.points.first()?.time?.seconds;
+        (is_expired && sum(history)? == before).then_some(())
+    };
+
+    let mut sensors = Sensors::connect(fleet.client()).await;
+    for node in NODES {
+        let has_expired = async || {
+            for _ in 0..10 {
+                sensors.report().await;
+            }
+            has_sums(&fleet, node).await
+        };
+        fleet.eventually("only the sums remain", has_expired).await;
+    }
+
+    fleet.kill(1).await;
+    let dir = fleet.data_dir(1).join("history");
+    for shard in 1..=SHARDS {
+        // After the kill, an older file of sums may still lie beside the longer one that replaces it.
+        for (_, path) in ranges(&dir, shard).into_iter().filter(|((first, _), _)| *first == 1) {
+            std::fs::write(path, "damaged").unwrap();
+        }
+    }
+    fleet.bring_back(&[1]).await;
+    let is_repaired = |shard| files(&dir.join(format!("shard-{shard:05}")), "damaged") == 0;
+    let has_copied = async || has_sums(&fleet, 1).await.filter(|()| (1..=SHARDS).all(is_repaired));
+    fleet.eventually("the sums are copied from another node", has_copied).await;
+
+    let place = tempfile::tempdir().unwrap();
+    let to = place.path().to_str().unwrap();
+    fleet.succeed(&["backup", to]).await;
+    drop((sensors, fleet));
+    assert!(kvarter().args(["check-backup", to, "--complete"]).output().await.unwrap().status.success());
+    let fleet = Fleet::start_with(|settings| set(settings, "cluster", "restore_from", to)).await;
+    fleet.eventually("the sums are restored", async || has_sums(&fleet, 2).await).await;
 }

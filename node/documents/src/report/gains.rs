@@ -33,7 +33,6 @@ pub struct Report {
 pub(super) struct Extent {
     /// The earliest time that any answer knew of.
     pub(super) begin: Option<Timestamp>,
-    pub(super) retention_days: u64,
 }
 
 pub struct Service {
@@ -103,7 +102,6 @@ impl Report {
         let name = district_of(&gains.name).unwrap_or_default().to_owned();
         self.services[index].districts.push(District { name, days: gains.periods });
         self.extent.begin = self.extent.begin.into_iter().chain(gains.first_time.map(time::from_message)).min();
-        self.extent.retention_days = self.extent.retention_days.max(gains.retention_days);
         self.warnings.extend(gains.warnings);
     }
 

@@ -85,9 +85,8 @@ fn a_month_that_has_expired_is_named_as_gone() {
     report.month = month(Some("2026-08")).unwrap();
     add(&mut report, 0, "quay", &[]);
     report.extent.begin = Some("2026-10-02T23:00:00Z".parse().unwrap());
-    report.extent.retention_days = 90;
     let text = without_data(&report);
-    assert!(text.starts_with("2026-08 is not in history, which begins on 2026-10-03") && text.contains("90 days"));
+    assert!(text.starts_with("2026-08 is not in history, which begins on 2026-10-03") && text.contains("ten years"));
     report.month = month(Some("2026-10")).unwrap();
     let cautions = english(&report).cautions();
     assert!(cautions[0].contains("History begins on 3 October 2026"), "{cautions:?}");

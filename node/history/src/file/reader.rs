@@ -15,7 +15,7 @@ use parquet::file::reader::{ChunkReader, FileReader as _, RowGroupReader, Serial
 use parquet::file::statistics::Statistics;
 
 use super::checksums::{Checksums, damage};
-use super::{ATTRIBUTE, COMMITTED_US, DEVICE, EVENT, GROUP_ROWS, NUMBER, TEXT, TIME, WHO};
+use super::{ATTRIBUTE, COMMITTED_US, DEVICE, EVENT, GROUP_ROWS, NUMBER, SUMS, TEXT, TIME, WHO};
 use crate::row::{Event, Row, Value};
 
 /// The times of the earliest and the latest of some rows.
@@ -112,6 +112,12 @@ impl<F: ChunkReader + 'static> Reader<F> {
     pub(crate) fn committed_us(&self) -> Option<i64> {
         let entries = self.parquet.metadata().file_metadata().key_value_metadata()?;
         entries.iter().find(|entry| entry.key == COMMITTED_US)?.value.as_ref()?.parse().ok()
+    }
+
+    /// Whether it has only sums by day.
+    pub(crate) fn is_sums(&self) -> bool {
+        let entries = self.parquet.metadata().file_metadata().key_value_metadata();
+        entries.into_iter().flatten().any(|entry| entry.key == SUMS)
     }
 
     /// Reads the whole file. Without checksums, only damage that prevents decoding is found.

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use tempfile::TempDir;
 
 use super::*;
-use crate::{Aggregation, Event, Found, Query, Search, SearchError, Series, Value, is_sound};
+use crate::{Aggregation, Event, Found, Query, Search, SearchError, Series, Sums, Value, is_sound};
 
 const MINUTE_US: i64 = 60_000_000;
 const HOUR_US: i64 = 60 * MINUTE_US;
@@ -295,12 +295,14 @@ fn the_oldest_files_are_deleted_beyond_the_bounds() {
     flip(&shelf.path(&oldest).unwrap(), |_| 20);
     shelf.verify(&oldest).unwrap_err();
     let bounds = Bounds { age: Duration::from_secs(2 * 3_600), bytes: u64::MAX };
-    assert_eq!(shelf.prune(bounds).unwrap(), 0);
-    assert_eq!((shelf.begins_us(), shelf.gaps(301)), (Some(2 * HOUR_US), Vec::new()));
+    let sums = Sums { lasting: &|_| None, day_of: &|_| 0 };
+    assert_eq!(shelf.prune(bounds, sums).unwrap(), 0);
+    assert_eq!(shelf.begins_us(), Some(2 * HOUR_US));
+    assert!(shelf.gaps(301)[0].damaged.is_some(), "its sums are still missing");
     shelf.add(&hour(5, 1)).unwrap();
-    assert_eq!(shelf.prune(Bounds { bytes: 1, ..bounds }).unwrap(), 2, "the third was too old anyway");
+    assert_eq!(shelf.prune(Bounds { bytes: 1, ..bounds }, sums).unwrap(), 2, "the third was too old anyway");
     assert_eq!((shelf.begins_us(), shelf.last()), (Some(5 * HOUR_US), 360));
-    assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 1);
+    assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 3, "the damaged file, the sums, and the newest");
 }
 
 #[test]

@@ -63,6 +63,7 @@ page-device-span-week = 7 dage
 page-device-span-month = 30 dage
 page-device-wrong-days = Vælg en første dag og en sidste dag, som ikke ligger før den.
 page-device-history-incomplete = Historikken er ufuldstændig
+page-device-history-only-sums = Fra den ældre del af perioden er der kun summer pr. dag tilbage.
 page-device-no-history = Der blev ikke meldt noget i perioden.
 page-device-uncertain-values = { $count ->
     [one] { $count } værdi er usikker: fastlåst eller usandsynlig.

@@ -69,6 +69,7 @@ page-device-span-week = 7 days
 page-device-span-month = 30 days
 page-device-wrong-days = Choose a first day, and a last day that is not before it.
 page-device-history-incomplete = This history is incomplete
+page-device-history-only-sums = Of the older part of this period, only sums by day remain.
 page-device-no-history = Nothing was reported in this period.
 page-device-uncertain-values = { $count ->
     [one] { $count } value is uncertain: frozen or implausible.

@@ -24,6 +24,8 @@ const SETTINGS_FILE_BYTES_MAX: u64 = 256 << 20;
 /// A node reads the footer of each file of history when it starts.
 const OPENING_MAX: Duration = Duration::from_mins(5);
 const OPENING_PAUSE: Duration = Duration::from_millis(500);
+/// Each pass over a shard's files copies only what the one before it has missed.
+const HISTORY_PASSES: usize = 10;
 
 pub(super) struct Copier<'a> {
     pub(super) objects: Objects<'a>,
@@ -77,7 +79,16 @@ impl Listing {
 impl Copier<'_> {
     pub(super) async fn history(&mut self, listings: &[Listing], cluster: &str) -> anyhow::Result<Vec<File>> {
         let mut all = Vec::new();
-        for Listing { shard, replicas, .. } in listings {
+        for listing in listings {
+            all.extend(self.history_of_shard(listing, cluster).await?);
+        }
+        Ok(all)
+    }
+
+    /// A file that expires during the copy is merged into a new file of sums, which only the next list has.
+    async fn history_of_shard(&mut self, listing: &Listing, cluster: &str) -> anyhow::Result<Vec<File>> {
+        let Listing { shard, replicas, .. } = listing;
+        for _ in 0..HISTORY_PASSES {
             let request = |name: &str| ReadBackupFileRequest {
                 shard: Some(*shard),
                 name: name.to_owned(),
@@ -88,6 +99,11 @@ impl Copier<'_> {
             let listed = replicas[0].backup_files(Some(*shard)).await?;
             let end = range(Path::new(&unwritten)).map_or(u64::MAX, |(first, _)| first);
             let mut files: Vec<_> = listed.files.into_iter().map(|file| (file.name, file.bytes)).collect();
+            // Sums that reach into the unwritten rows would be left out with all their earlier entries.
+            let is_split = |name: &str| range(Path::new(name)).is_some_and(|(first, last)| first < end && end <= last);
+            if files.iter().any(|(name, _)| is_split(name)) {
+                continue;
+            }
             files.retain(|(name, _)| range(Path::new(name)).is_some_and(|(_, last)| last < end));
             files.extend((!unwritten.is_empty()).then(|| (unwritten.clone(), rows.len() as u64)));
 
@@ -97,9 +113,16 @@ impl Copier<'_> {
                 name if name == unwritten => Ok(Some(rows.clone())),
                 name => read_of_any(replicas, request(name)).await,
             };
-            all.extend(self.copy(Part::History, files.into_iter().map(file).collect(), content).await?);
+            let count = files.len();
+            let copied = self.copy(Part::History, files.into_iter().map(file).collect(), content).await?;
+            if copied.len() == count {
+                return Ok(copied);
+            }
+            let objects = self.objects;
+            let stored = copied.iter().flat_map(|file| objects.of_file(Part::History, file));
+            self.stored.extend(stored.map(|(name, _)| name));
         }
-        Ok(all)
+        bail!("the files of {} expire faster than they are copied: raise `history.bytes`", ShardId(*shard))
     }
 
     /// Each node has the files of all.

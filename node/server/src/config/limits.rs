@@ -28,7 +28,7 @@ const RANGES: [(&str, i64, i64); 30] = [
     ("retention.seconds", 0, 3_600),
     ("retention.entries", 10_000, 1_000_000_000),
     ("history.days", 0, 366 * 100),
-    ("history.bytes", 64 << 20, 1 << 50),
+    ("history.bytes", 64 << 10, 1 << 50),
     ("history.file_rows", 100, 10_000_000),
     ("audit.days", 1, 366 * 100),
     ("audit.bytes", 64 << 20, 1 << 50),

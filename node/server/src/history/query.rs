@@ -9,7 +9,7 @@ use kvarter_actors::{Attribute, City, Kind};
 use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::ShardId;
 use kvarter_conventions::district_of_short;
-use kvarter_history::{Found, Gap, Query, Search, SearchError, Series};
+use kvarter_history::{Found, Gap, Query, SUMS_DAYS, Search, SearchError, Series};
 use kvarter_languages::Languages;
 use kvarter_records::translation::translated;
 use tokio::task::spawn_blocking;
@@ -17,7 +17,8 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::replica::{Progress, Replica};
-use super::{History, answer, peers};
+use super::{History, answer, peers, sums};
+use crate::api::timestamp;
 use crate::wording::Wording;
 
 /// Searches that run on a node at the same time.
@@ -100,7 +101,8 @@ impl History {
                     return Some(Err(Failure::new(FailureReason::Forbidden, text)));
                 }
                 Ok(Some((history, gaps))) => {
-                    let history = TwinHistory { retention_days: self.0.settings.days, ..history };
+                    let retention_days = history.retention_days.max(self.0.settings.days);
+                    let history = TwinHistory { retention_days, ..history };
                     return Some(answer::with_warnings(history, &gaps, is_current, node));
                 }
                 Err(SearchError::File(error)) => {
@@ -155,6 +157,11 @@ fn search(
         (contents.shelf.clone(), contents.recent(series), contents.gaps())
     };
     gaps.retain(|gap| gap.until_us.is_none_or(|until_us| query.from_us <= until_us));
+    let catalog = replica.city.catalog().borrow().clone();
+    let is_lasting = sums::lasting(&catalog, series).is_some();
+    if !is_lasting && let Some(expired_us) = shelf.expired_us() {
+        gaps.retain(|gap| gap.until_us.is_none_or(|until_us| expired_us < until_us));
+    }
     let begins_us = recent.iter().map(|row| row.time_us).chain(shelf.begins_us()).min();
     let search = Search::new(&shelf, recent, series, is_cancelled).without_imports(undone_imports);
     if query.is_only_for_current && !search.retired_kinds(query.from_us)?.is_empty() {
@@ -182,8 +189,14 @@ fn search(
         search.summarize_periods(summary, &query.borders_us)?
     };
     let mut history = answer::history(&found, attribute.as_ref(), begins_us);
+    if is_lasting && let Some(sums_us) = shelf.sums_times_us() {
+        // Imported readings may be older than the sums, but say nothing about what is left of a service's values.
+        let found_us = found.initial.iter().chain(&found.points).map(|point| point.time_us);
+        history.first_time = Some(timestamp(found_us.fold(*sums_us.start(), i64::min)));
+        history.retention_days = SUMS_DAYS;
+        history.sums_until_time = (query.from_us <= *sums_us.end()).then(|| timestamp(*sums_us.end()));
+    }
     if attribute.as_ref().is_some_and(Attribute::is_reason) {
-        let catalog = replica.city.catalog().borrow().clone();
         let wording = Wording { explainer: replica.city.explainer(), languages };
         answer::add_sentences(&mut history, &found, &catalog, &wording);
     }

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvarter_actors::FeedEntry;
 use kvarter_actors::message::FailureReason;
+use kvarter_actors::{City, FeedEntry};
 use kvarter_cluster::{LogIndex, ShardId};
-use kvarter_history::{Bounds, Draft, Shelf};
+use kvarter_history::{Bounds, Draft, Series, Shelf, Sums};
 use tokio::time::{sleep, timeout};
 
 use super::replica::{Progress, Replica};
-use super::{History, RETRY_PAUSE, Settings, rows};
+use super::{History, RETRY_PAUSE, Settings, rows, sums};
 
 /// Pause between two reads of a log. Waking for each entry would cost more than reading it.
 const READ_PAUSE: Duration = Duration::from_millis(100);
@@ -111,9 +111,10 @@ impl History {
         let bounds = self.bounds(replica);
         loop {
             let draft = Arc::clone(&full);
+            let city = replica.city.clone();
             let written = replica.change_shelf(move |shelf| {
                 let written = shelf.add(&draft);
-                prune(shelf, shard, bounds);
+                prune(shelf, &city, shard, bounds);
                 written
             });
             match written.await? {
@@ -136,8 +137,11 @@ impl History {
     }
 }
 
-fn prune(shelf: &mut Shelf, shard: ShardId, bounds: Bounds) {
-    match shelf.prune(bounds) {
+fn prune(shelf: &mut Shelf, city: &City, shard: ShardId, bounds: Bounds) {
+    let catalog = city.catalog().borrow().clone();
+    let lasting = |series: Series<'_>| sums::lasting(&catalog, series);
+    let day_of = |time_us: i64| sums::day_of(city.time_zone(), time_us);
+    match shelf.prune(bounds, Sums { lasting: &lasting, day_of: &day_of }) {
         Ok(0) => {}
         Ok(files) => {
             tracing::warn!(%shard, files, "history is deleted early: raise `history.bytes`, or enlarge the disk");

@@ -46,6 +46,10 @@ pub(super) fn lines(history: &TwinHistory, attribute: &Attribute, zone: &TimeZon
     if history.uncertain_count > 0 {
         lines.push(format!("uncertain values, which count in no summary: {}", history.uncertain_count));
     }
+    if history.sums_until_time.is_some() {
+        let until = local(history.sums_until_time, zone);
+        lines.push(format!("up to {until}, only sums by day remain: see them with --by day --csv"));
+    }
     lines.extend(history.warnings.iter().map(|warning| format!("warning: {warning}")));
     lines
 }

@@ -83,6 +83,7 @@ function Course({ shown, attribute, period }) {
     ${points.length > 0 && (isCharted(attribute)
       ? html`<${Chart} points=${points} attribute=${kept.data.attribute ?? attribute} from=${kept.period.beginMs / 1000} to=${kept.period.endMs / 1000} label=${label} />`
       : html`<${Lines} items=${points} text=${pointText} nowMs=${deviceNow(device)} label=${label} />`)}
+    ${kept.data?.sumsUntilTime && html`<p class="quiet">${t("device-history-only-sums")}</p>`}
     ${kept.data?.uncertainCount && html`<p><${Badge} state="warning">${t("device-uncertain-values", { count: Number(kept.data.uncertainCount) })}<//></p>`}
     ${outOfRange > 0 && html`<p><${Badge} state="warning">${t("device-values-out-of-range", { count: outOfRange })}<//></p>`}
     ${events.length > 0 && html`<details><summary>${t("device-events")}</summary>

@@ -126,6 +126,7 @@ impl Counters<'_> {
         }
         gains.first_time = gains.first_time.into_iter().chain(history.first_time).min_by_key(|it| microseconds(*it));
         gains.retention_days = history.retention_days;
+        gains.sums_until_time = history.sums_until_time.or(gains.sums_until_time);
         gains.warnings.extend(history.warnings);
         gains.warnings.sort();
         gains.warnings.dedup();

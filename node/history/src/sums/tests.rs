@@ -1,0 +1,174 @@
+//! Days are summarised alike before and after their files expire, also across crashes and copies.
+
+use std::time::Duration;
+
+use proptest::prelude::*;
+use tempfile::TempDir;
+
+use super::*;
+use crate::{Bounds, Query, Search, Shelf};
+
+const HOUR_US: i64 = 3_600_000_000;
+const DAY_US: i64 = 24 * HOUR_US;
+const SERVICE: &str = "quay/lighting";
+const LAMP: &str = "quay/lamp";
+const ATTRIBUTES: [(&str, Aggregation); 3] =
+    [("gain", Aggregation::Balance), ("energy", Aggregation::Counter), ("share", Aggregation::Mean)];
+/// Only the newest file fits.
+const NO_ROOM: Bounds = Bounds { age: Duration::MAX, bytes: 0 };
+
+fn lasting(series: Series<'_>) -> Option<Lasting> {
+    let known = ATTRIBUTES.into_iter().find(|(name, _)| *name == series.attribute);
+    let aggregation = known.map_or(Aggregation::State, |(_, aggregation)| aggregation);
+    (series.device == SERVICE).then_some(Lasting { aggregation, range: 0.0..=100.0 })
+}
+
+fn prune(shelf: &mut Shelf, bounds: Bounds) {
+    shelf.prune(bounds, Sums { lasting: &lasting, day_of: &|time_us| time_us.div_euclid(DAY_US) }).unwrap();
+}
+
+/// Adds a file with a value an hour for each attribute. `None` retires the service.
+fn add(shelf: &mut Shelf, first_hour: i64, values: &[Option<f64>]) {
+    let mut draft = Draft::after(shelf.last());
+    for (hour, value) in (first_hour..).zip(values) {
+        let time_us = hour * HOUR_US + 1;
+        if let Some(number) = value {
+            for (attribute, _) in ATTRIBUTES {
+                for device in [SERVICE, LAMP] {
+                    let series = draft.named_series(device, attribute);
+                    draft.push_reading(series, time_us, &Value::Number(*number), false);
+                }
+            }
+        } else {
+            let series = draft.named_series(SERVICE, "");
+            draft.push(series, Event::Retired, time_us, &Value::Text("lighting".into()), "person-7");
+        }
+        draft.reach(draft.last() + 1, time_us);
+    }
+    shelf.add(&draft).unwrap();
+}
+
+/// Has a file for each 7 hours.
+fn shelf_with(values: &[Option<f64>]) -> (TempDir, Shelf) {
+    let dir = tempfile::tempdir().unwrap();
+    let mut shelf = Shelf::open(dir.path()).unwrap();
+    for (first_hour, values) in (0..).step_by(7).zip(values.chunks(7)) {
+        add(&mut shelf, first_hour, values);
+    }
+    (dir, shelf)
+}
+
+fn rising(hours: u32) -> Vec<Option<f64>> {
+    (0..hours).map(|hour| Some(f64::from(hour))).collect()
+}
+
+/// For each attribute and day: its begin, its last value, and its increase or else its mean.
+fn days(shelf: &Shelf) -> Vec<f64> {
+    let borders_us: Vec<i64> = (0..=5).map(|day| day * DAY_US).collect();
+    let mut figures = Vec::new();
+    for (attribute, aggregation) in ATTRIBUTES {
+        let query = Query {
+            from_us: 0,
+            until_us: 5 * DAY_US,
+            now_us: 5 * DAY_US,
+            points_max: 1,
+            aggregation,
+            minimum: Some(0.0),
+            maximum: Some(100.0),
+        };
+        let series = Series { device: SERVICE, attribute };
+        let found = Search::new(shelf, Vec::new(), series, &|| false).summarize_periods(query, &borders_us).unwrap();
+        for point in found.points {
+            let figure = if aggregation == Aggregation::Mean { point.mean } else { point.increase.unwrap_or(0.0) };
+            figures.extend([point.from_us as f64, point.value.number().unwrap(), figure]);
+        }
+    }
+    figures
+}
+
+fn assert_same(one: &[f64], other: &[f64]) {
+    let is_same = one.len() == other.len() && one.iter().zip(other).all(|(one, other)| (one - other).abs() < 1e-6);
+    assert!(is_same, "{one:?}\n{other:?}");
+}
+
+/// Of the first file.
+fn stored(shelf: &Shelf) -> SeriesRows {
+    let mut all = SeriesRows::new();
+    let sums = Sums { lasting: &|_| None, day_of: &|_| 0 };
+    sums.collect(&shelf.path(&shelf.names()[0]).unwrap(), &mut all).unwrap();
+    all
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(12))]
+
+    #[test]
+    fn days_have_the_same_sums_after_their_files_have_expired(
+        values in proptest::collection::vec(proptest::option::weighted(0.95, 0.0..110.0_f64), 30..100),
+    ) {
+        let (_dir, mut shelf) = shelf_with(&values);
+        let before = days(&shelf);
+        prune(&mut shelf, NO_ROOM);
+        assert_eq!(shelf.names().len(), 2);
+        assert_same(&days(&shelf), &before);
+    }
+}
+
+#[test]
+fn sums_have_few_rows_and_neither_devices_nor_people() {
+    let (_dir, mut shelf) = shelf_with(&[rising(72), vec![None], rising(11)].concat());
+    prune(&mut shelf, Bounds { age: Duration::from_hours(1), bytes: u64::MAX });
+    let all = stored(&shelf);
+    let counts: Vec<_> = all.iter().map(|((_, attribute), rows)| (attribute.as_str(), rows.len())).collect();
+    assert_eq!(counts, [("", 1), ("energy", 8), ("gain", 6), ("share", 8)]);
+    assert!(all.keys().all(|(device, _)| device == SERVICE));
+    assert!(all.values().flatten().all(|row| ["", MEAN].contains(&&*row.who)));
+    assert_eq!(shelf.sums_times_us(), Some(1..=76 * HOUR_US + 1));
+    assert_eq!(shelf.begins_us(), Some(77 * HOUR_US + 1));
+}
+
+#[test]
+fn a_crash_before_the_merged_files_are_deleted_leaves_each_row_once() {
+    let (dir, mut shelf) = shelf_with(&rising(50));
+    let before = days(&shelf);
+    let read = |name: String| (std::fs::read(dir.path().join(&name)).unwrap(), name);
+    let files: Vec<_> = shelf.names().into_iter().map(read).collect();
+    prune(&mut shelf, NO_ROOM);
+    for (content, name) in files {
+        std::fs::write(dir.path().join(name), content).unwrap();
+    }
+    let reopened = Shelf::open(dir.path()).unwrap();
+    assert_eq!(reopened.names(), shelf.names());
+    assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 2);
+    assert_same(&days(&reopened), &before);
+}
+
+#[test]
+fn a_gap_stays_between_sums_until_another_replica_fills_it() {
+    let (_other_dir, mut other) = shelf_with(&rising(50));
+    let (dir, shelf) = shelf_with(&rising(50));
+    let before = days(&shelf);
+    std::fs::remove_file(dir.path().join(&shelf.names()[2])).unwrap();
+    let mut shelf = Shelf::open(dir.path()).unwrap();
+    prune(&mut shelf, NO_ROOM);
+    prune(&mut other, NO_ROOM);
+    assert_eq!((shelf.names().len(), shelf.gaps(51).len()), (3, 1));
+    for names in shelf.lacks(&other.names(), 51) {
+        for name in &names {
+            shelf.stage(name, &std::fs::read(other.path(name).unwrap()).unwrap()).unwrap();
+        }
+        shelf.install(&names).unwrap();
+    }
+    assert_eq!(shelf.names(), other.names());
+    assert_same(&days(&shelf), &before);
+}
+
+#[test]
+fn sums_end_after_ten_years() {
+    let (_dir, mut shelf) = shelf_with(&[]);
+    for year in 0..13 {
+        add(&mut shelf, year * 370 * 24, &rising(2));
+        prune(&mut shelf, NO_ROOM);
+    }
+    assert_eq!(shelf.sums_times_us().map(|times| times.start() / (370 * DAY_US)), Some(3));
+}

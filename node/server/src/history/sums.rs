@@ -1,0 +1,58 @@
+//! Which series outlive history as sums by day: all that a monthly report reads of the twins of services. Pure.
+
+use jiff::Timestamp;
+use kvarter_actors::{Attribute, CITY, Catalog, Class, READINGS_HEARD, TimeZone, completeness_of};
+use kvarter_control::{BASELINE, GAIN_METRICS, POSSIBLE_GAIN_METRICS};
+use kvarter_history::{Aggregation, Lasting, Series};
+
+use super::answer::aggregation;
+
+const DAY_S: i64 = 24 * 3_600;
+
+/// A service's twin is known by its name, so that a retired one counts too.
+pub(super) fn lasting(catalog: &Catalog, series: Series<'_>) -> Option<Lasting> {
+    let (district, service) = series.device.split_once('/')?;
+    let kind = catalog.kind(&service.replace('-', "_")).filter(|kind| kind.class == Class::Service)?;
+    let name = series.attribute;
+    if name.is_empty() {
+        return Some(Lasting { aggregation: Aggregation::State, range: f64::MIN..=f64::MAX });
+    }
+    let attribute = kind.attribute_named(name).filter(|attribute| !attribute.is_personal())?;
+    let is_of_gain = [GAIN_METRICS, POSSIBLE_GAIN_METRICS].as_flattened().contains(&name);
+    let is_indicator =
+        |known: &Attribute| !known.group.is_empty() && (known.name == name || completeness_of(&known.name) == name);
+    let is_of_city = district == CITY && kind.attributes.iter().any(is_indicator);
+    let range = attribute.minimum.unwrap_or(f64::MIN)..=attribute.maximum.unwrap_or(f64::MAX);
+    let is_lasting = is_of_gain || is_of_city || name == BASELINE || name == READINGS_HEARD;
+    is_lasting.then(|| Lasting { aggregation: aggregation(Some(attribute)), range })
+}
+
+/// Local days since 1970.
+pub(super) fn day_of(zone: &TimeZone, time_us: i64) -> i64 {
+    let time = Timestamp::from_microsecond(time_us).unwrap_or(Timestamp::UNIX_EPOCH);
+    (time.as_second() + i64::from(zone.to_offset(time).seconds())).div_euclid(DAY_S)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn gains_and_indicators_last_and_other_values_do_not() {
+        let catalog = Catalog::built_in();
+        let of = |device, attribute| lasting(&catalog, Series { device, attribute }).map(|it| it.aggregation);
+        assert_eq!(of("quay/water-supply", "possibleGainCo2"), Some(Aggregation::Balance));
+        assert_eq!(of("city/city-figures", "streetLightingEnergy"), Some(Aggregation::Counter));
+        assert_eq!(of("city/city-figures", "pm25Completeness"), Some(Aggregation::Mean));
+        assert_eq!(of("quay/flood", ""), Some(Aggregation::State));
+        assert_eq!([of("quay/flood", "waterHeld"), of("quay/lamp-1", "gain"), of("quay/basin", "")], [None; 3]);
+    }
+
+    #[test]
+    fn a_day_ends_at_local_midnight() {
+        let zone = TimeZone::get("Europe/Copenhagen").unwrap();
+        let day = |time: &str| day_of(&zone, time.parse::<Timestamp>().unwrap().as_microsecond());
+        assert_eq!(day("2026-07-01T21:59:59Z") + 1, day("2026-07-01T22:00:00Z"));
+        assert_eq!(day("2026-10-24T22:00:00Z"), day("2026-10-25T22:59:59Z"));
+    }
+}
