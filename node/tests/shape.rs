@@ -10,12 +10,13 @@ use std::process::Command;
 const CRATES: &str = "\
 .cargo/features    | features    | ractor openraft tonic      |
 cluster            | cluster     | ractor                     | features
-actors             | actors      | RAFT tonic hyper           | access cluster control conventions model schedule services
+actors             | actors      | RAFT tonic hyper           | access cluster control conventions model schedule services trial
 node/api           | api         | ractor RAFT                | conventions features
 actors/control     | control     | ractor tokio tonic         | conventions
 actors/model       | model       | ractor tokio tonic         | control conventions
 actors/schedule    | schedule    | ractor tokio tonic         | control conventions model
 actors/services    | services    | ractor tokio tonic         | control conventions routing
+actors/trial       | trial       | ractor tokio tonic         | control conventions
 actors/access      | access      | tokio tonic                | conventions
 actors/conventions | conventions | tokio prost tonic          |
 actors/routing     | routing     | tokio prost tonic          | conventions

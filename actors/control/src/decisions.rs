@@ -22,6 +22,8 @@ pub struct Decisions {
     pub metrics: BTreeMap<&'static str, Value>,
     /// The twins whose items have to be stored again.
     pub changed_items: Vec<TwinId>,
+    /// The service has left some of its devices to their local control.
+    pub has_released: bool,
     /// They raise the service's alarm, until a run no longer has them.
     pub problems: Vec<String>,
     /// What was learnt and is now discarded. Each is a problem for a day.

@@ -13,6 +13,8 @@ pub struct Forecast {
     pub co2: Series,
     /// Millimetres in each period.
     pub precipitation: Series,
+    /// Outdoors, °C.
+    pub temperatures: Series,
     /// W/m² on a horizontal surface.
     pub solar_radiation: Series,
     pub tariffs: Tariffs,
@@ -47,6 +49,7 @@ impl Forecast {
         prices: Series(Vec::new()),
         co2: Series(Vec::new()),
         precipitation: Series(Vec::new()),
+        temperatures: Series(Vec::new()),
         solar_radiation: Series(Vec::new()),
         tariffs: Tariffs(Vec::new()),
         fixed_price: None,

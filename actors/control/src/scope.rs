@@ -321,6 +321,7 @@ impl<S: Service> Scope<'_, S> {
 
     /// Discards new desired values for the released twins, ends those that they have, and replaces its other reasons.
     pub(crate) fn release(&mut self) {
+        self.decisions.has_released = !self.released.is_empty();
         let twins = self.view.twins;
         let names: BTreeSet<&str> = self.released.iter().map(|id| twins.identity(*id).name).collect();
         let stays = |one: &DesiredChange| matches!(one.change, Change::SetSafeState(_)) || !names.contains(&*one.twin);

@@ -8,7 +8,7 @@ pub struct TrialDesign {
     pub settling_days: u8,
     /// Days of a block that are measured. Blocks begin at local noon, so one day is one night.
     pub measured_days: u8,
-    /// The counters of electricity, kWh, that a trial can measure.
+    /// The counters, kWh, that a trial can measure. Heat meters have the price of heat, and exported energy is subtracted.
     pub meters: &'static [AttributeKey],
     /// Metrics of the service whose means a result shows for both controls. It reports them under both, and only in
     /// periods in which they apply.

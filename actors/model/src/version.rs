@@ -10,3 +10,5 @@ pub(crate) const CLEAR_DELAY_VERSION: u32 = 9;
 pub const GUARDS_VERSION: u32 = 9;
 /// The first cluster version in which every program checks the content of schedules, and the rights of their authors.
 pub const SCHEDULES_VERSION: u32 = 10;
+/// The first cluster version in which every program runs trials, and protects their records.
+pub const TRIALS_VERSION: u32 = 10;

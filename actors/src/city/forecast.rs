@@ -12,7 +12,7 @@ use crate::message::{self, FailureReason, shard_reply::Reply, shard_request::Req
 use crate::service::ListedTwins;
 use kvarter_control::kinds::forecast::{
     CO2_INTENSITIES, CURRENCY, EXCHANGE_RATE, EXPORT_PRICE, EXPORT_SHARE, FIXED_CO2_INTENSITY, FIXED_PRICE,
-    PRECIPITATION, PRICES, SOLAR_RADIATION, STATUS, Status, TARIFFS,
+    PRECIPITATION, PRICES, SOLAR_RADIATION, STATUS, Status, TARIFFS, TEMPERATURES,
 };
 use kvarter_control::{Class, Currency, Forecast, Mode, Series, Tariffs, TwinId, Twins as _};
 use kvarter_conventions::DKK_PER_EUR;
@@ -63,6 +63,7 @@ impl Inner {
             prices: Series::decode(content(PRICES.key.name)),
             co2: Series::decode(content(CO2_INTENSITIES.key.name)),
             precipitation: Series::decode(content(PRECIPITATION.key.name)),
+            temperatures: Series::decode(content(TEMPERATURES.key.name)),
             solar_radiation: Series::decode(content(SOLAR_RADIATION.key.name)),
             tariffs: Tariffs::decode(content(TARIFFS.key.name)),
             fixed_price: number(FIXED_PRICE.key.name),

@@ -60,9 +60,18 @@ impl Kind {
 
     /// Whether this is the built-in kind of schedules. That depends only on what cannot change once a twin has a document.
     pub fn is_schedule(&self) -> bool {
-        let key = kvarter_control::kinds::schedule::DOCUMENT.key;
-        let is_document = |attribute: &Attribute| attribute.number.to_message() == key.number;
-        self.name == key.kind && self.class == Class::Record && self.attribute_named(key.name).is_some_and(is_document)
+        self.is_record_with(kvarter_control::kinds::schedule::DOCUMENT.key)
+    }
+
+    /// Whether this is the built-in kind of trials. A town's own kind may well have a `plan`, so `blocks` counts, too.
+    pub fn is_trial(&self) -> bool {
+        use kvarter_control::kinds::trial::{BLOCKS, PLAN};
+        self.is_record_with(PLAN.key) && self.is_record_with(BLOCKS.key)
+    }
+
+    fn is_record_with(&self, key: kvarter_control::AttributeKey) -> bool {
+        let has_number = |attribute: &Attribute| attribute.number.to_message() == key.number;
+        self.name == key.kind && self.class == Class::Record && self.attribute_named(key.name).is_some_and(has_number)
     }
 
     /// The attribute in which services of this kind report refused requests.

@@ -1,0 +1,86 @@
+//! The smallest gain that a trial is likely to show, from pairs of blocks in the meters' history.
+
+use jiff::tz::TimeZone;
+use kvarter_control::mean;
+use serde::{Deserialize, Serialize};
+
+use crate::account::Account;
+use crate::analysis::{Pair, fit, thousandths};
+use crate::regression::student;
+use crate::{MeterHistory, PAIRS_MIN, Quantity, TrialPlan, calendar};
+
+/// Older readings say little about the coming weeks.
+const HISTORY_DAYS_MAX: u32 = 84;
+
+/// The history must be as long as this many pairs.
+const HISTORY_PAIRS_MIN: usize = 3;
+
+/// The chance of showing the announced gain, if the use varies as it did. The promise is 80 %, since it often varies more.
+const POWER: f64 = 0.9;
+
+/// The share of the pairs that is expected to count.
+const PAIRS_KEPT: f64 = 0.9;
+
+/// A gain of this size is shown in at least four of five trials.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Announcement {
+    /// The plan's main quantity, or energy if the history has too few prices.
+    pub quantity: Quantity,
+    pub per_day: f64,
+    /// Of the use in the history. `None`: that was not above zero.
+    pub percent: Option<f64>,
+    /// The days of history on which it rests.
+    pub history_days: u32,
+}
+
+impl TrialPlan {
+    /// The days of history that [`announce`] needs at least, and those that it uses at most.
+    pub fn history_days(&self) -> std::ops::RangeInclusive<u32> {
+        let days_min = 2 * self.block_days() * u32::try_from(HISTORY_PAIRS_MIN).expect("few") + 1;
+        days_min..=HISTORY_DAYS_MAX.max(2 * days_min)
+    }
+}
+
+/// `None`: there is too little history. It ends with the latest reading, whenever that was.
+pub fn announce(plan: &TrialPlan, history: &MeterHistory, zone: &TimeZone) -> Option<Announcement> {
+    let latest = history.counters.iter().filter_map(|counter| counter.readings.last()).map(|last| last.time).max()?;
+    let end = calendar::next_noon(latest, zone);
+    let placebo_pairs = plan.history_days().end() / (2 * plan.block_days());
+    let placebo = TrialPlan { pairs: u16::try_from(placebo_pairs).ok()?, ..plan.clone() };
+    // A pair may begin on any day, so the blocks are laid out once for each day of a block.
+    let ledger = |shift: u32| {
+        let begin = calendar::noon(end, -i64::from(placebo.days() + 1 + shift), zone);
+        history.replay(&placebo, begin, zone)
+    };
+    let ledgers: Vec<_> = (0..plan.block_days()).map(ledger).collect();
+    let neighbours: Vec<&[Account]> = ledgers.iter().flat_map(|ledger| ledger.closed().windows(2)).collect();
+    smallest_gain(plan, plan.main, &neighbours).or_else(|| smallest_gain(plan, Quantity::Energy, &neighbours))
+}
+
+fn smallest_gain(plan: &TrialPlan, quantity: Quantity, neighbours: &[&[Account]]) -> Option<Announcement> {
+    // In both orders, as the coin would give them.
+    let orders = neighbours.iter().flat_map(|blocks| [(&blocks[0], &blocks[1]), (&blocks[1], &blocks[0])]);
+    let pairs: Vec<_> = orders.filter_map(|(first, second)| Pair::new(plan, quantity, first, second)).collect();
+    // The first pair takes the days of two blocks, and each further one a day.
+    let history_days = u32::try_from(pairs.len() / 2).ok()? + 2 * plan.block_days() - 1;
+    let history_pairs = (history_days / (2 * plan.block_days())) as usize;
+    if history_pairs < HISTORY_PAIRS_MIN {
+        return None;
+    }
+    let kept = (f64::from(plan.pairs) * PAIRS_KEPT).max(PAIRS_MIN.into());
+    let planned = usize::from(plan.pairs);
+    let (regression, adjusted_for) = fit(plan, quantity, &pairs, history_pairs.min(planned - planned / 10));
+    let slopes = adjusted_for.len();
+    // Slopes fit the history better than they will fit the trial, where they also cost information.
+    let unseen = history_pairs as f64 / (history_pairs - slopes) as f64;
+    let error = regression.deviation() * (unseen / (kept - slopes as f64)).sqrt();
+    let per_day = error * (student(0.975, planned - slopes - 1) + student(POWER, history_pairs - slopes));
+    let use_per_day = mean(pairs.iter().map(|pair| pair.mean))?;
+    let percent = (use_per_day > 0.0).then(|| thousandths(100.0 * per_day / use_per_day, f64::ceil));
+    per_day.is_finite().then_some(Announcement {
+        quantity,
+        per_day: thousandths(per_day, f64::ceil),
+        percent,
+        history_days,
+    })
+}

@@ -1,0 +1,66 @@
+//! The times of blocks in the city's time zone, and what the calendar and the sun say about them.
+
+use jiff::civil::{Date, Weekday};
+use jiff::tz::TimeZone;
+use jiff::{Timestamp, ToSpan as _};
+use kvarter_control::{HOUR_S, Time, mean};
+use kvarter_conventions::{Country, Horizon, Point, SolarDay};
+
+use crate::{Block, Marks, TrialPlan};
+
+/// The first local noon after `time`.
+pub(crate) fn next_noon(time: Time, zone: &TimeZone) -> Time {
+    let today = noon(time, 0, zone);
+    if today > time { today } else { noon(time, 1, zone) }
+}
+
+/// The local noon that is `days` after the date of `time`.
+pub(crate) fn noon(time: Time, days: i64, zone: &TimeZone) -> Time {
+    let noon = date(time, zone).saturating_add(days.days()).at(12, 0, 0, 0);
+    zone.to_timestamp(noon).map_or(time, |noon| Time(noon.as_microsecond()))
+}
+
+fn date(time: Time, zone: &TimeZone) -> Date {
+    zone.to_datetime(Timestamp::from_microsecond(time.0).unwrap_or_default()).date()
+}
+
+/// All blocks of a trial that begins at the local noon `begin`. None is closed.
+pub(crate) fn blocks(plan: &TrialPlan, begin: Time, zone: &TimeZone) -> Vec<Block> {
+    let block_days = i64::from(plan.block_days());
+    let block = |index: u16| {
+        let first_day = i64::from(index) * block_days;
+        Block {
+            arm: plan.arm(index.into()),
+            begin: noon(begin, first_day, zone),
+            measured_from: noon(begin, first_day + i64::from(plan.settling_days), zone),
+            end: noon(begin, first_day + block_days, zone),
+            is_closed: false,
+            consumption: None,
+            marks: Marks::default(),
+        }
+    };
+    (0..2 * plan.pairs).map(block).collect()
+}
+
+/// The share of working days in `days` days from a local noon, 0 to 1.
+pub(crate) fn working_share(from: Time, days: u8, zone: &TimeZone) -> f64 {
+    let country = zone.iana_name().and_then(Country::with_time_zone);
+    let is_working = |date: Date| {
+        let is_holiday = country.is_some_and(|country| country.is_holiday(date.year(), date.month(), date.day()));
+        !is_holiday && !matches!(date.weekday(), Weekday::Saturday | Weekday::Sunday)
+    };
+    let first = date(from, zone);
+    let half_days = (0..i64::from(days)).flat_map(|day| [day, day + 1]);
+    mean(half_days.map(|day| f64::from(is_working(first.saturating_add(day.days()))))).unwrap_or_default()
+}
+
+/// The mean time from sunset to sunrise in `days` days from a local noon, hours.
+pub(crate) fn night_h(from: Time, days: u8, zone: &TimeZone, place: Point) -> f64 {
+    let solar_day = |day: i64| SolarDay::at(noon(from, day, zone).0, place);
+    let night_h = |day: i64| {
+        let sunset = Time(solar_day(day).setting(Horizon::Visible).unix_us);
+        let sunrise = Time(solar_day(day + 1).rising(Horizon::Visible).unix_us);
+        sunrise.since(sunset).as_secs_f64() / HOUR_S
+    };
+    mean((0..i64::from(days)).map(night_h)).unwrap_or_default()
+}

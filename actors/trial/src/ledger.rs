@@ -1,0 +1,222 @@
+//! The stored state of a running trial: turns the readings of meters and the periods of the service into blocks.
+//!
+//! Time is the service's event time. Readings may be ahead of it or behind it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jiff::tz::TimeZone;
+use kvarter_control::Time;
+use kvarter_conventions::Point;
+use prost::Message;
+
+use crate::account::{Account, Amounts, TimeMean};
+use crate::meter::{Increase, Meter};
+use crate::prices::{Rates, RecentRates};
+use crate::{Arm, Carrier, Mark, Marks, Quantity, Sample, TrialPlan, calendar};
+
+/// A block waits this long after its end for the readings of a meter. Some meters send theirs once a day.
+const WAIT: Duration = Duration::from_hours(26);
+
+/// An increase is spread evenly over the time between two readings if that is at most this long for each measured day.
+/// Over a longer time, too much energy could go to the wrong block or get the wrong price.
+const SPREAD_MAX: Duration = Duration::from_hours(3);
+
+/// After a longer time without a decision, the devices may have been under the wrong control for much of a block.
+const PAUSE_MAX: Duration = Duration::from_hours(2);
+
+/// Danish degree days count below this outdoor temperature, °C.
+const HEATING_BASE_C: f64 = 17.0;
+
+/// What holds when the service decides.
+#[derive(Default)]
+pub(crate) struct Observation<'a> {
+    pub(crate) now: Time,
+    pub(crate) marks: Marks,
+    pub(crate) rates: Rates,
+    pub(crate) outdoor_c: Option<f64>,
+    /// As in [`TrialPlan::baseline`].
+    pub(crate) baseline: Option<&'a str>,
+    /// The service's own totals.
+    pub(crate) gains: Amounts,
+    /// In the order of the plan.
+    pub(crate) side_effects: Vec<Option<f64>>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub struct Ledger {
+    /// The trial's record, `{district}/trial-{service}-{number}`.
+    #[prost(string, tag = "1")]
+    pub record: String,
+    /// Of the first block, microseconds since 1970.
+    #[prost(sint64, tag = "2")]
+    begin_us: i64,
+    /// Of the last observation; 0: none.
+    #[prost(sint64, tag = "3")]
+    now_us: i64,
+    /// One for each block of the plan.
+    #[prost(message, repeated, tag = "4")]
+    accounts: Vec<Account>,
+    /// This many of them no longer change.
+    #[prost(uint32, tag = "5")]
+    closed: u32,
+    #[prost(btree_map = "string, message", tag = "6")]
+    meters: BTreeMap<String, Meter>,
+    #[prost(message, required, tag = "7")]
+    rates: RecentRates,
+    #[prost(string, tag = "8")]
+    baseline: String,
+    /// The last of [`Observation::gains`].
+    #[prost(message, required, tag = "9")]
+    gains: Amounts,
+}
+
+impl Ledger {
+    /// `begin` is a local noon. Without a `place`, the length of the night is unknown.
+    pub(crate) fn new(plan: &TrialPlan, begin: Time, zone: &TimeZone, place: Option<Point>) -> Self {
+        let blocks = calendar::blocks(plan, begin, zone);
+        Self {
+            begin_us: begin.0,
+            accounts: blocks.iter().map(|block| Account::new(block, plan.measured_days, zone, place)).collect(),
+            baseline: plan.baseline.clone(),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn begin(&self) -> Time {
+        Time(self.begin_us)
+    }
+
+    pub(crate) fn has_begun(&self) -> bool {
+        self.now_us >= self.begin_us
+    }
+
+    pub(crate) fn is_complete(&self) -> bool {
+        self.closed as usize == self.accounts.len()
+    }
+
+    pub(crate) fn closed(&self) -> &[Account] {
+        &self.accounts[..self.closed as usize]
+    }
+
+    /// `None` before and after the trial.
+    pub(crate) fn arm_at(&self, plan: &TrialPlan, time: Time) -> Option<Arm> {
+        self.block_at(time).map(|block| plan.arm(block))
+    }
+
+    fn block_at(&self, time: Time) -> Option<usize> {
+        let block = self.accounts.partition_point(|account| account.end() <= time);
+        (time >= self.begin() && block < self.accounts.len()).then_some(block)
+    }
+
+    /// Adds a counter to the sum, unless it is in it.
+    pub(crate) fn add_meter(&mut self, name: &str, carrier: Carrier) {
+        self.meters.entry(name.to_owned()).or_insert_with(|| Meter::new(carrier));
+    }
+
+    /// A reading from the meter's twin, for a counter that has had none. The twin may be ahead of the feed.
+    pub(crate) fn on_first_reading(&mut self, plan: &TrialPlan, name: &str, reading: Sample) {
+        if self.meters.get(name).is_some_and(|meter| meter.read_until() == Time::default()) {
+            self.on_reading(plan, name, reading);
+        }
+    }
+
+    /// Ignores counters that were not added.
+    pub(crate) fn on_reading(&mut self, plan: &TrialPlan, name: &str, reading: Sample) {
+        let Some(meter) = self.meters.get_mut(name) else { return };
+        let Some(Increase { from, until, energy_kwh }) = meter.on_reading(reading) else { return };
+        let carrier = meter.carrier();
+        let is_short = until.since(from) <= SPREAD_MAX * plan.measured_days.into();
+        let open = &mut self.accounts[self.closed as usize..];
+        for account in open.iter_mut().take_while(|account| account.measured_from() < until) {
+            let (begin, end) = (from.max(account.measured_from()), until.min(account.end()));
+            if begin >= end || energy_kwh == Some(0.0) {
+                continue;
+            }
+            let is_inside = begin == from && end == until;
+            match energy_kwh {
+                Some(energy_kwh) if is_short || is_inside && plan.main == Quantity::Energy => {
+                    let share = end.since(begin).div_duration_f64(until.since(from));
+                    account.add(self.rates.value(carrier, share * energy_kwh, begin, end));
+                }
+                Some(_) | None => account.mark(Mark::NoData),
+            }
+        }
+    }
+
+    /// Ignores a time that is not later than the last one.
+    pub(crate) fn observe(&mut self, observation: &Observation<'_>) {
+        let (last, now) = (Time(self.now_us), observation.now);
+        if now <= last {
+            return;
+        }
+        self.now_us = now.0;
+        self.mark_pause(last.max(self.begin()), now);
+        self.rates.observe(now, observation.rates);
+        let gained = observation.gains.combine(self.gains, |total, before| Some(total? - before?));
+        self.gains = observation.gains.combine(self.gains, Option::or);
+        if let Some(block) = self.block_at(now) {
+            self.mark(block, observation);
+            if now > self.accounts[block].measured_from() {
+                add_means(&mut self.accounts[block], observation, now.since(last).min(PAUSE_MAX), gained);
+            }
+        }
+        self.close_blocks(now);
+    }
+
+    fn mark_pause(&mut self, from: Time, until: Time) {
+        if until.since(from) <= PAUSE_MAX {
+            return;
+        }
+        let mut begin = self.open_from();
+        for account in &mut self.accounts[self.closed as usize..] {
+            if until.min(account.end()).since(from.max(begin)) > PAUSE_MAX / 2 {
+                account.mark(Mark::Interrupted);
+            }
+            begin = account.end();
+        }
+    }
+
+    fn mark(&mut self, block: usize, observation: &Observation<'_>) {
+        let account = &mut self.accounts[block];
+        observation.marks.iter().for_each(|mark| account.mark(mark));
+        match observation.baseline {
+            Some(baseline) if self.baseline.is_empty() => baseline.clone_into(&mut self.baseline),
+            Some(baseline) if baseline != self.baseline => account.mark(Mark::OtherBaseline),
+            Some(_) | None => {}
+        }
+    }
+
+    fn close_blocks(&mut self, now: Time) {
+        let read_until = self.meters.values().map(Meter::read_until).min().unwrap_or_default();
+        while let Some(account) = self.accounts.get_mut(self.closed as usize) {
+            let is_read = read_until >= account.end();
+            if now < account.end() || !is_read && now.since(account.end()) < WAIT {
+                break;
+            }
+            // Counters that all stand still for a whole block are stuck, or their devices are switched off.
+            if !is_read || account.counted().is_none() {
+                account.mark(Mark::NoData);
+            }
+            self.closed += 1;
+        }
+        self.rates.forget_before(read_until.max(self.open_from()).min(now));
+    }
+
+    /// The beginning of the first block that is not closed.
+    fn open_from(&self) -> Time {
+        self.closed().last().map_or(self.begin(), Account::end)
+    }
+}
+
+fn add_means(account: &mut Account, observation: &Observation<'_>, elapsed: Duration, gained: Amounts) {
+    let seconds = elapsed.as_secs_f32();
+    account.heating_k.add(observation.outdoor_c.map(|outdoor_c| (HEATING_BASE_C - outdoor_c).max(0.0)), seconds);
+    account.price.add(observation.rates.electricity, seconds);
+    account.side_effects.resize(observation.side_effects.len(), TimeMean::default());
+    for (mean, value) in account.side_effects.iter_mut().zip(&observation.side_effects) {
+        mean.add(*value, seconds);
+    }
+    let sum = |sum: Option<f64>, gained: Option<f64>| gained.map(|gained| gained + sum.unwrap_or(0.0)).or(sum);
+    account.estimated = account.estimated.combine(gained, sum);
+}

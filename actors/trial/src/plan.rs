@@ -1,0 +1,248 @@
+//! What is fixed before a trial begins: the service, the meters, the blocks and their draw, and the analysis.
+
+use kvarter_control::kinds::{Buildings, Charging, Grid, Lighting, WaterSupply};
+use kvarter_control::{AttributeKey, Definition, Kind as _, TrialDesign};
+use kvarter_conventions::{district_of_short, last_part};
+use serde::{Deserialize, Serialize};
+
+use crate::Covariate::{HeatingDegrees, NightLength, Price, WorkingDays};
+use crate::{Announcement, Arm, Covariate, Quantity};
+
+/// The name and the version of what `analysis.rs` computes. Another method needs another name.
+pub const ANALYSIS: &str = "paired-regression-1";
+
+/// With fewer, chance alone too often puts the lower use under the same control in every pair.
+pub const PAIRS_MIN: u16 = 5;
+
+/// The record has room for the blocks of this many weeks.
+pub const WEEKS_MAX: u32 = 52;
+
+/// Counters in one trial. Each step of the service stores their last readings.
+pub const METERS_MAX: usize = 500;
+
+/// As in the kind `trial`.
+const PLAN_BYTES_MAX: usize = 4_000;
+
+/// The record's `result` has room for these.
+const SIDE_EFFECTS_MAX: usize = 6;
+
+/// The services that a trial may switch off, each with its main quantity and with what its use depends on most. A
+/// service that moves energy to cheaper hours gains money, and no energy.
+const SERVICES: [(&str, Quantity, [Covariate; 3]); 5] = [
+    (Lighting::NAME, Quantity::Energy, [NightLength, WorkingDays, HeatingDegrees]),
+    (Buildings::NAME, Quantity::Energy, [HeatingDegrees, WorkingDays, NightLength]),
+    (WaterSupply::NAME, Quantity::Money, [WorkingDays, HeatingDegrees, NightLength]),
+    (Grid::NAME, Quantity::Money, [WorkingDays, HeatingDegrees, NightLength]),
+    (Charging::NAME, Quantity::Money, [WorkingDays, HeatingDegrees, NightLength]),
+];
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TrialPlan {
+    /// `{district}/{service}`
+    pub service: String,
+    pub counters: Vec<Counter>,
+    pub pairs: u16,
+    /// This and the next: of one block, as in [`TrialDesign`].
+    pub settling_days: u8,
+    pub measured_days: u8,
+    /// Orders the blocks of each pair.
+    pub seed: u32,
+    /// [`ANALYSIS`]
+    pub analysis: String,
+    /// The verdict is about this quantity.
+    pub main: Quantity,
+    /// In the order in which the analysis takes them. For money, the price comes before them.
+    pub covariates: Vec<Covariate>,
+    /// Metrics of the service.
+    pub side_effects: Vec<String>,
+    /// The service's attribute `baseline` at the start. Empty: its first one in the trial counts.
+    pub baseline: String,
+    /// `None`: the meters had too little history.
+    pub announcement: Option<Announcement>,
+}
+
+/// An attribute whose increases are summed, kWh.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Counter {
+    pub kind: String,
+    pub attribute: String,
+    /// Names without the district. Empty: all twins of the kind that have reported it when the first block begins.
+    pub twins: Vec<String>,
+}
+
+/// What a person asks to measure.
+#[derive(Clone, Copy, Debug)]
+pub enum Measure<'a> {
+    /// All twins of a kind in the service's district.
+    Kind(&'a str),
+    /// `name` is `{district}/{device}`.
+    Twin { name: &'a str, kind: &'a str },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum TrialPlanError {
+    #[error("`{0}` protects against floods, so a trial never switches it off")]
+    Protects(String),
+    #[error(
+        "`{0}` cannot run a previous control: trials exist for lighting, buildings, water-supply, grid and charging"
+    )]
+    WithoutTrial(String),
+    #[error("a trial needs a meter: name twins or a kind to measure")]
+    WithoutMeter,
+    #[error("`{measured}` has no counter that this trial can measure: choose a twin of the kind {kinds}")]
+    NotAMeter { measured: String, kinds: String },
+    #[error("`{0}` is not in the service's district: choose a meter that is")]
+    OtherDistrict(String),
+    #[error("this trial needs {PAIRS_MIN} pairs of blocks: give it {weeks_min} to {WEEKS_MAX} weeks")]
+    Length { weeks_min: u32 },
+    #[error("the plan is above {PLAN_BYTES_MAX} bytes: measure a kind instead of many twins")]
+    TooLarge,
+    #[error("the plan is not valid ({0}): start trials with `kvarter trial start`")]
+    Malformed(String),
+}
+
+impl TrialPlan {
+    /// A plan with as many pairs as fit into `weeks`. The caller adds [`Self::baseline`] and [`Self::announcement`].
+    pub fn new(
+        definition: &Definition,
+        district: &str,
+        measures: &[Measure<'_>],
+        weeks: u32,
+        seed: u32,
+    ) -> Result<Self, TrialPlanError> {
+        let service = definition.twin_name(district);
+        let (main, covariates) = analysis_of(&service)?;
+        let design = definition.trial.ok_or_else(|| TrialPlanError::WithoutTrial(service.clone()))?;
+        let mut plan = Self {
+            counters: counters(&design, district, measures)?,
+            service,
+            pairs: 0,
+            settling_days: design.settling_days,
+            measured_days: design.measured_days,
+            seed,
+            analysis: ANALYSIS.to_owned(),
+            main,
+            covariates: covariates.to_vec(),
+            side_effects: design.side_effects.iter().take(SIDE_EFFECTS_MAX).map(|key| key.name.to_owned()).collect(),
+            baseline: String::new(),
+            announcement: None,
+        };
+        if weeks <= WEEKS_MAX {
+            plan.pairs = u16::try_from(7 * weeks / (2 * plan.block_days()).max(1)).expect("a year has few days");
+        }
+        plan.check()?;
+        Ok(plan)
+    }
+
+    /// Reads and checks the attribute `plan` of a record.
+    pub fn parse(text: &str) -> Result<Self, TrialPlanError> {
+        let plan: Self = serde_json::from_str(text).map_err(|error| TrialPlanError::Malformed(error.to_string()))?;
+        plan.check()?;
+        Ok(plan)
+    }
+
+    /// The attribute `plan` of a record.
+    pub fn encode(&self) -> String {
+        serde_json::to_string(self).expect("it has no maps")
+    }
+
+    pub fn check(&self) -> Result<(), TrialPlanError> {
+        analysis_of(&self.service)?;
+        let malformed = |fault: &str| Err(TrialPlanError::Malformed(fault.to_owned()));
+        if self.analysis != ANALYSIS {
+            return malformed("its analysis is unknown");
+        }
+        if self.measured_days == 0 {
+            return malformed("its blocks have no measured day");
+        }
+        if self.side_effects.len() > SIDE_EFFECTS_MAX {
+            return malformed("it has too many side effects");
+        }
+        if self.counters.is_empty() {
+            return Err(TrialPlanError::WithoutMeter);
+        }
+        if self.pairs < PAIRS_MIN || self.days() > 7 * WEEKS_MAX {
+            let weeks_min = (2 * u32::from(PAIRS_MIN) * self.block_days()).div_ceil(7);
+            return Err(TrialPlanError::Length { weeks_min });
+        }
+        if self.encode().len() > PLAN_BYTES_MAX { Err(TrialPlanError::TooLarge) } else { Ok(()) }
+    }
+
+    pub fn block_days(&self) -> u32 {
+        u32::from(self.settling_days) + u32::from(self.measured_days)
+    }
+
+    /// The length of the trial.
+    pub fn days(&self) -> u32 {
+        2 * u32::from(self.pairs) * self.block_days()
+    }
+
+    /// The control of a block. A fair coin orders each pair: the highest bit of `SplitMix64`.
+    pub fn arm(&self, block: usize) -> Arm {
+        let pair = block as u64 / 2;
+        let is_baseline_first = split_mix((u64::from(self.seed) << 32) | pair) >> 63 == 1;
+        if is_baseline_first == block.is_multiple_of(2) { Arm::Baseline } else { Arm::Service }
+    }
+
+    /// Whether an attribute of the twin `{district}/{device}` is one of its counters.
+    pub fn measures(&self, twin: &str, key: AttributeKey) -> bool {
+        let is_named =
+            |counter: &Counter| counter.twins.is_empty() || counter.twins.iter().any(|it| it == last_part(twin));
+        self.counters
+            .iter()
+            .any(|counter| counter.kind == key.kind && counter.attribute == key.name && is_named(counter))
+    }
+
+    pub(crate) fn covariates_of(&self, quantity: Quantity) -> impl Iterator<Item = Covariate> {
+        (quantity == Quantity::Money).then_some(Price).into_iter().chain(self.covariates.iter().copied())
+    }
+}
+
+pub(crate) fn split_mix(state: u64) -> u64 {
+    let mut bits = state.wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    bits ^ (bits >> 31)
+}
+
+fn analysis_of(service: &str) -> Result<(Quantity, [Covariate; 3]), TrialPlanError> {
+    let kind = last_part(service).replace('-', "_");
+    match SERVICES.into_iter().find(|(name, ..)| *name == kind) {
+        Some((_, main, covariates)) => Ok((main, covariates)),
+        None if kind == kvarter_control::kinds::Flood::NAME => Err(TrialPlanError::Protects(service.to_owned())),
+        None => Err(TrialPlanError::WithoutTrial(service.to_owned())),
+    }
+}
+
+fn counters(design: &TrialDesign, district: &str, measures: &[Measure<'_>]) -> Result<Vec<Counter>, TrialPlanError> {
+    for measure in measures {
+        let (measured, kind) = match *measure {
+            Measure::Kind(kind) => (kind, kind),
+            Measure::Twin { name, kind } if district_of_short(name) == district => (name, kind),
+            Measure::Twin { name, .. } => return Err(TrialPlanError::OtherDistrict(name.to_owned())),
+        };
+        if design.meters.iter().all(|key| key.kind != kind) {
+            let mut kinds: Vec<&str> = design.meters.iter().map(|key| key.kind).collect();
+            kinds.dedup();
+            return Err(TrialPlanError::NotAMeter { measured: measured.to_owned(), kinds: kinds.join(" or ") });
+        }
+    }
+    Ok(design.meters.iter().filter_map(|key| counter(*key, measures)).collect())
+}
+
+/// `None`: nothing of its kind is measured.
+fn counter(key: AttributeKey, measures: &[Measure<'_>]) -> Option<Counter> {
+    let mut counter = Counter { kind: key.kind.to_owned(), attribute: key.name.to_owned(), twins: Vec::new() };
+    for measure in measures {
+        match *measure {
+            Measure::Kind(kind) if kind == key.kind => return Some(Counter { twins: Vec::new(), ..counter }),
+            Measure::Twin { name, kind } if kind == key.kind => counter.twins.push(last_part(name).to_owned()),
+            Measure::Kind(_) | Measure::Twin { .. } => {}
+        }
+    }
+    counter.twins.sort();
+    counter.twins.dedup();
+    (!counter.twins.is_empty()).then_some(counter)
+}

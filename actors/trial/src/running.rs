@@ -1,0 +1,151 @@
+//! A trial as a service's instance runs it: reads the twins for the ledger, and says what the record should report.
+
+use jiff::Timestamp;
+use kvarter_control::kinds::trial::{BEGIN, BLOCKS, RESULT};
+use kvarter_control::kinds::{buildings, electricity_price, weather};
+use kvarter_control::{
+    AttributeKey, BASELINE, Context, Decisions, GAIN_METRICS, HOUR_S, Quality, Time, TwinId, Twins, Value,
+};
+use kvarter_conventions::last_part;
+
+use crate::account::Amounts;
+use crate::analysis::analyse;
+use crate::ledger::Observation;
+use crate::prices::Rates;
+use crate::record::encode_blocks;
+use crate::{Arm, Carrier, Counter, Ledger, Mark, Marks, Sample, TrialPlan, calendar};
+
+/// Prices come each hour, and one may be lost. The services have the same limit.
+const PRICE_AGE_MAX_S: f64 = 7_500.0;
+
+/// An older temperature says little about the present one.
+const TEMPERATURE_AGE_MAX_S: f64 = 6.0 * HOUR_S;
+
+pub struct RunningTrial {
+    pub plan: TrialPlan,
+    /// To be stored with the service's state.
+    pub ledger: Ledger,
+}
+
+impl RunningTrial {
+    /// It begins at the next local noon, or at `begin` if its record has that already. The twins of `ctx` are as for
+    /// [`Self::on_decision`], and the first of the kinds `steered` that has a location tells the length of the night.
+    pub fn start(record: &str, plan: TrialPlan, begin: Option<Time>, ctx: &Context<'_>, steered: &[&str]) -> Self {
+        let begin = begin.unwrap_or_else(|| calendar::next_noon(ctx.now, ctx.time_zone));
+        let mut devices = steered.iter().flat_map(|kind| ctx.twins.of_kind(kind));
+        let place = devices.find_map(|device| ctx.twins.identity(device).location);
+        let mut ledger = Ledger::new(&plan, begin, ctx.time_zone, place);
+        record.clone_into(&mut ledger.record);
+        Self { plan, ledger }
+    }
+
+    /// The kinds whose twins a trial with this plan reads.
+    pub fn kinds(plan: &TrialPlan) -> impl Iterator<Item = &str> {
+        let counted = plan.counters.iter().map(|counter| counter.kind.as_str());
+        counted.chain([weather::TEMPERATURE.key.kind, electricity_price::PRICE.key.kind])
+    }
+
+    pub fn runs_baseline(&self, now: Time) -> bool {
+        self.ledger.arm_at(&self.plan, now) == Some(Arm::Baseline)
+    }
+
+    /// A good reading of a counter of the twin `{district}/{device}`.
+    pub fn on_reading(&mut self, twin: &str, attribute: &str, reading: Sample) {
+        self.ledger.on_reading(&self.plan, &meter_name(twin, attribute), reading);
+    }
+
+    /// Counts a period, once. `ctx` must list the twins of [`Self::kinds`]. `marks`: what only the cluster knows.
+    pub fn on_decision(&mut self, ctx: &Context<'_>, decisions: &Decisions, mut marks: Marks) {
+        if !self.ledger.has_begun() {
+            self.plan.counters.clone().iter().for_each(|counter| self.add_meters(ctx.twins, counter));
+        }
+        if decisions.has_released {
+            marks.add(Mark::Released);
+        }
+        let metric = |name: &str| decisions.metrics.get(name)?.as_ref().number();
+        let [energy_kwh, eur, co2_kg] = GAIN_METRICS.map(metric);
+        let measured_c = current(ctx, weather::TEMPERATURE.key, TEMPERATURE_AGE_MAX_S);
+        self.ledger.observe(&Observation {
+            now: ctx.now,
+            marks,
+            rates: rates(ctx),
+            outdoor_c: measured_c.or_else(|| ctx.forecast.temperatures.at(ctx.now.seconds())),
+            baseline: decisions.metrics.get(BASELINE).and_then(Value::text),
+            gains: Amounts { energy_kwh, eur, co2_kg },
+            side_effects: self.plan.side_effects.iter().map(|name| metric(name)).collect(),
+        });
+    }
+
+    /// A named twin counts even if it is silent, unless the plan has another counter of it: few meters have them all.
+    fn add_meters(&mut self, twins: &dyn Twins, counter: &Counter) {
+        let carrier = Carrier::of(&counter.kind, &counter.attribute);
+        let is_first = self.plan.counters.iter().find(|other| other.kind == counter.kind) == Some(counter);
+        if is_first {
+            for twin in &counter.twins {
+                self.ledger.add_meter(&meter_name(twin, &counter.attribute), carrier);
+            }
+        }
+        for id in twins.of_kind(&counter.kind) {
+            let twin = last_part(twins.identity(id).name);
+            let is_selected = counter.twins.is_empty() || counter.twins.iter().any(|name| name == twin);
+            if is_selected && let Some(reading) = sample(twins, id, &counter.attribute) {
+                let name = meter_name(twin, &counter.attribute);
+                self.ledger.add_meter(&name, carrier);
+                self.ledger.on_first_reading(&self.plan, &name, reading);
+            }
+        }
+    }
+
+    /// The derived attributes of its record. There is a result only after the last block.
+    pub fn report(&self) -> Vec<(&'static str, Value)> {
+        let mut values = vec![BEGIN.with(self.ledger.begin().0 / 1_000_000)];
+        if self.ledger.has_begun() {
+            values.push(BLOCKS.with(&encode_blocks(self.ledger.closed())));
+        }
+        if self.ledger.is_complete() {
+            let result = analyse(&self.plan, self.ledger.closed());
+            values.push(RESULT.with(&serde_json::to_string(&result).expect("it has no maps")));
+        }
+        values
+    }
+}
+
+fn meter_name(twin: &str, attribute: &str) -> String {
+    format!("{} {attribute}", last_part(twin))
+}
+
+fn sample(twins: &dyn Twins, id: TwinId, attribute: &str) -> Option<Sample> {
+    let reported = twins.reported(id, attribute).filter(|reported| reported.quality == Quality::Good)?;
+    Some(Sample { time: reported.observed, value: reported.value.number()? })
+}
+
+/// The value of the district's first twin that has a recent one.
+fn current(ctx: &Context<'_>, key: AttributeKey, age_max_s: f64) -> Option<f64> {
+    let mut samples = ctx.twins.of_kind(key.kind).into_iter().filter_map(|id| sample(ctx.twins, id, key.name));
+    samples.find(|sample| ctx.now.since(sample.time).as_secs_f64() <= age_max_s).map(|sample| sample.value)
+}
+
+/// From the same sources as the gains of services: the district's market, the city's forecast, or its fixed values.
+fn rates(ctx: &Context<'_>) -> Rates {
+    let forecast = ctx.forecast;
+    let now_s = ctx.now.seconds();
+    let price = current(ctx, electricity_price::PRICE.key, PRICE_AGE_MAX_S);
+    let price = price.or_else(|| forecast.prices.at(now_s)).or(forecast.fixed_price);
+    let co2 = current(ctx, electricity_price::CO2_INTENSITY.key, PRICE_AGE_MAX_S);
+    let clock = ctx.time_zone.to_datetime(Timestamp::from_microsecond(ctx.now.0).unwrap_or_default());
+    let tariff = forecast.tariffs.at(f64::from(clock.hour()) + f64::from(clock.minute()) / 60.0);
+    Rates {
+        electricity: price.map(|price| price + tariff),
+        heat: heat_price(ctx),
+        export: price.map(|price| forecast.export_share * price + forecast.export_price),
+        co2: co2.or_else(|| forecast.co2.at(now_s)).or(forecast.fixed_co2),
+    }
+}
+
+/// The service's setting, if it has that.
+fn heat_price(ctx: &Context<'_>) -> Option<f64> {
+    let name = buildings::HEAT_PRICE.key.name;
+    let service = ctx.twins.find(ctx.service)?;
+    let default = || ctx.twins.default_value(ctx.twins.identity(service).kind, name);
+    ctx.twins.desired(service, name).in_force.or_else(default)?.number()
+}

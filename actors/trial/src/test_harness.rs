@@ -1,0 +1,1 @@
+//! Measures the statistics of trials on a series.
