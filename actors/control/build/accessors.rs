@@ -12,6 +12,8 @@ use serde::Deserialize;
 struct Kind {
     name: String,
     class: Option<String>,
+    #[serde(default)]
+    rough: bool,
     attributes: Vec<Attribute>,
     #[serde(default)]
     inputs: Vec<Input>,
@@ -106,6 +108,7 @@ fn write_kind(code: &mut String, kind: &Kind) -> fmt::Result {
     let marker = camel_case(module);
     writeln!(code, "#[derive(Clone, Copy, Debug)] pub struct {marker};")?;
     writeln!(code, "impl Kind for {marker} {{ const NAME: &'static str = {module:?};")?;
+    writeln!(code, "const IS_ROUGH: bool = {};", kind.rough)?;
     writeln!(code, "const CLASS: Class = Class::{}; }}", kind.class_variant())?;
     writeln!(code, "pub mod {module} {{ use super::*;")?;
     for attribute in &kind.attributes {

@@ -11,6 +11,8 @@ use crate::{Value, ValueRef};
 pub trait Kind: Copy + 'static {
     const NAME: &'static str;
     const CLASS: Class;
+    /// It is a service whose gain is rough, and must be in no total.
+    const IS_ROUGH: bool = false;
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]

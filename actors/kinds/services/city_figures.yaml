@@ -31,7 +31,7 @@ attributes:
     type: number
     unit: P1
     group: environmental
-    description: Energy saved ÷ energy at full light from dusk to dawn, over all nights so far.
+    description: Gain of lighting ÷ (energy used + that gain), over all nights so far.
   - number: 13
     name: pm25
     title: {en: PM2.5}
@@ -140,7 +140,7 @@ attributes:
     summary: balance
     group: environmental
     about_people: true
-    description: Sum over the automatic services of estimated gain × emission factor.
+    description: Sum over the automatic services of estimated gain × emission factor, without rough estimates.
   - number: 27
     name: moneySaved
     title: {en: Money saved}
@@ -149,7 +149,7 @@ attributes:
     summary: balance
     group: economic
     about_people: true
-    description: Sum over the automatic services of estimated gain × known price.
+    description: Sum over the automatic services of estimated gain × known price, without rough estimates.
   - number: 28
     name: buildingEnergySaved
     title: {en: Energy saved in buildings}

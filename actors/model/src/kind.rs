@@ -50,7 +50,7 @@ const WHOLE_MAX: f64 = 9_007_199_254_740_992.0;
 macro_rules! same_fields {
     (Kind: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, description, source, headline, alarms, interlocks, safe_after_s, closed, kept_days,
-            title, baseline, about, counted)
+            title, baseline, rough, about, counted)
     };
     (Attribute: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, unit, minimum, maximum, values, writable, interval_s, tolerance, change_interval_s,
@@ -131,6 +131,9 @@ pub struct Kind {
     /// For services with the attribute `gain`: what that is measured against.
     #[serde(default)]
     pub baseline: Title,
+    /// Its `gain` is not known to be within 10 % of the truth, so it is shown as rough, and is in no total.
+    #[serde(default)]
+    pub rough: bool,
     /// `things` or `people`, which decides how it can be published as open data. Empty: not at all.
     #[serde(default)]
     pub about: String,

@@ -143,9 +143,10 @@ fn automatic<K: Kind>(city: &City<'_>, count: Attribute<K, i64>) -> Indicator {
 }
 
 fn lighting_saved(city: &City<'_>) -> Indicator {
-    let saved = Parts::of(city.twins::<Lighting>(), |district| district.energy_used().and(district.energy_saved()));
-    let baseline =
-        Parts::of(city.twins::<Lighting>(), |district| Some(district.energy_used()? + district.energy_saved()?));
+    // A district that has only advised has no gain yet.
+    let gain = |district: Twin<'_, Lighting>| district.gain().unwrap_or(0.0);
+    let saved = Parts::of(city.twins::<Lighting>(), |district| district.energy_used().map(|_| gain(district)));
+    let baseline = Parts::of(city.twins::<Lighting>(), |district| Some(district.energy_used()? + gain(district)));
     saved.total().percent_of(baseline.total().value)
 }
 
@@ -178,11 +179,11 @@ fn pollution(city: &City<'_>, metric: Attribute<HotSpots, f64>, measured: Attrib
     Parts(city.twins().into_iter().filter_map(part).collect()).mean()
 }
 
-/// The sum of one of the [`GAIN_METRICS`] over the services that have counted it.
+/// The sum of one of the [`GAIN_METRICS`] over the services that have counted it, without those whose gain is rough.
 fn gained(city: &City<'_>, metric: &str) -> Indicator {
     fn counted<K: Kind>(city: &City<'_>, metric: &str) -> Parts {
         let mut services = city.twins::<K>();
-        services.retain(|service| service.metric(metric).is_some());
+        services.retain(|service| !K::IS_ROUGH && service.metric(metric).is_some());
         Parts::of(services, |service| service.metric(metric))
     }
     let services = [
@@ -219,7 +220,7 @@ mod tests {
             city.register::<Lighting>(name, None);
             city.report(name, lighting::LAMPS, lamps);
             city.report(name, lighting::ENERGY_USED, used);
-            city.report(name, lighting::ENERGY_SAVED, saved);
+            city.report(name, lighting::GAIN, saved);
         }
         for (name, pm25, count) in [("harbour/hot-spots", 8.0, 2), ("village/hot-spots", 4.0, 0)] {
             city.register::<HotSpots>(name, None);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kvarter_api::v1::{PeriodGains, Twin, TwinHistory, ValuedGain};
+use kvarter_api::v1::{GainBaseline, PeriodGains, Twin, TwinHistory, Value, ValuedGain};
 use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS};
 
 use crate::conversion::microseconds;
@@ -49,6 +49,40 @@ impl Valuation<'_> {
     }
 }
 
+/// The baselines of the periods between `borders_us`, without their sentences.
+///
+/// `history` is that of the attribute `baseline` in these periods, and `held` its value before them. A period with a gain
+/// for which the service has named none gets one with an empty value.
+pub fn baselines<'a>(
+    history: &'a TwinHistory,
+    mut held: Option<&'a str>,
+    borders_us: &[i64],
+    periods: &[PeriodGains],
+) -> Vec<GainBaseline> {
+    let mut baselines: Vec<GainBaseline> = Vec::new();
+    for ((begin_us, period), index) in borders_us.iter().zip(periods).zip(0..) {
+        let point = history.points.iter().find(|point| point.begin_time.map(microseconds) == Some(*begin_us));
+        let mut values: Vec<&str> = held.into_iter().collect();
+        if let Some(point) = point {
+            held = point.value.as_ref().and_then(Value::text);
+            values.extend(point.states.iter().filter_map(|state| state.value.as_ref()?.text()).chain(held));
+        }
+        if values.is_empty() && (period.achieved.is_some() || period.possible.is_some()) {
+            values.push("");
+        }
+        for value in values {
+            match baselines.iter_mut().find(|known| known.value == value) {
+                Some(known) if known.periods.last() == Some(&index) => {}
+                Some(known) => known.periods.push(index),
+                None => {
+                    baselines.push(GainBaseline { value: value.to_owned(), periods: vec![index], ..Default::default() })
+                }
+            }
+        }
+    }
+    baselines
+}
+
 /// Whether nothing that the twin has reported can have expired.
 pub fn covers_life(history: &TwinHistory, twin: &Twin, now_us: i64) -> bool {
     let Some((begin, registered)) = history.first_time.zip(twin.register_time) else { return false };
@@ -67,7 +101,7 @@ pub fn may_have_changed(twin: &Twin, attribute: &str, begin_us: i64) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_api::v1::ReportedAttribute;
+    use kvarter_api::v1::{HistoryPoint, HistoryState, ReportedAttribute};
 
     use super::*;
     use crate::conversion::timestamp;
@@ -82,6 +116,26 @@ mod tests {
         };
         assert!(is_searched(1, 100, "gain") && is_searched(150, 200, "gainMoney"));
         assert!(!is_searched(1, 99, "gain") && !is_searched(1, 200, "gainMoney"));
+    }
+
+    #[test]
+    fn a_baseline_holds_until_it_changes_and_the_day_of_the_change_has_both() {
+        let state = |text: &str| HistoryState { value: Some(text.into()), duration_s: 1.0 };
+        let change = HistoryPoint {
+            begin_time: Some(timestamp(2)),
+            value: Some("timer".into()),
+            states: vec![state("timer")],
+            ..HistoryPoint::default()
+        };
+        let history = TwinHistory { points: vec![change], ..TwinHistory::default() };
+        let mut periods = [PeriodGains::default(); 4];
+        periods[1].achieved = Some(ValuedGain::default());
+        let listed = |held: Option<&'static str>| -> Vec<String> {
+            let found = baselines(&history, held, &[0, 1, 2, 3, 4], &periods);
+            found.iter().map(|one| format!("{}{:?}", one.value, one.periods)).collect()
+        };
+        assert_eq!(listed(Some("full")), ["full[0, 1, 2]", "timer[2, 3]"]);
+        assert_eq!(listed(None), ["[1]", "timer[2, 3]"]);
     }
 
     #[test]

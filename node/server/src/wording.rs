@@ -99,6 +99,18 @@ impl Wording {
         sentences
     }
 
+    /// A value of a service's attribute `baseline` as a noun phrase, by language. One without a template, such as an
+    /// empty one, gets the baseline of the kind.
+    pub(crate) fn baseline(&self, stored: &str, kind: &Kind, catalog: &Catalog) -> Title {
+        // A baseline holds for many days, so its times always get their date.
+        let named = StoredReason::parse(stored).map(|reason| self.sentences(&reason, 0, catalog));
+        named.filter(|sentences| !sentences.is_empty()).unwrap_or_else(|| {
+            let mut sentences = translated_title(&kind.baseline, &kind.name, self.languages);
+            sentences.remove(STORED);
+            sentences
+        })
+    }
+
     /// A time on the day of the reason has no date.
     fn time(&self, time: Timestamp, observed_us: i64, language: Language) -> String {
         let zone = &self.explainer.time_zone;

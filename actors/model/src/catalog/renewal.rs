@@ -109,7 +109,7 @@ const REWORDED: &[(&str, &str)] = &[
         "Consumption of public street lighting (ISO 37120), since the service began.",
     ),
     (
-        "Energy saved ÷ energy at full light from dusk to dawn, over all nights so far.",
+        "Gain of lighting ÷ (energy used + that gain), over all nights so far.",
         "Of what lamps would have taken at full light from dusk to dawn.",
     ),
     (
@@ -217,6 +217,7 @@ impl Kind {
         released.reasons.clear();
         released.texts.clear();
         released.baseline.clear();
+        released.rough = false;
         released.headline.clear();
         released.about.clear();
         released.counted.clear();

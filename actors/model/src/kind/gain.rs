@@ -1,6 +1,6 @@
 //! The counters of what a service has gained. Its kind declares `gain` and `baseline`, and gets the others.
 
-use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS};
+use kvarter_control::{BASELINE, GAIN_METRICS, POSSIBLE_GAIN_METRICS};
 
 use crate::AttributeNumber;
 use crate::kind::class::title;
@@ -9,12 +9,18 @@ use crate::kind::{Attribute, Class, Kind, Summary, ValueType};
 
 /// The number of the first counter that a kind gets, far from those that people choose.
 const FIRST_NUMBER: u16 = 4001;
+const BASELINE_NUMBER: AttributeNumber = AttributeNumber(4006);
 const OWN_NUMBER_MIN: u16 = 10;
 
 impl Attribute {
     /// For an attribute of a service: whether its number is one of those that services get without declaring them.
     pub fn is_common(&self) -> bool {
         !(OWN_NUMBER_MIN..FIRST_NUMBER).contains(&self.number.0)
+    }
+
+    /// Whether its values name the baseline of a service. They are stored like reasons.
+    pub fn is_baseline(&self) -> bool {
+        self.number == BASELINE_NUMBER && self.name == BASELINE
     }
 }
 
@@ -51,9 +57,21 @@ impl Kind {
                 self.attributes.push(counter);
             }
         }
+        let baseline = Attribute {
+            title: title("Baseline"),
+            description: "What `gain` is counted against now, with its settings. It is stored like a reason."
+                .to_owned(),
+            ..Attribute::new(BASELINE_NUMBER, BASELINE, ValueType::Text)
+        };
+        if self.has_room_for(&baseline) {
+            self.attributes.push(baseline);
+        }
     }
 
     pub(super) fn baseline_fault(&self) -> Option<(String, String)> {
+        if self.rough && self.baseline.is_empty() {
+            return Some(("rough".to_owned(), "belongs to a service with a `baseline`".to_owned()));
+        }
         let has_gain = self.class == Class::Service && self.attributes.iter().any(is_gain);
         let reason = if !is_title(&self.baseline) {
             TITLE_FAULT
@@ -86,6 +104,24 @@ mod tests {
         assert_eq!(POSSIBLE_GAIN_METRICS.map(unit), ["KMT", "EUR", "KGM"]);
         let summary = |name| kind.attribute_named(name).unwrap().summary();
         assert_eq!([GAIN_METRICS.map(summary), POSSIBLE_GAIN_METRICS.map(summary)], [[Summary::Balance; 3]; 2]);
+    }
+
+    #[test]
+    fn a_service_with_a_baseline_can_name_the_one_in_force() {
+        assert!(kind("gain").unwrap().attribute_named(BASELINE).unwrap().is_baseline());
+    }
+
+    #[test]
+    fn a_rough_gain_is_stored_and_stays_rough_until_a_file_with_a_baseline_says_otherwise() {
+        let exact = kind("gain").unwrap();
+        let rough = Kind { rough: true, ..exact.clone() };
+        assert_eq!(Kind::from_document(&rough.document_key(), &rough.to_document()).unwrap(), rough);
+        assert!(exact.extended(&exact, &rough).0.rough, "an upgrade marks it");
+        assert!(!exact.inheriting(&rough).rough);
+        let mut silent = exact;
+        silent.baseline.clear();
+        assert!(silent.inheriting(&rough).rough);
+        assert!(Kind { rough: true, ..silent }.check().unwrap_err().to_string().contains("with a `baseline`"));
     }
 
     #[test]

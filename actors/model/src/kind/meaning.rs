@@ -191,6 +191,9 @@ impl Kind {
         inherit_entries(&mut kind.alarm_titles, &old.alarm_titles);
         inherit_entries(&mut kind.reasons, &old.reasons);
         inherit_entries(&mut kind.texts, &old.texts);
+        if kind.baseline.is_empty() {
+            kind.rough = old.rough;
+        }
         inherit_entries(&mut kind.baseline, &old.baseline);
         if kind.about.is_empty() {
             kind.about.clone_from(&old.about);

@@ -28,6 +28,7 @@ pub(crate) fn text(kind: &Kind) -> String {
             "reasons",
             "texts",
             "baseline",
+            "rough",
             "alarms",
             "alarm_titles",
             "interlocks",

@@ -1,12 +1,19 @@
-//! `kvarter service list` for people: a line for each service, over all districts.
+//! `kvarter service list` for people: a line for each service, over all districts, and the baselines of their gains.
 
-use kvarter_api::v1::{Twin, Value};
+use std::collections::BTreeMap;
+
+use kvarter_api::v1::{Kind, Twin, Value};
 use kvarter_api::{headline, headline_text};
+use kvarter_control::{BASELINE, GAIN_METRICS, POSSIBLE_GAIN_METRICS};
 use kvarter_edge::record::word;
 use kvarter_records::catalog::Kinds;
+use kvarter_records::translation::ENGLISH;
 
 use super::instance::{FALLBACK, Instance, LEARNING, PROBLEM, REFUSED, modes, service_name, share};
 use crate::table::Table;
+
+/// More services with the same baseline are only counted.
+const NAMED_MAX: usize = 3;
 
 /// From the worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
@@ -47,10 +54,41 @@ pub(super) fn text(services: &[Twin], kinds: &Kinds, by_district: bool) -> Strin
         let name = if by_district { group[0].name() } else { service_name(group[0].kind()) };
         table.row([&name, &modes(group), &health(group), &result(group, kinds)]);
     }
-    if instances.iter().all(|instance| Health::of(*instance) == Health::Ok) {
-        return table.to_string();
+    let mut lines = vec![table.to_string()];
+    for group in instances.chunk_by(|one, other| one.kind() == other.kind()) {
+        if let Some(kind) = kinds.named(group[0].kind()) {
+            lines.extend(baselines(group, kind));
+        }
     }
-    format!("{table}\n`kvarter service check SERVICE` explains its health.")
+    if instances.iter().any(|instance| Health::of(*instance) != Health::Ok) {
+        lines.push("`kvarter service check SERVICE` explains its health.".to_owned());
+    }
+    lines.join("\n")
+}
+
+/// A line for each baseline that is in force where the service has counted something.
+fn baselines(group: &[Instance<'_>], kind: &Kind) -> Vec<String> {
+    let mut names = BTreeMap::<&String, Vec<String>>::new();
+    for instance in group {
+        let has_counted =
+            [GAIN_METRICS[0], POSSIBLE_GAIN_METRICS[0]].into_iter().any(|it| instance.0.value(it).is_some());
+        let reported = instance.0.reported.iter().find(|reported| reported.attribute == BASELINE);
+        let sentences = reported.map_or(&kind.baseline, |reported| &reported.sentences);
+        if has_counted && let Some(sentence) = sentences.get(ENGLISH).or(sentences.values().next()) {
+            names.entry(sentence).or_default().push(instance.name());
+        }
+    }
+    let estimate = if kind.rough { "a rough estimate" } else { "an estimate" };
+    let mut lines = Vec::new();
+    for (sentence, users) in &names {
+        let who = match users.len() {
+            _ if names.len() == 1 => service_name(&kind.name),
+            ..=NAMED_MAX => users.join(", "),
+            count => format!("{} in {count} districts", service_name(&kind.name)),
+        };
+        lines.push(format!("{who}: {estimate}, against {}", sentence.replace(char::is_control, " ")));
+    }
+    lines
 }
 
 fn health(group: &[Instance<'_>]) -> String {
@@ -62,9 +100,15 @@ fn health(group: &[Instance<'_>]) -> String {
 fn result(group: &[Instance<'_>], kinds: &Kinds) -> String {
     let Some(kind) = kinds.named(group[0].kind()) else { return String::new() };
     let Some(metric) = headline(kind) else { return String::new() };
-    let values = group.iter().filter_map(|instance| instance.0.value(&metric.name).and_then(Value::number));
-    match values.reduce(|sum, value| sum + value) {
-        Some(sum) => headline_text(kind, sum),
-        None => "nothing yet".to_owned(),
+    let sum = |name: &str| {
+        let values = group.iter().filter_map(|instance| instance.0.value(name).and_then(Value::number));
+        values.reduce(|sum, value| sum + value)
+    };
+    let is_gain = metric.name == GAIN_METRICS[0];
+    let mark = if is_gain && kind.rough { ", roughly" } else { "" };
+    match (sum(&metric.name), sum(POSSIBLE_GAIN_METRICS[0])) {
+        (Some(total), _) => headline_text(kind, total) + mark,
+        (None, Some(possible)) if is_gain => format!("if automatic: {}{mark}", headline_text(kind, possible)),
+        (None, _) => "nothing yet".to_owned(),
     }
 }

@@ -316,6 +316,29 @@ lighting  automatic in 1 of 2  fallback in 1 of 2  saved 3.75 kWh of electricity
 }
 
 #[test]
+fn a_list_names_the_baseline_of_each_district_and_marks_a_rough_gain() {
+    let gain = v1::Attribute { number: 10, name: "gain".to_owned(), unit: "KWH".to_owned(), ..Default::default() };
+    let kind = Kind {
+        name: "thrift".to_owned(),
+        headline: "saved {gain}".to_owned(),
+        baseline: [("en".to_owned(), "waste".to_owned())].into(),
+        rough: true,
+        attributes: vec![gain],
+        ..Kind::default()
+    };
+    let mut named = saying(saying(twin("a/thrift", "thrift", &[]), "baseline", "thrift.timer"), "gain", 2.0);
+    named.reported[0].sentences = [("en".to_owned(), "a timer".to_owned())].into();
+    let advising = saying(twin("b/thrift", "thrift", &[]), "possibleGain", 5.0);
+    let expected = "\
+SERVICE   MODE    HEALTH  RESULT
+a/thrift  advise  ok      saved 2 kWh, roughly
+b/thrift  advise  ok      if automatic: saved 5 kWh, roughly
+a/thrift: a rough estimate, against a timer
+b/thrift: a rough estimate, against waste";
+    assert_eq!(list::text(&[named, advising], &Kinds::new([kind]), true), expected);
+}
+
+#[test]
 fn the_list_has_one_short_line_for_each_built_in_service() {
     let mut services = Vec::new();
     for kind in built_in().iter().filter(|kind| kind.class() == KindClass::Service) {
@@ -325,6 +348,7 @@ fn the_list_has_one_short_line_for_each_built_in_service() {
     }
     let text = list::text(&services, &kinds(), false);
     let count = built_in().iter().filter(|kind| kind.class() == KindClass::Service).count();
-    assert_eq!(text.lines().count(), count + 2, "with the header and a hint: {text}");
-    assert!(text.lines().all(|line| line.chars().count() <= 100 && !line.contains(['{', '('])), "{text}");
+    let lines: Vec<_> = text.lines().filter(|line| !line.contains("estimate, against ")).collect();
+    assert_eq!(lines.len(), count + 2, "with the header and a hint: {text}");
+    assert!(lines.iter().all(|line| line.chars().count() <= 100 && !line.contains(['{', '('])), "{text}");
 }

@@ -190,7 +190,7 @@ impl Shown<'_> {
     fn reason(&self) -> Option<String> {
         self.twin.reported.iter().find_map(|one| {
             let sentence = value::sentence(&one.sentences)?;
-            Some(format!("reason, since {}:\n{sentence}", self.observed(one.observe_time?)))
+            Some(format!("{}, since {}:\n{sentence}", one.attribute, self.observed(one.observe_time?)))
         })
     }
 

@@ -196,7 +196,7 @@ fn search(
         history.retention_days = SUMS_DAYS;
         history.sums_until_time = (query.from_us <= *sums_us.end()).then(|| timestamp(*sums_us.end()));
     }
-    if attribute.as_ref().is_some_and(Attribute::is_reason) {
+    if attribute.as_ref().is_some_and(|attribute| attribute.is_reason() || attribute.is_baseline()) {
         let wording = Wording { explainer: replica.city.explainer(), languages };
         answer::add_sentences(&mut history, &found, &catalog, &wording);
     }

@@ -81,6 +81,9 @@ fn block(kind: &Kind, definition: Option<&Definition>) -> String {
     text += &table(["setting", "default", "values", "meaning"], settings.into_iter().map(setting));
     let metric = |it: &Attribute| [code(&it.name), values(it, KINDS_PAGE), meaning(it)];
     text += &table(["metric", "values", "meaning"], metrics.into_iter().map(metric));
+    if kind.rough {
+        text += &paragraph("Its `gain` is [rough](../guide/report.md#rough-gains), and is in no total.");
+    }
     let mode = value(&kind.safe_state["mode"]);
     text + &paragraph(&format!(
         "It also has [the attributes of every service]({KINDS_PAGE}#services). Its `mode` is `{mode}` by default."

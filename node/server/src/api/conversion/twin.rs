@@ -34,9 +34,15 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
     let reported = |reported: message::ReportedAttribute| {
         let is_reason = attribute(kind, reported.attribute).is_some_and(Attribute::is_reason);
         let Worded { reason, sentences, replaced_sentences } = explained.take_if(|_| is_reason).unwrap_or_default();
+        let value = reason.map(v1::Value::from).or(reported.value.map(value::to_public));
+        let is_baseline = attribute(kind, reported.attribute).is_some_and(Attribute::is_baseline);
+        let sentences = match kind.zip(value.as_ref().and_then(v1::Value::text)) {
+            Some((kind, stored)) if is_baseline => wording.baseline(stored, kind, catalog),
+            _ => sentences,
+        };
         v1::ReportedAttribute {
             attribute: attribute_name(kind, reported.attribute),
-            value: reason.map(v1::Value::from).or(reported.value.map(value::to_public)),
+            value,
             observe_time: Some(timestamp(reported.observed_us)),
             quality: named::<v1::Quality>(reported.quality).into(),
             sentences,

@@ -3,12 +3,13 @@
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use kvarter_actors::READINGS_HEARD;
 use kvarter_api::v1::{
-    BatchGetTwinsRequest, GetTwinHistoryRequest, ListGainsRequest, ServiceGains, Twin, TwinHistory, Value,
+    BatchGetTwinsRequest, GainBaseline, GetTwinHistoryRequest, ListGainsRequest, PeriodGains, ServiceGains, Twin,
+    TwinHistory, Value,
 };
-use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS};
-use kvarter_records::gain::{Changes, Valuation, covers_life, may_have_changed};
+use kvarter_control::{BASELINE, GAIN_METRICS, POSSIBLE_GAIN_METRICS};
+use kvarter_records::gain::{Changes, Valuation, baselines, covers_life, may_have_changed};
 use tokio::time::Instant;
-use tonic::Status;
+use tonic::{Code, Status};
 
 use crate::api::caller::Caller;
 use crate::api::conversion::microseconds;
@@ -101,7 +102,35 @@ impl Counters<'_> {
             price: self.request.prices.get(kind).copied(),
         };
         gains.periods = changes.iter().map(|changes| valuation.period(changes)).collect();
+        gains.baselines = self.baselines(&gains.periods).await?;
+        if let Some(kind) = catalog.kind(kind) {
+            let wording = self.caller.wording();
+            for baseline in &mut gains.baselines {
+                baseline.sentences = wording.baseline(&baseline.value, kind, &catalog);
+            }
+        }
         Ok(gains)
+    }
+
+    async fn baselines(&self, periods: &[PeriodGains]) -> Result<Vec<GainBaseline>, Status> {
+        let borders_us: Vec<i64> = self.request.border_times.iter().copied().map(microseconds).collect();
+        let Some(history) = self.search(BASELINE).await? else {
+            let unchanged = self.twin.value(BASELINE).and_then(Value::text);
+            return Ok(baselines(&TwinHistory::default(), unchanged, &borders_us, periods));
+        };
+        let mut before = history.initial.clone();
+        // `initial` reaches back only some weeks, and a baseline may hold for years.
+        if before.is_none() && self.twin.register_time.is_some_and(|time| microseconds(time) < borders_us[0]) {
+            let request = GetTwinHistoryRequest {
+                begin_time: self.twin.register_time,
+                end_time: Some(self.request.border_times[0]),
+                points_max: 1,
+                ..self.history_of(BASELINE)
+            };
+            before = history::get(self.caller, request).await?.points.pop();
+        }
+        let held = before.as_ref().and_then(|point| point.value.as_ref()?.text());
+        Ok(baselines(&history, held, &borders_us, periods))
     }
 
     /// A search reads each file of the span, so one that can find nothing is left out.
@@ -111,7 +140,29 @@ impl Counters<'_> {
             return Ok(None);
         }
         let request = GetTwinHistoryRequest { border_times: borders.clone(), ..self.history_of(metric) };
-        history::get(self.caller, request).await.map(Some)
+        let answer = history::get(self.caller, request).await;
+        match answer {
+            // The caller has read the twin, so it is the history of a retired one that is denied.
+            Err(denied) if denied.code() == Code::PermissionDenied => self.search_own_periods(metric).await.map(Some),
+            answer => answer.map(Some),
+        }
+    }
+
+    /// Searches only the periods that began after the twin was registered.
+    async fn search_own_periods(&self, metric: &str) -> Result<TwinHistory, Status> {
+        let registered_us = self.twin.register_time.map(microseconds);
+        let mut border_times = self.request.border_times.clone();
+        border_times.retain(|border| Some(microseconds(*border)) > registered_us);
+        let mut history = TwinHistory::default();
+        if border_times.len() > 1 {
+            let request = GetTwinHistoryRequest { border_times, ..self.history_of(metric) };
+            history = history::get(self.caller, request).await?;
+        }
+        let name = self.name;
+        history.warnings.push(format!(
+            "{name} has replaced a retired twin: only a role for the whole city reads its earlier gains"
+        ));
+        Ok(history)
     }
 
     fn history_of(&self, metric: &str) -> GetTwinHistoryRequest {
