@@ -62,6 +62,11 @@ impl ApiError {
         matches!(self, Self::Rejected { code: Code::NotFound, .. })
     }
 
+    /// Whether the node runs a version without this call.
+    pub fn is_unknown_call(&self) -> bool {
+        matches!(self, Self::Rejected { code: Code::Unimplemented, .. })
+    }
+
     /// The cause may be the called node or the connection to it, so another node may succeed.
     pub(crate) fn is_about_node(&self) -> bool {
         match self {

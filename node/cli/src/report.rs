@@ -22,9 +22,9 @@ use crate::town;
   kvarter report --month 2026-12 --currency DKK --language da  December, in Danish and kroner
   kvarter report --currency DKK --price lighting=2.10          2.10 kroner for each kWh that had no price
 
-It writes one HTML page and CSV files of the gains and the indicators, and replaces earlier ones. All gains are estimates against a computed \
-baseline. What services would have gained while they only advised is shown apart, and is in no total. The month must \
-still be in history, which nodes keep for 90 days by default.")]
+It writes one HTML page and CSV files of the gains and the indicators, and replaces earlier ones. The totals are estimates against a computed \
+baseline. What trials have measured, rough estimates, and what services would have gained while they only advised are \
+shown apart, and are in no total. Nodes keep the sums of each day for ten years.")]
 pub(super) struct ReportArguments {
     #[command(flatten)]
     connection: ConnectionArguments,

@@ -1,6 +1,8 @@
-//! The documents that a town prints or files: the monthly [`report`], and the [`dossier`] of an incident.
+//! The documents that a town prints or files: the monthly [`report`], the result of a [`trial`], and the [`dossier`] of
+//! an incident.
 //!
 //! Each is read through the public API, and returned as HTML or CSV. Their commands are in `node/cli`.
 
 pub mod dossier;
 pub mod report;
+pub mod trial;

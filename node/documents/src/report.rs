@@ -1,11 +1,14 @@
 //! The monthly report: what the services gained, as a page for a town council and as CSV.
 //!
 //! The cluster reads its history, `gains` adds it up, and `page` and `sheet` lay it out. Nothing here knows a particular
-//! service: titles, units and baselines come from the kinds. `indicators` adds the city's indicators.
+//! service: titles, units and baselines come from the kinds. `indicators` adds the city's indicators, and `measured` the
+//! trials.
 
+mod baselines;
 mod currency;
 mod gains;
 mod indicators;
+mod measured;
 mod month;
 mod page;
 mod plot;
@@ -23,13 +26,17 @@ use kvarter_api::{Client, SERVICES_MAX};
 use kvarter_kit::progress::Progress;
 use kvarter_kit::time;
 
+pub use baselines::Baseline;
 pub use currency::Currency;
 pub use gains::{Absence, Account, District, Gain, Report, Service};
 pub use indicators::Indicator;
 pub use month::Month;
+pub(crate) use page::STYLE;
 pub use page::html;
+pub(crate) use plot::Scale;
 pub use sheet::{csv, indicators_csv, rounded};
 pub use words::Words;
+pub(crate) use words::{NOT_COUNTED, symbol};
 
 /// `prices` are by the name of a service's kind. Fails for a month without data, with the reason.
 pub async fn read(
@@ -44,7 +51,9 @@ pub async fn read(
         report.set_price(service, *price)?;
     }
     add_services(client, &mut report).await?;
-    if report.days_with_data() == 0 && report.indicators.iter().all(|indicator| indicator.value.is_none()) {
+    report.trials = measured::read(client, &report.month).await?;
+    let has_indicators = report.indicators.iter().any(|indicator| indicator.value.is_some());
+    if report.days_with_data() == 0 && !has_indicators && report.trials.is_empty() {
         bail!(without_data(&report));
     }
     Ok(report)

@@ -11,7 +11,7 @@ report-not-counted = ikke opgjort
 report-estimate = skøn
 report-estimated-loss = skøn; et tab
 report-with-assumed-prices = { $remark }, med antagne priser
-report-all-estimates = Alle gevinster er skøn.
+report-all-estimates = Disse tal er skøn.
 report-baselines = Hver tjeneste holdes op mod et sammenligningsgrundlag: den regel, byen ellers ville bruge. Grundlagets resultat er beregnet, ikke målt.
 report-scope = { $count ->
     [1] Rapporten dækker distriktet { $name }.
@@ -19,9 +19,12 @@ report-scope = { $count ->
 }
 report-incomplete = Måneden er ikke afsluttet: Tallene går til den { $date } kl. { $time }.
 report-history-begins = Historikken begynder den { $date }. Tidligere dage er ikke registreret eller er slettet.
-report-history-lacks = En server mangler en del af sin historik, så gevinster kan mangle eller stå på en senere dag.
+report-history-lacks = En del af historikken kunne ikke læses, så gevinster kan mangle eller stå på en senere dag.
 
-report-achieved = Det har tjenesterne opnået
+report-measured = Det har forsøg målt
+report-measured-lead = Et forsøg skifter mellem en tjeneste og den hidtidige styring og sammenligner, hvad målerne tæller. Resultatet gælder hele forsøget, ikke denne måned, og lægges aldrig sammen med skønnene. Mens den hidtidige styring kører, opgør tjenesten ingen gevinst.
+
+report-achieved = Det har tjenesterne opnået, skønnet
 report-no-gain = Ingen tjeneste har opgjort en gevinst.
 report-possible = Det kunne også være opnået
 report-possible-lead = Disse tjenester rådgav kun, i nogle distrikter eller på nogle dage. Havde de styret, ville de have opnået følgende.
@@ -35,6 +38,12 @@ report-co2 = CO₂
 report-money = Beløb
 report-estimate-of-advice = skøn, kun rådgivning
 report-compared-with = Sammenlignet med { $baseline }.
+report-compared-in = I { $districts }, { $days }: sammenlignet med { $baseline }.
+report-from-to = { $first } til { $last }
+report-district-count = { $count } distrikter
+report-rough-services = Grove skøn, ikke medregnet
+report-rough-estimate = groft skøn
+report-rough = Dette skøn er groft: Det kan ligge langt fra sandheden og indgår ikke i nogen sum.
 report-did-worse = Tjenesten klarede sig dårligere.
 report-prices-unknown = Der er ikke opgjort et beløb, da elpriserne var ukendte.
 report-without-price = Der er ikke opgjort et beløb, da denne gevinst ikke har en pris.
@@ -62,7 +71,7 @@ report-hour = time
 report-unit = enhed
 
 report-indicators = Byens nøgletal
-report-indicators-lead = Datadækning er den del af måneden og af sensorerne, der havde gyldige data. Summer dækker kun den tid, hvor nøgletallene blev opgjort, og bruger ingen antagne priser, så de kan afvige fra gevinsterne ovenfor.
+report-indicators-lead = Datadækning er den del af måneden og af sensorerne, der havde gyldige data. Summer dækker kun den tid, hvor nøgletallene blev opgjort, og bruger ingen antagne priser, så de kan afvige fra gevinsterne ovenfor. Besparelser er opgjort i forhold til de sammenligningsgrundlag, der er nævnt dér.
 report-value = Værdi
 report-completeness = Datadækning
 report-total = i alt
@@ -95,6 +104,10 @@ report-csv-possible-money = muligt beløb ({ $code })
 report-csv-possible-co2 = mulig CO2 (kg)
 report-csv-price = antaget pris ({ $code })
 report-csv-baseline = sammenlignet med
+report-csv-rough-gain = groft skønnet gevinst
+report-csv-rough-money = groft skønnet beløb ({ $code })
+report-csv-rough-co2 = groft skønnet CO2 (kg)
+report-csv-rough-possible-gain = groft skønnet mulig gevinst
 report-csv-name = navn
 report-csv-indicator = nøgletal
 report-csv-standard = standard

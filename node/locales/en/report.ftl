@@ -16,7 +16,7 @@ report-not-counted = not counted
 report-estimate = estimate
 report-estimated-loss = estimate; a loss
 report-with-assumed-prices = { $remark }, with assumed prices
-report-all-estimates = All gains are estimates.
+report-all-estimates = These totals are estimates.
 report-baselines = Each service is compared with a baseline: the rule that the town would otherwise use. The baseline's result is computed, not measured.
 report-scope = { $count ->
     [1] The report covers the district { $name }.
@@ -24,11 +24,16 @@ report-scope = { $count ->
 }
 report-incomplete = The month is incomplete: the figures end on { $date } at { $time }.
 report-history-begins = History begins on { $date }. Earlier days were not recorded or have expired.
-report-history-lacks = A server lacks a part of its history, so gains may be missing or shown on a later day.
+report-history-lacks = A part of the history could not be read, so gains may be missing or shown on a later day.
+
+## Trials
+
+report-measured = What trials measured
+report-measured-lead = A trial switches between a service and the previous control, and compares what the meters count. Its result is for the whole trial, not for this month, and is never added to the estimates. While the previous control steers, the service counts no gain.
 
 ## Services
 
-report-achieved = What the services gained
+report-achieved = What the services gained, estimated
 report-no-gain = No service has counted a gain.
 report-possible = What more could have been gained
 report-possible-lead = These services only advised, in some districts or on some days. Had they been in control, they would have gained the following.
@@ -42,6 +47,14 @@ report-co2 = CO₂
 report-money = Money
 report-estimate-of-advice = estimate, advice only
 report-compared-with = Compared with { $baseline }.
+# $days is a date, or report-from-to.
+report-compared-in = In { $districts }, { $days }: compared with { $baseline }.
+report-from-to = { $first } to { $last }
+# There are at least two.
+report-district-count = { $count } districts
+report-rough-services = Rough estimates, in no total
+report-rough-estimate = rough estimate
+report-rough = This estimate is rough: it may be far from the truth, and is in no total.
 report-did-worse = The service did worse than that.
 report-prices-unknown = No money is counted, since no electricity prices were known.
 report-without-price = No money is counted, since this gain has no price.
@@ -74,7 +87,7 @@ report-unit = unit
 ## Indicators
 
 report-indicators = The town's indicators
-report-indicators-lead = Completeness is the share of the month and of the sensors that had sound data. Totals cover only the time in which the indicators were recorded, and use no assumed prices, so they can differ from the gains above.
+report-indicators-lead = Completeness is the share of the month and of the sensors that had sound data. Totals cover only the time in which the indicators were recorded, and use no assumed prices, so they can differ from the gains above. Savings are against the baselines named there.
 report-value = Value
 report-completeness = Completeness
 report-total = total
@@ -111,6 +124,10 @@ report-csv-possible-money = possible money ({ $code })
 report-csv-possible-co2 = possible CO2 (kg)
 report-csv-price = assumed price ({ $code })
 report-csv-baseline = compared with
+report-csv-rough-gain = rough gain
+report-csv-rough-money = rough money ({ $code })
+report-csv-rough-co2 = rough CO2 (kg)
+report-csv-rough-possible-gain = rough possible gain
 report-csv-name = name
 report-csv-indicator = indicator
 report-csv-standard = standard

@@ -2,8 +2,10 @@
 
 use std::path::Path;
 
+use kvarter_api::v1::TrialGain;
 use kvarter_conventions::unit_symbol;
-use kvarter_documents::report::{Account, District, Gain, Indicator, Service, Words, rounded};
+use kvarter_documents::report::{Account, Baseline, District, Gain, Indicator, Service, Words, rounded};
+use kvarter_documents::trial::Finding;
 use serde_json::{Value, json};
 
 use crate::json::fields;
@@ -12,14 +14,18 @@ use crate::table::Table;
 pub(super) fn text(words: Words<'_>, page: &Path, sheet: &Path) -> String {
     let report = words.report;
     let days = words.share_of_days(report.days_with_data());
-    let mut lines =
-        vec![format!("{}: data on {days} days. All gains are estimates.", words.language.month(report.month.first))];
+    let month = words.language.month(report.month.first);
+    let exception = if report.trials.is_empty() { "" } else { ", except those of trials" };
+    let mut lines = vec![format!("{month}: data on {days} days. All gains are estimates{exception}.")];
     lines.extend(words.cautions());
     lines.extend(report.warnings.iter().map(|warning| format!("warning: {warning}")));
     lines.extend(words.conversion());
     lines.extend(account(words, Account::Achieved, "GAINED"));
     lines.extend(account(words, Account::Possible, "ADVICE ONLY"));
     lines.push(String::new());
+    for finding in words.findings() {
+        lines.push(format!("{}, in no total: {} {}", finding.trial.name, finding.verdict(), finding.statement()));
+    }
     for (absence, services) in report.absences() {
         let names: Vec<_> = services.iter().map(|service| service.name()).collect();
         lines.push(format!("{}: {}", words.absence(absence), names.join(", ")));
@@ -37,7 +43,10 @@ fn account(words: Words<'_>, account: Account, heading: &str) -> Vec<String> {
     let mut remarks = Vec::new();
     for (service, gain) in gains {
         let name = service.name();
-        table.row([&name, &words.amount(service, gain.amount), &words.money(gain), &words.co2(gain)]);
+        let marked = if service.is_rough() { format!("{name}, rough") } else { name.clone() };
+        table.row([&marked, &words.amount(service, gain.amount), &words.money(gain), &words.co2(gain)]);
+        let rough = if service.is_rough() { " Its gain is rough, and in no total." } else { "" };
+        remarks.push(format!("{name}: {}{rough}", words.comparisons(service, account).join(" ")));
         let hint =
             if service.price.is_none() { format!(" Value it with --price {name}=PRICE.") } else { String::new() };
         remarks.extend(words.pricing(service, gain).map(|pricing| format!("{name}: {pricing}{hint}")));
@@ -69,6 +78,7 @@ pub(super) fn json(words: Words<'_>, page: &Path, sheet: &Path) -> Value {
         "achieved": total(Account::Achieved),
         "possible": total(Account::Possible),
         "services": services.map(|service| service_json(words, service)).collect::<Vec<_>>(),
+        "trials": words.findings().into_iter().map(trial_json).collect::<Vec<_>>(),
         "indicators": report.indicators.iter().map(indicator_json).collect::<Vec<_>>(),
         "page": page.display().to_string(),
         "csv": sheet.display().to_string(),
@@ -85,10 +95,15 @@ fn service_json(words: Words<'_>, service: &Service) -> Value {
         })
     };
     let counter = service.counter();
+    let baselines = words.baselines(service, None);
+    let named: Vec<&str> = baselines.iter().map(|baseline| baseline.sentence.as_str()).collect();
+    let baseline = if named.is_empty() { words.baseline(service).to_owned() } else { named.join(" / ") };
     let unit = if service.gains_money() { &words.report.currency.code } else { unit_symbol(service.unit()) };
     json!({
         "service": service.name(),
-        "baseline": counter.map(|_| words.baseline(service)),
+        "baseline": counter.map(|_| &baseline),
+        "baselines": baselines.iter().map(baseline_json).collect::<Vec<_>>(),
+        "rough": service.is_rough(),
         "unit": counter.map(|_| unit),
         "price": service.price,
         "days_with_data": counter.map(|_| service.days_with_data()),
@@ -97,6 +112,41 @@ fn service_json(words: Words<'_>, service: &Service) -> Value {
         "no_gain": service.absence(),
         "districts": service.districts.iter().map(district).collect::<Vec<_>>(),
     })
+}
+
+fn baseline_json(baseline: &Baseline) -> Value {
+    json!({
+        "baseline": baseline.sentence,
+        "districts": baseline.districts,
+        "first_day": baseline.first.to_string(),
+        "last_day": baseline.last.to_string(),
+    })
+}
+
+/// Money is in the report's currency.
+fn trial_json(finding: Finding<'_>) -> Value {
+    let gain = |gain: &TrialGain| {
+        let converted = |amount: f64| rounded(finding.converted(gain.measure(), amount));
+        json!({
+            "measure": word(gain.measure().as_str_name(), "TRIAL_MEASURE_"),
+            "per_day": converted(gain.per_day),
+            "low_per_day": converted(gain.low_per_day),
+            "high_per_day": converted(gain.high_per_day),
+        })
+    };
+    json!({
+        "trial": finding.trial.name,
+        "service": finding.plan.service,
+        "state": word(finding.trial.state().as_str_name(), "TRIAL_STATE_"),
+        "baseline": finding.baseline(),
+        "verdict": finding.result().map(|result| word(result.verdict().as_str_name(), "TRIAL_VERDICT_")),
+        "gains": finding.gains().iter().map(gain).collect::<Vec<_>>(),
+    })
+}
+
+/// `TRIAL_STATE_RUNNING` as `running`.
+fn word(name: &str, prefix: &str) -> String {
+    name.trim_start_matches(prefix).to_lowercase()
 }
 
 fn gain_json(gain: Gain) -> Value {
@@ -133,5 +183,17 @@ mod tests {
         assert_eq!(figures["possible"], serde_json::json!({ "money": 60.0, "co2_kg": null }));
         assert_eq!(figures["services"][1]["achieved"]["amount"], -20.0);
         assert_eq!(figures["days_with_data"], 3);
+    }
+
+    #[test]
+    fn a_trial_is_listed_in_the_currency_of_the_report_and_changes_no_total() {
+        let mut report = loss_and_advice();
+        report.trials.push(kvarter_documents::trial::test_harness::finished());
+        let words = Words { report: &report, language: language("en") };
+        let figures = json(words, Path::new("a.html"), Path::new("a.csv"));
+        assert_eq!(figures["achieved"]["money"], 70.0);
+        assert_eq!(figures["trials"][0]["verdict"], "gain");
+        assert_eq!(figures["trials"][0]["gains"][1]["per_day"], 50.0);
+        assert_eq!(figures["services"][0]["baselines"][0]["districts"], serde_json::json!(["hill", "quay"]));
     }
 }

@@ -6,7 +6,7 @@ use std::iter::Sum;
 use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
 use jiff::civil::Date;
-use kvarter_api::v1::{Attribute, Kind, PeriodGains, ServiceGains, ValuedGain};
+use kvarter_api::v1::{Attribute, GainBaseline, Kind, PeriodGains, ServiceGains, Trial, ValuedGain};
 use kvarter_control::GAIN_METRICS;
 use kvarter_conventions::district_of;
 use kvarter_kit::time;
@@ -23,6 +23,8 @@ pub struct Report {
     pub currency: Currency,
     pub services: Vec<Service>,
     pub indicators: Vec<Indicator>,
+    /// Those that had a block in the month. Their gains are in no total.
+    pub trials: Vec<Trial>,
     /// Why values may be missing.
     pub warnings: BTreeSet<String>,
     pub(super) extent: Extent,
@@ -49,6 +51,8 @@ pub struct District {
     pub name: String,
     /// One for each day of the month that has begun.
     pub(super) days: Vec<PeriodGains>,
+    /// Empty if the node is of an older release.
+    pub(super) baselines: Vec<GainBaseline>,
 }
 
 /// Gains of the two accounts are never added to each other.
@@ -83,7 +87,15 @@ pub enum Absence {
 
 impl Report {
     pub(super) fn new(month: Month, currency: Currency, services: Vec<Service>) -> Self {
-        Self { month, currency, services, indicators: Vec::new(), warnings: BTreeSet::new(), extent: Extent::default() }
+        Self {
+            month,
+            currency,
+            services,
+            indicators: Vec::new(),
+            trials: Vec::new(),
+            warnings: BTreeSet::new(),
+            extent: Extent::default(),
+        }
     }
 
     pub(super) fn set_price(&mut self, name: &str, price: f64) -> anyhow::Result<()> {
@@ -100,7 +112,7 @@ impl Report {
     /// Adds a district to the service with this index.
     pub(super) fn add(&mut self, index: usize, gains: ServiceGains) {
         let name = district_of(&gains.name).unwrap_or_default().to_owned();
-        self.services[index].districts.push(District { name, days: gains.periods });
+        self.services[index].districts.push(District { name, days: gains.periods, baselines: gains.baselines });
         self.extent.begin = self.extent.begin.into_iter().chain(gains.first_time.map(time::from_message)).min();
         self.warnings.extend(gains.warnings);
     }
@@ -114,8 +126,9 @@ impl Report {
         gains
     }
 
+    /// Without rough gains.
     pub fn total(&self, account: Account) -> Gain {
-        self.services.iter().filter_map(|service| service.total(account)).sum()
+        self.services.iter().filter(|service| !service.is_rough()).filter_map(|service| service.total(account)).sum()
     }
 
     /// Days on which any service had data.
@@ -155,6 +168,11 @@ impl Service {
     pub fn counter(&self) -> Option<&Attribute> {
         let gain = self.kind.attributes.iter().find(|attribute| attribute.name == GAIN_METRICS[0]);
         if self.kind.baseline.is_empty() { None } else { gain }
+    }
+
+    /// Its gain is not known to be near the truth, and is in no total.
+    pub fn is_rough(&self) -> bool {
+        self.kind.rough
     }
 
     /// A service that neither runs nor has a baseline is in no part of a report.

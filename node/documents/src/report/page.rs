@@ -8,10 +8,11 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::gains::{Account, Gain, Report, Service};
 use super::indicators::Indicator;
+use super::measured;
 use super::plot::{self, Scale};
 use super::words::{MINUS, NOT_COUNTED, Words};
 
-const STYLE: &str = include_str!("page.css");
+pub(crate) const STYLE: &str = include_str!("page.css");
 
 /// Rows of a service's table of districts. The last one sums up all that remain.
 const DISTRICT_ROWS: usize = 12;
@@ -33,7 +34,10 @@ pub fn html(report: &Report, language: Language, town: Option<&str>) -> String {
                     p { @if let Some(town) = town { (town) " · " } (text!(language, "report-kicker")) }
                     h1 { (title) }
                 }
-                main { (totals(words)) (accounts(words)) (indicators(words)) (absences(words)) (notes(words)) }
+                main {
+                    (totals(words)) (measured::section(words)) (accounts(words))
+                    (indicators(words)) (absences(words)) (notes(words))
+                }
             }
         }
     };
@@ -54,7 +58,8 @@ fn totals(words: Words<'_>) -> Markup {
         Some(_) => text!(language, "report-estimate"),
     };
     let mut money_remark = remark(total.money);
-    let has_assumed_price = |(service, gain): &(&Service, Gain)| service.price.is_some() && gain.has_unpriced_part();
+    let has_assumed_price =
+        |(service, gain): &(&Service, Gain)| !service.is_rough() && service.price.is_some() && gain.has_unpriced_part();
     if report.gains(Account::Achieved).iter().any(has_assumed_price) {
         money_remark = text!(language, "report-with-assumed-prices", remark = money_remark);
     }
@@ -107,32 +112,44 @@ fn account(words: Words<'_>, account: Account) -> Option<Markup> {
     if gains.is_empty() {
         return None;
     }
-    let scale = Scale::of(gains.iter().filter_map(|(_, gain)| gain.money));
+    let (rough, summed): (Vec<_>, Vec<_>) = gains.into_iter().partition(|(service, _)| service.is_rough());
+    let scale = Scale::of(summed.iter().filter_map(|(_, gain)| gain.money));
     let total = words.report.total(account);
     let total_name = match account {
         Account::Achieved => text!(language, "report-total-achieved"),
         Account::Possible => text!(language, "report-total-possible"),
     };
     let headings = [text!(language, "report-gain"), text!(language, "report-co2"), text!(language, "report-money")];
+    let service_row = |one: &Service, gain: Gain, bar: Option<Markup>| {
+        let name = html! { (words.title(one)) " " small { (words.gain_title(one)) } };
+        row(&name, &[words.amount(one, gain.amount), words.co2(gain), words.money(gain)], bar)
+    };
     Some(html! {
-        table {
-            (head(&text!(language, "report-service"), &headings))
-            tbody {
-                @for (one, gain) in &gains {
-                    @let name = html! { (words.title(one)) " " small { (words.gain_title(one)) } };
-                    @let figures = [words.amount(one, gain.amount), words.co2(*gain), words.money(*gain)];
-                    (row(&name, &figures, gain.money.map(|money| plot::in_row(money, scale))))
+        @if !summed.is_empty() {
+            table {
+                (head(&text!(language, "report-service"), &headings))
+                tbody {
+                    @for (one, gain) in &summed {
+                        (service_row(one, *gain, gain.money.map(|money| plot::in_row(money, scale))))
+                    }
                 }
+                tfoot { (row(&total_name, &[String::new(), words.co2(total), words.money(total)], None)) }
             }
-            tfoot { (row(&total_name, &[String::new(), words.co2(total), words.money(total)], None)) }
         }
-        @for (one, gain) in &gains { (service(words, one, *gain, account)) }
+        @if !rough.is_empty() {
+            table {
+                (head(&text!(language, "report-rough-services"), &headings))
+                tbody { @for (one, gain) in &rough { (service_row(one, *gain, None)) } }
+            }
+        }
+        @for (one, gain) in summed.iter().chain(&rough) { (service(words, one, *gain, account)) }
     })
 }
 
 fn service(words: Words<'_>, service: &Service, gain: Gain, account: Account) -> Markup {
     let language = words.language;
     let mark = match account {
+        Account::Achieved if service.is_rough() => text!(language, "report-rough-estimate"),
         Account::Achieved => text!(language, "report-estimate"),
         Account::Possible => text!(language, "report-estimate-of-advice"),
     };
@@ -148,8 +165,9 @@ fn service(words: Words<'_>, service: &Service, gain: Gain, account: Account) ->
                 @if gain.co2_kg.is_some() { (figure(text!(language, "report-co2"), words.co2(gain))) }
             }
             p {
-                (text!(language, "report-compared-with", baseline = words.baseline(service)))
+                (words.comparisons(service, account).join(" "))
                 @if gain.amount < 0.0 { " " (text!(language, "report-did-worse")) }
+                @if service.is_rough() { " " (text!(language, "report-rough")) }
                 @if let Some(pricing) = words.pricing(service, gain) { " " (pricing) }
             }
             (days(words, service, account))

@@ -1,5 +1,6 @@
 //! Bars as inline SVG: by day, and beside a row of a table. `page.css` has their colours. Pure.
 
+use kvarter_languages::Language;
 use maud::{Markup, PreEscaped, Render as _};
 
 use super::words::Words;
@@ -19,28 +20,37 @@ const STEPS: f64 = 4.0;
 
 /// A range of values that includes 0.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Scale {
-    pub(super) low: f64,
-    pub(super) high: f64,
+pub(crate) struct Scale {
+    pub(crate) low: f64,
+    pub(crate) high: f64,
 }
 
 impl Scale {
-    pub(super) fn of(values: impl Iterator<Item = f64> + Clone) -> Self {
+    pub(crate) fn of(values: impl Iterator<Item = f64> + Clone) -> Self {
         let low = values.clone().fold(0.0, f64::min);
         let high = values.fold(0.0, f64::max);
         Self { low, high: if high > low { high } else { 1.0 } }
     }
 
     /// The scale with round ends, and the distance of its ticks: 1, 2 or 5 times a power of ten.
-    pub(super) fn rounded(self) -> (Self, f64) {
+    pub(crate) fn rounded(self) -> (Self, f64) {
         let least = (self.high - self.low) / STEPS;
         let power = 10_f64.powf(least.log10().floor());
         let step = power * [1.0, 2.0, 5.0].into_iter().find(|factor| factor * power >= least).unwrap_or(10.0);
         (Self { low: (self.low / step).floor() * step, high: (self.high / step).ceil() * step }, step)
     }
 
+    /// The ticks of a rounded scale, and their labels.
+    pub(crate) fn ticks(self, step: f64, language: Language) -> Vec<(f64, String)> {
+        let decimals =
+            (0..).zip([1.0, 0.1, 0.01, 0.001]).find(|(_, least)| step >= *least).map_or(4, |(count, _)| count);
+        let ticks = (0..).map(|index| self.low + f64::from(index) * step);
+        let ticks = ticks.take_while(|tick| *tick < self.high + step / 2.0);
+        ticks.map(|tick| (tick, language.number(tick, decimals))).collect()
+    }
+
     /// From 0 at `low` to 1 at `high`.
-    fn share(self, value: f64) -> f64 {
+    pub(crate) fn share(self, value: f64) -> f64 {
         (value - self.low) / (self.high - self.low)
     }
 }
@@ -57,13 +67,10 @@ pub(super) fn by_day(words: Words<'_>, values: &[Option<f64>], unit: &str, label
         let x = left(day.day());
         svg += &format!(r#"<rect class="gap" x="{x:.1}" y="{TOP}" width="{day_width:.1}" height="{}"/>"#, BOTTOM - TOP);
     }
-    let decimals = (0..).zip([1.0, 0.1, 0.01, 0.001]).find(|(_, least)| step >= *least).map_or(4, |(count, _)| count);
-    let ticks =
-        (0..).map(|index| scale.low + f64::from(index) * step).take_while(|tick| *tick < scale.high + step / 2.0);
-    for tick in ticks {
+    for (tick, number) in scale.ticks(step, words.language) {
         let y = y(tick);
         svg += &format!(r#"<path class="grid" d="M{LEFT} {y:.1}H{WIDTH}"/>"#);
-        let number = escaped(&words.language.number(tick, decimals));
+        let number = escaped(&number);
         svg += &format!(r#"<text class="tick" x="{}" y="{y:.1}">{number}</text>"#, LEFT - 6.0);
     }
     for (day, value) in month.days().zip(values) {

@@ -1,6 +1,6 @@
 //! A report as CSV: a row for each service, district and day with data. Pure.
 //!
-//! Possible gains have columns of their own, so that the sum of a column never mixes them with achieved ones.
+//! Possible and rough gains have columns of their own, so that the sum of a column never mixes them with the others.
 
 use std::io;
 
@@ -10,7 +10,7 @@ use kvarter_languages::{Language, text};
 use super::gains::{Account, Gain, Report};
 use super::words::Words;
 
-const COLUMNS: [&str; 13] = [
+const COLUMNS: [&str; 17] = [
     "report-csv-day",
     "report-csv-service",
     "report-csv-district",
@@ -24,6 +24,10 @@ const COLUMNS: [&str; 13] = [
     "report-csv-possible-co2",
     "report-csv-price",
     "report-csv-baseline",
+    "report-csv-rough-gain",
+    "report-csv-rough-money",
+    "report-csv-rough-co2",
+    "report-csv-rough-possible-gain",
 ];
 const INDICATOR_COLUMNS: [&str; 7] = [
     "report-csv-name",
@@ -43,17 +47,23 @@ pub fn csv(report: &Report, language: Language, dialect: Dialect) -> io::Result<
     writer.end_row()?;
     for service in &report.services {
         for district in &service.districts {
-            for (date, day) in report.month.days().zip(&district.days).filter(|(_, day)| day.has_data) {
+            let days = report.month.days().zip(&district.days).enumerate();
+            for (index, (date, day)) in days.filter(|(_, (_, day))| day.has_data) {
                 writer.time(date)?;
                 let texts = [words.title(service), &district.name, &words.gain_title(service), &words.unit(service)];
                 texts.into_iter().try_for_each(|text| writer.text(text))?;
                 let gains = [Account::Achieved, Account::Possible].map(|account| account.gain(day));
                 let is_unpriced = gains.into_iter().flatten().any(Gain::has_unpriced_part);
-                for figure in gains.into_iter().flat_map(figures) {
+                let (summed, rough) = if service.is_rough() { ([None; 2], gains) } else { (gains, [None; 2]) };
+                for figure in summed.into_iter().flat_map(figures) {
                     write_figure(&mut writer, figure.map(rounded))?;
                 }
                 write_figure(&mut writer, if is_unpriced { service.price } else { None })?;
-                writer.text(words.baseline(service))?;
+                writer.text(&words.baselines_on(service, district, index).join(" / "))?;
+                let [achieved, possible] = rough;
+                for figure in figures(achieved).into_iter().chain([possible.map(|gain| gain.amount)]) {
+                    write_figure(&mut writer, figure.map(rounded))?;
+                }
                 writer.end_row()?;
             }
         }

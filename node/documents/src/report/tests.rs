@@ -1,6 +1,6 @@
 //! Reports from given changes of counters.
 
-use kvarter_api::v1::Attribute;
+use kvarter_api::v1::{Attribute, GainBaseline};
 use kvarter_import::sheet::Dialect;
 use kvarter_languages::test_harness::{language, untranslated};
 
@@ -45,7 +45,56 @@ fn only_kroner_have_a_rate_of_their_own() {
 
 #[test]
 fn advice_has_its_own_columns_in_the_sheet() {
-    assert_eq!(csv_lines(&loss_and_advice(), "en", false)[2], "2026-12-05,lamps,hill,Gain,kWh,,,,70,60,,,timers");
+    assert_eq!(csv_lines(&loss_and_advice(), "en", false)[2], "2026-12-05,lamps,hill,Gain,kWh,,,,70,60,,,timers,,,,");
+}
+
+#[test]
+fn a_rough_gain_is_shown_as_rough_and_is_in_no_total() {
+    let mut report = loss_and_advice();
+    report.services[0].kind.rough = true;
+    assert_eq!(report.total(Account::Achieved).money, Some(-20.0));
+    assert_eq!(report.total(Account::Possible).money, None);
+    let lines = csv_lines(&report, "en", false);
+    assert_eq!(lines[1], "2026-12-01,lamps,quay,Gain,kWh,,,,,,,,timers,100,90,12,");
+    assert_eq!(lines[2], "2026-12-05,lamps,hill,Gain,kWh,,,,,,,,timers,,,,70");
+    let text = visible_text(&page::html(&report, language("en"), None));
+    assert!(text.contains("Rough estimates, in no total") && text.contains("100 kWh"), "{text}");
+}
+
+#[test]
+fn each_baseline_is_named_with_its_districts_and_days() {
+    let mut report = report(vec![service("lamps", "KWH")]);
+    add(&mut report, 0, "quay", &[("gain", 0, 1.0), ("gain", 1, 1.0), ("gain", 2, 1.0)]);
+    let baseline = |sentence: &str, periods: Vec<u32>| {
+        let sentences = [("en".to_owned(), sentence.to_owned())].into();
+        GainBaseline { sentences, periods, ..GainBaseline::default() }
+    };
+    let comparisons = |report: &Report| english(report).comparisons(&report.services[0], Account::Achieved);
+    report.services[0].districts[0].baselines = vec![baseline("full light", vec![0, 1, 2])];
+    assert_eq!(comparisons(&report), ["Compared with full light."]);
+
+    report.services[0].districts[0].baselines =
+        vec![baseline("full light", vec![0, 1]), baseline("a clock", vec![1, 2])];
+    add(&mut report, 0, "hill", &[("gain", 4, 1.0)]);
+    let expected = [
+        "In quay, 1 December 2026 to 2 December 2026: compared with full light.",
+        "In quay, 2 December 2026 to 3 December 2026: compared with a clock.",
+        "In hill, 5 December 2026: compared with timers.",
+    ];
+    assert_eq!(comparisons(&report), expected);
+    assert!(csv_lines(&report, "en", false)[2].contains(",full light / a clock,"));
+}
+
+#[test]
+fn a_measured_gain_has_its_own_section_and_is_in_no_total() {
+    let mut report = loss_and_advice();
+    let estimated = report.total(Account::Achieved);
+    report.trials.push(crate::trial::test_harness::finished());
+    assert_eq!(report.total(Account::Achieved), estimated);
+    let page = page::html(&report, language("en"), None);
+    let (_, rest) = page.split_once(r#"<section class="measured">"#).unwrap();
+    let (section, _) = rest.split_once("</section>").unwrap();
+    assert!(section.contains("40.0 to 60.0 SEK") && section.contains(r#"class="range""#), "{section}");
 }
 
 #[test]
@@ -109,7 +158,10 @@ fn text_of_users_stays_text_in_the_page_and_the_sheet() {
     assert!(page.contains("=1+1 &lt;script&gt;&quot;"));
     assert!(!page.contains("<script") && !page.contains("<b>"), "{page}");
     let cell = "\"'=1+1 <script>\"\"\"";
-    assert_eq!(csv_lines(&report, "da", true)[1], format!("2026-12-01;{cell};quay;{cell};<b>;-1234,5;;;;;;;{cell}"));
+    assert_eq!(
+        csv_lines(&report, "da", true)[1],
+        format!("2026-12-01;{cell};quay;{cell};<b>;-1234,5;;;;;;;{cell};;;;")
+    );
 }
 
 #[test]

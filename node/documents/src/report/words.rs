@@ -4,12 +4,12 @@ use kvarter_api::v1::Attribute;
 use kvarter_conventions::unit_symbol;
 use kvarter_languages::{Language, text};
 
-use super::currency::EUR;
+use super::currency::{Currency, EUR};
 use super::gains::{Absence, Gain, Report, Service};
 use super::indicators::is_total;
 
 /// Stands for a figure that was not counted.
-pub(super) const NOT_COUNTED: &str = "–";
+pub(crate) const NOT_COUNTED: &str = "–";
 
 pub(super) const MINUS: &str = "−";
 
@@ -32,6 +32,7 @@ impl Words<'_> {
         title.map_or_else(|| text!(self.language, "report-gain"), str::to_owned)
     }
 
+    /// That of the kind, which has no settings.
     pub fn baseline(self, service: &Service) -> &str {
         self.language.translated(&service.kind.baseline).unwrap_or_default()
     }
@@ -46,22 +47,12 @@ impl Words<'_> {
         self.language.number(number, if number.abs() >= 10.0 || number.fract() == 0.0 { 0 } else { 2 })
     }
 
-    /// A rate or a price with all its decimals, and at least two.
-    fn given(self, number: f64) -> String {
-        let decimals = number.to_string().split_once('.').map_or(0, |(_, fraction)| fraction.len());
-        self.language.number(number, decimals.max(2))
-    }
-
     pub(super) fn unit(self, service: &Service) -> String {
         self.symbol(service.unit())
     }
 
     pub(super) fn symbol(self, unit: &str) -> String {
-        match unit {
-            EUR => text!(self.language, "report-currency", code = &self.report.currency.code),
-            HOURS => text!(self.language, "report-hours"),
-            code => unit_symbol(code).to_owned(),
-        }
+        symbol(unit, self.language, &self.report.currency)
     }
 
     pub(super) fn quantity(self, number: Option<f64>, unit: &str) -> String {
@@ -106,10 +97,7 @@ impl Words<'_> {
 
     /// `None`: nothing is converted.
     pub fn conversion(self) -> Option<String> {
-        let currency = &self.report.currency;
-        let id = if currency.has_central_rate { "report-central-rate" } else { "report-chosen-rate" };
-        let rate = self.given(currency.per_eur);
-        (currency.code != EUR).then(|| text!(self.language, id, rate = rate, code = &currency.code))
+        self.report.currency.conversion(self.language)
     }
 
     /// Why a gain has no money, or where it comes from. `None`: the service has counted all of it.
@@ -126,7 +114,7 @@ impl Words<'_> {
             (_, None) => text!(language, "report-without-price"),
             _ if !gain.has_unpriced_part() => return None,
             (Some(price), _) => {
-                let price = format!("{} {}", self.given(price), self.symbol(EUR));
+                let price = format!("{} {}", given(price, language), self.symbol(EUR));
                 text!(language, "report-price-assumed", amount = amount, price = price, unit = unit)
             }
             (None, _) => text!(language, "report-left-out", amount = amount),
@@ -142,4 +130,28 @@ impl Words<'_> {
             Absence::NotRunning => text!(self.language, "report-absence-not-running"),
         }
     }
+}
+
+impl Currency {
+    /// How euros become this currency. `None`: nothing is converted.
+    pub(crate) fn conversion(&self, language: Language) -> Option<String> {
+        let id = if self.has_central_rate { "report-central-rate" } else { "report-chosen-rate" };
+        let rate = given(self.per_eur, language);
+        (self.code != EUR).then(|| text!(language, id, rate = rate, code = &self.code))
+    }
+}
+
+/// Of a unit's code. Euros have the sign of `currency`.
+pub(crate) fn symbol(unit: &str, language: Language, currency: &Currency) -> String {
+    match unit {
+        EUR => text!(language, "report-currency", code = &currency.code),
+        HOURS => text!(language, "report-hours"),
+        code => unit_symbol(code).to_owned(),
+    }
+}
+
+/// A rate or a price with all its decimals, and at least two.
+fn given(number: f64, language: Language) -> String {
+    let decimals = number.to_string().split_once('.').map_or(0, |(_, fraction)| fraction.len());
+    language.number(number, decimals.max(2))
 }

@@ -1,0 +1,81 @@
+//! Which baselines were in force in a month, where and when. Pure.
+
+use std::collections::BTreeSet;
+
+use jiff::civil::Date;
+use kvarter_api::v1::GainBaseline;
+use kvarter_languages::text;
+
+use super::gains::{Account, District, Service};
+use super::words::Words;
+
+/// More districts with the same baseline are only counted.
+const DISTRICTS_NAMED_MAX: usize = 6;
+
+pub struct Baseline {
+    /// A noun phrase with its settings.
+    pub sentence: String,
+    pub districts: BTreeSet<String>,
+    /// The first and the last day on which any of these districts had it.
+    pub first: Date,
+    pub last: Date,
+}
+
+impl Words<'_> {
+    /// Those of the days with a gain in `account`, or else of all days with data, in the order of their first days.
+    pub fn baselines(self, service: &Service, account: Option<Account>) -> Vec<Baseline> {
+        let mut baselines: Vec<Baseline> = Vec::new();
+        for (index, date) in self.report.month.days().enumerate() {
+            for district in &service.districts {
+                let day = &district.days[index];
+                if !account.map_or(day.has_data, |account| account.gain(day).is_some()) {
+                    continue;
+                }
+                for sentence in self.baselines_on(service, district, index) {
+                    let districts = BTreeSet::from([district.name.clone()]);
+                    if let Some(known) = baselines.iter_mut().find(|known| known.sentence == sentence) {
+                        known.districts.extend(districts);
+                        known.last = date;
+                    } else {
+                        baselines.push(Baseline { sentence, districts, first: date, last: date });
+                    }
+                }
+            }
+        }
+        baselines
+    }
+
+    /// That of the kind, unless the service has named any on that day.
+    pub(super) fn baselines_on(self, service: &Service, district: &District, day: usize) -> Vec<String> {
+        let is_in_force = |baseline: &&GainBaseline| baseline.periods.iter().any(|period| *period as usize == day);
+        let named = district.baselines.iter().filter(is_in_force);
+        let named = named.filter_map(|baseline| self.language.translated(&baseline.sentences));
+        let named: Vec<String> = named.map(str::to_owned).collect();
+        if named.is_empty() { vec![self.baseline(service).to_owned()] } else { named }
+    }
+
+    /// One sentence, or one for each baseline with its districts and days.
+    pub fn comparisons(self, service: &Service, account: Account) -> Vec<String> {
+        let language = self.language;
+        let baselines = self.baselines(service, Some(account));
+        if let [only] = baselines.as_slice() {
+            return vec![text!(language, "report-compared-with", baseline = &only.sentence)];
+        }
+        let sentence = |baseline: &Baseline| {
+            let names: Vec<&str> = baseline.districts.iter().map(String::as_str).collect();
+            let districts = if names.len() > DISTRICTS_NAMED_MAX {
+                text!(language, "report-district-count", count = names.len())
+            } else {
+                names.join(", ")
+            };
+            let last = language.date(baseline.last);
+            let days = if baseline.first == baseline.last {
+                last
+            } else {
+                text!(language, "report-from-to", first = language.date(baseline.first), last = last)
+            };
+            text!(language, "report-compared-in", districts = districts, days = days, baseline = &baseline.sentence)
+        };
+        baselines.iter().map(sentence).collect()
+    }
+}

@@ -1,0 +1,138 @@
+//! The result of a trial for a town council: as one A4 page, and as an article of the monthly report. Pure.
+//!
+//! `finding` has the sentences, and `plot` the pictures. A trial that has not finished shows no gain anywhere.
+
+mod finding;
+mod plot;
+pub mod test_harness;
+#[cfg(test)]
+mod tests;
+
+use kvarter_api::v1::{Kind, Trial, TrialPlan, TrialState};
+use kvarter_languages::{Language, text};
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+
+use crate::report::{Currency, NOT_COUNTED, STYLE, symbol};
+pub use finding::Finding;
+
+/// `trial` has its blocks, and `kind` is that of its service.
+pub fn html(trial: &Trial, kind: &Kind, language: Language, currency: &Currency, town: Option<&str>) -> String {
+    let no_plan = TrialPlan::default();
+    let finding = Finding { trial, plan: trial.plan.as_ref().unwrap_or(&no_plan), kind, language, currency };
+    let page = html! {
+        (DOCTYPE)
+        html lang=(language.code()) {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { (finding.title()) }
+                style { (PreEscaped(STYLE)) }
+            }
+            body.measured.council {
+                header {
+                    p { @if let Some(town) = town { (town) " · " } (text!(language, "trial-kicker")) }
+                    h1 { (finding.title()) }
+                }
+                main {
+                    (outcome(finding))
+                    @if let Some(certainty) = finding.certainty() {
+                        h2 { (text!(language, "trial-how-sure")) }
+                        p { (certainty) }
+                        (plot::interval(finding))
+                    }
+                    h2 { (text!(language, "trial-how-measured")) }
+                    p { (finding.method()) }
+                    (plot::blocks(finding))
+                    @if finding.result().is_some() {
+                        h2 { (text!(language, "trial-what-else")) }
+                        (side_effects(finding))
+                        p { (finding.remarks().join(" ")) }
+                    }
+                    p.method {
+                        (text!(language, "trial-source", name = &trial.name))
+                        @if let Some(conversion) = currency.conversion(language) { " " (conversion) }
+                    }
+                }
+            }
+        }
+    };
+    page.into_string()
+}
+
+pub(crate) fn article(finding: Finding<'_>) -> Markup {
+    let mark = if finding.result().is_some() { "trial-measured" } else { "trial-without-result" };
+    html! {
+        article {
+            h3 { (finding.title()) " " small { (text!(finding.language, mark)) } }
+            (outcome(finding))
+            (plot::interval(finding))
+            (plot::blocks(finding))
+            @if finding.result().is_some() { (side_effects(finding)) }
+            p.method { (finding.method()) " " (finding.remarks().join(" ")) }
+        }
+    }
+}
+
+/// The planned end, or that of the last block of a stopped trial that has its blocks.
+pub(crate) fn end_of(trial: &Trial) -> Option<jiff::Timestamp> {
+    let end = match trial.blocks.last() {
+        Some(last) if trial.state() == TrialState::Stopped => last.end_time,
+        _ => trial.end_time,
+    };
+    end.map(kvarter_kit::time::from_message)
+}
+
+/// The verdict, and a tile for each gain.
+fn outcome(finding: Finding<'_>) -> Markup {
+    let language = finding.language;
+    html! {
+        p.verdict { strong { (finding.verdict()) } " " (finding.statement()) }
+        @if !finding.gains().is_empty() {
+            dl.totals {
+                @for gain in finding.gains() {
+                    @let range = finding.range(gain);
+                    div {
+                        dt { (finding.gain_title(gain.measure())) }
+                        dd {
+                            strong class=[(gain.per_day < 0.0).then_some("negative")] { (finding.gain(gain)) } " "
+                            small { (text!(language, "trial-interval", range = range)) }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn side_effects(finding: Finding<'_>) -> Markup {
+    let Finding { kind, language, currency, .. } = finding;
+    let effects = finding.result().map(|result| result.side_effects.as_slice()).unwrap_or_default();
+    let mut rows = Vec::new();
+    for effect in effects {
+        let attribute = kind.attributes.iter().find(|attribute| attribute.name == effect.attribute);
+        let title = attribute.and_then(|attribute| language.translated(&attribute.title));
+        let unit = attribute.map_or("", |attribute| attribute.unit.as_str());
+        let rate = if unit == finding::EUR { currency.per_eur } else { 1.0 };
+        let shown = |mean: Option<f64>| match mean.map(|mean| mean * rate) {
+            Some(mean) => format!("{} {}", finding.number(mean, mean), symbol(unit, language, currency)),
+            None => NOT_COUNTED.to_owned(),
+        };
+        rows.push((title.unwrap_or(&effect.attribute), shown(effect.with_baseline), shown(effect.with_service)));
+    }
+    html! {
+        @if !rows.is_empty() {
+            table {
+                thead {
+                    tr {
+                        th scope="col" { (text!(language, "trial-side-effect")) }
+                        th scope="col" { (text!(language, "trial-previous-control")) }
+                        th scope="col" { (text!(language, "trial-service")) }
+                    }
+                }
+                tbody {
+                    @for (title, before, with) in &rows { tr { th scope="row" { (title) } td { (before) } td { (with) } } }
+                }
+            }
+        }
+    }
+}

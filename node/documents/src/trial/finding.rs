@@ -1,0 +1,211 @@
+//! What a trial has shown, as plain sentences in a language and a currency. Pure.
+
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use kvarter_api::v1::{
+    Kind, Trial, TrialCovariate, TrialGain, TrialMark, TrialMeasure, TrialPlan, TrialResult, TrialState, TrialVerdict,
+};
+use kvarter_conventions::district_of_short;
+use kvarter_kit::time;
+use kvarter_languages::{Language, text};
+
+use crate::report::{Currency, symbol};
+
+pub(super) const EUR: &str = "EUR";
+
+#[derive(Clone, Copy)]
+pub struct Finding<'a> {
+    pub trial: &'a Trial,
+    pub plan: &'a TrialPlan,
+    pub(crate) kind: &'a Kind,
+    pub(crate) language: Language,
+    pub(crate) currency: &'a Currency,
+}
+
+impl<'a> Finding<'a> {
+    /// Only a finished trial has one.
+    pub fn result(self) -> Option<&'a TrialResult> {
+        if self.trial.state() == TrialState::Finished { self.trial.result.as_ref() } else { None }
+    }
+
+    pub fn gains(self) -> &'a [TrialGain] {
+        self.result().map(|result| result.gains.as_slice()).unwrap_or_default()
+    }
+
+    pub(super) fn main_gain(self) -> Option<&'a TrialGain> {
+        self.gains().iter().find(|gain| gain.measure() == self.plan.main_measure())
+    }
+
+    pub(super) fn title(self) -> String {
+        let service = self.language.translated(&self.kind.title).unwrap_or(&self.plan.kind);
+        text!(self.language, "trial-title", service = service, district = district_of_short(&self.plan.service))
+    }
+
+    pub fn baseline(self) -> &'a str {
+        let named = self.language.translated(&self.plan.baseline_sentences);
+        named.or(self.language.translated(&self.kind.baseline)).unwrap_or_default()
+    }
+
+    pub fn verdict(self) -> String {
+        let id = match self.result().map(TrialResult::verdict) {
+            Some(TrialVerdict::Gain) => "trial-verdict-gain",
+            Some(TrialVerdict::Loss) => "trial-verdict-loss",
+            Some(TrialVerdict::NoDifference) => "trial-verdict-no-difference",
+            Some(TrialVerdict::TooFewPairs) => "trial-verdict-too-few-pairs",
+            None if self.trial.state() == TrialState::Stopped => "trial-verdict-stopped",
+            None | Some(TrialVerdict::Unspecified) => "trial-verdict-none",
+        };
+        text!(self.language, id)
+    }
+
+    /// What was saved against what, or else how far the trial has come.
+    pub fn statement(self) -> String {
+        let language = self.language;
+        let baseline = self.baseline();
+        let Some((result, gain)) = self.result().zip(self.main_gain()) else {
+            let total = 2 * self.plan.pairs;
+            return text!(
+                language,
+                "trial-progress",
+                baseline = baseline,
+                done = self.trial.block_count,
+                total = total
+            );
+        };
+        let id = match result.verdict() {
+            TrialVerdict::Gain => "trial-saved",
+            TrialVerdict::Loss => "trial-lost",
+            _ => return text!(language, "trial-undecided", baseline = baseline, range = self.range(gain)),
+        };
+        let amount = gain.per_day.abs();
+        let mut statement = text!(language, id, baseline = baseline, amount = self.amount(gain.measure(), amount));
+        // With negative prices, the previous control may have cost nothing.
+        if gain.baseline_per_day > 0.0 {
+            let percent = language.number(100.0 * amount / gain.baseline_per_day, 1);
+            statement = format!("{statement} {}", text!(language, "trial-share", percent = percent));
+        }
+        let days = 2 * self.plan.pairs * (self.plan.settling_days + self.plan.measured_days);
+        let whole = self.amount(gain.measure(), amount * f64::from(days));
+        format!("{statement} {}", text!(language, "trial-whole", days = days, amount = whole))
+    }
+
+    /// What the interval means. `None`: there is none.
+    pub(super) fn certainty(self) -> Option<String> {
+        let gain = self.main_gain()?;
+        let id = if gain.low_per_day > 0.0 || gain.high_per_day < 0.0 { "trial-sure" } else { "trial-unsure" };
+        let range = text!(self.language, "trial-certainty", range = self.range(gain));
+        Some(format!("{range} {}", text!(self.language, id)))
+    }
+
+    pub(super) fn method(self) -> String {
+        let Self { trial, plan, language, .. } = self;
+        let mut sentences = Vec::new();
+        if let Some((begin, end)) = trial.begin_time.map(time::from_message).zip(super::end_of(trial)) {
+            sentences.push(text!(language, "trial-span", first = self.date(begin), last = self.date(end)));
+        }
+        let days = plan.settling_days + plan.measured_days;
+        sentences.push(text!(language, "trial-method", days = days, meters = plan.meters.len()));
+        if plan.settling_days > 0 {
+            sentences.push(text!(language, "trial-settling", days = plan.settling_days));
+        }
+        if let Some(result) = self.result() {
+            sentences.push(text!(language, "trial-pairs", used = result.pairs_used, total = plan.pairs));
+            let covariates = result.adjusted_for().filter_map(covariate_id);
+            let covariates: Vec<String> = covariates.map(|id| text!(language, id)).collect();
+            if !covariates.is_empty() {
+                sentences.push(text!(language, "trial-adjusted", covariates = covariates.join(", ")));
+            }
+        }
+        sentences.join(" ")
+    }
+
+    /// The marked blocks of a finished trial, and the service's own estimate.
+    pub(super) fn remarks(self) -> Vec<String> {
+        let language = self.language;
+        let Some(result) = self.result() else { return Vec::new() };
+        let marked = result.marks.iter().filter_map(|marked| Some((mark_id(marked.mark())?, marked.count)));
+        let mut remarks: Vec<String> = marked.map(|(id, count)| text!(language, id, count = count)).collect();
+        if remarks.is_empty() {
+            remarks.push(text!(language, "trial-no-marks"));
+        }
+        if let Some(estimate) = result.estimate_per_day {
+            let amount = self.amount(self.plan.main_measure(), estimate);
+            remarks.push(text!(language, "trial-own-estimate", amount = amount));
+        }
+        remarks
+    }
+
+    pub(super) fn gain_title(self, measure: TrialMeasure) -> String {
+        match measure {
+            TrialMeasure::Energy => text!(self.language, "trial-energy"),
+            TrialMeasure::Money => text!(self.language, "trial-money"),
+            TrialMeasure::Co2 => text!(self.language, "trial-co2"),
+            TrialMeasure::Unspecified => text!(self.language, "report-gain"),
+        }
+    }
+
+    pub(super) fn gain(self, gain: &TrialGain) -> String {
+        self.amount(gain.measure(), gain.per_day)
+    }
+
+    /// `10.1 to 14.5 kWh`
+    pub(super) fn range(self, gain: &TrialGain) -> String {
+        let [low, high] = [gain.low_per_day, gain.high_per_day].map(|end| self.converted(gain.measure(), end));
+        let size = low.abs().max(high.abs());
+        let unit = self.unit(gain.measure());
+        text!(self.language, "trial-range", low = self.number(low, size), high = self.number(high, size), unit = unit)
+    }
+
+    /// Money is converted from euros.
+    pub fn converted(self, measure: TrialMeasure, amount: f64) -> f64 {
+        if measure == TrialMeasure::Money { amount * self.currency.per_eur } else { amount }
+    }
+
+    fn amount(self, measure: TrialMeasure, amount: f64) -> String {
+        let amount = self.converted(measure, amount);
+        format!("{} {}", self.number(amount, amount), self.unit(measure))
+    }
+
+    /// With the decimals that give three digits of `size`, and at most three.
+    pub(super) fn number(self, number: f64, size: f64) -> String {
+        let decimals = [100.0, 10.0, 1.0].into_iter().filter(|bound| size.abs() < *bound).count();
+        self.language.number(number, if size == 0.0 { 0 } else { decimals })
+    }
+
+    pub(super) fn unit(self, measure: TrialMeasure) -> String {
+        let code = match measure {
+            TrialMeasure::Energy => "KWH",
+            TrialMeasure::Money => EUR,
+            TrialMeasure::Co2 => "KGM",
+            TrialMeasure::Unspecified => "",
+        };
+        symbol(code, self.language, self.currency)
+    }
+
+    pub(super) fn date(self, time: Timestamp) -> String {
+        let zone = time::parse_zone(&self.trial.time_zone).unwrap_or(TimeZone::UTC);
+        self.language.date(zone.to_datetime(time).date())
+    }
+}
+
+fn covariate_id(covariate: TrialCovariate) -> Option<&'static str> {
+    match covariate {
+        TrialCovariate::Temperature => Some("trial-covariate-temperature"),
+        TrialCovariate::NightLength => Some("trial-covariate-night-length"),
+        TrialCovariate::WorkingDays => Some("trial-covariate-working-days"),
+        TrialCovariate::Price => Some("trial-covariate-price"),
+        TrialCovariate::Unspecified => None,
+    }
+}
+
+fn mark_id(mark: TrialMark) -> Option<&'static str> {
+    match mark {
+        TrialMark::Operator => Some("trial-mark-operator"),
+        TrialMark::Incident => Some("trial-mark-incident"),
+        TrialMark::Released => Some("trial-mark-released"),
+        TrialMark::NoData => Some("trial-mark-no-data"),
+        TrialMark::NotAutomatic => Some("trial-mark-not-automatic"),
+        TrialMark::BaselineChanged => Some("trial-mark-baseline-changed"),
+        TrialMark::Unspecified => None,
+    }
+}

@@ -1,0 +1,112 @@
+//! The interval and the blocks of a trial as inline SVG. The report's `page.css` has their colours. Pure.
+
+use kvarter_api::v1::{TrialBlock, TrialControl, TrialMeasure};
+use kvarter_kit::time;
+use kvarter_languages::text;
+use maud::{Markup, html};
+
+use super::Finding;
+use crate::report::Scale;
+
+/// Sizes and margins, in pixels of a page that is as wide as A4.
+const WIDTH: f64 = 680.0;
+const MARGIN: f64 = 58.0;
+const INTERVAL_HEIGHT: f64 = 44.0;
+const INTERVAL_Y: f64 = 14.0;
+const BLOCKS_HEIGHT: f64 = 120.0;
+const BLOCKS_TOP: f64 = 14.0;
+/// Below each plot, for the labels of its axis.
+const AXIS_HEIGHT: f64 = 16.0;
+
+/// The share of a block's width that its bar fills.
+const BAR_SHARE: f64 = 0.8;
+
+/// The gain of the main measure with its interval, on an axis that includes 0. Empty without a result.
+pub(super) fn interval(finding: Finding<'_>) -> Markup {
+    let Some(gain) = finding.main_gain() else { return html! {} };
+    let language = finding.language;
+    let values = [gain.low_per_day, gain.per_day, gain.high_per_day].map(|it| finding.converted(gain.measure(), it));
+    let (scale, step) = Scale::of(values.into_iter()).rounded();
+    let x = |value: f64| tenths(MARGIN + scale.share(value) * (WIDTH - 2.0 * MARGIN));
+    let [low, middle, high] = values.map(x);
+    let bottom = INTERVAL_HEIGHT - AXIS_HEIGHT;
+    let caption = text!(language, "trial-plot-interval", unit = finding.unit(gain.measure()));
+    let label = format!("{caption}: {}", finding.range(gain));
+    html! {
+        figure {
+            figcaption { (caption) }
+            svg viewBox=(format!("0 0 {WIDTH} {INTERVAL_HEIGHT}")) role="img" aria-label=(label) {
+                @for (tick, number) in scale.ticks(step, language) {
+                    path class="grid" d=(format!("M{} 0V{bottom}", x(tick))) {}
+                    text x=(x(tick)) y=(INTERVAL_HEIGHT - 3.0) { (number) }
+                }
+                path class="zero" d=(format!("M{} 0V{bottom}", x(0.0))) {}
+                path class="range" d=(format!("M{low} {INTERVAL_Y}H{high}")) {}
+                circle class="gain" cx=(middle) cy=(INTERVAL_Y) r="7" {}
+            }
+        }
+    }
+}
+
+/// A bar for each block that has ended, on an axis with room for all.
+pub(super) fn blocks(finding: Finding<'_>) -> Markup {
+    let Finding { trial, plan, language, .. } = finding;
+    let Some(begin) = trial.blocks.first().and_then(|block| block.begin_time) else { return html! {} };
+    let measure = plan.main_measure();
+    let per_day = |block: &TrialBlock| {
+        let counted = if measure == TrialMeasure::Money { block.money_eur } else { block.energy_kwh };
+        Some(finding.converted(measure, counted?) / f64::from(plan.measured_days.max(1)))
+    };
+    let values: Vec<Option<f64>> = trial.blocks.iter().map(per_day).collect();
+    let (scale, step) = Scale::of(values.iter().flatten().copied()).rounded();
+    let bottom = BLOCKS_HEIGHT - AXIS_HEIGHT;
+    let y = |value: f64| tenths(bottom - scale.share(value) * (bottom - BLOCKS_TOP));
+    let width = (WIDTH - MARGIN) / f64::from(2 * plan.pairs).max(values.len() as f64);
+    let bar = |index: usize, block: &TrialBlock| {
+        let left = MARGIN + index as f64 * width;
+        let Some(value) = values[index] else {
+            let height = bottom - BLOCKS_TOP;
+            return html! { rect class="gap" x=(tenths(left)) y=(BLOCKS_TOP) width=(tenths(width)) height=(height) {} };
+        };
+        let control = if block.control() == TrialControl::Service { "gain" } else { "previous" };
+        let class = if block.left_out { format!("{control} left-out") } else { control.to_owned() };
+        let x = tenths(left + width * (1.0 - BAR_SHARE) / 2.0);
+        let top = y(value.max(0.0));
+        let height = tenths((y(value) - y(0.0)).abs());
+        html! {
+            rect class=(class) x=(x) y=(top) width=(tenths(width * BAR_SHARE)) height=(height) {}
+            @if !block.marks.is_empty() { text x=(tenths(left + width / 2.0)) y=(top - 1.0) { "*" } }
+        }
+    };
+    let caption = text!(language, "trial-plot-blocks", unit = finding.unit(measure));
+    let first_day = finding.date(time::from_message(begin));
+    let last_day = trial.end_time.map(|end| finding.date(time::from_message(end))).unwrap_or_default();
+    html! {
+        figure {
+            figcaption {
+                (caption) " "
+                small {
+                    span class="key previous" {} (text!(language, "trial-previous-control")) " "
+                    span class="key" {} (text!(language, "trial-service"))
+                }
+            }
+            svg viewBox=(format!("0 0 {WIDTH} {BLOCKS_HEIGHT}")) role="img" aria-label=(caption) {
+                @for (tick, number) in scale.ticks(step, language) {
+                    path class="grid" d=(format!("M{MARGIN} {}H{WIDTH}", y(tick))) {}
+                    text class="tick" x=(MARGIN - 6.0) y=(y(tick)) { (number) }
+                }
+                @for (index, block) in trial.blocks.iter().enumerate() { (bar(index, block)) }
+                text class="first" x=(MARGIN) y=(BLOCKS_HEIGHT - 3.0) { (first_day) }
+                text class="last" x=(WIDTH) y=(BLOCKS_HEIGHT - 3.0) { (last_day) }
+            }
+            @if trial.blocks.iter().any(|block| !block.marks.is_empty()) {
+                small { (text!(language, "trial-plot-marks")) }
+            }
+        }
+    }
+}
+
+/// Of a pixel, which keeps the page short.
+fn tenths(pixels: f64) -> f64 {
+    (pixels * 10.0).round() / 10.0
+}

@@ -1,0 +1,77 @@
+//! The council's page of given trials.
+
+use kvarter_api::v1::{Attribute, Kind, Trial, TrialState, TrialVerdict};
+use kvarter_languages::test_harness::{language, untranslated};
+
+use super::test_harness::finished;
+use crate::report::Currency;
+use crate::report::tests::visible_text;
+
+fn page(trial: &Trial, tag: &str) -> String {
+    let title = [("en".to_owned(), "Ø".to_owned())].into();
+    let level = Attribute { name: "level".to_owned(), unit: "P1".to_owned(), title, ..Attribute::default() };
+    let kind = Kind { attributes: vec![level], ..Kind::default() };
+    let currency = Currency::new("DKK", Some(7.5)).unwrap();
+    visible_text(&super::html(trial, &kind, language(tag), &currency, None))
+}
+
+fn assert_has(page: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(page.contains(part), "{part}: {page}");
+    }
+}
+
+#[test]
+fn the_page_says_what_was_saved_against_what_how_sure_that_is_and_what_else_changed() {
+    let english = [
+        "Compared with a timer, the service saved 25.0 kWh a day.",
+        "25.0 %",
+        "8 days that makes 200 kWh",
+        "20.0 to 30.0 kWh",
+        "37.5 DKK",
+        "30.0 to 45.0 DKK",
+        "1 December 2026 to 9 December 2026",
+        "the length of the night",
+        "80.0 %",
+        "61.0 %",
+        "In 1 block, an operator",
+        "own estimate for its blocks was 26.0 kWh",
+    ];
+    assert_has(&page(&finished(), "en"), &english);
+    assert_has(&page(&finished(), "da"), &["Sammenlignet med et ur sparede tjenesten 25,0 kWh", "30,0 til 45,0 kr."]);
+}
+
+#[test]
+fn an_interval_that_includes_zero_claims_no_saving() {
+    let mut trial = finished();
+    let result = trial.result.as_mut().unwrap();
+    result.verdict = TrialVerdict::NoDifference.into();
+    result.gains[0].low_per_day = -10.0;
+    let text = page(&trial, "en");
+    assert_has(&text, &["No difference was shown.", "−10.0 to 30.0 kWh", "includes zero"]);
+    assert!(!text.contains("the service saved"), "{text}");
+}
+
+#[test]
+fn a_trial_that_has_not_finished_shows_its_progress_and_no_gain() {
+    for state in [TrialState::Running, TrialState::Stopped] {
+        let mut trial = Trial { state: state.into(), block_count: 3, ..finished() };
+        trial.blocks.truncate(3);
+        let text = page(&trial, "en");
+        assert_has(&text, &["no result", "3 of 8 blocks"]);
+        assert!(!text.contains("25.0") && !text.contains("95 %"), "{text}");
+    }
+}
+
+#[test]
+fn the_page_has_no_word_from_outside_the_catalogues() {
+    let mut trial = Trial { name: "ø".to_owned(), ..finished() };
+    let plan = trial.plan.as_mut().unwrap();
+    plan.service = "ø/ø".to_owned();
+    plan.kind = "ø".to_owned();
+    plan.baseline_sentences.clear();
+    let text = page(&trial, "en-XA");
+    let mut words = untranslated(&text);
+    words.retain(|word| !["DKK", "kWh"].contains(word));
+    assert!(words.is_empty(), "{words:?}");
+}

@@ -1,0 +1,78 @@
+trial-title = { $service } i { $district }
+trial-kicker = Det har et forsøg målt
+trial-measured = målt
+trial-without-result = intet resultat
+trial-verdict-gain = Forsøget viste en besparelse.
+trial-verdict-loss = Forsøget viste et tab.
+trial-verdict-no-difference = Der blev ikke påvist nogen forskel.
+trial-verdict-too-few-pairs = For få blokke kunne måles til at sige noget.
+trial-verdict-stopped = Forsøget blev standset før tid og har intet resultat.
+trial-verdict-none = Forsøget har endnu intet resultat.
+trial-progress = Tjenesten sammenlignes med { $baseline }. { $done } af { $total } blokke er afsluttet.
+trial-saved = Sammenlignet med { $baseline } sparede tjenesten { $amount } om dagen.
+trial-lost = Sammenlignet med { $baseline } brugte tjenesten { $amount } mere om dagen.
+trial-undecided = Sammenlignet med { $baseline } kan besparelsen være alt fra { $range } om dagen.
+trial-share = Det er { $percent } % af, hvad den hidtidige styring brugte.
+trial-whole = På { $days } dage bliver det til { $amount } i alt.
+trial-energy = Sparet el pr. dag
+trial-money = Sparede penge pr. dag
+trial-co2 = Sparet CO₂ pr. dag
+trial-range = { $low } til { $high } { $unit }
+trial-interval = 95 %-interval: { $range }
+trial-how-sure = Hvor sikkert er det?
+trial-certainty = Forbruget svinger fra dag til dag, så den sande besparelse kendes kun som et interval: { $range } om dagen. Sådan et interval rummer sandheden i 95 af 100 forsøg.
+trial-sure = Dette omfatter ikke nul, så forskellen skyldes næppe tilfældigheder.
+trial-unsure = Dette omfatter nul, så forskellen kan skyldes tilfældigheder. Det beviser ikke, at tjenesten intet sparer.
+trial-how-measured = Hvordan blev det målt?
+trial-span = Forsøget dækker { $first } til { $last }.
+trial-method = Tjenesten og den hidtidige styring skiftes i blokke på { $days ->
+    [one] { $days } døgn
+   *[other] { $days } døgn
+} i en rækkefølge, der er bestemt ved lodtrækning. { $meters ->
+    [one] { $meters } måler
+   *[other] { $meters } målere
+} tæller elforbruget. Planen lå fast før starten.
+trial-settling = { $days ->
+    [one] Det første døgn i hver blok måles ikke, så skiftet kan falde til ro.
+   *[other] De første { $days } døgn i hver blok måles ikke, så skiftet kan falde til ro.
+}
+trial-pairs = Resultatet bygger på { $used } af { $total } par af blokke.
+trial-adjusted = Det er korrigeret for { $covariates }.
+trial-covariate-temperature = udetemperaturen
+trial-covariate-night-length = nattens længde
+trial-covariate-working-days = andelen af hverdage
+trial-covariate-price = elprisen
+trial-what-else = Hvad ændrede sig ellers?
+trial-side-effect = I gennemsnit
+trial-previous-control = Hidtidig styring
+trial-service = Tjeneste
+trial-no-marks = Ingen indstilling, hændelse eller fejl forstyrrede en blok.
+trial-mark-operator = { $count ->
+    [one] I { $count } blok gik en operatørs indstilling forud; sådanne blokke indgår i resultatet.
+   *[other] I { $count } blokke gik en operatørs indstilling forud; sådanne blokke indgår i resultatet.
+}
+trial-mark-incident = { $count ->
+    [one] I { $count } blok gik en hændelse forud; sådanne blokke indgår i resultatet.
+   *[other] I { $count } blokke gik en hændelse forud; sådanne blokke indgår i resultatet.
+}
+trial-mark-released = { $count ->
+    [one] I { $count } blok var enheder overladt til deres egen styring; sådanne blokke indgår i resultatet.
+   *[other] I { $count } blokke var enheder overladt til deres egen styring; sådanne blokke indgår i resultatet.
+}
+trial-mark-no-data = { $count ->
+    [one] I { $count } blok havde målerne ingen data; sådanne par er udeladt.
+   *[other] I { $count } blokke havde målerne ingen data; sådanne par er udeladt.
+}
+trial-mark-not-automatic = { $count ->
+    [one] I { $count } blok var tjenesten ikke automatisk; sådanne par er udeladt.
+   *[other] I { $count } blokke var tjenesten ikke automatisk; sådanne par er udeladt.
+}
+trial-mark-baseline-changed = { $count ->
+    [one] I { $count } blok havde den hidtidige styring andre indstillinger; sådanne par er udeladt.
+   *[other] I { $count } blokke havde den hidtidige styring andre indstillinger; sådanne par er udeladt.
+}
+trial-own-estimate = Tjenestens eget skøn for dens blokke var { $amount } om dagen.
+trial-plot-interval = Besparelse pr. dag med 95 %-interval ({ $unit })
+trial-plot-blocks = Forbrug pr. dag i hver blok ({ $unit })
+trial-plot-marks = * Forstyrret. Bleg: udeladt. Grå baggrund: ingen data.
+trial-source = Lavet med Kvarter ud fra posten { $name }, som rummer planen og alle blokke.

@@ -1,0 +1,82 @@
+### The council's page of `kvarter trial report`, and the trials in the monthly report.
+
+trial-title = { $service } in { $district }
+trial-kicker = What a trial has measured
+trial-measured = measured
+trial-without-result = no result
+trial-verdict-gain = The trial showed a saving.
+trial-verdict-loss = The trial showed a loss.
+trial-verdict-no-difference = No difference was shown.
+trial-verdict-too-few-pairs = Too few blocks could be measured to say anything.
+trial-verdict-stopped = The trial was stopped early, and has no result.
+trial-verdict-none = The trial has no result yet.
+# $baseline is such as “a timer that dims to 50 % from 22:00 to 06:00”.
+trial-progress = The service is compared with { $baseline }. { $done } of { $total } blocks have ended.
+trial-saved = Compared with { $baseline }, the service saved { $amount } a day.
+trial-lost = Compared with { $baseline }, the service needed { $amount } more a day.
+trial-undecided = Compared with { $baseline }, the saving may be anything from { $range } a day.
+trial-share = That is { $percent } % of what the previous control needed.
+trial-whole = Over { $days } days that makes { $amount }.
+trial-energy = Electricity saved a day
+trial-money = Money saved a day
+trial-co2 = CO₂ saved a day
+trial-range = { $low } to { $high } { $unit }
+# $range is trial-range.
+trial-interval = 95 % interval: { $range }
+trial-how-sure = How sure is that?
+trial-certainty = Use varies from day to day, so the true saving is only known to lie in a range: { $range } a day. Such a range contains the truth in 95 of 100 trials.
+trial-sure = This one does not include zero, so chance is an unlikely explanation.
+trial-unsure = This one includes zero, so the difference may be chance. That does not prove that the service saves nothing.
+trial-how-measured = How was it measured?
+trial-span = The trial covers { $first } to { $last }.
+trial-method = The service and the previous control take turns in blocks of { $days ->
+    [one] { $days } day
+   *[other] { $days } days
+}, in an order drawn by lot. { $meters ->
+    [one] { $meters } meter counts
+   *[other] { $meters } meters count
+} the electricity. The plan was fixed before the start.
+trial-settling = { $days ->
+    [one] The first day of each block is not measured, so that the change can settle.
+   *[other] The first { $days } days of each block are not measured, so that the change can settle.
+}
+trial-pairs = The result rests on { $used } of { $total } pairs of blocks.
+trial-adjusted = It is adjusted for { $covariates }.
+trial-covariate-temperature = the outdoor temperature
+trial-covariate-night-length = the length of the night
+trial-covariate-working-days = the share of working days
+trial-covariate-price = the price of electricity
+trial-what-else = What else changed?
+trial-side-effect = On average
+trial-previous-control = Previous control
+trial-service = Service
+trial-no-marks = No setting, incident or fault disturbed a block.
+trial-mark-operator = { $count ->
+    [one] In { $count } block, an operator's setting went first; such blocks stay in the result.
+   *[other] In { $count } blocks, an operator's setting went first; such blocks stay in the result.
+}
+trial-mark-incident = { $count ->
+    [one] In { $count } block, an incident went first; such blocks stay in the result.
+   *[other] In { $count } blocks, an incident went first; such blocks stay in the result.
+}
+trial-mark-released = { $count ->
+    [one] In { $count } block, devices were left to their own control; such blocks stay in the result.
+   *[other] In { $count } blocks, devices were left to their own control; such blocks stay in the result.
+}
+trial-mark-no-data = { $count ->
+    [one] In { $count } block, the meters had no data; such pairs are left out.
+   *[other] In { $count } blocks, the meters had no data; such pairs are left out.
+}
+trial-mark-not-automatic = { $count ->
+    [one] In { $count } block, the service was not automatic; such pairs are left out.
+   *[other] In { $count } blocks, the service was not automatic; such pairs are left out.
+}
+trial-mark-baseline-changed = { $count ->
+    [one] In { $count } block, the previous control had other settings; such pairs are left out.
+   *[other] In { $count } blocks, the previous control had other settings; such pairs are left out.
+}
+trial-own-estimate = The service's own estimate for its blocks was { $amount } a day.
+trial-plot-interval = Saving a day, with its 95 % interval ({ $unit })
+trial-plot-blocks = Use a day in each block ({ $unit })
+trial-plot-marks = * Disturbed. Pale: left out. Grey ground: no data.
+trial-source = Made with Kvarter from the record { $name }, which has the plan and each block.
