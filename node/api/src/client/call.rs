@@ -42,13 +42,15 @@ pub(super) enum Repeat {
     IdempotentWrite,
     /// Like `IdempotentWrite`, but only the first answer says what has changed. So one attempt gets all of the deadline.
     LongWrite,
+    /// Like `LongWrite`, after a `LongSearch`.
+    SearchAndWrite,
     /// It may apply the change twice, or undo a later one. Repeated only if it was certainly not applied.
     Write,
 }
 
 impl Repeat {
     fn is_write(self) -> bool {
-        matches!(self, Self::IdempotentWrite | Self::LongWrite | Self::Write)
+        matches!(self, Self::IdempotentWrite | Self::LongWrite | Self::SearchAndWrite | Self::Write)
     }
 }
 
@@ -58,13 +60,14 @@ impl Client {
     ///
     /// If an attempt of a write was perhaps applied, every result but success is reported as *unknown*.
     pub(super) async fn call<M: Call>(&self, district: Option<&str>, message: M) -> Result<M::Answer, ApiError> {
-        let deadlines = if M::REPEAT == Repeat::LongSearch { LONG_SEARCH_DEADLINES } else { 1 };
+        let has_many_searches = matches!(M::REPEAT, Repeat::LongSearch | Repeat::SearchAndWrite);
+        let deadlines = if has_many_searches { LONG_SEARCH_DEADLINES } else { 1 };
         let give_up = Instant::now() + self.config().deadline * deadlines;
         let mut failures = Failures::default();
         let mut perhaps_applied = None;
         loop {
             let remaining = give_up.saturating_duration_since(Instant::now());
-            let is_long = matches!(M::REPEAT, Repeat::Search | Repeat::LongSearch | Repeat::LongWrite);
+            let is_long = has_many_searches || matches!(M::REPEAT, Repeat::Search | Repeat::LongWrite);
             let patience = if is_long { remaining } else { self.config().attempt_deadline.min(remaining) };
             let mut request = self.request(message.clone());
             request.set_timeout(patience);

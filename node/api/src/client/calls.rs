@@ -60,7 +60,7 @@ calls! {
         remove_schedule(RemoveScheduleRequest) -> v1::RemoveScheduleResponse: Write,
     }
     trial_service_client::TrialServiceClient {
-        start_trial(StartTrialRequest) -> v1::StartTrialResponse: LongWrite,
+        start_trial(StartTrialRequest) -> v1::StartTrialResponse: SearchAndWrite,
         stop_trial(StopTrialRequest) -> v1::Trial: IdempotentWrite,
         get_trial(GetTrialRequest) -> v1::Trial: Read,
         list_trials(ListTrialsRequest) -> v1::ListTrialsResponse: Read,
