@@ -41,6 +41,7 @@ mod table;
 mod timetable;
 mod tour;
 mod town;
+mod trial;
 mod twin;
 mod vote;
 mod whoami;
@@ -105,6 +106,8 @@ pub enum Command {
     Timetable(ClientCommand<timetable::TimetableCommand>),
     /// Show services, check their inputs, and set their mode: off, advise or automatic
     Service(ClientCommand<service::ServiceCommand>),
+    /// Measure what a service saves, by switching between it and the previous control
+    Trial(ClientCommand<trial::TrialCommand>),
     /// List the planned tours of waste trucks, and print a sheet for each driver
     Tour(ClientCommand<tour::TourCommand>),
     /// Publish open data on the portal; list and withdraw data sets
@@ -161,6 +164,7 @@ impl Command {
             Self::Import(command) => command.run(),
             Self::Timetable(command) => command.run(),
             Self::Service(command) => command.run(),
+            Self::Trial(command) => command.run_with(languages),
             Self::Data(command) => command.run(),
             Self::Link(command) => command.run(),
             Self::Vote(arguments) => arguments.run(),

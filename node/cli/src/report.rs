@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, ensure};
 use jiff::civil::Date;
 use kvarter_api::Client;
-use kvarter_documents::report::{self, Currency, Month, Words};
+use kvarter_documents::report::{self, Month, Words};
 use kvarter_import::sheet::Dialect;
 use kvarter_kit::output::Output;
 use kvarter_kit::{ConnectionArguments, time};
@@ -68,10 +68,7 @@ impl ReportArguments {
         let languages = languages.load();
         let town = town::Defaults::read(client).await?;
         let language = town.language(languages, self.language.as_deref())?;
-        let code = self.currency.as_deref().or(town.currency.as_deref()).unwrap_or("EUR");
-        let has_rate_of_town = code != "EUR" && town.currency.as_deref() == Some(code);
-        let rate_of_town = if has_rate_of_town { town.exchange_rate } else { None };
-        let currency = Currency::new(code, self.rate.or(rate_of_town))?;
+        let currency = town.currency(self.currency.as_deref(), self.rate)?;
         let title = self.town.as_deref().or(town.title.as_deref());
         let month = Month::new(self.month, time::now().to_zoned(time::city_zone(client).await?))?;
         let page_path = self.out.clone().unwrap_or_else(|| format!("report-{month}.html").into());
@@ -96,7 +93,7 @@ impl ReportArguments {
 }
 
 /// Reading may take minutes, so a wrong path is refused before it.
-fn check_path(page: &Path) -> anyhow::Result<()> {
+pub(super) fn check_path(page: &Path) -> anyhow::Result<()> {
     ensure!(
         page.extension().is_some_and(|end| end == "html"),
         "--out names the page: write a name such as december.html"
@@ -106,7 +103,7 @@ fn check_path(page: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn write(path: &Path, content: &[u8]) -> anyhow::Result<()> {
+pub(super) fn write(path: &Path, content: &[u8]) -> anyhow::Result<()> {
     std::fs::write(path, content).with_context(|| format!("cannot write {}", path.display()))
 }
 
@@ -122,13 +119,13 @@ fn parse_month(text: &str) -> Result<Date, &'static str> {
     first.ok_or("write the year and the month, e.g. 2026-12")
 }
 
-fn parse_currency(text: &str) -> Result<String, &'static str> {
+pub(super) fn parse_currency(text: &str) -> Result<String, &'static str> {
     let is_code = text.len() == 3 && text.bytes().all(|byte| byte.is_ascii_alphabetic());
     if is_code { Ok(text.to_ascii_uppercase()) } else { Err("write a code of three letters, e.g. DKK") }
 }
 
 /// Reads a rate or a price, with a decimal point or comma.
-fn parse_positive(text: &str) -> Result<f64, &'static str> {
+pub(super) fn parse_positive(text: &str) -> Result<f64, &'static str> {
     let number = text.replace(',', ".").parse().ok().filter(|number: &f64| number.is_finite() && *number > 0.0);
     number.ok_or("write a number above 0, e.g. 2.10 or 2,10")
 }

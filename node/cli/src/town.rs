@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use kvarter_api::{ApiError, Client, DeviceName};
+use kvarter_documents::report::Currency;
 use kvarter_languages::{Language, Languages};
 use kvarter_records::Record;
 use kvarter_records::kinds::{self, district, forecast};
@@ -38,6 +39,14 @@ impl Defaults {
             currency: terms.as_ref().and_then(|terms| given(&terms.text(forecast::CURRENCY).to_ascii_uppercase())),
             exchange_rate: terms.and_then(|terms| terms.get(forecast::EXCHANGE_RATE)).filter(|rate| *rate > 0.0),
         })
+    }
+
+    /// The `chosen` one, or else the town's, or else the euro. `rate` is the value of one euro in it.
+    pub(crate) fn currency(&self, chosen: Option<&str>, rate: Option<f64>) -> anyhow::Result<Currency> {
+        let code = chosen.or(self.currency.as_deref()).unwrap_or("EUR");
+        let has_rate_of_town = code != "EUR" && self.currency.as_deref() == Some(code);
+        let rate_of_town = if has_rate_of_town { self.exchange_rate } else { None };
+        Currency::new(code, rate.or(rate_of_town))
     }
 
     /// The `chosen` one, or else the town's, or else English.

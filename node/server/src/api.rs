@@ -41,6 +41,7 @@ mod service_control;
 mod service_results;
 mod services;
 pub(crate) mod status;
+mod trials;
 mod twins;
 mod warnings;
 
@@ -237,6 +238,7 @@ async fn routes(parts: &Parts, lifetime: &Lifetime) -> Result<Routes, Reflection
         .add_service(limited!(open_data_service_server::OpenDataServiceServer, open_data::OpenData))
         .add_service(limited!(order_service_server::OrderServiceServer, Orders(Records(parts.city.clone()))))
         .add_service(limited!(schedule_service_server::ScheduleServiceServer, schedules::Schedules))
+        .add_service(limited!(trial_service_server::TrialServiceServer, trials::Trials))
         .add_service(limited!(page_service_server::PageServiceServer, pages::Pages { links: parts.links.clone() }))
         .add_service(limited!(map_service_server::MapServiceServer, map::MapWatches))
         .add_service(limited!(feed_service_server::FeedServiceServer, feed::Feeds))

@@ -18,14 +18,14 @@ use kvarter_local::connected;
 use crate::fleet::{Fleet, PATIENCE, kvarter};
 
 /// A client with a token.
-struct Program {
-    client: Client,
+pub(crate) struct Program {
+    pub(crate) client: Client,
     profile: PathBuf,
 }
 
 impl Program {
     /// Adds `client:{name}` with the bindings `grants`, each a role and its options. Returns when all nodes know them.
-    async fn add(fleet: &Fleet, name: &str, grants: &[&str]) -> Self {
+    pub(crate) async fn add(fleet: &Fleet, name: &str, grants: &[&str]) -> Self {
         let profile = fleet.profile().with_file_name(format!("programs/{name}.toml"));
         fleet.command(&["client", "add", name, "--out", profile.to_str().unwrap()]).await;
         for grant in grants {
@@ -50,7 +50,7 @@ pub(crate) async fn run(fleet: &Fleet, command: &str) -> String {
 }
 
 /// Runs a command as the admin, and returns all that it printed before it failed.
-async fn run_failing(fleet: &Fleet, command: &str) -> String {
+pub(crate) async fn run_failing(fleet: &Fleet, command: &str) -> String {
     run_as(&fleet.profile(), command, false).await
 }
 

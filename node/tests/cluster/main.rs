@@ -45,4 +45,5 @@ mod services;
 mod streets;
 mod tours;
 mod trace;
+mod trials;
 mod water;

@@ -21,7 +21,17 @@ from google.rpc import error_details_pb2, status_pb2
 from kvarter.attribute import Typed, attribute_of, encode, twin_values
 from kvarter.bearer import Token
 from kvarter.name import device_in_full, district_in_full
-from kvarter.v1 import feed_pb2, feed_pb2_grpc, kind_pb2, kind_pb2_grpc, twin_pb2, twin_pb2_grpc, value_pb2
+from kvarter.v1 import (
+    feed_pb2,
+    feed_pb2_grpc,
+    kind_pb2,
+    kind_pb2_grpc,
+    trial_pb2,
+    trial_pb2_grpc,
+    twin_pb2,
+    twin_pb2_grpc,
+    value_pb2,
+)
 
 log = logging.getLogger(__name__)
 
@@ -352,6 +362,50 @@ class Client:
             attribute = attributes.get(name, kind_pb2.Attribute(name=name))
             request.set.add(attribute=name, value=encode(attribute, value))
         return await self.call(lambda node: twin_pb2_grpc.TwinServiceStub(node).PatchDesired, request, device=device)
+
+    async def start_trial(
+        self, service: str, meters: Iterable[str], weeks: int, *, dry_run: bool = False
+    ) -> trial_pb2.StartTrialResponse:
+        """Starts a trial of `{district}/{service}` against the town's previous control.
+
+        `meters` are devices of that district, or kinds. With `dry_run`, it only announces what the trial could show.
+        """
+        names = [meters] if isinstance(meters, str) else meters
+        request = trial_pb2.StartTrialRequest(service=service, meters=names, weeks=weeks, validate_only=dry_run)
+        return await self.call(
+            lambda node: trial_pb2_grpc.TrialServiceStub(node).StartTrial,
+            request,
+            device=service,
+            is_repeatable=True,
+            timeout_s=60.0,
+        )
+
+    async def stop_trial(self, name: str) -> trial_pb2.Trial:
+        """Stops a trial early. It then never has a result. `name` is as for `trial`."""
+        request = trial_pb2.StopTrialRequest(name=name)
+        return await self.call(
+            lambda node: trial_pb2_grpc.TrialServiceStub(node).StopTrial, request, device=name, is_repeatable=True
+        )
+
+    async def trial(self, name: str) -> trial_pb2.Trial:
+        """Gets `{district}/trial-{service}-{number}`, or the latest trial of `{district}/{service}`."""
+        request = trial_pb2.GetTrialRequest(name=name)
+        return await self.call(
+            lambda node: trial_pb2_grpc.TrialServiceStub(node).GetTrial, request, device=name, is_repeatable=True
+        )
+
+    async def trials(self, district: str = "-") -> AsyncIterator[trial_pb2.Trial]:
+        """Yields the trials of a district, or of the city, without their blocks."""
+        request = trial_pb2.ListTrialsRequest(parent=district_in_full(district))
+        while True:
+            page = await self.call(
+                lambda node: trial_pb2_grpc.TrialServiceStub(node).ListTrials, request, is_repeatable=True
+            )
+            for trial in page.trials:
+                yield trial
+            if not page.next_page_token:
+                return
+            request.page_token = page.next_page_token
 
     async def feed(
         self,

@@ -49,6 +49,7 @@ impl Method {
         let is_batch = method.starts_with("Batch")
             || matches!(method, "PreviewOrder" | "StartOrder" | "ListPublishedTwins")
             || matches!(method, "PutSchedule" | "PreviewSchedule" | "ListSchedules")
+            || matches!(method, "StartTrial" | "ListTrials")
             || matches!(method, "CheckInputs" | "ListGains" | "ListWarnings" | "PrepareWarning")
             || matches!(method, "ExtendImport" | "ListImports" | "UndoImport" | "ListBackupFiles")
             || matches!(
@@ -115,6 +116,9 @@ fn need(service: &str, method: &str) -> Option<Need> {
 
         ("ScheduleService", "GetSchedule" | "ListSchedules" | "PreviewSchedule") => Somewhere(&[Read]),
         ("ScheduleService", "PutSchedule" | "PauseSchedule" | "RemoveSchedule") => Scheduling,
+
+        ("TrialService", "GetTrial" | "ListTrials") => Somewhere(&[Read]),
+        ("TrialService", "StartTrial" | "StopTrial") => Somewhere(&[Configure]),
 
         ("DeviceGateway", "Connect") => Somewhere(&[Report]),
         ("FeedService", "Subscribe") => Somewhere(&[Read]),

@@ -5,7 +5,7 @@ mod check;
 mod conditions;
 mod devices;
 mod finding;
-mod record;
+pub(super) mod record;
 mod rivals;
 mod timeline;
 mod warnings;

@@ -186,6 +186,21 @@ fn rules_of_schedules() -> Vec<Rule> {
     ]
 }
 
+/// `trials.rs` of the cluster's tests starts one.
+fn rules_of_trials() -> Vec<Rule> {
+    let start = r#"{"service": "DISTRICT/DEVICE", "meters": ["cabinet"], "weeks": 8}"#;
+    let no_trial = |method, roles| {
+        rule(method, roles, r#"{"name": "DISTRICT/DEVICE"}"#).answers(Code::NotFound, "there is no trial")
+    };
+    vec![
+        rule("TrialService/StartTrial", "engineer admin", start)
+            .answers(Code::InvalidArgument, "cannot run a previous control"),
+        no_trial("TrialService/StopTrial", "engineer admin"),
+        no_trial("TrialService/GetTrial", ANY_READERS),
+        rule("TrialService/ListTrials", ANY_READERS, r#"{"parent": "districts/-"}"#),
+    ]
+}
+
 struct Subject {
     role: &'static str,
     is_scoped: bool,
@@ -298,8 +313,8 @@ async fn each_method_serves_its_roles_and_hides_foreign_twins() {
     let subjects = subjects(&fleet).await;
     run(&fleet, "role grant admin client:dev").await;
     run(&fleet, "role revoke admin certificates").await;
-    let rules: Vec<_> =
-        rules_of_the_cluster().into_iter().chain(rules_of_twins()).chain(rules_of_schedules()).collect();
+    let rules = [rules_of_the_cluster(), rules_of_twins(), rules_of_schedules(), rules_of_trials()];
+    let rules: Vec<_> = rules.into_iter().flatten().collect();
     let with_rules: BTreeSet<_> = rules.iter().map(|rule| rule.method.to_owned()).collect();
     assert_eq!(subjects[0].connection.methods().await, with_rules);
 

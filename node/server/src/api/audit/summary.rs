@@ -68,6 +68,9 @@ impl<'a> Summary<'a> {
         {
             return self.schedule(message, &record);
         }
+        if descriptor.name().ends_with("TrialRequest") {
+            return self.trial(message);
+        }
         // A desired value, an argument or a condition.
         let value_name = descriptor.get_field_by_name("value").and_then(|_| text("attribute").or_else(|| text("name")));
         for (field, value) in message.fields() {
@@ -123,6 +126,19 @@ impl<'a> Summary<'a> {
         own_devices.retain(|device| DeviceName::from_short(&format!("{}/{device}", record.district())).is_ok());
         if !own_devices.is_empty() {
             self.say(format!("devices={}", own_devices.join(",")));
+        }
+    }
+
+    /// A request about a trial, whose names are short. Its object is the service or the trial that it names.
+    fn trial(&mut self, message: &DynamicMessage) {
+        for (field, value) in message.fields() {
+            match (field.name(), value) {
+                ("service" | "name", Value::String(name)) => {
+                    self.objects.extend(DeviceName::from_short(name).ok().map(String::from));
+                }
+                ("meters", Value::List(meters)) => self.say(format!("meters={}", meters.len())),
+                (name, _) => self.field(&field, name, value),
+            }
         }
     }
 
@@ -292,6 +308,13 @@ mod tests {
         assert_eq!(text, "title=… hours=sunset..23:00 dimmingLevel=100 else dimmingLevel=100 devices=lamp-1");
         let resumed = described("PauseSchedule", json!({"name": "harbour/night"}), &Policy::default());
         assert_eq!(resumed, (vec![record.to_owned()], "paused=false".to_owned()));
+    }
+
+    #[test]
+    fn a_trial_is_described_by_its_service_and_its_length() {
+        let start = json!({"service": "harbour/lighting", "meters": ["cabinet-1", "cabinet-2"], "weeks": 8});
+        let (objects, text) = described("StartTrial", start, &Policy::default());
+        assert_eq!((objects, &*text), (vec!["districts/harbour/devices/lighting".to_owned()], "meters=2 weeks=8"));
     }
 
     #[test]

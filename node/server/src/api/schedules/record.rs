@@ -72,7 +72,7 @@ impl ScheduleRecord {
 }
 
 /// The desired value in force of an attribute, or else the reported one.
-pub(super) fn value(twin: &message::Twin, number: u32) -> Option<ValueRef<'_>> {
+pub(crate) fn value(twin: &message::Twin, number: u32) -> Option<ValueRef<'_>> {
     let desired = twin.desired.iter().find(|wish| wish.attribute == number).map(|wish| &wish.value);
     let reported = twin.reported.iter().find(|reported| reported.attribute == number).map(|reported| &reported.value);
     ValueRef::from_message(desired.or(reported)?.as_ref()?)

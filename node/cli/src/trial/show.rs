@@ -1,0 +1,279 @@
+//! Trials in words. Only a trial that has finished has figures beside those of its blocks.
+
+#[cfg(test)]
+mod tests;
+
+use jiff::tz::TimeZone;
+use kvarter_api::v1::{
+    Kind, Trial, TrialBlock, TrialControl, TrialCovariate, TrialGain, TrialMark, TrialMeasure, TrialPlan, TrialResult,
+    TrialState, TrialVerdict,
+};
+use kvarter_conventions::unit_symbol;
+use kvarter_kit::time;
+use kvarter_records::translation::ENGLISH;
+use prost_types::Timestamp;
+
+use crate::table::Table;
+
+/// Meters that a plan names.
+const NAMED_METERS: usize = 3;
+
+/// The marks in the order in which they are counted, each as the end of a sentence about blocks.
+const MARKS: [(TrialMark, &str); 7] = [
+    (TrialMark::Operator, "with an operator's setting"),
+    (TrialMark::Incident, "with an incident"),
+    (TrialMark::Released, "with released devices"),
+    (TrialMark::NoData, "without data"),
+    (TrialMark::NotAutomatic, "with the service not automatic"),
+    (TrialMark::BaselineChanged, "with other settings of the previous control"),
+    (TrialMark::Interrupted, "with the service interrupted"),
+];
+
+/// `kind` is that of the service.
+pub(super) fn with_state(trial: &Trial, kind: &Kind, with_blocks: bool) -> String {
+    let planned = trial.plan.clone().unwrap_or_default();
+    let mut lines = vec![headline(trial)];
+    lines.extend(plan(trial));
+    lines.extend(progress(trial, &planned));
+    if let Some(result) = &trial.result {
+        lines.extend(findings(result, &planned, kind));
+    }
+    if with_blocks {
+        lines.extend([String::new(), blocks(trial).to_string()]);
+    }
+    lines.join("\n")
+}
+
+pub(super) fn headline(trial: &Trial) -> String {
+    format!("{} is {}: {}", trial.name, state(trial), outcome(trial))
+}
+
+pub(super) fn plan(trial: &Trial) -> Vec<String> {
+    let Some(plan) = &trial.plan else { return Vec::new() };
+    let baseline = plan.baseline_sentences.get(ENGLISH).map_or("the previous control", String::as_str);
+    let days = counted(plan.settling_days + plan.measured_days, "day");
+    let mut design = format!("{} in random order, each block {days} from noon", counted(plan.pairs, "pair"));
+    if plan.settling_days > 0 {
+        design += &format!(", with {} to settle", counted(plan.settling_days, "day"));
+    }
+    vec![
+        row("service", &plan.service),
+        row("against", baseline),
+        row("measure", &format!("{} at {}", measure(plan.main_measure()).0, meters(&plan.meters))),
+        row("blocks", &design),
+        row("can show", &announced(plan)),
+    ]
+}
+
+fn announced(plan: &TrialPlan) -> String {
+    let Some(announcement) = plan.announcement else {
+        return "not known, since the meters had too little history".to_owned();
+    };
+    let mut gain = format!("{} {} a day", amount(announcement.gain_per_day), measure(announcement.measure()).1);
+    if announcement.gain_percent > 0.0 {
+        gain += &format!(" ({:.1} %)", announcement.gain_percent);
+    }
+    format!("a gain of {gain} or more, in four of five such trials")
+}
+
+pub(super) fn table(trials: &[Trial]) -> Table {
+    let mut table = Table::new(&["TRIAL", "STATE", "BLOCKS", "BEGIN", "PLANNED END", "RESULT"]);
+    for trial in trials {
+        let blocks = format!("{} of {}", trial.block_count, trial.plan.as_ref().map_or(0, |plan| 2 * plan.pairs));
+        let begin = date(trial.begin_time, trial);
+        let end = date(trial.end_time, trial);
+        table.row([&trial.name, &state(trial), &blocks, &begin, &end, &outcome(trial)]);
+    }
+    table
+}
+
+fn state(trial: &Trial) -> &'static str {
+    match trial.state() {
+        TrialState::Unspecified => "in an unknown state",
+        TrialState::Waiting => "waiting",
+        TrialState::Running => "running",
+        TrialState::Finished => "finished",
+        TrialState::Stopped => "stopped",
+    }
+}
+
+/// The verdict, with the interval of the main measure.
+fn outcome(trial: &Trial) -> String {
+    let Some(result) = &trial.result else {
+        let is_stopped = trial.state() == TrialState::Stopped;
+        return if is_stopped { "no result" } else { "no result before its end" }.to_owned();
+    };
+    let verdict = match result.verdict() {
+        TrialVerdict::Gain => "a gain was shown",
+        TrialVerdict::Loss => "a loss was shown",
+        TrialVerdict::NoDifference => "no difference was shown",
+        TrialVerdict::TooFewPairs => "too few pairs could be measured",
+        TrialVerdict::Unspecified => "this program does not know its verdict",
+    };
+    let main = trial.plan.as_ref().map(TrialPlan::main_measure);
+    match result.gains.iter().find(|gain| Some(gain.measure()) == main) {
+        Some(gain) => format!("{verdict} ({} {} a day)", interval(gain), measure(gain.measure()).1),
+        None => verdict.to_owned(),
+    }
+}
+
+fn progress(trial: &Trial, plan: &TrialPlan) -> Vec<String> {
+    let mut rows = Vec::new();
+    if trial.begin_time.is_some() {
+        let span = format!("{} to {}", date(trial.begin_time, trial), date(trial.end_time, trial));
+        rows.push(row("time", &format!("{span}, in {}", trial.time_zone)));
+    }
+    let mut ended = format!("{} of {} blocks have ended", trial.block_count, 2 * plan.pairs);
+    match trial.state() {
+        TrialState::Waiting => ended += "; the first begins when the service's readings pass the next noon",
+        TrialState::Running => ended += &format!("; now {} steers", control(trial.control())),
+        _ => {}
+    }
+    rows.push(row("progress", &ended));
+    for (mark, words) in MARKS {
+        let marked: Vec<_> = trial.blocks.iter().filter(|block| block.marks().any(|own| own == mark)).collect();
+        let fate = match marked.iter().filter(|block| block.left_out).count() {
+            _ if marked.is_empty() => continue,
+            0 => "none left out".to_owned(),
+            left_out => format!("{left_out} left out, each with its pair"),
+        };
+        let count = u32::try_from(marked.len()).unwrap_or(u32::MAX);
+        rows.push(row("marked", &format!("{} {words}; {fate}", counted(count, "block"))));
+    }
+    rows
+}
+
+fn findings(result: &TrialResult, plan: &TrialPlan, kind: &Kind) -> Vec<String> {
+    let mut analysis = format!("{} used, {} left out", counted(result.pairs_used, "pair"), result.pairs_left_out);
+    let covariates: Vec<_> = result.adjusted_for().map(covariate).collect();
+    if !covariates.is_empty() {
+        analysis += &format!("; adjusted for {}", covariates.join(", "));
+    }
+    let mut lines = vec![row("analysis", &analysis)];
+    if result.gains.is_empty() {
+        return lines;
+    }
+    lines.extend([String::new(), gains(result, plan).to_string()]);
+    if let Some(estimate) = result.estimate_per_day {
+        let unit = measure(plan.main_measure()).1;
+        lines.push(format!("The service's own estimate, which is not measured: {} {unit} a day.", amount(estimate)));
+    }
+    if !result.side_effects.is_empty() {
+        lines.extend([String::new(), side_effects(result, kind).to_string()]);
+    }
+    lines
+}
+
+fn gains(result: &TrialResult, plan: &TrialPlan) -> Table {
+    let days = 2 * plan.pairs * (plan.settling_days + plan.measured_days);
+    let whole = format!("AT THAT RATE IN {days} DAYS");
+    let mut table = Table::new(&["MEASURED GAIN", "A DAY", "95 % INTERVAL", "SHARE", &whole]);
+    for gain in &result.gains {
+        let (name, unit) = measure(gain.measure());
+        let per_day = format!("{} {unit}", amount(gain.per_day));
+        let share = if gain.baseline_per_day > 0.0 {
+            format!("{:.1} %", 100.0 * gain.per_day / gain.baseline_per_day)
+        } else {
+            "-".to_owned()
+        };
+        let total = format!("{} {unit}", amount(gain.per_day * f64::from(days)));
+        table.row([&name, &per_day, &interval(gain), &share, &total]);
+    }
+    table
+}
+
+fn side_effects(result: &TrialResult, kind: &Kind) -> Table {
+    let mut table = Table::new(&["SIDE EFFECT", "WITH THE SERVICE", "WITH THE PREVIOUS CONTROL"]);
+    for effect in &result.side_effects {
+        let attribute = kind.attributes.iter().find(|attribute| attribute.name == effect.attribute);
+        let title = attribute.and_then(|attribute| attribute.title.get(ENGLISH)).unwrap_or(&effect.attribute);
+        let unit = attribute.map_or("", |attribute| unit_symbol(&attribute.unit));
+        let shown = |mean: Option<f64>| {
+            mean.map_or_else(|| "-".to_owned(), |mean| format!("{} {unit}", amount(mean)).trim_end().to_owned())
+        };
+        table.row([title, &shown(effect.with_service), &shown(effect.with_baseline)]);
+    }
+    table
+}
+
+fn blocks(trial: &Trial) -> Table {
+    let mut table = Table::new(&["PAIR", "FROM NOON OF", "STEERED BY", "KWH", "EUR", "KG CO2", "REMARKS"]);
+    let shown = |counted: Option<f64>| counted.map_or_else(|| "-".to_owned(), amount);
+    for (index, block) in trial.blocks.iter().enumerate() {
+        table.row([
+            &(index / 2 + 1),
+            &date(block.begin_time, trial),
+            &control(block.control()),
+            &shown(block.energy_kwh),
+            &shown(block.money_eur),
+            &shown(block.co2_kg),
+            &remarks(block),
+        ]);
+    }
+    table
+}
+
+fn remarks(block: &TrialBlock) -> String {
+    let marks = MARKS.into_iter().filter(|(mark, _)| block.marks().any(|own| own == *mark));
+    let words: Vec<_> = marks.map(|(_, words)| words).chain(block.left_out.then_some("left out")).collect();
+    words.join(", ")
+}
+
+fn meters(meters: &[String]) -> String {
+    let named = meters[..meters.len().min(NAMED_METERS)].join(", ");
+    match meters.len().saturating_sub(NAMED_METERS) {
+        0 => named,
+        more => format!("{named} and {more} more"),
+    }
+}
+
+/// Its name and its unit.
+fn measure(measure: TrialMeasure) -> (&'static str, &'static str) {
+    match measure {
+        TrialMeasure::Energy => ("energy", "kWh"),
+        TrialMeasure::Money => ("cost of energy", "EUR"),
+        TrialMeasure::Co2 => ("CO2", "kg"),
+        TrialMeasure::Unspecified => ("an unknown measure", ""),
+    }
+}
+
+fn control(control: TrialControl) -> &'static str {
+    match control {
+        TrialControl::Service => "the service",
+        TrialControl::Baseline => "the previous control",
+        TrialControl::Unspecified => "an unknown control",
+    }
+}
+
+fn covariate(covariate: TrialCovariate) -> &'static str {
+    match covariate {
+        TrialCovariate::Temperature => "the outdoor temperature",
+        TrialCovariate::NightLength => "the length of the night",
+        TrialCovariate::WorkingDays => "working days",
+        TrialCovariate::Price => "the price",
+        TrialCovariate::Unspecified => "an unknown circumstance",
+    }
+}
+
+fn interval(gain: &TrialGain) -> String {
+    format!("{} to {}", amount(gain.low_per_day), amount(gain.high_per_day))
+}
+
+/// Three digits, and at most three decimals.
+fn amount(number: f64) -> String {
+    let decimals = [100.0, 10.0, 1.0].into_iter().filter(|bound| number.abs() < *bound).count();
+    format!("{number:.decimals$}")
+}
+
+fn counted(count: u32, thing: &str) -> String {
+    format!("{count} {thing}{}", if count == 1 { "" } else { "s" })
+}
+
+fn date(time: Option<Timestamp>, trial: &Trial) -> String {
+    let zone = TimeZone::get(&trial.time_zone).unwrap_or(TimeZone::UTC);
+    time.map_or_else(|| "-".to_owned(), |time| time::from_message(time).to_zoned(zone).date().to_string())
+}
+
+fn row(name: &str, text: &str) -> String {
+    format!("  {name:<9} {text}")
+}

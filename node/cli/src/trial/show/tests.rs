@@ -1,0 +1,36 @@
+//! What a reader is told about a trial in each state.
+
+use super::*;
+
+fn trial(state: TrialState, result: Option<TrialResult>) -> Trial {
+    let plan =
+        TrialPlan { pairs: 28, measured_days: 1, main_measure: TrialMeasure::Energy.into(), ..TrialPlan::default() };
+    let block = TrialBlock { marks: vec![TrialMark::NoData.into()], left_out: true, ..TrialBlock::default() };
+    Trial { plan: Some(plan), state: state.into(), blocks: vec![block], result, ..Trial::default() }
+}
+
+#[test]
+fn a_trial_that_has_not_finished_is_called_no_result() {
+    for state in [TrialState::Waiting, TrialState::Running, TrialState::Stopped] {
+        let shown = with_state(&trial(state, None), &Kind::default(), true);
+        assert!(shown.lines().next().unwrap().contains(": no result"), "{shown}");
+        assert!(shown.contains("1 block without data; 1 left out") && !shown.contains("GAIN"), "{shown}");
+    }
+}
+
+#[test]
+fn a_result_without_a_difference_has_its_interval_beside_the_verdict() {
+    let gain = TrialGain {
+        measure: TrialMeasure::Energy.into(),
+        per_day: 2.0,
+        low_per_day: -0.5,
+        high_per_day: 4.5,
+        baseline_per_day: 80.0,
+    };
+    let verdict = TrialVerdict::NoDifference.into();
+    let result = TrialResult { verdict, gains: vec![gain], ..TrialResult::default() };
+    let finished = trial(TrialState::Finished, Some(result));
+    assert_eq!(outcome(&finished), "no difference was shown (-0.500 to 4.50 kWh a day)");
+    let shown = with_state(&finished, &Kind::default(), false);
+    assert!(shown.ends_with("energy         2.00 kWh  -0.500 to 4.50  2.5 %  112 kWh"), "{shown}");
+}

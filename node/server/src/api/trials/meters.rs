@@ -1,0 +1,218 @@
+//! The meters that a request names, and whether they report.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use kvarter_api::v1::{BatchGetTwinsRequest, ListTwinsRequest, Twin};
+use kvarter_control::{Definition, Time, first_of, resolve};
+use kvarter_conventions::{DeviceName, Point, district_of_short, last_part, short};
+use kvarter_records::conversion::value::point_from_public;
+use kvarter_trial::{Carrier, Counter, METERS_MAX, Measure, TrialPlan};
+use tonic::Status;
+
+use crate::api::caller::Caller;
+use crate::api::conversion::microseconds;
+use crate::api::status;
+use crate::api::twins::{batch, list};
+
+/// A meter is dead if its last reading is this far behind those of the district. Some meters report once a day.
+const SILENCE: Duration = Duration::from_hours(26);
+/// Twins that a message names.
+const NAMED_TWINS: usize = 5;
+/// Devices of a service that tell the district's time and place.
+const SAMPLED_DEVICES: usize = 100;
+
+/// What a request names.
+pub(super) struct Asked {
+    district: String,
+    kinds: Vec<String>,
+    /// `{district}/{device}`
+    names: BTreeSet<String>,
+    /// Those of `names` that exist in the district.
+    twins: Vec<Twin>,
+}
+
+impl Asked {
+    /// A word that names both a device and a kind means the device.
+    pub(super) async fn read(caller: &Caller, district: &str, words: &[String]) -> Result<Self, Status> {
+        status::check_count("meters", words.len(), METERS_MAX, "meters")?;
+        let as_device = |word: &String| DeviceName::from_short(&resolve(word, district)).ok();
+        let own = words.iter().filter_map(as_device).filter(|device| device.district() == district);
+        let names = own.map(String::from).collect::<BTreeSet<_>>().into_iter().collect();
+        let twins = batch::get(caller, BatchGetTwinsRequest { names, consistency: None }).await?.twins;
+        let mut asked = Self { district: district.to_owned(), kinds: Vec::new(), names: BTreeSet::new(), twins };
+        for word in words {
+            let name = resolve(word, district);
+            let kind = word.replace('-', "_");
+            if asked.twin(&name).is_none() && caller.catalog().kind(&kind).is_some() {
+                asked.kinds.push(kind);
+            } else {
+                asked.names.insert(name);
+            }
+        }
+        Ok(asked)
+    }
+
+    fn twin(&self, name: &str) -> Option<&Twin> {
+        self.twins.iter().find(|twin| name_of(twin) == name)
+    }
+
+    /// A twin that was not found has an empty kind, which no plan accepts.
+    pub(super) fn measures(&self) -> Vec<Measure<'_>> {
+        let mut measures: Vec<_> = self.kinds.iter().map(|kind| Measure::Kind(kind)).collect();
+        for name in &self.names {
+            let device = self.twin(name).and_then(|twin| twin.device.as_ref());
+            measures.push(Measure::Twin { name, kind: device.map_or("", |device| &device.kind) });
+        }
+        measures
+    }
+
+    /// The refusal of `measured`, which is no meter for this service. It names those that are.
+    pub(super) async fn refuse(&self, caller: &Caller, service: &Definition, measured: &str) -> Result<Status, Status> {
+        let fault = if self.names.contains(measured) && self.twin(measured).is_none() {
+            "is neither a device nor a kind"
+        } else {
+            "is no meter for this service"
+        };
+        let kinds: BTreeSet<_> = service.trial.iter().flat_map(|design| design.meters).map(|key| key.kind).collect();
+        let mut fitting = Vec::new();
+        for kind in &kinds {
+            let twins = of_kind(caller, &self.district, kind, METERS_MAX).await?;
+            fitting.extend(twins.iter().map(|twin| last_part(&name_of(twin)).to_owned()));
+        }
+        let kinds = Vec::from_iter(kinds).join(" or ");
+        let remedy = if fitting.is_empty() {
+            format!("{} has no {kinds}, so register and connect one", self.district)
+        } else {
+            format!("choose among {}, or name the kind {kinds} for all of it", first_of(&fitting, NAMED_TWINS))
+        };
+        Ok(status::invalid("meters", format!("`{measured}` {fault}: {remedy}")))
+    }
+
+    async fn twins_of(&self, caller: &Caller, counter: &Counter) -> Result<Vec<Twin>, Status> {
+        if counter.twins.is_empty() {
+            return of_kind(caller, &self.district, &counter.kind, METERS_MAX + 1).await;
+        }
+        let named = counter.twins.iter().filter_map(|device| self.twin(&format!("{}/{device}", self.district)));
+        Ok(named.cloned().collect())
+    }
+}
+
+/// A counter of a twin that has reported it.
+pub(super) struct ReportedCounter {
+    /// `{district}/{device}`
+    pub(super) twin: String,
+    pub(super) attribute: String,
+    pub(super) carrier: Carrier,
+    pub(super) read: Time,
+}
+
+pub(super) struct Meters {
+    /// At least one.
+    pub(super) counters: Vec<ReportedCounter>,
+    /// Twins of a measured kind that have never reported its counter.
+    unread: Vec<String>,
+    /// Of one of the service's devices.
+    pub(super) place: Option<Point>,
+}
+
+impl Meters {
+    /// Refuses meters with which no block would have data.
+    pub(super) async fn of(
+        caller: &Caller,
+        service: &Definition,
+        plan: &TrialPlan,
+        asked: &Asked,
+    ) -> Result<Self, Status> {
+        let mut devices = Vec::new();
+        for kind in service.runs_with {
+            devices.extend(of_kind(caller, district_of_short(&plan.service), kind, SAMPLED_DEVICES).await?);
+        }
+        let place = devices.iter().find_map(|twin| point_from_public(twin.device.as_ref()?.location.as_ref()?));
+        let mut meters = Self { counters: Vec::new(), unread: Vec::new(), place };
+        for counter in &plan.counters {
+            let twins = asked.twins_of(caller, counter).await?;
+            status::check_count("meters", meters.counters.len() + twins.len(), METERS_MAX, "counters or more")?;
+            // A meter needs the first counter of its kind. Few have the others, such as that of exports.
+            let is_needed = plan.counters.iter().find(|first| first.kind == counter.kind) == Some(counter);
+            for twin in &twins {
+                meters.add(twin, counter, is_needed)?;
+            }
+        }
+        // In a simulated or replayed town, the clock says nothing about a meter.
+        let readings = devices.iter().flat_map(|twin| &twin.reported).filter_map(|reported| reported.observe_time);
+        meters.check_alive(readings.map(|time| Time(microseconds(time))).max().unwrap_or_default())?;
+        Ok(meters)
+    }
+
+    fn add(&mut self, twin: &Twin, counter: &Counter, is_needed: bool) -> Result<(), Status> {
+        let Counter { kind, attribute, twins } = counter;
+        let name = name_of(twin);
+        let reported = twin.reported.iter().find(|reported| reported.attribute == *attribute);
+        match reported.and_then(|reported| reported.observe_time) {
+            Some(time) => self.counters.push(ReportedCounter {
+                twin: name,
+                attribute: attribute.clone(),
+                carrier: Carrier::of(kind, attribute),
+                read: Time(microseconds(time)),
+            }),
+            None if !is_needed => {}
+            None if twins.is_empty() => self.unread.push(name),
+            None => {
+                let fault = format!("{name} has never reported `{attribute}`: connect it, or measure other meters");
+                return Err(status::invalid("meters", fault));
+            }
+        }
+        Ok(())
+    }
+
+    fn check_alive(&self, devices_read: Time) -> Result<(), Status> {
+        if self.counters.is_empty() {
+            let fault = "no twin of that kind in the district has reported its counter: connect the meters first";
+            return Err(status::invalid("meters", fault));
+        }
+        let now = self.latest_reading().max(devices_read);
+        let Some(dead) = self.counters.iter().find(|counter| now.since(counter.read) > SILENCE) else { return Ok(()) };
+        let ReportedCounter { twin, attribute, read, .. } = dead;
+        let hours = now.since(*read).as_secs() / 3_600;
+        let fault = format!(
+            "{twin} has not reported `{attribute}` for {hours} hours, so no block would have data: repair it, or name only \
+             the other meters"
+        );
+        Err(status::invalid("meters", fault))
+    }
+
+    pub(super) fn latest_reading(&self) -> Time {
+        self.counters.iter().map(|counter| counter.read).max().unwrap_or_default()
+    }
+
+    pub(super) fn warning(&self) -> Option<String> {
+        let names = first_of(&self.unread, NAMED_TWINS);
+        (!self.unread.is_empty()).then(|| format!("not measured, unless they report before the first block: {names}"))
+    }
+}
+
+/// The first `count` twins of a kind in a district.
+pub(super) async fn of_kind(caller: &Caller, district: &str, kind: &str, count: usize) -> Result<Vec<Twin>, Status> {
+    let mut request = ListTwinsRequest {
+        parent: format!("districts/{district}"),
+        kind: kind.to_owned(),
+        ..ListTwinsRequest::default()
+    };
+    let mut twins = Vec::new();
+    while twins.len() < count {
+        request.page_size = u32::try_from(count - twins.len()).unwrap_or(u32::MAX).min(list::PAGE_SIZE_MAX);
+        let page = list::list(caller, request.clone()).await?;
+        twins.extend(page.twins);
+        if page.next_page_token.is_empty() {
+            break;
+        }
+        request.page_token = page.next_page_token;
+    }
+    Ok(twins)
+}
+
+/// `{district}/{device}`
+pub(super) fn name_of(twin: &Twin) -> String {
+    twin.device.as_ref().map(|device| short(&device.name)).unwrap_or_default()
+}

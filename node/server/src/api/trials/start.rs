@@ -1,0 +1,115 @@
+//! Checks a request for a trial, makes its plan, and stores that.
+
+use kvarter_access::{Permission, Role, Target};
+use kvarter_api::v1::{BatchGetTwinsRequest, StartTrialRequest, StartTrialResponse, Twin, Value};
+use kvarter_control::{BASELINE, Definition, Mode};
+use kvarter_conventions::DeviceName;
+use kvarter_trial::{Trial, TrialPlan, TrialPlanError, TrialState, record_name};
+use tonic::Status;
+
+use super::meters::{Asked, Meters};
+use super::record::{self, TrialRecord};
+use super::{announcement, public};
+use crate::api::caller::Caller;
+use crate::api::status;
+use crate::api::twins::batch;
+
+pub(super) async fn start(caller: &Caller, request: StartTrialRequest) -> Result<StartTrialResponse, Status> {
+    let StartTrialRequest { service, meters, weeks, validate_only } = request;
+    let name = record::parse_name(&service, "service")?;
+    let (twin, definition) = read_service(caller, &name).await?;
+    let asked = Asked::read(caller, name.district(), &meters).await?;
+    let seed = u32::try_from(caller.ports().random.next_u64() >> 32).expect("it has 32 bits");
+    let mut plan = match TrialPlan::new(&definition, name.district(), &asked.measures(), weeks, seed) {
+        Err(TrialPlanError::NotAMeter { measured, .. }) => {
+            return Err(asked.refuse(caller, &definition, &measured).await?);
+        }
+        plan => plan.map_err(|error| refusal(&error))?,
+    };
+
+    let latest = TrialRecord::latest(caller, &service).await?;
+    if let Some(active) = latest.as_ref().filter(|latest| latest.is_active()) {
+        return repeated(active, &plan, caller);
+    }
+    let mut warnings = Vec::new();
+    if !is_automatic(&twin) {
+        let fault =
+            format!("{service} is not automatic, so it steers nothing: `kvarter service set {service} automatic`");
+        if !validate_only {
+            return Err(status::limit(fault));
+        }
+        warnings.push(fault);
+    }
+    let meters = Meters::of(caller, &definition, &plan, &asked).await?;
+    warnings.extend(meters.warning());
+    plan.baseline = baseline(&twin, &service)?;
+    plan.announcement = announcement::of(caller, &plan, &meters, &mut warnings).await?;
+    plan.check().map_err(|error| refusal(&error))?;
+
+    let name = record_name(&service, latest.map_or(0, |latest| record::number_of(&latest.name)).saturating_add(1));
+    if !validate_only {
+        record::create(caller, &name, &plan).await?;
+    }
+    let trial = Trial { plan, state: TrialState::Waiting, blocks: Vec::new(), result: None };
+    let trial = Some(public::trial(&TrialRecord { name, trial }, caller));
+    Ok(StartTrialResponse { trial, started: !validate_only, warnings })
+}
+
+/// The twin of a built-in service whose mode the caller may set.
+async fn read_service(caller: &Caller, name: &DeviceName) -> Result<(Twin, Definition), Status> {
+    let short = name.short();
+    let read = batch::get(caller, BatchGetTwinsRequest { names: vec![name.to_string()], consistency: None }).await?;
+    let missing =
+        || status::not_found(format!("there is no service `{short}`: see `kvarter service list --districts`"));
+    let twin = read.twins.into_iter().next().ok_or_else(missing)?;
+    let device = twin.device.as_ref().ok_or_else(missing)?;
+    if !caller
+        .rights()
+        .allows(Permission::Configure, Target { name: &short, kind: &device.kind, labels: &device.labels })
+    {
+        let roles = Role::names_with(Permission::Configure);
+        return Err(status::forbidden(format!(
+            "a trial switches {short}, which needs the role {roles} for that service"
+        )));
+    }
+    match kvarter_services::all().into_iter().find(|known| known.twin_name(name.district()) == short) {
+        Some(definition) => Ok((twin, definition)),
+        None => Err(refusal(&TrialPlanError::WithoutTrial(short))),
+    }
+}
+
+fn refusal(error: &TrialPlanError) -> Status {
+    let field = match error {
+        TrialPlanError::Protects(_) | TrialPlanError::WithoutTrial(_) => "service",
+        TrialPlanError::Length { .. } => "weeks",
+        _ => "meters",
+    };
+    status::invalid(field, error.to_string())
+}
+
+/// The answer to a request for `plan` while the service has the trial `active`.
+fn repeated(active: &TrialRecord, plan: &TrialPlan, caller: &Caller) -> Result<StartTrialResponse, Status> {
+    let TrialRecord { name, trial } = active;
+    if trial.plan.counters != plan.counters || trial.plan.pairs != plan.pairs {
+        return Err(status::limit(format!(
+            "{name} has not ended, and its plan cannot be changed: wait for its result, or give that up with \
+             `kvarter trial stop {name}`"
+        )));
+    }
+    Ok(StartTrialResponse { trial: Some(public::trial(active, caller)), started: false, warnings: Vec::new() })
+}
+
+fn is_automatic(service: &Twin) -> bool {
+    let mode = service.desired.iter().find(|desired| desired.attribute == Mode::ATTRIBUTE);
+    mode.and_then(|mode| mode.value.as_ref()?.text()) == Some(Mode::Automatic.name())
+}
+
+/// The previous control that is in force, as the service has reported it.
+fn baseline(twin: &Twin, service: &str) -> Result<String, Status> {
+    twin.value(BASELINE).and_then(Value::text).map(str::to_owned).ok_or_else(|| {
+        status::limit(format!(
+            "{service} has not decided yet, so its previous control is not known: `kvarter service check {service}` \
+             says what it lacks"
+        ))
+    })
+}

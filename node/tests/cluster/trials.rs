@@ -1,0 +1,137 @@
+//! A trial of `lighting` from its announcement to the council's page, with two weeks of the past at full speed.
+use std::time::{Duration, SystemTime};
+
+use kvarter_api::v1::{
+    ErrorReason, StartTrialRequest, Trial, TrialControl, TrialMeasure, TrialState, TrialVerdict, Value,
+};
+use kvarter_api::{Commit, DeviceName, Gateway};
+
+use crate::access::{Program, run, run_failing};
+use crate::fleet::Fleet;
+
+const SERVICE: &str = "quay/lighting";
+const RECORD: &str = "quay/trial-lighting-1";
+
+/// 18:00 UTC on 6 January 2025, after 1970.
+const BEGIN: Duration = Duration::from_secs(1_736_186_400);
+const FULL_POWER_KW: f64 = 10.0;
+const LIT_HOURS: u32 = 12;
+
+/// A cabinet and its lamp. The street's clock stands at 18:00 between the calls.
+struct Street {
+    gateway: Gateway,
+    cabinet: DeviceName,
+    /// Its readings are the service's time. `None`: it is not fitted yet.
+    lamp: Option<DeviceName>,
+    hours: u32,
+    count_kwh: f64,
+}
+
+impl Street {
+    async fn report(&self, device: &DeviceName, attribute: &str, value: f64) -> Commit {
+        let observed = SystemTime::UNIX_EPOCH + BEGIN + Duration::from_hours(self.hours.into());
+        self.gateway.report(device, observed, vec![(attribute.to_owned(), Value::from(value))]).await.unwrap()
+    }
+
+    /// A night at this level, and the day after it. Other use varies a little from day to day.
+    async fn pass_day(&mut self, level_percent: f64) {
+        let other_kw = 1.0 + 0.01 * f64::from(self.hours / 24 % 3);
+        let mut commits = Vec::new();
+        for hour in 0..24 {
+            self.hours += 1;
+            self.count_kwh += other_kw + if hour < LIT_HOURS { FULL_POWER_KW * level_percent / 100.0 } else { 0.0 };
+            commits.push(self.report(&self.cabinet, "energyConsumed", self.count_kwh).await);
+            if let Some(lamp) = &self.lamp {
+                commits.push(self.report(lamp, "temperature", f64::from(hour)).await);
+            }
+        }
+        for commit in commits {
+            commit.await.unwrap();
+        }
+    }
+}
+
+fn request(weeks: u32) -> StartTrialRequest {
+    StartTrialRequest { service: SERVICE.to_owned(), meters: vec!["cabinet-1".to_owned()], weeks, validate_only: false }
+}
+
+async fn trial_when(fleet: &Fleet, what: &str, holds: impl Fn(&Trial) -> bool) -> Trial {
+    fleet.eventually(what, async || fleet.client().trial(SERVICE).await.ok().filter(&holds)).await
+}
+
+/// The cabinet has nine days of history, and the service dims to half where the previous control gave full light.
+async fn street(fleet: &Fleet) -> Street {
+    let cabinet = fleet.register("quay/cabinet-1", "cabinet").await;
+    let (gateway, _deliveries) = Gateway::open(fleet.client()).await.unwrap();
+    gateway.add_one(&cabinet).await.unwrap();
+    let mut street = Street { gateway, cabinet, lamp: None, hours: 0, count_kwh: 0.0 };
+    for _ in 0..9 {
+        street.pass_day(100.0).await;
+    }
+    let lamp = fleet.register("quay/lamp-1", "luminaire").await;
+    street.gateway.add_one(&lamp).await.unwrap();
+    let settings = ["withoutSensor=timer", "timerLevel=50", "timerFrom=10", "timerUntil=9", "previousControl=full"];
+    fleet.succeed(&[&["service", "set", SERVICE][..], &settings[..]].concat()).await;
+    street.report(&lamp, "temperature", 5.0).await.await.unwrap();
+    fleet.eventually("the baseline", async || fleet.read(SERVICE).await?.value("baseline").map(drop)).await;
+    street.lamp = Some(lamp);
+    street
+}
+
+async fn start(fleet: &Fleet) {
+    let start = "trial start quay/lighting --weeks 2 --measure";
+    assert!(run_failing(fleet, &format!("{start} cabinet-1")).await.contains("is not automatic"));
+    assert!(run_failing(fleet, &format!("{start} lamp-1")).await.contains("choose among cabinet-1"));
+    fleet.automate(SERVICE).await;
+
+    let stranger = Program::add(fleet, "bo", &["engineer --district park", "reader"]).await;
+    let refusal = stranger.client.start_trial(request(2)).await.unwrap_err();
+    assert_eq!(refusal.reason(), Some(ErrorReason::Forbidden), "{refusal}");
+    let engineer = Program::add(fleet, "anna", &["engineer --district quay"]).await;
+    let started = engineer.client.start_trial(request(2)).await.unwrap();
+    let plan = started.trial.unwrap().plan.unwrap();
+    assert!(started.started && plan.announcement.is_some(), "{:?}", started.warnings);
+
+    assert_eq!(stranger.client.stop_trial(SERVICE).await.unwrap_err().reason(), Some(ErrorReason::Forbidden));
+    assert_eq!(fleet.client().start_trial(request(3)).await.unwrap_err().reason(), Some(ErrorReason::Limit));
+    for change in ["plan={}", "status=finished"] {
+        run_failing(fleet, &format!("twin set {RECORD} {change}")).await;
+    }
+    let repeated = fleet.client().start_trial(request(2)).await.unwrap();
+    assert_eq!((repeated.started, repeated.trial.unwrap().plan), (false, Some(plan)));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_trial_switches_the_lamp_across_a_killed_leader_and_measures_what_the_service_saves() {
+    let mut fleet = Fleet::start().await;
+    let mut street = street(&fleet).await;
+    start(&fleet).await;
+    trial_when(&fleet, "the trial's first noon", |trial| trial.begin_time.is_some()).await;
+    street.pass_day(50.0).await;
+
+    for block in 0..14 {
+        if block == 7 {
+            let leader = fleet.leader_of("quay").await;
+            fleet.kill(leader).await;
+        }
+        let is_in_block = |trial: &Trial| trial.state() == TrialState::Running && trial.block_count == block;
+        let trial = trial_when(&fleet, "the next block", is_in_block).await;
+        assert_eq!(trial.result, None);
+        let level = if trial.control() == TrialControl::Service { 50.0 } else { 100.0 };
+        let is_obeyed = async || {
+            let lamp = fleet.read("quay/lamp-1").await?;
+            (lamp.value("dimmingLevel").and_then(Value::number).unwrap_or(100.0) == level).then_some(())
+        };
+        fleet.eventually("the level of the block's control", is_obeyed).await;
+        street.pass_day(level).await;
+    }
+
+    let result = trial_when(&fleet, "the result", |trial| trial.result.is_some()).await.result.unwrap();
+    assert_eq!((result.verdict(), result.pairs_used), (TrialVerdict::Gain, 7), "{result:?}");
+    let energy = result.gains.iter().find(|gain| gain.measure() == TrialMeasure::Energy).unwrap();
+    assert!((energy.per_day - 0.5 * FULL_POWER_KW * f64::from(LIT_HOURS)).abs() < 2.0, "{energy:?}");
+    let page = fleet.profile().with_file_name("council.html");
+    let written = run(&fleet, &format!("trial report {SERVICE} --out {}", page.display())).await;
+    assert!(written.contains("a gain was shown"), "{written}");
+    assert!(std::fs::read_to_string(page).unwrap().contains(RECORD));
+}
