@@ -14,13 +14,15 @@ import { money, quantity, t, translated } from "./words.js";
  * @typedef {{amount: number, unpriced: number, money: number | null, co2: number | null}} Gain
  *   `amount` is in the service's unit, and has no meaning in a sum of several services. `unpriced` is its part from periods without money.
  * @typedef {{total: Gain, periods: Gain[], districts: Record<string, Gain>}} Account
- * @typedef {{kind: string, achieved: Account, possible: Account}} ServiceGains `possible` is from while it advised, and is never added to `achieved`.
+ * @typedef {{sentences: Title, districts: string[], first: number, last: number}} Baseline With the first and the last period in which it was in force.
+ * @typedef {{kind: string, achieved: Account, possible: Account, baselines: Baseline[]}} ServiceGains
+ *   `possible` is from while it advised, and is never added to `achieved`.
  * @typedef {{
  *   borders: number[], current: number, currency: string, services: ServiceGains[], firstMs: number, warnings: string[],
  * }} Gains `current`: the index of the present period, or -1. `firstMs`: when history begins, or 0.
  * @typedef {import("./gains/calendar.js").Span} Span
  * @typedef {Partial<Record<"achieved" | "possible", {amount?: number, unpriced?: number, money?: number, co2Kg?: number}>>} PeriodGains
- * @typedef {{name: string, periods: PeriodGains[], firstTime?: string, warnings?: string[]}} DistrictGains
+ * @typedef {{name: string, periods: PeriodGains[], firstTime?: string, warnings?: string[], baselines?: {value?: string, sentences?: Title, periods: number[]}[]}} DistrictGains
  * @typedef {{gains: Gains | null, error: Error | null, unasked: number}} Reading `unasked`: so many twins are not read until the user asks.
  */
 
@@ -79,7 +81,7 @@ async function readGains({ span, currency, services }, stop) {
     currency: currency.code,
     services: services.map(({ kind, names }) => {
       const districts = all.filter(({ name }) => names.includes(name));
-      return { kind, achieved: accountOf(districts, "achieved"), possible: accountOf(districts, "possible") };
+      return { kind, achieved: accountOf(districts, "achieved"), possible: accountOf(districts, "possible"), baselines: baselinesOf(districts) };
     }),
     firstMs: begins.length > 0 ? Math.min(...begins) : 0,
     warnings: [...new Set(all.flatMap(({ warnings = [] }) => warnings))],
@@ -94,6 +96,29 @@ function accountOf(districts, account) {
   }));
   const periods = rows[0].map((_, period) => sum(rows.map((row) => row[period])));
   return { total: sum(periods), periods, districts: Object.fromEntries(districts.map((district, index) => [districtOf(district), sum(rows[index])])) };
+}
+
+/** The earliest first. @param {DistrictGains[]} districts @returns {Baseline[]} */
+function baselinesOf(districts) {
+  /** @type {Map<string, Baseline>} */
+  const found = new Map();
+  for (const district of districts) {
+    for (const { value = "", sentences = {}, periods } of district.baselines ?? []) {
+      const known = found.get(value) ?? { sentences, districts: [], first: Infinity, last: 0 };
+      found.set(value, { sentences, districts: [...known.districts, districtOf(district)], first: Math.min(known.first, ...periods), last: Math.max(known.last, ...periods) });
+    }
+  }
+  return [...found.values()].sort((one, other) => one.first - other.first);
+}
+
+/** Whether the service's gain may be far from the truth. @param {string} kind */
+export function isRough(kind) {
+  return kinds.value.get(kind)?.rough === true;
+}
+
+/** The services whose gains may be in a total. @param {Gains | null} gains */
+export function summable(gains) {
+  return gains?.services.filter(({ kind }) => !isRough(kind)) ?? [];
 }
 
 /** Whether the service's own unit is money. @param {string} kind */
@@ -126,9 +151,11 @@ export function inLine({ value, unit }) {
   return `${value} ${unit}`.trim();
 }
 
-/** Marks a gain as an estimate, and names its baseline. @param {string} kind */
-export function baselineNote(kind) {
-  return t("gains-against", { baseline: translated(kinds.value.get(kind)?.baseline) ?? "" });
+/** Marks a gain as an estimate, and names the baselines that were in force, or else that of the kind. @param {string} kind @param {{sentences?: Title}[]} [baselines] */
+export function baselineNote(kind, baselines = []) {
+  const named = baselines.length > 0 ? baselines.map(({ sentences }) => sentences) : [kinds.value.get(kind)?.baseline];
+  const baseline = [...new Set(named.map((sentences) => translated(sentences) ?? ""))].join(" / ");
+  return isRough(kind) ? t("gains-roughly-against", { baseline }) : t("gains-against", { baseline });
 }
 
 /** Why gains are missing or incomplete. @param {{reading: Reading}} props */

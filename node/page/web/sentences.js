@@ -67,7 +67,7 @@ export function reasonText(kind, { value, sentences } = {}) {
 
 /** @param {Twin | undefined} twin */
 export function reasonOf(twin) {
-  return twin && reasonText(twin.device.kind, twin.reported?.find((one) => one.sentences) ?? { sentences: twin.scheduleSentences });
+  return twin && reasonText(twin.device.kind, twin.reported?.find((one) => one.attribute === "reason" && one.sentences) ?? { sentences: twin.scheduleSentences });
 }
 
 /** @param {string} id @param {Context} context @param {string} otherwise */

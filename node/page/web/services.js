@@ -122,8 +122,8 @@ export function metricsOf({ attributes = [] }) {
   return numeric.filter(({ number = 0, name, writable }) => number >= OWN_FROM && !writable && !/^(gain|possibleGain)(Money|Co2)?$/.test(name));
 }
 
-/** The metric that says most about a service. Its values can be added over districts. @param {Kind} kind */
+/** The metric that says most about a service, besides its gain, which is shown with its baseline. Its values can be added over districts. @param {Kind} kind */
 export function headlineOf(kind) {
   const named = /\{(\w+)\}/.exec(kind.headline ?? "")?.[1];
-  return kind.attributes?.find((one) => one.name === named) ?? metricsOf(kind).at(0);
+  return kind.attributes?.find((one) => one.name === named && named !== "gain") ?? metricsOf(kind).at(0);
 }

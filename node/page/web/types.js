@@ -29,7 +29,7 @@
  * @typedef {{
  *   name: string, description?: string, attributes?: Attribute[], commands?: CommandKind[], class?: string, headline?: string,
  *   closed?: string[], title?: Title, alarmTitles?: Record<string, {title?: Title}>, safeState?: Record<string, Value>,
- *   inputs?: Input[], baseline?: Title, texts?: Record<string, {title?: Title}>,
+ *   inputs?: Input[], baseline?: Title, rough?: boolean, texts?: Record<string, {title?: Title}>,
  * }} Kind
  *
  * @typedef {{

@@ -39,13 +39,15 @@ pub(crate) async fn take_step(fleet: &Fleet, name: &str, kind: &str, step: StepS
     fleet.eventually("the service takes a step", attempt).await;
 }
 
-/// A service of the town's own gains 30 EUR in December 2025 and loses 20 of them.
+/// A service of the town's own gains 30 EUR in December 2025 and loses 20 of them with another baseline.
 async fn check_the_report(fleet: &Fleet) {
     let kind = "{name: thrift, class: service, description: d, source: s, baseline: {en: waste}, \
+                reasons: {timer: {en: 'a timer at {level} %'}}, \
                 attributes: [{number: 100, name: gain, type: number, unit: EUR}]}";
     succeed(fleet, &format!("kind put {}", fleet.file("thrift.yaml", kind)), "").await;
     for (day, total) in [("2025-11-20", 500.0_f64), ("2025-12-10", 530.0), ("2025-12-20", 510.0), ("2026-01-10", 0.0)] {
-        let figures = [("gain".to_owned(), total.into())].into();
+        let baseline = if day < "2025-12-15" { "thrift.timer level=50" } else { "thrift.timer level=70" };
+        let figures = [("gain".to_owned(), total.into()), ("baseline".to_owned(), baseline.into())].into();
         let observe_time = Some(format!("{day}T12:00:00Z").parse().unwrap());
         let step = StepServiceRequest { figures, observe_time, ..StepServiceRequest::default() };
         take_step(fleet, "districts/works/devices/thrift", "thrift", step).await;
@@ -57,7 +59,12 @@ async fn check_the_report(fleet: &Fleet) {
         (report["achieved"]["money"] == 74.604 && report["days_with_data"] == 2).then_some(())
     };
     fleet.eventually("the report has 10 EUR in kroner", has_kroner).await;
-    assert!(std::fs::read_to_string(out).unwrap().contains("<strong>75 DKK</strong>"));
+    let page = std::fs::read_to_string(out).unwrap();
+    for part in
+        ["<strong>75 DKK</strong>", "In works, 20 December 2025: compared with a timer at 70 %.", "a timer at 50 %"]
+    {
+        assert!(page.contains(part), "{part}: {page}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,4 +1,5 @@
 page-gains-against = Skøn i forhold til { $baseline }
+page-gains-roughly-against = Groft skøn, ikke medregnet, i forhold til { $baseline }
 page-gains-of-all-services = { $all ->
     [one] Skøn for { $all } tjeneste
    *[other] Skøn for { $all } tjenester
@@ -6,6 +7,7 @@ page-gains-of-all-services = { $all ->
 page-gains-of-some-services = Skøn for { $count } af { $all } tjenester
 page-gains-today = { $title } i dag
 page-gains-estimated = { $title } (skøn)
+page-gains-roughly-estimated = { $title } (groft skøn)
 page-gains-saved-money = Sparede penge
 page-gains-saved-co2 = Sparet CO₂
 page-gains-gain = Gevinst
@@ -34,4 +36,4 @@ page-gains-too-many = { $count ->
 }
 page-gains-add-up = Læg dem sammen
 page-gains-total = I alt
-page-gains-all-estimates = Alle gevinster er skøn: Hver tjeneste beregner, hvad dens reference ville have gjort. Et tab er negativt.
+page-gains-all-estimates = Disse gevinster er skøn: Hver tjeneste beregner, hvad dens reference ville have gjort. Et tab er negativt.

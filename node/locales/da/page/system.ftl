@@ -1,5 +1,6 @@
 page-system-tab-now = Nu
 page-system-tab-results = Resultater
+page-system-tab-trials = Forsøg
 page-system-tab-inputs = Input
 page-system-tab-settings = Indstillinger
 page-system-unknown = Byen har ikke det system.

@@ -2,6 +2,7 @@
 
 # $baseline is what the service is compared with, such as “lamps that are always at full level”.
 page-gains-against = Estimate, against { $baseline }
+page-gains-roughly-against = Rough estimate, in no total, against { $baseline }
 page-gains-of-all-services = { $all ->
     [one] Estimate for { $all } service
    *[other] Estimate for { $all } services
@@ -10,6 +11,7 @@ page-gains-of-some-services = Estimate for { $count } of { $all } services
 # $title is such as “Money saved”.
 page-gains-today = { $title } today
 page-gains-estimated = { $title } (estimate)
+page-gains-roughly-estimated = { $title } (rough estimate)
 page-gains-saved-money = Money saved
 page-gains-saved-co2 = CO₂ saved
 page-gains-gain = Gain
@@ -38,4 +40,4 @@ page-gains-too-many = { $count ->
 }
 page-gains-add-up = Add them up
 page-gains-total = Total
-page-gains-all-estimates = All gains are estimates: each service computes what its baseline would have done. A loss is negative.
+page-gains-all-estimates = These gains are estimates: each service computes what its baseline would have done. A loss is negative.

@@ -5,3 +5,4 @@ page-indicators-lead = Completeness is the share of the sensors that have sound 
 page-indicators-total = Since the service began.
 page-indicators-no-data = No data
 page-indicators-complete = { $percent } % complete
+page-indicators-baselines = What savings are counted against now

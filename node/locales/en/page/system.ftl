@@ -2,6 +2,7 @@
 
 page-system-tab-now = Now
 page-system-tab-results = Results
+page-system-tab-trials = Trials
 page-system-tab-inputs = Inputs
 page-system-tab-settings = Settings
 page-system-unknown = The city has no such system.

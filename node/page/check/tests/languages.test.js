@@ -47,6 +47,7 @@ const VIEWS = [
   ["/edit/quay/l1", ".device-form"],
   ["/systems/lighting", ".decisions"],
   ["/systems/lighting/results", ".service details"],
+  ["/systems/lighting/trials", ".service p"],
   ["/systems/lighting/inputs", ".inputs"],
   ["/systems/lighting/settings", ".settings"],
   ["/systems/waste", ".stops .on-map"],

@@ -121,6 +121,15 @@ test("the results of a month are those of the report, and a district has its own
   await show(page, "/services?by=day", `.total:has-text("${money}")`);
 });
 
+test("a rough gain is shown as rough, and is in no total", async () => {
+  await cluster.putKinds({ ...SAVER, rough: true });
+  const other = await openPage(browser, cluster, "/services", { problems });
+  await other.locator(".all-services tr").filter({ hasText: /43 kWh.*Rough estimate, in no total, against fountains/ }).waitFor();
+  assert.deepEqual(await other.locator(".total td").allInnerTexts(), ["–", "–"]);
+  await other.close();
+  await cluster.putKinds(SAVER);
+});
+
 test("a lamp is found by its street with one click, or with the keyboard", async () => {
   const field = page.getByRole("combobox", { name: "Search" });
   const clicks = await clicksOf(async () => {

@@ -18,6 +18,11 @@ export function periodTitle({ borders }, period, options) {
   return formatTime(borders[period], locale(), options);
 }
 
+/** In full. @param {import("../gains.js").Gains} gains @param {number} period @param {Props["unit"]} unit */
+export function periodName(gains, period, unit) {
+  return periodTitle(gains, period, LABELS[unit].long);
+}
+
 /** Possible gains are hollow bars beside the achieved ones. @param {Props & {label: string}} props */
 export function Bars({ gains, own: { kind, achieved, possible }, unit, label }) {
   const { long, short, every } = LABELS[unit];
@@ -62,7 +67,7 @@ export function GainTable({ kind, currency, heading, rows }) {
 
 /** The periods with a gain. @param {Props} props */
 export function PeriodTable({ gains, own: { kind, achieved, possible }, unit }) {
-  const rows = achieved.periods.map((gain, period) => ({ title: periodTitle(gains, period, LABELS[unit].long), achieved: gain, possible: possible.periods[period] }));
+  const rows = achieved.periods.map((gain, period) => ({ title: periodName(gains, period, unit), achieved: gain, possible: possible.periods[period] }));
   const counted = rows.filter((row) => isCounted(row.achieved) || isCounted(row.possible));
   return html`<${GainTable} kind=${kind} currency=${gains.currency} heading=${t("gains-period")} rows=${counted} />`;
 }

@@ -118,7 +118,7 @@ function Cards({ shown }) {
   const modbus = usesModbus(twin) ? (kind.attributes ?? []).filter(isModbus) : [];
   const plan = planOf(twin);
   const shownElsewhere = ["reason", "plan"].filter((name) => all.find((one) => one.name === name)?.derived);
-  if (isService(kind.name)) shownElsewhere.push("advice", ...WARNINGS);
+  if (isService(kind.name)) shownElsewhere.push("advice", "baseline", ...WARNINGS);
   if (isSchedule(twin.device)) shownElsewhere.push("document");
   const tabled = all.filter((one) => !shownElsewhere.includes(one.name) && hasRow(shown, one));
   const lists = tabled.filter((one) => one.type === "VALUE_TYPE_LIST");

@@ -1,5 +1,6 @@
 // The city's indicators by group, each with its formula and how complete its data are. All their words come from the kind.
-import { Heading, ReadStatus } from "../parts.js";
+import { baselineNote, hasBaseline } from "../gains.js";
+import { Heading, ReadStatus, kindName, kinds } from "../parts.js";
 import { Card, Empty } from "../parts/layout.js";
 import { Prose } from "../sentences.js";
 import { hasStopped, reportedOf, useServices } from "../services.js";
@@ -34,17 +35,28 @@ function Groups({ kind: { attributes = [], texts }, twins: [twin] }) {
   <//>`);
 }
 
+/** What the savings among the indicators are counted against now. @param {{services: import("../services.js").Service[]}} props */
+function Baselines({ services }) {
+  return services.length > 0 && html`<${Card} title=${t("indicators-baselines")}>
+    ${services.map(({ kind, twins }) => html`<p key=${kind.name} class="small">
+      ${kindName(kind.name)}: ${baselineNote(kind.name, twins.flatMap((twin) => reportedOf(twin, "baseline") ?? []))}.</p>`)}
+  <//>`;
+}
+
 export function IndicatorsLink() {
   return html`<p><a href="/indicators">${t("indicators-title")}</a></p>`;
 }
 
 export function IndicatorsView() {
-  const { services, error } = useServices([CITY_FIGURES]);
+  const gainers = [...kinds.value.values()].filter(({ baseline }) => baseline).map(({ name }) => name);
+  const { services: all, error } = useServices([CITY_FIGURES, ...gainers]);
+  const services = all?.filter(({ kind }) => kind.name === CITY_FIGURES);
   return html`<section class="page indicators">
     <${Heading}>${t("indicators-title")}<//>
     <p class="quiet">${t("indicators-lead")}</p>
     <${ReadStatus} error=${error} />
     ${services?.length === 0 && html`<${Empty} icon="chart-column" title=${t("indicators-no-data")} />`}
     ${services?.map((service) => html`<${Groups} ...${service} />`)}
+    ${services?.[0] && html`<${Baselines} services=${all?.filter(hasBaseline)} />`}
   </section>`;
 }

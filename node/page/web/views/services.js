@@ -1,5 +1,5 @@
 // All services in one table: what each gained, against which baseline, and its state.
-import { GainsNotice, amountFigure, baselineNote, co2Figure, gainersFirst, hasBaseline, inLine, isCounted, moneyFigure, useGains } from "../gains.js";
+import { GainsNotice, amountFigure, baselineNote, co2Figure, gainersFirst, hasBaseline, inLine, isCounted, moneyFigure, summable, useGains } from "../gains.js";
 import { Heading, ReadStatus, kindName } from "../parts.js";
 import { Empty } from "../parts/layout.js";
 import { sum } from "../rules.js";
@@ -28,7 +28,7 @@ function ServiceRow({ service, gains, unit }) {
     <th scope="row"><a href=${system && `${systemAddress(system, "results")}?by=${unit}`}>${kindName(name)}</a>
       <div class="small quiet"><${ServiceState} twins=${service.twins} /></div></th>
     <td class="gain">${hasBaseline(service) && html`${gainTitle(name)}: <strong>${own ? amount(own.achieved.total) : "…"}</strong>`}
-      <div class="small quiet">${hasBaseline(service) ? baselineNote(name) : t("gains-no-baseline")}</div>
+      <div class="small quiet">${hasBaseline(service) ? baselineNote(name, own?.baselines) : t("gains-no-baseline")}</div>
       ${own && isCounted(own.possible.total) && html`<div class="small quiet">${t("gains-possibly", { gain: amount(own.possible.total) })}</div>`}</td>
     <${Worth} gain=${own?.achieved.total} currency=${gains?.currency} />
   </tr>`;
@@ -50,7 +50,7 @@ export function ServicesView() {
       <thead><tr><th>${t("services-service")}</th><th class="gain">${t("gains-gain")}</th><th class="number">${t("gains-saved-money")}</th><th class="number">${t("gains-saved-co2")}</th></tr></thead>
       <tbody>
         ${gains && html`<tr class="total"><th scope="row" colspan="2">${t("gains-total")}</th>
-          <${Worth} gain=${sum(gains.services.map(({ achieved }) => achieved.total))} currency=${gains.currency} /></tr>`}
+          <${Worth} gain=${sum(summable(gains).map(({ achieved }) => achieved.total))} currency=${gains.currency} /></tr>`}
         ${ordered.map((service) => html`<${ServiceRow} key=${service.kind.name} service=${service} gains=${gains} unit=${span.unit} />`)}
       </tbody>
     </table></div>`}

@@ -1,4 +1,4 @@
-// One system of the city: its map, and beside it the mode, the main figures and four tabs. A twin that is selected takes their place.
+// One system of the city: its map, and beside it the mode, the main figures and the tabs. A twin that is selected takes their place.
 import { present } from "../city.js";
 import { CityMap } from "../map.js";
 import { useTours } from "../map/tours.js";
@@ -17,14 +17,16 @@ import { Now } from "./system/now.js";
 import { TourChoice } from "./system/now/tours.js";
 import { Headline, Results } from "./system/results.js";
 import { Settings } from "./system/settings.js";
+import { Trials, hasTrials } from "./system/trials.js";
 
-const TABS = { now: Now, results: Results, inputs: Inputs, settings: Settings };
+const TABS = { now: Now, results: Results, trials: Trials, inputs: Inputs, settings: Settings };
 
 /** @param {{system: import("../systems.js").System, tab: string, tours: import("../map/tours.js").Tours}} props */
 function SystemPanel({ system, tab, tours }) {
   const { services, error } = useServices(system.services, chosenDistrict());
   const problemCount = services?.flatMap(({ twins }) => twins).filter(hasProblem).length;
-  const ids = /** @type {(keyof typeof TABS)[]} */ (system.services.length > 0 ? Object.keys(TABS) : ["now"]);
+  const offered = Object.keys(TABS).filter((id) => id !== "trials" || system.services.some(hasTrials));
+  const ids = /** @type {(keyof typeof TABS)[]} */ (system.services.length > 0 ? offered : ["now"]);
   const chosen = ids.find((id) => id === tab) ?? "now";
   const search = String(place.value.query);
   const choices = ids.map((id) => ({

@@ -1,6 +1,6 @@
 // The tab Results, and the two figures above the tabs: what a system's services gained against their baselines.
-import { GainsNotice, amountFigure, baselineNote, co2Figure, gainersFirst, hasBaseline, inLine, isCounted, isMoney, moneyFigure, useGains } from "../../gains.js";
-import { Bars, GainTable, PeriodTable, periodTitle } from "../../gains/bars.js";
+import { GainsNotice, amountFigure, baselineNote, co2Figure, gainersFirst, hasBaseline, inLine, isCounted, isMoney, isRough, moneyFigure, summable, useGains } from "../../gains.js";
+import { Bars, GainTable, PeriodTable, periodName, periodTitle } from "../../gains/bars.js";
 import { attributeOf } from "../../parts.js";
 import { Segmented } from "../../parts/choices.js";
 import { Figure } from "../../parts/figures.js";
@@ -33,15 +33,16 @@ export function Headline({ system }) {
   const first = gainer?.kind ?? services?.find(hasBaseline)?.kind.name;
   if (first) {
     const today = gains && gainer && amountFigure(first, gainer.achieved.total.amount, gains.currency);
-    figures.push({ value: "–", ...today, note: t("gains-estimated", { title: t("gains-today", { title: gainTitle(first) }) }) });
+    const title = t("gains-today", { title: gainTitle(first) });
+    figures.push({ value: "–", ...today, note: isRough(first) ? t("gains-roughly-estimated", { title }) : t("gains-estimated", { title }) });
   }
   for (const service of services ?? []) {
     const metric = headlineOf(service.kind);
-    // A counter runs from the start of the service, which says little.
-    const total = metric && metric.summary !== "counter" ? sumOf(service, metric.name) : null;
+    // A total runs from the start of the service, which says little.
+    const total = metric && metric.summary !== "counter" && metric.summary !== "balance" ? sumOf(service, metric.name) : null;
     if (metric && total !== null) figures.push({ ...quantity(total, metric.unit), note: titleOf(metric) });
   }
-  const { money } = sum(gains?.services.map(({ achieved }) => achieved.total) ?? []);
+  const { money } = sum(summable(gains).map(({ achieved }) => achieved.total));
   if (gains && money !== null) figures.push({ ...moneyFigure(money, gains.currency), note: t("gains-estimated", { title: t("gains-today", { title: t("gains-saved-money") }) }) });
   for (const service of services ?? []) {
     for (const metric of metricsOf(service.kind).filter((one) => one !== headlineOf(service.kind) && optionalText(`today-count-${service.kind.name}-${one.name}`, { count: 0 }))) {
@@ -80,6 +81,17 @@ function DistrictLink({ twin: { device } }) {
   return html`<a href=${`/device/${short(device.name)}`}>${districtTitle(districtOf(device))}</a>`;
 }
 
+/** The baseline, or each of several with its districts and periods. @param {import("../../gains/bars.js").Props} props */
+function Baselines({ gains, own: { kind, baselines }, unit }) {
+  if (baselines.length < 2) return html`<p class="small quiet">${baselineNote(kind, baselines)}.</p>`;
+  return baselines.map((baseline) => {
+    const { districts, first, last } = baseline;
+    const where = districts.length > DISTRICTS_UNFOLDED_MAX ? t("services-district-count", { count: districts.length }) : districts.map(districtTitle).join(", ");
+    const when = [...new Set([first, last])].map((period) => periodName(gains, period, unit)).join(" – ");
+    return html`<p class="small quiet">${baselineNote(kind, [baseline])} (${where}; ${when}).</p>`;
+  });
+}
+
 /** @param {{service: Service, gains: Gains, unit: Span["unit"]}} props */
 function Gain({ service: { kind, twins }, gains, unit }) {
   const own = gains.services.find((one) => one.kind === kind.name);
@@ -87,7 +99,7 @@ function Gain({ service: { kind, twins }, gains, unit }) {
   const { achieved, possible } = own;
   const { amount, unpriced, money, co2 } = achieved.total;
   const text = (/** @type {number} */ some) => inLine(amountFigure(kind.name, some, gains.currency));
-  const note = html`<p class="small quiet">${baselineNote(kind.name)}.</p>`;
+  const note = html`<${Baselines} gains=${gains} own=${own} unit=${unit} />`;
   if (!isCounted(achieved.total) && !isCounted(possible.total)) return html`<p>${t("gains-nothing")}</p>${note}`;
   const rows = twins.map((twin) => {
     const district = districtOf(twin.device);

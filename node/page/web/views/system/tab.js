@@ -1,4 +1,4 @@
-// What the tabs Results, Inputs and Settings share: a section for each service.
+// What the tabs Results, Trials, Inputs and Settings share: a section for each service.
 import { ReadStatus, kindName } from "../../parts.js";
 import { Empty } from "../../parts/layout.js";
 import { html } from "../../vendor/preact.js";

@@ -1,5 +1,5 @@
 // What the town gained today. Only money and CO2 can be added over services, since their own units differ.
-import { GainsNotice, amountFigure, baselineNote, co2Figure, hasBaseline, inLine, isCounted, moneyFigure, useGains } from "../../gains.js";
+import { GainsNotice, amountFigure, baselineNote, co2Figure, hasBaseline, inLine, isCounted, isRough, moneyFigure, summable, useGains } from "../../gains.js";
 import { Tile } from "../../parts/figures.js";
 import { sum } from "../../rules.js";
 import { systemAddress, systemOf } from "../../systems.js";
@@ -25,7 +25,7 @@ function ServiceTile({ kind, gains }) {
   const own = gains?.services.find((one) => one.kind === kind);
   const common = { title: t("gains-today", { title: gainTitle(kind) }), href: system && `${systemAddress(system, "results")}?by=hour` };
   // The tab Results has the baseline in full.
-  const baseline = baselineNote(kind).replace(/ \(.*\)$/, "");
+  const baseline = baselineNote(kind, own?.baselines).replace(/ \(.*\)$/, "");
   if (!gains || !own) return html`<${Tile} ...${common} value="–" note=${baseline} />`;
   const { achieved, possible } = own;
   const hasOnlyAdvised = !isCounted(achieved.total) && isCounted(possible.total);
@@ -39,14 +39,14 @@ function TotalTile({ measure, gains }) {
   const common = { title: t("gains-today", { title: t(`gains-saved-${measure}`) }), href: "/services" };
   if (!gains) return html`<${Tile} ...${common} value="–" />`;
   const figure = (/** @type {number | null} */ amount) => (measure === "money" ? moneyFigure(amount, gains.currency) : co2Figure(amount));
-  const totals = gains.services.map(({ achieved }) => achieved.total).filter(isCounted);
+  const totals = summable(gains).map(({ achieved }) => achieved.total).filter(isCounted);
   const included = totals.filter((gain) => gain[measure] !== null).length;
   const total = sum(totals)[measure];
-  const possible = sum(gains.services.map((one) => one.possible.total))[measure];
+  const possible = sum(summable(gains).map((one) => one.possible.total))[measure];
   const whyNone = possible === null ? t(`gains-not-counted-${measure}`) : t("gains-possibly", { gain: inLine(figure(possible)) });
   const share = included < totals.length ? t("gains-of-some-services", { count: included, all: totals.length }) : t("gains-of-all-services", { all: included });
   const note = included > 0 ? share : whyNone;
-  const series = course(gains, (period) => sum(gains.services.map(({ achieved }) => achieved.periods[period]))[measure]);
+  const series = course(gains, (period) => sum(summable(gains).map(({ achieved }) => achieved.periods[period]))[measure]);
   return html`<${Tile} ...${common} ...${figure(total)} note=${note} series=${total === null ? undefined : series} tone=${toneOf(total)} />`;
 }
 
@@ -57,7 +57,7 @@ export function GainTiles({ services }) {
   const [first, ...others] = services?.filter(hasBaseline).map(({ kind }) => kind.name) ?? [];
   if (!first) return null;
   const moneyOf = (/** @type {string} */ kind) => gains?.services.find((one) => one.kind === kind)?.achieved.total.money ?? 0;
-  const [second] = others.sort((one, other) => moneyOf(other) - moneyOf(one));
+  const [second] = others.sort((one, other) => Number(isRough(one)) - Number(isRough(other)) || moneyOf(other) - moneyOf(one));
   return html`<${GainsNotice} reading=${reading} />
     ${!reading.unasked && html`<div class="tiles" aria-busy=${!gains}>
       <${ServiceTile} kind=${first} gains=${gains} />

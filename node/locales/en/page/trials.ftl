@@ -1,0 +1,66 @@
+### Texts of trials.
+
+page-trials-lead = A trial switches between a service and the previous control in random order, and compares what the meters count. Its result is never added to the estimates.
+page-trials-none = No trial has measured this service yet.
+page-trials-state-waiting = Waits for its first block
+page-trials-state-running = Running
+page-trials-state-finished = Finished
+page-trials-state-stopped = Stopped early
+page-trials-no-result-yet = No result yet. Single blocks prove nothing.
+page-trials-no-result = No result, since it was stopped early.
+page-trials-progress = { $done } of { $all } blocks have ended.
+page-trials-steers = Steering now: { $control }.
+page-trials-against = Compared with { $baseline }.
+page-trials-span = Planned from { $first } to { $last }.
+page-trials-service = Service
+page-trials-previous = Previous control
+page-trials-verdict-gain = The trial showed a saving.
+page-trials-verdict-loss = The trial showed a loss.
+page-trials-verdict-no-difference = No difference was shown: the interval includes zero.
+page-trials-verdict-too-few-pairs = Too few blocks could be measured to say anything.
+page-trials-measure-energy = Electricity saved a day
+page-trials-measure-money = Money saved a day
+page-trials-measure-co2 = CO₂ saved a day
+page-trials-interval = 95 % interval: { $low } to { $high }
+page-trials-share = The difference is { $percent } % of what the previous control needed.
+page-trials-pairs = Pairs of blocks in the result: { $used } of { $all }.
+page-trials-adjusted = Adjusted for { $covariates }.
+page-trials-covariate-temperature = the outdoor temperature
+page-trials-covariate-night-length = the length of the night
+page-trials-covariate-working-days = the share of working days
+page-trials-covariate-price = the price of electricity
+page-trials-own-estimate = The service's own estimate was { $amount } a day.
+page-trials-on-average = On average
+page-trials-marked = { $mark }: { $count ->
+    [one] { $count } block
+   *[other] { $count } blocks
+}
+page-trials-mark-operator = An operator's setting went first
+page-trials-mark-incident = An incident went first
+page-trials-mark-released = Devices were left to their own control
+page-trials-mark-no-data = The meters had no data
+page-trials-mark-not-automatic = The service was not automatic
+page-trials-mark-baseline-changed = The previous control had other settings
+page-trials-left-out = Its pair is left out
+page-trials-disturbed = Disturbed or left out
+page-trials-plot = Use a day in each block
+page-trials-blocks-as-table = Blocks as a table
+page-trials-block = Block
+page-trials-use = Use a day
+page-trials-new = New trial
+page-trials-needs-automatic = A trial needs the service to be automatic.
+page-trials-district = Where
+page-trials-meter-kind = Measured by
+page-trials-meters = Meters
+page-trials-weeks = Weeks
+page-trials-no-meters = This district has no meter of these kinds: { $kinds }.
+page-trials-check = See what it can show
+page-trials-start-question = Start a trial in { $district }?
+page-trials-start-consequence = The previous control will steer half of the time. The plan cannot be changed, and there is no result before the end.
+page-trials-plan = { $count } blocks compare the service with { $baseline }.
+page-trials-announcement = It would show a saving of { $kwh } kWh a day ({ $percent } %) or more in at least four of five cases, judged by { $days } days of history.
+page-trials-no-announcement = The meters have too little history to say how small a saving it could show.
+page-trials-start = Start the trial
+page-trials-stop = Stop the trial
+page-trials-stop-question = Stop the trial early?
+page-trials-stop-consequence = It will never have a result, and cannot go on. The service steers again at once.

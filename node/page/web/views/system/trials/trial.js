@@ -1,0 +1,136 @@
+// One trial: its progress and blocks, and once it has finished, its result. Before that, nothing here may look like a gain.
+import { may } from "../../../access.js";
+import { change } from "../../../api.js";
+import { ReadStatus, attributeOf, useRead } from "../../../parts.js";
+import { Confirmed } from "../../../parts/confirm.js";
+import { Bar, Figure } from "../../../parts/figures.js";
+import { html, useState } from "../../../vendor/preact.js";
+import { day, districtTitle, full, locale, money, number, optionalText, shownBriefly, t, titleOf, translated, unit } from "../../../words.js";
+import { BlockBars, Interval } from "./plots.js";
+
+/**
+ * As in `trial.proto`.
+ * @typedef {{beginTime: string, control?: string, energyKwh?: number, moneyEur?: number, marks?: string[], leftOut?: boolean}} Block
+ * @typedef {{measure: string, perDay?: number, lowPerDay?: number, highPerDay?: number, baselinePerDay?: number}} Gain
+ * @typedef {{
+ *   verdict: string, pairsUsed?: number, gains?: Gain[], adjustedFor?: string[], estimatePerDay?: number, marks?: {mark: string, count: number}[],
+ *   sideEffects?: {attribute: string, withService?: number, withBaseline?: number}[],
+ * }} Result
+ * @typedef {{
+ *   service: string, kind: string, pairs: number, measuredDays: number, mainMeasure: string, baselineSentences?: Title,
+ *   announcement?: {gainPerDay?: number, gainPercent?: number, historyDays?: number},
+ * }} Plan
+ * @typedef {{name: string, plan: Plan, state: string, beginTime?: string, endTime?: string, blockCount?: number, blocks?: Block[], result?: Result, control?: string}} Trial
+ * @typedef {{code: string, perEuro: number}} Currency
+ */
+
+const MONEY = "TRIAL_MEASURE_MONEY";
+/** The list is read more often, and shows when a block has ended. */
+const BLOCKS_EVERY_MS = 600_000;
+
+/** `TRIAL_MARK_NO_DATA` as `no-data`. @param {string} value */
+const codeOf = (value) => value.split("_").slice(2).join("-").toLowerCase();
+
+/** @param {string} mark */
+const markTitle = (mark) => optionalText(`trials-mark-${codeOf(mark)}`) ?? mark;
+
+/** @param {string | undefined} control */
+const controlTitle = (control) => (control === "TRIAL_CONTROL_SERVICE" ? t("trials-service") : t("trials-previous"));
+
+/** @param {Trial} trial */
+export function isOpen({ state }) {
+  return state === "TRIAL_STATE_WAITING" || state === "TRIAL_STATE_RUNNING";
+}
+
+/** Writes amounts of a measure with three digits, and money in the town's currency. @param {string} measure @param {Currency} currency */
+function writerOf(measure, { code, perEuro }) {
+  const sign = measure === MONEY ? money(1, code).unit : unit(measure === "TRIAL_MEASURE_CO2" ? "KGM" : "KWH");
+  const value = (/** @type {number} */ amount) => {
+    const converted = measure === MONEY ? amount * perEuro : amount;
+    return number(converted, [100, 10, 1].filter((bound) => Math.abs(converted) < bound).length);
+  };
+  return { sign, value, text: (/** @type {number} */ amount) => `${value(amount)} ${sign}` };
+}
+
+/** @param {{kind: string, effects: NonNullable<Result["sideEffects"]>}} props */
+function SideEffects({ kind, effects }) {
+  return effects.length > 0 && html`<table class="gain-table small">
+    <thead><tr><th>${t("trials-on-average")}</th><th class="number">${t("trials-previous")}</th><th class="number">${t("trials-service")}</th></tr></thead>
+    <tbody>${effects.map(({ attribute: name, withBaseline, withService }) => {
+      const attribute = attributeOf(kind, name) ?? { name, type: "VALUE_TYPE_NUMBER" };
+      return html`<tr><th scope="row">${titleOf(attribute)}</th>
+        ${[withBaseline, withService].map((mean) => html`<td class="number">${mean === undefined ? "–" : shownBriefly({ number: mean }, attribute)}</td>`)}</tr>`;
+    })}</tbody>
+  </table>`;
+}
+
+/** @param {{plan: Plan, result: Result, currency: Currency}} props */
+function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedFor = [], sideEffects = [], marks = [], estimatePerDay }, currency }) {
+  const figure = (/** @type {Gain} */ { measure, perDay = 0, lowPerDay = 0, highPerDay = 0 }) => {
+    const { sign, value, text } = writerOf(measure, currency);
+    const note = html`${optionalText(`trials-measure-${codeOf(measure)}`)}<br />${t("trials-interval", { low: value(lowPerDay), high: text(highPerDay) })}`;
+    return html`<${Figure} value=${value(perDay)} unit=${sign} note=${note} />`;
+  };
+  const main = gains.find(({ measure }) => measure === plan.mainMeasure);
+  const { text } = writerOf(plan.mainMeasure, currency);
+  const { perDay = 0, baselinePerDay = 0 } = main ?? {};
+  const covariates = adjustedFor.flatMap((one) => optionalText(`trials-covariate-${codeOf(one)}`) ?? []);
+  return html`<p><strong>${optionalText(`trials-verdict-${codeOf(verdict)}`)}</strong></p>
+    ${gains.length > 0 && html`<div class="figures results">${gains.map(figure)}</div>`}
+    ${main && html`<${Interval} gain=${main} text=${text} />`}
+    <p class="small quiet">
+      ${baselinePerDay > 0 && t("trials-share", { percent: number((100 * perDay) / baselinePerDay, 1) })}
+      ${" "}${t("trials-pairs", { used: pairsUsed, all: plan.pairs })}
+      ${" "}${covariates.length > 0 && t("trials-adjusted", { covariates: new Intl.ListFormat(locale()).format(covariates) })}
+      ${" "}${estimatePerDay !== undefined && t("trials-own-estimate", { amount: text(estimatePerDay) })}
+    </p>
+    <${SideEffects} kind=${plan.kind} effects=${sideEffects} />
+    ${marks.map(({ mark, count }) => html`<p class="small quiet">${t("trials-marked", { mark: markTitle(mark), count })}</p>`)}`;
+}
+
+/** @param {{trial: Trial, currency: Currency}} props */
+function Blocks({ trial: { name, plan }, currency }) {
+  const { data, error } = useRead("TrialService/GetTrial", { name }, BLOCKS_EVERY_MS);
+  /** @type {Block[]} */
+  const blocks = data?.blocks ?? [];
+  if (blocks.length === 0) return html`<${ReadStatus} error=${error} />`;
+  const { text } = writerOf(plan.mainMeasure, currency);
+  const rows = blocks.map(({ beginTime, control, energyKwh, moneyEur, marks = [], leftOut = false }) => {
+    const counted = plan.mainMeasure === MONEY ? moneyEur : energyKwh;
+    const amount = counted === undefined ? null : counted / plan.measuredDays;
+    const remarks = [...marks.map(markTitle), ...(leftOut ? [t("trials-left-out")] : [])].join(", ");
+    return { title: `${day(Date.parse(beginTime))}: ${controlTitle(control)}`, amount, isService: control === "TRIAL_CONTROL_SERVICE", isLeftOut: leftOut, remarks };
+  });
+  return html`<${BlockBars} rows=${rows} count=${2 * plan.pairs} text=${text} />
+    <details><summary>${t("trials-blocks-as-table")}</summary><table class="gain-table small">
+      <thead><tr><th>${t("trials-block")}</th><th class="number">${t("trials-use")}</th></tr></thead>
+      <tbody>${rows.map(({ title, amount, remarks }) => html`<tr>
+        <th scope="row">${title}${remarks && html`<div class="quiet">${remarks}</div>`}</th><td class="number">${amount === null ? "–" : text(amount)}</td>
+      </tr>`)}</tbody>
+    </table></details>`;
+}
+
+/** @param {{trial: Trial}} props */
+function Progress({ trial: { plan, state, blockCount = 0, control } }) {
+  return html`<p><strong>${state === "TRIAL_STATE_STOPPED" ? t("trials-no-result") : t("trials-no-result-yet")}</strong></p>
+    <${Bar} share=${blockCount / (2 * plan.pairs)} />
+    <p class="small quiet">${t("trials-progress", { done: blockCount, all: 2 * plan.pairs })} ${control && t("trials-steers", { control: controlTitle(control) })}</p>`;
+}
+
+/** @param {{listed: Trial, currency: Currency, isUnfolded: boolean, onStop: () => void}} props `listed` has no blocks. */
+export function TrialCard({ listed: trial, currency, isUnfolded, onStop }) {
+  const { name, plan, state, beginTime, endTime, result } = trial;
+  const [isShown, setShown] = useState(isUnfolded);
+  const stop = () => change("TrialService/StopTrial", { name }).then(onStop);
+  const mayStop = isOpen(trial) && may("configure", { name: full(plan.service), kind: plan.kind });
+  return html`<details class="trial" open=${isShown} onToggle=${(/** @type {any} */ event) => setShown(event.target.open)}>
+    <summary>${districtTitle(name.split("/")[0])} · ${optionalText(`trials-state-${codeOf(state)}`)}</summary>
+    ${isShown && html`<div>
+      ${result && state === "TRIAL_STATE_FINISHED" ? html`<${Outcome} plan=${plan} result=${result} currency=${currency} />` : html`<${Progress} trial=${trial} />`}
+      <p class="small quiet">${t("trials-against", { baseline: translated(plan.baselineSentences) ?? "" })}
+        ${" "}${beginTime && endTime && t("trials-span", { first: day(Date.parse(beginTime)), last: day(Date.parse(endTime)) })}</p>
+      <${Blocks} key=${trial.blockCount} trial=${trial} currency=${currency} />
+      ${mayStop && html`<div><${Confirmed} question=${t("trials-stop-question")} consequence=${t("trials-stop-consequence")} action=${t("trials-stop")} work=${stop} /></div>`}
+    </div>`}
+  </details>`;
+}
