@@ -166,7 +166,7 @@ attributes:
     unit: KMT
     summary: balance
     group: economic
-    description: Length of fixed rounds − length of the planned tours, estimated.
+    description: Length of fixed rounds − length of the planned tours, a rough estimate.
   - number: 30
     name: timeLost
     title: {en: Time lost in traffic}

@@ -38,18 +38,24 @@ pub struct Search<'a> {
     recent: Vec<Row>,
     series: Series<'a>,
     undone_imports: BTreeSet<String>,
+    has_only_changes: bool,
     is_cancelled: &'a dyn Fn() -> bool,
 }
 
 impl<'a> Search<'a> {
     /// `recent` are the rows from [`Draft::find`](crate::Draft::find). `is_cancelled` is called before each file.
     pub fn new(shelf: &'a Shelf, recent: Vec<Row>, series: Series<'a>, is_cancelled: &'a dyn Fn() -> bool) -> Self {
-        Self { shelf, recent, series, undone_imports: BTreeSet::new(), is_cancelled }
+        Self { shelf, recent, series, undone_imports: BTreeSet::new(), has_only_changes: false, is_cancelled }
     }
 
     /// Leaves out the readings of the imports with these ids.
     pub fn without_imports(self, undone_imports: BTreeSet<String>) -> Self {
         Self { undone_imports, ..self }
+    }
+
+    /// Whether a value is stored only when it changes, as services do. It then holds for any time, unless it is a counter's.
+    pub fn of_changes(self, has_only_changes: bool) -> Self {
+        Self { has_only_changes, ..self }
     }
 
     /// The kinds that devices of this name had when they were retired, at `from_us` or later; in the order of the log.
@@ -126,8 +132,13 @@ impl<'a> Search<'a> {
 
     /// The last reading or retirement before the span.
     fn row_before(&self, query: Query) -> Result<Option<Row>, SearchError> {
-        // A service's gain may rest for a whole season.
-        let distance_us = if query.aggregation == Aggregation::Balance { i64::MAX } else { NEIGHBOUR_DISTANCE_MAX_US };
+        // A service's gain may rest for a whole season, and its baseline for years.
+        let is_of_any_age = match query.aggregation {
+            Aggregation::Balance => true,
+            Aggregation::Counter => false,
+            _ => self.has_only_changes,
+        };
+        let distance_us = if is_of_any_age { i64::MAX } else { NEIGHBOUR_DISTANCE_MAX_US };
         let mut span = query.from_us.saturating_sub(distance_us)..query.from_us;
         let mut latest: Option<Row> = None;
         for source in self.sources().rev() {

@@ -14,7 +14,7 @@ trial-lost = Sammenlignet med { $baseline } brugte tjenesten { $amount } mere om
 trial-undecided = Sammenlignet med { $baseline } kan besparelsen være alt fra { $range } om dagen.
 trial-share = Det er { $percent } % af, hvad den hidtidige styring brugte.
 trial-whole = På { $days } dage bliver det til { $amount } i alt.
-trial-energy = Sparet el pr. dag
+trial-energy = Sparet energi pr. dag
 trial-money = Sparede penge pr. dag
 trial-co2 = Sparet CO₂ pr. dag
 trial-range = { $low } til { $high } { $unit }
@@ -28,10 +28,7 @@ trial-span = Forsøget dækker { $first } til { $last }.
 trial-method = Tjenesten og den hidtidige styring skiftes i blokke på { $days ->
     [one] { $days } døgn
    *[other] { $days } døgn
-} i en rækkefølge, der er bestemt ved lodtrækning. { $meters ->
-    [one] { $meters } måler
-   *[other] { $meters } målere
-} tæller elforbruget. Planen lå fast før starten.
+} i en rækkefølge, der er bestemt ved lodtrækning. Målerne tæller energiforbruget. Planen lå fast før starten.
 trial-settling = { $days ->
     [one] Det første døgn i hver blok måles ikke, så skiftet kan falde til ro.
    *[other] De første { $days } døgn i hver blok måles ikke, så skiftet kan falde til ro.
@@ -70,6 +67,10 @@ trial-mark-not-automatic = { $count ->
 trial-mark-baseline-changed = { $count ->
     [one] I { $count } blok havde den hidtidige styring andre indstillinger; sådanne par er udeladt.
    *[other] I { $count } blokke havde den hidtidige styring andre indstillinger; sådanne par er udeladt.
+}
+trial-mark-interrupted = { $count ->
+    [one] I { $count } blok kørte tjenesten ikke i flere timer; sådanne par er udeladt.
+   *[other] I { $count } blokke kørte tjenesten ikke i flere timer; sådanne par er udeladt.
 }
 trial-own-estimate = Tjenestens eget skøn for dens blokke var { $amount } om dagen.
 trial-plot-interval = Besparelse pr. dag med 95 %-interval ({ $unit })

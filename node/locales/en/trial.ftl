@@ -17,7 +17,7 @@ trial-lost = Compared with { $baseline }, the service needed { $amount } more a 
 trial-undecided = Compared with { $baseline }, the saving may be anything from { $range } a day.
 trial-share = That is { $percent } % of what the previous control needed.
 trial-whole = Over { $days } days that makes { $amount }.
-trial-energy = Electricity saved a day
+trial-energy = Energy saved a day
 trial-money = Money saved a day
 trial-co2 = CO₂ saved a day
 trial-range = { $low } to { $high } { $unit }
@@ -32,10 +32,7 @@ trial-span = The trial covers { $first } to { $last }.
 trial-method = The service and the previous control take turns in blocks of { $days ->
     [one] { $days } day
    *[other] { $days } days
-}, in an order drawn by lot. { $meters ->
-    [one] { $meters } meter counts
-   *[other] { $meters } meters count
-} the electricity. The plan was fixed before the start.
+}, in an order drawn by lot. The meters count the energy. The plan was fixed before the start.
 trial-settling = { $days ->
     [one] The first day of each block is not measured, so that the change can settle.
    *[other] The first { $days } days of each block are not measured, so that the change can settle.
@@ -74,6 +71,10 @@ trial-mark-not-automatic = { $count ->
 trial-mark-baseline-changed = { $count ->
     [one] In { $count } block, the previous control had other settings; such pairs are left out.
    *[other] In { $count } blocks, the previous control had other settings; such pairs are left out.
+}
+trial-mark-interrupted = { $count ->
+    [one] In { $count } block, the service did not run for hours; such pairs are left out.
+   *[other] In { $count } blocks, the service did not run for hours; such pairs are left out.
 }
 trial-own-estimate = The service's own estimate for its blocks was { $amount } a day.
 trial-plot-interval = Saving a day, with its 95 % interval ({ $unit })

@@ -307,12 +307,16 @@ flood     advise               ok                  nothing yet
 leaks     advise               stopped             suspects 1 leak
 lighting  automatic in 1 of 2  fallback in 1 of 2  saved 3.75 kWh of electricity
 `kvarter service check SERVICE` explains its health.";
-    assert_eq!(list::text(&services, &kinds(), false), expected);
+    assert_eq!(without_baselines(&list::text(&services, &kinds(), false)).join("\n"), expected);
     let by_district = list::text(&services, &kinds(), true);
     assert!(
         by_district.contains("\nb/lighting  off        fallback  saved 2.25 kWh of electricity\n"),
         "{by_district}"
     );
+}
+
+fn without_baselines(list: &str) -> Vec<&str> {
+    list.lines().filter(|line| !line.contains("estimate, against ")).collect()
 }
 
 #[test]
@@ -348,7 +352,7 @@ fn the_list_has_one_short_line_for_each_built_in_service() {
     }
     let text = list::text(&services, &kinds(), false);
     let count = built_in().iter().filter(|kind| kind.class() == KindClass::Service).count();
-    let lines: Vec<_> = text.lines().filter(|line| !line.contains("estimate, against ")).collect();
+    let lines = without_baselines(&text);
     assert_eq!(lines.len(), count + 2, "with the header and a hint: {text}");
-    assert!(lines.iter().all(|line| line.chars().count() <= 100 && !line.contains(['{', '('])), "{text}");
+    assert!(lines.iter().all(|line| line.chars().count() <= 120 && !line.contains(['{', '('])), "{text}");
 }

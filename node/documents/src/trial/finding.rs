@@ -104,7 +104,7 @@ impl<'a> Finding<'a> {
             sentences.push(text!(language, "trial-span", first = self.date(begin), last = self.date(end)));
         }
         let days = plan.settling_days + plan.measured_days;
-        sentences.push(text!(language, "trial-method", days = days, meters = plan.meters.len()));
+        sentences.push(text!(language, "trial-method", days = days));
         if plan.settling_days > 0 {
             sentences.push(text!(language, "trial-settling", days = plan.settling_days));
         }
@@ -206,6 +206,7 @@ fn mark_id(mark: TrialMark) -> Option<&'static str> {
         TrialMark::NoData => Some("trial-mark-no-data"),
         TrialMark::NotAutomatic => Some("trial-mark-not-automatic"),
         TrialMark::BaselineChanged => Some("trial-mark-baseline-changed"),
+        TrialMark::Interrupted => Some("trial-mark-interrupted"),
         TrialMark::Unspecified => None,
     }
 }

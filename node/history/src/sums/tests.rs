@@ -62,6 +62,27 @@ fn rising(hours: u32) -> Vec<Option<f64>> {
     (0..hours).map(|hour| Some(f64::from(hour))).collect()
 }
 
+#[test]
+fn a_value_that_is_stored_only_when_it_changes_holds_a_year_later() {
+    let (_dir, mut shelf) = shelf_with(&rising(20));
+    prune(&mut shelf, NO_ROOM);
+    let query = Query {
+        from_us: 365 * DAY_US,
+        until_us: 366 * DAY_US,
+        now_us: 400 * DAY_US,
+        points_max: 1,
+        aggregation: Aggregation::Mean,
+        minimum: None,
+        maximum: None,
+    };
+    let initial = |has_only_changes: bool| {
+        let series = Series { device: SERVICE, attribute: "share" };
+        let found = Search::new(&shelf, Vec::new(), series, &|| false).of_changes(has_only_changes).summarize(query);
+        found.unwrap().initial.and_then(|point| point.value.number())
+    };
+    assert_eq!([initial(false), initial(true)], [None, Some(19.0)]);
+}
+
 /// For each attribute and day: its begin, its last value, and its increase or else its mean.
 fn days(shelf: &Shelf) -> Vec<f64> {
     let borders_us: Vec<i64> = (0..=5).map(|day| day * DAY_US).collect();

@@ -163,7 +163,8 @@ fn search(
         gaps.retain(|gap| gap.until_us.is_none_or(|until_us| expired_us < until_us));
     }
     let begins_us = recent.iter().map(|row| row.time_us).chain(shelf.begins_us()).min();
-    let search = Search::new(&shelf, recent, series, is_cancelled).without_imports(undone_imports);
+    let search =
+        Search::new(&shelf, recent, series, is_cancelled).without_imports(undone_imports).of_changes(is_lasting);
     if query.is_only_for_current && !search.retired_kinds(query.from_us)?.is_empty() {
         return Ok(None);
     }

@@ -17,7 +17,7 @@ const UNFOLDED_MAX = 3;
 
 /** The services that have trials, and the kinds of their meters, as their `TRIAL` in `actors/services` declares. @type {Record<string, string[]>} */
 const METER_KINDS = {
-  buildings: ["building", "electricity_meter"],
+  buildings: ["building", "electricity_meter", "heat_meter"],
   charging: ["ev_charger", "electricity_meter"],
   grid: ["electricity_meter"],
   lighting: ["cabinet", "electricity_meter"],

@@ -118,18 +118,7 @@ impl Counters<'_> {
             let unchanged = self.twin.value(BASELINE).and_then(Value::text);
             return Ok(baselines(&TwinHistory::default(), unchanged, &borders_us, periods));
         };
-        let mut before = history.initial.clone();
-        // `initial` reaches back only some weeks, and a baseline may hold for years.
-        if before.is_none() && self.twin.register_time.is_some_and(|time| microseconds(time) < borders_us[0]) {
-            let request = GetTwinHistoryRequest {
-                begin_time: self.twin.register_time,
-                end_time: Some(self.request.border_times[0]),
-                points_max: 1,
-                ..self.history_of(BASELINE)
-            };
-            before = history::get(self.caller, request).await?.points.pop();
-        }
-        let held = before.as_ref().and_then(|point| point.value.as_ref()?.text());
+        let held = history.initial.as_ref().and_then(|point| point.value.as_ref()?.text());
         Ok(baselines(&history, held, &borders_us, periods))
     }
 

@@ -4,12 +4,13 @@ import { readSlowly } from "../../../api.js";
 import { kindName } from "../../../parts.js";
 import { Question } from "../../../parts/confirm.js";
 import { modeOf } from "../../../services.js";
-import { districtOf, namesOf } from "../../../town.js";
+import { districtOf, namesOf, readCurrency } from "../../../town.js";
 import { useDevices } from "../../../twins.js";
 import { html, useState } from "../../../vendor/preact.js";
 import { districtTitle, number, short, t, titleOfName, translated } from "../../../words.js";
+import { writerOf } from "./trial.js";
 
-const WEEKS = [1, 2, 4, 6, 8, 12, 16, 26, 36, 52];
+const WEEKS = [2, 4, 6, 8, 12, 16, 26, 36, 52];
 const WEEKS_USUAL = 8;
 /** Of more meters, the page offers only all together. */
 const CHOICES_MAX = 50;
@@ -21,9 +22,11 @@ const startTrial = (request) => readSlowly("TrialService/StartTrial", request);
 async function announce(request) {
   /** @type {{trial: import("./trial.js").Trial, warnings?: string[]}} */
   const { trial: { plan }, warnings = [] } = await startTrial({ ...request, validateOnly: true });
-  const { gainPerDay = 0, gainPercent = 0, historyDays = 0 } = plan.announcement ?? {};
+  const { gainPerDay = 0, gainPercent = 0, measure = "" } = plan.announcement ?? {};
+  const amount = writerOf(measure, await readCurrency()).text(gainPerDay);
   return html`<p>${t("trials-plan", { count: 2 * plan.pairs, baseline: translated(plan.baselineSentences) ?? "" })}</p>
-    <p><strong>${plan.announcement ? t("trials-announcement", { kwh: number(gainPerDay), percent: number(gainPercent, 1), days: historyDays }) : t("trials-no-announcement")}</strong></p>
+    <p><strong>${plan.announcement ? t("trials-announcement", { amount }) : t("trials-no-announcement")}</strong>
+      ${" "}${gainPercent > 0 && t("trials-announced-share", { percent: number(gainPercent, 1) })}</p>
     ${warnings.map((warning) => html`<p class="small" lang="en">${warning}</p>`)}`;
 }
 

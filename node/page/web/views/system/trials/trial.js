@@ -18,7 +18,7 @@ import { BlockBars, Interval } from "./plots.js";
  * }} Result
  * @typedef {{
  *   service: string, kind: string, pairs: number, measuredDays: number, mainMeasure: string, baselineSentences?: Title,
- *   announcement?: {gainPerDay?: number, gainPercent?: number, historyDays?: number},
+ *   announcement?: {gainPerDay?: number, gainPercent?: number, measure?: string},
  * }} Plan
  * @typedef {{name: string, plan: Plan, state: string, beginTime?: string, endTime?: string, blockCount?: number, blocks?: Block[], result?: Result, control?: string}} Trial
  * @typedef {{code: string, perEuro: number}} Currency
@@ -43,7 +43,7 @@ export function isOpen({ state }) {
 }
 
 /** Writes amounts of a measure with three digits, and money in the town's currency. @param {string} measure @param {Currency} currency */
-function writerOf(measure, { code, perEuro }) {
+export function writerOf(measure, { code, perEuro }) {
   const sign = measure === MONEY ? money(1, code).unit : unit(measure === "TRIAL_MEASURE_CO2" ? "KGM" : "KWH");
   const value = (/** @type {number} */ amount) => {
     const converted = measure === MONEY ? amount * perEuro : amount;
