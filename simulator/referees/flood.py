@@ -6,7 +6,8 @@ Astlingen, with six tanks and four gates. `theta` has two basins, which each get
 
 `over_limit` is a sum over all gates, so it can count the same water several times. `penalty` is the score of pystorms,
 which generated networks do not have. `counted` is the service's own estimate of how much less exceeds the limits than
-with open gates. With `own limit`, each gate holds its outflow just below the limit, also when its basin overflows.
+with open gates, and `avoided` is the truth. With `own limit`, each gate holds its outflow just below the limit, also
+when its basin overflows. `keeps limit` is the service with `whenFull=overflow`.
 
 Basins report each minute while one of them rises, and otherwise every five minutes. With `--noise`, they report a level
 instead of a volume. It has a noise of 5 mm, and has drifted by up to 2 cm. Outflows have a noise of 2 %.
@@ -40,6 +41,8 @@ LIMITS = {"gamma": 4.0, "theta": 0.25}
 LEVEL_NOISE_M = 0.005
 LEVEL_DRIFT_M = 0.02
 FLOW_NOISE = 0.02
+WHEN_FULL = {"kvarter": "release", "keeps limit": "overflow"}
+"""The service's setting `whenFull`, by the name of its row."""
 
 
 @dataclass
@@ -50,6 +53,7 @@ class Score:
     lost_elsewhere: float = 0.0
     penalty: float = 0.0
     counted: float = 0.0
+    avoided: float = 0.0
 
 
 class Pystorms:
@@ -159,10 +163,13 @@ def own_limit(sewers: Sewers) -> Score:
     return sewers.score
 
 
-async def kvarter(sewers: Sewers, *, kills: bool) -> Score:
+async def kvarter(sewers: Sewers, when_full: str, *, kills: bool) -> Score:
     kinds = dict.fromkeys(sewers.basins.values(), "basin") | {"sky": "weather"}
     model = ["swmm", str(sewers.file)]
-    async with Client.from_profile() as client, District(client, "flood", kinds, model=model) as district:
+    async with (
+        Client.from_profile() as client,
+        District(client, "flood", kinds, model=model, whenFull=when_full) as district,
+    ):
         capacities_m3 = [await district.number(name, "capacity") for name in sewers.basins.values()]
         for minute in referee.progress(sewers.minutes):
             before = np.divide(sewers.volumes_m3(), capacities_m3)
@@ -187,8 +194,8 @@ def play(way: str, options: Namespace, seed: int) -> Score:
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
     with tempfile.TemporaryDirectory() as folder:
         sewers = Sewers(options, seed, folder)
-        if way == "kvarter":
-            return asyncio.run(kvarter(sewers, kills=options.kill))
+        if way in WHEN_FULL:
+            return asyncio.run(kvarter(sewers, WHEN_FULL[way], kills=options.kill))
         return own_limit(sewers) if way == "own limit" else sewers.run(sewers.minutes[-1])
 
 
@@ -198,11 +205,14 @@ def main() -> None:
     parser.add_argument("--rain", type=float, default=1.0, help="so many times the scenario's rain (1)")
     parser.add_argument("--noise", action="store_true", help="levels instead of volumes, with noise and drift")
     options = parser.parse_args()
-    ways = ["open gates", "kvarter"] if options.network == "zeta" else ["open gates", "own limit", "kvarter"]
+    ways = ["open gates", "kvarter"] if options.network == "zeta" else ["open gates", "own limit", *WHEN_FULL]
     # A killed node would disturb another play.
     with ProcessPoolExecutor(1 if options.kill else 2, max_tasks_per_child=1) as pool:
         runs = {way: [pool.submit(play, way, options, seed + 1) for seed in range(options.seeds)] for way in ways}
         scores = {way: [run.result() for run in of_way] for way, of_way in runs.items()}
+    for of_way in scores.values():
+        for score, with_open_gates in zip(of_way, scores["open gates"], strict=True):
+            score.avoided = with_open_gates.over_limit - score.over_limit
     referee.show(scores, as_json=options.json)
 
 

@@ -102,6 +102,8 @@ attributes:
     unit: KMT
     description: Estimated from straight lines when a job is first planned, as the length of a separate trip, less its detour on the tour.
 reasons:
+  baseline_separate_trips:
+    en: a separate trip of the nearest van for each job
   driving:
     en: 'Has {jobs} job(s) on a tour of {length:1} km, which had the least driving and lateness, and should be done at {end:time}.'
   posted:

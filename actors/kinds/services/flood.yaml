@@ -17,6 +17,16 @@ attributes:
     title: {en: Fallback}
     type: text
     description: How it handles missing readings; empty if none are missing.
+  - number: 20
+    name: whenFull
+    title: {en: When a basin is full}
+    type: enum
+    values: [release, overflow]
+    value_titles:
+      release: {en: Release more than permitted}
+      overflow: {en: Keep the limit and overflow}
+    writable: true
+    description: What gives way when a basin cannot hold the rain at its permitted outflow.
   - number: 100
     name: gain
     title: {en: Discharge above the permitted rate avoided}
@@ -28,7 +38,11 @@ attributes:
     title: {en: Basins with sound data}
     type: number
     unit: P1
+safe_state:
+  whenFull: release
 reasons:
+  baseline_open_gates:
+    en: gates that stay open
   unlimited:
     en: The gate is open, since nothing limits the outflow.
   below_limit:

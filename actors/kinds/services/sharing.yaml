@@ -24,6 +24,8 @@ attributes:
     unit: C62
     description: Estimated from the counts, as the rentals at stations that would have been empty without the moves. While it advises, an empty station that would get a move counts with the mean rentals of the others.
 reasons:
+  baseline_no_moves:
+    en: no moves between stations
   gets:
     en: 'Has {available} vehicle(s) for {capacity} places, and gets {quantity} from {other:name}.'
   gives:

@@ -68,6 +68,8 @@ attributes:
     type: number
     unit: P1
 reasons:
+  baseline_fixed_plans:
+    en: fixed signal plans that suit the traffic
   least_delay:
     en: 'Chose phase {phase} for the least total delay. Vehicles in its lanes: {vehicles}; in the others: {others}.'
   minimum_green:

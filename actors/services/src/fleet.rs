@@ -140,6 +140,7 @@ impl Fleet {
         let saved_m = saving::saved_m(roster, &new.iter().map(|job| job.full_name()).collect(), posted_m);
         let gain = driving_saved(saved_m, scope.setting(fleet::KILOMETRE_COST), scope.setting(fleet::KILOMETRE_CO2));
         scope.count_gain(&mut self.gains, gain);
+        scope.report_baseline(fleet::reason::baseline_separate_trips());
     }
 
     fn learn(&mut self, roster: &Roster<'_>) {

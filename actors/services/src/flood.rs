@@ -8,7 +8,7 @@ mod trend;
 
 use std::time::Duration;
 
-use kvarter_control::kinds::flood::{reason, text};
+use kvarter_control::kinds::flood::{WhenFull, reason, text};
 use kvarter_control::kinds::{self, Basin, FloodLevel, Pump, Weather, basin, flood, flood_level, pump};
 use kvarter_control::{AttributeKey, Gain, Gains, Kind as _, Mode, Reading, Reason, Scope, Service, Twin};
 use prost::Message;
@@ -64,6 +64,7 @@ impl Service for Flood {
     }
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
+        let may_exceed = scope.setting(flood::WHEN_FULL) != Some(WhenFull::Overflow);
         let mut held_m3 = 0.0;
         let mut storages = Vec::new();
         for basin in scope.all::<Basin>() {
@@ -85,7 +86,7 @@ impl Service for Flood {
             let minutes_left = trend.minutes_until(capacity_m3);
             scope.derive(basin, basin::MINUTES_LEFT, minutes_left);
             scope.explain(basin, outlook(scope, minutes_left));
-            match Storage::new(basin, &trend, !scope.is_released(basin)) {
+            match Storage::new(basin, &trend, !scope.is_released(basin), may_exceed) {
                 Some(_) if trend.flow_jumps.is_erratic() => open_gate(scope, basin, text::OUTFLOW_ERRATIC),
                 Some(storage) => storages.push(storage),
                 None if basin.opening().is_some() => open_gate(scope, basin, text::OUTFLOW_UNKNOWN),
@@ -107,6 +108,7 @@ impl Service for Flood {
         }
         let avoided_m3 = comparison::avoided_m3(scope, &storages);
         scope.count_gain(&mut self.gains, Gain::of(avoided_m3));
+        scope.report_baseline(reason::baseline_open_gates());
         scope.twins::<FloodLevel>().into_iter().for_each(|station| warn(scope, station));
         scope.twins::<Pump>().into_iter().for_each(|pump| run_pump(scope, pump));
         scope.report(flood::WATER_HELD, held_m3.round());
@@ -128,6 +130,7 @@ fn volume_trend(scope: &mut Scope<'_, Flood>, basin: Twin<'_, Basin>) -> Option<
         trend.observe(volume_m3, observed);
     }
     gates::check_sensors(basin, basin.capacity()?, &mut trend);
+    gates::note_excess(basin, &mut trend);
     if trend != known {
         scope.store(basin, trend);
     }

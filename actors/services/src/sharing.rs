@@ -161,6 +161,7 @@ impl Service for Sharing {
             Mode::Off => 0.0,
         };
         scope.count_gain(&mut self.gains, Gain::of(gain));
+        scope.report_baseline(reason::baseline_no_moves());
         scope.report(sharing::VEHICLES_TO_MOVE, moving);
         scope.report_count(sharing::EMPTY_STATIONS, empty);
     }

@@ -234,6 +234,7 @@ impl Signals {
         let hours = saved_s / HOUR_S;
         let eur = scope.setting(signals::TIME_VALUE).map(|eur_per_hour| eur_per_hour * hours);
         scope.count_gain(&mut self.gains, Gain { eur, ..Gain::of(hours) });
+        scope.report_baseline(reason::baseline_fixed_plans());
     }
 }
 

@@ -59,7 +59,7 @@ impl Counterpart {
             Some(limit) if !self.is_open && real.has_gate() => {
                 let available = real.outflow + self.extra_held_m3 / hours;
                 let against_overflow = available - extra_room_m3 / hours;
-                available.min(limit).max(against_overflow)
+                if real.may_exceed { available.min(limit).max(against_overflow) } else { available.min(limit) }
             }
             _ if !self.is_open => real.outflow + self.extra_held_m3 / hours,
             _ => {

@@ -2,12 +2,22 @@
 
 use kvarter_control::kinds::flood::reason;
 use kvarter_control::kinds::{Basin, Flood, basin};
-use kvarter_control::{Reason, Twin};
+use kvarter_control::{Reason, Time, Twin};
 
 use super::trend::{Jumps, Trend};
 
 /// Share of a limited outflow that is aimed at.
-const AIM: f64 = 0.975;
+const AIM: f64 = 0.985;
+
+/// A gate is set for the depth that the water will have after this time, since it keeps its opening that long, hours.
+const AHEAD_H: f64 = 1.5 / 60.0;
+
+/// Below this filling, a rise of the volume is mostly the sensor's noise.
+const RISING_FILLING_MIN: f64 = 0.02;
+
+/// In shallow water, a gate hardly throttles until it is almost closed. So the power of its correction grows by 1 for
+/// each minute above the limit, up to this.
+const CORRECTION_POWER_MAX: f64 = 8.0;
 
 /// A limit gives way when the basin would be full within this time, hours.
 const FULL_SOON_H: f64 = 1.0 / 6.0;
@@ -17,6 +27,9 @@ const SMALL_H: f64 = 4.0;
 
 /// Its gate opens fully when it would otherwise be full within this time, hours.
 const SMALL_FULL_SOON_H: f64 = 0.5;
+
+/// But only from this filling on: a rise that is seen earlier often ends before the basin is full.
+const SMALL_FILLING_MIN: f64 = 0.7;
 
 /// That is not worth it if the open gate of the full basin passes more than this multiple of the limit.
 const OPEN_FLOW_FACTOR_MAX: f64 = 10.0;
@@ -61,7 +74,7 @@ const MOVE_MAX_PERCENT: f64 = 50.0;
 /// Below this opening a gate holds water back, percent.
 const THROTTLED_PERCENT: f64 = 90.0;
 
-/// Below this filling, volume and outflow may really jump.
+/// Below this filling, the water is shallow, and volume and outflow may really jump.
 const STEADY_FILLING: f64 = 0.4;
 
 /// Below this filling, the outflow says little about that of a fuller basin.
@@ -84,6 +97,8 @@ pub(super) struct Storage<'a> {
     /// `None` if it has none that can be steered.
     gate: Option<Gate>,
     limit: Option<f64>,
+    /// Its limit gives way against an overflow.
+    pub(super) may_exceed: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -126,8 +141,15 @@ pub(super) fn check_sensors(basin: Twin<'_, Basin>, capacity_m3: f64, trend: &mu
     }
 }
 
+/// Notes in `trend` since when the basin's outflow is above its limit.
+pub(super) fn note_excess(basin: Twin<'_, Basin>, trend: &mut Trend) {
+    let is_above = basin.outflow().zip(basin.outflow_max()).is_some_and(|(outflow, limit)| outflow > limit);
+    let observed_s = basin.observed(basin::OUTFLOW).map(Time::seconds);
+    trend.above_limit_since_s = if is_above { trend.above_limit_since_s.or(observed_s) } else { None };
+}
+
 impl<'a> Storage<'a> {
-    pub(super) fn new(twin: Twin<'a, Basin>, volume: &Trend, is_steered: bool) -> Option<Self> {
+    pub(super) fn new(twin: Twin<'a, Basin>, volume: &Trend, is_steered: bool, may_exceed: bool) -> Option<Self> {
         let capacity_m3 = twin.capacity()?;
         let outflow = twin.outflow()?;
         Some(Self {
@@ -139,6 +161,7 @@ impl<'a> Storage<'a> {
             outflow,
             gate: if is_steered { Gate::of(twin) } else { None },
             limit: twin.outflow_max().map(|limit| AIM * limit),
+            may_exceed,
         })
     }
 
@@ -147,6 +170,11 @@ impl<'a> Storage<'a> {
         let gate = self.gate?;
         let (flow, reason) = self.wanted_flow(all, rain_mm);
         let mut opening = 100.0 * flow / gate.open_flow;
+        if let Some(limit) = self.limit
+            && flow <= limit
+        {
+            opening *= self.caution(limit);
+        }
         if (opening - gate.opening).abs() < NOISE_SHARE * gate.opening {
             opening = gate.opening + DAMPING * (opening - gate.opening);
         } else if self.limit.is_some() && !self.makes_room() {
@@ -155,6 +183,24 @@ impl<'a> Storage<'a> {
         }
         let reachable = opening.clamp(gate.opening - MOVE_MAX_PERCENT, gate.opening + MOVE_MAX_PERCENT);
         Some(((reachable.clamp(OPENING_MIN_PERCENT, 100.0) * 10.0).round() / 10.0, reason))
+    }
+
+    /// The share of the proportional opening that keeps the limit until the next decision.
+    fn caution(&self, limit: f64) -> f64 {
+        let growth_m3 = (self.volume.recent_rise.max(0.0) * AHEAD_H).min(self.room_m3());
+        let volume_m3 = self.filling.max(RISING_FILLING_MIN) * self.capacity_m3;
+        let for_rise = (volume_m3 / (volume_m3 + growth_m3)).sqrt();
+        match self.volume.above_limit_since_s.zip(self.twin.observed(basin::OUTFLOW)) {
+            Some((since_s, observed)) if self.filling < STEADY_FILLING => {
+                let minutes = (observed.seconds() - since_s) / 60.0;
+                for_rise * (limit / self.outflow).powf(minutes.clamp(0.0, CORRECTION_POWER_MAX - 1.0))
+            }
+            _ => for_rise,
+        }
+    }
+
+    fn room_m3(&self) -> f64 {
+        (1.0 - self.filling).max(0.0) * self.capacity_m3
     }
 
     /// What it would release with its gate open if it held this volume. The flow grows with the root of the depth.
@@ -188,9 +234,11 @@ impl<'a> Storage<'a> {
 
     fn makes_room(&self) -> bool {
         let Some(limit) = self.limit else { return false };
-        let room_m3 = (1.0 - self.filling).max(0.0) * self.capacity_m3;
+        let is_small = self.capacity_m3 < SMALL_H * limit;
         let has_small_gate = self.open_flow_at(self.capacity_m3) < OPEN_FLOW_FACTOR_MAX * limit;
-        self.capacity_m3 < SMALL_H * limit && has_small_gate && (self.inflow - limit) * SMALL_FULL_SOON_H > room_m3
+        let is_full_soon =
+            self.filling >= SMALL_FILLING_MIN && (self.inflow - limit) * SMALL_FULL_SOON_H > self.room_m3();
+        self.may_exceed && is_small && has_small_gate && is_full_soon
     }
 
     fn wanted_flow(&self, all: &[Self], rain_mm: Option<f64>) -> (f64, Reason<Flood>) {
@@ -208,7 +256,7 @@ impl<'a> Storage<'a> {
             return (self.share_of(below, all), reason);
         };
         let against_overflow = self.inflow - (1.0 - self.filling) * self.capacity_m3 / FULL_SOON_H;
-        if against_overflow > limit {
+        if self.may_exceed && against_overflow > limit {
             return (against_overflow, reason::against_overflow(permitted, 60.0 * FULL_SOON_H));
         }
         let share = below.map_or(1.0, |below| (1.0 + (self.filling - below.filling) / FULLER).clamp(0.0, 1.0));

@@ -64,11 +64,38 @@ fn a_gate_keeps_its_limit_holds_water_for_a_fuller_basin_and_opens_before_an_ove
         (town.ordered("east", OPENING).unwrap(), town.reason("east"))
     });
     let expected = [
-        (39.0, "Holds the outflow at the permitted 80 m³/h, and is about 50 % full."),
+        (39.4, "Holds the outflow at the permitted 80 m³/h, and is about 50 % full."),
         (0.2, "Holds water back, since low below it is fuller, at about 80 %."),
         (100.0, "Releases more than the permitted 80 m³/h, since it would otherwise overflow within 10 minutes."),
     ];
     assert_eq!(openings, expected.map(|(opening, reason)| (opening, reason.to_owned())));
+}
+
+#[test]
+fn a_basin_that_may_overflow_keeps_its_limit_when_it_is_full() {
+    let mut town = town();
+    town.configure(flood::WHEN_FULL, WhenFull::Overflow);
+    town.set("low", basin::OUTFLOW_MAX, 80.0);
+    for volume_m3 in [800.0, 900.0, 1_000.0] {
+        pass(&mut town, MINUTE, &[("low", volume_m3)]);
+        assert!(town.ordered("low", OPENING).unwrap() < 40.0, "at {volume_m3} m³");
+    }
+}
+
+#[test]
+fn a_gate_above_shallow_water_closes_faster_while_its_outflow_stays_too_high() {
+    let mut town = town();
+    town.set("low", basin::OUTFLOW_MAX, 90.0);
+    let mut opening = 100.0;
+    for minute in 0..5 {
+        town.advance(MINUTE);
+        town.report("low", VOLUME, 60.0 + f64::from(minute) / 10.0);
+        town.report("low", OUTFLOW, 100.0);
+        town.report("low", OPENING, opening);
+        town.run();
+        opening = town.ordered("low", OPENING).unwrap();
+    }
+    assert!(opening < 20.0, "proportional steps would have reached 55 %, and these {opening} %");
 }
 
 #[test]

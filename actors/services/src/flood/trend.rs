@@ -76,9 +76,12 @@ pub(crate) struct Trend {
     #[prost(message, required, tag = "9")]
     pub(super) flow_jumps: Jumps,
     #[prost(double, tag = "10")]
-    recent_rise: f64,
+    pub(super) recent_rise: f64,
     #[prost(message, optional, tag = "11")]
     pub(super) counterpart: Option<Counterpart>,
+    /// When a basin's outflow was first seen above its limit, seconds since 1970. `None`: it keeps the limit.
+    #[prost(double, optional, tag = "12")]
+    pub(super) above_limit_since_s: Option<f64>,
 }
 
 impl Trend {
