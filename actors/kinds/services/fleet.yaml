@@ -6,6 +6,7 @@ description: Gives jobs with time windows to vehicles, keeps these out of zones 
 source: pickup and delivery with time windows
 headline: 'has planned {plannedJobs} job(s)'
 baseline: {en: a separate trip of the nearest van for each job}
+rough: true
 attributes:
   - number: 10
     name: plannedJobs

@@ -5,6 +5,7 @@ description: Predicts the time until water overflows, controls the gates of basi
 source: real-time control by degree of filling
 headline: 'holds back {waterHeld} of rain'
 baseline: {en: gates that stay open}
+rough: true
 attributes:
   - number: 10
     name: waterHeld

@@ -5,6 +5,7 @@ description: Orders moves of shared bicycles and scooters from full stations to 
 source: GBFS 3.0 (station_status)
 headline: 'plans to move {vehiclesToMove} vehicle(s)'
 baseline: {en: no moves between stations}
+rough: true
 attributes:
   - number: 10
     name: vehiclesToMove

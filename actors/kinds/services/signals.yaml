@@ -5,6 +5,7 @@ description: Chooses at each junction the phase that minimises the wait of queue
 source: own rule; least green and longest red as in BEK 426/2023, § 238
 headline: 'saved drivers {timeSaved} of waiting'
 baseline: {en: fixed signal plans that suit the traffic}
+rough: true
 attributes:
   - number: 10
     name: timeSaved
