@@ -10,8 +10,11 @@ use crate::account::{Account, TimeMean};
 use crate::regression::Regression;
 use crate::{Arm, PAIRS_MIN, Quantity, TrialPlan};
 
-/// One covariate for this many pairs. If it explains nothing, the interval then grows by about a tenth.
-const PAIRS_PER_COVARIATE: usize = 6;
+/// One covariate for this many planned pairs. If it explains nothing, the interval then grows by about a tenth.
+const PLANNED_PER_COVARIATE: usize = 6;
+
+/// And at most one for this many pairs that count, so that a few lost pairs do not cost a covariate.
+const COUNTED_PER_COVARIATE: usize = 5;
 
 /// What the use depends on, and a trial cannot affect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -139,9 +142,10 @@ pub(crate) fn fit(
     independent_pairs: usize,
 ) -> (Regression, Vec<Covariate>) {
     let mut regression = Regression::new(pairs.iter().map(|pair| pair.difference).collect());
+    let count_max = (usize::from(plan.pairs) / PLANNED_PER_COVARIATE).min(independent_pairs / COUNTED_PER_COVARIATE);
     let mut adjusted_for = Vec::new();
     for covariate in plan.covariates_of(quantity) {
-        let has_room = adjusted_for.len() < independent_pairs / PAIRS_PER_COVARIATE;
+        let has_room = adjusted_for.len() < count_max;
         if has_room && regression.adjust_for(pairs.iter().map(|pair| pair.difference_of(covariate)).collect()) {
             adjusted_for.push(covariate);
         }

@@ -15,8 +15,15 @@ const HISTORY_DAYS_MAX: u32 = 84;
 /// The history must be as long as this many pairs.
 const HISTORY_PAIRS_MIN: usize = 3;
 
-/// The chance of showing the announced gain, if the use varies as it did. The promise is 80 %, since it often varies more.
-const POWER: f64 = 0.9;
+/// The chance of showing the announced gain, if the use varies as it did. The promise is 80 %, since seasons, steps in the
+/// use and gaps often make it vary more.
+const POWER: f64 = 0.95;
+
+/// A history of n pairs may have been calm by chance, so the gain grows by this ÷ n. It approximates the noncentral t.
+const SHORT_HISTORY: f64 = 1.4;
+
+/// The use may change once during a trial, as when lamps are replaced. One pair then differs by this share of the use.
+const STEP: f64 = 0.25;
 
 /// The share of the pairs that is expected to count.
 const PAIRS_KEPT: f64 = 0.9;
@@ -68,14 +75,16 @@ fn smallest_gain(plan: &TrialPlan, quantity: Quantity, neighbours: &[&[Account]]
         return None;
     }
     let kept = (f64::from(plan.pairs) * PAIRS_KEPT).max(PAIRS_MIN.into());
-    let planned = usize::from(plan.pairs);
-    let (regression, adjusted_for) = fit(plan, quantity, &pairs, history_pairs.min(planned - planned / 10));
+    let (regression, adjusted_for) = fit(plan, quantity, &pairs, history_pairs);
     let slopes = adjusted_for.len();
+    let use_per_day = mean(pairs.iter().map(|pair| pair.mean))?;
     // Slopes fit the history better than they will fit the trial, where they also cost information.
     let unseen = history_pairs as f64 / (history_pairs - slopes) as f64;
-    let error = regression.deviation() * (unseen / (kept - slopes as f64)).sqrt();
-    let per_day = error * (student(0.975, planned - slopes - 1) + student(POWER, history_pairs - slopes));
-    let use_per_day = mean(pairs.iter().map(|pair| pair.mean))?;
+    let variance = unseen * regression.deviation().powi(2) + (STEP * use_per_day).powi(2) / kept;
+    let error = (variance / (kept - slopes as f64)).sqrt();
+    let degrees = usize::from(plan.pairs) - slopes - 1;
+    let caution = 1.0 + SHORT_HISTORY / history_pairs as f64;
+    let per_day = caution * error * (student(0.975, degrees) + student(POWER, degrees));
     let percent = (use_per_day > 0.0).then(|| thousandths(100.0 * per_day / use_per_day, f64::ceil));
     per_day.is_finite().then_some(Announcement {
         quantity,

@@ -83,6 +83,10 @@ impl Ledger {
         }
     }
 
+    pub(crate) fn fits(&self, plan: &TrialPlan) -> bool {
+        self.accounts.len() == 2 * usize::from(plan.pairs) && self.closed as usize <= self.accounts.len()
+    }
+
     pub(crate) fn begin(&self) -> Time {
         Time(self.begin_us)
     }
@@ -220,3 +224,6 @@ fn add_means(account: &mut Account, observation: &Observation<'_>, elapsed: Dura
     let sum = |sum: Option<f64>, gained: Option<f64>| gained.map(|gained| gained + sum.unwrap_or(0.0)).or(sum);
     account.estimated = account.estimated.combine(gained, sum);
 }
+
+#[cfg(test)]
+mod tests;

@@ -72,6 +72,13 @@ pub struct Counter {
     pub twins: Vec<String>,
 }
 
+impl Counter {
+    /// Whether it includes a twin of its kind in the service's district.
+    pub fn selects(&self, twin: &str) -> bool {
+        self.twins.is_empty() || self.twins.iter().any(|name| name == last_part(twin))
+    }
+}
+
 /// What a person asks to measure.
 #[derive(Clone, Copy, Debug)]
 pub enum Measure<'a> {
@@ -188,11 +195,8 @@ impl TrialPlan {
 
     /// Whether an attribute of the twin `{district}/{device}` is one of its counters.
     pub fn measures(&self, twin: &str, key: AttributeKey) -> bool {
-        let is_named =
-            |counter: &Counter| counter.twins.is_empty() || counter.twins.iter().any(|it| it == last_part(twin));
-        self.counters
-            .iter()
-            .any(|counter| counter.kind == key.kind && counter.attribute == key.name && is_named(counter))
+        let is_of_key = |counter: &&Counter| counter.kind == key.kind && counter.attribute == key.name;
+        self.counters.iter().filter(is_of_key).any(|counter| counter.selects(twin))
     }
 
     pub(crate) fn covariates_of(&self, quantity: Quantity) -> impl Iterator<Item = Covariate> {
@@ -245,4 +249,34 @@ fn counter(key: AttributeKey, measures: &[Measure<'_>]) -> Option<Counter> {
     counter.twins.sort();
     counter.twins.dedup();
     (!counter.twins.is_empty()).then_some(counter)
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_control::kinds::{cabinet, electricity_meter};
+
+    use super::*;
+
+    const DESIGN: TrialDesign = TrialDesign {
+        settling_days: 0,
+        measured_days: 1,
+        meters: &[cabinet::ENERGY_CONSUMED.key, electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT.key],
+        side_effects: &[],
+    };
+
+    #[test]
+    fn a_meter_counts_once_however_often_it_is_named() {
+        let twin = Measure::Twin { name: "a/c", kind: "cabinet" };
+        let twins = |measures: &[Measure<'_>]| counters(&DESIGN, "a", measures).unwrap().remove(0).twins;
+        assert_eq!(twins(&[twin, twin]), ["c"]);
+        assert!(twins(&[twin, Measure::Kind("cabinet")]).is_empty());
+    }
+
+    #[test]
+    fn errors_say_which_meters_and_how_many_weeks_would_work() {
+        let error = |measure| counters(&DESIGN, "a", &[measure]).unwrap_err().to_string();
+        assert!(error(Measure::Kind("pump")).ends_with("cabinet or electricity_meter"));
+        assert!(error(Measure::Twin { name: "b/c", kind: "cabinet" }).contains("not in the service's district"));
+        assert_eq!(crate::test_harness::plan(1, 2, 4).check(), Err(TrialPlanError::Length { weeks_min: 5 }));
+    }
 }

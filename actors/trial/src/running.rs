@@ -39,6 +39,11 @@ impl RunningTrial {
         Self { plan, ledger }
     }
 
+    /// Continues from a stored ledger. `None`: that is not of this plan.
+    pub fn resume(plan: TrialPlan, ledger: Ledger) -> Option<Self> {
+        ledger.fits(&plan).then_some(Self { plan, ledger })
+    }
+
     /// The kinds whose twins a trial with this plan reads.
     pub fn kinds(plan: &TrialPlan) -> impl Iterator<Item = &str> {
         let counted = plan.counters.iter().map(|counter| counter.kind.as_str());
@@ -86,9 +91,10 @@ impl RunningTrial {
             }
         }
         for id in twins.of_kind(&counter.kind) {
-            let twin = last_part(twins.identity(id).name);
-            let is_selected = counter.twins.is_empty() || counter.twins.iter().any(|name| name == twin);
-            if is_selected && let Some(reading) = sample(twins, id, &counter.attribute) {
+            let twin = twins.identity(id).name;
+            if counter.selects(twin)
+                && let Some(reading) = sample(twins, id, &counter.attribute)
+            {
                 let name = meter_name(twin, &counter.attribute);
                 self.ledger.add_meter(&name, carrier);
                 self.ledger.on_first_reading(&self.plan, &name, reading);

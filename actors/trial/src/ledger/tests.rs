@@ -1,0 +1,138 @@
+//! What the ledger makes of readings and periods, also of late, lost and wrong ones.
+
+use jiff::Timestamp;
+use kvarter_control::kinds::trial::BLOCKS;
+use kvarter_control::{HOUR_S, kinds};
+
+use super::*;
+use crate::record::encode_blocks;
+use crate::test_harness::plan;
+use crate::{Consumption, WEEKS_MAX};
+
+/// A trial with one meter that draws 1 kW, and a price of 100 EUR/MWh.
+struct Nights {
+    plan: TrialPlan,
+    ledger: Ledger,
+}
+
+impl Nights {
+    fn new(plan: TrialPlan) -> Self {
+        let mut ledger = Ledger::new(&plan, at(0.0), &TimeZone::UTC, None);
+        ledger.add_meter("m", Carrier::Electricity);
+        Self { plan, ledger }
+    }
+
+    fn read(&mut self, hour: f64, value: f64) {
+        self.ledger.on_reading(&self.plan, "m", Sample { time: at(hour), value });
+    }
+
+    fn decide(&mut self, hour: f64, price: f64) {
+        let rates = Rates { electricity: Some(price), ..Rates::default() };
+        self.ledger.observe(&Observation { now: at(hour), rates, ..Observation::default() });
+    }
+
+    /// `count` gives the reading of each full hour, if there is one.
+    fn run(mut self, hours: u32, count: impl Fn(f64) -> Option<f64>) -> Vec<Option<f64>> {
+        for hour in (0..=hours).map(f64::from) {
+            count(hour).into_iter().for_each(|count| self.read(hour, count));
+            self.decide(hour, 100.0);
+        }
+        self.ledger.closed().iter().map(|account| account.usable(Quantity::Energy).map(f64::round)).collect()
+    }
+}
+
+/// Hours after a noon.
+fn at(hour: f64) -> Time {
+    time("2026-01-05T12:00:00Z").plus_seconds(hour * HOUR_S)
+}
+
+fn time(text: &str) -> Time {
+    Time(text.parse::<Timestamp>().unwrap().as_microsecond())
+}
+
+fn nights(hours: u32, count: impl Fn(f64) -> Option<f64>) -> Vec<Option<f64>> {
+    Nights::new(plan(0, 1, 5)).run(hours, count)
+}
+
+#[test]
+fn a_short_gap_is_spread_over_a_border_and_a_long_one_only_inside_a_block() {
+    let without = |gap: std::ops::Range<f64>| nights(72, |hour| (!gap.contains(&hour)).then_some(hour));
+    assert_eq!(without(23.0..25.0), [Some(24.0); 3]);
+    assert_eq!(without(26.0..46.0), [Some(24.0); 3]);
+    assert_eq!(without(20.0..28.0), [None, None, Some(24.0)]);
+    let for_money = Nights::new(TrialPlan { main: Quantity::Money, ..plan(0, 1, 5) });
+    assert_eq!(for_money.run(48, |hour| (!(26.0..46.0).contains(&hour)).then_some(hour)), [Some(24.0), None]);
+}
+
+#[test]
+fn a_reset_a_jump_and_a_single_wrong_reading_cost_only_their_blocks() {
+    let expected = [Some(24.0), None, Some(24.0)];
+    assert_eq!(nights(72, |hour| Some(hour % 40.0 + if hour < 40.0 { 100.0 } else { 0.0 })), expected);
+    assert_eq!(nights(72, |hour| Some(if hour < 30.0 { hour } else { hour + 9e4 })), expected);
+    assert_eq!(nights(72, |hour| Some(if hour == 24.0 { 0.0 } else { hour + 200.0 })), [None, None, Some(24.0)]);
+}
+
+#[test]
+fn a_dead_or_stuck_meter_gives_no_data_and_never_a_zero() {
+    assert_eq!(nights(73, |hour| (hour < 30.0).then_some(hour)), [Some(24.0)], "the second block still waits");
+    assert_eq!(nights(74, |hour| (hour < 30.0).then_some(hour)), [Some(24.0), None]);
+    assert_eq!(nights(48, |hour| Some(hour.min(24.0))), [Some(24.0), None]);
+    assert_eq!(nights(48, |hour| (hour > 5.0).then_some(hour)), [None, Some(24.0)]);
+}
+
+#[test]
+fn days_for_settling_are_not_measured() {
+    let count = |hour: f64| Some(hour + 10.0 * hour.min(24.0));
+    assert_eq!(Nights::new(plan(1, 2, 5)).run(72, count), [Some(48.0)]);
+}
+
+#[test]
+fn readings_that_arrive_a_day_late_get_the_prices_of_their_times() {
+    let mut trial = Nights::new(plan(0, 1, 5));
+    for hour in (0..=40).map(f64::from) {
+        trial.decide(hour, if hour < 6.0 { 500.0 } else { 100.0 });
+    }
+    for hour in (0..=40).map(f64::from) {
+        trial.read(hour, 1_000.0 * hour.min(8.0));
+    }
+    trial.decide(41.0, 100.0);
+    let counted = Consumption { energy_kwh: 8_000.0, eur: Some(6.0 * 500.0 + 2.0 * 100.0), co2_kg: None };
+    assert_eq!(trial.ledger.closed()[0].counted(), Some(counted));
+}
+
+#[test]
+fn time_without_decisions_and_another_baseline_leave_blocks_out() {
+    let mut trial = Nights::new(plan(0, 1, 5));
+    for hour in (0..=120).map(f64::from) {
+        trial.read(hour, hour);
+        let baseline = Some(if hour == 100.0 { "lighting.timer" } else { "lighting.full" });
+        if !(40.0..60.0).contains(&hour) {
+            trial.ledger.observe(&Observation { now: at(hour), baseline, ..Observation::default() });
+        }
+    }
+    let marks: Vec<_> = trial.ledger.closed().iter().map(|account| account.marks().iter().next()).collect();
+    assert_eq!(marks, [None, Some(Mark::Interrupted), Some(Mark::Interrupted), None, Some(Mark::OtherBaseline)]);
+}
+
+#[test]
+fn blocks_begin_at_local_noon_when_the_clock_changes() {
+    let zone = TimeZone::get("Europe/Copenhagen").unwrap();
+    let begin = calendar::next_noon(time("2026-03-27T11:00:00Z"), &zone);
+    let first = calendar::blocks(&plan(0, 1, 5), begin, &zone)[0];
+    assert_eq!((first.begin, first.end), (time("2026-03-28T11:00:00Z"), time("2026-03-29T10:00:00Z")));
+}
+
+#[test]
+fn the_record_has_room_for_a_year_of_nights() {
+    let pairs = u16::try_from(7 * WEEKS_MAX / 2).unwrap();
+    let mut accounts = Nights::new(plan(0, 1, pairs)).ledger.accounts;
+    for account in &mut accounts {
+        account.add(Consumption { energy_kwh: -1_234.567_8, eur: Some(-9.99e30), co2_kg: Some(1e7 - 1.0) });
+        Mark::ALL.into_iter().filter(|mark| *mark != Mark::NoData).for_each(|mark| account.mark(mark));
+    }
+    let (.., document) = kinds::DOCUMENTS.iter().find(|(name, ..)| *name == crate::KIND).unwrap();
+    let kind: serde_json::Value = serde_json::from_str(document).unwrap();
+    let attributes = kind["attributes"].as_array().unwrap();
+    let blocks = attributes.iter().find(|attribute| attribute["name"] == BLOCKS.key.name).unwrap();
+    assert!(encode_blocks(&accounts).len() as u64 <= blocks["bytes_max"].as_u64().unwrap());
+}
