@@ -47,6 +47,7 @@ mod schedules;
 mod services;
 mod streams;
 mod sweep;
+mod trials;
 mod vendors;
 
 pub(crate) use commands::sets;

@@ -36,6 +36,7 @@ mod shard;
 mod state;
 mod steady_clock;
 mod supervision;
+mod trials;
 
 pub use apply::ordinals;
 pub use authorization::check_may_register;

@@ -1,5 +1,5 @@
-//! What shards demand of the records of the operations centre, of data sets and of schedules: valid content, and the rights to
-//! write it. Pure.
+//! What shards demand of the records of the operations centre, of data sets, of schedules and of trials: valid content, and the
+//! rights to write it. Pure.
 //!
 //! The service `operations` and the scheduler act with the cluster's rights. So a caller who writes a record that makes them act
 //! must have the rights for that action. Deliberately not here: the service and the scheduler themselves.
@@ -7,6 +7,7 @@
 mod data_set;
 mod playbook;
 mod schedule;
+mod trial;
 mod warning;
 
 use std::collections::BTreeMap;
@@ -28,7 +29,9 @@ const DATA_SET: AttributeKey = kinds::data_set::PUBLISHED_KIND.key;
 const OTHERS: [AttributeKey; 3] = [incident::PLAYBOOK.key, incident_step::ACTION.key, incident_entry::EVENT.key];
 
 pub(crate) fn is_of_operations(kind: &Kind) -> bool {
-    kind.is_schedule() || [DATA_SET, PLAYBOOK, WARNING].into_iter().chain(OTHERS).any(|key| kind.has(key))
+    kind.is_schedule()
+        || kind.is_trial()
+        || [DATA_SET, PLAYBOOK, WARNING].into_iter().chain(OTHERS).any(|key| kind.has(key))
 }
 
 /// A registration, a patch or the retirement of one of these records.
@@ -70,7 +73,7 @@ impl<'a> RecordWrite<'a> {
         is_of_operations(kind).then(|| Self { kind, name, known: Some(known), values: BTreeMap::new(), patch: None })
     }
 
-    pub(crate) fn check_content(&self, catalog: &Catalog, now_s: f64) -> Result<(), String> {
+    pub(crate) fn check_content(&self, catalog: &Catalog, state: &ShardState, now_s: f64) -> Result<(), String> {
         if self.patch.is_some_and(|patch| patch.set.len() + patch.clear.len() > self.values.len()) {
             return Err("an attribute is named twice".to_owned());
         }
@@ -79,6 +82,9 @@ impl<'a> RecordWrite<'a> {
         }
         if self.kind.is_schedule() {
             return schedule::check(self, catalog);
+        }
+        if self.kind.is_trial() {
+            return trial::check(self, catalog, state);
         }
         if self.kind.has(WARNING) {
             return warning::check(self, now_s);
@@ -102,6 +108,9 @@ impl<'a> RecordWrite<'a> {
     pub(crate) fn check_rights(&self, rights: &Rights, state: &ShardState) -> Result<(), String> {
         if self.kind.has(DATA_SET) {
             return data_set::check_rights(rights);
+        }
+        if self.kind.is_trial() {
+            return trial::check_rights(self, rights, state);
         }
         // The steps of an incident and schedules replace the values of others, and hold theirs for as long as they last.
         let rights = rights.without_vendor();

@@ -28,6 +28,7 @@ mod router;
 mod step;
 #[cfg(test)]
 mod test_harness;
+mod trial;
 mod warnings;
 
 use jiff::tz::TimeZone;

@@ -34,7 +34,7 @@ impl Decider<'_> {
         let until_us = (for_us > 0).then(|| self.now.0.saturating_add(for_us));
         if let Some(write) = RecordWrite::of_patch(kind, request, device) {
             write
-                .check_content(self.catalog, Time(self.now.0).seconds())
+                .check_content(self.catalog, &self.scratch, Time(self.now.0).seconds())
                 .map_err(|text| Failure::invalid("set", text))?;
         }
         let (mut set, mut outranked_by) = (Vec::new(), Vec::new());

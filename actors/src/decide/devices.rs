@@ -93,7 +93,7 @@ impl Decider<'_> {
             return Ok(UNCHANGED);
         }
         if let Some(write) = RecordWrite::of_registration(kind, device, known) {
-            write.check_content(self.catalog, Time(self.now.0).seconds())?;
+            write.check_content(self.catalog, &self.scratch, Time(self.now.0).seconds())?;
         }
         let mut description = device.description();
         description.check()?;
@@ -155,6 +155,7 @@ impl Decider<'_> {
         let twin = self.scratch.required(&request.name)?;
         self.check_is_no_order(twin.kind())?;
         self.check_voting_retirement(twin)?;
+        self.check_is_no_trial(twin)?;
         let number = twin.number();
         if twin.twin.identity.class == Class::Service {
             self.release_service(&request.name)?;

@@ -8,7 +8,7 @@ use kvarter_conventions::{DeviceName, district_of_short, last_part};
 use crate::catalog::is_built_in_service;
 use crate::decide::commands::Issuer;
 use crate::decide::desired::accept_wish;
-use crate::decide::{Decider, links};
+use crate::decide::{Decider, links, trials};
 use crate::external_inputs::Guard;
 use crate::kind::{ADVICE_NUMBER, Attribute, Class, Kind, Mode};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
@@ -27,7 +27,7 @@ pub const STEP_PARTS_MAX: usize = 20_000;
 pub(crate) const SERVICE_GONE_US: i64 = 60 * 1_000_000;
 
 /// A reported or derived value.
-type Said = (DeviceNumber, AttributeNumber, Value);
+pub(super) type Said = (DeviceNumber, AttributeNumber, Value);
 
 impl Decider<'_> {
     pub(super) fn step_service(&mut self, step: &message::StepService) -> Result<Reply, Failure> {
@@ -83,6 +83,7 @@ impl Decider<'_> {
         }
         figures.extend(self.problem(step, &kind));
         guard.explain(&mut figures);
+        self.finish_trials(&said);
         said.extend(figures.into_iter().map(|(attribute, value)| (number, attribute, value)));
         self.record_derived(&said, step.observed_us);
         Ok(Reply::ServiceStepTaken(message::ServiceStepTaken { steered, refused }))
@@ -148,6 +149,10 @@ impl Decider<'_> {
             };
             let kind = self.kind_of(device)?;
             self.check_may_derive(step, kind)?;
+            if kind.is_trial() {
+                said.extend(trials::reported(step, device, kind, &about.figures)?);
+                continue;
+            }
             let values = values_of(kind, &about.figures, "derived", |attribute| attribute.derived)?;
             said.extend(values.into_iter().map(|(attribute, value)| (device.number(), attribute, value)));
         }

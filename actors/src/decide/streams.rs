@@ -164,6 +164,11 @@ impl Decider<'_> {
                     let error = format!("`{name}` is a schedule, and cannot have a gateway");
                     message::AttachedDevice { device: 0, error, is_denial: false }
                 }
+                // Its readings would replace its blocks and its result.
+                Ok(device) if self.is_trial(device) => {
+                    let error = format!("`{name}` is a trial, and cannot have a gateway");
+                    message::AttachedDevice { device: 0, error, is_denial: false }
+                }
                 Ok(device) => {
                     if device.twin.session != Some(id) {
                         opened.push(device.number());
@@ -202,7 +207,8 @@ impl Decider<'_> {
     /// Also true for a retired device, which has no sessions and takes no readings.
     pub(super) fn may_report(&self, rights: &Rights, device: DeviceNumber) -> bool {
         let is_allowed = |twin: TwinRef<'_>| rights.allows(Permission::Report, twin.access_target());
-        let takes_gateway = |twin: TwinRef<'_>| !self.has_personal(twin) && !self.is_schedule(twin);
+        let takes_gateway =
+            |twin: TwinRef<'_>| !self.has_personal(twin) && !self.is_schedule(twin) && !self.is_trial(twin);
         rights.is_unrestricted || self.scratch.device(device).is_none_or(|twin| is_allowed(twin) && takes_gateway(twin))
     }
 

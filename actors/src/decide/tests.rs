@@ -38,6 +38,7 @@ mod rounds;
 mod schedules;
 mod services;
 mod streams;
+mod trials;
 mod vendors;
 
 const SECOND_US: i64 = 1_000_000;

@@ -10,6 +10,7 @@ use kvarter_control::{
     Context, Controller, Decisions, Definition, DesiredChange, Mode, NewRecord, Reading, Time, TwinId, Value, listed,
 };
 use kvarter_conventions::last_part;
+use kvarter_trial::Ledger;
 use prost::Message;
 
 use crate::decide::STEP_PARTS_MAX;
@@ -19,6 +20,7 @@ use crate::service::district_twins::{DistrictTwins, Members};
 use crate::service::event_time::EventTime;
 use crate::service::problems::Problems;
 use crate::service::router::{Batch, Event, runs_with};
+use crate::service::trial::{DecidedPeriod, InstanceTrial};
 use crate::service::{ServiceContext, settings_hash, step};
 use crate::{DeviceNumber, setting};
 
@@ -53,6 +55,8 @@ struct StoredInstance {
     /// Of the settings with which it has last decided.
     #[prost(fixed64, optional, tag = "6")]
     settings_hash: Option<u64>,
+    #[prost(message, optional, tag = "7")]
+    trial: Option<Ledger>,
 }
 
 /// What the next step commits.
@@ -108,6 +112,7 @@ pub(super) struct Instance {
     has_current_status: bool,
     /// As in [`StoredInstance`].
     settings_hash: Option<u64>,
+    trial: InstanceTrial,
 }
 
 impl Instance {
@@ -159,6 +164,7 @@ impl Instance {
             has_failed: false,
             has_current_status: false,
             settings_hash: stored.settings_hash,
+            trial: InstanceTrial::restore(stored.trial.take(), ctx.state),
         };
         if has_twin {
             instance.restore_items(ctx, now);
@@ -244,6 +250,11 @@ impl Instance {
                 let reading = Reading::new(name, key, value.as_ref(), observed);
                 self.on_reading(device, &reading, is_imported, ctx);
             }
+            Event::Metered { device, attribute, sample } => {
+                let Some((name, _)) = ctx.state.identity(device) else { return };
+                self.trial.on_reading(name, attribute, sample);
+                self.pending.is_state_changed = true;
+            }
             Event::Changed => self.has_current_status = false,
             Event::Retired(device) => {
                 self.controller.forget(TwinId(device.0));
@@ -299,11 +310,21 @@ impl Instance {
         self.settings_hash = Some(self.hash_settings(ctx));
         if self.mode(ctx) == Mode::Off {
             self.problems.set_standing(&[]);
-            return;
+            return self.count_in_trial(ctx, period.begin, &Decisions::default());
         }
         let decisions = self.run(ctx, period.begin, period.elapsed, |controller, ctx| controller.decide(ctx));
         decisions.losses.iter().for_each(|loss| self.problems.add_loss(loss, ctx.state.time()));
+        self.count_in_trial(ctx, period.begin, &decisions);
         self.add_decisions(decisions);
+    }
+
+    fn count_in_trial(&mut self, ctx: ServiceContext<'_>, begin: Time, decisions: &Decisions) {
+        let mode = self.mode(ctx);
+        let period = DecidedPeriod { service: &self.name, definition: &self.definition, begin, mode, decisions };
+        let report = self.trial.count(period, ctx);
+        self.pending.is_due |= !report.is_empty();
+        self.pending.is_state_changed |= self.trial.is_running();
+        self.pending.add_derived(report);
     }
 
     /// Decides again in the current period if people have changed the service's settings. A copy of the service does
@@ -372,7 +393,7 @@ impl Instance {
             clock,
             time_zone,
             forecast,
-            runs_baseline: false,
+            runs_baseline: self.trial.runs_baseline(now, state) && self.mode(ctx) == Mode::Automatic,
         };
         let mut decisions = method(&mut *self.controller, &context);
         step::fit_to_catalog(&mut decisions, kind, catalog);
@@ -452,6 +473,7 @@ impl Instance {
             problems: self.problems.clone(),
             live_delay_s: self.time.live_delay.map(|delay| delay.as_secs()),
             settings_hash: self.settings_hash,
+            trial: self.trial.ledger(),
         };
         stored.encode_to_vec()
     }

@@ -1,5 +1,7 @@
 //! Decodes a shard's facts once, and sorts them into a batch for each instance of a district's service. Pure.
 
+mod meters;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +10,9 @@ use fnv::FnvHashMap;
 use kvarter_cluster::LogIndex;
 use kvarter_control::{AttributeKey, Definition, Time, Value};
 use kvarter_conventions::district_of_short;
+use kvarter_trial::Sample;
 
+use self::meters::TrialMeters;
 use crate::message::{self, LogPosition, fact};
 use crate::reading::{Reading, ReadingMark};
 use crate::service::district_twins::Members;
@@ -43,6 +47,12 @@ pub(super) enum Event {
         observed: Time,
         is_imported: bool,
     },
+    /// A good value of a counter that the service's trial measures.
+    Metered {
+        device: DeviceNumber,
+        attribute: &'static str,
+        sample: Sample,
+    },
     /// A device was registered, or its properties or desired values have changed.
     Changed,
     Retired(DeviceNumber),
@@ -65,6 +75,7 @@ pub(super) struct Router {
     district_indexes: BTreeMap<String, usize>,
     /// The indexes of each device's district and kind. Every reading is looked up here.
     devices: FnvHashMap<DeviceNumber, (usize, usize)>,
+    meters: TrialMeters,
     /// The log was read up to here.
     position: LogPosition,
     /// Events that are not yet taken.
@@ -109,6 +120,7 @@ impl Router {
             districts: Vec::new(),
             district_indexes: BTreeMap::new(),
             devices: FnvHashMap::default(),
+            meters: TrialMeters::default(),
             position: LogPosition { index: applied.0, ordinal: 0 },
             backlog: 0,
             new_periods: 0,
@@ -116,6 +128,7 @@ impl Router {
         for twin in state.devices(DeviceNumber(0)) {
             router.add_device(twin.number(), twin.name(), twin.kind(), applied);
         }
+        router.find_meters(state);
         for id in router.instances() {
             router.route_from_cursor(id, state, applied);
         }
@@ -228,6 +241,7 @@ impl Router {
         for twin in state.devices(DeviceNumber(0)) {
             self.add_device(twin.number(), twin.name(), twin.kind(), index);
         }
+        self.find_meters(state);
         let known = self.districts.iter().flat_map(|district| district.members.values().flatten());
         for device in known.copied().filter(|device| state.device(*device).is_none()).collect::<Vec<_>>() {
             self.remove_device(index, device);
@@ -262,10 +276,15 @@ impl Router {
 
     /// Processes the entry after [`Self::position`].
     pub(super) fn read(&mut self, index: LogIndex, facts: &message::Facts, state: &ShardState, catalog: &Catalog) {
-        for fact in facts.facts.iter().filter_map(|fact| fact.fact.as_ref()) {
+        let all = facts.facts.iter().filter_map(|fact| fact.fact.as_ref());
+        if all.clone().any(|fact| self.meters.is_changed_by(fact)) {
+            self.find_meters(state);
+        }
+        for fact in all {
             match fact {
                 fact::Fact::ReadingsReported(reported) => {
-                    self.route_readings(index, Time(facts.time_us), reported, catalog)
+                    self.route_readings(index, Time(facts.time_us), reported, catalog);
+                    self.route_meters(index, Time(facts.time_us), reported, catalog);
                 }
                 fact::Fact::DeviceRegistered(new) if state.device(DeviceNumber(new.device)).is_some() => {
                     self.add_device(DeviceNumber(new.device), &new.name, &new.kind, index);

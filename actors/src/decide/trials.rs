@@ -1,0 +1,57 @@
+//! What a service reports about its trial, and the end of a trial. What people may write is in `operations/trial.rs`.
+
+use kvarter_control::Value;
+use kvarter_control::kinds::trial::{RESULT, STATUS, Status};
+
+use crate::authorization::forbidden;
+use crate::decide::Decider;
+use crate::decide::services::{Said, values_of};
+use crate::message::{self, Failure};
+use crate::state::wishes::Wish;
+use crate::{Class, Kind, Priority, TwinRef, trials};
+
+/// The derived values that a step gives the record of a trial. One that was stopped meanwhile gets none, and so no result.
+pub(super) fn reported(
+    step: &message::StepService,
+    record: TwinRef<'_>,
+    kind: &Kind,
+    values: &[message::NamedValue],
+) -> Result<Vec<Said>, Failure> {
+    if !trials::is_of(record, &step.name) {
+        return Err(forbidden("only the service of a trial reports its blocks and its result"));
+    }
+    if !trials::is_active(record) {
+        return Ok(Vec::new());
+    }
+    let values = values_of(kind, values, "derived", |attribute| attribute.derived)?;
+    Ok(values.into_iter().map(|(attribute, value)| (record.number(), attribute, value)).collect())
+}
+
+impl Decider<'_> {
+    /// Closes the trials that get their result with these values.
+    pub(super) fn finish_trials(&mut self, said: &[Said]) {
+        for (number, ..) in said.iter().filter(|(_, attribute, _)| attribute.to_message() == RESULT.key.number) {
+            let Some((_, kind)) = self.device_with_kind(*number) else { continue };
+            if kind.is_trial()
+                && let Some(status) = kind.attribute_named(STATUS.key.name)
+            {
+                let finished = Wish::new(status.number, Priority::Operator, Value::from(Status::Finished.name()));
+                self.change_wishes(*number, &[finished], &[]);
+            }
+        }
+    }
+
+    /// A result that somebody dislikes must not disappear.
+    pub(super) fn check_is_no_trial(&self, twin: TwinRef<'_>) -> Result<(), Failure> {
+        if self.is_trial(twin) {
+            let text =
+                format!("`{}` is a trial, and is kept for ten years: end it with `kvarter trial stop`", twin.name());
+            return Err(Failure::invalid("name", text));
+        }
+        Ok(())
+    }
+
+    pub(super) fn is_trial(&self, twin: TwinRef<'_>) -> bool {
+        twin.twin.identity.class == Class::Record && self.catalog.kind(twin.kind()).is_some_and(|kind| kind.is_trial())
+    }
+}

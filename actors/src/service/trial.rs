@@ -1,0 +1,144 @@
+//! The trial of one instance: finds its record, lets [`RunningTrial`] count each period, and reports to the record. Pure.
+//!
+//! The ledger is part of the instance's state, so each period and each reading counts once.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use kvarter_control::kinds::trial::BEGIN;
+use kvarter_control::{Context, Decisions, Definition, Mode, Time, Value, playbook};
+use kvarter_trial::{KIND, Ledger, Mark, Marks, RunningTrial, Sample, TrialPlan};
+
+use crate::service::ServiceContext;
+use crate::service::district_twins::{DistrictTwins, Members};
+use crate::{Class, Priority, ShardState, TwinRef, trials};
+
+/// Empty while the service has no active trial.
+pub(super) struct InstanceTrial(Option<RunningTrial>);
+
+/// A period in which a service has decided, or was off.
+#[derive(Clone, Copy)]
+pub(super) struct DecidedPeriod<'a> {
+    /// `{district}/{service}`
+    pub(super) service: &'a str,
+    pub(super) definition: &'a Definition,
+    pub(super) begin: Time,
+    pub(super) mode: Mode,
+    pub(super) decisions: &'a Decisions,
+}
+
+/// Derived values by twin, as in [`Decisions`].
+type Derived = BTreeMap<String, Vec<(&'static str, Value)>>;
+
+impl InstanceTrial {
+    pub(super) fn restore(ledger: Option<Ledger>, state: &ShardState) -> Self {
+        let resume = |ledger: Ledger| RunningTrial::resume(trials::plan(state.device_named(&ledger.record)?)?, ledger);
+        Self(ledger.and_then(resume))
+    }
+
+    pub(super) fn ledger(&self) -> Option<Ledger> {
+        self.0.as_ref().map(|trial| trial.ledger.clone())
+    }
+
+    pub(super) fn is_running(&self) -> bool {
+        self.0.is_some()
+    }
+
+    /// Whether the previous control has the block at `now`, and nobody has stopped the trial.
+    pub(super) fn runs_baseline(&self, now: Time, state: &ShardState) -> bool {
+        let Some(trial) = &self.0 else { return false };
+        trial.runs_baseline(now) && state.device_named(&trial.ledger.record).is_some_and(trials::is_active)
+    }
+
+    pub(super) fn on_reading(&mut self, twin: &str, attribute: &str, sample: Sample) {
+        if let Some(trial) = &mut self.0 {
+            trial.on_reading(twin, attribute, sample);
+        }
+    }
+
+    /// Starts, continues or drops the trial. Returns the values that its record does not have yet.
+    pub(super) fn count(&mut self, period: DecidedPeriod<'_>, ctx: ServiceContext<'_>) -> Derived {
+        let known = self.0.take();
+        self.0 = continued(known, period, ctx);
+        let Some(trial) = &self.0 else { return Derived::new() };
+        let mut values = trial.report();
+        values.retain(|(name, value)| stored(&trial.ledger.record, name, ctx) != Some(value));
+        if values.is_empty() { Derived::new() } else { Derived::from([(trial.ledger.record.clone(), values)]) }
+    }
+}
+
+/// The service's active trial, after it has counted the period.
+fn continued(known: Option<RunningTrial>, period: DecidedPeriod<'_>, ctx: ServiceContext<'_>) -> Option<RunningTrial> {
+    let ServiceContext { state, catalog, time_zone, forecast } = ctx;
+    let DecidedPeriod { service, definition, .. } = period;
+    if definition.trial.is_none() || catalog.kind(KIND).is_none_or(|kind| !kind.is_trial()) {
+        return None;
+    }
+    let record = trials::active_of(state, service)?;
+    let known = known.filter(|trial| trial.ledger.record == record.name());
+    let plan = known.as_ref().map(|trial| trial.plan.clone()).or_else(|| trials::plan(record))?;
+    let members = members(&plan, definition, state);
+    let twins = DistrictTwins { state, catalog, service, members: &members };
+    let context = Context {
+        service,
+        twins: &twins,
+        now: period.begin,
+        elapsed: Duration::ZERO,
+        clock: Time(state.time().0),
+        time_zone,
+        forecast,
+        runs_baseline: false,
+    };
+    let mut trial = known.unwrap_or_else(|| {
+        // A record has its beginning already if the service has lost its state.
+        let begin_s = stored(record.name(), BEGIN.key.name, ctx).and_then(|begin| begin.as_ref().number());
+        let begin = begin_s.map(|seconds| Time::default().plus_seconds(seconds));
+        RunningTrial::start(record.name(), plan, begin, &context, definition.runs_with)
+    });
+    trial.on_decision(&context, period.decisions, marks(period, ctx));
+    Some(trial)
+}
+
+/// The twins that a trial reads. The router lists only those that services see.
+fn members(plan: &TrialPlan, definition: &Definition, state: &ShardState) -> Members {
+    let mut members = Members::new();
+    let mut add = |kind: &str| {
+        members.insert(kind.to_owned(), state.of_kind_beside(kind, &plan.service).map(TwinRef::number).collect());
+    };
+    for kind in RunningTrial::kinds(plan) {
+        add(kind);
+    }
+    for kind in definition.runs_with {
+        add(kind);
+    }
+    members
+}
+
+fn marks(period: DecidedPeriod<'_>, ctx: ServiceContext<'_>) -> Marks {
+    let mut marks = Marks::default();
+    if period.mode != Mode::Automatic {
+        marks.add(Mark::NotAutomatic);
+    }
+    // After a restore, devices get no values until somebody confirms that.
+    if ctx.catalog.holds_orders {
+        marks.add(Mark::Interrupted);
+    }
+    for kind in period.definition.sees.iter() {
+        let twins = ctx.state.of_kind_beside(kind, period.service);
+        for wish in twins.filter(|twin| twin.twin.identity.class == Class::Device).flat_map(TwinRef::wishes) {
+            if wish.priority == Priority::Emergency || *wish.holder == *playbook::SERVICE {
+                marks.add(Mark::Incident);
+            } else if wish.priority == Priority::Operator {
+                marks.add(Mark::Operator);
+            }
+        }
+    }
+    marks
+}
+
+fn stored<'a>(record: &str, attribute: &str, ctx: ServiceContext<'a>) -> Option<&'a Value> {
+    ctx.state.device_named(record)?.value(ctx.catalog.kind(KIND)?.attribute_named(attribute)?)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,185 @@
+//! Whole trials with a shard's real core, the router and an instance.
+
+use jiff::tz::TimeZone;
+use kvarter_cluster::Timestamp;
+use kvarter_control::kinds::{self, Luminaire, cabinet, lighting, luminaire};
+use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Scope, Service, TrialDesign, ValueRef};
+use kvarter_trial::test_harness::plan;
+use kvarter_trial::{Arm, Mark, Quantity, Trial, TrialPlan, TrialState, Verdict};
+use prost::Message;
+
+use crate::Priority;
+use crate::message::{self, shard_reply::Reply, shard_request::Request};
+use crate::request::samples;
+use crate::service::test_harness::{SERVICE, TestShard};
+
+const RECORD: &str = "a/trial-lighting-1";
+
+/// The first block begins at the first noon, and the last of twelve ends at this hour.
+const BEGIN_H: i64 = 12;
+const END_H: i64 = BEGIN_H + 12 * 24;
+
+/// The lamp draws 10 kW at full light, and the service dims it to 40 %.
+const GAIN_PER_DAY_KWH: f64 = 6.0 * 24.0;
+
+/// It believes that it saves 5 kW.
+#[derive(Clone, PartialEq, Message)]
+struct Dimmer {
+    #[prost(message, required, tag = "1")]
+    gains: Gains,
+    #[prost(double, optional, tag = "2")]
+    decided_s: Option<f64>,
+}
+
+impl Service for Dimmer {
+    type Kind = kinds::Lighting;
+    type Item = ();
+    const RUNS_WITH: &[&str] = &[Luminaire::NAME];
+    const TRIAL: Option<TrialDesign> = Some(TrialDesign {
+        settling_days: 0,
+        measured_days: 1,
+        meters: &[cabinet::ENERGY_CONSUMED.key],
+        side_effects: &[lighting::LAMPS.key],
+    });
+
+    fn decide(&mut self, scope: &mut Scope<'_, Self>) {
+        let level = if scope.runs_baseline() { 100.0 } else { 40.0 };
+        for lamp in scope.twins::<Luminaire>() {
+            scope.set(lamp, luminaire::DIMMING_LEVEL, level);
+        }
+        scope.report(lighting::LAMPS, i64::from(scope.runs_baseline()));
+        let now_s = scope.now.seconds();
+        let hours = (now_s - self.decided_s.unwrap_or(now_s)) / HOUR_S;
+        self.decided_s = Some(now_s);
+        scope.count_gain(&mut self.gains, Gain::of(5.0 * hours));
+    }
+}
+
+/// A district with a lamp, its cabinet and a trial.
+struct Town {
+    shard: TestShard,
+    hour: i64,
+    count_kwh: f64,
+}
+
+impl Town {
+    fn new() -> Self {
+        let mut shard = TestShard::automatic::<Dimmer>();
+        shard.register("lamp", "luminaire");
+        shard.register("cabinet", "cabinet");
+        let plan = TrialPlan { side_effects: vec!["lamps".to_owned()], ..plan(0, 1, 6) }.encode();
+        let values = [("status", "active"), ("plan", plan.as_str())];
+        let properties = values.map(|(name, text)| (name.to_owned(), ValueRef::Text(text).to_message())).into();
+        let record = message::DeviceRegistration { properties, ..samples::device(RECORD, "trial") };
+        let Reply::DevicesRegistered(registered) = shard.ask(samples::register([record])) else { panic!("no reply") };
+        assert_eq!(registered.outcomes[0].error, "");
+        Self { shard, hour: 0, count_kwh: 0.0 }
+    }
+
+    /// Lets the devices report the next hour. The service has yet to read that.
+    fn report_hour(&mut self) {
+        self.hour += 1;
+        let other_load_kw = (self.hour * self.hour % 7) as f64 / 10.0;
+        self.count_kwh += self.level() / 10.0 + other_load_kw;
+        let now = Timestamp(samples::NOW_US + self.hour * 3_600_000_000);
+        self.shard.observe("cabinet", "energyConsumed", self.count_kwh, now);
+        self.shard.observe("lamp", "temperature", 20.0, now);
+    }
+
+    fn run_until(&mut self, hour: i64) {
+        while self.hour < hour {
+            self.report_hour();
+            self.shard.run();
+        }
+    }
+
+    fn level(&self) -> f64 {
+        self.shard.ordered("lamp", "dimmingLevel").unwrap_or(100.0)
+    }
+
+    fn set(&mut self, twin: &str, attribute: &str, value: ValueRef<'_>) {
+        let reply =
+            self.shard.ask(Request::PatchDesired(samples::desiring(twin, attribute, value, Priority::Operator)));
+        assert!(matches!(reply, Reply::DesiredPatched(_)), "{reply:?}");
+        self.shard.run();
+    }
+
+    fn trial(&self) -> Trial {
+        let record = self.shard.state.device_named(RECORD).unwrap();
+        let kind = self.shard.catalog.kind("trial").unwrap();
+        Trial::read(|key: AttributeKey| record.value(kind.attribute_named(key.name)?).cloned(), &TimeZone::UTC).unwrap()
+    }
+
+    /// Runs into the first block of the previous control.
+    fn run_into_baseline(&mut self) {
+        let block = i64::from(self.trial().plan.arm(0) == Arm::Service);
+        self.run_until(BEGIN_H + 24 * block + 1);
+        assert_eq!(self.level(), 100.0);
+    }
+}
+
+#[test]
+fn a_trial_measures_the_true_gain_and_has_no_result_before_its_end() {
+    let mut town = Town::new();
+    town.run_until(BEGIN_H - 1);
+    assert_eq!(town.trial().state, TrialState::Waiting);
+    town.run_until(END_H - 1);
+    let running = town.trial();
+    assert_eq!((running.state, running.result), (TrialState::Running, None));
+    assert_eq!(running.blocks.iter().filter(|block| block.consumption.is_some()).count(), 11);
+
+    town.run_until(END_H + 1);
+    let result = town.trial().result.unwrap();
+    assert_eq!((result.verdict(Quantity::Energy), result.pairs), (Verdict::GainShown, 6));
+    let gain = result.energy.unwrap();
+    assert!((gain.per_day - GAIN_PER_DAY_KWH).abs() < 1.0, "{gain:?}");
+    assert!((gain.estimated_per_day.unwrap() - 5.0 * 24.0).abs() < 1.0, "{gain:?}");
+    assert_eq!((result.side_effects[0].service, result.side_effects[0].baseline), (Some(0.0), Some(1.0)));
+    assert_eq!(result.money, None, "no price is known");
+    assert_eq!(town.level(), 40.0);
+}
+
+#[test]
+fn restarts_of_the_instance_change_no_block_and_no_result() {
+    let mut steady = Town::new();
+    steady.run_until(END_H);
+    let mut failing = Town::new();
+    while failing.hour < END_H {
+        failing.report_hour();
+        if failing.hour % 5 == 0 || failing.hour % 24 == BEGIN_H {
+            failing.shard.restart();
+        }
+        failing.shard.run();
+    }
+    assert_eq!(failing.trial().state, TrialState::Finished);
+    assert_eq!(failing.trial(), steady.trial());
+}
+
+#[test]
+fn new_settings_keep_the_control_of_the_block_and_a_stop_ends_it() {
+    let mut town = Town::new();
+    town.run_into_baseline();
+    town.set(SERVICE, "minimumLevel", ValueRef::Number(10.0));
+    assert_eq!(town.level(), 100.0);
+    town.set(RECORD, "status", ValueRef::Text("stopped"));
+    town.run_until(town.hour + 1);
+    assert_eq!(town.level(), 40.0);
+    let trial = town.trial();
+    assert_eq!((trial.state, trial.result), (TrialState::Stopped, None));
+}
+
+#[test]
+fn a_block_with_an_operators_setting_counts_and_one_in_another_mode_does_not() {
+    let mut town = Town::new();
+    town.run_until(BEGIN_H + 1);
+    town.set(SERVICE, "mode", ValueRef::Text("off"));
+    town.run_until(BEGIN_H + 3);
+    town.set(SERVICE, "mode", ValueRef::Text("automatic"));
+    town.run_until(END_H - 5);
+    town.set("a/lamp", "dimmingLevel", ValueRef::Number(70.0));
+    town.run_until(END_H);
+    let trial = town.trial();
+    let marks = |block: usize| trial.blocks[block].marks.iter().collect::<Vec<_>>();
+    assert_eq!([marks(0), marks(1), marks(11)], [vec![Mark::NotAutomatic], vec![], vec![Mark::Operator]]);
+    assert_eq!(trial.result.unwrap().pairs, 5);
+}

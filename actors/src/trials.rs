@@ -1,0 +1,41 @@
+//! The records of trials in a shard's state. Their plans, ledgers and analysis are in [`kvarter_trial`].
+//!
+//! Attributes are read by their numbers, so that a running trial does not depend on the catalog.
+
+use kvarter_control::AttributeKey;
+use kvarter_control::kinds::trial::{PLAN, STATUS, Status};
+use kvarter_trial::{Counter, KIND, TrialPlan, service_of};
+
+use crate::{AttributeNumber, ShardState, TwinRef};
+
+/// Whether the trial is neither finished nor stopped.
+pub(crate) fn is_active(record: TwinRef<'_>) -> bool {
+    text(record, STATUS.key) == Some(Status::Active.name())
+}
+
+pub(crate) fn plan(record: TwinRef<'_>) -> Option<TrialPlan> {
+    TrialPlan::parse(text(record, PLAN.key)?).ok()
+}
+
+fn text(record: TwinRef<'_>, key: AttributeKey) -> Option<&str> {
+    record.in_force(AttributeNumber::from_message(key.number)?)?.text()
+}
+
+/// Whether the record is a trial of the service `{district}/{service}`.
+pub(crate) fn is_of(record: TwinRef<'_>, service: &str) -> bool {
+    service_of(record.name()).is_some_and(|(own, _)| own == service)
+}
+
+/// A service has at most one.
+pub(crate) fn active_of<'a>(state: &'a ShardState, service: &str) -> Option<TwinRef<'a>> {
+    state.of_kind_beside(KIND, service).find(|record| is_active(*record) && is_of(*record, service))
+}
+
+/// The twins that a counter of the plan selects now.
+pub(crate) fn meters<'a>(
+    state: &'a ShardState,
+    plan: &'a TrialPlan,
+    counter: &'a Counter,
+) -> impl Iterator<Item = TwinRef<'a>> {
+    state.of_kind_beside(&counter.kind, &plan.service).filter(move |twin| counter.selects(twin.name()))
+}
