@@ -63,7 +63,7 @@ pub(super) struct StartArguments {
     /// Meters of energy in that district, whose sum is measured: devices, or a kind for all of its devices
     #[arg(long = "measure", value_name = "METER", required = true, num_args = 1.., value_delimiter = ',')]
     meters: Vec<String>,
-    /// How long it runs, up to 52. Four times as many weeks show a gain of half the size
+    /// How long it runs, up to 52. Four times as many weeks show a gain of about half the size
     #[arg(long)]
     weeks: u32,
     /// Check the plan and say how small a gain it could show, but start nothing

@@ -17,7 +17,7 @@ const BEGIN: Duration = Duration::from_secs(1_736_186_400);
 const FULL_POWER_KW: f64 = 10.0;
 const LIT_HOURS: u32 = 12;
 
-/// A cabinet and its lamp. The street's clock stands at 18:00 between the calls.
+/// A cabinet and its lamp. The street's clock stands in the evening between the days.
 struct Street {
     gateway: Gateway,
     cabinet: DeviceName,
@@ -33,17 +33,22 @@ impl Street {
         self.gateway.report(device, observed, vec![(attribute.to_owned(), Value::from(value))]).await.unwrap()
     }
 
-    /// A night at this level, and the day after it. Other use varies a little from day to day.
+    /// Other use varies a little from day to day.
+    async fn pass_hour(&mut self, level_percent: f64) -> Vec<Commit> {
+        self.hours += 1;
+        self.count_kwh += 1.0 + 0.01 * f64::from(self.hours / 24 % 3) + FULL_POWER_KW * level_percent / 100.0;
+        let mut commits = vec![self.report(&self.cabinet, "energyConsumed", self.count_kwh).await];
+        if let Some(lamp) = &self.lamp {
+            commits.push(self.report(lamp, "temperature", f64::from(self.hours % 24)).await);
+        }
+        commits
+    }
+
+    /// A night at this level, and the day after it.
     async fn pass_day(&mut self, level_percent: f64) {
-        let other_kw = 1.0 + 0.01 * f64::from(self.hours / 24 % 3);
         let mut commits = Vec::new();
         for hour in 0..24 {
-            self.hours += 1;
-            self.count_kwh += other_kw + if hour < LIT_HOURS { FULL_POWER_KW * level_percent / 100.0 } else { 0.0 };
-            commits.push(self.report(&self.cabinet, "energyConsumed", self.count_kwh).await);
-            if let Some(lamp) = &self.lamp {
-                commits.push(self.report(lamp, "temperature", f64::from(hour)).await);
-            }
+            commits.extend(self.pass_hour(if hour < LIT_HOURS { level_percent } else { 0.0 }).await);
         }
         for commit in commits {
             commit.await.unwrap();
@@ -106,6 +111,8 @@ async fn a_trial_switches_the_lamp_across_a_killed_leader_and_measures_what_the_
     let mut fleet = Fleet::start().await;
     let mut street = street(&fleet).await;
     start(&fleet).await;
+    // The service sees the trial with its next decision.
+    street.pass_hour(50.0).await;
     trial_when(&fleet, "the trial's first noon", |trial| trial.begin_time.is_some()).await;
     street.pass_day(50.0).await;
 
