@@ -47,7 +47,7 @@ const NAMED_STEP_PERCENT: f64 = 10.0;
 /// A limited outflow stops when the basin below is fuller by this share.
 const FULLER: f64 = 0.05;
 
-/// Basins without a limit fill the one below to this share, within this time, hours.
+/// A basin counts as full at this share. Those without a limit fill the one below to it, within this time, hours.
 const FILLED: f64 = 0.98;
 const FILLING_H: f64 = 0.25;
 
@@ -255,7 +255,8 @@ impl<'a> Storage<'a> {
             let reason = reason::shares(self.named_filling(), below.twin.name(), below.named_filling());
             return (self.share_of(below, all), reason);
         };
-        let against_overflow = self.inflow - (1.0 - self.filling) * self.capacity_m3 / FULL_SOON_H;
+        // A sensor that reads a little low never shows a full basin, and would hide its overflow.
+        let against_overflow = self.inflow - (FILLED - self.filling) * self.capacity_m3 / FULL_SOON_H;
         if self.may_exceed && against_overflow > limit {
             return (against_overflow, reason::against_overflow(permitted, 60.0 * FULL_SOON_H));
         }
