@@ -2,6 +2,7 @@
 mod compare;
 mod compare_data;
 mod count;
+mod fast_forward;
 mod load;
 mod measurement;
 mod memory;
@@ -39,6 +40,7 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     Run(run::RunArgs),
+    FastForward(fast_forward::FastForwardArgs),
     Load(load::LoadArgs),
     Compare(compare::CompareArgs),
     Scale(scale::ScaleArgs),
@@ -74,6 +76,7 @@ impl Cli {
     async fn run(self) -> anyhow::Result<ExitCode> {
         match self.command {
             Command::Run(args) => args.run().await,
+            Command::FastForward(args) => args.run().await,
             Command::Load(args) => args.run().await,
             Command::Compare(args) => args.run().await,
             Command::Scale(args) => args.run().await,

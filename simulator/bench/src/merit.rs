@@ -22,6 +22,7 @@ pub mod parking;
 mod playback;
 pub mod signals;
 pub mod transformer;
+pub mod trial;
 pub mod waste;
 pub mod water;
 

@@ -10,7 +10,7 @@ use super::ConnectionArgs;
 use super::measurement::{uninterrupted, write_file};
 use crate::merit::{
     Plant, buildings, buses, charging, congestion, cost, fleet, heating, hot_spots, lighting, maintenance, parking,
-    plants, signals, transformer, waste, water,
+    plants, signals, transformer, trial, waste, water,
 };
 
 /// The seed of `--faults` without one.
@@ -93,6 +93,10 @@ enum Measured {
     Signals(Steering<signals::SignalsPlan>),
     /// Chargers, heat pumps and batteries behind one transformer: overload, charged energy and comfort
     Transformer(transformer::TransformerPlan),
+    /// Trials: how many of their intervals contain the true gain, beside the service's own estimate
+    ///
+    /// Simulates copies of one small town. Twenty trials of eight weeks take some minutes.
+    Trial(trial::TrialsPlan),
     /// Waste: distance that trucks drive, at equal overflows
     ///
     /// Compares the service with fixed rounds in which each bin has an interval that fits it. It takes some minutes, and
@@ -135,6 +139,7 @@ impl Measured {
             | Self::Fleet(_)
             | Self::Maintenance(_)
             | Self::Transformer(_)
+            | Self::Trial(_)
             | Self::Waste(_) => return None,
         };
         Some((plant, seed?))
@@ -164,6 +169,7 @@ impl MeritArgs {
             Measured::Parking(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
             Measured::Signals(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
             Measured::Transformer(plan) => plan.run(&client, &mut tell).await,
+            Measured::Trial(plan) => Box::pin(plan.run(&client, &mut tell)).await,
             Measured::Waste(plan) => plan.run(&client, &mut tell).await,
             Measured::Water(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
         })

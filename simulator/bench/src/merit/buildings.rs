@@ -20,7 +20,7 @@ const STEP: SignedDuration = SignedDuration::from_mins(10);
 const HOUR: SignedDuration = SignedDuration::from_hours(1);
 /// As the service has them.
 const COMFORT_C: f64 = 20.5;
-const BASELINE_OF_GAIN: FixedHours = FixedHours { lead_h: 4, setback_c: 16.0, air_percent: 75.0 };
+pub(super) const BASELINE_OF_GAIN: FixedHours = FixedHours { lead_h: 4, setback_c: 16.0, air_percent: 75.0 };
 /// Fixed hours may be uncomfortable for this percentage of the time of use, or as often as the service is.
 const DISCOMFORT_PERCENT: f64 = 1.0;
 const LEAD_MAX_H: i32 = 9;
@@ -40,7 +40,7 @@ pub struct BuildingsPlan {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct FixedHours {
+pub(super) struct FixedHours {
     /// Heating begins so many hours before the opening. In the last hour, rooms may cool as the service lets them.
     lead_h: i32,
     setback_c: f64,
@@ -49,7 +49,7 @@ struct FixedHours {
 
 /// How the service knows when a building is used.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Hours {
+pub(super) enum Hours {
     Learnt,
     Entered,
 }
@@ -135,7 +135,7 @@ impl BuildingsPlan {
 }
 
 /// Enters what a town knows about its buildings.
-async fn commission(client: &Client, steps: &mut LockStep<'_>, hours: Hours) -> anyhow::Result<()> {
+pub(super) async fn commission(client: &Client, steps: &mut LockStep<'_>, hours: Hours) -> anyhow::Result<()> {
     for service in steps.twins(SERVICE).await? {
         set_twin(client, service, &[("publicHolidays", "denmark".into())]).await?;
     }
@@ -210,19 +210,23 @@ impl FixedHours {
 
     /// The figures of this time.
     fn drive(self, world: &mut World, time: Range<Timestamp>) -> UtilityFigures {
-        let buildings = world.devices_of(SimulatedKind::Building);
         for at in (0..).map(|hours| time.start + HOUR * hours).take_while(|at| *at < time.end) {
-            let coming: Vec<LocalTime> = (0..=self.lead_h).map(|hours| LocalTime::of(at + HOUR * hours)).collect();
-            for &building in &buildings {
-                let heats = coming[1..].iter().any(|local| world.is_open(building, local));
-                let is_open = world.is_open(building, &coming[0]);
-                let unheated_c = if is_open { COMFORT_C - 0.3 } else { self.setback_c };
-                world.set(building, Signal::BuildingTemperatureSetpoint, if heats { COMFORT_C } else { unheated_c });
-                let air_percent = if is_open { self.air_percent } else { 0.0 };
-                world.set(building, Signal::BuildingAirFlow, air_percent);
-            }
+            self.set(world, at);
             world.drive(at + HOUR);
         }
         world.take_utility_figures()
+    }
+
+    /// Steers all buildings for the hour that begins at `at`.
+    pub(super) fn set(self, world: &mut World, at: Timestamp) {
+        let coming: Vec<LocalTime> = (0..=self.lead_h).map(|hours| LocalTime::of(at + HOUR * hours)).collect();
+        for building in world.devices_of(SimulatedKind::Building) {
+            let heats = coming[1..].iter().any(|local| world.is_open(building, local));
+            let is_open = world.is_open(building, &coming[0]);
+            let unheated_c = if is_open { COMFORT_C - 0.3 } else { self.setback_c };
+            world.set(building, Signal::BuildingTemperatureSetpoint, if heats { COMFORT_C } else { unheated_c });
+            let air_percent = if is_open { self.air_percent } else { 0.0 };
+            world.set(building, Signal::BuildingAirFlow, air_percent);
+        }
     }
 }

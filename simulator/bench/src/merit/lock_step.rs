@@ -110,15 +110,20 @@ impl<'a> LockStep<'a> {
         tell: &mut impl FnMut(&str),
     ) -> anyhow::Result<&mut World> {
         while self.at < until {
-            self.report(until.min(self.at + step), step).await?;
-            self.await_decisions().await?;
-            self.await_deliveries().await?;
+            self.step(until.min(self.at + step), step).await?;
             if self.told.elapsed() >= NEWS_INTERVAL {
                 self.told = Instant::now();
                 tell(&format!("{}: {} commands", self.at, self.play.orders()));
             }
         }
         Ok(self.play.world_mut())
+    }
+
+    /// Plays the step that ends at `end`.
+    pub(super) async fn step(&mut self, end: Timestamp, step: SignedDuration) -> anyhow::Result<()> {
+        self.report(end, step).await?;
+        self.await_decisions().await?;
+        self.await_deliveries().await
     }
 
     /// Sends the readings of the step that ends at `end`.

@@ -1,0 +1,56 @@
+//! `kvarter-sim fast-forward`: plays months of a small town for one service in minutes.
+use std::io::Write;
+use std::process::ExitCode;
+
+use anyhow::ensure;
+use clap::Args;
+use jiff::civil::{Date, date};
+use jiff::tz::TimeZone;
+use kvarter_simulator::{midnight, wall_clock};
+use tokio::task::JoinSet;
+
+use super::{ConnectionArgs, stop_token};
+use crate::merit::trial::{TrialTown, fast_forward};
+
+/// Simulate months of a small town in minutes, to try a trial or a report
+///
+/// The town has the districts town-0 to town-3, with only the devices that one service needs. Its time advances in steps
+/// of 15 to 30 minutes, and waits for the service after each, also while a node fails. Needs a new cluster, e.g. from
+/// `kvarter dev --idle --clean`. Ctrl-C ends it.
+#[derive(Debug, Args)]
+pub(super) struct FastForwardArgs {
+    #[command(flatten)]
+    connection: ConnectionArgs,
+    /// Service that steers the town
+    #[arg(value_name = "SERVICE")]
+    town: TrialTown,
+    /// First day (Danish time); by default 1 January of last year
+    #[arg(long, value_name = "DATE", default_value_t = last_new_year(), hide_default_value = true)]
+    from: Date,
+    /// Day before which it ends; by default it ends at the present
+    #[arg(long, value_name = "DATE")]
+    until: Option<Date>,
+    /// Seed of the town: the same seed builds the same town
+    #[arg(long, default_value_t = 11)]
+    seed: u64,
+}
+
+impl FastForwardArgs {
+    pub(super) async fn run(self) -> anyhow::Result<ExitCode> {
+        let now = wall_clock();
+        let span = midnight(self.from)..self.until.map_or(now, |until| midnight(until).min(now));
+        ensure!(!span.is_empty(), "--from must be before --until, and in the past");
+        let client = self.connection.connect().await?;
+        let mut tasks = JoinSet::new();
+        let stop = stop_token(None, &mut tasks)?;
+        // If standard output is closed, the town goes on without its progress.
+        let mut tell = |progress: &str| drop(writeln!(std::io::stdout(), "{progress}"));
+        let playing = Box::pin(fast_forward(&client, self.town, self.seed, span, &mut tell));
+        stop.run_until_cancelled(playing).await.transpose()?;
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+fn last_new_year() -> Date {
+    date(wall_clock().to_zoned(TimeZone::UTC).year() - 1, 1, 1)
+}
