@@ -3,8 +3,8 @@
 The data are those of the CityLearn Challenge 2022 (MIT). Scores are percent of what the homes have without batteries.
 CityLearn has hours, within which the load is constant. All ways see a new hour's load after one minute, in which the
 batteries go on as before. `own sun` stores what a home has left and gives what it lacks, between 10 and 90 % of charge
-as the service does. `saved_eur` is the bill of `own sun` minus the own one, and `estimated_eur` is the same as the
-service counts it.
+as the service does. The `saved` figures are those of `own sun` minus the own ones: the energy drawn above the mean load,
+the bill, and the CO2. The `estimated` figures are the same as the service counts them.
 """
 
 import asyncio
@@ -12,6 +12,7 @@ import json
 import sys
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
+from statistics import mean
 from unittest.mock import MagicMock
 
 import referee
@@ -23,22 +24,36 @@ START = datetime(2025, 4, 1, 0, 2, tzinfo=UTC)
 
 
 @dataclass
+class Totals:
+    peak_kwh: float = 0
+    eur: float = 0
+    co2_kg: float = 0
+
+
+@dataclass
 class Score:
     cost: float
     co2: float
     daily_peak: float
+    saved_kwh: float
+    estimated_kwh: float
     saved_eur: float
     estimated_eur: float
+    saved_kg: float
+    estimated_kg: float
 
 
 class Homes:
-    def __init__(self, phase: int, days: int) -> None:
+    def __init__(self, phase: int, first_day: int, days: int) -> None:
         # Only the data of later challenges need it.
         sys.modules["torch"] = sys.modules["torch.nn"] = MagicMock(Tensor=MagicMock, nn=MagicMock(Module=object))
         from citylearn.citylearn import CityLearnEnv
 
         self._env = CityLearnEnv(
-            f"citylearn_challenge_2022_phase_{phase}", central_agent=False, simulation_end_time_step=24 * days - 1
+            f"citylearn_challenge_2022_phase_{phase}",
+            central_agent=False,
+            simulation_start_time_step=24 * first_day,
+            simulation_end_time_step=24 * (first_day + days) - 1,
         )
         self._env.reset()
         homes = self._env.buildings
@@ -72,17 +87,34 @@ class Homes:
         seen["market"] = {"price": self.prices[hour], "comingPrices": coming, "co2Intensity": self.co2[hour]}
         return seen | {"transformer": {"activePower": sum(drawn_kw), "powerRating": 100}}
 
-    def bill_eur(self) -> float:
-        """Exports earn nothing."""
-        costs = (cost for home in self._env.buildings for cost in home.net_electricity_consumption_cost)
-        return sum(max(float(cost), 0) for cost in costs)
+    def totals(self) -> Totals:
+        """Exports earn nothing, and save no CO2. The mean load counts both directions, without batteries."""
+        homes = self._env.buildings
+        mean_kw = mean(abs(float(sum(of_homes))) for of_homes in zip(*self.loads_kw, strict=True))
+        drawn_kw = zip(*(home.net_electricity_consumption for home in homes), strict=True)
+        return Totals(
+            peak_kwh=sum(max(float(sum(of_homes)) - mean_kw, 0) for of_homes in drawn_kw),
+            eur=sum(max(float(eur), 0) for home in homes for eur in home.net_electricity_consumption_cost),
+            co2_kg=sum(max(float(kg), 0) for home in homes for kg in home.net_electricity_consumption_emission),
+        )
 
-    def score(self, saved_eur: float = 0, estimated_eur: float = 0) -> Score:
+    def score(self, baseline: Totals, estimated: Totals) -> Score:
         figures = self._env.evaluate().query("level == 'district'").set_index("cost_function").value
         cost, co2, peak = (
             100 * float(figures[it]) for it in ("cost_total", "carbon_emissions_total", "daily_peak_average")
         )
-        return Score(cost, co2, peak, saved_eur, estimated_eur)
+        own = self.totals()
+        return Score(
+            cost,
+            co2,
+            peak,
+            saved_kwh=baseline.peak_kwh - own.peak_kwh,
+            estimated_kwh=estimated.peak_kwh,
+            saved_eur=baseline.eur - own.eur,
+            estimated_eur=estimated.eur,
+            saved_kg=baseline.co2_kg - own.co2_kg,
+            estimated_kg=estimated.co2_kg,
+        )
 
 
 def own_sun(homes: Homes) -> None:
@@ -91,8 +123,8 @@ def own_sun(homes: Homes) -> None:
         homes.step([min(max(loads[hour], low), high) for loads, (low, high) in zip(homes.loads_kw, bands, strict=True)])
 
 
-async def kvarter(homes: Homes, *, kills: bool) -> float:
-    """Returns the money that the service says it has saved."""
+async def kvarter(homes: Homes, *, kills: bool) -> Totals:
+    """Returns what the service says it has saved."""
     labels = {f"battery-{home}": {"meter": f"meter-{home}"} for home in range(len(homes.batteries))}
     kinds = {"transformer": "transformer", "market": "electricity_price"} | dict.fromkeys(labels, "battery")
     kinds |= {label["meter"]: "electricity_meter" for label in labels.values()}
@@ -104,19 +136,24 @@ async def kvarter(homes: Homes, *, kills: bool) -> float:
                 await district.kill_leader()
             wishes = await district.wishes()
             homes.step([referee.number(wishes[battery]["powerSetpoint"]) for battery in labels])
-        return referee.number((await district.twin("grid"))["gainMoney"])
+        service = await district.twin("grid")
+        return Totals(*(referee.number(service[metric]) for metric in ("gain", "gainMoney", "gainCo2")))
 
 
 def main() -> None:
     parser = referee.parser(__doc__, kills="at the highest load")
     parser.add_argument("--phase", type=int, choices=(1, 2, 3), default=1, help="which homes of the challenge (1)")
     parser.add_argument("--days", type=int, choices=range(2, 366), metavar="2..365", default=90, help="(90)")
+    parser.add_argument("--first-day", type=int, choices=range(364), metavar="0..363", default=0, help="0 is 1 August")
     options = parser.parse_args()
-    steered, baseline = Homes(options.phase, options.days), Homes(options.phase, options.days)
-    estimated_eur = asyncio.run(kvarter(steered, kills=options.kill))
+    if options.first_day + options.days > 365:
+        parser.error("the data end after 365 days: lower --first-day or --days")
+    steered, baseline = (Homes(options.phase, options.first_day, options.days) for _ in range(2))
+    estimated = asyncio.run(kvarter(steered, kills=options.kill))
     own_sun(baseline)
-    own = steered.score(baseline.bill_eur() - steered.bill_eur(), estimated_eur)
-    referee.show({"own sun": [baseline.score()], "kvarter": [own]}, as_json=options.json)
+    totals = baseline.totals()
+    scores = {"own sun": [baseline.score(totals, Totals())], "kvarter": [steered.score(totals, estimated)]}
+    referee.show(scores, as_json=options.json)
 
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@ title: {en: Grid balancing}
 class: service
 description: Plans the batteries of a district by price, CO2 and peak, and shares its transformer among heat pumps, cars and batteries.
 source: dynamic programming over time and charge
-headline: 'has shifted {energyShifted} with batteries'
+headline: 'has avoided {gain} of peak load'
 baseline: {en: batteries that only store surplus solar power}
 attributes:
   - number: 10
@@ -19,6 +19,18 @@ attributes:
     title: {en: Fallback}
     type: text
     description: How it handles missing readings; empty if none are missing.
+  - number: 12
+    name: batteryCharge
+    title: {en: Charge of the batteries}
+    type: number
+    unit: P1
+    description: Mean state of charge of the batteries, which is their reserve against overload.
+  - number: 13
+    name: transformerLoad
+    title: {en: Highest load of a transformer}
+    type: number
+    unit: P1
+    description: Power of the most loaded transformer in either direction, as a share of its rating.
   - number: 20
     name: co2Weight
     title: {en: Weight of CO2}
@@ -26,7 +38,7 @@ attributes:
     minimum: 0
     maximum: 100
     writable: true
-    description: Weight of an average kWh's CO2 in the plan, relative to its price.
+    description: Weight of an average kWh's CO2 in the plan, relative to its price. The higher it is, the less bought energy is stored.
   - number: 21
     name: peakWeight
     title: {en: Weight of peak load}
@@ -34,7 +46,7 @@ attributes:
     minimum: 0
     maximum: 100
     writable: true
-    description: Weight of the squared load in the plan, relative to the price at the mean load.
+    description: Weight of the squared load above the mean in the plan, relative to the price at twice the mean load.
   - number: 100
     name: gain
     title: {en: Peak load avoided}
@@ -47,6 +59,10 @@ attributes:
     type: number
     unit: P1
 reasons:
+  baseline_own_surplus:
+    en: batteries that store their site's surplus and give what it lacks, and leave that rule only to prevent an overload
+  trial:
+    en: Stores its site's surplus and gives what the site lacks, since a trial runs the previous control in this block.
   charges_for_price:
     en: Charges with {power:1} kW at {price} EUR/MWh, to discharge at {later:time} for {later_price} EUR/MWh.
   charges_from_surplus:
@@ -125,6 +141,8 @@ texts:
     en: '{devices:name}: left out, since `transformer` names none of the district''s transformers; set it'
   not_following:
     en: is left out, since its `{power:attribute}` does not follow `{order:attribute}`
+  unrated:
+    en: has no `powerRating`, so it gives half of its capacity in an hour, and its gain is not counted
   rests_without:
     en: rests without `{attribute:attribute}`
   rests_without_load:
@@ -160,7 +178,7 @@ inputs:
     without: Only its power shows whether the battery follows its set point.
   - kind: battery
     attribute: powerRating
-    without: The battery gives half of its capacity in an hour.
+    without: The battery gives half of its capacity in an hour, and its gain is not counted.
   - kind: battery
     attribute: stateOfChargeMin
     without: The battery is discharged to 10 %.

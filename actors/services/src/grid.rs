@@ -1,14 +1,19 @@
 //! Grid balancing: runs the batteries, solar plants, wind turbines, heat pumps and chargers behind each transformer as one
 //! plant.
 //!
-//! Each quarter of an hour, `plan` weighs price, CO2 and the transformer's peak for a day, from the `outlook` and the
+//! Each quarter of an hour, `plan` weighs the `costs` of price, CO2 and peak for a day, from the `outlook` and the
 //! expected `load`. Each minute, each `battery` makes up for what differs from the plan, `guard` shares what the
 //! transformer can carry, and `curtailment` limits what is fed back. `area` says which devices are behind a transformer,
-//! and `response` leaves out those whose power does not follow their orders. `purpose` and `gain` only report.
+//! and `response` leaves out those whose power does not follow their orders. `purpose` and `gain` only report;
+//! the gain uses each battery's learnt `efficiency`.
+//!
+//! While a trial runs the baseline, batteries follow their site's load instead of the plan. All else goes on.
 
 mod area;
 mod battery;
+mod costs;
 mod curtailment;
+mod efficiency;
 mod gain;
 mod guard;
 mod load;
@@ -20,9 +25,10 @@ mod response;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kvarter_control::kinds::grid::text;
+use kvarter_control::kinds::electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT;
+use kvarter_control::kinds::grid::{reason, text};
 use kvarter_control::kinds::{self, Transformer, grid, transformer};
-use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Scope, Service, Time};
+use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Scope, Service, Time, TrialDesign, mean};
 use prost::Message;
 
 use self::area::Area;
@@ -105,6 +111,13 @@ impl Service for Grid {
     const RUNS_WITH: &[&str] = &[Transformer::NAME];
     const SENSORS: &[AttributeKey] = &[transformer::ACTIVE_POWER.key];
     const READS: &[AttributeKey] = &[PRICES];
+    /// Plans reach a day ahead, so the charge settles in a day.
+    const TRIAL: Option<TrialDesign> = Some(TrialDesign {
+        settling_days: 1,
+        measured_days: 2,
+        meters: &[TOTAL_ACTIVE_ENERGY_IMPORT.key],
+        side_effects: &[grid::BATTERY_CHARGE.key, grid::TRANSFORMER_LOAD.key],
+    });
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let areas = Area::all(scope);
@@ -116,6 +129,8 @@ impl Service for Grid {
         let discharge_kw: f64 = batteries.iter().filter_map(|it| Some(it.active_power()?.max(0.0))).sum();
         self.shifted_kwh += discharge_kw * scope.elapsed.as_secs_f64() / HOUR_S;
         scope.report(grid::ENERGY_SHIFTED, self.shifted_kwh);
+        report_side_effects(scope);
+        scope.report_baseline(reason::baseline_own_surplus());
 
         let mut known = std::mem::take(&mut self.stations);
         let mut gain = Gain::of(0.0);
@@ -126,6 +141,17 @@ impl Service for Grid {
             self.stations.insert(name.to_owned(), station);
         }
         scope.count_gain(&mut self.gains, gain);
+    }
+}
+
+fn report_side_effects(scope: &mut Scope<'_, Grid>) {
+    if let Some(charge) = mean(scope.all::<kinds::Battery>().iter().filter_map(|it| it.state_of_charge())) {
+        scope.report(grid::BATTERY_CHARGE, charge);
+    }
+    let transformers = scope.all::<Transformer>();
+    let shares = transformers.iter().filter_map(|it| Some(it.active_power()?.abs() / it.power_rating()?));
+    if let Some(highest) = shares.filter(|share| share.is_finite()).reduce(f64::max) {
+        scope.report(grid::TRANSFORMER_LOAD, 100.0 * highest);
     }
 }
 
@@ -168,7 +194,7 @@ impl Station {
             gain = self.comparison.advance(scope, load_kw, &batteries);
             let is_new_quarter = scope.now.floor(QUARTER) != Time(0).plus_seconds(self.planned_s).floor(QUARTER);
             if is_new_quarter || batteries.iter().any(|battery| battery.purpose.is_none()) {
-                self.plan(scope, load_kw, &mut batteries);
+                self.plan(scope, area, load_kw, &mut batteries);
             }
         }
         self.guard.share(scope, area, load_kw, &mut batteries);

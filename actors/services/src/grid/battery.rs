@@ -13,7 +13,7 @@ use super::purpose::{Action, Purpose};
 use super::{Grid, HOLD, Site};
 use crate::prices::QUARTER;
 
-/// Efficiency of charging and of discharging, 0 to 1.
+/// Efficiency of charging and of discharging that plans assume, 0 to 1.
 pub(super) const EFFICIENCY: f64 = 0.92;
 
 /// The guard is given as the reason once it changes the power by this share of the rating.
@@ -44,6 +44,8 @@ pub(super) struct Battery<'a> {
     /// What the plan asks for at the current load.
     planned_kw: f64,
     pub(super) desired_kw: f64,
+    /// A trial runs the baseline instead of the plan.
+    runs_baseline: bool,
 }
 
 /// The batteries that can be planned. The others rest. `load_kw` is the transformer's without batteries.
@@ -72,8 +74,8 @@ pub(super) fn rating_kw(battery: Twin<'_, kinds::Battery>) -> Option<f64> {
 }
 
 /// How fast the stored energy rises at this power.
-pub(super) fn stored_kw(discharge_kw: f64) -> f64 {
-    if discharge_kw > 0.0 { -discharge_kw / EFFICIENCY } else { -discharge_kw * EFFICIENCY }
+pub(super) fn stored_kw(discharge_kw: f64, efficiency: f64) -> f64 {
+    if discharge_kw > 0.0 { -discharge_kw / efficiency } else { -discharge_kw * efficiency }
 }
 
 impl<'a> Battery<'a> {
@@ -108,6 +110,7 @@ impl<'a> Battery<'a> {
             purpose: None,
             planned_kw: 0.0,
             desired_kw: 0.0,
+            runs_baseline: scope.runs_baseline(),
         };
         if let Some(site) = scope.item(twin) {
             battery.follow(site);
@@ -124,7 +127,7 @@ impl<'a> Battery<'a> {
             let highest_kw = planned_kw.max(self.load_kw).max(0.0);
             (self.load_kw - site.planned_kw).clamp(lowest_kw, highest_kw)
         });
-        self.desire(power_kw);
+        self.desire(if self.runs_baseline { self.load_kw } else { power_kw });
         self.planned_kw = self.desired_kw;
     }
 
@@ -150,6 +153,7 @@ impl<'a> Battery<'a> {
         match area.limit_kw() {
             Some(limit_kw) if is_changed && change_kw > 0.0 => reason::relieves(limit_kw),
             Some(limit_kw) if is_changed => reason::absorbs(limit_kw),
+            _ if self.runs_baseline => reason::trial(),
             _ => self.purpose.map_or_else(reason::rests, |purpose| self.reason_by_plan(purpose)),
         }
     }

@@ -1,15 +1,19 @@
 //! Compares the batteries behind a transformer with simulated ones that store their site's surplus, and give what it
-//! lacks.
+//! lacks. They have the efficiency of the real ones.
 //!
-//! While the service advises, its own batteries are simulated too. What the guard and curtailment do is not counted.
+//! While the service advises, its own batteries are simulated too. Curtailment and the limits of heat pumps and cars are
+//! not counted, and neither is a battery that an operator has set.
 
 use std::collections::BTreeMap;
 
+use kvarter_control::kinds::battery::POWER_SETPOINT;
+use kvarter_control::kinds::grid::text;
 use kvarter_control::{Gain, HOUR_S, Mode, Scope, Time};
 use prost::Message;
 
 use super::Grid;
-use super::battery::{Battery, EFFICIENCY, stored_kw};
+use super::battery::{Battery, stored_kw};
+use super::efficiency::Efficiency;
 use super::outlook::Terms;
 
 /// A load is assumed to last until the next one is known, but not for longer, hours.
@@ -46,11 +50,16 @@ pub(super) struct Simulated {
     pub(super) advised_level: f64,
     #[prost(double, tag = "4")]
     pub(super) advised_kw: f64,
+    /// Of the real battery.
+    #[prost(double, optional, tag = "5")]
+    level: Option<f64>,
+    #[prost(message, optional, tag = "6")]
+    efficiency: Option<Efficiency>,
 }
 
 impl Comparison {
     /// Moves the simulated batteries on to now, and returns the gain since the last call.
-    pub(super) fn advance(&mut self, scope: &Scope<'_, Grid>, load_kw: f64, batteries: &[Battery<'_>]) -> Gain {
+    pub(super) fn advance(&mut self, scope: &mut Scope<'_, Grid>, load_kw: f64, batteries: &[Battery<'_>]) -> Gain {
         let span_h = scope.now.since(Time(self.time_us)).as_secs_f64() / HOUR_S;
         let is_observed = span_h > 0.0 && span_h <= SPAN_MAX_H;
         let mut previous = std::mem::take(&mut self.batteries);
@@ -60,21 +69,33 @@ impl Comparison {
         for battery in batteries {
             let name = battery.twin.name();
             let level = battery.level.clamp(0.0, 1.0);
+            let known = previous.remove(name);
+            let mut efficiency = known.and_then(|known| known.efficiency).unwrap_or_default();
+            let known = if is_observed { known } else { None };
+            if let Some(level_before) = known.and_then(|known| known.level) {
+                efficiency.observe(span_h * battery.power_kw / battery.band_kwh, battery.level - level_before);
+            }
             let mut simulated = Simulated { baseline_level: level, advised_level: level, ..Simulated::default() };
-            if is_observed && let Some(known) = previous.remove(name) {
+            if is_counted(scope, battery)
+                && let Some(known) = known
+            {
                 simulated = known;
-                let baseline_kw = discharge(battery, &mut simulated.baseline_level, known.load_kw, span_h);
+                let run = |level: &mut f64, wanted_kw| discharge(battery, efficiency, level, wanted_kw, span_h);
+                let baseline_kw = run(&mut simulated.baseline_level, known.load_kw);
                 let steered_kw = if scope.mode() == Mode::Automatic {
                     simulated.advised_level = level;
                     battery.power_kw
                 } else {
-                    discharge(battery, &mut simulated.advised_level, known.advised_kw, span_h)
+                    run(&mut simulated.advised_level, known.advised_kw)
                 };
                 gain += self.saved(span_h * (known.load_kw - baseline_kw), span_h * (known.load_kw - steered_kw));
                 baseline_load_kw -= baseline_kw;
                 steered_load_kw -= steered_kw;
             }
-            self.batteries.insert(name.to_owned(), Simulated { load_kw: battery.load_kw, ..simulated });
+            simulated.load_kw = battery.load_kw;
+            simulated.level = Some(battery.level);
+            simulated.efficiency = Some(efficiency);
+            self.batteries.insert(name.to_owned(), simulated);
         }
         gain.amount = span_h * (baseline_load_kw.max(self.mean_kw) - steered_load_kw.max(self.mean_kw));
         self.time_us = scope.now.0;
@@ -95,12 +116,22 @@ impl Comparison {
     }
 }
 
+/// Otherwise its simulated batteries start again from its real charge.
+fn is_counted(scope: &mut Scope<'_, Grid>, battery: &Battery<'_>) -> bool {
+    if battery.twin.power_rating().is_none() {
+        scope.fall_back(battery.twin, text::UNRATED);
+        return false;
+    }
+    !scope.runs_baseline() && battery.twin.overridden(POWER_SETPOINT).is_none()
+}
+
 /// Runs a simulated battery for `span_h`, and returns the mean power that it could give of the wanted one.
-fn discharge(battery: &Battery<'_>, level: &mut f64, wanted_kw: f64, span_h: f64) -> f64 {
+fn discharge(battery: &Battery<'_>, efficiency: Efficiency, level: &mut f64, wanted_kw: f64, span_h: f64) -> f64 {
+    let efficiency = efficiency.one_way();
     let band_kw = battery.band_kwh / span_h;
-    let discharge_max_kw = (*level * band_kw * EFFICIENCY).min(battery.rating_kw);
-    let charge_max_kw = ((1.0 - *level) * band_kw / EFFICIENCY).min(battery.rating_kw);
+    let discharge_max_kw = (*level * band_kw * efficiency).min(battery.rating_kw);
+    let charge_max_kw = ((1.0 - *level) * band_kw / efficiency).min(battery.rating_kw);
     let power_kw = wanted_kw.min(discharge_max_kw).max(-charge_max_kw);
-    *level = (*level + stored_kw(power_kw) / band_kw).clamp(0.0, 1.0);
+    *level = (*level + stored_kw(power_kw, efficiency) / band_kw).clamp(0.0, 1.0);
     power_kw
 }

@@ -4,54 +4,33 @@
 //! room for unexpected sun, and energy for unexpected load.
 
 use kvarter_control::kinds::battery::PLAN;
-use kvarter_control::kinds::grid;
 use kvarter_control::{HOUR_S, Scope};
 
-use super::battery::{Battery, EFFICIENCY, stored_kw};
-use super::outlook::{Step, daily_mean};
+use super::area::Area;
+use super::battery::Battery;
+use super::costs::{Costs, Loads};
+use super::outlook::Step;
 use super::purpose::{Moment, Purpose, Weighed};
 use super::{Grid, Site, Station, load};
 use crate::prices::QUARTER;
-use crate::storage::{self, Choice};
+use crate::storage;
 
 /// Each battery is planned against the plans of the others, so all are planned this many times.
 const ROUNDS: usize = 2;
 
-/// The cost of moving a kWh into or out of a battery, in mean prices.
-const WEAR: f64 = 0.05;
-
-/// The low and the high load differ from the expected one by this many mean errors.
-const SPREAD: f64 = 1.4;
+/// The low and the high load differ from the expected one by this many mean errors. That is more than an hour's
+/// deviation, since the errors of a day go together, and the plan treats them as independent.
+const SPREAD: f64 = 2.2;
 
 /// A plan chooses from this many powers in each direction, and for the present from more.
 const POWER_STEPS: u8 = 8;
 const PRESENT_POWER_STEPS: u8 = 24;
-
-/// Lower bound of the mean load by which the cost of peaks is divided, kW.
-const MEAN_LOAD_MIN_KW: f64 = 0.1;
 
 /// A battery can always rest, so no gain justifies leaving its band.
 const EXCESS_COST: f64 = 1e12;
 
 /// With the costs at each 5 % of the band.
 type Future = storage::Future<21>;
-
-/// Costs are in mean prices of a kWh.
-struct Costs<'s> {
-    steps: &'s [Step],
-    /// Of a kWh in each step.
-    energy: Vec<EnergyCost>,
-    /// Of one more kWh, for each kW of the transformer's load.
-    peak: f64,
-    /// The worth of a kWh that is left at the end.
-    stored: f64,
-}
-
-struct EnergyCost {
-    price: f64,
-    export_price: f64,
-    co2: f64,
-}
 
 /// The steps of one battery.
 struct Schedule<'b, 'a> {
@@ -65,25 +44,24 @@ struct Schedule<'b, 'a> {
     future: Future,
 }
 
-/// The loads in one step, without the battery that is planned.
-#[derive(Clone, Copy)]
-struct Loads {
-    site_kw: f64,
-    transformer_kw: f64,
-}
-
 impl Station {
     /// Learns the current load, and sets what each battery and its site are to do until the next plan.
-    pub(super) fn plan(&mut self, scope: &mut Scope<'_, Grid>, load_kw: f64, batteries: &mut [Battery<'_>]) {
+    pub(super) fn plan(
+        &mut self,
+        scope: &mut Scope<'_, Grid>,
+        area: Area<'_>,
+        load_kw: f64,
+        batteries: &mut [Battery<'_>],
+    ) {
         let span_h = (scope.now.seconds() - self.planned_s).clamp(QUARTER.as_secs_f64(), HOUR_S) / HOUR_S;
         self.planned_s = scope.now.seconds();
         let steps = self.usual.look_ahead(scope, span_h);
         let demand_kw = load::expect(&mut self.load, &mut self.sun, &steps, load_kw, span_h).load_kw;
-        let mean_kw = daily_mean(&steps, demand_kw.iter().map(|load_kw| load_kw.abs()));
-        let costs = Costs::new(scope, &steps, mean_kw);
+        let bands_kwh = batteries.iter().map(|battery| battery.band_kwh).sum();
+        let costs = Costs::new(scope, &steps, &demand_kw, area.limit_kw(), bands_kwh);
         // They hold from now on.
         self.comparison.terms = steps[0].terms;
-        self.comparison.mean_kw = mean_kw;
+        self.comparison.mean_kw = costs.mean_kw;
 
         let mut schedules: Vec<_> = batteries.iter().map(|it| Schedule::new(scope, it, &steps, span_h)).collect();
         let mut transformer_kw = demand_kw.clone();
@@ -111,41 +89,6 @@ impl Station {
             simulated.advised_kw = schedule.present_kw(costs, transformer_kw, simulated.advised_level);
             transformer_kw -= simulated.advised_kw;
         }
-    }
-}
-
-impl<'s> Costs<'s> {
-    fn new(scope: &Scope<'_, Grid>, steps: &'s [Step], mean_kw: f64) -> Self {
-        let co2_weight = scope.setting(grid::CO2_WEIGHT).unwrap_or_default();
-        let peak_weight = scope.setting(grid::PEAK_WEIGHT).unwrap_or_default();
-        let mean_price = daily_mean(steps, steps.iter().map(|step| step.terms.price.map_or(0.0, f64::abs)));
-        let mean_co2 = daily_mean(steps, steps.iter().map(|step| step.terms.co2.unwrap_or(0.0)));
-        let relative = |value: Option<f64>, mean: f64| if mean > 0.0 { Some(value? / mean) } else { None };
-        let energy = |step: &Step| EnergyCost {
-            price: relative(step.terms.price, mean_price).unwrap_or(1.0),
-            export_price: relative(step.terms.export_price, mean_price).unwrap_or(0.0),
-            co2: co2_weight * relative(step.terms.co2, mean_co2).unwrap_or(1.0),
-        };
-        Self {
-            steps,
-            energy: steps.iter().map(energy).collect(),
-            peak: peak_weight / mean_kw.max(MEAN_LOAD_MIN_KW),
-            stored: (1.0 + co2_weight + peak_weight) * EFFICIENCY,
-        }
-    }
-
-    fn choices(&self, battery: &Battery<'_>, step: usize, loads: Loads, powers_kw: &[f64]) -> Vec<Choice> {
-        let energy = &self.energy[step];
-        let length_h = self.steps[step].length_h;
-        let choice = |discharge_kw: &f64| {
-            let site_kw = loads.site_kw - discharge_kw;
-            let drawn_kw = (loads.transformer_kw - discharge_kw).max(0.0);
-            let of_energy = site_kw * if site_kw > 0.0 { energy.price + energy.co2 } else { energy.export_price };
-            let of_peak = self.peak * drawn_kw * drawn_kw / 2.0;
-            let cost = length_h * (of_energy + of_peak + WEAR * discharge_kw.abs());
-            Choice { change: length_h * stored_kw(*discharge_kw) / battery.band_kwh, cost }
-        };
-        powers_kw.iter().map(choice).collect()
     }
 }
 
@@ -207,7 +150,8 @@ impl<'b, 'a> Schedule<'b, 'a> {
     /// Publishes the plan, and returns the site with what it is to do. `demand_kw` is the load without all batteries.
     fn publish(self, scope: &mut Scope<'_, Grid>, costs: &Costs<'_>, demand_kw: &[f64]) -> Site {
         let begins = costs.steps.iter().map(|step| step.begin);
-        scope.publish_plan(self.battery.twin, PLAN, begins.zip(self.discharge_kw.iter().copied()));
+        let rows = if scope.runs_baseline() { Vec::new() } else { begins.zip(self.discharge_kw.clone()).collect() };
+        scope.publish_plan(self.battery.twin, PLAN, rows);
         let weighed: Vec<_> = demand_kw.iter().enumerate().map(|(step, kw)| self.weigh(costs, step, *kw)).collect();
         Site {
             planned_kw: self.battery.load_kw - self.discharge_kw[0],
@@ -234,7 +178,7 @@ impl<'b, 'a> Schedule<'b, 'a> {
             moment,
             price: if is_exporting { energy.export_price } else { energy.price },
             co2: if is_exporting { 0.0 } else { energy.co2 },
-            peak: costs.peak * demand_kw.max(0.0),
+            peak: costs.of_peak(demand_kw),
         }
     }
 }

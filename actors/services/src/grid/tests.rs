@@ -19,6 +19,7 @@ fn city() -> Harness {
     city.set("station", transformer::POWER_RATING, 100.0);
     city.register::<kinds::Battery>("store", None);
     city.set("store", battery::CAPACITY, 100.0);
+    city.set("store", battery::POWER_RATING, 50.0);
     city.register::<Building>("hall", None);
     city.set("hall", building::HEAT_PUMP_RATING, 40.0);
     city.register::<Solar>("roof", None);

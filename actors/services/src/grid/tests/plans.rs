@@ -3,7 +3,7 @@
 use kvarter_control::{Series, Tariffs};
 
 use super::*;
-use crate::grid::battery::stored_kw;
+use crate::grid::battery::{EFFICIENCY, stored_kw};
 
 /// The city a minute before midnight, with a fixed price of 100 EUR/MWh.
 fn priced_city() -> Harness {
@@ -17,7 +17,7 @@ fn priced_city() -> Harness {
 fn follow(city: &mut Harness, mut charge: f64, loads_kw: impl IntoIterator<Item = f64>) -> f64 {
     for load_kw in loads_kw {
         let power_kw = city.in_force("store", POWER_SETPOINT).unwrap_or_default();
-        charge += stored_kw(power_kw);
+        charge += stored_kw(power_kw, EFFICIENCY);
         // A load that never changes would count as frozen.
         let flicker_kw = (city.now.seconds() / HOUR_S).floor() % 2.0 / 1_000.0;
         city.report("station", transformer::ACTIVE_POWER, load_kw + flicker_kw - power_kw);
@@ -118,4 +118,35 @@ fn what_a_battery_would_gain_while_the_service_advises_is_what_it_gains() {
         assert!((gain.co2_kg.unwrap() + 1.34).abs() < 0.5, "{gain:?}");
     }
     assert_eq!(advising.gain().eur, None);
+}
+
+#[test]
+fn in_a_baseline_block_a_battery_follows_its_load_and_the_guard_stays() {
+    let mut city = priced_city();
+    city.forecast.tariffs = Tariffs::decode("[0,-90, 1,200]");
+    city.runs_baseline = true;
+    assert_eq!(minute(&mut city, 30.0, 50.0), Some(30.0));
+    assert!(city.reason("store").ends_with("a trial runs the previous control in this block."));
+    assert_eq!(city.reported("store", battery::PLAN), Some("[]"));
+    assert_eq!(minute(&mut city, -20.0, 50.0), Some(-20.0));
+    city.report("hall", building::HEAT_PUMP_POWER, 40.0);
+    assert_eq!(minute(&mut city, 110.0, 10.0), Some(0.0));
+    assert_eq!(city.ordered("hall", HEAT_PUMP_LIMIT), Some(50.0));
+}
+
+#[test]
+fn a_battery_charges_before_a_usual_overload_even_if_the_peak_has_no_weight() {
+    let mut city = priced_city();
+    city.advance(MINUTE);
+    city.configure(grid::PEAK_WEIGHT, 0.0);
+    let charge = follow(&mut city, 10.0, (0..42).map(|hour| if hour % 24 == 18 { 110.0 } else { 60.0 }));
+    assert!(charge > 30.0, "{charge}");
+}
+
+#[test]
+fn what_an_operator_makes_a_battery_do_is_no_gain() {
+    let mut city = priced_city();
+    city.set("store", POWER_SETPOINT, -10.0);
+    follow(&mut city, 10.0, [30.0; 4]);
+    assert_eq!((city.gain().amount, city.gain().eur), (0.0, None));
 }
