@@ -2,15 +2,16 @@
 
 EV2Gym (Orfanoudakis and others, IEEE Transactions on Intelligent Transportation Systems 2025, MIT) has arrivals and
 energy of Dutch charging stations and the prices of the Dutch day-ahead market.
+
+`saved_eur` is the cost of equal shares minus the own one, and `estimated_eur` is the same as the service counts it.
 """
 
 import asyncio
 import copy
-import sys
 import tempfile
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import redirect_stdout
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from datetime import UTC, datetime, timedelta
 from io import StringIO
 from pathlib import Path
@@ -53,6 +54,12 @@ class Score:
     peak_kw: float
 
 
+@dataclass(frozen=True)
+class Compared(Score):
+    saved_eur: float
+    estimated_eur: float
+
+
 class Site:
     """The chargers of one seed."""
 
@@ -78,6 +85,8 @@ class Site:
         charger = self._game.charging_stations[0]
         self.rating_kw: float = charger.get_max_power()
         self.cost_eur = 0.0
+        self.estimated_eur = 0.0
+        """The gain that the service has counted."""
 
     @property
     def now(self) -> datetime:
@@ -185,8 +194,7 @@ async def kvarter(site: Site, client: Client) -> Score:
             wishes = await district.wishes()
             limits = {number: kw(wishes[f"charger-{number}"]["chargingLimit"]) for number in limits}
             if not site.step(limits):
-                gain_eur = (await district.twin("charging")).get("gainMoney")
-                print(f"The service has counted a gain of {gain_eur} EUR against uncontrolled.", file=sys.stderr)
+                site.estimated_eur = referee.number((await district.twin("charging")).get("gainMoney", 0))
                 return site.score()
 
 
@@ -222,22 +230,30 @@ WAYS = {
 }
 
 
-async def play(seeds: Iterable[int], *, has_departures: bool) -> dict[str, list[Score]]:
+def compared(site: Site, baseline: Site) -> Compared:
+    saved_eur = float(baseline.cost_eur - site.cost_eur)
+    return Compared(**asdict(site.score()), saved_eur=saved_eur, estimated_eur=site.estimated_eur)
+
+
+async def play(seeds: Iterable[int], *, has_departures: bool) -> dict[str, list[Compared]]:
     """The scores of each way, by seed."""
     sites = [Site(seed, has_departures=has_departures) for seed in seeds]
+    played = {name: copy.deepcopy(sites) for name in WAYS if has_departures or name != "least laxity"}
     async with Client.from_profile() as client:
-        return {
-            name: await asyncio.gather(*(way(copy.deepcopy(site), client) for site in sites))
-            for name, way in WAYS.items()
-            if has_departures or name != "least laxity"
-        }
+        for name, copies in played.items():
+            await asyncio.gather(*(WAYS[name](site, client) for site in copies))
+    return {name: list(map(compared, copies, played["equal shares"])) for name, copies in played.items()}
 
 
 def main() -> None:
     parser = referee.parser(__doc__, seeds=10)
     parser.add_argument("--no-departures", action="store_true", help="drivers name neither a departure nor a need")
+    parser.add_argument("--first-seed", type=referee.seed, default=1, help="leave out the seeds before this one (1)")
     options = parser.parse_args()
-    scores = asyncio.run(play(range(1, options.seeds + 1), has_departures=not options.no_departures))
+    if options.first_seed > options.seeds:
+        parser.error("--seeds names the last seed, so it must be at least --first-seed")
+    seeds = range(options.first_seed, options.seeds + 1)
+    scores = asyncio.run(play(seeds, has_departures=not options.no_departures))
     referee.show(scores, as_json=options.json)
 
 

@@ -3,8 +3,8 @@ title: {en: Smart charging}
 class: service
 description: Keeps a district's chargers below the limit of their connection, charges when energy is cheap or the sun shines, and has each car ready when it leaves.
 source: OCPP 2.1 smart charging in spirit
-headline: 'delivered {energyCharged} to cars'
-baseline: {en: charging each car at once with full power}
+headline: 'has moved {gain} of charging to cheaper times'
+baseline: {en: charging all cars at once with equal shares of their connection}
 attributes:
   - number: 10
     name: energyCharged
@@ -38,6 +38,13 @@ attributes:
     type: integer
     minimum: 0
     description: Chargers whose safe state is 0, since the connection cannot give all of them their lowest power.
+  - number: 15
+    name: energyLacking
+    title: {en: Energy lacking at departure}
+    type: number
+    unit: KWH
+    minimum: 0
+    description: What the cars that left last still needed, on average. Only cars that state their need count.
   - number: 20
     name: connectionLimit
     title: {en: Connection limit}
@@ -83,7 +90,7 @@ attributes:
     title: {en: Charging moved to cheaper times}
     type: number
     unit: KWH
-    description: Energy that cost less than it would have without the car's delay, minus energy that cost more.
+    description: Energy that cost less than it would have with equal shares, minus energy that cost more.
   - number: 200
     name: reason
     title: {en: Reason}
@@ -96,6 +103,12 @@ attributes:
     type: number
     unit: P1
 reasons:
+  baseline_equal_shares:
+    en: charging all cars at once with equal shares of {limit} kW, or of what their transformer and the district's limits leave
+  trial:
+    en: Charges at once with an equal share of {power:1} kW, since a trial runs the previous control in this block.
+  shares:
+    en: Charges with an equal share of {power:1} kW, since more cars want this cheap time than the connection can supply.
   urgent:
     en: Charges with up to {power:1} kW, since the car has little time to spare before it leaves at {departure:time}.
   cheap:

@@ -4,12 +4,14 @@
 //! `connection` finds the power that each group of chargers has, with `solar_power`. `safe_state` divides it for the time
 //! when the service is gone. `charger` finds out which chargers can be steered, and `session` and `car` what their cars
 //! need. `schedule` plans for the cars whose departure is known or learnt by `stays`; the others get an `equal_share`.
-//! `savings` compares the result with charging at once.
+//! When the connection is full, planned cars that can wait share it equally too. `savings` compares the result with equal
+//! shares for all cars, which is also what a trial runs as the baseline.
 
 mod car;
 mod charger;
 mod connection;
 mod equal_share;
+mod ledger;
 mod safe_state;
 mod savings;
 mod schedule;
@@ -20,9 +22,12 @@ mod stays;
 use std::collections::BTreeMap;
 
 use kvarter_control::kinds::charging::{reason, text};
-use kvarter_control::kinds::ev_charger::{CHARGING_LIMIT, CHARGING_STATE, POWER_ACTIVE_IMPORT};
+use kvarter_control::kinds::electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT;
+use kvarter_control::kinds::ev_charger::{
+    CHARGING_LIMIT, CHARGING_STATE, ENERGY_ACTIVE_IMPORT_REGISTER, POWER_ACTIVE_IMPORT,
+};
 use kvarter_control::kinds::{self, EvCharger, charging};
-use kvarter_control::{AttributeKey, Gains, HOUR_S, Kind as _, Reading, Scope, Service, Twin};
+use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Reading, Scope, Service, TrialDesign, Twin, mean};
 use prost::Message;
 
 use crate::prices::PRICES;
@@ -88,6 +93,13 @@ impl Service for Charging {
     const RUNS_WITH: &[&str] = &[EvCharger::NAME];
     const SENSORS: &[AttributeKey] = &[POWER_ACTIVE_IMPORT.key, kinds::ev_charger::CONNECTOR_STATUS.key];
     const READS: &[AttributeKey] = &[CHARGING_LIMIT.key, POWER_ACTIVE_IMPORT.key, CHARGING_STATE.key, PRICES];
+    /// Plans reach a day ahead, so the cars of the block before have their energy after a day.
+    const TRIAL: Option<TrialDesign> = Some(TrialDesign {
+        settling_days: 1,
+        measured_days: 2,
+        meters: &[ENERGY_ACTIVE_IMPORT_REGISTER.key, TOTAL_ACTIVE_ENERGY_IMPORT.key],
+        side_effects: &[charging::ENERGY_LACKING.key, charging::WAITING_CARS.key],
+    });
 
     fn on_reading(&mut self, reading: &Reading<'_>, session: &mut Session) {
         session.observe(reading);
@@ -104,11 +116,11 @@ impl Service for Charging {
         let stored = |charger: &Twin<'_, EvCharger>| scope.item(*charger).cloned().unwrap_or_default();
         let mut sessions: Sessions<'_> = chargers.iter().map(|charger| (charger.name(), stored(charger))).collect();
         let connections = self.connections(scope);
-        let sun_w = connections.iter().map(|connection| connection.sun_w).sum();
-        let mut gain = self.savings.count(scope, &prices, sun_w, &mut sessions);
+        follow_visits(scope, &mut sessions);
 
         let (mut groups, district_w) = reserve(scope, connections, &mut sessions);
-        steer(scope, &mut groups, district_w, &prices);
+        let mut gain = self.steer(scope, &mut groups, district_w, &prices, &mut sessions);
+        self.savings.remember(scope, &prices);
         let cars: Vec<Car<'_>> = groups.into_iter().flat_map(|group| group.cars).collect();
         let urgent_w: f64 = cars.iter().filter(|car| car.is_urgent()).map(|car| car.power_max_w).sum();
         scope.report(charging::URGENT_POWER, urgent_w / 1_000.0);
@@ -119,6 +131,8 @@ impl Service for Charging {
             sessions.entry(car.charger.name()).or_default().visit = Some(car.visit);
         }
         scope.count_gain(&mut self.gains, gain);
+        let limit_kw = scope.setting(charging::CONNECTION_LIMIT).unwrap_or_default();
+        scope.report_baseline(reason::baseline_equal_shares(limit_kw));
         for charger in chargers {
             let session = sessions.remove(charger.name()).unwrap_or_default();
             if session != *scope.item(charger).unwrap_or(&Session::default()) {
@@ -140,6 +154,52 @@ impl Charging {
             scope.report(charging::AVERAGE_PRICE, self.cost_eur / self.energy_kwh * 1_000.0);
         }
     }
+
+    /// Divides `district_w` among the groups by what their cars can take, and then each group's power among its chargers.
+    /// Returns the gain since the last decision.
+    fn steer<'a>(
+        &self,
+        scope: &mut Scope<'_, Self>,
+        groups: &mut [Group<'a>],
+        mut district_w: f64,
+        prices: &Prices,
+        sessions: &mut Sessions<'a>,
+    ) -> Gain {
+        let mut gain = Gain::of(0.0);
+        let mut all_wanted_w: f64 = groups.iter().map(Group::wanted_w).sum();
+        for group in groups {
+            let wanted_w = group.wanted_w();
+            let fair_w = if wanted_w > 0.0 { district_w * wanted_w / all_wanted_w } else { 0.0 };
+            all_wanted_w -= wanted_w;
+            group.connection.limit_to(fair_w.max(district_w - all_wanted_w).round());
+            gain += self.savings.count(scope, group, sessions);
+            let given_w = group.connection.left_w;
+            group.charge(scope, prices);
+            group.offer(scope);
+            district_w -= given_w - group.connection.left_w;
+        }
+        gain
+    }
+}
+
+/// Notes what present cars have got and need, and reports what the cars that have just left lacked.
+fn follow_visits(scope: &mut Scope<'_, Charging>, sessions: &mut Sessions<'_>) {
+    if let Some(lacking_kwh) = mean(sessions.values_mut().filter_map(|session| session.lacking_kwh.take())) {
+        scope.report(charging::ENERGY_LACKING, lacking_kwh);
+    }
+    for charger in scope.all::<EvCharger>() {
+        let Some(session) = sessions.get_mut(charger.name()) else { continue };
+        let needed_kwh = car::stated_need_kwh(charger, session);
+        if let Some(visit) = &mut session.visit {
+            visit.energy_kwh += charged_kwh(scope, charger);
+            visit.needed_kwh = needed_kwh;
+        }
+    }
+}
+
+/// Since the last decision.
+fn charged_kwh(scope: &Scope<'_, Charging>, charger: Twin<'_, EvCharger>) -> f64 {
+    charger.power_active_import().unwrap_or_default() / 1_000.0 * scope.elapsed.as_secs_f64() / HOUR_S
 }
 
 /// Ratings are in watts, but data sheets and the service's settings have kW.
@@ -192,21 +252,6 @@ fn reserve<'a>(
     (groups, district_w)
 }
 
-/// Divides `district_w` among the groups by what their cars can take, and then each group's power among its chargers.
-fn steer(scope: &mut Scope<'_, Charging>, groups: &mut [Group<'_>], mut district_w: f64, prices: &Prices) {
-    let mut all_wanted_w: f64 = groups.iter().map(Group::wanted_w).sum();
-    for group in groups {
-        let wanted_w = group.wanted_w();
-        let fair_w = if wanted_w > 0.0 { district_w * wanted_w / all_wanted_w } else { 0.0 };
-        all_wanted_w -= wanted_w;
-        group.connection.limit_to(fair_w.max(district_w - all_wanted_w).round());
-        let given_w = group.connection.left_w;
-        group.charge(scope, prices);
-        group.offer(scope);
-        district_w -= given_w - group.connection.left_w;
-    }
-}
-
 impl<'a> Group<'a> {
     /// Returns the power that is reserved for the charger since it cannot be steered, watts.
     fn add(
@@ -223,7 +268,6 @@ impl<'a> Group<'a> {
                     self.cars.push(car);
                     self.safe_states_w += safe_w;
                 } else {
-                    session.end_delay();
                     self.free.push((charger, safe_w));
                 }
                 return 0.0;
@@ -234,6 +278,7 @@ impl<'a> Group<'a> {
                 drawn_w
             }
         };
+        session.ledger = None;
         let is_overridden = charger.overridden(CHARGING_LIMIT).is_some();
         let reason = if is_overridden { reason::overridden } else { reason::unconfirmed };
         scope.explain(charger, reason(reserved_w / 1_000.0));
@@ -253,12 +298,17 @@ impl<'a> Group<'a> {
         let lent_w = (self.safe_states_w - (connection.left_w - self.unused_w)).clamp(0.0, self.unused_w.max(0.0));
         connection.take(self.unused_w - lent_w);
         let (mut planned, mut sharing): (Vec<_>, Vec<_>) =
-            self.cars.iter_mut().partition(|car| car.departure.is_some());
+            self.cars.iter_mut().partition(|car| car.departure.is_some() && !scope.runs_baseline());
 
         let urgent_w: f64 = planned.iter().filter(|car| car.is_urgent()).map(|car| car.power_max_w).sum();
         let equal_w = connection.left_w * sharing.len() as f64 / (sharing.len() + planned.len()).max(1) as f64;
         let pool_w = equal_w.max(connection.left_w - urgent_w).max(THREE_PHASES_MIN_W).min(connection.left_w);
         connection.take(equal_share::divide(scope, &mut sharing, pool_w));
+        for car in sharing {
+            let at_once = if scope.runs_baseline() { reason::trial } else { reason::unknown_departure };
+            equal_share::explain(scope, car, at_once);
+            schedule::withdraw_plan(scope, car.charger);
+        }
         if planned.is_empty() {
             return;
         }
@@ -267,9 +317,13 @@ impl<'a> Group<'a> {
         let arriving_w = self.free.iter().map(|(charger, _)| rating_w(*charger)).sum();
         let mut schedule = Schedule::new(scope, connection, prices, arriving_w);
         planned.sort_by(|one, other| one.slack_h.total_cmp(&other.slack_h));
-        for car in planned {
+        for car in &mut planned {
             schedule.plan(scope, car);
             connection.take(car.limit_w);
+        }
+        equal_share::spread(scope, &mut planned, connection);
+        for car in planned {
+            schedule.publish(scope, car);
         }
     }
 

@@ -1,8 +1,8 @@
 //! A car that needs energy: how much, how fast it can take it, and until when.
 
-use kvarter_control::kinds::ev_charger::{CHARGING_LIMIT, ChargingState, DEPARTURE_TIME, ENERGY_NEEDED};
+use kvarter_control::kinds::ev_charger::{ChargingState, DEPARTURE_TIME, ENERGY_NEEDED};
 use kvarter_control::kinds::{EvCharger, charging};
-use kvarter_control::{HOUR_S, Mode, Scope, Time, Twin};
+use kvarter_control::{HOUR_S, Scope, Time, Twin};
 
 use super::session::{Session, Visit};
 use super::{Charging, HEADROOM, UNKNOWN_CAR_W, power_min_w, rating_w, stays};
@@ -30,6 +30,10 @@ pub(super) struct Car<'a> {
     pub(super) slack_h: f64,
     /// The decision.
     pub(super) limit_w: f64,
+    /// Its plan for the following quarter hours.
+    pub(super) later_limits_w: Vec<f64>,
+    /// It would charge now if the connection had room.
+    pub(super) wants_power: bool,
     /// For a car that waits for a lower price.
     pub(super) postponed: Option<Postponed>,
 }
@@ -43,10 +47,18 @@ pub(super) struct Postponed {
 }
 
 /// A need of 0 from before the car's arrival is that of the car before it: not every car states its need.
-fn stated_need_kwh(charger: Twin<'_, EvCharger>, session: &Session) -> Option<f64> {
+pub(super) fn stated_need_kwh(charger: Twin<'_, EvCharger>, session: &Session) -> Option<f64> {
     let arrived = session.visit.map(|visit| Time(visit.arrived_us));
     let is_of_this_car = charger.observed(ENERGY_NEEDED) >= arrived;
     charger.energy_needed().filter(|needed_kwh| is_of_this_car || *needed_kwh > 0.0)
+}
+
+/// The highest limit that the charger's car may get: little more than it takes, once that is known.
+pub(super) fn limit_max_w(charger: Twin<'_, EvCharger>, session: &Session) -> f64 {
+    if !session.is_unrestricted {
+        return rating_w(charger);
+    }
+    rating_w(charger).min(power_min_w(charger).max(HEADROOM * session.power_w / session.usable()))
 }
 
 impl<'a> Car<'a> {
@@ -64,21 +76,21 @@ impl<'a> Car<'a> {
             charger,
             visit: session.visit.unwrap_or_else(|| Visit::new(scope.now)),
             power_min_w: power_min_w(charger),
-            power_max_w: rating_w(charger),
+            power_max_w: limit_max_w(charger, session),
             usable: session.usable(),
             expected_w: session.power_w.max(UNKNOWN_CAR_W),
             needed_kwh,
             departure: None,
             slack_h: 0.0,
             limit_w: 0.0,
+            later_limits_w: Vec::new(),
+            wants_power: false,
             postponed: None,
         };
         if session.is_unrestricted {
-            car.power_max_w = car.power_max_w.min(car.power_min_w.max(HEADROOM * session.power_w / car.usable));
             car.expected_w = session.power_w;
         }
         car.find_departure(scope, session);
-        car.add_delay(scope);
         Some(car)
     }
 
@@ -111,15 +123,6 @@ impl<'a> Car<'a> {
             self.needed_kwh = needed_kwh;
             self.departure = Some(expected.departure);
             self.slack_h = slack_h(expected.departure, needed_kwh);
-        }
-    }
-
-    /// Adds the time that its limit has cost it since the last decision.
-    fn add_delay(&mut self, scope: &Scope<'_, Charging>) {
-        let Some(limit_w) = self.charger.ordered(CHARGING_LIMIT) else { return };
-        if scope.mode() == Mode::Automatic && limit_w < self.power_max_w.floor() {
-            let present = scope.elapsed.min(scope.now.since(Time(self.visit.arrived_us)));
-            self.visit.delay_h += (1.0 - limit_w / self.power_max_w) * present.as_secs_f64() / HOUR_S;
         }
     }
 }

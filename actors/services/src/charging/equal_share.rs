@@ -1,13 +1,15 @@
-//! Cars that may leave at any time charge at once, with equal power. If there is too little for all, they take turns.
+//! Gives cars equal power: those that may leave at any time, and planned ones that compete for a full connection. If there
+//! is too little for all, they take turns.
 
 use std::cmp::Reverse;
 
 use kvarter_control::kinds::charging::reason;
 use kvarter_control::kinds::ev_charger::CHARGING_LIMIT;
-use kvarter_control::{HOUR_S, Scope, Time, mean};
+use kvarter_control::{HOUR_S, Reason, Scope, Time, kinds, mean};
 
 use super::car::Car;
-use super::{Charging, THREE_PHASES_MIN_W, schedule};
+use super::connection::Connection;
+use super::{Charging, THREE_PHASES_MIN_W};
 
 /// A car keeps its turn until a waiting one has got this much less, kWh. Some cars do not wake up after many pauses.
 const TURN_KWH: f64 = 1.5;
@@ -24,7 +26,12 @@ const CLAIM_STEP_KWH: f64 = 1e-7;
 /// Decides on the limits of `cars`, and returns their sum, watts. That is at most `pool_w`.
 pub(super) fn divide(scope: &mut Scope<'_, Charging>, cars: &mut [&mut Car<'_>], pool_w: f64) -> f64 {
     count_credit(scope, cars);
-    cars.sort_by_cached_key(|car| Reverse(claim(scope, car)));
+    cars.sort_by_cached_key(|car| Reverse(claim(scope, car, car.visit.credit_kwh)));
+    give(cars, pool_w)
+}
+
+/// The same for cars in the order of their claims.
+fn give(cars: &mut [&mut Car<'_>], pool_w: f64) -> f64 {
     let mut given_w = 0.0;
     let mut charging = Vec::new();
     for car in cars.iter_mut() {
@@ -34,13 +41,34 @@ pub(super) fn divide(scope: &mut Scope<'_, Charging>, cars: &mut [&mut Car<'_>],
             charging.push(&mut **car);
         }
     }
-    given_w += raise(&mut charging, pool_w - given_w);
-    for car in cars {
-        let reason = if car.limit_w > 0.0 { reason::unknown_departure(car.limit_w / 1_000.0) } else { reason::turn() };
-        scope.explain(car.charger, reason);
-        schedule::withdraw_plan(scope, car.charger);
+    given_w + raise(&mut charging, pool_w - given_w)
+}
+
+/// If the plans fill the connection, divides the power of the cars that can wait equally among those that want it now.
+///
+/// Plans give few cars their highest power. Slow cars and nearly full ones leave much of that unused, and the energy is
+/// then bought later at a higher price. Cars take nearly all of a low limit.
+pub(super) fn spread(scope: &mut Scope<'_, Charging>, planned: &mut [&mut Car<'_>], connection: &mut Connection<'_>) {
+    let mut cars: Vec<_> = planned.iter_mut().map(|car| &mut **car).collect();
+    cars.retain(|car| car.wants_power && !car.is_urgent());
+    if cars.len() < 2 || connection.left_w >= THREE_PHASES_MIN_W {
+        return;
     }
-    given_w
+    for car in &mut cars {
+        connection.take(-car.limit_w);
+        car.limit_w = 0.0;
+    }
+    // The cars with the least slack come first. An hour of it counts as an hour at the lowest power.
+    cars.sort_by_cached_key(|car| Reverse(claim(scope, car, -car.slack_h * THREE_PHASES_MIN_W / 1_000.0)));
+    connection.take(give(&mut cars, connection.left_w));
+    for car in cars {
+        explain(scope, car, reason::shares);
+    }
+}
+
+/// `charges` gives the reason for a share in kW.
+pub(super) fn explain(scope: &mut Scope<'_, Charging>, car: &Car<'_>, charges: fn(f64) -> Reason<kinds::Charging>) {
+    scope.explain(car.charger, if car.limit_w > 0.0 { charges(car.limit_w / 1_000.0) } else { reason::turn() });
 }
 
 /// The limit that a car has had since the last decision, watts; `None` for a new car. An order counts only once the
@@ -68,9 +96,9 @@ fn count_credit(scope: &Scope<'_, Charging>, cars: &mut [&mut Car<'_>]) {
 
 /// The cars with the highest claims charge.
 #[expect(clippy::cast_possible_truncation, reason = "saturates")]
-fn claim(scope: &Scope<'_, Charging>, car: &Car<'_>) -> i64 {
+fn claim(scope: &Scope<'_, Charging>, car: &Car<'_>, credit_kwh: f64) -> i64 {
     let has_turn = past_limit_w(scope, car).is_some_and(|limit_w| limit_w > 0.0);
-    let claim_kwh = car.visit.credit_kwh + if has_turn { TURN_KWH } else { 0.0 };
+    let claim_kwh = credit_kwh + if has_turn { TURN_KWH } else { 0.0 };
     (claim_kwh / CLAIM_STEP_KWH).round() as i64
 }
 

@@ -254,3 +254,57 @@ fn a_car_without_a_departure_waits_only_at_an_accepted_risk_and_when_similar_car
     assert_eq!(limits_w, [10_971.0, 10_971.0, 0.0], "twelve stays cannot show a risk of 5 %");
     assert!(street.reason(name).ends_with("Cars here seldom leave before 07:00."), "{}", street.reason(name));
 }
+
+/// Four cars that can wait, on a connection of 22 kW.
+fn crowded_street() -> (Harness, Vec<String>) {
+    let (mut street, names) = street(4);
+    street.configure(charging::CONNECTION_LIMIT, 22.0);
+    names.iter().for_each(|name| plug(&mut street, name, 11.0, 12));
+    (street, names)
+}
+
+#[test]
+fn cars_that_want_a_cheap_time_share_a_full_connection_equally() {
+    let (mut street, names) = crowded_street();
+    street.forecast.prices = series(&street, |hour| if hour < 1.0 { 20.0 } else { 100.0 });
+    street.run();
+    assert!(limits_w(&street, &names).iter().all(|limit_w| (5_200.0..5_700.0).contains(limit_w)));
+    assert!(total_w(&street, &names) <= 22_000.0);
+    assert!(street.reason(&names[3]).contains("more cars want this cheap time"), "{}", street.reason(&names[3]));
+}
+
+#[test]
+fn in_a_baseline_block_no_car_waits_for_a_lower_price_and_the_limit_holds() {
+    let (mut street, names) = crowded_street();
+    publish_prices(&mut street);
+    street.runs_baseline = true;
+    street.run();
+    assert!(limits_w(&street, &names).iter().all(|limit_w| *limit_w > 5_200.0));
+    assert!(total_w(&street, &names) <= 22_000.0);
+    assert!(street.reason(&names[0]).ends_with("a trial runs the previous control in this block."));
+}
+
+#[test]
+fn what_a_full_connection_delays_is_neither_a_gain_nor_a_loss() {
+    let (mut street, names) = street(4);
+    street.configure(charging::CONNECTION_LIMIT, 22.0);
+    street.forecast.prices = series(&street, |hour| 100.0 * hour.floor());
+    names.iter().for_each(|name| plug_silently(&mut street, name));
+    street.run();
+    for _ in 0..12 {
+        street.advance(QUARTER);
+        obey(&mut street, &names, 11_000.0);
+        street.run();
+    }
+    // The energy has cost 6.6 EUR.
+    assert!(street.gain().eur.unwrap().abs() < 0.3, "{:?}", street.gain());
+}
+
+#[test]
+fn what_a_car_lacks_when_it_leaves_is_reported() {
+    let (mut street, names) = busy_street(1);
+    street.report(&names[0], CHARGING_STATE, ChargingState::Idle);
+    street.report(&names[0], ENERGY_NEEDED, 0.0);
+    street.run_after(MINUTE);
+    assert_eq!(street.metric(charging::ENERGY_LACKING), Some(20.0));
+}

@@ -12,8 +12,8 @@ use super::connection::Connection;
 use crate::prices::{QUARTER, coming_quarters, export_quarters, quarters};
 
 /// Plans leave up to this share of the connection to cars that have not arrived yet. Chosen with a model of EV2Gym, on
-/// other days than those that are reported.
-const FOR_ARRIVALS: f64 = 0.6;
+/// its seeds 1 to 12.
+const FOR_ARRIVALS: f64 = 0.8;
 
 /// Of the quarter hour of now and the following ones, EUR/MWh; empty if they are unknown.
 pub(super) struct Prices {
@@ -121,7 +121,9 @@ impl Schedule {
             car.postponed = Some(Postponed { until, saving: now.price - dearest.price });
         }
         scope.explain(car.charger, self.reason(car, departure, taken, declined_now));
-        self.publish(scope, car, &limits_w);
+        let is_dearer = |offer: &Offer| offer.price >= self.quarters[0].price;
+        car.wants_power = car.limit_w > 0.0 || needed_kwh > 0.0 || taken.iter().any(is_dearer);
+        car.later_limits_w = limits_w.split_off(1);
     }
 
     /// The best first: by price until the car should be ready, and then by time.
@@ -175,7 +177,7 @@ impl Schedule {
     }
 
     /// Only when a quarter hour begins, and when the car starts or stops.
-    fn publish(&self, scope: &mut Scope<'_, Charging>, car: &Car<'_>, limits_w: &[f64]) {
+    pub(super) fn publish(&self, scope: &mut Scope<'_, Charging>, car: &Car<'_>) {
         let published: Vec<f64> =
             car.charger.cells(PLAN).iter().take(2).filter_map(serde_json::Value::as_f64).collect();
         if let [begin_s, power_kw] = published[..]
@@ -185,6 +187,7 @@ impl Schedule {
             return;
         }
         let row = |(quarter, limit_w): (&Quarter, &f64)| (quarter.begin, car.drawn_w(*limit_w) / 1_000.0);
+        let limits_w = std::iter::once(&car.limit_w).chain(&car.later_limits_w);
         let end = self.quarters.last().map(|last| (last.end, 0.0));
         scope.publish_plan(car.charger, PLAN, self.quarters.iter().zip(limits_w).map(row).chain(end));
     }

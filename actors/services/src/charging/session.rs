@@ -5,6 +5,7 @@ use kvarter_control::{Reading, Time};
 use prost::Message;
 
 use super::charger::Excess;
+use super::ledger::Ledger;
 use super::stays::{self, Stay};
 use super::{HEADROOM, THREE_PHASES_MIN_W};
 
@@ -42,6 +43,11 @@ pub(crate) struct Session {
     /// Of earlier cars that named no departure, the oldest first.
     #[prost(message, repeated, tag = "9")]
     pub(super) stays: Vec<Stay>,
+    #[prost(message, optional, tag = "10")]
+    pub(super) ledger: Option<Ledger>,
+    /// What a car that has left since the last decision still needed.
+    #[prost(double, optional, tag = "11")]
+    pub(super) lacking_kwh: Option<f64>,
 }
 
 /// The time since the present car has arrived.
@@ -53,15 +59,16 @@ pub(super) struct Visit {
     /// Charged so far.
     #[prost(double, tag = "2")]
     pub(super) energy_kwh: f64,
-    /// With full power from its arrival on, it would have had that energy this much earlier.
-    #[prost(double, tag = "3")]
-    pub(super) delay_h: f64,
+    // Tag 3 was its delay against charging at full power.
     /// What it has got less than the others while cars took turns.
     #[prost(double, tag = "4")]
     pub(super) credit_kwh: f64,
     // Tag 5 said whether it had its turn.
     #[prost(bool, tag = "6")]
     pub(super) has_named_departure: bool,
+    /// As it has stated at the last decision.
+    #[prost(double, optional, tag = "7")]
+    pub(super) needed_kwh: Option<f64>,
 }
 
 impl Session {
@@ -87,17 +94,14 @@ impl Session {
         self.phases.map_or(1.0, |phases| f64::from(phases) / 3.0)
     }
 
-    /// The car wants no energy now, as it would without the service.
-    pub(super) fn end_delay(&mut self) {
-        if let Some(visit) = &mut self.visit {
-            visit.delay_h = 0.0;
-        }
-    }
-
     fn end(&mut self, now: Time) {
         self.power_w = 0.0;
         self.is_unrestricted = false;
         self.phases = None;
+        self.ledger = None;
+        if let Some(visit) = self.visit {
+            self.lacking_kwh = visit.needed_kwh;
+        }
         if let Some(visit) = self.visit.take().filter(|visit| !visit.has_named_departure) {
             stays::learn(&mut self.stays, visit, now);
         }
