@@ -3,8 +3,8 @@
 The data are those of the CityLearn Challenge 2022 (MIT). Scores are percent of what the homes have without batteries.
 CityLearn has hours, within which the load is constant. All ways see a new hour's load after one minute, in which the
 batteries go on as before. `own sun` stores what a home has left and gives what it lacks, between 10 and 90 % of charge
-as the service does. The `saved` figures are those of `own sun` minus the own ones: the energy drawn above the mean load,
-the bill, and the CO2. The `estimated` figures are the same as the service counts them.
+as the service does. The `saved` figures are those of `own sun` minus the own ones: the energy drawn above the mean
+load, the bill, and the CO2. The `estimated` figures are the same as the service counts them.
 """
 
 import asyncio

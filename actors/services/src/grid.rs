@@ -25,7 +25,7 @@ mod response;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kvarter_control::kinds::electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT;
+use kvarter_control::kinds::electricity_meter::{TOTAL_ACTIVE_ENERGY_EXPORT, TOTAL_ACTIVE_ENERGY_IMPORT};
 use kvarter_control::kinds::grid::{reason, text};
 use kvarter_control::kinds::{self, Transformer, grid, transformer};
 use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Scope, Service, Time, TrialDesign, mean};
@@ -115,7 +115,7 @@ impl Service for Grid {
     const TRIAL: Option<TrialDesign> = Some(TrialDesign {
         settling_days: 1,
         measured_days: 2,
-        meters: &[TOTAL_ACTIVE_ENERGY_IMPORT.key],
+        meters: &[TOTAL_ACTIVE_ENERGY_IMPORT.key, TOTAL_ACTIVE_ENERGY_EXPORT.key],
         side_effects: &[grid::BATTERY_CHARGE.key, grid::TRANSFORMER_LOAD.key],
     });
 
