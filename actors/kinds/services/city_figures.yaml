@@ -317,7 +317,7 @@ inputs:
     attribute: energyUsed
     without: The district is left out of the consumption and the savings.
   - kind: lighting
-    attribute: energySaved
+    attribute: gain
     without: The district is left out of the savings.
   - kind: charging
     attribute: energyCharged

@@ -13,7 +13,9 @@ use kvarter_control::kinds::{
     city_figures as own, congestion, district_heating, fleet, flood, grid, hot_spots, ideas, lighting, maintenance,
     open_data, operations, parking_guidance, reports, signals, waste, work_order,
 };
-use kvarter_control::{Attribute, GAIN_METRICS, Kind, Mode, Numeric, Reach, Scope, Service, Twin, mean};
+use kvarter_control::{
+    Attribute, GAIN_METRICS, Kind, Mode, Numeric, POSSIBLE_GAIN_METRICS, Reach, Scope, Service, Twin, mean,
+};
 use kvarter_conventions::district_of_short;
 use prost::Message;
 
@@ -143,10 +145,11 @@ fn automatic<K: Kind>(city: &City<'_>, count: Attribute<K, i64>) -> Indicator {
 }
 
 fn lighting_saved(city: &City<'_>) -> Indicator {
-    // A district that has only advised has no gain yet.
-    let gain = |district: Twin<'_, Lighting>| district.gain().unwrap_or(0.0);
-    let saved = Parts::of(city.twins::<Lighting>(), |district| district.energy_used().map(|_| gain(district)));
-    let baseline = Parts::of(city.twins::<Lighting>(), |district| Some(district.energy_used()? + gain(district)));
+    // A district that has only advised has gained nothing.
+    let gain =
+        |district: Twin<'_, Lighting>| district.gain().or(district.metric(POSSIBLE_GAIN_METRICS[0]).and(Some(0.0)));
+    let saved = Parts::of(city.twins::<Lighting>(), |district| district.energy_used().and(gain(district)));
+    let baseline = Parts::of(city.twins::<Lighting>(), |district| Some(district.energy_used()? + gain(district)?));
     saved.total().percent_of(baseline.total().value)
 }
 

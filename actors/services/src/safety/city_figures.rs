@@ -26,7 +26,7 @@ impl Plant for City {
     // Metrics are computed and not measured, so the kinds have no rules for their plausibility.
     const UNDETECTABLE: Faults = &[
         (lighting::ENERGY_USED.key, &[SensorFault::Zero, SensorFault::Jumping]),
-        (lighting::ENERGY_SAVED.key, &[SensorFault::Zero, SensorFault::Jumping]),
+        (lighting::GAIN.key, &[SensorFault::Zero, SensorFault::Jumping]),
         (hot_spots::PM25.key, &[SensorFault::Zero, SensorFault::Jumping]),
         (hot_spots::PM10.key, &[SensorFault::Zero, SensorFault::Jumping]),
         (hot_spots::NO2.key, &[SensorFault::Zero, SensorFault::Jumping]),
@@ -51,7 +51,7 @@ impl Plant for City {
             let name = |service: &str| format!("{district}/{service}");
             harness.report(&name("lighting"), lighting::LAMPS, COUNT);
             harness.report(&name("lighting"), lighting::ENERGY_USED, self.energy_kwh - saved_kwh);
-            harness.report(&name("lighting"), lighting::ENERGY_SAVED, saved_kwh);
+            harness.report(&name("lighting"), lighting::GAIN, saved_kwh);
             harness.report(&name("charging"), charging::ENERGY_CHARGED, self.energy_kwh);
             harness.report(&name("parking-guidance"), parking_guidance::AVAILABLE_SPOT_NUMBER, COUNT);
             harness.report(&name("hot-spots"), hot_spots::HOT_SPOTS, COUNT);
