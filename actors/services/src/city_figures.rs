@@ -14,7 +14,7 @@ use kvarter_control::kinds::{
     open_data, operations, parking_guidance, reports, signals, waste, work_order,
 };
 use kvarter_control::{
-    Attribute, GAIN_METRICS, Kind, Mode, Numeric, POSSIBLE_GAIN_METRICS, Reach, Scope, Service, Twin, mean,
+    Attribute, GAIN_METRICS, Gain, Kind, Mode, Numeric, POSSIBLE_GAIN_METRICS, Reach, Scope, Service, Twin, mean,
 };
 use kvarter_conventions::district_of_short;
 use prost::Message;
@@ -24,7 +24,11 @@ use parts::{Indicator, Parts};
 const KWH_PER_MWH: f64 = 1_000.0;
 
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct CityFigures {}
+pub(crate) struct CityFigures {
+    /// The money and CO2 of rough gains that an earlier release has added. They stay, so that the totals do not fall.
+    #[prost(message, optional, tag = "1")]
+    carried: Option<Gain>,
+}
 
 type City<'a> = Scope<'a, CityFigures>;
 
@@ -60,8 +64,9 @@ impl Service for CityFigures {
         &[Ideas::NAME, OpenData::NAME, Operations::NAME, Sharing::NAME, TrafficSignal::NAME, Waste::NAME];
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
+        let carried = *self.carried.get_or_insert_with(|| already_added(scope));
         let mut have_data = Vec::new();
-        for (metric, completeness, indicator) in amounts(scope) {
+        for (metric, completeness, indicator) in amounts(scope, carried) {
             scope.report(completeness, indicator.completeness);
             if let Some(value) = indicator.value {
                 scope.report(metric, value);
@@ -81,7 +86,7 @@ impl Service for CityFigures {
     }
 }
 
-fn amounts(city: &City<'_>) -> Vec<Row<f64>> {
+fn amounts(city: &City<'_>, carried: Gain) -> Vec<Row<f64>> {
     let [_, money, co2] = GAIN_METRICS;
     let lamps = of(city, lighting::LAMPS).total().value;
     let signals = Some(city.twins::<TrafficSignal>().len() as f64);
@@ -100,8 +105,8 @@ fn amounts(city: &City<'_>) -> Vec<Row<f64>> {
         (own::ADAPTIVE_JUNCTIONS, own::ADAPTIVE_JUNCTIONS_COMPLETENESS, adaptive),
         (own::PEAK_LOAD_AVOIDED, own::PEAK_LOAD_AVOIDED_COMPLETENESS, of(city, grid::GAIN).total()),
         (own::STORM_WATER_HELD, own::STORM_WATER_HELD_COMPLETENESS, of(city, flood::WATER_HELD).sum()),
-        (own::CO2_SAVED, own::CO2_SAVED_COMPLETENESS, gained(city, co2)),
-        (own::MONEY_SAVED, own::MONEY_SAVED_COMPLETENESS, gained(city, money)),
+        (own::CO2_SAVED, own::CO2_SAVED_COMPLETENESS, gained(city, co2, false).plus(carried.co2_kg)),
+        (own::MONEY_SAVED, own::MONEY_SAVED_COMPLETENESS, gained(city, money, false).plus(carried.eur)),
         (own::BUILDING_ENERGY_SAVED, own::BUILDING_ENERGY_SAVED_COMPLETENESS, of(city, buildings::GAIN).total()),
         (own::WASTE_DRIVING_SAVED, own::WASTE_DRIVING_SAVED_COMPLETENESS, of(city, waste::GAIN).total()),
         (own::TIME_LOST, own::TIME_LOST_COMPLETENESS, of(city, congestion::TIME_LOST).total()),
@@ -182,11 +187,21 @@ fn pollution(city: &City<'_>, metric: Attribute<HotSpots, f64>, measured: Attrib
     Parts(city.twins().into_iter().filter_map(part).collect()).mean()
 }
 
-/// The sum of one of the [`GAIN_METRICS`] over the services that have counted it, without those whose gain is rough.
-fn gained(city: &City<'_>, metric: &str) -> Indicator {
-    fn counted<K: Kind>(city: &City<'_>, metric: &str) -> Parts {
+/// The rough gains in totals that were reported before the first decision of this release.
+fn already_added(city: &City<'_>) -> Gain {
+    let [_, money, co2] = GAIN_METRICS;
+    let twin = city.find::<kinds::CityFigures>("city-figures");
+    let rough = |total: Attribute<kinds::CityFigures, f64>, metric: &str| {
+        twin?.last_known(total).and(gained(city, metric, true).value)
+    };
+    Gain { amount: 0.0, eur: rough(own::MONEY_SAVED, money), co2_kg: rough(own::CO2_SAVED, co2) }
+}
+
+/// The sum of one of the [`GAIN_METRICS`] over the services that have counted it: the rough ones, or the others.
+fn gained(city: &City<'_>, metric: &str, is_rough: bool) -> Indicator {
+    fn counted<K: Kind>(city: &City<'_>, metric: &str, is_rough: bool) -> Parts {
         let mut services = city.twins::<K>();
-        services.retain(|service| !K::IS_ROUGH && service.metric(metric).is_some());
+        services.retain(|service| K::IS_ROUGH == is_rough && service.metric(metric).is_some());
         Parts::of(services, |service| service.metric(metric))
     }
     let services = [
@@ -201,7 +216,7 @@ fn gained(city: &City<'_>, metric: &str) -> Indicator {
         counted::<Waste>,
         counted::<WaterSupply>,
     ];
-    Parts(services.into_iter().flat_map(|parts| parts(city, metric).0).collect()).total()
+    Parts(services.into_iter().flat_map(|parts| parts(city, metric, is_rough).0).collect()).total()
 }
 
 /// Of those that are true; `None` if there are none at all.
@@ -247,6 +262,24 @@ mod tests {
         assert_eq!(city.metric(own::PM25), Some(6.0));
         assert_eq!(city.metric(own::HOT_SPOTS), Some(2));
         assert_eq!(city.metric(own::NO2), None);
+    }
+
+    #[test]
+    fn rough_gains_add_nothing_to_a_total_and_an_upgrade_takes_none_out() {
+        for (before_upgrade, total) in [(None, 5.0), (Some(12.0), 12.0)] {
+            let mut city = city();
+            city.register::<Fleet>("harbour/fleet", None);
+            city.report("harbour/lighting", lighting::GAIN_MONEY, 5.0);
+            if let Some(money) = before_upgrade {
+                city.report("city/city-figures", own::MONEY_SAVED, money);
+            }
+            for rough in [7.0, 9.0] {
+                city.report("harbour/fleet", fleet::GAIN_MONEY, rough);
+                city.run();
+                assert_eq!(city.metric(own::MONEY_SAVED), Some(total));
+                city.restart();
+            }
+        }
     }
 
     #[test]

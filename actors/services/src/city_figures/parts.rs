@@ -14,6 +14,10 @@ impl Indicator {
         Self { value: self.value.map(|value| value / divisor), ..self }
     }
 
+    pub(super) fn plus(self, more: Option<f64>) -> Self {
+        Self { value: self.value.map(|value| value + more.unwrap_or(0.0)), ..self }
+    }
+
     pub(super) fn percent_of(self, whole: Option<f64>) -> Self {
         whole.filter(|whole| *whole > 0.0).map(|whole| self.per(whole / 100.0)).unwrap_or_default()
     }
