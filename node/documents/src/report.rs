@@ -18,11 +18,12 @@ pub mod test_harness;
 pub(crate) mod tests;
 mod words;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::bail;
-use kvarter_api::v1::{Device, KindClass, ListGainsRequest};
-use kvarter_api::{Client, SERVICES_MAX};
+use kvarter_api::v1::{Device, DistrictStatus, KindClass, ListGainsRequest};
+use kvarter_api::{Client, DeviceName, SERVICES_MAX};
 use kvarter_kit::progress::Progress;
 use kvarter_kit::time;
 
@@ -59,7 +60,7 @@ pub async fn read(
     Ok(report)
 }
 
-/// Adds each service's twins that the caller may read.
+/// Adds each service's twins that the caller may read, also those that were retired since.
 async fn add_services(client: &Client, report: &mut Report) -> anyhow::Result<()> {
     let mut counting: Vec<(usize, String)> = Vec::new();
     for twin in client.services(None, Duration::ZERO).await? {
@@ -72,6 +73,10 @@ async fn add_services(client: &Client, report: &mut Report) -> anyhow::Result<()
             counting.push((index, name.clone()));
         }
     }
+    let running = counting.len();
+    let districts = client.cluster_status().await?.districts;
+    let retired = absent(report, &districts, &counting);
+    counting.extend(retired);
     let request = ListGainsRequest {
         names: Vec::new(),
         border_times: report.month.borders().iter().copied().map(time::to_message).collect(),
@@ -85,11 +90,29 @@ async fn add_services(client: &Client, report: &mut Report) -> anyhow::Result<()
         progress.show(format_args!("{done} of {} services are read", counting.len()));
         let names = counting[done..].iter().take(SERVICES_MAX).map(|(_, name)| name.clone()).collect();
         for gains in client.gains(ListGainsRequest { names, ..request.clone() }).await? {
-            report.add(counting[done].0, gains);
+            let index = counting[done].0;
+            if done < running || gains.periods.iter().any(|day| day.has_data) {
+                report.services[index].is_running = true;
+                report.add(index, gains);
+            }
             done += 1;
         }
     }
+    for service in &mut report.services {
+        service.districts.sort_by(|one, other| one.name.cmp(&other.name));
+    }
     Ok(())
+}
+
+/// The names that retired twins may have had, each with the index of its service.
+fn absent(report: &Report, districts: &[DistrictStatus], running: &[(usize, String)]) -> Vec<(usize, String)> {
+    let running: BTreeSet<&str> = running.iter().map(|(_, name)| name.as_str()).collect();
+    let mut names = Vec::new();
+    for (index, service) in report.services.iter().enumerate().filter(|(_, service)| service.counter().is_some()) {
+        names.extend(districts.iter().map(|district| (index, format!("{}/devices/{}", district.name, service.name()))));
+    }
+    names.retain(|(_, name)| !running.contains(name.as_str()) && name.parse::<DeviceName>().is_ok());
+    names
 }
 
 /// Why there is no report for the month.

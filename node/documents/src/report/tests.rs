@@ -49,6 +49,14 @@ fn advice_has_its_own_columns_in_the_sheet() {
 }
 
 #[test]
+fn a_retired_service_is_looked_for_in_each_district_that_has_none_now() {
+    let report = report(vec![service("street_lamps", "KWH")]);
+    let districts = ["districts/quay", "districts/hill"].map(|name| DistrictStatus { name: name.to_owned(), shard: 1 });
+    let twin = |district: &str| vec![(0, format!("districts/{district}/devices/street-lamps"))];
+    assert_eq!(absent(&report, &districts, &twin("quay")), twin("hill"));
+}
+
+#[test]
 fn a_rough_gain_is_shown_as_rough_and_is_in_no_total() {
     let mut report = loss_and_advice();
     report.services[0].kind.rough = true;

@@ -7,12 +7,13 @@ use kvarter_api::v1::{
     TwinHistory, Value,
 };
 use kvarter_control::{BASELINE, GAIN_METRICS, POSSIBLE_GAIN_METRICS};
+use kvarter_conventions::last_part;
 use kvarter_records::gain::{Changes, Valuation, baselines, covers_life, may_have_changed};
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
 use crate::api::caller::Caller;
-use crate::api::conversion::microseconds;
+use crate::api::conversion::{microseconds, timestamp};
 use crate::api::status;
 use crate::api::twins::{batch, history};
 
@@ -67,6 +68,7 @@ struct Counters<'a> {
     caller: &'a Caller,
     request: &'a ListGainsRequest,
     name: &'a str,
+    /// Empty if there is none now.
     twin: &'a Twin,
 }
 
@@ -74,6 +76,9 @@ impl Counters<'_> {
     async fn gains(self) -> Result<ServiceGains, Status> {
         let mut gains = ServiceGains { name: self.name.to_owned(), ..ServiceGains::default() };
         let mut changes = vec![Changes::new(); self.request.border_times.len() - 1];
+        if self.twin.device.is_none() && !self.was_retired().await? {
+            return Ok(ServiceGains { periods: vec![PeriodGains::default(); changes.len()], ..gains });
+        }
         for metrics in [GAIN_METRICS, POSSIBLE_GAIN_METRICS] {
             for metric in metrics {
                 let Some(mut history) = self.search(metric).await? else { continue };
@@ -93,7 +98,8 @@ impl Counters<'_> {
         {
             self.add(READINGS_HEARD, history, &mut changes, &mut gains);
         }
-        let kind = self.twin.device.as_ref().map_or("", |device| &device.kind);
+        let kind_by_name = last_part(self.name).replace('-', "_");
+        let kind = self.twin.device.as_ref().map_or(kind_by_name.as_str(), |device| &device.kind);
         let catalog = self.caller.catalog();
         let counter = catalog.kind(kind).and_then(|kind| kind.attribute_named(GAIN_METRICS[0]));
         let valuation = Valuation {
@@ -112,6 +118,22 @@ impl Counters<'_> {
         Ok(gains)
     }
 
+    /// Whether a twin of this name with a gain was retired since the first period began. Only then history knows the
+    /// attribute, and only a role for the whole city may ask.
+    async fn was_retired(&self) -> Result<bool, Status> {
+        let begin = self.request.border_times[0];
+        let request = GetTwinHistoryRequest {
+            begin_time: Some(begin),
+            end_time: Some(timestamp(microseconds(begin).saturating_add(1))),
+            raw: true,
+            ..self.history_of(GAIN_METRICS[0])
+        };
+        match history::get(self.caller, request).await {
+            Err(hidden) if matches!(hidden.code(), Code::NotFound | Code::PermissionDenied) => Ok(false),
+            answer => Ok(answer?.attribute.is_some()),
+        }
+    }
+
     async fn baselines(&self, periods: &[PeriodGains]) -> Result<Vec<GainBaseline>, Status> {
         let borders_us: Vec<i64> = self.request.border_times.iter().copied().map(microseconds).collect();
         let Some(history) = self.search(BASELINE).await? else {
@@ -125,7 +147,7 @@ impl Counters<'_> {
     /// A search reads each file of the span, so one that can find nothing is left out.
     async fn search(&self, metric: &str) -> Result<Option<TwinHistory>, Status> {
         let borders = &self.request.border_times;
-        if !may_have_changed(self.twin, metric, microseconds(borders[0])) {
+        if self.twin.device.is_some() && !may_have_changed(self.twin, metric, microseconds(borders[0])) {
             return Ok(None);
         }
         let request = GetTwinHistoryRequest { border_times: borders.clone(), ..self.history_of(metric) };
