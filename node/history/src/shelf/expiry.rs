@@ -43,7 +43,8 @@ impl Shelf {
             ended_early += usize::from(self.segments[index].committed_us >= oldest_us);
             self.reduce(index, sums)?;
         }
-        let oldest_sums_us = before(newest_us, Duration::from_secs(SUMS_DAYS * DAY_S));
+        // From the newest sums, so that a clock that is wrong by years ends none while there is time to make a backup.
+        let oldest_sums_us = before(self.expired_us().unwrap_or(0), Duration::from_secs(SUMS_DAYS * DAY_S));
         while let [oldest, _, ..] = &self.segments[..]
             && oldest.is_sums
             && oldest.committed_us < oldest_sums_us

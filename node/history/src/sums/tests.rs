@@ -191,5 +191,13 @@ fn sums_end_after_ten_years() {
         add(&mut shelf, year * 370 * 24, &rising(2));
         prune(&mut shelf, NO_ROOM);
     }
-    assert_eq!(shelf.sums_times_us().map(|times| times.start() / (370 * DAY_US)), Some(3));
+    assert_eq!(shelf.sums_times_us().map(|times| times.start() / (370 * DAY_US)), Some(2));
+}
+
+#[test]
+fn a_clock_that_jumps_by_years_ends_no_sums() {
+    let (_dir, mut shelf) = shelf_with(&rising(20));
+    add(&mut shelf, 20 * 366 * 24, &rising(2));
+    prune(&mut shelf, Bounds { age: Duration::from_hours(90 * 24), bytes: u64::MAX });
+    assert_eq!(shelf.sums_times_us(), Some(1..=19 * HOUR_US + 1));
 }
