@@ -264,17 +264,23 @@ mod tests {
         assert_eq!(city.metric(own::NO2), None);
     }
 
+    /// The counters that a kind gets have no constants.
+    fn money_of<K>(mut gain: Attribute<K, f64>) -> Attribute<K, f64> {
+        gain.key.name = GAIN_METRICS[1];
+        gain
+    }
+
     #[test]
     fn rough_gains_add_nothing_to_a_total_and_an_upgrade_takes_none_out() {
         for (before_upgrade, total) in [(None, 5.0), (Some(12.0), 12.0)] {
             let mut city = city();
             city.register::<Fleet>("harbour/fleet", None);
-            city.report("harbour/lighting", lighting::GAIN_MONEY, 5.0);
+            city.report("harbour/lighting", money_of(lighting::GAIN), 5.0);
             if let Some(money) = before_upgrade {
                 city.report("city/city-figures", own::MONEY_SAVED, money);
             }
             for rough in [7.0, 9.0] {
-                city.report("harbour/fleet", fleet::GAIN_MONEY, rough);
+                city.report("harbour/fleet", money_of(fleet::GAIN), rough);
                 city.run();
                 assert_eq!(city.metric(own::MONEY_SAVED), Some(total));
                 city.restart();
