@@ -347,7 +347,9 @@ impl Instance {
     }
 
     fn hash_settings(&self, ctx: ServiceContext<'_>) -> u64 {
-        settings_hash(ctx.state.device_named(&self.name).into_iter().flat_map(|twin| twin.wishes()))
+        let hash = settings_hash(ctx.state.device_named(&self.name).into_iter().flat_map(|twin| twin.wishes()));
+        // The stop of a trial takes effect like a new setting.
+        hash ^ u64::from(self.time.decided.is_some_and(|now| self.trial.runs_baseline(now, ctx.state)))
     }
 
     fn add_decisions(&mut self, decisions: Decisions) {

@@ -83,7 +83,8 @@ impl Town {
         self.count_kwh += self.level() / 10.0 + other_load_kw;
         let now = Timestamp(samples::NOW_US + self.hour * 3_600_000_000);
         self.shard.observe("cabinet", "energyConsumed", self.count_kwh, now);
-        self.shard.observe("lamp", "temperature", 20.0, now);
+        let level = self.shard.in_force("lamp").map_or(100.0, |(level, _)| level);
+        self.shard.observe("lamp", "dimmingLevel", level, now);
     }
 
     fn run_until(&mut self, hour: i64) {
@@ -133,7 +134,7 @@ fn a_trial_measures_the_true_gain_and_has_no_result_before_its_end() {
     assert_eq!((result.verdict(Quantity::Energy), result.pairs), (Verdict::GainShown, 6));
     let gain = result.energy.unwrap();
     assert!((gain.per_day - GAIN_PER_DAY_KWH).abs() < 1.0, "{gain:?}");
-    assert!((gain.estimated_per_day.unwrap() - 5.0 * 24.0).abs() < 1.0, "{gain:?}");
+    assert_eq!(gain.estimated_per_day, Some(5.0 * 23.0), "it counts a block's last period in the next block");
     assert_eq!((result.side_effects[0].service, result.side_effects[0].baseline), (Some(0.0), Some(1.0)));
     assert_eq!(result.money, None, "no price is known");
     assert_eq!(town.level(), 40.0);
@@ -162,7 +163,6 @@ fn new_settings_keep_the_control_of_the_block_and_a_stop_ends_it() {
     town.set(SERVICE, "minimumLevel", ValueRef::Number(10.0));
     assert_eq!(town.level(), 100.0);
     town.set(RECORD, "status", ValueRef::Text("stopped"));
-    town.run_until(town.hour + 1);
     assert_eq!(town.level(), 40.0);
     let trial = town.trial();
     assert_eq!((trial.state, trial.result), (TrialState::Stopped, None));
