@@ -5,7 +5,8 @@
 //! ```
 //!
 //! After its header, the file has a row for each hour: its end (`2026-01-05T13:00:00Z`), its use, and optionally the
-//! outdoor temperature. The defaults are 56 days, and the blocks `0+1` and `1+2`.
+//! outdoor temperature. The defaults are 56 days, and the blocks `0+1` and `1+2`. Each cell has three values: for the
+//! plain series, with a step, and with gaps. All but the width are percent.
 #![expect(clippy::print_stdout, reason = "the table is its output")]
 
 use std::error::Error;
@@ -14,7 +15,7 @@ use std::path::Path;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_control::Time;
-use kvarter_trial::test_harness::{Recording, Variant, plan};
+use kvarter_trial::test_harness::{Bars, Recording, Variant, plan};
 use kvarter_trial::{MeterHistory, Sample};
 
 const USAGE: &str = "usage: bars FILE.csv ZONE [DAYS [SETTLING+MEASURED]...]";
@@ -30,27 +31,37 @@ fn main() -> Result<(), Box<dyn Error>> {
     let days: u16 = rest.first().map_or(Ok(56), |days| days.parse())?;
     let given: Vec<&str> = rest.iter().skip(1).map(String::as_str).collect();
     let name = Path::new(file).file_stem().unwrap_or_default().display();
-    println!("| series | days | days of a block | variant | false claims | covered | found | width | announced |");
-    println!("|---|---|---|---|---|---|---|---|---|");
+    println!(
+        "| series | days | block | false claims | covered | found | width | announced | too few pairs | not announced |"
+    );
+    println!("|---|---|---|---|---|---|---|---|---|---|");
     for block in if given.is_empty() { vec!["0+1", "1+2"] } else { given } {
         let (settling, measured) = block.split_once('+').ok_or(USAGE)?;
         let mut plan = plan(settling.parse()?, measured.parse()?, 0);
         plan.pairs = u16::try_from(u32::from(days) / (2 * plan.block_days()).max(1))?;
         plan.check()?;
-        for (variant, title) in [(Variant::Plain, "plain"), (Variant::Step, "step"), (Variant::Gaps, "gaps")] {
-            let bars = recording.bars(&plan, variant, TRIALS).ok_or("the series is shorter than a trial")?;
-            let shares =
-                [bars.false_claims, bars.coverage, bars.power].map(|share| percent(share.map(|it| 100.0 * it)));
-            let width = bars.width.map(|width| format!("{width:.2}")).unwrap_or_default();
-            let announced = percent(bars.announced_percent);
-            println!("| {name} | {days} | {block} | {title} | {} | {width} | {announced} |", shares.join(" | "));
-        }
+        let variants = [Variant::Plain, Variant::Step, Variant::Gaps].into_iter();
+        let all: Option<Vec<Bars>> = variants.map(|variant| recording.bars(&plan, variant, TRIALS)).collect();
+        println!("| {name} | {days} | {block} | {} |", cells(&all.ok_or("the series is shorter than a trial")?));
     }
     Ok(())
 }
 
-fn percent(value: Option<f64>) -> String {
-    value.map(|value| format!("{value:.1} %")).unwrap_or_default()
+fn cells(variants: &[Bars]) -> String {
+    let cell = |value: fn(&Bars) -> Option<f64>, scale: f64, decimals: usize| {
+        let shown = |bars: &Bars| value(bars).map_or("-".to_owned(), |value| format!("{:.decimals$}", scale * value));
+        variants.iter().map(shown).collect::<Vec<_>>().join(" / ")
+    };
+    let cells = [
+        cell(|bars| bars.false_claims, 100.0, 1),
+        cell(|bars| bars.coverage, 100.0, 1),
+        cell(|bars| bars.power, 100.0, 0),
+        cell(|bars| bars.width, 1.0, 2),
+        cell(|bars| bars.announced_percent, 1.0, 0),
+        cell(|bars| bars.too_few, 100.0, 0),
+        cell(|bars| bars.unannounced, 100.0, 0),
+    ];
+    cells.join(" | ")
 }
 
 fn read(file: &str, zone: TimeZone) -> Result<Recording, Box<dyn Error>> {

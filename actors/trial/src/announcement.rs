@@ -25,7 +25,7 @@ const SHORT_HISTORY: f64 = 1.4;
 /// The use may change once during a trial, as when lamps are replaced. One pair then differs by this share of the use.
 const STEP: f64 = 0.25;
 
-/// The share of the pairs that is expected to count.
+/// At most this share of the pairs is expected to count.
 const PAIRS_KEPT: f64 = 0.9;
 
 /// A gain of this size is shown in at least four of five trials.
@@ -48,7 +48,8 @@ impl TrialPlan {
     }
 }
 
-/// `None`: there is too little history. It ends with the latest reading, whenever that was.
+/// `None`: the history is too short, or has so many gaps that too few pairs of the trial would count. It ends with the
+/// latest reading, whenever that was.
 pub fn announce(plan: &TrialPlan, history: &MeterHistory, zone: &TimeZone) -> Option<Announcement> {
     let latest = history.counters.iter().filter_map(|counter| counter.readings.last()).map(|last| last.time).max()?;
     let end = calendar::next_noon(latest, zone);
@@ -74,15 +75,17 @@ fn smallest_gain(plan: &TrialPlan, quantity: Quantity, neighbours: &[&[Account]]
     if history_pairs < HISTORY_PAIRS_MIN {
         return None;
     }
-    let kept = (f64::from(plan.pairs) * PAIRS_KEPT).max(PAIRS_MIN.into());
-    let (regression, adjusted_for) = fit(plan, quantity, &pairs, history_pairs);
+    let kept = expected_pairs(plan, quantity, neighbours)?;
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a small positive count")]
+    let kept_pairs = kept.ceil() as usize;
+    let (regression, adjusted_for) = fit(plan, quantity, &pairs, history_pairs.min(kept_pairs));
     let slopes = adjusted_for.len();
     let use_per_day = mean(pairs.iter().map(|pair| pair.mean))?;
     // Slopes fit the history better than they will fit the trial, where they also cost information.
     let unseen = history_pairs as f64 / (history_pairs - slopes) as f64;
     let variance = unseen * regression.deviation().powi(2) + (STEP * use_per_day).powi(2) / kept;
     let error = (variance / (kept - slopes as f64)).sqrt();
-    let degrees = usize::from(plan.pairs) - slopes - 1;
+    let degrees = kept_pairs - slopes - 1;
     let caution = 1.0 + SHORT_HISTORY / history_pairs as f64;
     let per_day = caution * error * (student(0.975, degrees) + student(POWER, degrees));
     let percent = (use_per_day > 0.0).then(|| thousandths(100.0 * per_day / use_per_day, f64::ceil));
@@ -92,4 +95,21 @@ fn smallest_gain(plan: &TrialPlan, quantity: Quantity, neighbours: &[&[Account]]
         percent,
         history_days,
     })
+}
+
+/// How many pairs of the trial will count, if it has gaps like the history. `None`: too few, in too many cases.
+fn expected_pairs(plan: &TrialPlan, quantity: Quantity, neighbours: &[&[Account]]) -> Option<f64> {
+    let is_usable = |blocks: &[Account]| blocks.iter().all(|block| block.usable(quantity).is_some());
+    let first = neighbours.iter().filter(|blocks| is_usable(blocks)).map(|blocks| blocks[0].end()).min()?;
+    let since_first = neighbours.iter().filter(|blocks| blocks[0].end() >= first);
+    let share = mean(since_first.map(|blocks| f64::from(is_usable(blocks))))?;
+    let mut too_few = 0.0;
+    let mut combinations = 1.0;
+    for count in 0..PAIRS_MIN {
+        let lost = plan.pairs - count;
+        too_few += combinations * share.powi(count.into()) * (1.0 - share).powi(lost.into());
+        combinations *= f64::from(lost) / f64::from(count + 1);
+    }
+    let expected = f64::from(plan.pairs) * share.min(PAIRS_KEPT);
+    (too_few <= 1.0 - POWER).then_some(expected.max(PAIRS_MIN.into()))
 }

@@ -73,6 +73,10 @@ pub struct Bars {
     pub coverage: Option<f64>,
     /// Of the trials with an effect of the announced size, those that show a gain.
     pub power: Option<f64>,
+    /// Of all trials, those with too few pairs for an interval.
+    pub too_few: Option<f64>,
+    /// Of all trials, those without an announcement.
+    pub unannounced: Option<f64>,
     /// The median interval, divided by that of a paired t-test.
     pub width: Option<f64>,
     /// The median announcement.
@@ -127,6 +131,8 @@ impl Recording {
             false_claims: share(|it| Some(it.claims)),
             coverage: share(|it| it.covers),
             power: share(|it| it.finds),
+            too_few: share(|it| Some(it.covers.is_none())),
+            unannounced: share(|it| Some(it.finds.is_none())),
             width: margin(0).zip(margin(1)).map(|(own, simple)| own / simple),
             announced_percent: median(findings.iter().filter_map(|it| it.announced_percent)),
         })

@@ -40,8 +40,8 @@ pub(super) async fn of(
     let announced = announced.map_err(|error| status::broken_contract(error.to_string()))?;
     if announced.is_none() {
         warnings.push(format!(
-            "it may be too short to show a gain. To know that, all meters need hourly readings of the last {days_min} days: \
-             wait for them, or use `kvarter import readings`"
+            "it may be too short to show a gain. To know that, all meters need hourly readings of the last {days_min} days, \
+             with few gaps: wait for them, or use `kvarter import readings`"
         ));
     }
     Ok(announced)
