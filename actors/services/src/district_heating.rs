@@ -29,26 +29,35 @@ const PERIOD_H: f64 = 0.25;
 /// Heat that a cubic metre of water carries for each degree, kWh.
 const WATER_KWH: f64 = 1.163;
 
-/// Water is on its way to the last customer for up to this long, hours. Assumed.
-const TRAVEL_H: i64 = 2;
+/// The supply is planned for this long, hours: two in which water may travel to the last customer, and two in which the
+/// supply can rise. Assumed.
+const AHEAD_H: i64 = 4;
 
 /// A customer's temperature counts for this long: meters report hourly.
 const METER_AGE_MAX: Duration = Duration::from_mins(90);
 
-/// The water that a meter reports left the plant within this many periods: [`TRAVEL_H`] and [`METER_AGE_MAX`].
+/// The water that a meter reports left the plant within this many periods: its travel and [`METER_AGE_MAX`].
 const SUPPLIES_MAX: usize = 14;
 
 /// Share of the pumps' highest flow that is planned with.
 const FLOW_USED: f64 = 0.9;
 
 /// Added to the supply; a request is a degree that the coldest customer has less than its reserve.
-const MARGIN: Trim = Trim { fall: 0.02, rise: 0.15, rise_max: 1.0, range: (-3.0, 10.0) };
+const MARGIN: Trim = Trim { fall: 0.02, rise: 0.15, rise_max: 1.0, range: (0.0, 10.0) };
 
 /// Bypasses keep a flow up at which water cools no more than this on its way, kelvin. Assumed.
-const LOSS_MAX_K: f64 = 12.0;
+const LOSS_MAX_K: f64 = 25.0;
+
+/// A large loss is planned with a surcharge, which doubles a loss of this size, kelvin. At a low demand, a little sunshine
+/// takes a large share of the flow, and the hotter supply that answers it slows the flow further. Tuned.
+const LOSS_DOUBLED_K: f64 = 30.0;
+
+/// Two sound temperatures of the network differ by no more than this against the flow, or between neighbours, kelvin.
+/// Assumed.
+const DIFFERENCE_MAX_K: f64 = 12.0;
 
 /// The coldest customer is to get this much more than is promised, kelvin.
-const RESERVE_K: f64 = 0.8;
+const RESERVE_K: f64 = 0.6;
 
 /// The coldest of so many customers is ignored: its meter or its service pipe may be at fault.
 const IGNORED_EVERY: usize = 100;
@@ -165,7 +174,7 @@ impl DistrictHeating {
     ) -> Option<f64> {
         let hour = scope.local_hour(scope.now);
         // A supply that is far colder than what customers get is a faulty reading.
-        let supply_c = plant.supply_temperature().filter(|supply_c| *supply_c > coldest_c - LOSS_MAX_K)?;
+        let supply_c = plant.supply_temperature().filter(|supply_c| *supply_c > coldest_c - DIFFERENCE_MAX_K)?;
         // A supply far below its set point is a fault of the sensor or of a source, and must not be learnt.
         if plant.supply_setpoint().is_some_and(|setpoint_c| supply_c < setpoint_c - DEVIATION_MAX_K) {
             return None;
@@ -181,11 +190,12 @@ impl DistrictHeating {
         let sent_c = expected_c.clamp(sent_min_c, sent_max_c);
         self.loss.observe((sent_c - coldest_c) * flow_m3_h * PERIOD_H, PERIOD_H);
         self.power_kw.observe(hour, power_kw, PERIOD_H);
-        let demands = (hour..=hour + TRAVEL_H).map(|later| self.power_kw.at(later) / self.power_kw.at(hour));
+        let demands = (hour..=hour + AHEAD_H).map(|later| self.power_kw.at(later) / self.power_kw.at(hour));
         let demands: Vec<f64> = demands.map(|demand| demand.clamp(0.5, 2.0)).collect();
         let demand_min = demands.iter().copied().reduce(f64::min)?;
         let demand_max = demands.iter().copied().reduce(f64::max)?;
-        let loss_k = (self.loss.mean / (flow_m3_h * demand_min)).min(LOSS_MAX_K);
+        let expected_k = (self.loss.mean / (flow_m3_h * demand_min)).max(sent_c - coldest_c);
+        let loss_k = (expected_k * (1.0 + (expected_k / LOSS_DOUBLED_K).powi(2))).min(LOSS_MAX_K);
         let target_c = promised_c + RESERVE_K;
         // What customers get from another controller, or from a supply that was hotter for another reason, says
         // nothing about the margin.
@@ -229,7 +239,7 @@ impl DistrictHeating {
             name.clone_into(&mut self.coldest_meter);
             self.coldest_c = coldest_c;
             let next_c = forwards.get(rank + 1).map_or(coldest_c, |(next_c, _)| *next_c);
-            self.coldest_gap_k = (next_c - coldest_c).min(LOSS_MAX_K);
+            self.coldest_gap_k = (next_c - coldest_c).min(DIFFERENCE_MAX_K);
         }
         Some(coldest_c)
     }

@@ -250,11 +250,27 @@ fn a_customer_whose_water_is_long_on_its_way_keeps_its_reserve_while_the_supply_
         assert!(forward_c >= 60.25, "{forward_c} °C in period {period}");
         report_plant(&mut town, supply_c);
         if period % 4 == 0 {
-            report_meter(&mut town, "far", forward_c, 35.0);
+            // A meter that repeats one value counts as frozen.
+            let noise_k = if period % 8 == 0 { 0.01 } else { 0.0 };
+            report_meter(&mut town, "far", forward_c + noise_k, 35.0);
         }
         town.run();
     }
     assert!(town.ordered("plant", SUPPLY_SETPOINT).unwrap() < 69.0);
+}
+
+#[test]
+fn a_customer_stays_warm_when_a_mild_day_slows_the_water() {
+    let mut town = town(&["far"]);
+    for period in 0..120 {
+        let supply_c = town.ordered("plant", SUPPLY_SETPOINT).unwrap_or(70.0);
+        let loss_k = (5.0 + f64::from(period) / 4.0).min(23.0);
+        assert!(supply_c - loss_k >= 60.0, "{supply_c} °C in period {period}");
+        report_plant(&mut town, supply_c);
+        town.report("plant", heat_plant::FLOW, 50.0 / loss_k);
+        report_meter(&mut town, "far", supply_c - loss_k + f64::from(period % 2) / 100.0, 35.0);
+        town.run();
+    }
 }
 
 #[test]

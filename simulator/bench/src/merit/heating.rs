@@ -1,13 +1,14 @@
 //! Measures the service for district heating against a heat curve, which is tuned on the judged days until it serves
 //! the customers as well. A crew repairs the installations that the service's work orders name.
+use anyhow::bail;
 use clap::Args;
-use jiff::civil::date;
+use jiff::civil::Date;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
-use kvarter_simulator::{Preset, Signal, SimulatedKind, UtilityFigures, World, midnight};
+use kvarter_simulator::{Preset, Signal, SimulatedKind, UtilityFigures, World, midnight, wall_clock};
 
 use super::lock_step::{LockStep, town};
-use super::{DAY, Figure, Merit, city};
+use super::{DAY, Figure, Merit, MeritError, city};
 
 const KINDS: [SimulatedKind; 4] =
     [SimulatedKind::HeatPlant, SimulatedKind::HeatMeter, SimulatedKind::HeatSource, SimulatedKind::Weather];
@@ -19,7 +20,10 @@ pub struct HeatingPlan {
     /// Seed of the town: the same seed builds the same town
     #[arg(long, default_value_t = 11)]
     pub seed: u64,
-    /// Days to evaluate, starting at the end of February, after five in which the service learns
+    /// First day to evaluate
+    #[arg(long, value_name = "DATE", default_value = "2025-02-24")]
+    pub from: Date,
+    /// Days to evaluate, after five in which the service learns
     #[arg(long, value_name = "N", default_value_t = 14, value_parser = clap::value_parser!(i32).range(1..=180))]
     pub days: i32,
 }
@@ -27,8 +31,12 @@ pub struct HeatingPlan {
 impl HeatingPlan {
     /// Plays the days into the cluster of `client`.
     pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
-        let from = midnight(date(2025, 2, 24));
-        let (start, until) = (from - DAY * 5, from + DAY * self.days);
+        let from = midnight(self.from);
+        let until = from.checked_add(DAY * self.days).unwrap_or(Timestamp::MAX);
+        if until > wall_clock() {
+            bail!(MeritError::DayNotOver { day: self.from.saturating_add(DAY * (self.days - 1)) });
+        }
+        let start = from - DAY * 5;
         let world = town(&city(Preset::Village, self.seed), &KINDS, start, [start; 2]);
         let mut steps =
             LockStep::begin(client, world.clone(), &[("district_heating", SimulatedKind::HeatPlant)], "automatic")
@@ -49,7 +57,13 @@ impl HeatingPlan {
         tell("heat curves are tuned");
         let tuned = |world| tuned_curve(world, (from, until), controlled.undersupplied_h);
         let ways = [controlled, tuned(&world), tuned(&repaired)];
-        let played = format!("Seed {}: {} days; {} installations were repaired.", self.seed, self.days, faulty.len());
+        let played = format!(
+            "Seed {}: {} days from {}; {} installations were repaired.",
+            self.seed,
+            self.days,
+            self.from,
+            faulty.len()
+        );
         let figures = vec![
             Figure::of("heat lost", "kWh", &ways, |sum| sum.heat_lost_kwh),
             Figure::of("supply", "°C", &ways, |sum| sum.supply_c_m3 / sum.heat_water_m3),
