@@ -5,6 +5,7 @@ description: Sends trucks to the bins that may overflow before the next round, o
 source: prize-collecting tours, as in Wouda and others, arXiv 2409.13386
 headline: 'plans to empty {plannedBins} bin(s)'
 baseline: {en: fixed rounds}
+rough: true
 attributes:
   - number: 10
     name: plannedBins
@@ -179,6 +180,10 @@ reasons:
     en: 'Gets no stops, since it is off duty, silent or stalled, and has no shift on the next working day.'
   incomplete:
     en: 'Gets no tours: it needs a registered location with `shiftStart` or a link for its driver, or has to report `location` and `serviceStatus`.'
+  baseline_common_rounds:
+    en: fixed rounds that empty all bins every {days:1} day(s)
+  baseline_own_rounds:
+    en: fixed rounds that empty each bin every 1, 2, 4 or 8 days, as its filling rate needs
 safe_state:
   period: 10
   speed: 25

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kvarter_control::kinds::fleet_vehicle::{NEXT_SHIFT, ServiceProvided};
-use kvarter_control::kinds::waste::text;
+use kvarter_control::kinds::waste::{reason, text};
 use kvarter_control::kinds::waste_container::{FILLING_LEVEL, Status};
 use kvarter_control::kinds::{self, FleetVehicle, Tour, WasteContainer, WorkOrder, Zone, waste, work_order};
 use kvarter_control::{AttributeKey, DAY_S, Gains, HOUR_S, Kind as _, Mode, Reach, Scope, Service, record_name};
@@ -62,7 +62,7 @@ pub(crate) struct Waste {
     /// How often a truck has finished while too many bins were left.
     #[prost(uint64, tag = "3")]
     further_tours: u64,
-    /// Of the last round of connected trucks, since 1970.
+    /// Of the last round of connected trucks: local, since 1970.
     #[prost(double, tag = "4")]
     round_day: f64,
     /// Bins that needed a work order when the tours were last current.
@@ -173,7 +173,7 @@ impl Waste {
 
     /// For connected trucks. Makes today the day of a round if one is due and a crew can drive it.
     fn schedule_round(&mut self, town: &Town<'_>, roster: &Roster<'_>) -> Horizon {
-        let day = (town.now_s / DAY_S).floor();
+        let day = town.today() as f64;
         let days_apart = town.days_between_rounds();
         if !(0.0..days_apart).contains(&(day - self.round_day)) && roster.on_duty() > 0 {
             self.round_day = day;
@@ -185,7 +185,7 @@ impl Waste {
         let shifts_s = roster.crews.iter().filter_map(next_shift_s);
         let next_shift_s = shifts_s.filter(|at_s| *at_s > town.now_s + HOUR_S).reduce(f64::min);
         let next_shift_s = next_shift_s.unwrap_or(town.now_s + DAY_S);
-        let days_after_shift = self.round_day + days_apart - (next_shift_s / DAY_S).floor();
+        let days_after_shift = self.round_day + days_apart - town.calendar.day(next_shift_s) as f64;
         let next_round_s = next_shift_s + days_after_shift.max(0.0) * DAY_S;
         Horizon { begin_s: town.now_s, is_round: day == self.round_day, next_round_s }
     }
@@ -214,7 +214,7 @@ impl Waste {
         let errands = errands(roster, &bins, horizon, town.rules);
         self.further_tours += u64::from(needs_further_tour(roster, &bins, horizon, town.rules));
         let reporting = town.bins_with_level();
-        let occasion = (town.bins.len(), reporting, self.further_tours, (town.now_s / DAY_S).floor().to_bits());
+        let occasion = (town.bins.len(), reporting, self.further_tours, (town.today() as f64).to_bits());
         let conditions = Conditions { shares_work: town.conditions.shares_work, ..self.dispatcher.conditions() };
         self.dispatcher.dispatch(scope, roster, &errands, &conditions, occasion)
     }
@@ -238,10 +238,13 @@ impl Waste {
         if town.is_automatic {
             self.ledger.driven_m += self.dispatcher.driven_m(roster);
         }
+        let round_days = scope.setting(waste::ROUND_DAYS).unwrap_or_default();
+        let baseline =
+            if round_days > 0.0 { reason::baseline_common_rounds(round_days) } else { reason::baseline_own_rounds() };
+        scope.report_baseline(baseline);
         if town.bins.len() > STOPS_MAX {
             scope.report_fallback(&text::no_gain(STOPS_MAX));
         } else {
-            let round_days = scope.setting(waste::ROUND_DAYS).unwrap_or_default();
             self.ledger.estimate(town, self.schedule.today.as_ref(), horizon, round_days);
         }
     }

@@ -12,7 +12,7 @@ use crate::dispatch::test_harness::{add_vehicle, drive, plan, serve, stops, tour
 mod phones;
 mod sheets;
 
-/// A truck, and bins by metres from its depot, level and rate, at the beginning of a day in UTC.
+/// A truck, and bins by metres from its depot, level and rate, at one o'clock.
 fn city(bins: &[(f64, f64, f64)]) -> Harness {
     let mut city = Harness::new::<Waste>();
     city.advance(Duration::from_hours(1));
@@ -105,6 +105,28 @@ fn slow_bins_are_emptied_in_rounds_and_between_these_only_if_they_cannot_wait() 
         bins(&city, "a/truck").len()
     });
     assert_eq!(planned, [2, 1, 1, 2]);
+}
+
+#[test]
+fn a_bin_that_is_a_third_full_waits_for_a_shift_that_begins_at_local_midnight() {
+    let mut city = city(&[(100.0, 0.35, 0.4), (-100.0, 0.8, 0.4)]);
+    city.report("a/truck", NEXT_SHIFT, START.0 / 1_000_000 + 86_400);
+    plan(&mut city);
+    assert_eq!(bins(&city, "a/truck"), ["b/1"]);
+}
+
+#[test]
+fn midnight_in_utc_begins_no_round() {
+    let mut city = city(&[(900.0, 0.0, 0.3)]);
+    let planned = [(23.5, 0.05), (24.5, 0.9)].map(|(hours, level)| {
+        // Half past twelve and half past one in the next night.
+        city.now = START.plus_seconds((1.0 + hours) * HOUR_S);
+        drive(&mut city, "a/truck", 0.0);
+        city.report("b/0", FILLING_LEVEL, level);
+        plan(&mut city);
+        bins(&city, "a/truck").len()
+    });
+    assert_eq!(planned, [0, 0]);
 }
 
 #[test]

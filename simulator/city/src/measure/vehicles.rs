@@ -34,7 +34,7 @@ pub(super) fn vehicle_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
         Signal::FleetVehicleCargoVolume => rounded(vehicle.load),
         Signal::FleetVehicleEmissionClass => rounded(vehicle.emission_class.into()),
         Signal::FleetVehicleAvailableUntil => moment(0, end),
-        Signal::FleetVehicleNextShift => moment(1, begin),
+        Signal::FleetVehicleNextShift => moment(i64::from(local.hour >= begin), begin),
         Signal::FleetVehicleMileageFromOdometer => rounded(vehicle.driven_m / 1_000.0),
         Signal::FleetVehicleServedStops => Value::Text(json!(vehicle.served).to_string().into()),
         _ => return None,

@@ -23,7 +23,7 @@ const LEAK_AGE: SignedDuration = SignedDuration::from_hours(24);
 const LEAK_REPAIR_TIME: SignedDuration = SignedDuration::from_hours(72);
 
 impl World {
-    /// The city of `options` from `start` on. Its buses, trucks and vans also work at night, taxis charge around
+    /// The city of `options` from `start` on. Its buses and vans also work at night, taxis charge around
     /// the clock, and some buildings are used on weekends.
     pub fn live(options: &CityOptions, start: Timestamp) -> Self {
         let mut plan = options.plan(options.preset.name());

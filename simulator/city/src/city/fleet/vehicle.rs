@@ -36,12 +36,12 @@ pub struct FleetVehicle {
 impl FleetVehicle {
     pub(super) fn new(plan: &Plan, ordinal: Ordinal, start: Timestamp) -> Self {
         let is_truck = ordinal < plan.trucks();
-        let day_shift = if is_truck { (6.0, 14.0) } else { (6.0, 22.0) };
+        let van_shift = if plan.is_live { (0.0, 24.0) } else { (6.0, 22.0) };
         Self {
             is_truck,
             place: plan.place_of(SimulatedKind::FleetVehicle, ordinal).point(),
             capacity: if is_truck { 60_000.0 } else { 8_000.0 },
-            shift: if plan.is_live { (0.0, 24.0) } else { day_shift },
+            shift: if is_truck { (6.0, 14.0) } else { van_shift },
             ahead: VecDeque::new(),
             emission_class: if is_truck { 6 } else { [9, 6, 5][ordinal as usize % 3] },
             load: 0.0,
