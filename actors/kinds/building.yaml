@@ -113,6 +113,15 @@ attributes:
     writable: true
     interval_s: 600
     description: Percent of its rating that the heat pump may draw.
+  - number: 12
+    name: energyConsumed
+    title: {en: Energy consumption}
+    type: number
+    unit: KWH
+    summary: counter
+    minimum: 0
+    interval_s: 3600
+    description: Electricity that its heating and ventilation have drawn since their meter was fitted.
   - number: 101
     name: openingHours
     title: {en: Opening hours}

@@ -3,7 +3,7 @@ title: {en: Building control}
 class: service
 description: Heats each building for the hours in which it is used, and ventilates it by its CO2.
 source: optimum start and stop; trim and respond
-headline: 'heats {heatedBuildings} building(s)'
+headline: 'saved {gain} of energy'
 baseline:
   en: fixed heating times and a constant air flow in the same hours of use
 attributes:
@@ -18,6 +18,18 @@ attributes:
     title: {en: Fallback}
     type: text
     description: How it handles missing readings; empty if none are missing.
+  - number: 12
+    name: comfortShare
+    title: {en: Comfortable buildings}
+    type: number
+    unit: P1
+    description: Share of the buildings in use that are at most 0.5 K too cold and within their CO2 limit.
+  - number: 13
+    name: temperatureInUse
+    title: {en: Temperature during use}
+    type: number
+    unit: CEL
+    description: Mean of the buildings in use.
   - number: 20
     name: comfortTemperature
     title: {en: Comfort temperature}
@@ -80,7 +92,7 @@ attributes:
     minimum: 0
     maximum: 24
     writable: true
-    description: The fixed times began to heat this long before the opening. Only for the gain.
+    description: The fixed times began to heat this long before the opening. For the gain and for trials.
   - number: 26
     name: previousAirFlow
     title: {en: Previous air flow}
@@ -89,7 +101,7 @@ attributes:
     minimum: 0
     maximum: 100
     writable: true
-    description: The constant air flow during use. Only for the gain.
+    description: The constant air flow during use. For the gain and for trials.
   - number: 27
     name: heatPrice
     title: {en: Price of heat}
@@ -103,7 +115,7 @@ attributes:
     title: {en: Energy saved}
     type: number
     unit: KWH
-    description: Electricity and heat, estimated from a model of each building's temperature and from the fan laws.
+    description: Electricity and heat, estimated from a model of each building that is fitted to its metered energy, and from the fan laws.
   - number: 190
     name: completeness
     title: {en: Buildings with sound data}
@@ -128,6 +140,10 @@ reasons:
     en: Set back to {setpoint:1} °C, since today is a public holiday or a closing day.
   closed:
     en: Set back to {setpoint:1} °C, since it does not open in the next 24 hours.
+  trial:
+    en: Set to {setpoint:1} °C by fixed times, since a trial runs the previous control in this block.
+  baseline_fixed_hours:
+    en: fixed times that heat from {lead:1} h before the opening, with {air} % air flow during use
 safe_state:
   comfortTemperature: 20.5
   setbackTemperature: 16
@@ -153,6 +169,14 @@ texts:
     en: is unknown
   jumped:
     en: has jumped
+  no_fan_rating:
+    en: has no `fanRating`, so its fans count no gain
+  no_metered_heat:
+    en: has no metered heat pump or `yearlyHeat`, so its heating counts no gain
+  no_heat_balance:
+    en: counts its gain without the heat in its air, until its heat balance is learnt
+  no_outdoor_temperature:
+    en: the outdoor temperature is unknown, so heating counts no gain
 inputs:
   - kind: building
     attribute: temperature
@@ -198,7 +222,11 @@ inputs:
   - kind: building
     attribute: heatPumpPower
     age_max_s: 2700
-    without: The gain uses what was learnt before, or else `yearlyHeat`.
+    without: The heat balance is learnt from `energyConsumed`.
+  - kind: building
+    attribute: energyConsumed
+    age_max_s: 10800
+    without: The heat balance is learnt from `heatPumpPower`. Without both, the gain uses `yearlyHeat`.
   - kind: building
     attribute: yearlyHeat
     without: Without a heat pump, its heating is left out of the gain.
@@ -208,7 +236,11 @@ inputs:
   - kind: weather
     attribute: temperature
     age_max_s: 43200
-    without: It is assumed to be 0 °C outdoors.
+    without: It is assumed to be 0 °C outdoors, and heating counts no gain.
+  - kind: weather
+    attribute: solarRadiation
+    age_max_s: 7200
+    without: The heat balance leaves out sunshine.
   - kind: electricity_price
     attribute: price
     # Prices may be hourly, and one report may be lost.

@@ -2,9 +2,14 @@
 //!
 //! `occupancy` and `calendar` say when a building is used. `heating` learns how fast it warms and cools, so it starts as
 //! late and stops as early as comfort allows; `plan` looks a day ahead with that. `thermometer` notices a temperature
-//! that has jumped, and `savings` estimates the gain.
+//! that has jumped. `savings` estimates the gain against the `baseline`, with a heat `balance` that `fit` learns from metered
+//! energy.
 
+mod balance;
+mod baseline;
 mod calendar;
+mod comfort;
+mod fit;
 mod heating;
 mod occupancy;
 mod plan;
@@ -14,14 +19,15 @@ mod ventilation;
 
 use std::time::Duration;
 
-use kvarter_control::kinds::building::{PEOPLE_OCCUPANCY, TEMPERATURE_SETPOINT};
+use kvarter_control::kinds::building::{ENERGY_CONSUMED, PEOPLE_OCCUPANCY, TEMPERATURE_SETPOINT};
 use kvarter_control::kinds::buildings::{reason, text};
-use kvarter_control::kinds::{self, Building, Weather, buildings};
-use kvarter_control::{AttributeKey, Gain, Gains, Kind as _, Mode, Reason, Scope, Service, Twin, mean};
+use kvarter_control::kinds::{self, Building, Weather, buildings, electricity_meter, heat_meter};
+use kvarter_control::{AttributeKey, Gain, Gains, Kind as _, Mode, Reason, Scope, Service, TrialDesign, Twin, mean};
 use prost::Message;
 
 use crate::prices::{PRICES, coming_prices};
 use calendar::Calendar;
+use comfort::Comfort;
 use heating::{Conditions, TOLERANCE_K, ThermalModel};
 use occupancy::{Occupancy, Schedule};
 use thermometer::Thermometer;
@@ -43,6 +49,7 @@ pub(crate) struct Buildings {
 struct District {
     calendar: Calendar,
     outdoor_c: Option<f64>,
+    sun_w_m2: Option<f64>,
     swing: Option<PriceSwing>,
 }
 
@@ -57,6 +64,8 @@ struct PriceSwing {
 struct Heating {
     is_heated: bool,
     setpoint_c: f64,
+    /// If it is trusted.
+    indoor_c: Option<f64>,
     occupancy: Occupancy,
     conditions: Conditions,
 }
@@ -68,28 +77,45 @@ impl Service for Buildings {
     const RUNS_WITH: &[&str] = &[Building::NAME];
     const SENSORS: &[AttributeKey] = &[kinds::building::TEMPERATURE.key];
     const READS: &[AttributeKey] = &[PEOPLE_OCCUPANCY.key, PRICES];
+    // Both controls bring a building to its comfort temperature on each day of use, so a day is enough to settle. Eight
+    // weeks give nine pairs.
+    const TRIAL: Option<TrialDesign> = Some(TrialDesign {
+        settling_days: 1,
+        measured_days: 2,
+        meters: &[ENERGY_CONSUMED.key, electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT.key, heat_meter::ENERGY.key],
+        side_effects: &[buildings::COMFORT_SHARE.key, buildings::TEMPERATURE_IN_USE.key],
+    });
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let prices = coming_prices(scope, None);
+        let stations = scope.twins::<Weather>();
         let district = District {
             calendar: Calendar::read(scope),
-            outdoor_c: mean(scope.twins::<Weather>().into_iter().filter_map(|station| station.temperature())),
+            outdoor_c: mean(stations.iter().filter_map(|station| station.temperature())),
+            sun_w_m2: mean(stations.iter().filter_map(|station| station.solar_radiation())),
             swing: PriceSwing::of(&prices),
         };
         let mut heated = 0;
         let mut gain = Gain::of(0.0);
+        let mut comfort = Comfort::default();
         for building in scope.twins::<Building>() {
             let mut model = scope.item(building).cloned().unwrap_or_default();
             let heating = district.heat(scope, building, &mut model);
             ventilation::ventilate(scope, building, heating.occupancy.is_used);
-            gain += savings::estimate(scope, building, &mut model, &heating, district.outdoor_c);
+            gain += savings::estimate(scope, building, &mut model, &heating, &district);
+            comfort.observe(scope, building, &heating);
             heated += usize::from(heating.is_heated);
             scope.store(building, model);
         }
         if prices.is_empty() {
             scope.report_fallback(text::NO_PRICES);
         }
+        if district.outdoor_c.is_none() {
+            scope.report_fallback(text::NO_OUTDOOR_TEMPERATURE);
+        }
         occupancy::report_learning(scope);
+        comfort.report(scope);
+        baseline::report(scope);
         scope.report_count(buildings::HEATED_BUILDINGS, heated);
         scope.count_gain(&mut self.gains, gain);
     }
@@ -106,17 +132,22 @@ impl District {
         let occupancy = schedule.now();
         let conditions = Conditions::of(scope, building, self.outdoor_c);
         let indoor_c = trusted_indoor_c(scope, building, model.thermometer.get_or_insert_default());
-        let is_heated = model.must_heat(indoor_c, model.is_heated, occupancy, conditions);
+        let is_heated = if scope.runs_baseline() {
+            baseline::heats(scope, occupancy)
+        } else {
+            model.must_heat(indoor_c, model.is_heated, occupancy, conditions)
+        };
         // A building that follows its own control shows nothing about the service's starts and stops.
         let is_steered = scope.mode() == Mode::Automatic && building.overridden(TEMPERATURE_SETPOINT).is_none();
         model.learn(scope.now.seconds(), is_heated, indoor_c.filter(|_| is_steered), conditions);
 
-        let offset_k = self.swing.map_or(0.0, PriceSwing::offset_k);
+        let offset_k = if scope.runs_baseline() { 0.0 } else { self.swing.map_or(0.0, PriceSwing::offset_k) };
         let setpoint_c = (conditions.setpoint_c(is_heated, occupancy, offset_k) * 1_000.0).round() / 1_000.0;
-        let heating = Heating { is_heated, setpoint_c, occupancy, conditions };
+        let heating = Heating { is_heated, setpoint_c, indoor_c, occupancy, conditions };
         scope.set_for(building, TEMPERATURE_SETPOINT, setpoint_c, HOLD);
         scope.explain(building, self.reason(scope, building, model, &heating));
-        plan::publish(scope, building, &plan::make(model, &schedule, indoor_c, conditions));
+        let fixed_lead_h = scope.runs_baseline().then(|| baseline::lead_h(scope));
+        plan::publish(scope, building, &plan::make(model, &schedule, &heating, fixed_lead_h));
         heating
     }
 
@@ -127,7 +158,10 @@ impl District {
         model: &ThermalModel,
         heating: &Heating,
     ) -> Reason<kinds::Buildings> {
-        let Heating { is_heated, setpoint_c, occupancy, conditions } = *heating;
+        let Heating { is_heated, setpoint_c, occupancy, conditions, .. } = *heating;
+        if scope.runs_baseline() {
+            return reason::trial(setpoint_c);
+        }
         let opens = scope.in_hours(occupancy.opens_in_h);
         match (is_heated, occupancy.is_open_or_used()) {
             (true, true) => self.comfort_reason(scope, building, setpoint_c),

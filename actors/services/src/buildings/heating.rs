@@ -5,6 +5,7 @@ use kvarter_control::{HOUR_S, Scope, Twin};
 use prost::Message;
 
 use super::Buildings;
+use super::fit::Fit;
 use super::occupancy::Occupancy;
 use super::savings::Comparison;
 use super::thermometer::Thermometer;
@@ -15,6 +16,9 @@ const USUAL_WARMING_H: f64 = 1.5;
 
 /// Its cooling until then, for plans and savings only: a time constant of 50 hours. Assumed.
 const USUAL_COOLING_PER_H: f64 = 0.02;
+
+/// Even the heaviest building has a time constant below 500 hours. Assumed.
+const COOLING_MIN_PER_H: f64 = 0.002;
 
 /// Heating begins this many times as early as it usually must, and some hours before that.
 const START_FACTOR: f64 = 1.3;
@@ -57,6 +61,8 @@ pub(crate) struct ThermalModel {
     pub(super) thermometer: Option<Thermometer>,
     #[prost(message, optional, tag = "7")]
     pub(super) comparison: Option<Comparison>,
+    #[prost(message, optional, tag = "8")]
+    pub(super) fit: Option<Fit>,
 }
 
 /// The temperatures that a building should have, and the one around it.
@@ -121,10 +127,14 @@ impl ThermalModel {
         self.warming.get(weather_index(outdoor_c)).map_or(USUAL_WARMING_H, |rate| rate.mean)
     }
 
+    /// Of its cooling.
+    pub(super) fn time_constant_h(&self) -> f64 {
+        1.0 / self.cooling.known().unwrap_or(USUAL_COOLING_PER_H).max(COOLING_MIN_PER_H)
+    }
+
     /// The expected indoor temperature after some hours with this set point.
     pub(super) fn predict_c(&self, indoor_c: f64, setpoint_c: f64, outdoor_c: f64, hours: f64) -> f64 {
-        let cooling = self.cooling.known().unwrap_or(USUAL_COOLING_PER_H).max(0.0);
-        let unheated_c = outdoor_c + (indoor_c - outdoor_c) * (-cooling * hours).exp();
+        let unheated_c = outdoor_c + (indoor_c - outdoor_c) * (-hours / self.time_constant_h()).exp();
         let heated_c = indoor_c + hours / self.warming_h(outdoor_c);
         setpoint_c.min(heated_c).max(unheated_c)
     }

@@ -4,9 +4,9 @@ use kvarter_control::kinds::Building;
 use kvarter_control::kinds::building::PLAN;
 use kvarter_control::{HOUR_S, Scope, Twin};
 
-use super::Buildings;
 use super::heating::{Conditions, ThermalModel};
 use super::occupancy::{Occupancy, Schedule};
+use super::{Buildings, Heating};
 
 /// A published plan stays until one of its times is off by more than this, seconds. The noise of a thermometer moves
 /// the start by less.
@@ -19,13 +19,14 @@ const ROUNDING_K: f64 = 0.051;
 const START_PRECISION_H: f64 = 1.0 / 60.0;
 
 /// Each change of the set point in hours from now, beginning with the present one. People who come outside the usual
-/// hours are not planned for.
+/// hours are not planned for. With `fixed_lead_h`, it is the plan of the baseline.
 pub(super) fn make(
     model: &ThermalModel,
     schedule: &Schedule,
-    indoor_c: Option<f64>,
-    conditions: Conditions,
+    heating: &Heating,
+    fixed_lead_h: Option<f64>,
 ) -> Vec<(f64, f64)> {
+    let Heating { indoor_c, conditions, .. } = *heating;
     let Conditions { comfort_c, setback_c, .. } = conditions;
     let now = schedule.now();
     let is_overtime = now.is_used && now.opens_in_h > 0.0;
@@ -34,7 +35,11 @@ pub(super) fn make(
     let mut closed_c = indoor_c;
     for (index, period) in schedule.periods.iter().enumerate() {
         let has_begun = index == 0 && model.is_heated && !is_overtime;
-        let pause_h = if has_begun { 0.0 } else { pause_h(model, closed_c, period.start - closed_h, conditions) };
+        let pause_h = match fixed_lead_h {
+            Some(lead_h) => (period.start - closed_h - lead_h).max(0.0),
+            None if has_begun => 0.0,
+            None => pause_h(model, closed_c, period.start - closed_h, conditions),
+        };
         if pause_h == 0.0 {
             plan.pop();
         }

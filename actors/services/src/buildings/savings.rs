@@ -1,15 +1,19 @@
-//! Estimates the energy that a building saves against fixed heating times and a constant air flow.
+//! Estimates the energy that a building saves against the `baseline`.
 //!
-//! The thermal model runs twice, with the service's set points and with fixed times. Neither run uses the measured
-//! temperature, so that sunshine and errors of the model do not count as savings. The heat in ventilated air is left out.
+//! The building's heat balance runs twice, with the service's set points and air flow, and with the baseline's. Neither run
+//! uses the measured temperature, so that errors of the model do not count as savings.
 
 use kvarter_control::kinds::building::{AIR_FLOW, TEMPERATURE_SETPOINT};
+use kvarter_control::kinds::buildings::text;
 use kvarter_control::kinds::{Building, buildings};
 use kvarter_control::{Gain, HOUR_S, Mode, Scope, Twin};
 use prost::Message;
 
-use super::heating::{ABOVE_OUTDOOR_MIN_K, ThermalModel};
-use super::{Buildings, Heating, ventilation};
+use super::balance::{HeatBalance, Step, Temperatures};
+use super::fit::Fit;
+use super::heating::{ABOVE_OUTDOOR_MIN_K, Conditions, ThermalModel};
+use super::ventilation::{OUTDOOR_PPM, fans_kw, settled_percent};
+use super::{Buildings, District, Heating, baseline};
 use crate::prices::electricity_saved;
 use crate::rate::Rate;
 
@@ -20,9 +24,15 @@ const WINTER_DAY_K_H: f64 = 20.0 * 24.0;
 /// Assumed.
 const YEAR_K_H: f64 = 3_600.0 * 24.0;
 
+/// People open the windows of rooms that are this much above the comfort temperature, kelvin. Assumed.
+const OVERHEATED_K: f64 = 3.5;
+
+/// A heat pump that draws nothing in rooms this far below the set point that they report has failed, kelvin.
+const UNHEATED_K: f64 = 1.0;
+
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(crate) struct Comparison {
-    /// The modelled indoor temperatures under the service and with fixed times.
+    /// The modelled indoor temperatures under the service and under the baseline.
     #[prost(double, tag = "1")]
     own_c: f64,
     #[prost(double, tag = "2")]
@@ -30,78 +40,199 @@ pub(crate) struct Comparison {
     /// Whether the service heats the modelled building.
     #[prost(bool, tag = "3")]
     is_heated: bool,
-    /// Kilowatts of the heat pump for each kelvin above the outdoor temperature.
+    /// Kilowatts of the heat pump for each kelvin above the outdoor temperature. It serves until the balance is learnt.
     #[prost(message, required, tag = "4")]
     heat_pump: Rate,
+    /// How much colder the walls are than `own_c` and `fixed_c`.
+    #[prost(double, tag = "5")]
+    own_behind_k: f64,
+    #[prost(double, tag = "6")]
+    fixed_behind_k: f64,
+    /// At the last decision.
+    #[prost(double, optional, tag = "7")]
+    co2_ppm: Option<f64>,
+}
+
+/// What the service and the baseline each give a building.
+#[derive(Clone, Copy)]
+struct Controls {
+    own: f64,
+    fixed: f64,
+}
+
+/// What a building is heated with.
+#[derive(Clone, Copy)]
+enum Energy {
+    Electricity,
+    BoughtHeat,
 }
 
 /// The gain since the last decision. What an operator holds gains nothing.
 pub(super) fn estimate(
-    scope: &Scope<'_, Buildings>,
+    scope: &mut Scope<'_, Buildings>,
     building: Twin<'_, Building>,
     model: &mut ThermalModel,
     heating: &Heating,
-    outdoor_c: Option<f64>,
+    district: &District,
 ) -> Gain {
     let hours = scope.elapsed.as_secs_f64() / HOUR_S;
+    let air = air_shares(scope, building, heating.occupancy.is_used);
+    let fans_saved_kw = fans_kw(building, air.fixed).zip(fans_kw(building, air.own)).map(|(fixed, own)| fixed - own);
+    if fans_saved_kw.is_none() && building.air_flow().is_some() {
+        scope.fall_back(building, text::NO_FAN_RATING);
+    }
+    let mut gain = electricity_saved(scope, fans_saved_kw.unwrap_or(0.0) * hours);
+
     let comfort_c = heating.conditions.comfort_c;
     let start = Comparison { own_c: comfort_c, fixed_c: comfort_c, ..Comparison::default() };
     let mut comparison = model.comparison.unwrap_or(start);
-    comparison.advance(scope, model, heating, hours);
-    comparison.learn_heat_pump(building, heating.conditions.outdoor_c, hours);
-    model.comparison = Some(comparison);
-
-    let needs_heat = comfort_c > heating.conditions.outdoor_c + ABOVE_OUTDOOR_MIN_K;
-    let counts = needs_heat && building.overridden(TEMPERATURE_SETPOINT).is_none();
-    let saved_k_h = if counts { (comparison.fixed_c - comparison.own_c) * hours } else { 0.0 };
-    let heat_pump_kwh = comparison.heat_pump.known().map(|kw_per_k| kw_per_k * saved_k_h);
-    let fans_kwh = fans_saved_kw(scope, building, heating.occupancy.is_used).unwrap_or(0.0) * hours;
-    let mut gain = electricity_saved(scope, heat_pump_kwh.unwrap_or(0.0) + fans_kwh);
-    // Without the outdoor temperature, summer would count like winter.
-    if let (None, Some(yearly_kwh), Some(_)) = (heat_pump_kwh, building.yearly_heat(), outdoor_c) {
-        let heat_kwh = yearly_kwh * saved_k_h / YEAR_K_H;
-        let eur = scope.setting(buildings::HEAT_PRICE).map(|eur_per_mwh| heat_kwh * eur_per_mwh / 1_000.0);
-        gain += Gain { amount: heat_kwh, eur, co2_kg: None };
+    let step = comparison.step(building, heating, district, hours);
+    let is_metered = building.heat_pump_power().is_some() || building.energy_consumed().is_some();
+    if is_metered || model.fit.is_some() {
+        model.fit.get_or_insert_default().observe(building, heating.indoor_c, step);
     }
+    let setpoints_c = comparison.setpoints_c(scope, building, model, heating);
+    if let Some(step) = step {
+        comparison.learn_heat_pump(building, step);
+        match comparison.balance(scope, building, model, heating.conditions) {
+            Some((balance, energy)) => {
+                let saved_kwh = comparison.advance(&balance, setpoints_c, air, step, comfort_c);
+                gain += energy.saved(scope, if has_failed(building, energy) { 0.0 } else { saved_kwh });
+            }
+            None => scope.fall_back(building, text::NO_METERED_HEAT),
+        }
+    }
+    model.comparison = Some(comparison);
     gain
 }
 
 impl Comparison {
-    fn advance(&mut self, scope: &Scope<'_, Buildings>, model: &ThermalModel, heating: &Heating, hours: f64) {
-        let Heating { is_heated, occupancy, conditions, .. } = *heating;
-        // Advice is for a building that its own control keeps warm, and would start too late for a colder one.
-        self.is_heated = match scope.mode() {
-            Mode::Automatic => is_heated,
-            Mode::Advise | Mode::Off => model.must_heat(Some(self.own_c), self.is_heated, occupancy, conditions),
+    /// `None` without the outdoor temperature, since summer would count like winter.
+    fn step(
+        &mut self,
+        building: Twin<'_, Building>,
+        heating: &Heating,
+        district: &District,
+        hours: f64,
+    ) -> Option<Step> {
+        let before_ppm = self.co2_ppm;
+        self.co2_ppm = building.co2();
+        let air = building.air_flow().unwrap_or(0.0) / 100.0;
+        let step = Step {
+            hours,
+            outdoor_c: district.outdoor_c?,
+            sun_w_m2: district.sun_w_m2.unwrap_or(0.0),
+            is_used: heating.occupancy.is_used,
+            co2_removed_ppm: self.co2_ppm.map_or(0.0, |co2_ppm| air * (co2_ppm - OUTDOOR_PPM)),
+            co2_rise_ppm: self.co2_ppm.zip(before_ppm).map_or(0.0, |(now, before)| now - before),
         };
-        let setpoint_c = conditions.setpoint_c(self.is_heated, occupancy, 0.0);
-        self.own_c = model.predict_c(self.own_c, setpoint_c, conditions.outdoor_c, hours);
-
-        let lead_h = scope.setting(buildings::PREVIOUS_LEAD).unwrap_or_default();
-        let fixed_setpoint_c = conditions.setpoint_c(occupancy.opens_in_h <= lead_h, occupancy, 0.0);
-        self.fixed_c = model.predict_c(self.fixed_c, fixed_setpoint_c, conditions.outdoor_c, hours);
+        (hours > 0.0).then_some(step)
     }
 
-    fn learn_heat_pump(&mut self, building: Twin<'_, Building>, outdoor_c: f64, hours: f64) {
+    fn setpoints_c(
+        &mut self,
+        scope: &Scope<'_, Buildings>,
+        building: Twin<'_, Building>,
+        model: &ThermalModel,
+        heating: &Heating,
+    ) -> Controls {
+        let Heating { occupancy, conditions, .. } = *heating;
+        let fixed = conditions.setpoint_c(baseline::heats(scope, occupancy), occupancy, 0.0);
+        // Advice is for a building that its own control keeps warm, and would start too late for a colder one.
+        self.is_heated = model.must_heat(Some(self.own_c), self.is_heated, occupancy, conditions);
+        if let Some(held_c) = building.overridden(TEMPERATURE_SETPOINT) {
+            self.fixed_c = self.own_c;
+            self.fixed_behind_k = self.own_behind_k;
+            return Controls { own: held_c, fixed: held_c };
+        }
+        match scope.mode() {
+            Mode::Automatic => Controls { own: heating.setpoint_c, fixed },
+            Mode::Advise | Mode::Off => Controls { own: conditions.setpoint_c(self.is_heated, occupancy, 0.0), fixed },
+        }
+    }
+
+    /// The fitted one, or else one from the heat pump's mean power or from `yearlyHeat`.
+    fn balance(
+        &self,
+        scope: &mut Scope<'_, Buildings>,
+        building: Twin<'_, Building>,
+        model: &ThermalModel,
+        conditions: Conditions,
+    ) -> Option<(HeatBalance, Energy)> {
+        let simple = |loss_kw_k: f64| {
+            let time_constant_h = model.time_constant_h();
+            let warming_k = time_constant_h / model.warming_h(conditions.outdoor_c);
+            let above_k = (conditions.comfort_c - conditions.outdoor_c).max(0.0);
+            HeatBalance::simple(loss_kw_k, time_constant_h, loss_kw_k * (above_k + warming_k))
+        };
+        if let (None, Some(yearly_kwh)) = (self.heat_pump.known(), building.yearly_heat()) {
+            return Some((simple(yearly_kwh / YEAR_K_H), Energy::BoughtHeat));
+        }
+        if let Some(balance) = model.fit.as_ref().and_then(Fit::balance) {
+            return Some((balance, Energy::Electricity));
+        }
+        let balance = simple(self.heat_pump.known()?);
+        scope.fall_back(building, text::NO_HEAT_BALANCE);
+        Some((balance, Energy::Electricity))
+    }
+
+    /// Runs both controls for a step, and returns how much more the baseline draws, kWh.
+    fn advance(
+        &mut self,
+        balance: &HeatBalance,
+        setpoints_c: Controls,
+        air: Controls,
+        step: Step,
+        comfort_c: f64,
+    ) -> f64 {
+        let mut own = Temperatures { rooms_c: self.own_c, walls_behind_k: self.own_behind_k };
+        let mut fixed = Temperatures { rooms_c: self.fixed_c, walls_behind_k: self.fixed_behind_k };
+        let own_kwh = balance.heat(&mut own, setpoints_c.own, air.own, step);
+        let fixed_kwh = balance.heat(&mut fixed, setpoints_c.fixed, air.fixed, step);
+        let highest_c = setpoints_c.own.max(comfort_c + OVERHEATED_K);
+        self.own_c = own.rooms_c.min(highest_c);
+        self.fixed_c = fixed.rooms_c.min(highest_c);
+        self.own_behind_k = own.walls_behind_k;
+        self.fixed_behind_k = fixed.walls_behind_k;
+        fixed_kwh - own_kwh
+    }
+
+    fn learn_heat_pump(&mut self, building: Twin<'_, Building>, step: Step) {
         let Some((power_kw, indoor_c)) = building.heat_pump_power().zip(building.temperature()) else { return };
-        let above_k = indoor_c - outdoor_c;
+        let above_k = indoor_c - step.outdoor_c;
         // A building without a heat pump may report zero.
         let has_heat_pump = power_kw > 0.0 || self.heat_pump.known().is_some();
-        if has_heat_pump && above_k > ABOVE_OUTDOOR_MIN_K && hours > 0.0 {
-            self.heat_pump.observe(power_kw * hours / WINTER_DAY_K_H, above_k * hours / WINTER_DAY_K_H);
+        if has_heat_pump && above_k > ABOVE_OUTDOOR_MIN_K {
+            self.heat_pump.observe(power_kw * step.hours / WINTER_DAY_K_H, above_k * step.hours / WINTER_DAY_K_H);
         }
     }
 }
 
-/// By the fan laws, the power goes with the cube of the flow.
-fn fans_saved_kw(scope: &Scope<'_, Buildings>, building: Twin<'_, Building>, is_used: bool) -> Option<f64> {
-    if building.overridden(AIR_FLOW).is_some() {
-        return None;
+impl Energy {
+    fn saved(self, scope: &Scope<'_, Buildings>, energy_kwh: f64) -> Gain {
+        match self {
+            Self::Electricity => electricity_saved(scope, energy_kwh),
+            Self::BoughtHeat => {
+                let eur = scope.setting(buildings::HEAT_PRICE).map(|eur_per_mwh| energy_kwh * eur_per_mwh / 1_000.0);
+                Gain { amount: energy_kwh, eur, co2_kg: None }
+            }
+        }
     }
+}
+
+fn has_failed(building: Twin<'_, Building>, energy: Energy) -> bool {
+    let temperatures = building.temperature().zip(building.temperature_setpoint());
+    let is_cold = temperatures.is_some_and(|(indoor_c, setpoint_c)| indoor_c < setpoint_c - UNHEATED_K);
+    matches!(energy, Energy::Electricity) && is_cold && building.heat_pump_power() == Some(0.0)
+}
+
+/// Shares of the full flow. Both are the same unless the service sets it.
+fn air_shares(scope: &Scope<'_, Buildings>, building: Twin<'_, Building>, is_used: bool) -> Controls {
     let own_percent = match scope.mode() {
-        Mode::Automatic => building.air_flow()?,
-        Mode::Advise | Mode::Off => ventilation::settled_percent(scope, building, is_used)?,
+        Mode::Automatic => building.air_flow(),
+        Mode::Advise | Mode::Off => settled_percent(scope, building, is_used),
     };
-    let fixed_percent = if is_used { scope.setting(buildings::PREVIOUS_AIR_FLOW)? } else { 0.0 };
-    Some(building.fan_rating()? * ((fixed_percent / 100.0).powi(3) - (own_percent / 100.0).powi(3)))
+    let own = own_percent.unwrap_or(0.0) / 100.0;
+    let is_set = own_percent.is_some() && building.overridden(AIR_FLOW).is_none();
+    Controls { own, fixed: if is_set { baseline::air_percent(scope, is_used) / 100.0 } else { own } }
 }

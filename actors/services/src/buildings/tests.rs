@@ -1,11 +1,13 @@
 //! One building, from a Monday at midnight on.
 
 use kvarter_control::kinds::building::{self, AIR_FLOW, CO2, OPENING_HOURS, OnHolidays, PLAN, TEMPERATURE};
-use kvarter_control::kinds::{ElectricityPrice, electricity_price, weather};
+use kvarter_control::kinds::{ElectricityPrice, electricity_price};
 use kvarter_control::test_harness::{HOUR, Harness, START};
 use kvarter_control::{HOUR_S, Time};
 
 use super::*;
+
+mod gain;
 
 fn town() -> Harness {
     let mut town = Harness::new::<Buildings>();
@@ -289,51 +291,6 @@ fn heat_is_stored_before_expensive_hours() {
     town.run();
     let reason = "Stores heat at 20.8 °C, since electricity costs 40 EUR/MWh now and 100 EUR/MWh in the next hours.";
     assert_eq!(town.reason("hall"), reason);
-}
-
-#[test]
-fn fans_gain_by_the_cube_of_their_flow_and_advice_by_the_flow_that_the_co2_needs() {
-    let gains = [Mode::Automatic, Mode::Advise].map(|mode| {
-        let mut town = town();
-        town.set_mode("buildings", mode);
-        town.configure(buildings::PREVIOUS_AIR_FLOW, 100.0);
-        town.set("hall", building::FAN_RATING, 10.0);
-        town.report("hall", AIR_FLOW, 60.0);
-        town.report("hall", PEOPLE_OCCUPANCY, 9);
-        town.report("hall", CO2, 1_170.0);
-        town.run();
-        town.run_after(HOUR / 2);
-        [town.gain().amount, town.possible_gain().amount]
-    });
-    // Half an hour at 60 %. The CO2 would need 90 %.
-    assert_eq!(gains, [[3.92, 0.0], [0.0, 1.355]]);
-}
-
-/// What advice would have gained on a day at 0 °C, against heating all the time.
-fn heating_gain(equip: impl Fn(&mut Harness)) -> Gain {
-    let mut town = town();
-    town.set_mode("buildings", Mode::Advise);
-    town.configure(buildings::PREVIOUS_LEAD, 24.0);
-    town.set("hall", OPENING_HOURS, WORKING_WEEK);
-    town.register::<Weather>("mast", None);
-    for step in 0..48 {
-        equip(&mut town);
-        town.report("hall", TEMPERATURE, 20.0);
-        town.report("mast", weather::TEMPERATURE, f64::from(step % 2) / 1_000.0);
-        town.run_after(HOUR / 2);
-    }
-    town.possible_gain()
-}
-
-#[test]
-fn a_cooler_night_gains_by_the_power_of_the_heat_pump_or_else_by_the_yearly_heat() {
-    // Both need 1 kW for each kelvin.
-    let pump = heating_gain(|town| town.report("hall", building::HEAT_PUMP_POWER, 20.0));
-    let bought = heating_gain(|town| town.set("hall", building::YEARLY_HEAT, 86_400.0));
-    // The building cools by 0.4 K an hour: for 8 hours in the evening, and for some in the morning.
-    assert!((14.0..22.0).contains(&pump.amount) && (pump.amount - bought.amount).abs() < 0.1, "{pump:?} {bought:?}");
-    assert!((bought.eur.unwrap() - 0.08 * bought.amount).abs() < 0.01, "{bought:?}");
-    assert_eq!(heating_gain(|_| {}).amount, 0.0);
 }
 
 #[test]

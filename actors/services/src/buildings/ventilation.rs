@@ -5,7 +5,7 @@ use kvarter_control::kinds::buildings::text;
 use kvarter_control::kinds::{Building, buildings};
 use kvarter_control::{Scope, Twin};
 
-use super::{Buildings, HOLD};
+use super::{Buildings, HOLD, baseline};
 use crate::trim::Trim;
 
 /// The air flow in percent. The target is a reserve below the CO2 limit, and each step above it is a request.
@@ -24,7 +24,7 @@ const STALE_AIR_PPM: f64 = 700.0;
 const PURGE_AIR_PERCENT: f64 = 15.0;
 
 /// CO2 of the air that comes in.
-const OUTDOOR_PPM: f64 = 420.0;
+pub(super) const OUTDOOR_PPM: f64 = 420.0;
 
 pub(super) fn limit_ppm(scope: &Scope<'_, Buildings>, building: Twin<'_, Building>) -> f64 {
     building.co2_max().or_else(|| scope.setting(buildings::CO2_MAX)).unwrap_or_default()
@@ -34,6 +34,7 @@ pub(super) fn ventilate(scope: &mut Scope<'_, Buildings>, building: Twin<'_, Bui
     let Some(current) = building.air_flow() else { return };
     let limit_ppm = limit_ppm(scope, building);
     let percent = match building.co2() {
+        _ if scope.runs_baseline() => baseline::air_percent(scope, is_used),
         // Above the limit people are there, whatever the counter or the hours say.
         Some(co2_ppm) if is_used || co2_ppm > limit_ppm => {
             let requests = (co2_ppm - limit_ppm + RESERVE_PPM) / REQUEST_PPM;
@@ -63,6 +64,11 @@ pub(super) fn settled_percent(
     let target_ppm = limit_ppm(scope, building) - RESERVE_PPM;
     let needed = building.co2().map_or(100.0, |ppm| current * (ppm - OUTDOOR_PPM) / (target_ppm - OUTDOOR_PPM));
     Some(needed.clamp(CROWD_AIR_PERCENT * attendance(building), 100.0))
+}
+
+/// By the fan laws, the power goes with the cube of `air`, the share of the full flow.
+pub(super) fn fans_kw(building: Twin<'_, Building>, air: f64) -> Option<f64> {
+    Some(building.fan_rating()? * air.powi(3))
 }
 
 /// Share of its places that are taken.

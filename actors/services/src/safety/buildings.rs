@@ -68,6 +68,8 @@ impl Plant for School {
         harness.report("school", building::CO2, self.co2_ppm);
         harness.report("school", building::PEOPLE_OCCUPANCY, if self.is_used { PLACES } else { 0 });
         harness.report("school", building::HEAT_PUMP_POWER, if self.indoor_c > setpoint_c { 0.0 } else { 5.0 });
+        harness.report("school", building::ENERGY_CONSUMED, f64::from(self.steps));
+        harness.report("mast", weather::SOLAR_RADIATION, if self.is_used { 50.0 + f64::from(hour) } else { 0.0 });
         harness.report("market", electricity_price::CO2_INTENSITY, 150.0);
         harness.report("mast", weather::TEMPERATURE, f64::from(hour.min(24 - hour)) / 3.0);
         harness.report("market", electricity_price::PRICE, 80.0);

@@ -89,6 +89,7 @@ pub(super) fn building_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
         }
         Signal::BuildingAirFlow => site.wanted_number(signal).unwrap_or_else(|| building.air_flow(site)),
         Signal::BuildingHeatPumpPower => building.heat_pump_kw,
+        Signal::BuildingEnergyConsumed => building.energy_kwh,
         Signal::BuildingHeatPumpRating => building.heat_pump_rating_kw(),
         Signal::BuildingHeatPumpLimit => site.wanted_number(signal).unwrap_or(100.0),
         _ => return None,

@@ -45,6 +45,8 @@ pub(crate) struct Building {
     pub(crate) co2_ppm: f64,
     pub(crate) heat_pump_kw: f64,
     pub(crate) fans_kw: f64,
+    /// Of the heat pump and the fans, since the world began.
+    pub(crate) energy_kwh: f64,
 }
 
 impl Building {
@@ -62,6 +64,7 @@ impl Building {
             co2_ppm: OUTDOOR_PPM,
             heat_pump_kw: 0.0,
             fans_kw: 0.0,
+            energy_kwh: 0.0,
         }
     }
 
@@ -115,6 +118,7 @@ impl Building {
         let removed = (AIR_M3_H * air + LEAKING_M3_H) * (self.co2_ppm - OUTDOOR_PPM);
         self.co2_ppm = (self.co2_ppm + (people * PERSON_CO2_M3_H * 1e6 - removed) * STEP_H / HEIGHT_M).min(10_000.0);
         (self.heat_pump_kw, self.fans_kw) = (self.kw(drawn_w), self.kw(FANS_W * air.powi(3)));
+        self.energy_kwh += (self.heat_pump_kw + self.fans_kw) * STEP_H;
         figures.heat_pumps_kwh += self.heat_pump_kw * STEP_H;
         figures.fans_kwh += self.fans_kw * STEP_H;
         figures.cost_eur += (self.heat_pump_kw + self.fans_kw) * STEP_H * site.causes.price / 1_000.0;

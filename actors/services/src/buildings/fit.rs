@@ -1,0 +1,167 @@
+//! Fits a building's heat balance to its metered electricity, hour by hour, by least squares without negative factors.
+
+use kvarter_control::kinds::Building;
+use kvarter_control::kinds::building::ENERGY_CONSUMED;
+use kvarter_control::{Time, Twin};
+use prost::Message;
+
+use super::balance::{HeatBalance, Step, TERMS, Temperatures, efficiency};
+use super::heating::ABOVE_OUTDOOR_MIN_K;
+use super::ventilation::fans_kw;
+
+/// An hour that is so long ago counts a third of the last one: four weeks of heating.
+const MEMORY_H: f64 = 28.0 * 24.0;
+
+/// A fit is used after so many hours of heating weather.
+const EVIDENCE_MIN_H: f64 = 72.0;
+
+/// A sample ends after an hour, with the next reading of the counter if there is one. Readings may come a little early.
+const SAMPLE_MIN_H: f64 = 0.75;
+
+/// Above this indoor temperature people open windows, which no term describes. Assumed.
+const INDOOR_MAX_C: f64 = 24.0;
+
+/// A fit with a shorter time constant has not seen the building cool, hours. Even light buildings have more. Assumed.
+const TIME_CONSTANT_MIN_H: f64 = 5.0;
+
+/// No heat pump of a building draws more, kW. Assumed.
+const POWER_MAX_KW: f64 = 2_000.0;
+
+/// Passes over all factors after each sample. Each search begins where the last one has ended.
+const PASSES: usize = 100;
+
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct Fit {
+    /// For each term, the sums of its products with all terms and with the heat: the normal equations.
+    #[prost(double, repeated, tag = "1")]
+    products: Vec<f64>,
+    #[prost(double, repeated, tag = "2")]
+    factors: Vec<f64>,
+    #[prost(double, tag = "3")]
+    evidence_h: f64,
+    /// The highest mean of a sample.
+    #[prost(double, tag = "4")]
+    power_max_kw: f64,
+    #[prost(message, optional, tag = "5")]
+    sample: Option<Sample>,
+}
+
+/// The sums since the last sample ended.
+#[derive(Clone, PartialEq, Message)]
+struct Sample {
+    #[prost(double, repeated, tag = "1")]
+    terms: Vec<f64>,
+    #[prost(double, tag = "2")]
+    hours: f64,
+    /// By `heatPumpPower`; `None` once that was missing.
+    #[prost(double, optional, tag = "3")]
+    heat_pump_kwh: Option<f64>,
+    #[prost(double, tag = "4")]
+    fans_kwh: f64,
+    /// `energyConsumed` at the beginning.
+    #[prost(double, optional, tag = "5")]
+    counter_kwh: Option<f64>,
+    /// When the counter was last read, seconds since 1970.
+    #[prost(double, optional, tag = "6")]
+    counted_s: Option<f64>,
+    /// The present [`Temperatures`].
+    #[prost(double, tag = "7")]
+    rooms_c: f64,
+    #[prost(double, tag = "8")]
+    walls_behind_k: f64,
+}
+
+impl Fit {
+    pub(super) fn balance(&self) -> Option<HeatBalance> {
+        let factors = self.factors.as_slice().try_into().ok()?;
+        let balance = HeatBalance { factors, power_max_kw: self.power_max_kw, follows_carnot: true };
+        (self.evidence_h >= EVIDENCE_MIN_H && balance.time_constant_h() >= TIME_CONSTANT_MIN_H).then_some(balance)
+    }
+
+    /// `step` is `None` while the weather or the time since the last decision is unknown.
+    pub(super) fn observe(&mut self, building: Twin<'_, Building>, indoor_c: Option<f64>, step: Option<Step>) {
+        let sample = self.sample.take();
+        let Some((indoor_c, step)) = indoor_c.zip(step) else { return };
+        let Some(mut sample) = sample else {
+            // The counter's last reading is from before this sample.
+            self.sample = Some(Sample { counter_kwh: None, ..Sample::begin(building, indoor_c, 0.0) });
+            return;
+        };
+        let is_counted = sample.add(building, indoor_c, step);
+        if sample.hours >= SAMPLE_MIN_H && (is_counted || building.energy_consumed().is_none()) {
+            let is_heating_weather = (step.outdoor_c + ABOVE_OUTDOOR_MIN_K..INDOOR_MAX_C).contains(&indoor_c);
+            if let Some(energy_kwh) = sample.heating_kwh(building).filter(|_| is_heating_weather) {
+                self.learn(&sample, energy_kwh, step.outdoor_c);
+            }
+            sample = Sample::begin(building, indoor_c, sample.walls_behind_k);
+        }
+        self.sample = Some(sample);
+    }
+
+    fn learn(&mut self, sample: &Sample, energy_kwh: f64, outdoor_c: f64) {
+        self.products.resize(TERMS * (TERMS + 1), 0.0);
+        self.factors.resize(TERMS, 0.0);
+        self.evidence_h += sample.hours;
+        self.power_max_kw = self.power_max_kw.max(energy_kwh / sample.hours);
+        let kept = (-sample.hours / MEMORY_H).exp();
+        let heat_kwh = energy_kwh * efficiency(outdoor_c);
+        for (row, term) in self.products.chunks_mut(TERMS + 1).zip(&sample.terms) {
+            for (product, other) in row.iter_mut().zip(sample.terms.iter().chain([&heat_kwh])) {
+                *product = kept * *product + term * other;
+            }
+        }
+        for _ in 0..PASSES {
+            self.improve();
+        }
+    }
+
+    /// Gives each factor in turn its best value beside the others (Gauss and Seidel).
+    fn improve(&mut self) {
+        for (index, row) in self.products.chunks(TERMS + 1).enumerate().filter(|(index, row)| row[*index] > 0.0) {
+            let explained: f64 = row.iter().zip(&self.factors).map(|(product, factor)| product * factor).sum();
+            self.factors[index] = (self.factors[index] + (row[TERMS] - explained) / row[index]).max(0.0);
+        }
+    }
+}
+
+impl Sample {
+    fn begin(building: Twin<'_, Building>, rooms_c: f64, walls_behind_k: f64) -> Self {
+        Self {
+            terms: vec![0.0; TERMS],
+            heat_pump_kwh: Some(0.0),
+            counter_kwh: building.energy_consumed(),
+            counted_s: building.observed(ENERGY_CONSUMED).map(Time::seconds),
+            rooms_c,
+            walls_behind_k,
+            ..Self::default()
+        }
+    }
+
+    /// Returns whether the counter was read in this step.
+    fn add(&mut self, building: Twin<'_, Building>, indoor_c: f64, step: Step) -> bool {
+        let air = building.air_flow().unwrap_or(0.0) / 100.0;
+        let mut temperatures = Temperatures { rooms_c: self.rooms_c, walls_behind_k: self.walls_behind_k };
+        for (sum, term) in self.terms.iter_mut().zip(step.terms(&mut temperatures, indoor_c, air)) {
+            *sum += term;
+        }
+        self.rooms_c = temperatures.rooms_c;
+        self.walls_behind_k = temperatures.walls_behind_k;
+        self.hours += step.hours;
+        self.heat_pump_kwh = self.heat_pump_kwh.zip(building.heat_pump_power()).map(|(kwh, kw)| kwh + kw * step.hours);
+        self.fans_kwh += fans_kw(building, air).unwrap_or(0.0) * step.hours;
+        let counted_s = building.observed(ENERGY_CONSUMED).map(Time::seconds);
+        let is_counted = counted_s != self.counted_s;
+        self.counted_s = counted_s;
+        is_counted
+    }
+
+    /// The heat pump's own meter comes first, since the counter includes the fans. A counter that has run backwards or has
+    /// jumped was replaced.
+    fn heating_kwh(&self, building: Twin<'_, Building>) -> Option<f64> {
+        self.heat_pump_kwh.or_else(|| {
+            let counted_kwh = building.energy_consumed()? - self.counter_kwh?;
+            let is_plausible = (0.0..POWER_MAX_KW * self.hours).contains(&counted_kwh);
+            is_plausible.then_some(counted_kwh - self.fans_kwh)
+        })
+    }
+}

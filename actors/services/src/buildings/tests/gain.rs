@@ -1,0 +1,140 @@
+//! The gain against the true difference from the baseline, and the baseline in a trial.
+
+use kvarter_control::kinds::weather;
+
+use super::*;
+
+#[test]
+fn fans_gain_by_the_cube_of_their_flow_and_advice_by_the_flow_that_the_co2_needs() {
+    let gains = [Mode::Automatic, Mode::Advise].map(|mode| {
+        let mut town = town();
+        town.set_mode("buildings", mode);
+        town.configure(buildings::PREVIOUS_AIR_FLOW, 100.0);
+        town.set("hall", building::FAN_RATING, 10.0);
+        town.report("hall", AIR_FLOW, 60.0);
+        town.report("hall", PEOPLE_OCCUPANCY, 9);
+        town.report("hall", CO2, 1_170.0);
+        town.run();
+        town.run_after(HOUR / 2);
+        [town.gain().amount, town.possible_gain().amount]
+    });
+    // Half an hour at 60 %. The CO2 would need 90 %.
+    assert_eq!(gains, [[3.92, 0.0], [0.0, 1.355]]);
+}
+
+/// A hall with 1 kW of loss for each kelvin, and as much again with full ventilation.
+struct Hall {
+    town: Harness,
+    steps: u32,
+    indoor_c: f64,
+    energy_kwh: f64,
+}
+
+const STEPS_IN_HOUR: u32 = 3;
+const CAPACITY_KWH_K: f64 = 40.0;
+const HEAT_PUMP_KW: f64 = 80.0;
+
+impl Hall {
+    fn new() -> Self {
+        let mut town = town();
+        town.register::<Weather>("mast", None);
+        town.set("hall", OPENING_HOURS, WORKING_WEEK);
+        town.configure(buildings::PREVIOUS_LEAD, 10.0);
+        Self { town, steps: 0, indoor_c: 20.0, energy_kwh: 0.0 }
+    }
+
+    /// `meter` gets the power and the counter. Returns the energy of these days.
+    fn play(&mut self, days: u32, meter: fn(&mut Harness, f64, f64)) -> f64 {
+        let before_kwh = self.energy_kwh;
+        let step_h = 1.0 / f64::from(STEPS_IN_HOUR);
+        for _ in 0..days * 24 * STEPS_IN_HOUR {
+            self.steps += 1;
+            let outdoor_c = 4.0 * (f64::from(self.steps) / 50.0).sin();
+            let efficiency = balance::efficiency(outdoor_c);
+            let setpoint_c = self.town.in_force("hall", TEMPERATURE_SETPOINT).unwrap_or(20.0);
+            let air_percent = self.town.in_force("hall", AIR_FLOW).unwrap_or(0.0);
+            let loss_kw = (1.0 + air_percent / 100.0) * (self.indoor_c - outdoor_c);
+            let wanted_kw = loss_kw + CAPACITY_KWH_K * (setpoint_c - self.indoor_c) / step_h;
+            let power_kw = (wanted_kw / efficiency).clamp(0.0, HEAT_PUMP_KW);
+            self.indoor_c += (power_kw * efficiency - loss_kw) * step_h / CAPACITY_KWH_K;
+            self.energy_kwh += power_kw * step_h;
+            self.town.advance(HOUR / STEPS_IN_HOUR);
+            self.town.report("mast", weather::TEMPERATURE, outdoor_c);
+            self.town.report("hall", TEMPERATURE, self.indoor_c);
+            self.town.report("hall", TEMPERATURE_SETPOINT, setpoint_c);
+            self.town.report("hall", AIR_FLOW, air_percent);
+            self.town.report("hall", CO2, 500.0 + f64::from(self.steps % 2));
+            meter(&mut self.town, power_kw, self.energy_kwh);
+            self.town.run();
+        }
+        self.energy_kwh - before_kwh
+    }
+}
+
+fn report_power(town: &mut Harness, power_kw: f64, _energy_kwh: f64) {
+    town.report("hall", building::HEAT_PUMP_POWER, power_kw);
+}
+
+fn report_counter(town: &mut Harness, _power_kw: f64, energy_kwh: f64) {
+    town.report("hall", ENERGY_CONSUMED, energy_kwh);
+}
+
+#[test]
+fn the_gain_from_either_meter_is_within_a_tenth_of_what_the_baseline_draws_more() {
+    let mut fixed = Hall::new();
+    fixed.town.runs_baseline = true;
+    fixed.play(7, report_power);
+    let fixed_kwh = fixed.play(7, report_power);
+    assert_eq!(fixed.town.gain().amount, 0.0);
+    for meter in [report_power, report_counter] {
+        let mut hall = Hall::new();
+        hall.play(7, meter);
+        let before_kwh = hall.town.gain().amount;
+        let true_kwh = fixed_kwh - hall.play(7, meter);
+        let gain_kwh = hall.town.gain().amount - before_kwh;
+        assert!(true_kwh > 300.0 && (gain_kwh / true_kwh - 1.0).abs() < 0.1, "{gain_kwh} of {true_kwh} kWh");
+    }
+}
+
+#[test]
+fn a_building_without_a_meter_gains_by_its_yearly_heat_or_else_nothing_and_is_named() {
+    let mut hall = Hall::new();
+    hall.play(2, |_, _, _| {});
+    assert_eq!(hall.town.gain().amount, 0.0);
+    let fallback = hall.town.fallback();
+    assert!(fallback.contains("hall has no `fanRating`") && fallback.contains("or `yearlyHeat`"), "{fallback}");
+    hall.town.set("hall", building::YEARLY_HEAT, 86_400.0);
+    hall.play(2, |_, _, _| {});
+    let gain = hall.town.gain();
+    assert!(gain.amount > 0.0 && (gain.eur.unwrap() - 0.08 * gain.amount).abs() < 0.01, "{gain:?}");
+}
+
+#[test]
+fn what_an_operator_holds_gains_nothing() {
+    let mut hall = Hall::new();
+    hall.town.set("hall", building::FAN_RATING, 10.0);
+    hall.town.set("hall", TEMPERATURE_SETPOINT, 12.0);
+    hall.town.set("hall", AIR_FLOW, 10.0);
+    hall.play(4, report_power);
+    assert_eq!(hall.town.gain().amount, 0.0);
+}
+
+#[test]
+fn a_trial_runs_fixed_times_and_a_constant_air_flow_and_reports_the_comfort() {
+    let mut town = town();
+    town.set("hall", OPENING_HOURS, WORKING_WEEK);
+    town.runs_baseline = true;
+    let orders = ["03:55", "04:00", "08:00", "16:00"].map(|hour| {
+        town.now = time(&format!("2026-01-05T{hour}+01"));
+        town.report("hall", TEMPERATURE, 17.0);
+        town.report("hall", AIR_FLOW, town.ordered("hall", AIR_FLOW).unwrap_or(0.0));
+        town.run();
+        [TEMPERATURE_SETPOINT, AIR_FLOW].map(|attribute| town.ordered("hall", attribute).unwrap())
+    });
+    assert_eq!(orders, [[16.0, 0.0], [20.5, 0.0], [20.5, 75.0], [16.0, 0.0]]);
+    assert!(town.reason("hall").ends_with("since a trial runs the previous control in this block."));
+    assert_eq!(
+        [buildings::COMFORT_SHARE, buildings::TEMPERATURE_IN_USE].map(|it| town.metric(it)),
+        [Some(0.0), Some(17.0)]
+    );
+}
