@@ -15,6 +15,7 @@ const LIFT_MIN_K: f64 = 20.0;
 /// goes into the rooms and into the walls. The others are free heat.
 pub(super) const TERMS: usize = 8;
 const ENVELOPE: usize = 0;
+pub(super) const AIR: usize = 1;
 const ROOMS: usize = 2;
 const WALLS: usize = 3;
 

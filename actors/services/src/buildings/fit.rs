@@ -5,7 +5,7 @@ use kvarter_control::kinds::building::ENERGY_CONSUMED;
 use kvarter_control::{Time, Twin};
 use prost::Message;
 
-use super::balance::{HeatBalance, Step, TERMS, Temperatures, efficiency};
+use super::balance::{AIR, HeatBalance, Step, TERMS, Temperatures, efficiency};
 use super::heating::ABOVE_OUTDOOR_MIN_K;
 use super::ventilation::fans_kw;
 
@@ -26,6 +26,14 @@ const TIME_CONSTANT_MIN_H: f64 = 5.0;
 
 /// No heat pump of a building draws more, kW. Assumed.
 const POWER_MAX_KW: f64 = 2_000.0;
+
+/// People bring heat just when the air takes it, so readings hardly tell the two apart. The factor of the air therefore
+/// leans towards that of a usual plant, kW/K for each kW of its fans: 1.8 kW for 1 m³/s, 75 % heat recovery, and a heat pump
+/// that gives three times what it draws. Assumed.
+const USUAL_AIR_PER_K: f64 = 1.2 / 1.8 * 0.25 / 3.0;
+
+/// The weight of that assumption beside the readings. Tuned.
+const USUAL_AIR_WEIGHT: f64 = 0.02;
 
 /// Passes over all factors after each sample. Each search begins where the last one has ended.
 const PASSES: usize = 100;
@@ -92,6 +100,8 @@ impl Fit {
             let is_heating_weather = (step.outdoor_c + ABOVE_OUTDOOR_MIN_K..INDOOR_MAX_C).contains(&indoor_c);
             if let Some(energy_kwh) = sample.heating_kwh(building).filter(|_| is_heating_weather) {
                 self.learn(&sample, energy_kwh, step.outdoor_c);
+                let usual_air_kw_k = building.fan_rating().map(|rating_kw| USUAL_AIR_PER_K * rating_kw);
+                (0..PASSES).for_each(|_| self.improve(usual_air_kw_k));
             }
             sample = Sample::begin(building, indoor_c, sample.walls_behind_k);
         }
@@ -110,16 +120,17 @@ impl Fit {
                 *product = kept * *product + term * other;
             }
         }
-        for _ in 0..PASSES {
-            self.improve();
-        }
     }
 
     /// Gives each factor in turn its best value beside the others (Gauss and Seidel).
-    fn improve(&mut self) {
+    fn improve(&mut self, usual_air_kw_k: Option<f64>) {
         for (index, row) in self.products.chunks(TERMS + 1).enumerate().filter(|(index, row)| row[*index] > 0.0) {
             let explained: f64 = row.iter().zip(&self.factors).map(|(product, factor)| product * factor).sum();
-            self.factors[index] = (self.factors[index] + (row[TERMS] - explained) / row[index]).max(0.0);
+            let mut best = self.factors[index] + (row[TERMS] - explained) / row[index];
+            if let (AIR, Some(usual)) = (index, usual_air_kw_k) {
+                best = (best + USUAL_AIR_WEIGHT * usual) / (1.0 + USUAL_AIR_WEIGHT);
+            }
+            self.factors[index] = best.max(0.0);
         }
     }
 }
