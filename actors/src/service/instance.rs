@@ -319,8 +319,14 @@ impl Instance {
     }
 
     fn count_in_trial(&mut self, ctx: ServiceContext<'_>, begin: Time, decisions: &Decisions) {
-        let mode = self.mode(ctx);
-        let period = DecidedPeriod { service: &self.name, definition: &self.definition, begin, mode, decisions };
+        let period = DecidedPeriod {
+            service: &self.name,
+            definition: &self.definition,
+            begin,
+            mode: self.mode(ctx),
+            decisions,
+            has_failed: self.has_failed,
+        };
         let report = self.trial.count(period, ctx);
         self.pending.is_due |= !report.is_empty();
         self.pending.is_state_changed |= self.trial.is_running();
@@ -354,6 +360,7 @@ impl Instance {
 
     fn add_decisions(&mut self, decisions: Decisions) {
         self.problems.set_standing(&decisions.problems);
+        self.problems.add_standing(&self.trial.problems(&decisions));
         // Unstored decisions of earlier periods are replaced by the new ones.
         self.pending.desired = decisions.desired;
         self.pending.records = decisions.records;

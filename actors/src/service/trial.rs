@@ -25,6 +25,8 @@ pub(super) struct DecidedPeriod<'a> {
     pub(super) begin: Time,
     pub(super) mode: Mode,
     pub(super) decisions: &'a Decisions,
+    /// The shard has refused the service's last step, so its decisions do not reach the devices.
+    pub(super) has_failed: bool,
 }
 
 /// Derived values by twin, as in [`Decisions`].
@@ -54,6 +56,11 @@ impl InstanceTrial {
         if let Some(trial) = &mut self.0 {
             trial.on_reading(twin, attribute, sample);
         }
+    }
+
+    /// As in [`RunningTrial::problems`].
+    pub(super) fn problems(&self, decisions: &Decisions) -> Vec<String> {
+        self.0.as_ref().map(|trial| trial.problems(decisions)).unwrap_or_default()
     }
 
     /// Starts, continues or drops the trial. Returns the values that its record does not have yet.
@@ -118,6 +125,9 @@ fn marks(period: DecidedPeriod<'_>, ctx: ServiceContext<'_>) -> Marks {
     let mut marks = Marks::default();
     if period.mode != Mode::Automatic {
         marks.add(Mark::NotAutomatic);
+    }
+    if period.has_failed {
+        marks.add(Mark::Released);
     }
     // After a restore, devices get no values until somebody confirms that.
     if ctx.catalog.holds_orders {

@@ -130,6 +130,7 @@ impl Ledger {
         let Some(meter) = self.meters.get_mut(name) else { return };
         let Some(Increase { from, until, energy_kwh }) = meter.on_reading(reading) else { return };
         let carrier = meter.carrier();
+        meter.has_lost_block = false;
         let is_short = until.since(from) <= SPREAD_MAX * plan.measured_days.into();
         let open = &mut self.accounts[self.closed as usize..];
         for account in open.iter_mut().take_while(|account| account.measured_from() < until) {
@@ -143,9 +144,23 @@ impl Ledger {
                     let share = end.since(begin).div_duration_f64(until.since(from));
                     account.add(self.rates.value(carrier, share * energy_kwh, begin, end));
                 }
-                Some(_) | None => account.mark(Mark::NoData),
+                Some(_) | None => {
+                    account.mark(Mark::NoData);
+                    meter.has_lost_block = true;
+                }
             }
         }
+    }
+
+    /// The counters that leave blocks without data now: they are silent, or their last increase could not be used.
+    pub(crate) fn faulty_meters(&self) -> Vec<&str> {
+        let is_faulty = |meter: &Meter| meter.has_lost_block || Time(self.now_us).since(meter.read_until()) > WAIT;
+        self.meters.iter().filter(|(_, meter)| is_faulty(meter)).map(|(name, _)| name.as_str()).collect()
+    }
+
+    /// Whether blocks with this [`Observation::baseline`] are left out.
+    pub(crate) fn is_other_baseline(&self, baseline: &str) -> bool {
+        !self.baseline.is_empty() && baseline != self.baseline
     }
 
     /// Ignores a time that is not later than the last one.

@@ -1,10 +1,11 @@
 //! A trial as a service's instance runs it: reads the twins for the ledger, and says what the record should report.
 
 use jiff::Timestamp;
+use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::trial::{BEGIN, BLOCKS, RESULT};
 use kvarter_control::kinds::{buildings, electricity_price, weather};
 use kvarter_control::{
-    AttributeKey, BASELINE, Context, Decisions, GAIN_METRICS, HOUR_S, Quality, Time, TwinId, Twins, Value,
+    AttributeKey, BASELINE, Context, Decisions, GAIN_METRICS, HOUR_S, Quality, Time, TwinId, Twins, Value, first_of,
 };
 use kvarter_conventions::last_part;
 
@@ -20,6 +21,9 @@ const PRICE_AGE_MAX_S: f64 = 7_500.0;
 
 /// An older temperature says little about the present one.
 const TEMPERATURE_AGE_MAX_S: f64 = 6.0 * HOUR_S;
+
+/// Meters that a problem names.
+const NAMED_METERS: usize = 3;
 
 pub struct RunningTrial {
     pub plan: TrialPlan,
@@ -102,6 +106,24 @@ impl RunningTrial {
         }
     }
 
+    /// Why it loses blocks now, for the service's alarm. One faulty meter is enough to lose all of them.
+    pub fn problems(&self, decisions: &Decisions) -> Vec<String> {
+        let mut problems = Vec::new();
+        if self.ledger.is_complete() {
+            return problems;
+        }
+        let mut twins: Vec<&str> = self.ledger.faulty_meters().into_iter().map(twin_of).collect();
+        twins.dedup();
+        if !twins.is_empty() {
+            problems.push(text::trial_lacks_meters(first_of(&twins, NAMED_METERS)));
+        }
+        let baseline = decisions.metrics.get(BASELINE).and_then(Value::text);
+        if baseline.is_some_and(|baseline| self.ledger.is_other_baseline(baseline)) {
+            problems.push(text::TRIAL_HAS_OTHER_BASELINE.to_owned());
+        }
+        problems
+    }
+
     /// The derived attributes of its record. There is a result only after the last block.
     pub fn report(&self) -> Vec<(&'static str, Value)> {
         let mut values = vec![BEGIN.with(self.ledger.begin().0 / 1_000_000)];
@@ -118,6 +140,11 @@ impl RunningTrial {
 
 fn meter_name(twin: &str, attribute: &str) -> String {
     format!("{} {attribute}", last_part(twin))
+}
+
+/// The twin of a [`meter_name`], without its district.
+fn twin_of(meter: &str) -> &str {
+    meter.split_once(' ').map_or(meter, |(twin, _)| twin)
 }
 
 fn sample(twins: &dyn Twins, id: TwinId, attribute: &str) -> Option<Sample> {

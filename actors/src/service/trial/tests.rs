@@ -183,3 +183,14 @@ fn a_block_with_an_operators_setting_counts_and_one_in_another_mode_does_not() {
     assert_eq!([marks(0), marks(1), marks(11)], [vec![Mark::NotAutomatic], vec![], vec![Mark::Operator]]);
     assert_eq!(trial.result.unwrap().pairs, 5);
 }
+
+#[test]
+fn a_silent_meter_among_others_is_named_as_a_problem_of_the_service() {
+    let mut town = Town::new();
+    town.shard.register("dead", "cabinet");
+    town.shard.observe("dead", "energyConsumed", 7.0, Timestamp(samples::NOW_US));
+    town.run_until(BEGIN_H + 1);
+    assert!(!town.shard.problem().contains("trial"), "{}", town.shard.problem());
+    town.run_until(BEGIN_H + 24);
+    assert!(town.shard.problem().contains("the readings of dead are missing"), "{}", town.shard.problem());
+}

@@ -81,6 +81,20 @@ fn a_dead_or_stuck_meter_gives_no_data_and_never_a_zero() {
 }
 
 #[test]
+fn a_meter_is_faulty_while_it_is_silent_or_its_readings_are_too_far_apart() {
+    let mut trial = Nights::new(plan(0, 1, 5));
+    trial.read(0.0, 0.0);
+    trial.decide(26.0, 100.0);
+    assert!(trial.ledger.faulty_meters().is_empty());
+    trial.decide(27.0, 100.0);
+    assert_eq!(trial.ledger.faulty_meters(), ["m"]);
+    trial.read(27.0, 27.0);
+    assert_eq!(trial.ledger.faulty_meters(), ["m"]);
+    trial.read(28.0, 28.0);
+    assert!(trial.ledger.faulty_meters().is_empty());
+}
+
+#[test]
 fn days_for_settling_are_not_measured() {
     let count = |hour: f64| Some(hour + 10.0 * hour.min(24.0));
     assert_eq!(Nights::new(plan(1, 2, 5)).run(72, count), [Some(48.0)]);

@@ -38,15 +38,15 @@ pub(super) fn trial(record: &TrialRecord, caller: &Caller) -> v1::Trial {
     }
 }
 
-/// A block stays open until its readings have arrived, so the clock may be in the one after it. In a simulated town it is
-/// in neither.
+/// A block stays open until its readings have arrived, so the clock may be in one of the two after it. In a simulated town
+/// it is in none of them.
 fn present_block(trial: &Trial, clock: Time) -> Option<&Block> {
     if trial.state != TrialState::Running {
         return None;
     }
     let mut open = trial.blocks.iter().filter(|block| !block.is_closed);
     let first = open.next();
-    open.next().filter(|next| (next.begin..next.end).contains(&clock)).or(first)
+    open.take(2).find(|next| (next.begin..next.end).contains(&clock)).or(first)
 }
 
 fn plan(plan: &TrialPlan, caller: &Caller) -> v1::TrialPlan {
