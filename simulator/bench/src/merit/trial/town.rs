@@ -108,6 +108,10 @@ impl TrialTown {
         if self == Self::Buildings {
             buildings::commission(client, &mut steps, buildings::Hours::Entered).await?;
         }
+        // In a block of the previous control, the service leaves the pumps to their switches.
+        if self == Self::WaterSupply {
+            steps.watch_releases(&[Signal::WaterPumpRunning]).await?;
+        }
         Ok(steps)
     }
 
