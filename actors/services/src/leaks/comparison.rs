@@ -12,6 +12,7 @@ use super::network::Network;
 use super::night::{self, Nights};
 use super::noise::{self, Noise};
 use super::series::{self, DAY_H, Day, Hour, Series};
+use super::steady::SteadyFlow;
 use super::{INFLUENCES_MAX, Leaks, days_to_learn, hour_of, is_inflow};
 use crate::change::{Means, Rise};
 use crate::rate::Rate;
@@ -30,7 +31,7 @@ pub(crate) struct Record {
     /// Variance of an hour.
     #[prost(message, required, tag = "3")]
     noise: Rate,
-    /// What pumps, tanks and the usual week do not explain of the nights.
+    /// Not used. States of earlier versions have it.
     #[prost(message, required, tag = "4")]
     night_residuals: Rate,
     #[prost(message, required, tag = "5")]
@@ -48,6 +49,8 @@ pub(crate) struct Record {
     own_noise: Option<Rate>,
     #[prost(message, optional, tag = "10")]
     nights: Option<Nights>,
+    #[prost(message, optional, tag = "11")]
+    steady_flow: Option<SteadyFlow>,
 }
 
 /// The device of a [`Record`].
@@ -114,8 +117,8 @@ pub(super) fn compare<'a>(
     let mut comparison = Comparison { deviations: Vec::new(), rising_zone: None };
     for (index, (gauge, day)) in gauges.iter().copied().zip(&days).enumerate() {
         let record = &mut records[index];
-        if is_inflow(gauge) && hour.number % DAY_H == night::END_HOUR {
-            record.evaluate_night(day, hour);
+        if is_inflow(gauge) && hour.number > hour.previous {
+            record.evaluate_inflow(day, hour);
         }
         if record.night_flow.is_found() {
             comparison.rising_zone.get_or_insert((gauge, record.night_excess_m3_h));
@@ -216,14 +219,23 @@ impl Record {
         })
     }
 
+    fn evaluate_inflow(&mut self, day: &Day, hour: Hour) {
+        if hour.number % DAY_H == night::END_HOUR {
+            self.evaluate_night(day, hour);
+        }
+        if let Some(excess) = self.steady_flow.get_or_insert_default().evaluate(day, hour) {
+            self.night_excess_m3_h = excess.flow_m3_h;
+            self.night_flow.observe(excess.score);
+            self.night_flow.confirm();
+        }
+    }
+
     fn evaluate_night(&mut self, day: &Day, hour: Hour) {
-        let of_flows = self.nights.get_or_insert_default().evaluate(day, hour.number.div_euclid(DAY_H));
-        let of_residuals = night::evaluate_residual(&mut self.night_residuals, day, hour.learns);
-        let excesses = of_flows.into_iter().chain(of_residuals);
-        let Some(excess) = excesses.max_by(|one, other| one.score.total_cmp(&other.score)) else { return };
-        self.night_excess_m3_h = excess.flow_m3_h;
+        let excess = self.nights.get_or_insert_default().evaluate(day, hour.number.div_euclid(DAY_H));
+        let Some(excess) = excess else { return };
         self.night_flow.observe(excess.score);
-        if of_flows.is_some_and(|excess| excess.is_leak_by_itself(day)) {
+        self.night_excess_m3_h = excess.flow_m3_h;
+        if excess.is_leak_by_itself(day) {
             self.night_flow.confirm();
         }
     }

@@ -1,7 +1,6 @@
-//! How far a zone's flow in the quietest hours of the night is above the usual one. There are two estimates.
+//! How far a zone's flow in the quietest hours of the night is above the median of its weekday.
 //!
-//! [`evaluate_residual`] takes out pumps and tanks, but rests on means: small leaks go unnoticed, and raise those until
-//! larger ones do too. [`Nights`] uses medians, which they do not raise, but counts pumps and tanks as noise.
+//! It needs fewer days than `steady`, and small leaks do not raise its medians. It counts pumps and tanks as noise.
 
 use std::collections::BTreeMap;
 
@@ -9,14 +8,13 @@ use kvarter_control::{mean, median};
 use prost::Message;
 
 use super::series::Day;
-use crate::rate::Rate;
 
 /// The local hour after which the night is evaluated, and the number of its hours.
 pub(super) const END_HOUR: i64 = 4;
 const HOURS: usize = 3;
 
 /// Least deviation of the night flow, m³/h: the resolution of a meter.
-const DEVIATION_MIN_M3_H: f64 = 0.01;
+pub(super) const DEVIATION_MIN_M3_H: f64 = 0.01;
 
 /// One night with this score is a leak.
 const LEAK_SCORE: f64 = 4.0;
@@ -24,9 +22,6 @@ const LEAK_SCORE: f64 = 4.0;
 /// For that, each of its hours must have this share of the excess, and pumps and tanks must leave this share unexplained.
 const HOUR_SHARE_MIN: f64 = 0.5;
 const UNEXPLAINED_SHARE_MIN: f64 = 1.0 / 3.0;
-
-/// Factor on the deviation of residuals, since an unusual use may last for a week.
-const RESIDUAL_DEVIATION_FACTOR: f64 = 1.3;
 
 /// A night that is this many deviations above the others is not learnt.
 const LEARNT_SCORE_MAX: f64 = 2.5;
@@ -55,18 +50,6 @@ impl Excess {
         let is_unexplained = residual_m3_h > UNEXPLAINED_SHARE_MIN * self.flow_m3_h;
         self.score >= LEAK_SCORE && is_steady && is_unexplained
     }
-}
-
-/// Also adds the night to the `residuals`, if it `learns`.
-pub(super) fn evaluate_residual(residuals: &mut Rate, day: &Day, learns: bool) -> Option<Excess> {
-    let flow_m3_h = mean(night(&day.hours))?;
-    let deviation_m3_h = residuals.deviation().max(DEVIATION_MIN_M3_H);
-    let is_settled = residuals.is_settled();
-    if learns && (!is_settled || flow_m3_h < LEARNT_SCORE_MAX * deviation_m3_h) {
-        residuals.observe(flow_m3_h, 1.0);
-    }
-    let doubt_m3_h = (RESIDUAL_DEVIATION_FACTOR * deviation_m3_h).hypot(day.unobserved_variance.sqrt());
-    is_settled.then_some(Excess { flow_m3_h, score: flow_m3_h / doubt_m3_h })
 }
 
 #[derive(Clone, PartialEq, Message)]
