@@ -28,6 +28,15 @@ attributes:
     minimum: 0
     maximum: 10000
     interval_s: 300
+  - number: 4
+    name: energyConsumed
+    title: {en: Energy consumption}
+    type: number
+    unit: KWH
+    summary: counter
+    minimum: 0
+    interval_s: 3600
+    description: Energy drawn since its meter was fitted.
   - number: 101
     name: tank
     title: {en: Tank}
@@ -75,6 +84,31 @@ attributes:
     maximum: 100000
     property: true
     description: What it lifts while it runs. It takes the place of flow for a pump without a flow meter. A booster has 0.
+  - number: 122
+    name: startLevel
+    title: {en: Start level}
+    type: number
+    unit: P1
+    minimum: 0
+    maximum: 100
+    property: true
+    description: Its own level switch starts it below this level of its tank.
+  - number: 123
+    name: stopLevel
+    title: {en: Stop level}
+    type: number
+    unit: P1
+    minimum: 0
+    maximum: 100
+    property: true
+    description: Its own level switch stops it above this level of its tank.
+  - number: 124
+    name: sourceTank
+    title: {en: Source tank}
+    type: text
+    property: true
+    refers_to: [water_tank]
+    description: The tank whose water it draws, if other pumps fill that one.
   - number: 200
     name: reason
     title: {en: Reason}

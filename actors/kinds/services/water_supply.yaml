@@ -3,7 +3,7 @@ title: {en: Water supply}
 class: service
 description: Fills each tank in the cheapest hours that keep its level within its band.
 source: dynamic programming over time and level
-headline: 'stores {waterStored} of drinking water'
+headline: 'has moved {gain} out of expensive hours'
 baseline: {en: level switches that ignore the price}
 attributes:
   - number: 10
@@ -17,6 +17,12 @@ attributes:
     title: {en: Fallback}
     type: text
     description: How it handles missing readings; empty if none are missing.
+  - number: 12
+    name: reserve
+    title: {en: Smallest reserve}
+    type: number
+    unit: P1
+    description: The least that a tank's level is above its minimum, in percentage points.
   - number: 20
     name: pressureMin
     title: {en: Minimum pressure}
@@ -31,7 +37,7 @@ attributes:
     title: {en: Electricity moved out of expensive hours}
     type: number
     unit: KWH
-    description: From a model of each tank with the same use and level switches. An hour is expensive if it is above the mean of a day.
+    description: From a model of each tank with the same use and its pumps' level switches. An hour is expensive if it is above the mean of a day.
   - number: 190
     name: completeness
     title: {en: Tanks with sound data}
@@ -70,6 +76,12 @@ reasons:
     en: Stands by, since it is the turn of {duty:name}.
   limited:
     en: Off, since at most {pumps} of the tank's pumps may run together.
+  previous_control:
+    en: Follows its own switches, since a trial runs the previous control in this block.
+  baseline_switches:
+    en: the pumps' own level switches, which start the first pump at {start} % and stop it at {stop} % on average
+  baseline_own_control:
+    en: the pumps' own control, as it is measured
 safe_state:
   pressureMin: 2
 texts:
@@ -99,6 +111,10 @@ texts:
     en: keeps falling with as many pumps as `pumpsMax` allows
   level_jumped:
     en: has a `level` that has jumped
+  no_switch_levels:
+    en: counts no gain, since none of its pumps has a `startLevel` and a `stopLevel`
+  no_power:
+    en: counts no gain, since a pump reports no `activePower`
 inputs:
   - kind: water_tank
     attribute: level
@@ -140,7 +156,16 @@ inputs:
     without: The pump must report its `flow`.
   - kind: water_pump
     attribute: activePower
-    without: The pump counts with 0.3 kWh for a cubic metre.
+    without: The plan assumes 0.3 kWh for a cubic metre, and the tank counts no gain.
+  - kind: water_pump
+    attribute: startLevel
+    without: The baseline never runs the pump. If no pump of a tank has it, the tank counts no gain.
+  - kind: water_pump
+    attribute: stopLevel
+    without: The baseline never runs the pump. If no pump of a tank has it, the tank counts no gain.
+  - kind: water_pump
+    attribute: sourceTank
+    without: The pump's water counts as use by the customers of the tank that feeds it.
   - kind: water_pump
     attribute: startOrder
     without: Pumps start in the order of their names, and do not take turns.

@@ -1,22 +1,27 @@
 //! Drinking water: fills each tank in the cheapest hours that keep its level within its band.
 //!
-//! `tank` learns what the pumps lift and what customers use, and notices sensors that contradict each other. `plan` chooses
-//! the number of pumps, and `station` the pumps. `reasons` explains the choice, and `comparison` estimates what it gains.
+//! `tank` learns what the pumps lift and what customers use, and notices sensors that contradict each other. `calibration`
+//! corrects rated flows. `plan` chooses the number of pumps, and `station` the pumps. `reasons` explains the choice, and
+//! `comparison` estimates what it gains.
 
+mod calibration;
 mod comparison;
 mod plan;
 mod reasons;
+mod slope;
 mod station;
 mod tank;
 
 use std::time::Duration;
 
 use kvarter_control::kinds::water_supply::{reason, text};
-use kvarter_control::kinds::{self, WaterGauge, WaterPump, WaterTank, water_gauge, water_pump, water_supply};
-use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Reason, Scope, Service, Twin};
+use kvarter_control::kinds::{self, WaterGauge, WaterPump, WaterTank};
+use kvarter_control::kinds::{electricity_meter, water_gauge, water_pump, water_supply};
+use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Reason, Scope, Service, TrialDesign, Twin};
 use prost::Message;
 
 use crate::prices::{PRICES, coming_prices};
+use calibration::Sample;
 use plan::{Band, Situation};
 use station::{Station, is_running};
 use tank::Tank;
@@ -39,6 +44,13 @@ impl Service for WaterSupply {
     const RUNS_WITH: &[&str] = &[WaterTank::NAME];
     const SENSORS: &[AttributeKey] = &[kinds::water_tank::LEVEL.key];
     const READS: &[AttributeKey] = &[PRICES];
+    /// A tank turns over in about a day. Blocks of three days give nine pairs in eight weeks.
+    const TRIAL: Option<TrialDesign> = Some(TrialDesign {
+        settling_days: 1,
+        measured_days: 2,
+        meters: &[electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT.key, water_pump::ENERGY_CONSUMED.key],
+        side_effects: &[water_supply::RESERVE.key],
+    });
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let elapsed_h = scope.elapsed.as_secs_f64() / HOUR_S;
@@ -59,6 +71,7 @@ impl Service for WaterSupply {
             scope.store(twin, tank);
         }
         scope.count_gain(&mut self.gains, gain);
+        scope.report_baseline(comparison::baseline(scope));
         for pump in scope.all::<WaterPump>() {
             if scope.is_released(pump) {
                 scope.publish_plan(pump, water_pump::PLAN, []);
@@ -67,9 +80,7 @@ impl Service for WaterSupply {
                 scope.fall_back(pump, text::NO_TANK);
             }
         }
-        let volume_m3 = |tank: Twin<'_, WaterTank>| Some(tank.level()? / 100.0 * tank.capacity()?);
-        let stored_m3 = scope.twins().into_iter().filter_map(volume_m3).fold(0.0, |sum, volume_m3| sum + volume_m3);
-        scope.report(water_supply::WATER_STORED, stored_m3.round());
+        report_water(scope);
     }
 
     fn report_status(&self, scope: &mut Scope<'_, Self>) {
@@ -78,6 +89,17 @@ impl Service for WaterSupply {
         let learnt = tanks.iter().filter(|tank| scope.item(**tank).is_some_and(Tank::has_learnt)).count();
         let progress = text::learnt(learnt, tanks.len());
         scope.report_learning(if learnt < tanks.len() { &progress } else { "" });
+    }
+}
+
+fn report_water(scope: &mut Scope<'_, WaterSupply>) {
+    let tanks = scope.twins::<WaterTank>();
+    let volume_m3 = |tank: &Twin<'_, WaterTank>| Some(tank.level()? / 100.0 * tank.capacity()?);
+    let stored_m3 = tanks.iter().filter_map(volume_m3).fold(0.0, |sum, volume_m3| sum + volume_m3);
+    scope.report(water_supply::WATER_STORED, stored_m3.round());
+    let reserves = tanks.iter().filter_map(|tank| Some(tank.level()? - Band::of(*tank).minimum));
+    if let Some(reserve) = reserves.reduce(f64::min) {
+        scope.report(water_supply::RESERVE, reserve.round());
     }
 }
 
@@ -114,7 +136,7 @@ fn leave_to_switches(scope: &mut Scope<'_, WaterSupply>, pump: Pump<'_>, reason:
     scope.publish_plan(pump, water_pump::PLAN, []);
 }
 
-/// Returns the gain since the last decision; `None` if the tank is released or not learnt yet.
+/// Returns the gain since the last decision; `None` if none is counted.
 fn steer(
     scope: &mut Scope<'_, WaterSupply>,
     twin: Twin<'_, WaterTank>,
@@ -126,6 +148,7 @@ fn steer(
     }
     let station = Station::new(scope, twin, pumps, &tank.running_hours);
     tank.observe_pumps(&station.steered);
+    calibrate(scope, twin, tank, &station.steered);
     let tariff = pumps.first().and_then(|pump| scope.linked(*pump, water_pump::TARIFF));
     let situation = Situation {
         now: scope.now,
@@ -138,14 +161,49 @@ fn steer(
         running: station.steered.iter().filter(|pump| is_running(**pump)).count(),
         has_low_pressure: has_low_pressure(scope, twin),
     };
+    scope.explain(twin, reason::band(situation.band.minimum, situation.band.high, situation.pumps as f64));
+    if scope.runs_baseline() {
+        tank.counterpart = None;
+        let is_steered = pumps.iter().any(|pump| pump.ordered(water_pump::RUNNING) == Some(true));
+        if situation.needs_protection(is_steered) {
+            follow_plan(scope, &situation, tank, &station);
+        } else {
+            station.steered.iter().for_each(|pump| leave_to_switches(scope, *pump, reason::previous_control()));
+        }
+        return None;
+    }
+    follow_plan(scope, &situation, tank, &station);
+    comparison::gain(scope, twin, situation, tank, &station.steered)
+}
+
+/// Only for a tank none of whose pumps has a flow meter.
+fn calibrate(scope: &Scope<'_, WaterSupply>, twin: Twin<'_, WaterTank>, tank: &mut Tank, pumps: &[Pump<'_>]) {
+    let known = tank.calibration.take();
+    let (Some(level), Some(capacity_m3)) = (twin.level(), twin.capacity()) else { return };
+    if pumps.iter().any(|pump| pump.flow().is_some()) {
+        return;
+    }
+    let mut drawing = scope.all::<WaterPump>();
+    drawing.retain(|pump| pump.refers_to(water_pump::SOURCE_TANK, twin));
+    let running = |pumps: &[Pump<'_>]| pumps.iter().map(|pump| u64::from(is_running(*pump))).sum();
+    let observed_s = twin.observed(kinds::water_tank::LEVEL).unwrap_or_default().seconds();
+    let sample = Sample { level, observed_s, filling: running(pumps), drawing: running(&drawing) };
+    let rated_m3_h: Vec<f64> = pumps.iter().filter_map(|pump| pump.rated_flow()).collect();
+    let decided = scope.now.plus_seconds(-scope.elapsed.as_secs_f64());
+    let mut calibration = known.unwrap_or_default();
+    calibration.observe(sample, &rated_m3_h, capacity_m3, decided, scope.local_hour(scope.now));
+    tank.calibration = Some(calibration);
+}
+
+fn follow_plan(scope: &mut Scope<'_, WaterSupply>, situation: &Situation, tank: &Tank, station: &Station<'_>) {
     let plan = situation.plan(tank);
     let orders = station.orders(plan.pumps());
     for (index, pump) in station.steered.iter().copied().enumerate() {
         scope.set_for(pump, water_pump::RUNNING, orders[index], HOLD);
         let reason = if orders[index] {
-            reasons::for_running(scope, &situation, &plan)
+            reasons::for_running(scope, situation, &plan)
         } else {
-            reasons::for_resting(&situation, &plan, &station, index)
+            reasons::for_resting(situation, &plan, station, index)
         };
         scope.explain(pump, reason);
         let row = |(step, pumps): (usize, &usize)| {
@@ -154,8 +212,6 @@ fn steer(
         };
         scope.publish_plan(pump, water_pump::PLAN, plan.steps.iter().enumerate().map(row));
     }
-    scope.explain(twin, reason::band(situation.band.minimum, situation.band.high, situation.pumps as f64));
-    comparison::gain(scope, situation, tank, &station.steered)
 }
 
 /// By `startOrder` and name, with the released ones.

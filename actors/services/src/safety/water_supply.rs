@@ -39,7 +39,12 @@ impl Plant for Works {
             harness.set(pump, water_pump::TANK, "tower");
             harness.set(pump, water_pump::TARIFF, "market");
             harness.set(pump, water_pump::START_ORDER, order);
+            harness.set(pump, water_pump::SOURCE_TANK, "well");
             harness.set(pump, water_pump::RATED_FLOW, 1.1 * PUMP_M3_H);
+        }
+        for (pump, switch) in PUMPS.into_iter().zip(SWITCHES) {
+            harness.set(pump, water_pump::START_LEVEL, switch.start);
+            harness.set(pump, water_pump::STOP_LEVEL, switch.end);
         }
         Self { level: 60.0, switches: [false; 2], steps: 0 }
     }

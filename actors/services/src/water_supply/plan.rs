@@ -28,6 +28,9 @@ const PRESSURE_ROOM_PERCENT: f64 = 5.0;
 /// Switching a pump costs as much as running it for this time, hours.
 const SWITCH_H: f64 = 0.02;
 
+/// A full tank makes a cubic metre dearer by at most this share. More is an error of the learnt slope.
+const HEAD_SHARE_MAX: f64 = 0.25;
+
 /// The levels between which a tank is kept, percent.
 #[derive(Clone, Copy)]
 pub(super) struct Band {
@@ -114,6 +117,11 @@ impl Situation {
         Plan { steps, cause }
     }
 
+    /// Whether the plan must take over from the pumps' own switches. Once it runs a pump, it goes on to a safe level.
+    pub(super) fn needs_protection(&self, runs_pump: bool) -> bool {
+        self.has_low_pressure || self.level < if runs_pump { self.band.low } else { self.band.minimum }
+    }
+
     /// The beginning of a step.
     pub(super) fn time_of(&self, step: usize) -> Time {
         self.now.plus_seconds(step as f64 * STEP_H * HOUR_S)
@@ -133,6 +141,11 @@ impl Situation {
         let usual_price = self.mean_price();
         let switch_cost = SWITCH_H * first_pump.power_kw * usual_price.abs();
         let mut steps = self.steps(tank, lifts);
+        // Water that is lifted early makes each later step dearer.
+        let holding_cost = usual_price.max(0.0) * self.full_band_kwh_a_step(tank);
+        for (later_steps, choices) in steps.iter_mut().rev().enumerate() {
+            choices.iter_mut().for_each(|choice| choice.cost += choice.change * holding_cost * later_steps as f64);
+        }
         for (pumps, choice) in steps[0].iter_mut().enumerate() {
             choice.cost += pumps.abs_diff(self.running) as f64 * switch_cost;
         }
@@ -141,12 +154,21 @@ impl Situation {
         storage::plan(filling, &steps, full_band_worth)
     }
 
+    /// How much more energy the use of a step takes at the top of the band than at its bottom, as the head is higher.
+    fn full_band_kwh_a_step(&self, tank: &Tank) -> f64 {
+        let kwh_m3 = |level: f64| tank.lifts_at(1, level).pop().map_or(0.0, |it| it.power_kw / it.flow_m3_h.max(1e-3));
+        let low_kwh_m3 = kwh_m3(self.band.low).max(0.0);
+        let more_kwh_m3 = (kwh_m3(self.band.high) - low_kwh_m3).min(HEAD_SHARE_MAX * low_kwh_m3).max(0.0);
+        let use_m3_h = mean((0..24).map(|hour| tank.expected_use_m3_h(hour))).unwrap_or_default();
+        more_kwh_m3 * use_m3_h.max(0.0) * STEP_H
+    }
+
     /// For each step from now on, the effect of each number of pumps.
     fn steps(&self, tank: &Tank, lifts: &[Lift]) -> Vec<Vec<Choice>> {
         let mut steps = Vec::new();
         for (ahead, hour) in (0..24).zip(self.local_hour..) {
             let price = self.prices.get(ahead).copied().unwrap_or(1.0);
-            let use_m3_h = tank.use_m3_h.at(hour);
+            let use_m3_h = tank.expected_use_m3_h(hour);
             let choice = |lift: &Lift| Choice {
                 change: (lift.flow_m3_h - use_m3_h) * STEP_H / self.band_m3(),
                 cost: price * lift.power_kw * STEP_H,

@@ -9,8 +9,10 @@ use kvarter_control::{HOUR_S, Time, Twin};
 use prost::Message;
 
 use super::Pump;
+use super::calibration::Calibration;
 use super::comparison::Counterpart;
 use super::plan::Band;
+use super::slope::Slope;
 use super::station::{self, is_running, take_turns};
 use crate::rate::{DailyRates, Rate};
 
@@ -54,7 +56,7 @@ const DEFAULT_KWH_M3: f64 = 0.3;
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Tank {
     #[prost(message, required, tag = "1")]
-    pub(super) use_m3_h: DailyRates,
+    use_m3_h: DailyRates,
     /// With one pump, with two, and so on.
     #[prost(message, repeated, tag = "2")]
     stages: Vec<Stage>,
@@ -95,6 +97,8 @@ pub(crate) struct Tank {
     /// It stays so until the emergency ends.
     #[prost(bool, tag = "15")]
     keeps_falling: bool,
+    #[prost(message, optional, tag = "16")]
+    pub(super) calibration: Option<Calibration>,
 }
 
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -103,6 +107,11 @@ struct Stage {
     flow_m3_h: Rate,
     #[prost(message, required, tag = "2")]
     power_kw: Rate,
+    /// The same two over a longer time, by the level.
+    #[prost(message, optional, tag = "3")]
+    flow_by_level: Option<Slope>,
+    #[prost(message, optional, tag = "4")]
+    power_by_level: Option<Slope>,
 }
 
 /// Since the level last changed.
@@ -130,7 +139,7 @@ pub(super) struct Lift {
 
 impl Lift {
     /// What the `pumps` do now.
-    pub(super) fn of(pumps: &[Pump<'_>]) -> Self {
+    fn of(pumps: &[Pump<'_>]) -> Self {
         let power_kw =
             |pump: &Pump<'_>| pump.active_power().or_else(|| Some(station::flow_m3_h(*pump)? * DEFAULT_KWH_M3));
         Self {
@@ -170,11 +179,39 @@ impl Tank {
 
     /// Of no pump, one pump, and so on up to `pumps`, as far as they have run.
     pub(super) fn lifts(&self, pumps: usize) -> Vec<Lift> {
-        let lift = |stage: &Stage| {
-            Some(Lift { flow_m3_h: stage.flow_m3_h.known()?, power_kw: stage.power_kw.known()?.max(1e-3) })
+        let lift = |(count, stage): (usize, &Stage)| {
+            let flow_m3_h = stage.flow_m3_h.known()? + self.flow_error_m3_h(count);
+            Some(Lift { flow_m3_h, power_kw: stage.power_kw.known()?.max(1e-3) })
         };
-        let known = self.stages.iter().take(pumps).map_while(lift);
+        let known = (1..=pumps).zip(&self.stages).map_while(lift);
         std::iter::once(Lift { flow_m3_h: 0.0, power_kw: 0.0 }).chain(known).collect()
+    }
+
+    /// The same as [`Self::lifts`] at another level than the recent one.
+    pub(super) fn lifts_at(&self, pumps: usize, level: f64) -> Vec<Lift> {
+        let mut lifts = self.lifts(pumps);
+        for (count, (lift, stage)) in (1..).zip(lifts.iter_mut().skip(1).zip(&self.stages)) {
+            if let (Some(flow), Some(power)) = (stage.flow_by_level, stage.power_by_level) {
+                *lift = Lift { flow_m3_h: flow.at(level) + self.flow_error_m3_h(count), power_kw: power.at(level) };
+            }
+        }
+        lifts
+    }
+
+    /// What the `pumps` do now, with rated flows corrected.
+    pub(super) fn lift_of(&self, pumps: &[Pump<'_>]) -> Lift {
+        let lift = Lift::of(pumps);
+        let running = pumps.iter().filter(|pump| is_running(**pump)).count();
+        Lift { flow_m3_h: lift.flow_m3_h + self.flow_error_m3_h(running), ..lift }
+    }
+
+    fn flow_error_m3_h(&self, pumps: usize) -> f64 {
+        self.calibration.as_ref().map_or(0.0, |calibration| calibration.flow_error_m3_h(pumps))
+    }
+
+    /// In a local hour.
+    pub(super) fn expected_use_m3_h(&self, hour: i64) -> f64 {
+        self.use_m3_h.at(hour) + self.calibration.as_ref().map_or(0.0, |calibration| calibration.use_error_m3_h(hour))
     }
 
     pub(super) fn lifts_nothing(&self, pump: Pump<'_>) -> bool {
@@ -331,5 +368,7 @@ impl Tank {
         let stage = &mut self.stages[running - 1];
         stage.flow_m3_h.observe(flow_m3_h, 1.0);
         stage.power_kw.observe(power_kw, 1.0);
+        stage.flow_by_level.get_or_insert_default().observe(self.level, flow_m3_h);
+        stage.power_by_level.get_or_insert_default().observe(self.level, power_kw);
     }
 }

@@ -17,6 +17,8 @@ fn works(pumps: &[&str]) -> Harness {
     for pump in pumps {
         works.register::<WaterPump>(pump, None);
         works.label(pump, "tank", "tank");
+        works.set(pump, water_pump::START_LEVEL, 75.5);
+        works.set(pump, water_pump::STOP_LEVEL, 99.0);
     }
     works
 }
@@ -345,6 +347,42 @@ fn the_gain_is_near_the_true_difference_from_level_switches_also_while_it_advise
     }
 }
 
+#[test]
+fn the_baseline_is_named_and_a_pump_that_an_operator_runs_gains_nothing() {
+    let mut town = Tariffed::new(Mode::Automatic);
+    town.works.set("pump", RUNNING, false);
+    town.operate(48);
+    assert_eq!(town.works.gain(), Gain::default());
+    let baseline = town.works.decisions.metrics[kvarter_control::BASELINE].text().unwrap();
+    assert!(baseline.contains("baseline_switches"), "{baseline}");
+}
+
+#[test]
+fn a_tank_without_the_levels_of_its_switches_counts_no_gain_and_says_so() {
+    let mut works = Harness::new::<WaterSupply>();
+    works.register::<WaterTank>("tank", None);
+    works.set("tank", CAPACITY, 500.0);
+    for pump in PUMPS {
+        works.register::<WaterPump>(pump, None);
+        works.label(pump, "tank", "tank");
+    }
+    operate(&mut works, 60.0, 8, |level| level);
+    assert_eq!(works.fallback(), "tank counts no gain, since none of its pumps has a `startLevel` and a `stopLevel`");
+    assert_eq!(works.gain(), Gain::default());
+}
+
+#[test]
+fn a_trial_leaves_the_pumps_to_their_switches_while_the_tank_keeps_its_minimum() {
+    let mut works = works(&PUMPS);
+    let level = operate(&mut works, 50.0, 4, |level| level);
+    works.runs_baseline = true;
+    assert_eq!(pass(&mut works, level, None), [None; 2]);
+    assert_eq!(works.reason("p1"), "Follows its own switches, since a trial runs the previous control in this block.");
+    let is_steered = [53.0, 51.0, 49.0, 51.0, 53.0].map(|level| pass(&mut works, level, None)[0] == Some(true));
+    assert_eq!(is_steered, [false, false, true, true, false]);
+    assert_eq!(works.metric(water_supply::RESERVE), Some(3.0));
+}
+
 /// The pumps have the same `startOrder` and a `ratedFlow` of 60 m³/h, and only one may run.
 fn duty_and_standby() -> Harness {
     let mut works = works(&PUMPS);
@@ -381,6 +419,21 @@ fn pumps_without_meters_keep_the_band_and_take_turns_without_running_together() 
         assert!((50.0..100.5).contains(&level) && works.problem().is_empty(), "{level} in period {period}");
     }
     assert!(periods.iter().all(|periods| (25..55).contains(periods)), "{periods:?}");
+}
+
+#[test]
+fn the_true_flow_of_a_pump_with_a_wrong_rating_is_learnt_from_the_level() {
+    let mut works = duty_and_standby();
+    let mut level = 70.0;
+    for _ in 0..2 * 96 {
+        let runs = pass_without_meters(&mut works, level).contains(&Some(true));
+        level += (100.0 * f64::from(runs) - 20.0) / 20.0;
+    }
+    // Items follow the state and the service's own twin. The tank is the first field of its item.
+    let tank = Tank::decode_length_delimited(&works.stored()[2][1..]).unwrap();
+    let learnt_m3_h =
+        [tank.lifts(1)[1].flow_m3_h, (0..24).map(|hour| tank.expected_use_m3_h(hour)).sum::<f64>() / 24.0];
+    assert!((learnt_m3_h[0] - 100.0).abs() < 5.0 && (learnt_m3_h[1] - 20.0).abs() < 2.0, "{learnt_m3_h:?}");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Which tank each pump fills, and in which order the pumps of a tank start.
+//! Which tank each pump fills and draws from, at which levels it starts and stops, and in which order.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,6 +10,10 @@ pub(super) struct Supply {
     pub(super) tank: usize,
     /// From 1.
     pub(super) start_order: i64,
+    /// The levels at which controls or rules start and stop the pump, percent of the tank's capacity.
+    pub(super) switch: Option<[f64; 2]>,
+    /// The node of the nearest tank upstream that pumps fill.
+    pub(super) source: Option<usize>,
 }
 
 /// By link, for the pumps that have a tank: the one whose level starts them, or else the nearest one downstream.
@@ -18,48 +22,84 @@ pub(super) fn supplies(model: &Model<'_>) -> BTreeMap<usize, Supply> {
     let mut pumps = Vec::new();
     for (index, link) in model.links.iter().enumerate() {
         if matches!(link.kind, LinkKind::Pump { .. }) {
-            let nearest = || Some((nearest_tank(model, &adjacency, link.ends[1])?, f64::MIN));
-            pumps.extend(start_head(model, index).or_else(nearest).map(|(tank, head_m)| (index, tank, head_m)));
+            let is_tank = |node: usize| model.nodes[node].tank().is_some();
+            let downstream = || Some((nearest(model, &adjacency, link.ends[1], Side::Outlet, is_tank)?, f64::MIN));
+            pumps.extend(start_head(model, index).or_else(downstream).map(|(tank, head_m)| (index, tank, head_m)));
         }
     }
     // As a tank empties, the pump with the highest start level is the first.
     pumps.sort_by(|(.., one_m), (.., other_m)| other_m.total_cmp(one_m));
+    let filled: BTreeSet<usize> = pumps.iter().map(|(_, tank, _)| *tank).collect();
     let mut counts = BTreeMap::new();
     let mut supplies = BTreeMap::new();
     for (pump, tank, _) in pumps {
         let count = counts.entry(tank).or_insert(0);
         *count += 1;
-        supplies.insert(pump, Supply { tank, start_order: *count });
+        let is_source = |node: usize| node != tank && filled.contains(&node);
+        let source = nearest(model, &adjacency, model.links[pump].ends[0], Side::Inlet, is_source);
+        supplies.insert(pump, Supply { tank, start_order: *count, switch: switch(model, pump), source });
     }
     supplies
 }
 
 /// The tank and the highest head below which a rule starts the pump.
 fn start_head(model: &Model<'_>, pump: usize) -> Option<(usize, f64)> {
-    let rules = model.rules.iter();
-    let starting = rules.filter(|rule| rule.then.iter().any(|it| it.link == pump && it.setting != Setting::Closed));
-    let heads = starting.flat_map(|rule| &rule.groups).flatten().filter_map(|condition| {
-        let Quantity::Head(node) = condition.quantity else { return None };
-        let is_low_tank = condition.relation == Relation::Below && model.nodes[node].tank().is_some();
-        is_low_tank.then_some((node, condition.value))
-    });
-    heads.max_by(|(_, one_m), (_, other_m)| one_m.total_cmp(other_m))
+    let heads = switching_heads(model, pump, Relation::Below);
+    heads.into_iter().max_by(|(_, one_m), (_, other_m)| one_m.total_cmp(other_m))
 }
 
-/// Dijkstra's algorithm along the pipes of the pump's pressure zone and of the zones below it.
-fn nearest_tank(model: &Model<'_>, adjacency: &[Vec<(usize, usize)>], outlet: usize) -> Option<usize> {
+fn switch(model: &Model<'_>, pump: usize) -> Option<[f64; 2]> {
+    let (node, start_m) = start_head(model, pump)?;
+    let stops = switching_heads(model, pump, Relation::Above).into_iter().filter(|(other, _)| *other == node);
+    let stop_m = stops.map(|(_, head_m)| head_m).reduce(f64::min)?;
+    let tank = model.nodes[node].tank()?;
+    let capacity_m3 = tank.volume_m3(tank.level_max_m);
+    let percent = |head_m: f64| 100.0 * tank.volume_m3(head_m - model.nodes[node].elevation_m) / capacity_m3;
+    (capacity_m3 > 0.0).then(|| [start_m, stop_m].map(percent))
+}
+
+/// The tanks and heads of the rules that start the pump below a head, or else of those that stop it above one.
+fn switching_heads(model: &Model<'_>, pump: usize, relation: Relation) -> Vec<(usize, f64)> {
+    let stops = relation == Relation::Above;
+    let rules = model.rules.iter();
+    let rules =
+        rules.filter(|rule| rule.then.iter().any(|it| it.link == pump && (it.setting == Setting::Closed) == stops));
+    let heads = rules.flat_map(|rule| &rule.groups).flatten().filter_map(|condition| {
+        let Quantity::Head(node) = condition.quantity else { return None };
+        let is_of_tank = condition.relation == relation && model.nodes[node].tank().is_some();
+        is_of_tank.then_some((node, condition.value))
+    });
+    heads.collect()
+}
+
+/// The side of a pump on which a search begins.
+#[derive(Clone, Copy, PartialEq)]
+enum Side {
+    Inlet,
+    Outlet,
+}
+
+/// Dijkstra's algorithm along the pipes that water can pass after leaving the pump, or on its way to the pump.
+fn nearest(
+    model: &Model<'_>,
+    adjacency: &[Vec<(usize, usize)>],
+    start: usize,
+    side: Side,
+    is_wanted: impl Fn(usize) -> bool,
+) -> Option<usize> {
     let mut reached = BTreeSet::new();
     // The bits of positive numbers have their order.
-    let mut open = BTreeSet::from([(0.0_f64.to_bits(), outlet)]);
+    let mut open = BTreeSet::from([(0.0_f64.to_bits(), start)]);
     while let Some((distance, node)) = open.pop_first() {
-        if model.nodes[node].tank().is_some() {
+        if is_wanted(node) {
             return Some(node);
         }
-        if !model.nodes[node].is_junction() || !reached.insert(node) {
+        let is_reservoir = !model.nodes[node].is_junction() && model.nodes[node].tank().is_none();
+        if is_reservoir || !reached.insert(node) {
             continue;
         }
         for &(link, next) in &adjacency[node] {
-            let length_m = passable_length_m(&model.links[link], node);
+            let length_m = passable_length_m(&model.links[link], if side == Side::Outlet { node } else { next });
             open.extend(length_m.map(|length_m| ((f64::from_bits(distance) + length_m).to_bits(), next)));
         }
     }

@@ -76,10 +76,18 @@ fn a_pump_that_cycles_has_the_mean_flow_of_the_demand() {
 fn pumps_get_their_tank_and_start_in_the_order_of_their_controls() {
     let assets = imported(TOWN);
     assert_eq!(assets.shown("tank-tower"), "capacity=50.265 volumeCurve=[0.0,0.0,4.0,50.265]");
-    assert_eq!(assets.shown("pump-main"), "headCurve=[30.0,45.0] startOrder=1 tank=tank-tower");
+    let main = "headCurve=[30.0,45.0] startLevel=47.5 startOrder=1 stopLevel=52.5 tank=tank-tower";
+    assert_eq!(assets.shown("pump-main"), main);
     assert!(assets.shown("pump-spare").ends_with("startOrder=2 tank=tank-tower"));
     let uncontrolled = imported(&TOWN.replace("[CONTROLS]", "[TAGS]"));
     assert!(uncontrolled.shown("pump-main").ends_with("tank=tank-tower"));
+}
+
+#[test]
+fn a_pump_that_draws_from_a_filled_tank_has_it_as_its_source() {
+    let town =
+        TOWN.replace("[PIPES]", "Hill 70 2 0 4 4 0\n[PIPES]").replace("[VALVES]", "Up J-2 Hill HEAD lift\n[VALVES]");
+    assert!(imported(&town).shown("pump-up").ends_with("sourceTank=tank-tower startOrder=1 tank=tank-hill"));
 }
 
 #[test]

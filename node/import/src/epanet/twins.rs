@@ -53,6 +53,11 @@ fn add_pumps(model: &Model<'_>, tanks: &BTreeMap<usize, String>, assets: &mut As
                 set(water_pump::TANK, tanks[&supply.tank].as_str()),
                 set(water_pump::START_ORDER, supply.start_order),
             ]);
+            if let Some([start, stop]) = supply.switch {
+                properties.push(set_rounded(water_pump::START_LEVEL, start));
+                properties.push(set_rounded(water_pump::STOP_LEVEL, stop));
+            }
+            properties.extend(supply.source.map(|source| set(water_pump::SOURCE_TANK, tanks[&source].as_str())));
         } else {
             assets.note("pumps that fill no tank, and that `water_supply` does not run", link.id);
         }

@@ -7,7 +7,7 @@ use kvarter_simulator::SimulatedKind::{ElectricityPrice, WaterGauge, WaterPump, 
 use kvarter_simulator::{Preset, Signal, midnight};
 
 use super::lock_step::{LockStep, town};
-use super::{DAY, Figure, Merit, city};
+use super::{DAY, Figure, Merit, city, number_of, settled};
 
 const SERVICE: &str = "water_supply";
 const STEP: SignedDuration = SignedDuration::from_mins(15);
@@ -34,14 +34,22 @@ impl WaterPlan {
         let mut steps = LockStep::begin(client, alone.clone(), &[(SERVICE, WaterTank)], "automatic").await?;
         steps.watch_releases(&[Signal::WaterPumpRunning]).await?;
         steps.play(from, STEP, tell).await?.take_utility_figures();
+        let gain_before_eur = gain_eur(&steps).await?;
         let planned = steps.play(until, STEP, tell).await?.take_utility_figures();
+        let counted_eur = gain_eur(&steps).await? - gain_before_eur;
         steps.end().await?;
         alone.drive(from);
         alone.take_utility_figures();
         alone.drive(until);
         let ways = [planned, alone.take_utility_figures()];
-        let played = format!("Seed {}: four tanks with two pumps each, {} days.", self.seed, self.days);
+        let saved_eur = ways[1].water_pumps_eur - ways[0].water_pumps_eur;
+        let played = format!(
+            "Seed {}: four tanks with two pumps each, {} days. The service counts a gain of {counted_eur:.1} EUR, where \
+             the true one is {saved_eur:.1} EUR.",
+            self.seed, self.days
+        );
         let figures = vec![
+            Figure::of("cost", "EUR", &ways, |sum| sum.water_pumps_eur),
             Figure::of("energy", "kWh", &ways, |sum| sum.water_pumps_kwh),
             Figure::of("price of it", "EUR/MWh", &ways, |sum| 1_000.0 * sum.water_pumps_eur / sum.water_pumps_kwh),
             Figure::of("below the lowest level", "min", &ways, |sum| sum.tanks_low_min.into()),
@@ -49,4 +57,13 @@ impl WaterPlan {
         ];
         Ok(Merit::new(SERVICE, played, &["planned", "level switches"], figures))
     }
+}
+
+/// The sum over all districts so far.
+async fn gain_eur(steps: &LockStep<'_>) -> anyhow::Result<f64> {
+    settled(async || {
+        let services = steps.twins(SERVICE).await?;
+        services.iter().map(|service| number_of(&service.reported, SERVICE, "gainMoney")).sum::<Result<f64, _>>()
+    })
+    .await
 }

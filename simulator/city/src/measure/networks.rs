@@ -37,6 +37,7 @@ pub(super) fn water_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
         Signal::WaterPumpRunning => return Some(Value::Boolean(tank.is_pumping(site))),
         Signal::WaterPumpFlow => water::PUMP_M3_H * f64::from(tank.is_pumping(site)),
         Signal::WaterPumpActivePower => water::PUMP_KW * f64::from(tank.is_pumping(site)),
+        Signal::WaterPumpEnergyConsumed => tank.energies_kwh[site.ordinal as usize % 2],
         Signal::WaterPipeStartNode => f64::from(main / 2),
         Signal::WaterPipeEndNode => f64::from(main),
         Signal::WaterPipeLength => water::MAIN_M,

@@ -5,6 +5,7 @@ use kvarter_api::v1;
 use super::World;
 use crate::causes::Sky;
 use crate::city::plan::District;
+use crate::city::utilities::water::SWITCHES;
 use crate::device::DeviceIndex;
 use crate::measure::Site;
 use crate::record::Record;
@@ -101,6 +102,12 @@ impl World {
     pub(super) fn registration(&self, device: DeviceIndex) -> v1::Device {
         let description = self.device(device);
         let mut record = description.registration();
+        if description.kind == SimulatedKind::WaterPump {
+            let (_, ordinal) = self.city.plan.role(self.in_city(device));
+            let switch = &SWITCHES[ordinal as usize % SWITCHES.len()];
+            record.properties.insert("startLevel".to_owned(), switch.start.into());
+            record.properties.insert("stopLevel".to_owned(), switch.end.into());
+        }
         let mut signals = PROPERTIES.into_iter().filter(|signal| signal.kind() == description.kind).peekable();
         if self.is_recorded(device) || signals.peek().is_none() {
             return record;

@@ -16,7 +16,7 @@ pub(crate) const PUMP_KW: f64 = 14.0;
 /// What pressure and fire fighting need, percent.
 pub(crate) const LEVEL_MIN: f64 = 50.0;
 /// The level switches of the duty pump and the standby pump close at the start and open at the end, percent.
-const SWITCHES: [Range<f64>; 2] = [60.0..90.0, 55.0..80.0];
+pub(crate) const SWITCHES: [Range<f64>; 2] = [60.0..90.0, 55.0..80.0];
 pub(crate) const USE_M3_H: f64 = 21.0;
 
 /// Main `n` leads from node `n / 2` to node `n`; node 0 is the tank. All nodes have the same use.
@@ -38,11 +38,13 @@ pub(crate) struct Tank {
     pub(crate) percent: f64,
     /// By pump: whether its level switch is closed.
     switches: [bool; 2],
+    /// By pump, since the world's start.
+    pub(crate) energies_kwh: [f64; 2],
 }
 
 impl Default for Tank {
     fn default() -> Self {
-        Self { percent: 70.0, switches: [false; 2] }
+        Self { percent: 70.0, switches: [false; 2], energies_kwh: [0.0; 2] }
     }
 }
 
@@ -58,8 +60,13 @@ impl Tank {
         for (is_closed, switch) in self.switches.iter_mut().zip(SWITCHES) {
             *is_closed = self.percent < if *is_closed { switch.end } else { switch.start };
         }
-        let pumps = tank.city.plan.in_district(SimulatedKind::WaterPump, tank.district());
-        let running = pumps.filter(|pump| self.is_pumping(&tank.other(SimulatedKind::WaterPump, *pump))).count() as f64;
+        let mut running = 0.0;
+        for pump in tank.city.plan.in_district(SimulatedKind::WaterPump, tank.district()) {
+            if self.is_pumping(&tank.other(SimulatedKind::WaterPump, pump)) {
+                running += 1.0;
+                self.energies_kwh[pump as usize % 2] += PUMP_KW * STEP_H;
+            }
+        }
         let net_m3_h = PUMP_M3_H * running - flow_m3_h(tank, 1);
         let percent = self.percent + 100.0 * net_m3_h * STEP_H / TANK_M3;
         self.percent = percent.clamp(0.0, 100.0);

@@ -89,6 +89,7 @@ pub(super) const HOURLY: &[Signal] = &[
     Signal::HeatMeterFlow,
     Signal::HeatMeterForwardTemperature,
     Signal::HeatMeterReturnTemperature,
+    Signal::WaterPumpEnergyConsumed,
 ];
 
 /// All signals of some kinds.
