@@ -4,6 +4,7 @@
 //! A `Sky` is the same everywhere; `Causes` adds what a scenario changes at one place.
 pub(crate) mod calendar;
 pub(crate) mod price;
+pub(crate) mod street;
 pub(crate) mod sun;
 pub(crate) mod traffic;
 mod weather;
@@ -52,6 +53,11 @@ impl Sky {
         let weather = Weather::at(seed, moment, &local, sun);
         Self { local, sun, weather, price: price(seed, moment, &local, &weather) }
     }
+}
+
+/// Lamps are on while the sine of the sun's elevation is below this.
+pub(crate) fn dark_below(weather: &Weather) -> f64 {
+    DARK_BELOW + DARK_EARLIER_UNDER_CLOUD * weather.cloud
 }
 
 /// EUR/MWh at a moment in the city of `seed`, on the market of western Denmark.
@@ -105,7 +111,7 @@ impl Causes {
             flow,
             speed_share,
             people: people * weathered * effect.crowd,
-            is_dark: sky.sun < DARK_BELOW + DARK_EARLIER_UNDER_CLOUD * weather.cloud,
+            is_dark: sky.sun < dark_below(&weather),
             has_power: effect.has_power,
         }
     }

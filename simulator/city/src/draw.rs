@@ -37,6 +37,9 @@ pub(crate) enum Subject {
     Planted,
     /// What people report on the portal.
     Citizen,
+    /// The daily curve of a street's traffic, and how one day differs from it.
+    StreetCurve,
+    StreetDay,
 }
 
 /// A source of random numbers for one purpose.

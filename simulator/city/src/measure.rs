@@ -7,7 +7,7 @@ mod networks;
 mod noise;
 mod parking;
 mod power;
-mod roads;
+pub(crate) mod roads;
 mod segments;
 mod sky;
 pub(crate) mod transformer;

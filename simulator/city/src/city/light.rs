@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::SimulatedCity;
 use super::plan::{District, Ordinal, Plan};
 use crate::device::DeviceIndex;
-use crate::measure::{Site, lights};
+use crate::measure::{Site, lights, roads};
 use crate::signal::SimulatedKind;
 
 const MINUTE: SignedDuration = SignedDuration::from_mins(1);
@@ -114,10 +114,11 @@ impl LightFigures {
     /// Adds a minute of one street.
     fn add<'a>(&mut self, lamps: impl Iterator<Item = Site<'a>>) {
         let (mut is_dark, mut is_unsafe) = (false, false);
+        let mut flow = None;
         for lamp in lamps {
             let glow = lights::glow(&lamp);
             if glow.is_dark {
-                self.drivers.add(lamp.causes.flow, glow.level);
+                self.drivers.add(*flow.get_or_insert_with(|| roads::street_flow(&lamp)), glow.level);
                 self.pedestrians.add(lamp.causes.people, glow.level);
             }
             self.energy_kwh += glow.power_w / MINUTES_AN_HOUR / 1_000.0;

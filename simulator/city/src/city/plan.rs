@@ -168,14 +168,29 @@ impl Plan {
 
     /// The devices of kind `partner` that belong to a device of a less frequent kind, such as the lamps of a cabinet.
     pub(crate) fn partners(&self, kind: SimulatedKind, ordinal: Ordinal, partner: SimulatedKind) -> Range<Ordinal> {
-        let (own, theirs) = (u64::from(self.count(kind).max(1)), u64::from(self.count(partner)));
-        let start = |ordinal: u64| u32::try_from((ordinal * theirs).div_ceil(own)).unwrap_or(u32::MAX);
-        start(u64::from(ordinal))..start(u64::from(ordinal) + 1)
+        let [own, theirs] = self.partnered(kind, ordinal, partner);
+        let start = |number: u32| {
+            let offset = (u64::from(number) * theirs.len() as u64).div_ceil(own.len().max(1) as u64);
+            u32::try_from(offset).map_or(u32::MAX, |offset| theirs.start + offset)
+        };
+        start(ordinal - own.start)..start(ordinal - own.start + 1)
     }
 
     /// The device of a less frequent kind `partner` to which a device belongs, such as the cabinet of a lamp.
     pub(crate) fn partner(&self, kind: SimulatedKind, ordinal: Ordinal, partner: SimulatedKind) -> Option<Ordinal> {
-        scaled(ordinal, self.count(kind), self.count(partner)).filter(|_| self.count(partner) > 0)
+        let [own, theirs] = self.partnered(kind, ordinal, partner);
+        let offset = scaled(ordinal - own.start, own.end - own.start, theirs.end - theirs.start)?;
+        (!theirs.is_empty()).then_some(theirs.start + offset)
+    }
+
+    /// The devices of both kinds that are divided among each other. A cabinet feeds only lamps of its own district, so
+    /// that the district's cabinets measure its lighting.
+    fn partnered(&self, kind: SimulatedKind, ordinal: Ordinal, partner: SimulatedKind) -> [Range<Ordinal>; 2] {
+        let kinds = [kind, partner];
+        if kinds.contains(&SimulatedKind::Cabinet) {
+            return kinds.map(|each| self.in_district(each, self.district(kind, ordinal)));
+        }
+        kinds.map(|each| 0..self.count(each))
     }
 
     pub(crate) fn district(&self, kind: SimulatedKind, ordinal: Ordinal) -> District {

@@ -2,16 +2,19 @@
 //!
 //! A meter's register is its own scale times such a sum, so it rises in line with the reported power, and a world that
 //! begins later shows the same registers. Changes by scenarios in single districts are not included.
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
 use super::scenario::Course;
+use crate::causes::sun::sun_height;
 use crate::causes::traffic::{Hours, at_hour};
-use crate::causes::{Causes, Sky};
+use crate::causes::{Causes, Sky, dark_below};
 use crate::device::Place;
 
 /// 2025-01-01 UTC: all meters were installed then, and show no consumption before.
 const FITTED_S: i64 = 1_735_689_600;
 const HOUR_S: i64 = 3_600;
+/// The sine of the sun's elevation changes by less than this in half an hour.
+const HALF_HOUR_SUN_MAX: f64 = 0.14;
 
 /// Electricity use of households over the day, mean 1. Assumed, based on the Danish evening peak.
 const HOUSEHOLD: Hours = [
@@ -99,10 +102,22 @@ impl Registers {
             let causes = Causes::of(&Sky::at(self.seed, self.centre, middle), &course.effect_everywhere(middle));
             let mut sums = self.sums.last().copied().unwrap_or_default();
             for sum in Sum::ALL {
-                sums[sum as usize] += sum.rate(&causes);
+                sums[sum as usize] +=
+                    if sum == Sum::Dark { self.dark_share(middle, &causes) } else { sum.rate(&causes) };
             }
             self.sums.push(sums);
         }
+    }
+
+    /// The dark part of the hour around `middle`, 0 to 1.
+    fn dark_share(&self, middle: Timestamp, causes: &Causes) -> f64 {
+        let dark_below = dark_below(&causes.weather);
+        if (causes.sun - dark_below).abs() > HALF_HOUR_SUN_MAX {
+            return Sum::Dark.rate(causes);
+        }
+        let end = middle.checked_add(SignedDuration::from_mins(30)).unwrap_or(middle);
+        let hourly_change = 2.0 * (sun_height(end, self.centre) - causes.sun).abs();
+        (0.5 + (dark_below - causes.sun) / hourly_change.max(f64::MIN_POSITIVE)).clamp(0.0, 1.0)
     }
 
     /// The sum up to a moment, in hours. Only valid up to the last [`Registers::extend`].

@@ -37,6 +37,10 @@ impl Setpoints {
         self.accounts.get(&device).copied().unwrap_or(Account { at: fitted(), amount: before })
     }
 
+    pub(crate) fn has_switched_feeders(&self) -> bool {
+        !self.open_feeders.is_empty()
+    }
+
     pub(crate) fn feeder_is_open(&self, cabinet: Ordinal, feeder: u32) -> bool {
         self.open_feeders.get(&cabinet).is_some_and(|open| open & (1 << feeder) != 0)
     }

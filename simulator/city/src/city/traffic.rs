@@ -174,6 +174,11 @@ impl Traffic {
         Some(Passage { cars: f64::from(cars), length_m: approach.length_m, travel_s })
     }
 
+    /// Whether the cars on a segment are those of a junction.
+    pub(crate) fn leads_over(&self, segment: u32) -> bool {
+        self.over.contains_key(&segment)
+    }
+
     /// Ends a wish for a phase.
     pub(crate) fn release_phase(&mut self, signal: Ordinal) {
         self.junctions[signal as usize].control.follow_plan();

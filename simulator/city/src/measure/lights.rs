@@ -4,6 +4,8 @@ use std::ops::Range;
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Site, choice, rounded};
+use crate::causes::Causes;
+use crate::causes::calendar::LocalTime;
 use crate::city::registers::Sum;
 use crate::draw::Subject;
 use crate::signal::{Signal, SimulatedKind, Value};
@@ -102,6 +104,7 @@ pub(super) fn energy_kwh(site: &Site<'_>) -> f64 {
     let standby = STANDBY_W * hours;
     let light_w = rating_w(site) - STANDBY_W;
     let light = match site.wanted_number(Signal::LuminaireDimmingLevel) {
+        Some(_) if was_defective(site, account.at) => 0.0,
         Some(level) => light_w * level / 100.0 * hours,
         None => light_w * site.sum_since(Sum::Dark, account.at),
     };
@@ -139,6 +142,9 @@ fn is_main(site: &Site<'_>) -> bool {
 
 /// Whether its feeder is closed.
 fn is_fed(site: &Site<'_>) -> bool {
+    if !site.city.setpoints.has_switched_feeders() {
+        return true;
+    }
     let cabinet = site.city.plan.partner(site.kind, site.ordinal, SimulatedKind::Cabinet);
     cabinet.is_none_or(|cabinet| !site.city.setpoints.feeder_is_open(cabinet, site.ordinal % FEEDERS))
 }
@@ -151,6 +157,12 @@ fn is_defective(site: &Site<'_>) -> bool {
     let month = day.div_euclid(30);
     let fails = |day| site.draw(Subject::Day, day).chance(FAILURES_A_DAY);
     site.is_broken() || (month * 30..=day).any(fails) || ageing(site).is_some_and(|span| site.at >= span.end)
+}
+
+/// A counter must not run backwards, so the state at a lamp's last command counts until its next one.
+fn was_defective(site: &Site<'_>, at: Timestamp) -> bool {
+    let causes = Causes { local: LocalTime::of(at), ..site.causes };
+    is_defective(&Site { at, causes, ..*site })
 }
 
 /// From when to its failure a lamp wears out, if that has begun and it is not replaced yet.

@@ -2,6 +2,7 @@
 use serde::Serialize;
 
 use super::{Site, choice, rounded};
+use crate::causes::street::street_factor;
 use crate::causes::traffic::speed_share;
 use crate::city::registers::{Sum, is_in_service};
 use crate::signal::{Signal, Value};
@@ -15,6 +16,15 @@ const MEAN_KMH: f64 = 22.0;
 const FLOODED_KMH: f64 = 6.0;
 const FLOODED_OCCUPANCY: f64 = 0.7;
 
+/// The vehicles that pass a site, as a multiple of its street's mean. Approaches to signals follow the city's curve.
+pub(crate) fn street_flow(site: &Site<'_>) -> f64 {
+    let plan = &site.city.plan;
+    if site.city.traffic.leads_over(plan.segment_of(site.kind, site.ordinal)) {
+        return site.causes.flow;
+    }
+    site.causes.flow * street_factor(plan.seed, plan.segment(site.kind, site.ordinal).street, &site.causes.local)
+}
+
 pub(super) fn flow_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
     let plan = &site.city.plan;
     let (number, segment) = (plan.segment_of(site.kind, site.ordinal), plan.segment(site.kind, site.ordinal));
@@ -25,9 +35,7 @@ pub(super) fn flow_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
         let unusual = site.causes.speed_share / speed_share(&site.causes.local);
         (passage.cars * SEEN, passage.length_m, passage.length_m / passage.travel_s * 3.6 * unusual * noise())
     } else {
-        // Roads into the city are busier in the morning, roads out of it in the afternoon.
-        let tilt = site.build().between(-0.25, 0.25) * if site.causes.local.hour < 12.0 { 1.0 } else { -1.0 };
-        let vehicles = plan.cars_per_h(number) / 12.0 * site.causes.flow * (1.0 + tilt);
+        let vehicles = plan.cars_per_h(number) / 12.0 * street_flow(site);
         (vehicles * SEEN, segment.length_m, free_kmh * site.causes.speed_share * noise())
     };
     let is_flooded = site.is_broken();
