@@ -1,5 +1,5 @@
-//! Finds the jams of one road by counting slow vehicles. It uses only the times of readings, so a fast replay has the
-//! same jams as live traffic.
+//! Finds the jams of one road by adding up the evidence of its congested reports. It uses only the times of readings,
+//! so a fast replay has the same jams as live traffic.
 
 use std::time::Duration;
 
@@ -14,10 +14,23 @@ const REPORT_SPAN: Duration = Duration::from_secs(30);
 /// The time that `intensity` covers. An older count says nothing about a speed.
 const INTERVAL: Duration = Duration::from_mins(5);
 
-/// So many congested vehicles in a row are a jam. Fewer may be cyclists, or drivers who stopped on the way.
-const JAM_VEHICLES: f64 = 8.0;
-/// The most that one interval counts, so that a jam needs two. A queue on the loop, or an unknown number, counts so.
-const INTERVAL_VEHICLES: f64 = 5.0;
+/// The evidence of a congested interval with a single vehicle, which may be a cyclist or a driver who stopped on the way.
+const SINGLE_EVIDENCE: f64 = 1.0;
+/// That of one with more. They add little, since one slow vehicle can decide their mean. A queue on the loop, or an
+/// unknown number, counts so.
+const SEVERAL_EVIDENCE: f64 = 1.5;
+
+/// So much evidence in a row is a jam, on a road with the common rate of slowdowns.
+const JAM_EVIDENCE: f64 = 3.0;
+/// Slowdowns that begin, per interval with traffic: the common rate, that of a new road, and the least that counts. With
+/// the least, a jam still needs two intervals.
+const SLOWDOWNS_COMMON: f64 = 0.04;
+const SLOWDOWNS_AT_FIRST: f64 = 0.03;
+const SLOWDOWNS_MIN: f64 = 0.012;
+/// The needed evidence grows with this power of a road's rate. Fitted to simulated roads and a week of Aarhus's.
+const SLOWDOWNS_EXPONENT: f64 = 0.3;
+/// The rate is a mean over about so many intervals with traffic, which is a day.
+const SLOWDOWNS_MEMORY: f64 = 200.0;
 
 /// Traffic below this part of the free speed keeps a jam going, and faster traffic restarts the count.
 const SLOW: f64 = 0.5;
@@ -35,7 +48,9 @@ pub(super) struct Detector {
     speed: Option<Observation>,
     vehicles: Option<Observation>,
     occupancy: Option<Observation>,
-    slow_vehicles: f64,
+    evidence: f64,
+    /// Its rate of slowdowns; `None` before the first traffic.
+    slowdowns: Option<f64>,
     /// The last report, the last one with traffic, and the last one with slow traffic.
     reported: Time,
     had_traffic: Time,
@@ -80,7 +95,7 @@ impl Detector {
             road.learn_free_speed(kmh, weight);
             self.count(traffic, at, road);
         }
-        if at.since(self.was_slow) >= JAM_END {
+        if road.is_jammed && at.since(self.was_slow) >= JAM_END {
             self.end_jam(road);
         }
         self.reported = at;
@@ -92,19 +107,24 @@ impl Detector {
 
     fn count(&mut self, traffic: Traffic, at: Time, road: &mut Road) {
         let free_kmh = f64::from(road.free_kmh);
-        if traffic.kmh >= SLOW * free_kmh {
-            self.slow_vehicles = 0.0;
+        let is_slow = traffic.kmh < SLOW * free_kmh;
+        let share = self.new_share(at);
+        let slowdowns = self.slowdowns.get_or_insert(SLOWDOWNS_AT_FIRST);
+        if !is_slow {
+            *slowdowns -= share * *slowdowns / SLOWDOWNS_MEMORY;
+            self.evidence = 0.0;
             return;
         }
+        if self.evidence == 0.0 {
+            *slowdowns += share * (1.0 - *slowdowns) / SLOWDOWNS_MEMORY;
+        }
+        let needed = JAM_EVIDENCE * (slowdowns.max(SLOWDOWNS_MIN) / SLOWDOWNS_COMMON).powf(SLOWDOWNS_EXPONENT);
         self.was_slow = at;
         if traffic.kmh < CONGESTED * free_kmh {
-            let vehicles = match traffic.vehicles {
-                Some(vehicles) if traffic.has_queue() != Some(true) => vehicles.min(INTERVAL_VEHICLES),
-                _ => INTERVAL_VEHICLES,
-            };
-            self.slow_vehicles += self.new_share(at) * vehicles;
+            let is_single = traffic.has_queue() != Some(true) && traffic.vehicles.is_some_and(|count| count <= 1.0);
+            self.evidence += share * if is_single { SINGLE_EVIDENCE } else { SEVERAL_EVIDENCE };
         }
-        road.is_jammed |= self.slow_vehicles >= JAM_VEHICLES;
+        road.is_jammed |= self.evidence >= needed;
         if road.is_jammed {
             self.history.add_slow_report(at, traffic.kmh);
         }
@@ -116,7 +136,7 @@ impl Detector {
     }
 
     fn end_jam(&mut self, road: &mut Road) {
-        self.slow_vehicles = 0.0;
+        self.evidence = 0.0;
         road.is_jammed = false;
     }
 }

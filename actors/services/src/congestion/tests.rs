@@ -171,6 +171,19 @@ fn a_jam_needs_two_slow_reports_and_outlasts_a_fast_one_and_a_restart() {
 }
 
 #[test]
+fn a_road_that_is_often_slow_by_chance_needs_more_evidence() {
+    let mut city = city();
+    for _ in 0..20 {
+        drive(&mut city, &["a/ring"], 1, 12.0, 1);
+        drive(&mut city, &["a/ring", "b/quay"], 3, 50.0, 10);
+    }
+    drive(&mut city, &["a/ring", "b/quay"], 2, 10.0, 2);
+    assert_eq!(["a/ring", "b/quay"].map(|road| city.reported(road, JAM)), [Some(Jam::None), Some(Jam::Unusual)]);
+    drive(&mut city, &["a/ring"], 1, 10.0, 2);
+    assert_eq!(city.reported("a/ring", JAM), Some(Jam::Unusual));
+}
+
+#[test]
 fn a_jam_that_returns_each_day_is_usual_on_the_third_but_not_at_another_time() {
     let mut city = city();
     let states = [23, 23, 23, 5].map(|pause_h| {
