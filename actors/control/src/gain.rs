@@ -35,6 +35,13 @@ pub struct Gains {
     pub(crate) possible: Option<Gain>,
 }
 
+impl Gains {
+    /// The metric `gain`.
+    pub fn achieved_amount(self) -> f64 {
+        self.achieved.map_or(0.0, |gain| gain.amount)
+    }
+}
+
 impl Gain {
     /// A gain without money and CO2.
     pub fn of(amount: f64) -> Self {

@@ -3,7 +3,7 @@ title: {en: Street lighting}
 class: service
 description: Dims each lamp of a district to the traffic beside it, daylight and its safe minimum.
 source: EN 13201-1 and EN 13201-2 in spirit
-headline: 'saved {energySaved} of electricity'
+headline: 'saved {gain} of electricity'
 baseline:
   en: the previous control (full light from dusk to dawn, or a dimming timer)
 attributes:
@@ -12,8 +12,8 @@ attributes:
     title: {en: Energy saved}
     type: number
     unit: KWH
-    summary: counter
-    description: Against lamps that burn at full light from dusk to dawn, since the service began.
+    summary: balance
+    description: The same as `gain`.
   - number: 11
     name: energyUsed
     title: {en: Energy used}
@@ -21,13 +21,21 @@ attributes:
     unit: KWH
     summary: counter
     minimum: 0
-    description: Drawn by the lamps, by their levels and rated powers.
+    description: Drawn by the lamps, by their meters, their cabinets' meters or their rated powers.
   - number: 12
     name: lamps
     title: {en: Lamps}
     type: integer
     minimum: 0
     description: Number of lamps in the district.
+  - number: 13
+    name: lightLevel
+    title: {en: Light level}
+    type: number
+    unit: P1
+    minimum: 0
+    maximum: 100
+    description: Mean of the levels that the lamps report in the dark.
   - number: 20
     name: minimumLevel
     title: {en: Minimum light level}
@@ -102,12 +110,21 @@ attributes:
       timer: {en: Dimming timer}
     writable: true
     description: What the town had before. The gain is counted against it.
+  - number: 28
+    name: fullLightFrom
+    title: {en: Traffic for full light}
+    type: number
+    unit: P1
+    minimum: 5
+    maximum: 50
+    writable: true
+    description: A lamp of the district's mean power gives full light from this share of its road's peak traffic.
   - number: 100
     name: gain
     title: {en: Electricity saved}
     type: number
     unit: KWH
-    description: Estimated from the lamps' levels and rated powers, against the levels of the previous control.
+    description: Estimated from the power that the lamps draw at their levels and at those of the previous control.
   - number: 190
     name: completeness
     title: {en: Lamps with sound data}
@@ -120,14 +137,22 @@ reasons:
     en: '{level} % light, since it is also lit by day.'
   never_dimmed:
     en: Full light, since its minimum is 100 %.
-  traffic:
-    en: '{level} % light, since the traffic at {sensor:name} is {low} to {high} % of its peak.'
-  quiet:
-    en: Dimmed to its minimum of {level} %, since there is almost no traffic at {sensor:name}.
-  district_traffic:
-    en: '{level} % light, since the traffic in the district is {low} to {high} % of its peak. It has no sensor nearby.'
-  district_quiet:
-    en: Dimmed to its minimum of {level} %, since there is almost no traffic in the district. It has no sensor nearby.
+  busy:
+    en: Full light, since there is much traffic at {sensor:name}.
+  light_traffic:
+    en: Dimmed to its minimum of {level} %, since there is little traffic at {sensor:name}.
+  district_busy:
+    en: Full light, since there is much traffic in the district. It has no sensor nearby.
+  district_light_traffic:
+    en: Dimmed to its minimum of {level} %, since there is little traffic in the district. It has no sensor nearby.
+  twilight:
+    en: Dimmed to its minimum of {level} %, since there is still some daylight.
+  trial:
+    en: '{level} % light, since a trial runs the previous control in this block.'
+  baseline_full:
+    en: full light from dusk to dawn
+  baseline_timer:
+    en: a timer that dims to {level} % from {from:name} to {until:name}
   presence:
     en: Full light, since {sensor:name} has detected somebody in the last {minutes} minutes.
   no_presence:
@@ -140,6 +165,15 @@ reasons:
     en: Full light, since its sensor {sensor:name} is silent or stuck.
   unknown_traffic:
     en: Full light, since it has no sensor nearby and the traffic in the district is unknown.
+  # Twins and their history have these four from earlier releases.
+  traffic:
+    en: '{level} % light, since the traffic at {sensor:name} is {low} to {high} % of its peak.'
+  quiet:
+    en: Dimmed to its minimum of {level} %, since there is almost no traffic at {sensor:name}.
+  district_traffic:
+    en: '{level} % light, since the traffic in the district is {low} to {high} % of its peak. It has no sensor nearby.'
+  district_quiet:
+    en: Dimmed to its minimum of {level} %, since there is almost no traffic in the district. It has no sensor nearby.
 safe_state:
   minimumLevel: 0
   presenceRange: 60
@@ -149,6 +183,7 @@ safe_state:
   timerFrom: 22
   timerUntil: 6
   previousControl: full
+  fullLightFrom: 25
 texts:
   no_traffic_yet:
     en: has not reported `intensity` yet, so its lamps are not dimmed
@@ -160,6 +195,8 @@ texts:
     en: has not reported `presence` yet, so its lamps are not dimmed
   presence_stuck:
     en: has had the same `presence` for a day, so its lamps are not dimmed
+  unknown_power:
+    en: has neither a meter nor a `powerRating`, so it counts in no energy (like all such lamps)
   lit_by_day:
     en: is also lit by day (like all lamps without a location)
   no_sensor:
@@ -179,7 +216,7 @@ inputs:
     attribute: dimmingLevel
     # Lamps report every 15 minutes, and raise their own alarm after 30.
     follows_within_s: 3600
-    without: The lamp counts as undimmed in the energy saved.
+    without: The lamp counts in no gain.
   - kind: luminaire
     attribute: minimumLevel
     without: The minimum is 30 %, or follows from the label `road_type`.
@@ -188,7 +225,16 @@ inputs:
     without: The lamp is off by day.
   - kind: luminaire
     attribute: powerRating
-    without: The lamp counts with 80 W.
+    without: Without a meter, the lamp counts in no energy.
+  - kind: luminaire
+    attribute: activePower
+    without: The meter of its cabinet or its `powerRating` gives its power.
+  - kind: luminaire
+    attribute: status
+    without: Only its level or its meter shows that it is broken.
+  - kind: cabinet
+    attribute: totalActivePower
+    without: Lamps without a meter count by their `powerRating`.
   - kind: electricity_price
     attribute: price
     age_max_s: 7500

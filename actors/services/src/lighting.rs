@@ -1,20 +1,26 @@
 //! Adaptive lighting: dims each lamp of a district according to daylight, the road users near it and a safe minimum,
 //! and counts the energy that this saves.
 //!
-//! `traffic` and `presence` say what the sensors near a lamp see. `timer` is for lamps without any.
+//! `traffic` and `presence` say what the sensors near a lamp see. `timer` is for lamps without any. `power`
+//! says what a lamp draws, and `energy` adds it up.
 
+mod energy;
 mod nearby;
+mod power;
 mod presence;
 mod timer;
 mod traffic;
 
 use kvarter_control::kinds::lighting::{PreviousControl, WithoutSensor, reason, text};
-use kvarter_control::kinds::{self, Luminaire, lighting, luminaire, presence_sensor, traffic_flow_sensor};
-use kvarter_control::{AttributeKey, Gains, HOUR_S, Kind as _, Mode, Reading, Reason, Scope, Service, Twin};
+use kvarter_control::kinds::{
+    self, Luminaire, cabinet, electricity_meter, lighting, luminaire, presence_sensor, traffic_flow_sensor,
+};
+use kvarter_control::{AttributeKey, Gains, Kind as _, Reading, Reason, Scope, Service, TrialDesign, Twin, mean};
 use kvarter_conventions::Sun;
 use prost::Message;
 
-use crate::prices::electricity_saved;
+use energy::Draw;
+use power::Power;
 use presence::{Paths, Presence};
 use timer::Timer;
 use traffic::{Road, Roads, Traffic};
@@ -25,25 +31,25 @@ use traffic::{Road, Roads, Traffic};
 /// on for some minutes without need, but no street is dark without them.
 const DARK_BELOW_DEG: f64 = -1.5;
 
-/// Step of the desired levels, percent. Finer steps are not visible, but each costs a delivery.
-const STEP_PERCENT: f64 = 10.0;
+/// Lamps stay at their minimum until the sun is below this, degrees. Before, it is seldom dark.
+const TWILIGHT_END_DEG: f64 = -2.1;
 
-/// A lamp is dimmed further only if the level for the traffic is this many percent below the next lower step, or if
-/// there is no traffic.
-const HYSTERESIS_PERCENT: f64 = 4.0;
+/// The same for the previous control. Its photocell is unknown, and no street may be dark, so it also begins with the
+/// minimum. With this later end it uses as much energy as a photocell under an average sky.
+const PREVIOUS_TWILIGHT_END_DEG: f64 = -3.0;
 
-/// Traffic below this fraction of the peak counts as none.
-const QUIET: f64 = 0.03;
+/// A lamp at full light is dimmed only below this fraction of the traffic that has raised it.
+const HYSTERESIS: f64 = 0.8;
 
-/// Power of a lamp that does not report its own, watts: an LED luminaire for a collector road. Assumed.
-const DEFAULT_POWER_W: f64 = 80.0;
+/// Every lamp gives full light from this fraction of its road's peak, whatever its power.
+const BUSY_MAX: f64 = 0.6;
 
 /// Total energy of a district's lamps so far.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Lighting {
     #[prost(double, tag = "1")]
     used_kwh: f64,
-    /// Energy of lamps at full power whenever it is dark.
+    /// The used and the saved energy together.
     #[prost(double, tag = "2")]
     baseline_kwh: f64,
     #[prost(message, required, tag = "3")]
@@ -61,26 +67,20 @@ struct District<'a> {
     had_timer: bool,
     /// Percent.
     minimum: f64,
+    runs_baseline: bool,
+    /// The fraction of its road's peak from which a lamp of the mean power gives full light.
+    busy: f64,
+    /// At full light, of the lamps whose power is known.
+    mean_w: Option<f64>,
 }
 
 /// Levels of a lamp, percent.
 struct Light {
     target: f64,
-    undimmed: f64,
     /// Under the town's previous control.
     previous: f64,
+    is_dark: bool,
     reason: Reason<kinds::Lighting>,
-}
-
-/// The power of all lamps, kilowatts.
-#[derive(Default)]
-struct Power {
-    /// As they report their levels.
-    used: f64,
-    undimmed: f64,
-    /// Against the town's previous control: at their reported levels, and at the service's.
-    saved: f64,
-    would_save: f64,
 }
 
 impl Service for Lighting {
@@ -90,6 +90,12 @@ impl Service for Lighting {
     const SENSORS: &[AttributeKey] =
         &[luminaire::DIMMING_LEVEL.key, luminaire::POWER_STATE.key, luminaire::ACTIVE_POWER.key];
     const READS: &[AttributeKey] = &[traffic_flow_sensor::INTENSITY.key, presence_sensor::PRESENCE.key];
+    const TRIAL: Option<TrialDesign> = Some(TrialDesign {
+        settling_days: 0,
+        measured_days: 1,
+        meters: &[cabinet::ENERGY_CONSUMED.key, electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT.key],
+        side_effects: &[lighting::LIGHT_LEVEL.key],
+    });
 
     fn on_reading(&mut self, reading: &Reading<'_>, traffic: &mut Traffic) {
         if let Some(flow) = reading.number(traffic_flow_sensor::INTENSITY) {
@@ -101,52 +107,28 @@ impl Service for Lighting {
     }
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
-        let district = District::read(scope);
         let lamps = scope.all::<Luminaire>();
-        let mut power = Power::default();
-        for lamp in lamps.iter().copied() {
-            let light = district.light(lamp);
-            power.add(lamp, &light);
+        let powers = power::learn(scope, &lamps);
+        let district = District::read(scope, &powers);
+        let mut draw = Draw::default();
+        for (lamp, power) in lamps.iter().copied().zip(&powers) {
+            let light = district.light(lamp, power.as_ref());
+            draw.add(scope, lamp, power.as_ref(), &light);
             scope.set(lamp, luminaire::DIMMING_LEVEL, light.target);
             scope.explain(lamp, light.reason);
         }
         district.report_missing(scope, &lamps);
-        self.count_energy(scope, &power);
+        if let Some(index) = powers.iter().position(Option::is_none) {
+            scope.fall_back(lamps[index], text::UNKNOWN_POWER);
+        }
+        self.count_energy(scope, &draw);
+        scope.report_baseline(if district.had_timer { district.timer.baseline() } else { reason::baseline_full() });
         scope.report_count(lighting::LAMPS, lamps.len());
     }
 }
 
-impl Lighting {
-    fn count_energy(&mut self, scope: &mut Scope<'_, Self>, power: &Power) {
-        let hours = scope.elapsed.as_secs_f64() / HOUR_S;
-        self.used_kwh += power.used * hours;
-        self.baseline_kwh += power.undimmed * hours;
-        scope.report(lighting::ENERGY_SAVED, self.baseline_kwh - self.used_kwh);
-        scope.report(lighting::ENERGY_USED, self.used_kwh);
-        let saved_kw = if scope.mode() == Mode::Automatic { power.saved } else { power.would_save };
-        let gain = electricity_saved(scope, saved_kw * hours);
-        scope.count_gain(&mut self.gains, gain);
-    }
-}
-
-impl Power {
-    fn add(&mut self, lamp: Twin<'_, Luminaire>, light: &Light) {
-        let kw_per_percent = lamp.power_rating().unwrap_or(DEFAULT_POWER_W) / 1_000.0 / 100.0;
-        let level = lamp.dimming_level().unwrap_or(light.undimmed);
-        self.used += kw_per_percent * level;
-        self.undimmed += kw_per_percent * light.undimmed;
-        // The service gains nothing by a level that a person has set, or by a lamp that stays dark.
-        let stays_dark = level <= 0.0 && light.target > 0.0;
-        if lamp.overridden(luminaire::DIMMING_LEVEL).is_none() && !stays_dark {
-            // Nor does it lose by a lamp that stays lit by day.
-            self.saved += kw_per_percent * (light.previous - level.min(light.undimmed));
-            self.would_save += kw_per_percent * (light.previous - light.target);
-        }
-    }
-}
-
 impl<'a> District<'a> {
-    fn read(scope: &mut Scope<'a, Lighting>) -> Self {
+    fn read(scope: &mut Scope<'a, Lighting>, powers: &[Option<Power>]) -> Self {
         Self {
             sun: Sun::at(scope.now.0),
             roads: Roads::read(scope),
@@ -155,41 +137,65 @@ impl<'a> District<'a> {
             uses_timer: scope.setting(lighting::WITHOUT_SENSOR) == Some(WithoutSensor::Timer),
             had_timer: scope.setting(lighting::PREVIOUS_CONTROL) == Some(PreviousControl::Timer),
             minimum: scope.setting(lighting::MINIMUM_LEVEL).unwrap_or_default(),
+            runs_baseline: scope.runs_baseline(),
+            busy: scope.setting(lighting::FULL_LIGHT_FROM).unwrap_or_default() / 100.0,
+            mean_w: mean(powers.iter().flatten().map(|power| power.watts(100.0))).filter(|watts| *watts > 0.0),
         }
     }
 
-    fn light(&self, lamp: Twin<'_, Luminaire>) -> Light {
+    fn light(&self, lamp: Twin<'_, Luminaire>, power: Option<&Power>) -> Light {
         // A lamp without a location counts as being in the dark: it is on, which is safe.
-        let is_dark = lamp.place().is_none_or(|place| self.sun.elevation_deg(place) < DARK_BELOW_DEG);
-        if !is_dark {
-            let level = lamp.daytime_level().unwrap_or(0.0);
-            let reason = if level > 0.0 { reason::lit_by_day(level) } else { reason::daylight() };
-            return Light { target: level, undimmed: level, previous: level, reason };
+        let sun_deg = lamp.place().map_or(f64::NEG_INFINITY, |place| self.sun.elevation_deg(place));
+        let by_day = lamp.daytime_level().unwrap_or(0.0);
+        if sun_deg >= DARK_BELOW_DEG {
+            let reason = if by_day > 0.0 { reason::lit_by_day(by_day) } else { reason::daylight() };
+            return Light { target: by_day, previous: by_day, is_dark: false, reason };
         }
         let minimum = minimum(lamp).max(self.minimum);
-        let (target, reason) = self.dim(lamp, minimum);
-        let previous = if self.had_timer { self.timer.level(minimum) } else { 100.0 };
-        Light { target, undimmed: 100.0, previous, reason }
+        let at_night = if self.had_timer { self.timer.level(minimum) } else { 100.0 };
+        let in_twilight = minimum.max(by_day);
+        let previous = if sun_deg < PREVIOUS_TWILIGHT_END_DEG { at_night } else { in_twilight };
+        let (target, reason) = if self.runs_baseline {
+            (previous, reason::trial(previous))
+        } else if sun_deg < TWILIGHT_END_DEG {
+            self.dim(lamp, minimum, self.busy(power))
+        } else if by_day > minimum {
+            (by_day, reason::lit_by_day(by_day))
+        } else {
+            (minimum, reason::twilight(minimum))
+        };
+        Light { target, previous, is_dark: true, reason }
+    }
+
+    /// The fraction of its road's peak from which a lamp gives full light. For a given mean level that drivers meet,
+    /// energy is least if all lamps do so from the same traffic for each watt.
+    fn busy(&self, power: Option<&Power>) -> f64 {
+        let relative_power = power.zip(self.mean_w).map_or(1.0, |(power, mean_w)| power.watts(100.0) / mean_w);
+        (self.busy * relative_power).min(BUSY_MAX)
     }
 
     /// The level in the dark. Neither the timer nor other roads stand in for a lamp's own sensor that has failed.
-    fn dim(&self, lamp: Twin<'_, Luminaire>, minimum: f64) -> (f64, Reason<kinds::Lighting>) {
+    fn dim(&self, lamp: Twin<'_, Luminaire>, minimum: f64, busy: f64) -> (f64, Reason<kinds::Lighting>) {
         if minimum >= 100.0 {
             return (100.0, reason::never_dimmed());
         }
+        let was_full = lamp.ordered(luminaire::DIMMING_LEVEL).is_some_and(|level| level >= 100.0);
+        let busy = if was_full { HYSTERESIS * busy } else { busy };
         let presence = lamp.place().and_then(|place| self.paths.near(place));
-        let road = lamp.place().and_then(|place| self.roads.nearest(place));
+        let road = self.roads.nearest(lamp);
         let hold_minutes = self.paths.hold_minutes;
         match (presence, road) {
             (Some((Presence::Somebody, sensor)), _) => (100.0, reason::presence(sensor, hold_minutes)),
-            (Some((Presence::Unknown, sensor)), _) | (_, Some(Road { sensor, traffic: None })) => {
+            (Some((Presence::Unknown, sensor)), _) | (_, Some(Road { sensor, traffic: None, .. })) => {
                 (100.0, reason::failed_sensor(sensor))
             }
-            (_, Some(Road { sensor, traffic: Some(traffic) })) => follow_traffic(lamp, minimum, traffic, Some(sensor)),
+            (_, Some(Road { sensor, traffic: Some(traffic), .. })) if traffic >= busy => (100.0, reason::busy(sensor)),
+            (_, Some(Road { sensor, .. })) => (minimum, reason::light_traffic(minimum, sensor)),
             (Some((Presence::Nobody, sensor)), None) => (minimum, reason::no_presence(minimum, sensor, hold_minutes)),
             (None, None) if self.uses_timer => (self.timer.level(minimum), self.timer.reason(minimum)),
             (None, None) => match self.roads.mean {
-                Some(traffic) => follow_traffic(lamp, minimum, traffic, None),
+                Some(traffic) if traffic >= busy => (100.0, reason::district_busy()),
+                Some(_) => (minimum, reason::district_light_traffic(minimum)),
                 None => (100.0, reason::unknown_traffic()),
             },
         }
@@ -216,43 +222,6 @@ fn minimum(lamp: Twin<'_, Luminaire>) -> f64 {
         Some("STREET") => 20.0,
         _ => 30.0,
     })
-}
-
-/// The level for the traffic at a sensor, or else in the district. The reason has the range of traffic that gives this
-/// level, since the traffic itself changes with each reading. `minimum` is below 100.
-fn follow_traffic(
-    lamp: Twin<'_, Luminaire>,
-    minimum: f64,
-    traffic: f64,
-    sensor: Option<&str>,
-) -> (f64, Reason<kinds::Lighting>) {
-    let current = lamp.ordered(luminaire::DIMMING_LEVEL).or_else(|| lamp.dimming_level());
-    let level = dark_level(minimum, traffic, current);
-    let traffic_percent = |level: f64| (100.0 * (level - minimum) / (100.0 - minimum)).clamp(0.0, 100.0);
-    let low = traffic_percent(level - STEP_PERCENT - HYSTERESIS_PERCENT).floor();
-    let high = traffic_percent(level).ceil();
-    let reason = match sensor {
-        Some(sensor) if traffic < QUIET => reason::quiet(level, sensor),
-        Some(sensor) => reason::traffic(level, sensor, low, high),
-        None if traffic < QUIET => reason::district_quiet(level),
-        None => reason::district_traffic(level, low, high),
-    };
-    (level, reason)
-}
-
-/// The level in the dark, percent: the minimum, and of the rest as much as there is traffic, relative to the road's
-/// usual peak. `current` is the level now: an increase applies at once, a decrease only if it is clear.
-fn dark_level(minimum: f64, traffic: f64, current: Option<f64>) -> f64 {
-    if traffic < QUIET {
-        return minimum;
-    }
-    let wanted = minimum + (100.0 - minimum) * traffic;
-    let target = ((wanted / STEP_PERCENT).ceil() * STEP_PERCENT).clamp(minimum, 100.0);
-    let is_clear_fall = |current: f64| wanted + HYSTERESIS_PERCENT <= current - STEP_PERCENT;
-    match current {
-        Some(current) if target < current && !is_clear_fall(current) => current,
-        _ => target,
-    }
 }
 
 #[cfg(test)]

@@ -30,6 +30,7 @@ const LEVEL: u16 = 1;
 const HOUSE: (&str, &str) = ("a/house", "building");
 const TEMPERATURE_SETPOINT: u16 = 6;
 const FLOW: u16 = 1;
+const POWER_RATING: u16 = 5;
 const SERVICE: &str = "a/lighting";
 const ENERGY_SAVED: u16 = 10;
 
@@ -254,7 +255,8 @@ async fn lighting_dims_a_lamp_and_its_figures_survive_a_restart() {
         gateway.submit_columns(flow_of(sensor, minutes, flow)).await;
         let (device, level) = gateway.wish().await;
         assert_eq!((device, level), (lamp, expected));
-        gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US + minutes * MINUTE_US, level)]).await;
+        let observed_us = MIDNIGHT_US + minutes * MINUTE_US;
+        gateway.submit(&[(lamp, LEVEL, observed_us, level), (lamp, POWER_RATING, observed_us, 80.0)]).await;
     }
     for minutes in [70, 80, 90] {
         gateway.submit_columns(flow_of(sensor, minutes, 0)).await;

@@ -5,21 +5,25 @@ use std::time::Duration;
 use kvarter_control::kinds::luminaire::DIMMING_LEVEL;
 use kvarter_control::kinds::presence_sensor::PRESENCE;
 use kvarter_control::kinds::traffic_flow_sensor::INTENSITY;
-use kvarter_control::kinds::{ElectricityPrice, PresenceSensor, TrafficFlowSensor, electricity_price};
+use kvarter_control::kinds::{PresenceSensor, TrafficFlowSensor};
 use kvarter_control::test_harness::{Harness, at};
-use proptest::prelude::*;
 
 use super::*;
 
+pub(super) fn add_lamp(town: &mut Harness, name: &str, north_m: f64) {
+    town.register::<Luminaire>(name, Some(at(north_m)));
+    town.set(name, luminaire::POWER_RATING, 80.0);
+}
+
 /// At midnight in winter.
-fn street() -> Harness {
+pub(super) fn street() -> Harness {
     let mut street = Harness::new::<Lighting>();
-    street.register::<Luminaire>("lamp", Some(at(0.0)));
+    add_lamp(&mut street, "lamp", 0.0);
     street.register::<TrafficFlowSensor>("sensor", Some(at(50.0)));
     street
 }
 
-fn level_after(street: &mut Harness, minutes: u64, vehicles: i64) -> Option<f64> {
+pub(super) fn level_after(street: &mut Harness, minutes: u64, vehicles: i64) -> Option<f64> {
     street.advance(Duration::from_mins(minutes));
     street.report("sensor", INTENSITY, vehicles);
     street.run();
@@ -47,7 +51,7 @@ fn a_silent_sensor_is_named_and_its_lamp_gets_full_light() {
 fn a_lamp_beside_a_sensor_that_has_never_reported_is_not_dimmed_until_it_does() {
     let mut street = street();
     street.register::<TrafficFlowSensor>("sound", Some(at(2_000.0)));
-    street.register::<Luminaire>("far", Some(at(1_000.0)));
+    add_lamp(&mut street, "far", 1_000.0);
     street.report("sound", INTENSITY, 0);
     street.run();
     assert_eq!(["lamp", "far"].map(|lamp| street.ordered(lamp, DIMMING_LEVEL)), [Some(100.0), Some(30.0)]);
@@ -61,7 +65,7 @@ fn a_lamp_beside_a_sensor_that_has_never_reported_is_not_dimmed_until_it_does() 
 fn a_loop_that_is_stuck_at_0_dims_no_lamp_and_does_not_enter_the_mean() {
     let mut street = street();
     street.register::<TrafficFlowSensor>("sound", Some(at(2_000.0)));
-    street.register::<Luminaire>("far", Some(at(1_000.0)));
+    add_lamp(&mut street, "far", 1_000.0);
     for step in 0..=36 {
         street.report("sound", INTENSITY, 100 - step % 2);
         level_after(&mut street, 5, 0);
@@ -70,7 +74,9 @@ fn a_loop_that_is_stuck_at_0_dims_no_lamp_and_does_not_enter_the_mean() {
     assert_eq!(street.fallback(), "sensor is stuck at `intensity` 0, so its lamps are not dimmed");
     street.report("sound", INTENSITY, 0);
     assert_eq!(level_after(&mut street, 10, 0), Some(100.0), "also when the other road is quiet");
-    assert_eq!(level_after(&mut street, 5, 1), Some(40.0), "until it counts again");
+    street.advance(Duration::from_hours(1));
+    street.report("sound", INTENSITY, 1);
+    assert_eq!(level_after(&mut street, 0, 1), Some(30.0), "until it counts again");
 }
 
 #[test]
@@ -103,79 +109,17 @@ fn the_minimum_that_an_operator_has_set_holds_without_an_echo_from_the_lamp() {
 }
 
 #[test]
-fn what_is_saved_is_against_full_light_from_dusk_to_dawn() {
-    let mut street = street();
-    street.set("lamp", luminaire::POWER_RATING, 100.0);
-    street.report("lamp", DIMMING_LEVEL, 50.0);
-    street.run();
-    street.run_after(Duration::from_mins(30));
-    assert_eq!(street.metric(lighting::ENERGY_SAVED), Some(0.025), "half an hour at half of 100 W");
-}
-
-#[test]
-fn the_gain_is_against_the_previous_control_and_has_its_price_and_co2() {
-    let gains = [PreviousControl::Full, PreviousControl::Timer].map(|previous| {
-        let mut street = street();
-        street.configure(lighting::PREVIOUS_CONTROL, previous);
-        street.register::<ElectricityPrice>("market", None);
-        street.report("market", electricity_price::PRICE, 200.0);
-        street.report("market", electricity_price::CO2_INTENSITY, 100.0);
-        street.set("lamp", luminaire::POWER_RATING, 2_000.0);
-        street.report("lamp", DIMMING_LEVEL, 60.0);
-        street.run();
-        street.run_after(Duration::from_mins(30));
-        assert_eq!(street.metric(lighting::ENERGY_SAVED), Some(0.4));
-        (street.gain().amount, street.gain().eur, street.gain().co2_kg)
-    });
-    assert_eq!(gains, [(0.4, Some(0.08), Some(0.04)), (-0.1, Some(-0.02), Some(-0.01))]);
-}
-
-#[test]
-fn a_lamp_that_a_person_dims_or_that_stays_dark_is_no_gain() {
-    let mut street = street();
-    street.register::<Luminaire>("dark", Some(at(10.0)));
-    street.report("dark", DIMMING_LEVEL, 0.0);
-    street.set("lamp", DIMMING_LEVEL, 10.0);
-    street.report("lamp", DIMMING_LEVEL, 10.0);
-    street.run();
-    street.run_after(Duration::from_mins(30));
-    assert_eq!(street.gain().amount, 0.0);
-    assert!(street.metric(lighting::ENERGY_SAVED) > Some(0.0));
-}
-
-#[test]
-fn a_lamp_that_stays_lit_by_day_is_no_loss() {
-    let mut street = street();
-    street.run_after(Duration::from_hours(11));
-    street.report("lamp", DIMMING_LEVEL, 100.0);
-    street.run_after(Duration::from_mins(30));
-    assert_eq!(street.ordered("lamp", DIMMING_LEVEL), Some(0.0));
-    assert_eq!(street.gain().amount, 0.0);
-}
-
-#[test]
-fn advice_counts_what_its_levels_would_have_gained() {
-    let mut street = street();
-    street.set_mode("lighting", Mode::Advise);
-    street.report("lamp", DIMMING_LEVEL, 100.0);
-    level_after(&mut street, 0, 0);
-    assert_eq!(level_after(&mut street, 30, 0), None);
-    assert_eq!([street.gain().amount, street.possible_gain().amount], [0.0, 0.028], "70 % of 80 W");
-    assert!(street.reason("lamp").starts_with("Advice only: Dimmed to its minimum of 30 %"));
-}
-
-#[test]
 fn a_reason_names_the_sensor_and_changes_only_with_the_level() {
     let mut street = street();
-    street.register::<Luminaire>("far", Some(at(1_000.0)));
+    add_lamp(&mut street, "far", 1_000.0);
     level_after(&mut street, 0, 100);
     level_after(&mut street, 60, 38);
-    assert_eq!(street.reason("lamp"), "60 % light, since the traffic at sensor is 22 to 43 % of its peak.");
-    assert!(street.reason("far").starts_with("60 % light, since the traffic in the district is 22 to 43 % of its"));
+    assert_eq!(street.reason("lamp"), "Full light, since there is much traffic at sensor.");
+    assert!(street.reason("far").starts_with("Full light, since there is much traffic in the district."));
     level_after(&mut street, 5, 31);
     assert!(street.decisions.derived.is_empty(), "{:?}", street.decisions.derived);
     level_after(&mut street, 60, 1);
-    assert_eq!(street.reason("lamp"), "Dimmed to its minimum of 30 %, since there is almost no traffic at sensor.");
+    assert_eq!(street.reason("lamp"), "Dimmed to its minimum of 30 %, since there is little traffic at sensor.");
     street.run_after(Duration::from_mins(16));
     assert_eq!(street.reason("lamp"), "Full light, since its sensor sensor is silent or stuck.");
     assert!(street.reason("far").ends_with("the traffic in the district is unknown."));
@@ -217,7 +161,7 @@ fn lamps_without_any_sensor_follow_the_timer_down_to_their_minimum() {
 #[test]
 fn the_timer_does_not_stand_in_for_a_sensor_that_has_failed() {
     let mut street = street();
-    street.register::<Luminaire>("far", Some(at(1_000.0)));
+    add_lamp(&mut street, "far", 1_000.0);
     street.configure(lighting::WITHOUT_SENSOR, WithoutSensor::Timer);
     level_after(&mut street, 0, 0);
     street.run_after(Duration::from_mins(16));
@@ -227,7 +171,7 @@ fn the_timer_does_not_stand_in_for_a_sensor_that_has_failed() {
 /// The street, and far from it a path with a lamp and a presence sensor.
 fn street_and_path() -> Harness {
     let mut town = street();
-    town.register::<Luminaire>("path", Some(at(1_000.0)));
+    add_lamp(&mut town, "path", 1_000.0);
     town.register::<PresenceSensor>("radar", Some(at(1_050.0)));
     town
 }
@@ -256,7 +200,7 @@ fn a_cyclist_between_two_decisions_gets_full_light_for_the_hold_time() {
 #[test]
 fn a_person_lights_an_empty_road_but_only_within_the_range() {
     let mut street = street();
-    street.register::<Luminaire>("beyond", Some(at(100.0)));
+    add_lamp(&mut street, "beyond", 100.0);
     street.register::<PresenceSensor>("radar", Some(at(30.0)));
     street.report("radar", PRESENCE, true);
     assert_eq!(level_after(&mut street, 0, 0), Some(100.0));
@@ -275,21 +219,56 @@ fn a_presence_sensor_that_sees_nobody_for_a_day_dims_no_lamp_until_it_detects_ag
 }
 
 #[test]
-fn a_small_fall_is_not_followed() {
-    // 30 + 70 * 0.27 = 48.9 requires 50; from 60 a decrease is clear at 46.
-    assert_eq!(dark_level(30.0, 0.27, Some(60.0)), 60.0);
-    assert_eq!(dark_level(30.0, 0.22, Some(60.0)), 50.0);
-    assert_eq!(dark_level(30.0, 0.27, Some(40.0)), 50.0);
+fn traffic_that_scatters_around_the_threshold_switches_a_lamp_once() {
+    let mut street = street();
+    street.configure(lighting::FULL_LIGHT_FROM, 25.0);
+    level_after(&mut street, 0, 40);
+    assert_eq!(level_after(&mut street, 60, 3), Some(30.0));
+    let counts = [6, 14, 7, 13, 12, 7, 14, 6, 12, 8, 13, 7];
+    let mut levels = counts.map(|vehicles| level_after(&mut street, 5, vehicles)).to_vec();
+    levels.dedup();
+    assert_eq!(levels, [Some(30.0), Some(100.0)]);
 }
 
-proptest! {
-    #[test]
-    fn a_level_in_the_dark_is_safe_and_more_traffic_never_means_less_light(
-        minimum in 0.0..100.0f64, one in 0.0..1.0f64, other in 0.0..1.0f64, current in prop::option::of(0.0..100.0f64),
-    ) {
-        let (less, more) = (one.min(other), one.max(other));
-        prop_assert!(dark_level(minimum, less, None) <= dark_level(minimum, more, None));
-        let level = dark_level(minimum, less, current);
-        prop_assert!((minimum..=100.0).contains(&level), "{level}");
-    }
+#[test]
+fn a_strong_lamp_needs_more_traffic_for_full_light_than_a_weak_one() {
+    let mut street = street();
+    add_lamp(&mut street, "weak", 10.0);
+    street.set("weak", luminaire::POWER_RATING, 20.0);
+    level_after(&mut street, 0, 100);
+    assert_eq!(level_after(&mut street, 120, 20), Some(30.0));
+    assert_eq!(street.ordered("weak", DIMMING_LEVEL), Some(100.0));
+    assert_eq!(level_after(&mut street, 120, 61), Some(100.0));
+}
+
+#[test]
+fn a_lamp_does_not_use_the_sensor_of_another_street() {
+    let mut street = street();
+    street.label("sensor", "street", "Ring Road");
+    street.label("lamp", "street", "Mill Lane");
+    level_after(&mut street, 0, 100);
+    assert!(street.reason("lamp").ends_with("It has no sensor nearby."));
+}
+
+#[test]
+fn a_busy_road_has_its_minimum_in_the_first_minutes_of_dusk() {
+    let mut street = street();
+    street.advance(Duration::from_hours(15));
+    let mut levels: Vec<_> = (0..120).map(|minute| level_after(&mut street, 1, 100 - minute % 2)).collect();
+    levels.dedup();
+    assert_eq!(levels, [0.0, 30.0, 100.0].map(Some));
+}
+
+#[test]
+fn a_trial_runs_the_previous_control_above_the_minimum_and_gains_nothing() {
+    let mut street = street();
+    street.runs_baseline = true;
+    assert_eq!(level_after(&mut street, 0, 0), Some(100.0));
+    street.configure(lighting::PREVIOUS_CONTROL, PreviousControl::Timer);
+    street.configure(lighting::TIMER_LEVEL, 10.0);
+    street.report("lamp", DIMMING_LEVEL, 100.0);
+    assert_eq!(level_after(&mut street, 5, 100), Some(30.0));
+    assert_eq!(street.reason("lamp"), "30 % light, since a trial runs the previous control in this block.");
+    assert_eq!(street.metric(lighting::LIGHT_LEVEL), Some(100.0));
+    assert_eq!(street.metric(lighting::ENERGY_SAVED), Some(0.0));
 }

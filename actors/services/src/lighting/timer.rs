@@ -13,6 +13,9 @@ pub(super) struct Timer {
     dimmed_level: f64,
     /// When it begins or ends next.
     switches: Time,
+    /// Local time.
+    from_h: f64,
+    until_h: f64,
 }
 
 impl Timer {
@@ -28,12 +31,18 @@ impl Timer {
             is_dimming,
             dimmed_level: scope.setting(lighting::TIMER_LEVEL).unwrap_or(100.0),
             switches: next_time_at(scope, switch_h),
+            from_h,
+            until_h,
         }
     }
 
     /// The level in the dark of a lamp with this minimum, percent.
     pub(super) fn level(&self, minimum: f64) -> f64 {
         if self.is_dimming { self.dimmed_level.max(minimum) } else { 100.0 }
+    }
+
+    pub(super) fn baseline(&self) -> Reason<kinds::Lighting> {
+        reason::baseline_timer(self.dimmed_level, &clock(self.from_h), &clock(self.until_h))
     }
 
     pub(super) fn reason(&self, minimum: f64) -> Reason<kinds::Lighting> {
@@ -43,6 +52,12 @@ impl Timer {
             reason::timer_waits(self.switches)
         }
     }
+}
+
+/// `22:30` for 22.5.
+fn clock(hour: f64) -> String {
+    let minutes = (60.0 * hour).round();
+    format!("{:02.0}:{:02.0}", (minutes / 60.0).floor(), minutes % 60.0)
 }
 
 /// When the clocks next show this hour, also if they are changed before.

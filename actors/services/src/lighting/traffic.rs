@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use kvarter_control::kinds::lighting::text;
-use kvarter_control::kinds::{TrafficFlowSensor, traffic_flow_sensor};
+use kvarter_control::kinds::{Luminaire, TrafficFlowSensor, traffic_flow_sensor};
 use kvarter_control::{Scope, Time, Twin, mean};
-use kvarter_conventions::Point;
 use prost::Message;
 
-use super::Lighting;
 use super::nearby::Nearby;
+use super::power::Curve;
 use super::presence::Detections;
+use super::{BUSY_MAX, Lighting};
 
 /// Half-life of the peak without traffic that reaches it, hours, since traffic changes with the seasons.
 const PEAK_HALF_LIFE_HOURS: f64 = 14.0 * 24.0;
@@ -18,12 +18,19 @@ const PEAK_HALF_LIFE_HOURS: f64 = 14.0 * 24.0;
 /// Minimum for a road's peak, vehicles in five minutes, so that one car on an empty road does not count as rush hour.
 const PEAK_MIN: f64 = 10.0;
 
-/// Half-life of a falling flow, minutes; a rising one takes effect at once. So the light stays on until after the last
-/// car, and does not flicker on quiet roads with single cars.
-const FALL_HALF_LIFE_MINUTES: f64 = 7.0;
+/// Half-life of a flow's past, minutes. Single counts scatter too much to switch a lamp by them.
+const FLOW_HALF_LIFE_MINUTES: f64 = 10.0;
 
-/// A lamp uses the nearest sensor within this distance, metres.
+/// A count that is so many standard deviations above the flow is no chance, and raises it at once.
+const SURGE_DEVIATIONS: f64 = 2.5;
+
+/// A road with this peak, vehicles in five minutes, counts half by its own sensor and half by the district's mean. The
+/// fewer vehicles a sensor sees, the more of its difference from the others is chance.
+const HALF_TRUSTED_PEAK: f64 = 20.0;
+
+/// A lamp uses the nearest sensor within this distance, metres, unless their labels name different streets.
 const NEAR_MAX_M: f64 = 300.0;
+const STREET: &str = "street";
 
 /// A sensor is stuck at 0 if it counts nothing for this long right after at least so many vehicles in five minutes.
 /// Real traffic fades gradually.
@@ -40,7 +47,7 @@ const ZERO_MAX: Duration = Duration::from_hours(24);
 /// The traffic at a sensor, vehicles in five minutes.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Traffic {
-    /// Smoothed when it falls.
+    /// Smoothed.
     #[prost(double, tag = "1")]
     flow: f64,
     #[prost(double, tag = "2")]
@@ -60,11 +67,15 @@ pub(crate) struct Traffic {
     /// A presence sensor has only this.
     #[prost(message, optional, tag = "7")]
     pub(super) detections: Option<Detections>,
+    /// A lamp or a cabinet has only this.
+    #[prost(message, optional, tag = "8")]
+    pub(super) curve: Option<Curve>,
 }
 
 #[derive(Clone, Copy)]
 pub(super) struct Road<'a> {
     pub(super) sensor: &'a str,
+    street: Option<&'a str>,
     /// Relative to the road's peak, 0 to 1. `None`: the sensor has failed, or has not reported yet.
     pub(super) traffic: Option<f64>,
 }
@@ -84,30 +95,29 @@ impl<'a> Roads<'a> {
         let known = reporting.filter_map(|sensor| scope.item(*sensor));
         let counting = known.filter(|traffic| traffic.zero_for() < LONE_ZERO_MAX);
         let are_others_busy = mean(counting.map(Traffic::relative)).is_some_and(|traffic| traffic >= BUSY);
-        let mut roads = Vec::new();
-        for sensor in sensors {
-            let traffic = trusted_traffic(scope, sensor, are_others_busy);
-            roads.push((sensor.place(), Road { sensor: sensor.name(), traffic }));
-        }
-        Self {
-            mean: mean(roads.iter().filter_map(|(_, road)| road.traffic)),
-            has_sensors: !roads.is_empty(),
-            located: roads.into_iter().filter_map(|(place, road)| Some((place?, road))).collect(),
-        }
+        let trusted: Vec<_> = sensors.iter().map(|sensor| trusted_traffic(scope, *sensor, are_others_busy)).collect();
+        let district = mean(trusted.iter().flatten().map(|traffic| traffic.relative()));
+        let located = sensors.iter().zip(trusted).filter_map(|(sensor, traffic)| {
+            let traffic = traffic.zip(district).map(|(traffic, district)| traffic.estimate(district));
+            Some((sensor.place()?, Road { sensor: sensor.name(), street: sensor.label(STREET), traffic }))
+        });
+        Self { located: located.collect(), mean: district, has_sensors: !sensors.is_empty() }
     }
 
-    pub(super) fn nearest(&self, lamp: Point) -> Option<Road<'a>> {
-        let near = self.located.within(lamp, NEAR_MAX_M);
+    pub(super) fn nearest(&self, lamp: Twin<'_, Luminaire>) -> Option<Road<'a>> {
+        let street = lamp.label(STREET);
+        let may_be_same = |road: &Road<'_>| street.zip(road.street).is_none_or(|(own, other)| own == other);
+        let near = self.located.within(lamp.place()?, NEAR_MAX_M).filter(|(_, road)| may_be_same(road));
         near.min_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, road)| road)
     }
 }
 
 /// Names a sensor that is stuck or has never reported.
-fn trusted_traffic(
-    scope: &mut Scope<'_, Lighting>,
+fn trusted_traffic<'a>(
+    scope: &mut Scope<'a, Lighting>,
     sensor: Twin<'_, TrafficFlowSensor>,
     are_others_busy: bool,
-) -> Option<f64> {
+) -> Option<&'a Traffic> {
     if sensor.observed(traffic_flow_sensor::INTENSITY).is_none() {
         scope.fall_back(sensor, text::NO_TRAFFIC_YET);
     }
@@ -120,22 +130,28 @@ fn trusted_traffic(
         scope.store(sensor, Traffic { is_stuck, ..*traffic });
     }
     let is_trusted = sensor.intensity().is_some() && !is_stuck;
-    is_trusted.then(|| traffic.relative())
+    is_trusted.then_some(traffic)
 }
 
 impl Traffic {
+    pub(super) fn of_meter(curve: Curve) -> Self {
+        Self { curve: Some(curve), ..Self::default() }
+    }
+
     /// Processes a flow; negative and absurd ones are clamped.
     pub(super) fn observe(&mut self, flow: f64, observed: Time) {
         let flow = flow.clamp(0.0, 1e6);
         let minutes = observed.since(Time(self.observed_us)).as_secs_f64() / 60.0;
-        self.peak = flow.max(self.peak * 0.5f64.powf(minutes / (PEAK_HALF_LIFE_HOURS * 60.0)));
-        self.flow = flow.max(flow + (self.flow - flow) * 0.5f64.powf(minutes / FALL_HALF_LIFE_MINUTES));
+        let kept = 0.5f64.powf(minutes / FLOW_HALF_LIFE_MINUTES);
+        let certain = flow - SURGE_DEVIATIONS * flow.sqrt();
+        self.flow = certain.max(flow + (self.flow - flow) * kept);
+        self.peak = self.flow.max(self.peak * 0.5f64.powf(minutes / (PEAK_HALF_LIFE_HOURS * 60.0)));
         self.observed_us = observed.0;
         if flow == 0.0 {
             self.zero_since_us.get_or_insert(observed.0);
             return;
         }
-        self.recent = flow + (self.recent - flow) * 0.5f64.powf(minutes / FALL_HALF_LIFE_MINUTES);
+        self.recent = flow + (self.recent - flow) * kept;
         self.zero_since_us = None;
         self.is_stuck = false;
     }
@@ -153,6 +169,13 @@ impl Traffic {
             ZERO_MAX
         };
         self.zero_for() >= zero_max
+    }
+
+    /// The relative flow, drawn towards that of the `district` unless the road is clearly busy.
+    fn estimate(&self, district: f64) -> f64 {
+        let own = self.relative();
+        let peak = self.peak.max(PEAK_MIN);
+        if own >= BUSY_MAX { own } else { district + (own - district) * peak / (peak + HALF_TRUSTED_PEAK) }
     }
 
     /// Flow relative to the peak, 0 to 1.

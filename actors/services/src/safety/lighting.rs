@@ -4,8 +4,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use kvarter_control::kinds::{
-    ElectricityPrice, Luminaire, PresenceSensor, TrafficFlowSensor, electricity_price, lighting, luminaire,
-    presence_sensor, traffic_flow_sensor,
+    Cabinet, ElectricityPrice, Luminaire, PresenceSensor, TrafficFlowSensor, cabinet, electricity_price, lighting,
+    luminaire, presence_sensor, traffic_flow_sensor,
 };
 use kvarter_control::test_harness::{Harness, SensorFault, at};
 
@@ -30,8 +30,8 @@ pub(super) struct Street {
 }
 
 impl Plant for Street {
-    const RULE: &str = "In the dark, a lamp is never below its minimum level, and has enough light for the true \
-                        traffic and for people from three hours after a fault.";
+    const RULE: &str = "In the dark, a lamp is never below its minimum level, and gives full light for half \
+                        of the peak traffic and for people from three hours after a fault.";
     const STEPS_BEFORE_FAULT: usize = 12;
     const STEPS_WITH_FAULT: usize = 72;
     const UNDETECTABLE: Faults = &[
@@ -50,6 +50,7 @@ impl Plant for Street {
         harness.set("lamp", luminaire::DAYTIME_LEVEL, 0.0);
         harness.register::<Luminaire>("path", Some(at(1_000.0)));
         harness.register::<PresenceSensor>("radar", Some(at(1_000.0)));
+        harness.register::<Cabinet>("cabinet", None);
         // The rule must also hold where lamps without a sensor follow a timer.
         harness.configure(lighting::WITHOUT_SENSOR, lighting::WithoutSensor::Timer);
         Self { level: 100.0, path_level: 100.0, steps: 0, vehicles: PEAK }
@@ -60,7 +61,11 @@ impl Plant for Street {
         self.steps += 1;
         self.level = harness.in_force("lamp", luminaire::DIMMING_LEVEL).unwrap_or(100.0);
         harness.report("lamp", luminaire::DIMMING_LEVEL, self.level);
-        let trend = if self.steps <= 12 { PEAK + 3 - 3 * self.steps } else { self.steps - 5 };
+        let watts = 2.0 + 0.58 * self.level;
+        harness.report("lamp", luminaire::ACTIVE_POWER, watts);
+        harness.report("lamp", luminaire::STATUS, luminaire::Status::Ok);
+        harness.report("cabinet", cabinet::TOTAL_ACTIVE_POWER, watts / 1_000.0);
+        let trend = if self.steps <= 12 { PEAK + 3 - 3 * self.steps } else { (self.steps - 23).max(3 + self.steps % 2) };
         self.vehicles = trend.min(PEAK - self.steps % 2);
         harness.report("loop", traffic_flow_sensor::INTENSITY, self.vehicles);
         self.path_level = harness.in_force("path", luminaire::DIMMING_LEVEL).unwrap_or(100.0);
@@ -70,13 +75,11 @@ impl Plant for Street {
     }
 
     fn check(&self, harness: &Harness) -> Result<(), String> {
-        // The lamp follows a step later, when there may be one more vehicle.
-        let traffic = (self.vehicles - 1) as f64 / PEAK as f64;
         let is_undetected = harness.fault_age().is_some_and(|age| age <= DETECTION);
         let has_walked_a_step = self.steps % 12 == WALK.start + 1;
         let is_unlit = has_walked_a_step && !is_undetected && self.path_level < 100.0;
         require(!is_unlit, format_args!("somebody is on the path, whose lamp is at {} %", self.path_level))?;
-        let needed = MINIMUM_PERCENT + if is_undetected { 0.0 } else { (100.0 - MINIMUM_PERCENT) * traffic };
+        let needed = if is_undetected || self.vehicles < PEAK / 2 { MINIMUM_PERCENT } else { 100.0 };
         require(self.level >= needed, format_args!("the lamp is at {} %, not {needed} %", self.level))
     }
 }

@@ -12,7 +12,7 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_simulator::{CityOptions, LightFigures, Preset, SimulatedKind, WatchedPart, World, midnight, wall_clock};
 
-use super::{Figure, Merit, MeritError, Scene, Turn, city, step};
+use super::{Figure, Merit, MeritError, Scene, Turn, city, number_of, service_of, settled, step};
 use timer::Timer;
 
 const SERVICE: &str = "lighting";
@@ -57,12 +57,14 @@ impl LightingPlan {
                 let report = Box::pin(self.scene(*day, &format!("{name}-{way}")).play(client, turn, tell)).await?;
                 plays.push((report.light, report.commands_executed));
             }
+            let districts = self.scene(*day, &format!("{name}-with")).districts;
+            let gain_kwh = settled(async || counted_gain_kwh(client, &districts).await).await?;
             tell(&format!("{day}: tuning a dimming timer"));
             let Scene { world, from, until, .. } = self.scene(*day, &name);
             let timer = Timer::tuned(&world, from..until, sum(&plays[1].0).drivers.mean_percent());
             timers.push(format!("{timer} on {day}"));
             plays.push((timer.light, 0));
-            let figures = self.figures(*day, &plays);
+            let figures = self.figures(*day, &plays, gain_kwh);
             tell(&format!("{day}: {:.1} % saved", figures[1].values[1]));
             merit.figures.extend(figures);
             let timers = timers.join(", and ");
@@ -105,7 +107,7 @@ impl LightingPlan {
     }
 
     /// Results of a day, from the light by district and the number of commands in each play.
-    fn figures(&self, day: Date, plays: &[(Vec<LightFigures>, u64)]) -> Vec<Figure> {
+    fn figures(&self, day: Date, plays: &[(Vec<LightFigures>, u64)], gain_kwh: f64) -> Vec<Figure> {
         let without = &plays[0].0;
         let figure = |name: &str, unit, of: &dyn Fn(&[LightFigures]) -> f64| {
             let values = plays.iter().map(|(districts, _)| of(districts)).collect();
@@ -129,8 +131,24 @@ impl LightingPlan {
             figure("light that pedestrians meet", "%", &|it| sum(it).pedestrians.mean_percent()),
             figure("energy, if the whole city is like this", "kWh", &|it| sum(it).energy_kwh * lamps),
             Figure { name: format!("{day} orders"), unit: "", values: orders },
+            figure("energy saved", "kWh", &|districts| sum(without).energy_kwh - sum(districts).energy_kwh),
+            Figure {
+                name: format!("{day} gain that the service counts"),
+                unit: "kWh",
+                values: vec![0.0, gain_kwh, 0.0],
+            },
         ]
     }
+}
+
+/// A service that has never been automatic reports no gain.
+async fn counted_gain_kwh(client: &Client, districts: &[String]) -> anyhow::Result<f64> {
+    let mut total_kwh = 0.0;
+    for district in districts {
+        let service = service_of(client, district, SERVICE).await?;
+        total_kwh += number_of(&service.reported, SERVICE, "gain").unwrap_or(0.0);
+    }
+    Ok(total_kwh)
 }
 
 fn sum(districts: &[LightFigures]) -> LightFigures {
@@ -189,8 +207,8 @@ mod tests {
             };
             kwh.map(district).to_vec()
         };
-        let figures = plan.figures(day, &[(light([60.0, 40.0], 0), 0), (light([30.0, 30.0], 12), 7)]);
+        let figures = plan.figures(day, &[(light([60.0, 40.0], 0), 0), (light([30.0, 30.0], 12), 7)], 39.0);
         let with: Vec<f64> = figures.iter().map(|figure| figure.values[1].round()).collect();
-        assert_eq!(with, [60.0, 40.0, 25.0, 50.0, 8_000.0, 24.0, 60.0, 50.0, 60.0 * 49_000.0 / 200.0, 7.0]);
+        assert_eq!(with, [60.0, 40.0, 25.0, 50.0, 8_000.0, 24.0, 60.0, 50.0, 60.0 * 49_000.0 / 200.0, 7.0, 40.0, 39.0]);
     }
 }

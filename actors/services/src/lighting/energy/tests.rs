@@ -1,0 +1,117 @@
+//! What lamps on an empty road save in half an hour, by meters and ratings.
+
+use std::time::Duration;
+
+use kvarter_control::kinds::lighting::PreviousControl;
+use kvarter_control::kinds::luminaire::{ACTIVE_POWER, DIMMING_LEVEL, POWER_RATING, STATUS, Status};
+use kvarter_control::kinds::{Cabinet, ElectricityPrice, cabinet, electricity_price};
+use kvarter_control::test_harness::{Harness, MINUTE, at};
+
+use super::*;
+use crate::lighting::tests::{add_lamp, level_after, street};
+
+/// The service has set 30 % for its lamp of 80 W.
+fn empty_street() -> Harness {
+    let mut street = street();
+    level_after(&mut street, 0, 0);
+    street
+}
+
+fn gain_kwh(street: &mut Harness) -> f64 {
+    let before = street.gain().amount;
+    level_after(street, 30, 0);
+    assert_eq!(street.metric(lighting::ENERGY_SAVED), Some(street.gain().amount));
+    (1_000.0 * (street.gain().amount - before)).round() / 1_000.0
+}
+
+fn meter(street: &mut Harness, level: f64, watts: f64) {
+    street.report("lamp", DIMMING_LEVEL, level);
+    street.report("lamp", ACTIVE_POWER, watts);
+}
+
+#[test]
+fn the_gain_is_against_the_previous_control_and_has_its_price_and_co2() {
+    let gains = [PreviousControl::Full, PreviousControl::Timer].map(|previous| {
+        let mut street = empty_street();
+        street.configure(lighting::PREVIOUS_CONTROL, previous);
+        street.register::<ElectricityPrice>("market", None);
+        street.report("market", electricity_price::PRICE, 200.0);
+        street.report("market", electricity_price::CO2_INTENSITY, 100.0);
+        street.set("lamp", POWER_RATING, 2_000.0);
+        street.report("lamp", DIMMING_LEVEL, 30.0);
+        (gain_kwh(&mut street), street.gain().eur, street.gain().co2_kg)
+    });
+    assert_eq!(gains, [(0.7, Some(0.14), Some(0.07)), (0.2, Some(0.04), Some(0.02))]);
+}
+
+#[test]
+fn a_meter_goes_before_the_rating_and_its_readings_outlast_a_restart() {
+    let mut street = empty_street();
+    meter(&mut street, 100.0, 60.0);
+    street.run_after(MINUTE);
+    street.restart();
+    meter(&mut street, 30.0, 28.0);
+    assert_eq!(gain_kwh(&mut street), 0.016, "half an hour at 32 W less");
+}
+
+#[test]
+fn lamps_without_a_meter_share_that_of_their_cabinet_whose_other_load_is_no_gain() {
+    let mut street = empty_street();
+    add_lamp(&mut street, "next", 20.0);
+    street.register::<Cabinet>("cabinet", None);
+    for (level, kw) in [(100.0, 0.62), (30.0, 0.56)] {
+        street.run_after(MINUTE);
+        for lamp in ["lamp", "next"] {
+            street.label(lamp, "upstream", "cabinet");
+            street.report(lamp, DIMMING_LEVEL, level);
+        }
+        street.report("cabinet", cabinet::TOTAL_ACTIVE_POWER, kw);
+    }
+    assert_eq!(gain_kwh(&mut street), 0.03);
+}
+
+#[test]
+fn a_lamp_of_unknown_power_counts_nothing_and_is_named() {
+    let mut street = street();
+    street.register::<Luminaire>("bare", Some(at(10.0)));
+    level_after(&mut street, 0, 0);
+    street.report("bare", DIMMING_LEVEL, 30.0);
+    assert_eq!(gain_kwh(&mut street), 0.0);
+    assert!(street.fallback().starts_with("bare has neither a meter nor a `powerRating`"), "{}", street.fallback());
+}
+
+#[test]
+fn a_lamp_that_is_broken_or_that_a_person_has_set_is_no_gain() {
+    let faults: [fn(&mut Harness); 4] = [
+        |street| street.report("lamp", STATUS, Status::DefectiveLamp),
+        |street| meter(street, 30.0, 2.0),
+        |street| street.report("lamp", DIMMING_LEVEL, 0.0),
+        |street| street.set("lamp", DIMMING_LEVEL, 30.0),
+    ];
+    for fault in faults {
+        let mut street = empty_street();
+        street.report("lamp", DIMMING_LEVEL, 30.0);
+        fault(&mut street);
+        assert_eq!(gain_kwh(&mut street), 0.0);
+    }
+}
+
+#[test]
+fn a_lamp_that_stays_lit_by_day_is_no_loss() {
+    let mut street = street();
+    street.run_after(Duration::from_hours(11));
+    street.report("lamp", DIMMING_LEVEL, 100.0);
+    assert_eq!(gain_kwh(&mut street), 0.0);
+    assert_eq!(street.metric(lighting::ENERGY_USED), Some(0.04));
+}
+
+#[test]
+fn advice_counts_what_its_levels_would_have_gained() {
+    let mut street = street();
+    street.set_mode("lighting", Mode::Advise);
+    street.report("lamp", DIMMING_LEVEL, 100.0);
+    level_after(&mut street, 0, 0);
+    assert_eq!(level_after(&mut street, 30, 0), None);
+    assert_eq!([street.gain().amount, street.possible_gain().amount], [0.0, 0.028], "70 % of 80 W");
+    assert!(street.reason("lamp").starts_with("Advice only: Dimmed to its minimum of 30 %"));
+}

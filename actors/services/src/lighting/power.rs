@@ -1,0 +1,188 @@
+//! The power of each lamp at each level: by its own meter, or else by that of its cabinet, or else by its rating.
+//!
+//! Power is not proportional to the level: a driver also draws some while its lamp is off, and is less efficient when it
+//! dims. So a meter's readings are kept for three levels, and interpolated.
+
+use std::collections::BTreeMap;
+
+use kvarter_control::kinds::luminaire::{ACTIVE_POWER, DIMMING_LEVEL, Status, UPSTREAM};
+use kvarter_control::kinds::{Cabinet, Luminaire, cabinet};
+use kvarter_control::{Kind, Scope, Service as _, Time, Twin};
+use prost::Message;
+
+use super::Lighting;
+use super::traffic::Traffic;
+
+/// Levels within this of 0 or 100 count as off or as full light, percent.
+const LEVEL_MARGIN: f64 = 1.0;
+
+/// A reading replaces a stored one if it differs by more than this fraction, so that noise is not stored.
+const CHANGE_MIN: f64 = 0.02;
+
+/// A lamp gives no light if it draws less than this fraction of its level's share of its full power.
+const LIT_SHARE_MIN: f64 = 1.0 / 3.0;
+
+/// A power that is observed up to this long before a level belongs to the same report, seconds.
+const REPORT_SPAN_S: f64 = 1.0;
+
+/// What the meter of a lamp or a cabinet has shown, watts.
+#[derive(Clone, Copy, PartialEq, Message)]
+pub(crate) struct Curve {
+    #[prost(double, optional, tag = "1")]
+    off_w: Option<f64>,
+    #[prost(double, optional, tag = "2")]
+    dimmed_w: Option<f64>,
+    /// That of `dimmed_w`, percent.
+    #[prost(double, tag = "3")]
+    dimmed_level: f64,
+    #[prost(double, optional, tag = "4")]
+    full_w: Option<f64>,
+    /// At its last reading with a level above 0, a lamp drew too little to give light.
+    #[prost(bool, tag = "5")]
+    is_unlit: bool,
+}
+
+pub(super) struct Power {
+    curve: Curve,
+    /// The lamp's part of the curve: 1, unless that is its cabinet's.
+    share: f64,
+    pub(super) is_broken: bool,
+}
+
+impl Power {
+    pub(super) fn watts(&self, level: f64) -> f64 {
+        self.share * self.curve.watts(level)
+    }
+}
+
+/// Learns from the meters, and returns the power of each lamp; `None` if nothing is known of it.
+pub(super) fn learn(scope: &mut Scope<'_, Lighting>, lamps: &[Twin<'_, Luminaire>]) -> Vec<Option<Power>> {
+    let mut powers: Vec<_> = lamps.iter().map(|lamp| own_power(scope, *lamp)).collect();
+    if scope.all::<Cabinet>().is_empty() || lamps.iter().all(|lamp| lamp.active_power().is_some()) {
+        return powers;
+    }
+    let mut fed: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+    for (index, lamp) in lamps.iter().enumerate() {
+        if let Some(name) = lamp.target(UPSTREAM) {
+            fed.entry(name).or_default().push(index);
+        }
+    }
+    for (name, indexes) in fed {
+        let Some(cabinet) = scope.find::<Cabinet>(&name) else { continue };
+        let group: Vec<_> = indexes.iter().map(|index| lamps[*index]).collect();
+        let shares = shares(&group);
+        let Some(curve) = cabinet_curve(scope, cabinet, &group, &shares) else { continue };
+        for (index, share) in indexes.into_iter().zip(shares) {
+            if lamps[index].active_power().is_none() {
+                powers[index] = Some(Power { curve, share, is_broken: reports_defect(lamps[index]) });
+            }
+        }
+    }
+    powers
+}
+
+fn own_power(scope: &mut Scope<'_, Lighting>, lamp: Twin<'_, Luminaire>) -> Option<Power> {
+    let mut curve = stored(scope, lamp);
+    if let Some((level, watts)) = lamp.dimming_level().zip(lamp.active_power())
+        && is_since_level(lamp.observed(ACTIVE_POWER), lamp)
+        && !reports_defect(lamp)
+    {
+        curve.observe_lamp(level, watts, lamp.power_rating());
+        store(scope, lamp, curve);
+    }
+    curve.full_w = curve.full_w.or_else(|| lamp.power_rating());
+    let is_known = curve.full_w.is_some() || curve.dimmed_w.is_some();
+    is_known.then(|| Power { curve, share: 1.0, is_broken: curve.is_unlit || reports_defect(lamp) })
+}
+
+/// A cabinet may also feed other loads, so its curve only counts once it has two readings with light.
+fn cabinet_curve(
+    scope: &mut Scope<'_, Lighting>,
+    cabinet: Twin<'_, Cabinet>,
+    lamps: &[Twin<'_, Luminaire>],
+    shares: &[f64],
+) -> Option<Curve> {
+    let mut curve = stored(scope, cabinet);
+    let observed = cabinet.observed(cabinet::TOTAL_ACTIVE_POWER);
+    let level: Option<f64> = lamps.iter().zip(shares).map(|(lamp, share)| Some(share * lamp.dimming_level()?)).sum();
+    let is_settled = |lamp: &Twin<'_, Luminaire>| is_since_level(observed, *lamp);
+    // Lamps repeat their levels at other times than the cabinet reports, so a new reading counts, too.
+    let is_new = observed.is_some_and(|observed| scope.now.since(observed) < Lighting::PERIOD);
+    if let Some((level, kw)) = level.zip(cabinet.total_active_power())
+        && (is_new || lamps.iter().all(is_settled))
+    {
+        curve.observe(level, 1_000.0 * kw);
+        store(scope, cabinet, curve);
+    }
+    (curve.full_w.is_some() && curve.dimmed_w.is_some()).then_some(curve)
+}
+
+/// The parts that lamps have of their cabinet's power: by their ratings, or equal ones if a rating is missing.
+fn shares(lamps: &[Twin<'_, Luminaire>]) -> Vec<f64> {
+    let ratings: Option<Vec<f64>> = lamps.iter().map(|lamp| lamp.power_rating().filter(|watts| *watts > 0.0)).collect();
+    let weights = ratings.unwrap_or_else(|| vec![1.0; lamps.len()]);
+    let total: f64 = weights.iter().sum();
+    weights.into_iter().map(|weight| weight / total).collect()
+}
+
+/// Whether a power was observed with the lamp's level, or after it.
+fn is_since_level(power: Option<Time>, lamp: Twin<'_, Luminaire>) -> bool {
+    let level = lamp.observed(DIMMING_LEVEL);
+    power.zip(level).is_some_and(|(power, level)| level.since(power).as_secs_f64() <= REPORT_SPAN_S)
+}
+
+fn reports_defect(lamp: Twin<'_, Luminaire>) -> bool {
+    matches!(lamp.status(), Some(Status::DefectiveLamp | Status::BrokenLantern))
+}
+
+fn stored<K: Kind>(scope: &Scope<'_, Lighting>, twin: Twin<'_, K>) -> Curve {
+    scope.item(twin).and_then(|item| item.curve).unwrap_or_default()
+}
+
+fn store<K: Kind>(scope: &mut Scope<'_, Lighting>, twin: Twin<'_, K>, curve: Curve) {
+    if curve != stored(scope, twin) {
+        scope.store(twin, Traffic::of_meter(curve));
+    }
+}
+
+impl Curve {
+    fn observe_lamp(&mut self, level: f64, watts: f64, rating_w: Option<f64>) {
+        if level > LEVEL_MARGIN {
+            let full_w = self.full_w.or(rating_w).unwrap_or(0.0);
+            self.is_unlit = watts <= LIT_SHARE_MIN * full_w * level / 100.0;
+        }
+        if level <= LEVEL_MARGIN || !self.is_unlit {
+            self.observe(level, watts);
+        }
+    }
+
+    fn observe(&mut self, level: f64, watts: f64) {
+        let known = if level <= LEVEL_MARGIN {
+            &mut self.off_w
+        } else if level >= 100.0 - LEVEL_MARGIN {
+            &mut self.full_w
+        } else {
+            if (level - self.dimmed_level).abs() > LEVEL_MARGIN {
+                self.dimmed_level = level;
+                self.dimmed_w = None;
+            }
+            &mut self.dimmed_w
+        };
+        if known.is_none_or(|known| (watts - known).abs() > CHANGE_MIN * known) {
+            *known = Some(watts);
+        }
+    }
+
+    /// Without a reading at full light, the line through the other two goes on.
+    fn watts(self, level: f64) -> f64 {
+        let off_w = self.off_w.unwrap_or(0.0);
+        let watts = match (self.dimmed_w, self.full_w) {
+            (Some(dimmed_w), Some(full_w)) if level > self.dimmed_level => {
+                dimmed_w + (full_w - dimmed_w) * (level - self.dimmed_level) / (100.0 - self.dimmed_level)
+            }
+            (Some(dimmed_w), _) => off_w + (dimmed_w - off_w) * level / self.dimmed_level,
+            (None, full_w) => off_w + (full_w.unwrap_or(off_w) - off_w) * level / 100.0,
+        };
+        watts.max(0.0)
+    }
+}
