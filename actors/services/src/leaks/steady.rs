@@ -32,8 +32,8 @@ const NIGHT_SHARE: f64 = 0.25;
 /// that a brief use is no leak.
 const MISFIT_MAX: f64 = 2.5;
 
-/// This score is a leak. It is low, since the variances have the margins above.
-const LEAK_SCORE: f64 = 2.75;
+/// This score is a leak.
+const LEAK_SCORE: f64 = 3.0;
 
 /// So is this sum of what the scores of successive days exceed the slack by. One day counts with at most [`LEAK_SCORE`].
 const SUM_MAX: f64 = 3.0;

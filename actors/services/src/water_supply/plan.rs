@@ -10,11 +10,11 @@ use crate::storage::{self, Choice};
 const STEPS_AN_HOUR: usize = 4;
 const STEP_H: f64 = 1.0 / STEPS_AN_HOUR as f64;
 
-/// The plan stays this far above `levelMin`, since the use is a forecast, percent.
-const RESERVE_PERCENT: f64 = 2.0;
+/// The plan stays this far above `levelMin`, since the use is a forecast and sensors drift, percent.
+const RESERVE_PERCENT: f64 = 3.0;
 
 /// Least width of the band, so that pumps do not switch in each step, percent.
-const WIDTH_MIN_PERCENT: f64 = 3.0;
+const WIDTH_MIN_PERCENT: f64 = 2.0;
 
 /// This far below `levelMin`, the plan has failed and all pumps run, percent.
 const EMERGENCY_PERCENT: f64 = 5.0;
