@@ -27,7 +27,7 @@ pub(super) struct Costs<'s> {
     /// Of a kWh in each step.
     pub(super) energy: Vec<EnergyCost>,
     /// What the transformer carries above this is peak load.
-    pub(super) mean_kw: f64,
+    mean_kw: f64,
     limit_kw: f64,
     /// Of one more kWh, for each kW of peak load.
     peak: f64,

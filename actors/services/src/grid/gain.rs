@@ -15,6 +15,7 @@ use super::Grid;
 use super::battery::{Battery, stored_kw};
 use super::efficiency::Efficiency;
 use super::outlook::Terms;
+use crate::rate::Rate;
 
 /// A load is assumed to last until the next one is known, but not for longer, hours.
 const SPAN_MAX_H: f64 = 1.0;
@@ -29,12 +30,14 @@ pub(super) struct Comparison {
     /// Of the transformer without its batteries.
     #[prost(double, tag = "3")]
     load_kw: f64,
-    /// What the transformer carries above this is peak load.
-    #[prost(double, tag = "4")]
-    pub(super) mean_kw: f64,
+    // Tag 4 was the mean load that the plan expected.
     /// By the name of the real battery.
     #[prost(btree_map = "string, message", tag = "5")]
     pub(super) batteries: BTreeMap<String, Simulated>,
+    /// Of `load_kw` in either direction over the last two weeks, with days as the unit of time. What the transformer
+    /// carries above its mean is peak load.
+    #[prost(message, optional, tag = "6")]
+    usual_load: Option<Rate>,
 }
 
 /// Levels are as [`Battery::level`].
@@ -97,7 +100,12 @@ impl Comparison {
             simulated.efficiency = Some(efficiency);
             self.batteries.insert(name.to_owned(), simulated);
         }
-        gain.amount = span_h * (baseline_load_kw.max(self.mean_kw) - steered_load_kw.max(self.mean_kw));
+        if is_observed {
+            let span_days = span_h / 24.0;
+            let usual = self.usual_load.get_or_insert_default();
+            usual.observe(self.load_kw.abs() * span_days, span_days);
+            gain.amount = span_h * (baseline_load_kw.max(usual.mean) - steered_load_kw.max(usual.mean));
+        }
         self.time_us = scope.now.0;
         self.load_kw = load_kw;
         gain

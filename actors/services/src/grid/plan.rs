@@ -61,7 +61,6 @@ impl Station {
         let costs = Costs::new(scope, &steps, &demand_kw, area.limit_kw(), bands_kwh);
         // They hold from now on.
         self.comparison.terms = steps[0].terms;
-        self.comparison.mean_kw = costs.mean_kw;
 
         let mut schedules: Vec<_> = batteries.iter().map(|it| Schedule::new(scope, it, &steps, span_h)).collect();
         let mut transformer_kw = demand_kw.clone();
