@@ -83,7 +83,9 @@ fn smallest_gain(plan: &TrialPlan, quantity: Quantity, neighbours: &[&[Account]]
     let use_per_day = mean(pairs.iter().map(|pair| pair.mean))?;
     // Slopes fit the history better than they will fit the trial, where they also cost information.
     let unseen = history_pairs as f64 / (history_pairs - slopes) as f64;
-    let variance = unseen * regression.deviation().powi(2) + (STEP * use_per_day).powi(2) / kept;
+    // A variance that rests on a few outliers is less certain: this is the standard error that they add to it.
+    let outliers = 1.0 + (regression.excess_kurtosis() / history_pairs as f64).sqrt();
+    let variance = unseen * outliers * regression.deviation().powi(2) + (STEP * use_per_day).powi(2) / kept;
     let error = (variance / (kept - slopes as f64)).sqrt();
     let degrees = kept_pairs - slopes - 1;
     let caution = 1.0 + SHORT_HISTORY / history_pairs as f64;

@@ -50,6 +50,13 @@ impl Regression {
         (dot(&residuals, &residuals) / self.degrees_of_freedom() as f64).sqrt()
     }
 
+    /// By how much the kurtosis of the residuals exceeds the normal distribution's 3. Zero if it does not.
+    pub(crate) fn excess_kurtosis(&self) -> f64 {
+        let squares: Vec<f64> = without(&self.values, &self.constant).iter().map(|residual| residual.powi(2)).collect();
+        let sum: f64 = squares.iter().sum();
+        if sum > 0.0 { (squares.len() as f64 * dot(&squares, &squares) / sum.powi(2) - 3.0).max(0.0) } else { 0.0 }
+    }
+
     /// Half the width of the mean's 95 % interval.
     pub(crate) fn margin(&self) -> f64 {
         student(0.975, self.degrees_of_freedom()) * self.deviation() / dot(&self.constant, &self.constant).sqrt()
