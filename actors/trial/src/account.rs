@@ -1,7 +1,7 @@
-//! The stored sums of one block, from which the analysis works.
+//! The stored sums of one block and of its measured days, from which the analysis works.
 
 use jiff::tz::TimeZone;
-use kvarter_control::Time;
+use kvarter_control::{Time, mean};
 use kvarter_conventions::Point;
 use prost::Message;
 
@@ -63,6 +63,48 @@ impl Amounts {
     }
 }
 
+/// One measured day of a block, from noon to noon.
+#[derive(Clone, Copy, PartialEq, Message)]
+pub(crate) struct Day {
+    /// Microseconds since 1970.
+    #[prost(sint64, tag = "1")]
+    end_us: i64,
+    /// What the meters have counted. Without energy, they have counted nothing yet.
+    #[prost(message, required, tag = "2")]
+    metered: Amounts,
+    /// A meter's use in a part of it is unknown.
+    #[prost(bool, tag = "3")]
+    pub(crate) is_lost: bool,
+    #[prost(double, tag = "4")]
+    working_share: f64,
+    #[prost(message, required, tag = "5")]
+    pub(crate) heating_k: TimeMean,
+    /// EUR/MWh.
+    #[prost(message, required, tag = "6")]
+    pub(crate) price: TimeMean,
+}
+
+impl Day {
+    fn new(begin: Time, zone: &TimeZone) -> Self {
+        let end_us = calendar::noon(begin, 1, zone).0;
+        Self { end_us, working_share: calendar::working_share(begin, zone), ..Self::default() }
+    }
+
+    pub(crate) fn end(&self) -> Time {
+        Time(self.end_us)
+    }
+
+    pub(crate) fn add(&mut self, consumption: Consumption) {
+        let sum = self.counted().unwrap_or(Consumption::ZERO).plus(consumption);
+        self.metered = Amounts { energy_kwh: Some(sum.energy_kwh), eur: sum.eur, co2_kg: sum.co2_kg };
+    }
+
+    /// `None`: no counter has risen.
+    fn counted(&self) -> Option<Consumption> {
+        Some(Consumption { energy_kwh: self.metered.energy_kwh?, eur: self.metered.eur, co2_kg: self.metered.co2_kg })
+    }
+}
+
 /// All sums and means are of the measured days.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Account {
@@ -74,32 +116,25 @@ pub(crate) struct Account {
     /// As in [`Marks`].
     #[prost(uint32, tag = "3")]
     marks: u32,
-    /// What the meters have counted. Without energy, they have counted nothing yet.
-    #[prost(message, required, tag = "4")]
-    metered: Amounts,
     /// What the service has added to its own counters of gains.
     #[prost(message, required, tag = "5")]
     pub(crate) estimated: Amounts,
-    #[prost(double, tag = "6")]
-    working_share: f64,
     #[prost(double, optional, tag = "7")]
     night_h: Option<f64>,
-    #[prost(message, required, tag = "8")]
-    pub(crate) heating_k: TimeMean,
-    /// EUR/MWh.
-    #[prost(message, required, tag = "9")]
-    pub(crate) price: TimeMean,
     /// In the order of the plan.
     #[prost(message, repeated, tag = "10")]
     pub(crate) side_effects: Vec<TimeMean>,
+    #[prost(message, repeated, tag = "11")]
+    pub(crate) days: Vec<Day>,
 }
 
 impl Account {
     pub(crate) fn new(block: &Block, days: u8, zone: &TimeZone, place: Option<Point>) -> Self {
+        let day = |index: u8| Day::new(calendar::noon(block.measured_from, index.into(), zone), zone);
         Self {
             measured_from_us: block.measured_from.0,
             end_us: block.end.0,
-            working_share: calendar::working_share(block.measured_from, days, zone),
+            days: (0..days).map(day).collect(),
             night_h: place.map(|place| calendar::night_h(block.measured_from, days, zone, place)),
             ..Self::default()
         }
@@ -121,27 +156,29 @@ impl Account {
         self.marks |= mark as u32;
     }
 
-    pub(crate) fn add(&mut self, consumption: Consumption) {
-        let sum = self.counted().unwrap_or(Consumption::ZERO).plus(consumption);
-        self.metered = Amounts { energy_kwh: Some(sum.energy_kwh), eur: sum.eur, co2_kg: sum.co2_kg };
+    fn kept_days(&self) -> impl Iterator<Item = &Day> {
+        self.days.iter().filter(|day| !day.is_lost)
     }
 
-    /// `None`: no counter has risen.
+    /// A lost day counts as the mean of the others. Only whole days stand in, since a control may move use within a day.
+    /// `None`: no counter has risen on a day that is kept.
     pub(crate) fn counted(&self) -> Option<Consumption> {
-        Some(Consumption { energy_kwh: self.metered.energy_kwh?, eur: self.metered.eur, co2_kg: self.metered.co2_kg })
+        let sum = self.kept_days().filter_map(Day::counted).reduce(Consumption::plus)?;
+        Some(sum.times(self.days.len() as f64 / self.kept_days().count() as f64))
     }
 
     /// What was counted in the whole block. `None`: the block is left out, or the quantity is unknown.
     pub(crate) fn usable(&self, quantity: Quantity) -> Option<f64> {
-        if self.marks().excludes() { None } else { self.metered.of(quantity) }
+        if self.marks().excludes() { None } else { self.counted()?.of(quantity) }
     }
 
     pub(crate) fn covariate(&self, covariate: Covariate) -> Option<f64> {
+        let days = self.kept_days();
         match covariate {
-            Covariate::HeatingDegrees => self.heating_k.mean(),
+            Covariate::HeatingDegrees => days.map(|day| day.heating_k).reduce(TimeMean::plus)?.mean(),
             Covariate::NightLength => self.night_h,
-            Covariate::WorkingDays => Some(self.working_share),
-            Covariate::Price => self.price.mean(),
+            Covariate::WorkingDays => mean(days.map(|day| day.working_share)),
+            Covariate::Price => days.map(|day| day.price).reduce(TimeMean::plus)?.mean(),
         }
     }
 }

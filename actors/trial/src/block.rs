@@ -49,6 +49,14 @@ impl Consumption {
             co2_kg: self.co2_kg.zip(other.co2_kg).map(|(own, other)| own + other),
         }
     }
+
+    pub(crate) fn times(self, factor: f64) -> Self {
+        Self {
+            energy_kwh: factor * self.energy_kwh,
+            eur: self.eur.map(|eur| factor * eur),
+            co2_kg: self.co2_kg.map(|co2_kg| factor * co2_kg),
+        }
+    }
 }
 
 /// What has happened in a block. The numbers are stored.
@@ -65,7 +73,7 @@ pub enum Mark {
     OtherBaseline = 16,
     /// The service did not run for hours, as before a restore.
     Interrupted = 32,
-    /// A meter was silent, was reset, or jumped.
+    /// A meter was silent, was reset, or jumped, on each measured day.
     NoData = 64,
 }
 
@@ -119,7 +127,7 @@ pub struct Block {
     pub end: Time,
     /// It is over, and its readings have arrived or are given up. Before that it has no consumption and no marks.
     pub is_closed: bool,
-    /// In all its measured days. `None`: it has no data.
+    /// In all its measured days; one without data counts as the mean of the others. `None`: it has no data.
     pub consumption: Option<Consumption>,
     pub marks: Marks,
 }

@@ -42,16 +42,15 @@ pub(crate) fn blocks(plan: &TrialPlan, begin: Time, zone: &TimeZone) -> Vec<Bloc
     (0..2 * plan.pairs).map(block).collect()
 }
 
-/// The share of working days in `days` days from a local noon, 0 to 1.
-pub(crate) fn working_share(from: Time, days: u8, zone: &TimeZone) -> f64 {
+/// The share of working days in the day from a local noon, 0 to 1.
+pub(crate) fn working_share(from: Time, zone: &TimeZone) -> f64 {
     let country = zone.iana_name().and_then(Country::with_time_zone);
     let is_working = |date: Date| {
         let is_holiday = country.is_some_and(|country| country.is_holiday(date.year(), date.month(), date.day()));
         !is_holiday && !matches!(date.weekday(), Weekday::Saturday | Weekday::Sunday)
     };
     let first = date(from, zone);
-    let half_days = (0..i64::from(days)).flat_map(|day| [day, day + 1]);
-    mean(half_days.map(|day| f64::from(is_working(first.saturating_add(day.days()))))).unwrap_or_default()
+    f64::from(is_working(first)).midpoint(f64::from(is_working(first.saturating_add(1.day()))))
 }
 
 /// The mean time from sunset to sunrise in `days` days from a local noon, hours.

@@ -130,31 +130,35 @@ impl Ledger {
         let Some(meter) = self.meters.get_mut(name) else { return };
         let Some(Increase { from, until, energy_kwh }) = meter.on_reading(reading) else { return };
         let carrier = meter.carrier();
-        meter.has_lost_block = false;
+        meter.has_lost_day = false;
         let is_short = until.since(from) <= SPREAD_MAX * plan.measured_days.into();
         let open = &mut self.accounts[self.closed as usize..];
         for account in open.iter_mut().take_while(|account| account.measured_from() < until) {
-            let (begin, end) = (from.max(account.measured_from()), until.min(account.end()));
-            if begin >= end || energy_kwh == Some(0.0) {
-                continue;
-            }
-            let is_inside = begin == from && end == until;
-            match energy_kwh {
-                Some(energy_kwh) if is_short || is_inside && plan.main == Quantity::Energy => {
-                    let share = end.since(begin).div_duration_f64(until.since(from));
-                    account.add(self.rates.value(carrier, share * energy_kwh, begin, end));
+            let is_inside = from >= account.measured_from() && until <= account.end();
+            let mut day_begin = account.measured_from();
+            for day in &mut account.days {
+                let (begin, end) = (from.max(day_begin), until.min(day.end()));
+                day_begin = day.end();
+                if begin >= end || energy_kwh == Some(0.0) {
+                    continue;
                 }
-                Some(_) | None => {
-                    account.mark(Mark::NoData);
-                    meter.has_lost_block = true;
+                match energy_kwh {
+                    Some(energy_kwh) if is_short || is_inside && plan.main == Quantity::Energy => {
+                        let share = end.since(begin).div_duration_f64(until.since(from));
+                        day.add(self.rates.value(carrier, share * energy_kwh, begin, end));
+                    }
+                    Some(_) | None => {
+                        day.is_lost = true;
+                        meter.has_lost_day = true;
+                    }
                 }
             }
         }
     }
 
-    /// The counters that leave blocks without data now: they are silent, or their last increase could not be used.
+    /// The counters that leave days without data now: they are silent, or their last increase could not be used.
     pub(crate) fn faulty_meters(&self) -> Vec<&str> {
-        let is_faulty = |meter: &Meter| meter.has_lost_block || Time(self.now_us).since(meter.read_until()) > WAIT;
+        let is_faulty = |meter: &Meter| meter.has_lost_day || Time(self.now_us).since(meter.read_until()) > WAIT;
         self.meters.iter().filter(|(_, meter)| is_faulty(meter)).map(|(name, _)| name.as_str()).collect()
     }
 
@@ -213,8 +217,11 @@ impl Ledger {
             if now < account.end() || !is_read && now.since(account.end()) < WAIT {
                 break;
             }
+            for day in &mut account.days {
+                day.is_lost |= read_until < day.end();
+            }
             // Counters that all stand still for a whole block are stuck, or their devices are switched off.
-            if !is_read || account.counted().is_none() {
+            if account.counted().is_none() {
                 account.mark(Mark::NoData);
             }
             self.closed += 1;
@@ -230,8 +237,10 @@ impl Ledger {
 
 fn add_means(account: &mut Account, observation: &Observation<'_>, elapsed: Duration, gained: Amounts) {
     let seconds = elapsed.as_secs_f32();
-    account.heating_k.add(observation.outdoor_c.map(|outdoor_c| (HEATING_BASE_C - outdoor_c).max(0.0)), seconds);
-    account.price.add(observation.rates.electricity, seconds);
+    if let Some(day) = account.days.iter_mut().find(|day| observation.now < day.end()) {
+        day.heating_k.add(observation.outdoor_c.map(|outdoor_c| (HEATING_BASE_C - outdoor_c).max(0.0)), seconds);
+        day.price.add(observation.rates.electricity, seconds);
+    }
     account.side_effects.resize(observation.side_effects.len(), TimeMean::default());
     for (mean, value) in account.side_effects.iter_mut().zip(&observation.side_effects) {
         mean.add(*value, seconds);

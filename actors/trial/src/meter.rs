@@ -55,9 +55,9 @@ pub(crate) struct Meter {
     /// is unknown, too.
     #[prost(bool, tag = "5")]
     is_doubtful: bool,
-    /// Its last increase has left a block without data.
+    /// Its last increase has left a day without data.
     #[prost(bool, tag = "6")]
-    pub(crate) has_lost_block: bool,
+    pub(crate) has_lost_day: bool,
 }
 
 /// The time between two readings.

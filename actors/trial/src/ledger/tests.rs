@@ -101,6 +101,21 @@ fn days_for_settling_are_not_measured() {
 }
 
 #[test]
+fn a_block_that_loses_a_measured_day_is_measured_by_the_other() {
+    // The first measured day uses 24 kWh, and the second 48.
+    let without = |gap: std::ops::Range<f64>| {
+        let count = |hour: f64| (!gap.contains(&hour)).then_some(hour + (hour - 48.0).max(0.0));
+        Nights::new(plan(1, 2, 5)).run(100, count)
+    };
+    assert_eq!(without(40.0..60.0), [Some(72.0)]);
+    assert_eq!(without(20.0..30.0), [Some(96.0)]);
+    assert_eq!(without(60.0..80.0), [Some(48.0)]);
+    assert_eq!(without(60.0..200.0), [Some(48.0)]);
+    assert_eq!(without(20.0..50.0), [None]);
+    assert_eq!(without(40.0..200.0), [None]);
+}
+
+#[test]
 fn readings_that_arrive_a_day_late_get_the_prices_of_their_times() {
     let mut trial = Nights::new(plan(0, 1, 5));
     for hour in (0..=40).map(f64::from) {
@@ -141,7 +156,7 @@ fn the_record_has_room_for_a_year_of_nights() {
     let pairs = u16::try_from(7 * WEEKS_MAX / 2).unwrap();
     let mut accounts = Nights::new(plan(0, 1, pairs)).ledger.accounts;
     for account in &mut accounts {
-        account.add(Consumption { energy_kwh: -1_234.567_8, eur: Some(-9.99e30), co2_kg: Some(1e7 - 1.0) });
+        account.days[0].add(Consumption { energy_kwh: -1_234.567_8, eur: Some(-9.99e30), co2_kg: Some(1e7 - 1.0) });
         Mark::ALL.into_iter().filter(|mark| *mark != Mark::NoData).for_each(|mark| account.mark(mark));
     }
     let (.., document) = kinds::DOCUMENTS.iter().find(|(name, ..)| *name == crate::KIND).unwrap();

@@ -41,7 +41,7 @@ pub(super) async fn of(
     if announced.is_none() {
         warnings.push(format!(
             "it may be too short to show a gain. To know that, all meters need hourly readings of the last {days_min} days, \
-             with few gaps: wait for them, or use `kvarter import readings`"
+             with few gaps: wait for them, or use `kvarter import readings`. If they often have gaps, choose more weeks"
         ));
     }
     Ok(announced)
