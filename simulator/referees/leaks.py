@@ -7,7 +7,8 @@ the list of nodes, and the pattern of L-Town's homes.
 After six sound weeks, every second one has a leak of 1 to 8 l/s at a random node. Use varies by 10 % for each customer
 and week, and by 3 % for all in each quarter of an hour; gauges by 5 cm. A leak is placed if the work order is within
 300 m along the pipes a day after the alarm. `night flow` is an alarm at three standard deviations of the inflow from 2
-to 4 o'clock.
+to 4 o'clock. `hours_to_find` is the median over the leaks found. Small leaks take longer, so compare `hours_if_both`,
+the median over the leaks that both find.
 
 With `--drift`, each pressure gauge drifts at its own rate, with a standard deviation of 5 mm a week, and also
 wanders by 2.5 mm in a week.
@@ -51,6 +52,9 @@ DRIFT_M = 0.005
 WANDER_M = 0.0025
 """Both in a week."""
 
+Alarms = dict[int, str]
+"""The node of each, by the hours since the start."""
+
 
 @dataclass
 class Score:
@@ -58,6 +62,7 @@ class Score:
     placed: int
     false_alarms: int
     hours_to_find: float
+    hours_if_both: float
 
 
 class Network:
@@ -124,30 +129,41 @@ def add_drift(weeks: list[Week], seed: int) -> None:
             week.hours[key] += offsets_m / BAR_M
 
 
-def score(network: Network, weeks: list[Week], alarms: dict[int, str]) -> Score:
-    """`alarms` have the node of each, by the hours since the start."""
-    links = network.model.links()
-    pipes = nx.Graph((it.start_node_name, it.end_node_name, {"m": getattr(it, "length", 1)}) for _, it in links)
-    delays_h: dict[Week, int] = {}
-    placed = false_alarms = 0
+def finds(weeks: list[Week], alarms: Alarms) -> dict[Week, tuple[int, str]]:
+    """The delay in hours and the node of the first alarm of each leak."""
+    found: dict[Week, tuple[int, str]] = {}
     for hours, node in sorted(alarms.items()):
         week, hour = weeks[(hours - 1) // HOURS], (hours - 1) % HOURS
-        if hour < week.leak_h:
-            false_alarms += 1
-        elif week not in delays_h:
-            delays_h[week] = hour + 1 - week.leak_h
-            placed += bool(node) and nx.shortest_path_length(pipes, node, week.leak, weight="m") <= 300
-    return Score(len(delays_h), placed, false_alarms, median(delays_h.values() or [HOURS]))
+        if hour >= week.leak_h:
+            found.setdefault(week, (hour + 1 - week.leak_h, node))
+    return found
 
 
-def night_flow(network: Network, weeks: list[Week]) -> Score:
+def score(network: Network, weeks: list[Week], alarms: Alarms, *, rival: Alarms) -> Score:
+    def is_placed(week: Week, node: str) -> bool:
+        return bool(node and nx.shortest_path_length(pipes, node, week.leak, weight="m") <= 300)
+
+    links = network.model.links()
+    pipes = nx.Graph((it.start_node_name, it.end_node_name, {"m": getattr(it, "length", 1)}) for _, it in links)
+    found = finds(weeks, alarms)
+    delays_h = {week: delay_h for week, (delay_h, _) in found.items()}
+    return Score(
+        found=len(found),
+        placed=sum(is_placed(week, node) for week, (_, node) in found.items()),
+        false_alarms=sum((hours - 1) % HOURS < weeks[(hours - 1) // HOURS].leak_h for hours in alarms),
+        hours_to_find=median(delays_h.values() or [HOURS]),
+        hours_if_both=median([delays_h[week] for week in finds(weeks, rival) if week in found] or [HOURS]),
+    )
+
+
+def night_flow(weeks: list[Week]) -> Alarms:
     inflows = np.array([sum(values for key, values in week.hours.items() if key[1] == "inflow") for week in weeks])
     nights = inflows.reshape(-1, 7, 24)[:, :, 2:4].mean(axis=2)
     limits = nights[:SOUND_WEEKS].mean(axis=0) + 3 * nights[:SOUND_WEEKS].var(axis=0, ddof=1).mean() ** 0.5
-    return score(network, weeks, {24 * int(day) + 4: "" for day in np.flatnonzero(nights > limits)})
+    return {24 * int(day) + 4: "" for day in np.flatnonzero(nights > limits)}
 
 
-async def kvarter(network: Network, weeks: list[Week], *, kills: bool) -> Score:
+async def kvarter(network: Network, weeks: list[Week], *, kills: bool) -> Alarms:
     kinds = {device: "water_tank" if device == TANK else "water_gauge" for device, _ in weeks[0].hours}
     kinds[PUMP] = "water_pump"
     model = ["epanet", network.file, "--gauges", ",".join(network.gauges), "--meters", network.meters]
@@ -169,7 +185,7 @@ async def kvarter(network: Network, weeks: list[Week], *, kills: bool) -> Score:
                 # The service corrects the place for one day.
                 node = re.search(r"node (\w+)", str((await district.twin(str(service["workOrder"])))["description"]))
                 alarms[hours.stop - round(referee.number(service["hoursKnown"]))] = node[1] if node else ""
-    return score(network, weeks, alarms)
+    return alarms
 
 
 def main() -> None:
@@ -183,8 +199,9 @@ def main() -> None:
         weeks = [Week(network, seed, number) for number in referee.progress(range(SOUND_WEEKS + 2 * LEAKS))]
         if options.drift:
             add_drift(weeks, seed)
-        scores["night flow"].append(night_flow(network, weeks))
-        scores["kvarter"].append(asyncio.run(kvarter(network, weeks, kills=options.kill)))
+        usual, own = night_flow(weeks), asyncio.run(kvarter(network, weeks, kills=options.kill))
+        scores["night flow"].append(score(network, weeks, usual, rival=own))
+        scores["kvarter"].append(score(network, weeks, own, rival=usual))
     referee.show(scores, as_json=options.json)
 
 
