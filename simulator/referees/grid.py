@@ -21,6 +21,7 @@ from district import District, Values
 from kvarter import Client
 
 START = datetime(2025, 4, 1, 0, 2, tzinfo=UTC)
+MEAN_HOURS = 14 * 24
 
 
 @dataclass
@@ -88,12 +89,15 @@ class Homes:
         return seen | {"transformer": {"activePower": sum(drawn_kw), "powerRating": 100}}
 
     def totals(self) -> Totals:
-        """Exports earn nothing, and save no CO2. The mean load counts both directions, without batteries."""
+        """Exports earn nothing, and save no CO2. The mean load is that of the last two weeks, in both directions,
+        without batteries.
+        """
         homes = self._env.buildings
-        mean_kw = mean(abs(float(sum(of_homes))) for of_homes in zip(*self.loads_kw, strict=True))
-        drawn_kw = zip(*(home.net_electricity_consumption for home in homes), strict=True)
+        loads_kw = [abs(float(sum(of_homes))) for of_homes in zip(*self.loads_kw, strict=True)]
+        means_kw = [mean(loads_kw[max(hour - MEAN_HOURS, 0) : hour]) for hour in range(1, len(loads_kw) + 1)]
+        drawn_kw = map(sum, zip(*(home.net_electricity_consumption for home in homes), strict=True))
         return Totals(
-            peak_kwh=sum(max(float(sum(of_homes)) - mean_kw, 0) for of_homes in drawn_kw),
+            peak_kwh=sum(max(float(drawn) - usual, 0) for drawn, usual in zip(drawn_kw, means_kw, strict=False)),
             eur=sum(max(float(eur), 0) for home in homes for eur in home.net_electricity_consumption_cost),
             co2_kg=sum(max(float(kg), 0) for home in homes for kg in home.net_electricity_consumption_emission),
         )

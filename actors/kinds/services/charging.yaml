@@ -38,7 +38,7 @@ attributes:
     type: integer
     minimum: 0
     description: Chargers whose safe state is 0, since the connection cannot give all of them their lowest power.
-  - number: 15
+  - number: 25
     name: energyLacking
     title: {en: Energy lacking at departure}
     type: number

@@ -28,7 +28,7 @@ attributes:
     type: integer
     minimum: 0
     description: Number of lamps in the district.
-  - number: 13
+  - number: 29
     name: lightLevel
     title: {en: Light level}
     type: number

@@ -100,6 +100,11 @@ const SAID_SINCE: [&str; 4] = [
 
 /// Descriptions of attributes: as they are now, and as they were in the second release.
 const REWORDED: &[(&str, &str)] = &[
+    ("The same as `gain`.", "Against lamps that burn at full light from dusk to dawn, since the service began."),
+    (
+        "Drawn by the lamps, by their meters, their cabinets' meters or their rated powers.",
+        "Drawn by the lamps, by their levels and rated powers.",
+    ),
     (
         "Lamps in districts with automatic lighting ÷ all registered lamps.",
         "Lamps that a light performance management system steers (ISO 37122).",
