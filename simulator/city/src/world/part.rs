@@ -5,7 +5,9 @@
 use jiff::Timestamp;
 
 use super::{CityOptions, World};
-use crate::city::plan::District;
+use crate::city::SimulatedCity;
+use crate::city::plan::{District, Plan};
+use crate::city::preset::Counts;
 use crate::device::DeviceIndex;
 use crate::signal::{Signal, SimulatedKind};
 
@@ -25,9 +27,24 @@ pub struct WatchedPart {
 impl World {
     /// Some districts of the city of `options`, from `start` on, without end.
     pub fn part(options: &CityOptions, part: &WatchedPart, start: Timestamp) -> Self {
+        Self::part_of(options.plan(&part.name), options, part, start)
+    }
+
+    /// The same for a town that has only the devices of `counts`, in at least four districts.
+    pub fn part_with(
+        options: &CityOptions,
+        counts: &[(SimulatedKind, u32)],
+        part: &WatchedPart,
+        start: Timestamp,
+    ) -> Self {
+        let plan = Plan::new(&part.name, options.seed, options.preset.centre(), Counts::only(counts));
+        Self::part_of(plan, options, part, start)
+    }
+
+    fn part_of(plan: Plan, options: &CityOptions, part: &WatchedPart, start: Timestamp) -> Self {
         let signals: Vec<Signal> =
             Signal::ALL.into_iter().filter(|signal| part.kinds.contains(&signal.kind())).collect();
-        let city = options.city(&part.name, &signals, start);
+        let city = SimulatedCity::new(plan, start, &signals, options.dials.clone(), options.scenario.as_ref());
         let all = city.plan.districts();
         let count = part.districts.clamp(1, all);
         let nth = |number: u32| u64::from(number) * u64::from(all) / u64::from(count);
@@ -114,6 +131,26 @@ mod tests {
         let (alone, _) = played(part(), at(2), None);
         assert!(alone.len() > 1_000 && part().district_names().len() == 2);
         assert_eq!(trace(&alone), trace(&own));
+    }
+
+    #[test]
+    fn a_town_with_four_cabinets_and_traffic_sensors_has_one_of_each_in_every_district() {
+        let counts = [(KINDS[0], 80), (KINDS[1], 4), (KINDS[2], 4)];
+        let part = WatchedPart {
+            name: "town".to_owned(),
+            kinds: &KINDS,
+            districts: 4,
+            watched_from: at(0),
+            watched_to: at(0),
+        };
+        for seed in 1..=10 {
+            let town = World::part_with(&CityOptions { seed, ..CityOptions::default() }, &counts, &part, at(0));
+            for (kind, _) in counts {
+                let devices = town.devices().filter(|device| device.kind == kind);
+                let districts: BTreeSet<_> = devices.map(|it| it.name.split('/').nth(1).map(str::to_owned)).collect();
+                assert_eq!(districts.len(), 4, "seed {seed}, {kind:?}");
+            }
+        }
     }
 
     #[test]

@@ -5,13 +5,13 @@ use kvarter_api::Client;
 use kvarter_simulator::SimulatedKind::{
     Building, Cabinet, ElectricityPrice, Luminaire, TrafficFlowSensor, WaterPump, WaterTank, Weather,
 };
-use kvarter_simulator::{CityOptions, Preset, Signal, SimulatedKind, WatchedPart, World};
+use kvarter_simulator::{Preset, Signal, SimulatedKind, WatchedPart, World};
 
 use crate::merit::lock_step::LockStep;
 use crate::merit::{buildings, city};
 
 /// The lamps' other attributes would be two thirds of all readings.
-const LIGHTING_SIGNALS: [Signal; 9] = [
+const LIGHTING_SIGNALS: [Signal; 10] = [
     Signal::LuminaireDimmingLevel,
     Signal::LuminaireActivePower,
     Signal::LuminaireStatus,
@@ -19,18 +19,25 @@ const LIGHTING_SIGNALS: [Signal; 9] = [
     Signal::LuminaireMinimumLevel,
     Signal::CabinetEnergyConsumed,
     Signal::TrafficFlowSensorIntensity,
+    Signal::WeatherIlluminance,
     Signal::ElectricityPricePrice,
     Signal::ElectricityPriceCo2Intensity,
 ];
 
-/// Devices of the whole town, of which about 80 are lamps.
-const LIGHTING_DEVICES: u32 = 200;
+/// Each district has about 20 lamps, and one device of each other kind.
+const LIGHTING_DEVICES: [(SimulatedKind, u32); 5] = [
+    (Luminaire, 20 * DISTRICTS),
+    (Cabinet, DISTRICTS),
+    (TrafficFlowSensor, DISTRICTS),
+    (Weather, DISTRICTS),
+    (ElectricityPrice, DISTRICTS),
+];
 const DISTRICTS: u32 = 4;
 
 /// Named after its service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum TrialTown {
-    /// Street lamps with cabinets and traffic sensors
+    /// Street lamps with cabinets, traffic sensors and weather stations
     Lighting,
     /// Buildings with heat pumps and fans
     Buildings,
@@ -83,7 +90,7 @@ impl TrialTown {
     /// The first is the kind that the service steers.
     fn kinds(self) -> &'static [SimulatedKind] {
         match self {
-            Self::Lighting => &[Luminaire, Cabinet, TrafficFlowSensor, ElectricityPrice],
+            Self::Lighting => &[Luminaire, Cabinet, TrafficFlowSensor, Weather, ElectricityPrice],
             Self::Buildings => &[Building, Weather, ElectricityPrice],
             Self::WaterSupply => &[WaterTank, WaterPump, ElectricityPrice],
         }
@@ -98,8 +105,7 @@ impl TrialTown {
         if self != Self::Lighting {
             return World::part(&village, &part, start);
         }
-        let options = CityOptions { devices: Some(LIGHTING_DEVICES), ..village };
-        World::part(&options, &part, start).reporting(&LIGHTING_SIGNALS)
+        World::part_with(&village, &LIGHTING_DEVICES, &part, start).reporting(&LIGHTING_SIGNALS)
     }
 
     /// Registers the devices with what a town knows about them, and makes the service automatic.

@@ -2,13 +2,16 @@
 use std::collections::BTreeSet;
 
 use super::distribution::Distribution;
-use super::{District, Ordinal};
+use super::{District, Ordinal, part_of};
 use crate::city::preset::Counts;
 use crate::signal::SimulatedKind;
 use crate::streets::{BusLine, Network, RoadClass, Streets};
 
 /// Between two crossings with signals. Where a road has two carriageways, one junction has several crossings.
 const SIGNALS_APART_M: f64 = 90.0;
+
+/// A town with as many of these as districts has one in each, so that each district can dim and measure its lamps.
+const LIGHTING_NEEDS: [SimulatedKind; 2] = [SimulatedKind::Cabinet, SimulatedKind::TrafficFlowSensor];
 
 /// Where a device is.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -68,12 +71,19 @@ pub(super) fn positions(streets: &Streets, districts: &[District], counts: &Coun
     let sums: Vec<Vec<f64>> =
         Distribution::ALL.into_iter().map(|distribution| sums(distribution, streets, districts)).collect();
     let signals = signals(&streets.network, counts.of(SimulatedKind::TrafficSignal));
+    let district_count = districts.last().map_or(1, |last| last.0 + 1);
+    let is_small_town = counts.of(SimulatedKind::Cabinet) == district_count;
     let mut positions = Vec::new();
     for kind in SimulatedKind::ALL {
+        let sums = &sums[Distribution::of(kind) as usize];
         if kind == SimulatedKind::TrafficSignal {
             positions.extend(signals.iter().map(|(position, _)| *position));
+        } else if is_small_town && LIGHTING_NEEDS.contains(&kind) && counts.of(kind) == district_count {
+            for district in (0..district_count).map(District) {
+                spread(&sums_within(district, sums, districts), &streets.network, 1, &mut positions);
+            }
         } else {
-            spread(&sums[Distribution::of(kind) as usize], &streets.network, counts.of(kind), &mut positions);
+            spread(sums, &streets.network, counts.of(kind), &mut positions);
         }
     }
     (positions, signals.into_iter().map(|(_, crossing)| crossing).collect())
@@ -89,6 +99,13 @@ fn sums(distribution: Distribution, streets: &Streets, districts: &[District]) -
         sum
     });
     sums.collect()
+}
+
+/// The same sums if only the segments of one district have a weight.
+fn sums_within(district: District, sums: &[f64], districts: &[District]) -> Vec<f64> {
+    let own = part_of(districts, district, |each| *each);
+    let before = |segment: u32| sums[..segment as usize].last().copied().unwrap_or_default();
+    sums.iter().map(|sum| sum.clamp(before(own.start), before(own.end)) - before(own.start)).collect()
 }
 
 /// Appends the places of `count` devices, spread evenly by weight.
