@@ -212,6 +212,11 @@ inputs:
     # Sensors repeat their value every hour, and one report may be lost.
     age_max_s: 7500
     without: Lamps within its range are not dimmed.
+  - kind: weather
+    attribute: illuminance
+    # Stations report every 10 minutes, and one report may be lost.
+    age_max_s: 1500
+    without: Lamps switch by the sun, as under an overcast sky.
   - kind: luminaire
     attribute: dimmingLevel
     # Lamps report every 15 minutes, and raise their own alarm after 30.

@@ -1,8 +1,8 @@
 //! Adaptive lighting: dims each lamp of a district according to daylight, the road users near it and a safe minimum,
 //! and counts the energy that this saves.
 //!
-//! `traffic` and `presence` say what the sensors near a lamp see. `timer` is for lamps without any. `power`
-//! says what a lamp draws, and `energy` adds it up.
+//! `twilight` says when it is dark, and `traffic` and `presence` what the sensors near a lamp see. `timer` is for lamps
+//! without any. `power` says what a lamp draws, and `energy` adds it up.
 
 mod energy;
 mod nearby;
@@ -10,6 +10,7 @@ mod power;
 mod presence;
 mod timer;
 mod traffic;
+mod twilight;
 
 use kvarter_control::kinds::lighting::{PreviousControl, WithoutSensor, reason, text};
 use kvarter_control::kinds::{
@@ -24,18 +25,11 @@ use power::Power;
 use presence::{Paths, Presence};
 use timer::Timer;
 use traffic::{Road, Roads, Traffic};
+use twilight::Twilight;
 
-/// Lamps are on while the sun is below this, degrees. Light sensors of street lights switch at 35 to 70 lux (EN 13201-1
-/// leaves the value to the operator). Civil twilight gives about 40 lux at -3.5° under a clear sky, but under an
-/// overcast one already at -1.7°. The service does not know the clouds, so it assumes them: under a clear sky lamps are
-/// on for some minutes without need, but no street is dark without them.
-const DARK_BELOW_DEG: f64 = -1.5;
-
-/// Lamps stay at their minimum until the sun is below this, degrees. Before, it is seldom dark.
-const TWILIGHT_END_DEG: f64 = -2.1;
-
-/// The same for the previous control. Its photocell is unknown, and no street may be dark, so it also begins with the
-/// minimum. With this later end it uses as much energy as a photocell under an average sky.
+/// The previous control's photocell is unknown, and no street may be dark. So it gives the minimum from when lamps
+/// without a light sensor do, until the sun is below this, degrees. That uses as much energy as a photocell under an
+/// average sky.
 const PREVIOUS_TWILIGHT_END_DEG: f64 = -3.0;
 
 /// A lamp at full light is dimmed only below this fraction of the traffic that has raised it.
@@ -59,6 +53,7 @@ pub(crate) struct Lighting {
 /// What all lamps of a district share in one decision.
 struct District<'a> {
     sun: Sun,
+    twilight: Twilight,
     roads: Roads<'a>,
     paths: Paths<'a>,
     timer: Timer,
@@ -131,6 +126,7 @@ impl<'a> District<'a> {
     fn read(scope: &mut Scope<'a, Lighting>, powers: &[Option<Power>]) -> Self {
         Self {
             sun: Sun::at(scope.now.0),
+            twilight: Twilight::read(scope),
             roads: Roads::read(scope),
             paths: Paths::read(scope),
             timer: Timer::read(scope),
@@ -147,24 +143,26 @@ impl<'a> District<'a> {
         // A lamp without a location counts as being in the dark: it is on, which is safe.
         let sun_deg = lamp.place().map_or(f64::NEG_INFINITY, |place| self.sun.elevation_deg(place));
         let by_day = lamp.daytime_level().unwrap_or(0.0);
-        if sun_deg >= DARK_BELOW_DEG {
-            let reason = if by_day > 0.0 { reason::lit_by_day(by_day) } else { reason::daylight() };
-            return Light { target: by_day, previous: by_day, is_dark: false, reason };
+        if sun_deg >= twilight::OVERCAST_ON_DEG {
+            return Light { target: by_day, previous: by_day, is_dark: false, reason: reason_by_day(by_day) };
         }
         let minimum = minimum(lamp).max(self.minimum);
         let at_night = if self.had_timer { self.timer.level(minimum) } else { 100.0 };
         let in_twilight = minimum.max(by_day);
         let previous = if sun_deg < PREVIOUS_TWILIGHT_END_DEG { at_night } else { in_twilight };
+        // At dusk, a station's first reading does not switch off a lamp that is already on.
+        let is_on = lamp.ordered(luminaire::DIMMING_LEVEL).is_some_and(|level| level > by_day);
+        let is_dark = sun_deg < self.twilight.on_deg || (is_on && self.twilight.is_dusk && !self.runs_baseline);
         let (target, reason) = if self.runs_baseline {
             (previous, reason::trial(previous))
-        } else if sun_deg < TWILIGHT_END_DEG {
+        } else if sun_deg < self.twilight.dark_deg {
             self.dim(lamp, minimum, self.busy(power))
-        } else if by_day > minimum {
-            (by_day, reason::lit_by_day(by_day))
+        } else if !is_dark || by_day > minimum {
+            (by_day, reason_by_day(by_day))
         } else {
             (minimum, reason::twilight(minimum))
         };
-        Light { target, previous, is_dark: true, reason }
+        Light { target, previous, is_dark, reason }
     }
 
     /// The fraction of its road's peak from which a lamp gives full light. For a given mean level that drivers meet,
@@ -211,6 +209,10 @@ impl<'a> District<'a> {
             scope.fall_back(*lamp, &text::no_sensor(kinds::TrafficFlowSensor::NAME));
         }
     }
+}
+
+fn reason_by_day(level: f64) -> Reason<kinds::Lighting> {
+    if level > 0.0 { reason::lit_by_day(level) } else { reason::daylight() }
 }
 
 /// The lowest safe level in the dark, percent. For a lamp that does not report one, it depends on the label

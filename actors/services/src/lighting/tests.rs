@@ -5,7 +5,7 @@ use std::time::Duration;
 use kvarter_control::kinds::luminaire::DIMMING_LEVEL;
 use kvarter_control::kinds::presence_sensor::PRESENCE;
 use kvarter_control::kinds::traffic_flow_sensor::INTENSITY;
-use kvarter_control::kinds::{PresenceSensor, TrafficFlowSensor};
+use kvarter_control::kinds::{PresenceSensor, TrafficFlowSensor, Weather, weather};
 use kvarter_control::test_harness::{Harness, at};
 
 use super::*;
@@ -257,6 +257,48 @@ fn a_busy_road_has_its_minimum_in_the_first_minutes_of_dusk() {
     let mut levels: Vec<_> = (0..120).map(|minute| level_after(&mut street, 1, 100 - minute % 2)).collect();
     levels.dedup();
     assert_eq!(levels, [0.0, 30.0, 100.0].map(Some));
+}
+
+/// The sun's elevation when the lamp goes on, degrees. From minute `first` after 15:00, a station reports every ten
+/// minutes what `lux` gives for the elevation.
+fn on_at_deg(first: i64, lux: impl Fn(f64) -> f64) -> f64 {
+    let mut street = street();
+    street.register::<Weather>("sky", Some(at(0.0)));
+    street.advance(Duration::from_hours(15));
+    let mut lit_deg = Vec::new();
+    for minute in 0..120 {
+        let sun_deg = Sun::at(street.now.0).elevation_deg(at(0.0));
+        if minute >= first && minute % 10 == 0 {
+            street.report("sky", weather::ILLUMINANCE, lux(sun_deg));
+        }
+        let is_on = level_after(&mut street, 0, 100 - minute % 2) > Some(0.0);
+        assert!(is_on || lit_deg.is_empty(), "it stays on");
+        lit_deg.extend(is_on.then_some(sun_deg));
+        street.advance(Duration::from_mins(1));
+    }
+    lit_deg[0]
+}
+
+fn clear_sky_lux(sun_deg: f64) -> f64 {
+    400.0 * (0.82 * sun_deg.min(5.0)).exp()
+}
+
+#[test]
+fn a_clear_sky_switches_a_lamp_on_later_but_never_off_again() {
+    assert!((-2.5..-2.3).contains(&on_at_deg(0, clear_sky_lux)));
+    for first in [60, 70, 80, 90] {
+        assert!(on_at_deg(first, clear_sky_lux) > -2.5);
+    }
+}
+
+#[test]
+fn the_sun_switches_a_lamp_on_if_the_light_sensor_is_covered_or_stuck() {
+    for lux in [0.0, 5_000.0] {
+        assert!((-1.7..-1.5).contains(&on_at_deg(0, |_| lux)), "{lux}");
+    }
+    for lux in [50.0, 100.0, 150.0] {
+        assert!(on_at_deg(0, |_| lux) > -2.9, "{lux}");
+    }
 }
 
 #[test]

@@ -4,8 +4,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use kvarter_control::kinds::{
-    Cabinet, ElectricityPrice, Luminaire, PresenceSensor, TrafficFlowSensor, cabinet, electricity_price, lighting,
-    luminaire, presence_sensor, traffic_flow_sensor,
+    Cabinet, ElectricityPrice, Luminaire, PresenceSensor, TrafficFlowSensor, Weather, cabinet, electricity_price,
+    lighting, luminaire, presence_sensor, traffic_flow_sensor, weather,
 };
 use kvarter_control::test_harness::{Harness, SensorFault, at};
 
@@ -51,6 +51,7 @@ impl Plant for Street {
         harness.register::<Luminaire>("path", Some(at(1_000.0)));
         harness.register::<PresenceSensor>("radar", Some(at(1_000.0)));
         harness.register::<Cabinet>("cabinet", None);
+        harness.register::<Weather>("sky", Some(at(0.0)));
         // The rule must also hold where lamps without a sensor follow a timer.
         harness.configure(lighting::WITHOUT_SENSOR, lighting::WithoutSensor::Timer);
         Self { level: 100.0, path_level: 100.0, steps: 0, vehicles: PEAK }
@@ -65,11 +66,13 @@ impl Plant for Street {
         harness.report("lamp", luminaire::ACTIVE_POWER, watts);
         harness.report("lamp", luminaire::STATUS, luminaire::Status::Ok);
         harness.report("cabinet", cabinet::TOTAL_ACTIVE_POWER, watts / 1_000.0);
-        let trend = if self.steps <= 12 { PEAK + 3 - 3 * self.steps } else { (self.steps - 23).max(3 + self.steps % 2) };
+        let trend =
+            if self.steps <= 12 { PEAK + 3 - 3 * self.steps } else { (self.steps - 23).max(3 + self.steps % 2) };
         self.vehicles = trend.min(PEAK - self.steps % 2);
         harness.report("loop", traffic_flow_sensor::INTENSITY, self.vehicles);
         self.path_level = harness.in_force("path", luminaire::DIMMING_LEVEL).unwrap_or(100.0);
         harness.report("radar", presence_sensor::PRESENCE, WALK.contains(&(self.steps % 12)));
+        harness.report("sky", weather::ILLUMINANCE, 0.3);
         harness.report("market", electricity_price::PRICE, 100.0);
         harness.report("market", electricity_price::CO2_INTENSITY, 150.0);
     }

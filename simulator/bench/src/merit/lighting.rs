@@ -16,7 +16,8 @@ use super::{Figure, Merit, MeritError, Scene, Turn, city, number_of, service_of,
 use timer::Timer;
 
 const SERVICE: &str = "lighting";
-const KINDS: [SimulatedKind; 3] = [SimulatedKind::Luminaire, SimulatedKind::Cabinet, SimulatedKind::TrafficFlowSensor];
+const KINDS: [SimulatedKind; 4] =
+    [SimulatedKind::Luminaire, SimulatedKind::Cabinet, SimulatedKind::TrafficFlowSensor, SimulatedKind::Weather];
 /// The service needs the previous day's rush hour to know each road's usual peak.
 const BEFORE_DAY: SignedDuration = SignedDuration::from_hours(12);
 
