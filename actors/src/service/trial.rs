@@ -135,7 +135,7 @@ fn marks(period: DecidedPeriod<'_>, ctx: ServiceContext<'_>) -> Marks {
     }
     for kind in period.definition.sees.iter() {
         let twins = ctx.state.of_kind_beside(kind, period.service);
-        for wish in twins.filter(|twin| twin.twin.identity.class == Class::Device).flat_map(TwinRef::wishes) {
+        for wish in twins.filter(|twin| twin.twin.identity.class == Class::Device).flat_map(TwinRef::desired) {
             if wish.priority == Priority::Emergency || *wish.holder == *playbook::SERVICE {
                 marks.add(Mark::Incident);
             } else if wish.priority == Priority::Operator {
