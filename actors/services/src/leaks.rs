@@ -1,9 +1,10 @@
 //! Leaks in a water network: finds them, says where they are, and proposes the valves to close. It closes none.
 //!
 //! Each hour, `comparison` compares the last day of each gauge with its usual week (`series`). A large or lasting rise
-//! of a zone's night flow (`night`, `steady`) is a leak. With a map of the pipes (`survey`, `network`), the pattern of all gauges
-//! finds it sooner, and places it (`fit`). `drift` keeps drifting gauges from looking like a leak.
+//! of a zone's night flow (`alarm`, `night`, `steady`) is a leak. With a map of the pipes (`survey`, `network`), the pattern
+//! of all gauges finds it sooner, and places it (`fit`). `drift` keeps drifting gauges from looking like a leak.
 
+mod alarm;
 mod cholesky;
 mod comparison;
 mod drift;

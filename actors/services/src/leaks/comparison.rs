@@ -20,6 +20,9 @@ use crate::rate::Rate;
 /// A gauge is evaluated if so many hours of its last day are known.
 const KNOWN_HOURS_MIN: usize = 18;
 
+/// A night counts as usual once the excess of a leak has fallen to this share.
+const REPAIRED_SHARE: f64 = 1.0 / 3.0;
+
 /// Of a gauge, or of a pump or tank, whose influence on the gauges is taken out.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Record {
@@ -41,7 +44,7 @@ pub(crate) struct Record {
     /// Of a gauge, once it is evaluated.
     #[prost(message, optional, tag = "7")]
     drift: Option<Drift>,
-    /// By how much the last night's flow was above the usual one.
+    /// By how much the last night's flow was above the usual one, before any repair.
     #[prost(double, tag = "8")]
     night_excess_m3_h: f64,
     /// The part of `noise` that it does not share with other gauges.
@@ -231,11 +234,17 @@ impl Record {
     }
 
     fn evaluate_night(&mut self, day: &Day, hour: Hour) {
-        let excess = self.nights.get_or_insert_default().evaluate(day, hour.number.div_euclid(DAY_H));
-        let Some(excess) = excess else { return };
-        self.night_flow.observe(excess.score);
-        self.night_excess_m3_h = excess.flow_m3_h;
-        if excess.is_leak_by_itself(day) {
+        let nights = self.nights.get_or_insert_default();
+        let today = hour.number.div_euclid(DAY_H);
+        let alarm = nights.alarm(day, today);
+        let Some(excess) = nights.evaluate(day, today).or(alarm) else { return };
+        let was_found = self.night_flow.is_found();
+        let is_repaired = was_found && excess.flow_m3_h < REPAIRED_SHARE * self.night_excess_m3_h;
+        self.night_flow.observe(if is_repaired && alarm.is_none() { 0.0 } else { excess.score });
+        if !is_repaired {
+            self.night_excess_m3_h = excess.flow_m3_h;
+        }
+        if alarm.is_some() {
             self.night_flow.confirm();
         }
     }

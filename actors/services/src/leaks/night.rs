@@ -7,20 +7,17 @@ use std::collections::BTreeMap;
 use kvarter_control::{mean, median};
 use prost::Message;
 
+use super::alarm::NightAlarm;
 use super::series::Day;
 
 /// The local hour after which the night is evaluated, and the number of its hours.
-pub(super) const END_HOUR: i64 = 4;
-const HOURS: usize = 3;
+pub(super) const END_HOUR: i64 = 3;
+const HOURS: usize = 2;
 
 /// Least deviation of the night flow, m³/h: the resolution of a meter.
 pub(super) const DEVIATION_MIN_M3_H: f64 = 0.01;
 
-/// One night with this score is a leak.
-const LEAK_SCORE: f64 = 4.0;
-
-/// For that, each of its hours must have this share of the excess, and pumps and tanks must leave this share unexplained.
-const HOUR_SHARE_MIN: f64 = 0.5;
+/// For an alarm, pumps and tanks must leave this share of the excess unexplained.
 const UNEXPLAINED_SHARE_MIN: f64 = 1.0 / 3.0;
 
 /// A night that is this many deviations above the others is not learnt.
@@ -41,17 +38,6 @@ pub(super) struct Excess {
     pub(super) score: f64,
 }
 
-impl Excess {
-    /// A leak is steady. A brief use, a coarse meter and one that jumps are not.
-    pub(super) fn is_leak_by_itself(self, day: &Day) -> bool {
-        let Some(residual_m3_h) = mean(night(&day.hours)) else { return false };
-        let lowest_m3_h = residual_m3_h - (1.0 - HOUR_SHARE_MIN) * self.flow_m3_h;
-        let is_steady = night(&day.hours).filter(|hour_m3_h| *hour_m3_h > lowest_m3_h).count() == HOURS;
-        let is_unexplained = residual_m3_h > UNEXPLAINED_SHARE_MIN * self.flow_m3_h;
-        self.score >= LEAK_SCORE && is_steady && is_unexplained
-    }
-}
-
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Nights {
     /// By local day since 1970.
@@ -60,17 +46,22 @@ pub(super) struct Nights {
     /// Those of the last week whose night was too high to be usual.
     #[prost(int64, repeated, tag = "2")]
     unusual_days: Vec<i64>,
+    #[prost(message, optional, tag = "3")]
+    alarm: Option<NightAlarm>,
 }
 
 impl Nights {
+    /// The excess of a night that raises the alarm, unless pumps and tanks explain it.
+    pub(super) fn alarm(&mut self, day: &Day, today: i64) -> Option<Excess> {
+        let excess = self.alarm.get_or_insert_default().evaluate(today, night_flow_m3_h(day)?, &self.flows_m3_h)?;
+        (mean(night(&day.hours))? > UNEXPLAINED_SHARE_MIN * excess.flow_m3_h).then_some(excess)
+    }
+
     /// Also learns the night, if it is usual. A night that is high for the second week is a new use, and has no excess.
     pub(super) fn evaluate(&mut self, day: &Day, today: i64) -> Option<Excess> {
         self.flows_m3_h.retain(|known, _| *known > today - KEPT_DAYS);
         self.unusual_days.retain(|unusual| *unusual >= today - 7);
-        if night(&day.readings).count() < HOURS {
-            return None;
-        }
-        let measured_m3_h = mean(night(&day.readings))?;
+        let measured_m3_h = night_flow_m3_h(day)?;
         let excess = self.excess(today, measured_m3_h, day.influence_variance);
         if excess.is_none_or(|excess| excess.score < LEARNT_SCORE_MAX) {
             self.flows_m3_h.insert(today, measured_m3_h);
@@ -85,12 +76,12 @@ impl Nights {
     }
 
     fn excess(&self, today: i64, measured_m3_h: f64, influence_variance: f64) -> Option<Excess> {
-        let alike = self.of_weekday(today);
+        let alike = of_weekday(&self.flows_m3_h, today);
         if alike.len() < WEEKS_MIN {
             return None;
         }
         let mut differences = Vec::new();
-        for flows in (0..7).map(|weekday| self.of_weekday(weekday)) {
+        for flows in (0..7).map(|weekday| of_weekday(&self.flows_m3_h, weekday)) {
             for (index, one) in flows.iter().enumerate() {
                 differences.extend(flows[..index].iter().map(|other| (one - other).abs()));
             }
@@ -100,10 +91,17 @@ impl Nights {
         let flow_m3_h = measured_m3_h - median(alike.into_iter())?;
         Some(Excess { flow_m3_h, score: flow_m3_h / doubt_m3_h })
     }
+}
 
-    fn of_weekday(&self, day: i64) -> Vec<f64> {
-        self.flows_m3_h.iter().filter(|(known, _)| (day - **known) % 7 == 0).map(|(_, flow)| *flow).collect()
-    }
+/// Those of the flows by day that have the weekday of `day`.
+pub(super) fn of_weekday(flows_m3_h: &BTreeMap<i64, f64>, day: i64) -> Vec<f64> {
+    flows_m3_h.iter().filter(|(known, _)| (day - **known) % 7 == 0).map(|(_, flow)| *flow).collect()
+}
+
+/// As measured, if its hours and the one before are known. When summer time begins, that one takes the night's place.
+fn night_flow_m3_h(day: &Day) -> Option<f64> {
+    let is_known = day.readings.iter().rev().take(HOURS + 1).all(Option::is_some);
+    if is_known { mean(night(&day.readings)) } else { None }
 }
 
 /// The known values of the night that ends a day.
@@ -128,7 +126,7 @@ mod tests {
         }
         let excess = nights.evaluate(&day(110.0), 35).unwrap();
         assert_eq!(excess.flow_m3_h, 10.0);
-        assert!(excess.score > LEAK_SCORE, "{}", excess.score);
+        assert!(excess.score > 4.0, "{}", excess.score);
     }
 
     #[test]
@@ -136,19 +134,23 @@ mod tests {
         let mut nights = Nights::default();
         let is_high = |today: &i64| {
             let flow_m3_h = if *today >= 28 && today % 7 == 1 { 20.0 } else { 10.0 };
-            let day = Day { readings: vec![Some(flow_m3_h); 24], ..Day::default() };
-            nights.evaluate(&day, *today).is_some_and(|excess| excess.score > LEAK_SCORE)
+            let hours = vec![Some(flow_m3_h - 10.0); 24];
+            let day = Day { readings: vec![Some(flow_m3_h); 24], hours, ..Day::default() };
+            let has_alarm = nights.alarm(&day, *today).is_some();
+            nights.evaluate(&day, *today).is_some_and(|excess| excess.score > 4.0) || has_alarm
         };
         assert_eq!((0..140).filter(is_high).collect::<Vec<_>>(), [29]);
     }
 
     #[test]
-    fn one_night_is_no_leak_if_it_is_uneven_or_explained_by_a_pump() {
-        let is_leak = |residuals_m3_h: [f64; HOURS]| {
-            let day = Day { hours: residuals_m3_h.map(Some).to_vec(), ..Day::default() };
-            Excess { flow_m3_h: 6.0, score: 9.0 }.is_leak_by_itself(&day)
+    fn a_night_raises_no_alarm_if_a_pump_explains_it() {
+        let has_alarm = |unexplained_m3_h: f64| {
+            let hours = vec![Some(unexplained_m3_h); 24];
+            let day = |flow_m3_h| Day { readings: vec![Some(flow_m3_h); 24], hours: hours.clone(), ..Day::default() };
+            let mut nights = Nights::default();
+            assert!((0..42).all(|today| nights.alarm(&day(10.0), today).is_none()));
+            nights.alarm(&day(16.0), 42).is_some()
         };
-        let nights = [[5.0, 6.0, 7.0], [0.1, 17.8, 0.1], [9.0, 8.9, 0.1], [0.1, 0.1, 0.1]];
-        assert_eq!(nights.map(is_leak), [true, false, false, false]);
+        assert_eq!([6.0, 0.1].map(has_alarm), [true, false]);
     }
 }

@@ -10,7 +10,7 @@ use super::night::{DEVIATION_MIN_M3_H, END_HOUR, Excess};
 use super::series::{DAY_H, Day, Hour};
 
 /// The local hours up to this one are evaluated as they end. By day, a holiday could look like a leak.
-const LAST_HOUR: i64 = END_HOUR + 1;
+const LAST_HOUR: i64 = END_HOUR + 2;
 
 /// A leak has lasted at least so many hours.
 const HOURS_MIN: usize = 3;
