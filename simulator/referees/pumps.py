@@ -16,6 +16,9 @@ in cost from the switches, and `counted_a_day` the service's estimate of it.
 
 With `--noise`, the rules and the service see levels with a noise of 0.5 points, which drift by up to 2 points during
 the run. Flows and powers have a noise of 2 %.
+
+With `--advice-days`, the service first watches the switches in the mode `advise`. It sees the days that follow their
+scored ones, so it is not scored on what it has learnt from. All controllers then start from the file's levels.
 """
 
 import asyncio
@@ -25,6 +28,7 @@ import tempfile
 import warnings
 from argparse import ArgumentParser, Namespace
 from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from contextlib import chdir
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -48,6 +52,8 @@ LEVEL_DRIFT = 2.0
 METER_NOISE = 0.02
 TOGETHER_MAX = 2
 JUNCTION_L_S = 0.4
+PAUSE_STEPS = 8
+"""Without readings at the end of the advice, so that the service takes the next levels for no jump."""
 
 
 @dataclass
@@ -292,7 +298,35 @@ async def let_take_turns(works: Works, district: District) -> None:
             await run_kvarter("twin", "set", twin, f"tank={name}", "startOrder=1")
 
 
-async def kvarter(works: Works, *, has_meters: bool, kills: bool, district_type: type[District] = District) -> Score:
+def watched(works: Works, days: int, *, has_meters: bool) -> Iterator[dict[str, Values]]:
+    """The readings of each step of the last `days` under the switches."""
+    for step in works.steps[:-PAUSE_STEPS]:
+        if step >= len(works.steps) - days * DAY_STEPS:
+            yield works.readings(step, has_meters=has_meters)
+        works.step(step, {}, checks_pressure=False)
+
+
+async def advise(client: Client, district: District, advice: Sequence[dict[str, Values]]) -> datetime:
+    """Returns the time at which the service begins to steer."""
+    if not advice:
+        return START
+    service = f"{district.name}/devices/water-supply"
+    await client.wish(service, mode="advise")
+    for step in referee.progress(range(len(advice))):
+        await district.report(START + timedelta(seconds=step * STEP_S), advice[step])
+        await district.wishes()
+    await client.wish(service, mode="automatic")
+    return START + timedelta(seconds=(len(advice) + PAUSE_STEPS) * STEP_S)
+
+
+async def kvarter(
+    works: Works,
+    *,
+    has_meters: bool,
+    kills: bool,
+    advice: Sequence[dict[str, Values]] = (),
+    district_type: type[District] = District,
+) -> Score:
     async def counted() -> float:
         """The service takes prices to be of a MWh, and the tariffs are of a kWh."""
         return 1000 * referee.number((await district.twin("water-supply")).get("gainMoney", 0)) / works.days
@@ -306,8 +340,9 @@ async def kvarter(works: Works, *, has_meters: bool, kills: bool, district_type:
     ):
         if works.network.takes_turns:
             await let_take_turns(works, district)
+        start = await advise(client, district, advice)
         for step in referee.progress(works.steps):
-            await district.report(START + timedelta(seconds=step * STEP_S), works.readings(step, has_meters=has_meters))
+            await district.report(start + timedelta(seconds=step * STEP_S), works.readings(step, has_meters=has_meters))
             if step == DAY_STEPS:
                 works.score.counted_a_day -= await counted()
             if kills and step == 2 * DAY_STEPS - 1:
@@ -332,21 +367,28 @@ def with_options(parser: ArgumentParser) -> ArgumentParser:
     return parser
 
 
-def open_works(options: Namespace, folder: str, *, has_switches: bool = False) -> Works:
+def open_works(options: Namespace, folder: str, *, has_switches: bool = False, more_days: int = 0) -> Works:
     """EPANET makes its files in `folder`."""
     warnings.filterwarnings("ignore", "Not all curves were used")
     logging.getLogger("wntr").setLevel(logging.ERROR)
     with chdir(folder):
         noise_seed = options.seed if options.noise else None
-        return Works(NETWORKS[options.network], options.days, noise_seed=noise_seed, has_switches=has_switches)
+        days = options.days + more_days
+        return Works(NETWORKS[options.network], days, noise_seed=noise_seed, has_switches=has_switches)
 
 
 def main() -> None:
     parser = referee.parser(__doc__, kills="at the end of the dear hours, when the tanks are lowest")
+    parser.add_argument("--advice-days", type=int, choices=range(61), metavar="0..60", default=0, help="(0)")
     options = with_options(parser).parse_args()
+    has_meters = not options.no_meters
     with tempfile.TemporaryDirectory() as folder:
         works = [open_works(options, folder, has_switches=has_switches) for has_switches in (True, False, False)]
-        own = asyncio.run(kvarter(works[2], has_meters=not options.no_meters, kills=options.kill))
+        advice: list[dict[str, Values]] = []
+        if options.advice_days:
+            before = open_works(options, folder, has_switches=True, more_days=options.advice_days)
+            advice = list(watched(before, options.advice_days, has_meters=has_meters))
+        own = asyncio.run(kvarter(works[2], has_meters=has_meters, kills=options.kill, advice=advice))
         rules = {"switches": switches(works[0]), "tariff": tariff(works[1], Bands())}
         scores = rules | {"tariff, tuned": tuned_tariff(works[1]), "kvarter": own}
     for score in scores.values():

@@ -2,10 +2,11 @@
 //!
 //! `tank` learns what the pumps lift and what customers use, and notices sensors that contradict each other. `calibration`
 //! corrects rated flows. `plan` chooses the number of pumps, and `station` the pumps. `reasons` explains the choice, and
-//! `comparison` estimates what it gains.
+//! `comparison` estimates what it gains, with the `draw` that the level switches would have.
 
 mod calibration;
 mod comparison;
+mod draw;
 mod plan;
 mod reasons;
 mod slope;
@@ -17,7 +18,7 @@ use std::time::Duration;
 use kvarter_control::kinds::water_supply::{reason, text};
 use kvarter_control::kinds::{self, WaterGauge, WaterPump, WaterTank};
 use kvarter_control::kinds::{electricity_meter, water_gauge, water_pump, water_supply};
-use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Reason, Scope, Service, TrialDesign, Twin};
+use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Mode, Reason, Scope, Service, TrialDesign, Twin};
 use prost::Message;
 
 use crate::prices::{PRICES, coming_prices};
@@ -108,7 +109,7 @@ fn check_sensors(scope: &mut Scope<'_, WaterSupply>, twin: Twin<'_, WaterTank>, 
     tank.check_silence(pumps, scope.now);
     tank.check_flows(twin, pumps);
     tank.observe_level(twin, pumps, scope.local_hour(scope.now));
-    tank.check_emergency(twin, pumps);
+    tank.check_emergency(twin, pumps, scope.mode() == Mode::Automatic);
     if let Some(fault) = tank.level_fault() {
         scope.leave_out(twin, &text::tank_left_out(fault));
         return pumps.iter().for_each(|pump| leave_to_switches(scope, *pump, reason::tank_fault(twin.name())));
@@ -128,6 +129,11 @@ fn check_sensors(scope: &mut Scope<'_, WaterSupply>, twin: Twin<'_, WaterTank>, 
             scope.fall_back(pump, text::RATED_FLOW);
         }
     }
+}
+
+/// Otherwise the pumps follow their own switches.
+fn steers(scope: &Scope<'_, WaterSupply>) -> bool {
+    scope.mode() == Mode::Automatic && !scope.runs_baseline()
 }
 
 fn leave_to_switches(scope: &mut Scope<'_, WaterSupply>, pump: Pump<'_>, reason: Reason<kinds::WaterSupply>) {
@@ -162,6 +168,7 @@ fn steer(
         has_low_pressure: has_low_pressure(scope, twin),
     };
     scope.explain(twin, reason::band(situation.band.minimum, situation.band.high, situation.pumps as f64));
+    comparison::observe_draw(scope, twin, &situation, tank, pumps);
     if scope.runs_baseline() {
         tank.counterpart = None;
         let is_steered = pumps.iter().any(|pump| pump.ordered(water_pump::RUNNING) == Some(true));
@@ -189,7 +196,7 @@ fn calibrate(scope: &Scope<'_, WaterSupply>, twin: Twin<'_, WaterTank>, tank: &m
     let observed_s = twin.observed(kinds::water_tank::LEVEL).unwrap_or_default().seconds();
     let sample = Sample { level, observed_s, filling: running(pumps), drawing: running(&drawing) };
     let rated_m3_h: Vec<f64> = pumps.iter().filter_map(|pump| pump.rated_flow()).collect();
-    let decided = scope.now.plus_seconds(-scope.elapsed.as_secs_f64());
+    let decided = steers(scope).then(|| scope.now.plus_seconds(-scope.elapsed.as_secs_f64()));
     let mut calibration = known.unwrap_or_default();
     calibration.observe(sample, &rated_m3_h, capacity_m3, decided, scope.local_hour(scope.now));
     tank.calibration = Some(calibration);

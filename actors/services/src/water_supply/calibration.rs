@@ -27,6 +27,18 @@ pub(super) struct Calibration {
     /// Of the period before `last`.
     #[prost(double, optional, tag = "3")]
     rise_m3_h: Option<f64>,
+    /// The last periods in a row under the pumps' own switches, the oldest first.
+    #[prost(message, repeated, tag = "4")]
+    periods: Vec<Period>,
+}
+
+#[derive(Clone, Copy, PartialEq, Message)]
+struct Period {
+    #[prost(double, tag = "1")]
+    rise_m3_h: f64,
+    /// At its end.
+    #[prost(uint64, tag = "2")]
+    filling: u64,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -56,11 +68,20 @@ pub(super) struct Sample {
 }
 
 impl Calibration {
-    /// `rated_m3_h` has each pump in the order in which they start. They have last switched at `decided`.
-    pub(super) fn observe(&mut self, sample: Sample, rated_m3_h: &[f64], capacity_m3: f64, decided: Time, hour: i64) {
+    /// `rated_m3_h` has each pump in the order in which they start. They have last switched at `decided`, or at any time
+    /// if they follow their own switches.
+    pub(super) fn observe(
+        &mut self,
+        sample: Sample,
+        rated_m3_h: &[f64],
+        capacity_m3: f64,
+        decided: Option<Time>,
+        hour: i64,
+    ) {
         let unknown = Stage { error_m3_h: Rate::assumed(0.0, 0.0, RATING_WEIGHT), shares: DailyRates::default() };
         self.stages.resize(rated_m3_h.len().max(self.stages.len()), unknown);
         let rise_before_m3_h = self.rise_m3_h.take();
+        let periods = std::mem::take(&mut self.periods);
         let Some(last) = self.last.replace(sample) else { return };
         let hours = (sample.observed_s - last.observed_s) / HOUR_S;
         if hours <= 0.0 || hours > SLOPE_MAX_H {
@@ -74,19 +95,35 @@ impl Calibration {
         }
         let rise_m3_h = (sample.level - last.level) / 100.0 * capacity_m3 / hours;
         self.rise_m3_h = Some(rise_m3_h);
+        let Some(decided) = decided else {
+            if sample.drawing == last.drawing {
+                self.periods = periods;
+            }
+            return self.observe_switches(Period { rise_m3_h, filling: sample.filling }, rated_m3_h);
+        };
         let Some(rise_before_m3_h) = rise_before_m3_h else { return };
         if sample.drawing != last.drawing || sample.filling == last.filling {
             return;
         }
         // The last level was read some time before the pumps switched.
         let switched_share = ((sample.observed_s - decided.seconds()) / HOUR_S / hours).min(1.0);
-        let sign = if sample.filling > last.filling { 1.0 } else { -1.0 };
-        let switched = last.filling.min(sample.filling)..last.filling.max(sample.filling);
-        self.learn(&switched, sign * (rise_m3_h - rise_before_m3_h) / switched_share, rated_m3_h);
+        self.learn(last.filling, sample.filling, (rise_m3_h - rise_before_m3_h) / switched_share, rated_m3_h);
+    }
+
+    /// A switch acts within a period, so the slopes next to a change are left out.
+    fn observe_switches(&mut self, period: Period, rated_m3_h: &[f64]) {
+        self.periods.push(period);
+        let [first, before, after, last] = self.periods[..] else { return };
+        self.periods.remove(0);
+        if first.filling == before.filling && before.filling != after.filling && after.filling == last.filling {
+            self.learn(first.filling, last.filling, last.rise_m3_h - first.rise_m3_h, rated_m3_h);
+        }
     }
 
     /// Pumps that have switched together share the surprise equally.
-    fn learn(&mut self, switched: &std::ops::Range<u64>, added_m3_h: f64, rated_m3_h: &[f64]) {
+    fn learn(&mut self, before: u64, after: u64, change_m3_h: f64, rated_m3_h: &[f64]) {
+        let switched = before.min(after)..before.max(after);
+        let added_m3_h = if after > before { change_m3_h } else { -change_m3_h };
         let stages = (0..).zip(self.stages.iter_mut().zip(rated_m3_h));
         let stages: Vec<_> = stages.filter(|(index, _)| switched.contains(index)).map(|(_, stage)| stage).collect();
         let all_rated_m3_h: f64 = stages.iter().map(|(_, rated_m3_h)| **rated_m3_h).sum();

@@ -1,6 +1,6 @@
 //! Estimates what the plan gains over the pumps' own level switches.
 //!
-//! Each tank has a counterpart with the same use and the learnt pumps. It has the level switches while the service steers
+//! Each tank has a counterpart with the same daily use and the learnt pumps. It has the level switches while the service steers
 //! the real tank, and follows the plan while the service only advises. Released and overridden pumps do the same in both.
 
 use std::collections::BTreeMap;
@@ -10,6 +10,7 @@ use kvarter_control::kinds::{self, WaterPump, WaterTank, water_pump};
 use kvarter_control::{Gain, HOUR_S, Mode, Reason, Scope, Twin, mean};
 use prost::Message;
 
+use super::draw::Period;
 use super::plan::Situation;
 use super::station::is_running;
 use super::tank::{Lift, Tank};
@@ -62,6 +63,33 @@ pub(super) fn baseline(scope: &Scope<'_, WaterSupply>) -> Reason<kinds::WaterSup
     }
 }
 
+/// Learns the draw under the control that is in force. `pumps` are all that fill the tank.
+///
+/// Not without flow meters: an error of the rated flows would look like a draw that follows the pumps.
+pub(super) fn observe_draw(
+    scope: &Scope<'_, WaterSupply>,
+    twin: Twin<'_, WaterTank>,
+    real: &Situation,
+    tank: &mut Tank,
+    pumps: &[Pump<'_>],
+) {
+    if tank.calibration.is_some() {
+        tank.draw = None;
+        return;
+    }
+    let taken_m3_h =
+        |higher: Twin<'_, WaterTank>| Some(scope.item(higher)?.lift_of(&super::pumps_of(scope, higher)).flow_m3_h);
+    let all_taken_m3_h: f64 = higher_tanks(scope, twin).into_iter().filter_map(taken_m3_h).sum();
+    let period = Period {
+        now: real.now,
+        local_hour: real.local_hour,
+        stored_m3: real.level / 100.0 * real.capacity_m3,
+        inflow_m3_h: tank.lift_of(pumps).flow_m3_h - all_taken_m3_h,
+        has_switches: !super::steers(scope),
+    };
+    tank.draw.get_or_insert_default().observe(period);
+}
+
 /// Since the last decision; `None` until the tank is learnt, and if it cannot be counted.
 pub(super) fn gain(
     scope: &mut Scope<'_, WaterSupply>,
@@ -85,6 +113,9 @@ pub(super) fn gain(
     let hours = if known.is_some() { scope.elapsed.as_secs_f64() / HOUR_S } else { 0.0 };
     let mut own = known.unwrap_or_else(|| Counterpart::beginning(has_switches, &pumps));
     own.extra_m3 -= extra_drawn_m3(scope, twin);
+    if has_switches && let Some(draw) = &tank.draw {
+        own.extra_m3 -= draw.extra_m3_h(real.local_hour) * hours;
+    }
     let usable = if has_switches { pumps.len() } else { real.pumps.min(pumps.len()) };
     let lifts = tank.lifts_at(usable, real.level + 100.0 * own.extra_m3 / real.capacity_m3);
     let powers_kw = own.pass(hours, &real, &pumps, &tank.lift_of(&pumps), &lifts);
@@ -127,11 +158,17 @@ fn lack(pumps: &[Pump<'_>], needs_switches: bool) -> Option<&'static str> {
 
 /// How much more the counterparts of higher tanks have drawn from this one than the real tanks, in their last period.
 fn extra_drawn_m3(scope: &Scope<'_, WaterSupply>, source: Twin<'_, WaterTank>) -> f64 {
+    let tanks = higher_tanks(scope, source);
+    tanks.into_iter().filter_map(|tank| Some(scope.item(tank)?.counterpart.as_ref()?.extra_lifted_m3)).sum()
+}
+
+/// Those whose pumps draw from `source`.
+fn higher_tanks<'a>(scope: &Scope<'a, WaterSupply>, source: Twin<'_, WaterTank>) -> Vec<Twin<'a, WaterTank>> {
     let mut pumps = scope.all::<WaterPump>();
     pumps.retain(|pump| pump.refers_to(water_pump::SOURCE_TANK, source));
     let mut tanks = scope.twins::<WaterTank>();
     tanks.retain(|tank| pumps.iter().any(|pump| pump.refers_to(water_pump::TANK, *tank)));
-    tanks.into_iter().filter_map(|tank| Some(scope.item(tank)?.counterpart.as_ref()?.extra_lifted_m3)).sum()
+    tanks
 }
 
 impl Counterpart {

@@ -11,6 +11,7 @@ use prost::Message;
 use super::Pump;
 use super::calibration::Calibration;
 use super::comparison::Counterpart;
+use super::draw::Draw;
 use super::plan::Band;
 use super::slope::Slope;
 use super::station::{self, is_running, take_turns};
@@ -99,6 +100,8 @@ pub(crate) struct Tank {
     keeps_falling: bool,
     #[prost(message, optional, tag = "16")]
     pub(super) calibration: Option<Calibration>,
+    #[prost(message, optional, tag = "17")]
+    pub(super) draw: Option<Draw>,
 }
 
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -268,9 +271,9 @@ impl Tank {
         self.periods_without_flow = counts;
     }
 
-    /// Notices a pump that may lift nothing, and that keeps the standby pump from running.
-    pub(super) fn check_emergency(&mut self, twin: Twin<'_, WaterTank>, pumps: &[Pump<'_>]) {
-        if self.level >= Band::of(twin).emergency || pumps.len() <= station::pumps_max(twin) {
+    /// Notices a pump that may lift nothing, and that keeps the standby pump from running. Advice keeps none from running.
+    pub(super) fn check_emergency(&mut self, twin: Twin<'_, WaterTank>, pumps: &[Pump<'_>], is_automatic: bool) {
+        if !is_automatic || self.level >= Band::of(twin).emergency || pumps.len() <= station::pumps_max(twin) {
             self.emergency_level = None;
             self.keeps_falling = false;
             return;
