@@ -9,7 +9,7 @@ mod town;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use anyhow::{Context as _, bail};
+use anyhow::{bail, ensure};
 use clap::Args;
 use futures::future::try_join_all;
 use jiff::civil::Date;
@@ -94,14 +94,18 @@ impl TrialsPlan {
         tell("playing the previous control");
         let previous = previous_use(town, alone, &span);
         let mut figures = Vec::new();
-        for (trial, gain) in trials.iter().zip(gains) {
-            let district = &trial.district;
+        for (Started { name, district, .. }, gain) in trials.iter().zip(gains) {
+            let Some(gain) = gain else {
+                tell(&format!("{name} has no interval: see `kvarter trial show {name}`"));
+                continue;
+            };
             let mut values = vec![previous[district], previous[district] - steered[district]];
             values.push(after[district] - before[district]);
             values.extend([gain.per_day, gain.low_per_day, gain.high_per_day].map(|gain| gain * f64::from(days)));
             let unit = if town.gains_money() { "EUR" } else { "kWh" };
             figures.push(Figure { name: format!("district {district}"), unit, values });
         }
+        ensure!(!figures.is_empty(), "no trial has an interval: choose more weeks");
         Ok(self.merit(days, figures))
     }
 
@@ -137,11 +141,11 @@ impl TrialsPlan {
         let contains_truth =
             |figure: &&Figure| matches!(figure.values[..], [_, truth, .., low, high] if (low..=high).contains(&truth));
         let played = format!(
-            "Seed {}: trials of {days} days from {}. {} of {} intervals contain the true gain.",
+            "Seed {}: trials of {days} days from {}. {} of {} trials have an interval that contains the true gain.",
             self.seed,
             self.from,
             figures.iter().filter(contains_truth).count(),
-            figures.len()
+            self.trials
         );
         let mean = |way: usize| figures.iter().map(|figure| figure.values[way]).sum::<f64>() / figures.len() as f64;
         let means =
@@ -193,13 +197,13 @@ impl Copies<'_> {
         Ok(gains)
     }
 
-    /// Plays on until all trials have finished, and returns their gains in the main measure.
+    /// Plays on until all trials have finished, and returns their gains in the main measure. `None`: too few pairs.
     async fn await_results(
         &mut self,
         client: &Client,
         trials: &[Started],
         tell: &mut impl FnMut(&str),
-    ) -> anyhow::Result<Vec<v1::TrialGain>> {
+    ) -> anyhow::Result<Vec<Option<v1::TrialGain>>> {
         let give_up = self.at + RESULT_DELAY_MAX;
         let mut gains = Vec::new();
         for Started { name, .. } in trials {
@@ -209,8 +213,7 @@ impl Copies<'_> {
                 trial = client.trial(name).await?;
             }
             let main = trial.plan.unwrap_or_default().main_measure;
-            let gain = trial.result.and_then(|result| result.gains.into_iter().find(|gain| gain.measure == main));
-            gains.push(gain.with_context(|| format!("{name} has no interval: see `kvarter trial show {name}`"))?);
+            gains.push(trial.result.and_then(|result| result.gains.into_iter().find(|gain| gain.measure == main)));
         }
         Ok(gains)
     }
