@@ -7,6 +7,9 @@ use prost::Message;
 
 use crate::{Block, Consumption, Covariate, Marks, Quantity, calendar};
 
+/// As much as a steady load draws in three hours of a day.
+const GAPS_SHARE_MAX: f64 = 0.125;
+
 /// A mean over time.
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(crate) struct TimeMean {
@@ -82,6 +85,9 @@ pub(crate) struct Day {
     /// EUR/MWh.
     #[prost(message, required, tag = "6")]
     pub(crate) price: TimeMean,
+    /// All that meters have counted during gaps that reach into it.
+    #[prost(double, tag = "7")]
+    pub(crate) in_gaps_kwh: f64,
 }
 
 impl Day {
@@ -97,6 +103,12 @@ impl Day {
     pub(crate) fn add(&mut self, consumption: Consumption) {
         let sum = self.counted().unwrap_or(Consumption::ZERO).plus(consumption);
         self.metered = Amounts { energy_kwh: Some(sum.energy_kwh), eur: sum.eur, co2_kg: sum.co2_kg };
+    }
+
+    /// Whether too much of its energy may belong to another time. That of one meter among many is not too much, and
+    /// neither is that of lamps by day.
+    pub(crate) fn rests_on_gaps(&self) -> bool {
+        self.in_gaps_kwh > GAPS_SHARE_MAX * self.metered.energy_kwh.unwrap_or(0.0).abs()
     }
 
     /// `None`: no counter has risen.

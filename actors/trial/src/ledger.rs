@@ -18,9 +18,12 @@ use crate::{Arm, Carrier, Mark, Marks, Quantity, Sample, TrialPlan, calendar};
 /// A block waits this long after its end for the readings of a meter. Some meters send theirs once a day.
 const WAIT: Duration = Duration::from_hours(26);
 
-/// An increase is spread evenly over the time between two readings if that is at most this long for each measured day.
-/// Over a longer time, too much energy could go to the wrong block or get the wrong price.
+/// An increase is spread evenly over the time between two readings. If that is longer than this for each measured day,
+/// it is a gap, whose energy may go to the wrong block or get the wrong price.
 const SPREAD_MAX: Duration = Duration::from_hours(3);
+
+/// A meter with such gaps is faulty, whether or not the others make up for it.
+const GAP_MAX: Duration = Duration::from_hours(12);
 
 /// After a longer time without a decision, the devices may have been under the wrong control for much of a block.
 const PAUSE_MAX: Duration = Duration::from_hours(2);
@@ -135,6 +138,7 @@ impl Ledger {
         let open = &mut self.accounts[self.closed as usize..];
         for account in open.iter_mut().take_while(|account| account.measured_from() < until) {
             let is_inside = from >= account.measured_from() && until <= account.end();
+            let is_certain = is_short || is_inside && plan.main == Quantity::Energy;
             let mut day_begin = account.measured_from();
             for day in &mut account.days {
                 let (begin, end) = (from.max(day_begin), until.min(day.end()));
@@ -142,15 +146,16 @@ impl Ledger {
                 if begin >= end || energy_kwh == Some(0.0) {
                     continue;
                 }
-                match energy_kwh {
-                    Some(energy_kwh) if is_short || is_inside && plan.main == Quantity::Energy => {
-                        let share = end.since(begin).div_duration_f64(until.since(from));
-                        day.add(self.rates.value(carrier, share * energy_kwh, begin, end));
-                    }
-                    Some(_) | None => {
-                        day.is_lost = true;
-                        meter.has_lost_day = true;
-                    }
+                let Some(energy_kwh) = energy_kwh else {
+                    day.is_lost = true;
+                    meter.has_lost_day = true;
+                    continue;
+                };
+                let share = end.since(begin).div_duration_f64(until.since(from));
+                day.add(self.rates.value(carrier, share * energy_kwh, begin, end));
+                if !is_certain {
+                    day.in_gaps_kwh += energy_kwh;
+                    meter.has_lost_day |= until.since(from) > GAP_MAX;
                 }
             }
         }
@@ -218,7 +223,7 @@ impl Ledger {
                 break;
             }
             for day in &mut account.days {
-                day.is_lost |= read_until < day.end();
+                day.is_lost |= read_until < day.end() || day.rests_on_gaps();
             }
             // Counters that all stand still for a whole block are stuck, or their devices are switched off.
             if account.counted().is_none() {

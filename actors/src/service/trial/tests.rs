@@ -171,6 +171,7 @@ fn new_settings_keep_the_control_of_the_block_and_a_stop_ends_it() {
 #[test]
 fn a_block_with_an_operators_setting_counts_and_one_in_another_mode_does_not() {
     let mut town = Town::new();
+    town.set("a/lamp", "daytimeLevel", ValueRef::Number(0.0));
     town.run_until(BEGIN_H + 1);
     town.set(SERVICE, "mode", ValueRef::Text("off"));
     town.run_until(BEGIN_H + 3);

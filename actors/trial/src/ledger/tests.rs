@@ -65,6 +65,21 @@ fn a_short_gap_is_spread_over_a_border_and_a_long_one_only_inside_a_block() {
 }
 
 #[test]
+fn a_long_gap_over_a_border_costs_no_block_if_it_has_little_of_the_energy() {
+    let is_read = |hour: &f64| !(20.0..28.0).contains(hour);
+    let lit_h = |hour: f64| 12.0 * (hour / 24.0).floor() + (hour % 24.0 - 6.0).clamp(0.0, 12.0);
+    let by_day = nights(72, |hour| is_read(&hour).then(|| lit_h(hour) + 0.01 * hour));
+    assert_eq!(by_day, [Some(12.0); 3]);
+
+    let mut trial = Nights::new(plan(0, 1, 5));
+    trial.ledger.add_meter("others", Carrier::Electricity);
+    for hour in (0..=72).map(f64::from) {
+        trial.ledger.on_reading(&trial.plan, "others", Sample { time: at(hour), value: 9.0 * hour });
+    }
+    assert_eq!(trial.run(72, |hour| is_read(&hour).then_some(hour)), [Some(240.0); 3]);
+}
+
+#[test]
 fn a_reset_a_jump_and_a_single_wrong_reading_cost_only_their_blocks() {
     let expected = [Some(24.0), None, Some(24.0)];
     assert_eq!(nights(72, |hour| Some(hour % 40.0 + if hour < 40.0 { 100.0 } else { 0.0 })), expected);
