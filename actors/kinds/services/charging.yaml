@@ -5,6 +5,7 @@ description: Keeps a district's chargers below the limit of their connection, ch
 source: OCPP 2.1 smart charging in spirit
 headline: 'has moved {gain} of charging to cheaper times'
 baseline: {en: charging all cars at once with equal shares of their connection}
+rough: true
 attributes:
   - number: 10
     name: energyCharged
