@@ -78,9 +78,9 @@ pub(super) struct Named {
     name: String,
 }
 
-/// People also write a service as its kind is written: `water_supply`.
+/// People also write a service as its kind is written: `water_supply`, or as its title: `Lighting`.
 fn parse_name(text: &str) -> Result<String, &'static str> {
-    let name = DeviceName::from_typed(&text.replace('_', "-")).ok();
+    let name = DeviceName::from_typed(&text.to_lowercase().replace('_', "-")).ok();
     name.map(|name| name.short()).ok_or("write it with its district, such as harbour/lighting")
 }
 

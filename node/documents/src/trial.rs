@@ -19,6 +19,7 @@ pub use finding::Finding;
 pub fn html(trial: &Trial, kind: &Kind, language: Language, currency: &Currency, town: Option<&str>) -> String {
     let no_plan = TrialPlan::default();
     let finding = Finding { trial, plan: trial.plan.as_ref().unwrap_or(&no_plan), kind, language, currency };
+    let conversion = currency.conversion(language).filter(|_| finding.shows_money());
     let page = html! {
         (DOCTYPE)
         html lang=(language.code()) {
@@ -50,7 +51,7 @@ pub fn html(trial: &Trial, kind: &Kind, language: Language, currency: &Currency,
                     }
                     p.method {
                         (text!(language, "trial-source", name = &trial.name))
-                        @if let Some(conversion) = currency.conversion(language) { " " (conversion) }
+                        @if let Some(conversion) = &conversion { " " (conversion) }
                     }
                 }
             }
@@ -85,6 +86,7 @@ pub(crate) fn end_of(trial: &Trial) -> Option<jiff::Timestamp> {
 /// The verdict, and a tile for each gain.
 fn outcome(finding: Finding<'_>) -> Markup {
     let language = finding.language;
+    let omissions = finding.omissions().join(" ");
     html! {
         p.verdict { strong { (finding.verdict()) } " " (finding.statement()) }
         @if !finding.gains().is_empty() {
@@ -95,12 +97,16 @@ fn outcome(finding: Finding<'_>) -> Markup {
                         dt { (finding.gain_title(gain.measure())) }
                         dd {
                             strong class=[(gain.per_day < 0.0).then_some("negative")] { (finding.gain(gain)) } " "
-                            small { (text!(language, "trial-interval", range = range)) }
+                            small {
+                                (text!(language, "trial-interval", range = range))
+                                @if !finding::shows_difference(gain) { br; " " (text!(language, "trial-not-shown")) }
+                            }
                         }
                     }
                 }
             }
         }
+        @if !omissions.is_empty() { p.method { (omissions) } }
     }
 }
 

@@ -71,6 +71,10 @@ report-hour = time
 report-unit = enhed
 
 report-indicators = Byens nøgletal
+report-indicators-without-data = { $count ->
+    [one] { $count } nøgletal havde ingen data i denne måned.
+   *[other] { $count } nøgletal havde ingen data i denne måned.
+}
 report-indicators-lead = Datadækning er den del af måneden og af sensorerne, der havde gyldige data. Summer dækker kun den tid, hvor nøgletallene blev opgjort, og bruger ingen antagne priser, så de kan afvige fra gevinsterne ovenfor. Besparelser er opgjort i forhold til de sammenligningsgrundlag, der er nævnt dér.
 report-value = Værdi
 report-completeness = Datadækning

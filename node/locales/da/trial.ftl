@@ -13,7 +13,11 @@ trial-saved = Sammenlignet med { $baseline } sparede tjenesten { $amount } om da
 trial-lost = Sammenlignet med { $baseline } brugte tjenesten { $amount } mere om dagen.
 trial-undecided = Sammenlignet med { $baseline } kan besparelsen være alt fra { $range } om dagen.
 trial-share = Det er { $percent } % af, hvad den hidtidige styring brugte.
-trial-whole = På { $days } dage bliver det til { $amount } i alt.
+trial-whole = I samme takt ville { $days } dage med tjenesten give { $amount } i alt.
+trial-whole-money = I samme takt ville { $days } dage med tjenesten give { $amount } og { $money } i alt.
+trial-without-money = Beløb mangler, da for få par havde priser.
+trial-without-co2 = CO₂ mangler, da for få par havde tal for det.
+trial-not-shown = Ingen forskel påvist
 trial-energy = Sparet energi pr. dag
 trial-money = Sparede penge pr. dag
 trial-co2 = Sparet CO₂ pr. dag
@@ -73,6 +77,7 @@ trial-mark-interrupted = { $count ->
    *[other] I { $count } blokke kørte tjenesten ikke i flere timer; sådanne par er udeladt.
 }
 trial-own-estimate = Tjenestens eget skøn for dens blokke var { $amount } om dagen.
+trial-measurement-counts = Det er uden for det målte interval; det er målingen, der gælder.
 trial-plot-interval = Besparelse pr. dag med 95 %-interval ({ $unit })
 trial-plot-blocks = Forbrug pr. dag i hver blok ({ $unit })
 trial-plot-marks = * Forstyrret. Bleg: udeladt. Grå baggrund: ingen data.

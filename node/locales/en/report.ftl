@@ -87,6 +87,10 @@ report-unit = unit
 ## Indicators
 
 report-indicators = The town's indicators
+report-indicators-without-data = { $count ->
+    [one] { $count } indicator had no data in this month.
+   *[other] { $count } indicators had no data in this month.
+}
 report-indicators-lead = Completeness is the share of the month and of the sensors that had sound data. Totals cover only the time in which the indicators were recorded, and use no assumed prices, so they can differ from the gains above. Savings are against the baselines named there.
 report-value = Value
 report-completeness = Completeness

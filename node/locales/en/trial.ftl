@@ -16,7 +16,11 @@ trial-saved = Compared with { $baseline }, the service saved { $amount } a day.
 trial-lost = Compared with { $baseline }, the service needed { $amount } more a day.
 trial-undecided = Compared with { $baseline }, the saving may be anything from { $range } a day.
 trial-share = That is { $percent } % of what the previous control needed.
-trial-whole = Over { $days } days that makes { $amount }.
+trial-whole = At that rate, { $days } days with the service would make { $amount }.
+trial-whole-money = At that rate, { $days } days with the service would make { $amount } and { $money }.
+trial-without-money = Money is missing, since too few pairs had prices.
+trial-without-co2 = CO₂ is missing, since too few pairs had figures for it.
+trial-not-shown = No difference shown
 trial-energy = Energy saved a day
 trial-money = Money saved a day
 trial-co2 = CO₂ saved a day
@@ -77,6 +81,7 @@ trial-mark-interrupted = { $count ->
    *[other] In { $count } blocks, the service did not run for hours; such pairs are left out.
 }
 trial-own-estimate = The service's own estimate for its blocks was { $amount } a day.
+trial-measurement-counts = That is outside the measured range; the measurement is what counts.
 trial-plot-interval = Saving a day, with its 95 % interval ({ $unit })
 trial-plot-blocks = Use a day in each block ({ $unit })
 trial-plot-marks = * Disturbed. Pale: left out. Grey ground: no data.

@@ -86,7 +86,7 @@ async fn street(fleet: &Fleet) -> Street {
 async fn start(fleet: &Fleet) {
     let start = "trial start quay/lighting --weeks 2 --measure";
     assert!(run_failing(fleet, &format!("{start} cabinet-1")).await.contains("is not automatic"));
-    assert!(run_failing(fleet, &format!("{start} lamp-1")).await.contains("choose among cabinet-1"));
+    assert!(run_failing(fleet, &format!("{start} lamp-1")).await.contains("these meters: cabinet-1"));
     fleet.automate(SERVICE).await;
 
     let stranger = Program::add(fleet, "bo", &["engineer --district park", "reader"]).await;

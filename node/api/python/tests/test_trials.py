@@ -15,7 +15,7 @@ class Trials(OnCluster):
         self.assertIsNotNone(self.ask("twin", "register", "quay/lamp-1", "--kind", "luminaire"))
         self.eventually(lambda: self.ask("twin", "get", SERVICE))
         client = Client.from_profile(self.profile)
-        with self.assertRaisesRegex(KvarterError, "choose among cabinet-1"):
+        with self.assertRaisesRegex(KvarterError, "these meters: cabinet-1"):
             wait(client.start_trial(SERVICE, ["lamp-1"], 8))
         for call in (client.trial, client.stop_trial):
             with self.assertRaisesRegex(KvarterError, "there is no trial"):

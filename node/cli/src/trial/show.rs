@@ -134,11 +134,13 @@ fn progress(trial: &Trial, plan: &TrialPlan) -> Vec<String> {
         let marked: Vec<_> = trial.blocks.iter().filter(|block| block.marks().any(|own| own == mark)).collect();
         let fate = match marked.iter().filter(|block| block.left_out).count() {
             _ if marked.is_empty() => continue,
-            0 => "none left out".to_owned(),
-            left_out => format!("{left_out} left out, each with its pair"),
+            // These marks are never why a pair is left out.
+            _ if matches!(mark, TrialMark::Operator | TrialMark::Incident | TrialMark::Released) => String::new(),
+            0 => "; none left out".to_owned(),
+            left_out => format!("; {left_out} left out, each with its pair"),
         };
         let count = u32::try_from(marked.len()).unwrap_or(u32::MAX);
-        rows.push(row("marked", &format!("{} {words}; {fate}", counted(count, "block"))));
+        rows.push(row("marked", &format!("{} {words}{fate}", counted(count, "block"))));
     }
     rows
 }
@@ -152,6 +154,14 @@ fn findings(result: &TrialResult, plan: &TrialPlan, kind: &Kind) -> Vec<String> 
     let mut lines = vec![row("analysis", &analysis)];
     if result.gains.is_empty() {
         return lines;
+    }
+    for (wanted, reason) in [
+        (TrialMeasure::Money, "money, since too few pairs had prices"),
+        (TrialMeasure::Co2, "CO2, since too few pairs had figures for it"),
+    ] {
+        if !result.gains.iter().any(|gain| gain.measure() == wanted) {
+            lines.push(row("missing", reason));
+        }
     }
     lines.extend([String::new(), gains(result, plan).to_string()]);
     if let Some(estimate) = result.estimate_per_day {

@@ -264,12 +264,15 @@ fn method(words: Words<'_>, service: &Service) -> Markup {
 fn indicators(words: Words<'_>) -> Markup {
     let Words { report, language } = words;
     let headings = [text!(language, "report-value"), text!(language, "report-completeness")];
+    let with_data: Vec<&Indicator> = report.indicators.iter().filter(|one| one.value.is_some()).collect();
+    let lacking = report.indicators.len() - with_data.len();
     html! {
         @if !report.indicators.is_empty() {
             section {
                 h2 { (text!(language, "report-indicators")) }
-                p { (text!(language, "report-indicators-lead")) }
-                @for group in report.indicators.chunk_by(|one, next| one.attribute.group == next.attribute.group) {
+                @if !with_data.is_empty() { p { (text!(language, "report-indicators-lead")) } }
+                @if lacking > 0 { p { (text!(language, "report-indicators-without-data", count = lacking)) } }
+                @for group in with_data.chunk_by(|one, next| one.attribute.group == next.attribute.group) {
                     @let title = language.translated(&group[0].group.title).unwrap_or(&group[0].attribute.group);
                     table.indicators {
                         (head(title, &headings))
@@ -289,10 +292,7 @@ fn indicator(words: Words<'_>, indicator: &Indicator) -> Markup {
         (language.translated(&attribute.title).unwrap_or(&attribute.name)) ", " (words.summary(attribute)) " "
         small { (formula) " " span lang="en" { (attribute.standard) } }
     };
-    let value = match indicator.value_in(&words.report.currency) {
-        Some(value) => words.quantity(Some(value), &words.symbol(&attribute.unit)),
-        None => text!(language, "report-no-data"),
-    };
+    let value = words.quantity(indicator.value_in(&words.report.currency), &words.symbol(&attribute.unit));
     row(&name, &[value, words.quantity(Some(indicator.completeness), "%")], None)
 }
 

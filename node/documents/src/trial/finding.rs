@@ -33,7 +33,11 @@ impl<'a> Finding<'a> {
     }
 
     pub(super) fn main_gain(self) -> Option<&'a TrialGain> {
-        self.gains().iter().find(|gain| gain.measure() == self.plan.main_measure())
+        self.gain_of(self.plan.main_measure())
+    }
+
+    fn gain_of(self, measure: TrialMeasure) -> Option<&'a TrialGain> {
+        self.gains().iter().find(|gain| gain.measure() == measure)
     }
 
     pub(super) fn title(self) -> String {
@@ -85,14 +89,40 @@ impl<'a> Finding<'a> {
             statement = format!("{statement} {}", text!(language, "trial-share", percent = percent));
         }
         let days = 2 * self.plan.pairs * (self.plan.settling_days + self.plan.measured_days);
-        let whole = self.amount(gain.measure(), amount * f64::from(days));
-        format!("{statement} {}", text!(language, "trial-whole", days = days, amount = whole))
+        let whole = |of: &TrialGain| self.amount(of.measure(), of.per_day.abs() * f64::from(days));
+        let money = self.gain_of(TrialMeasure::Money).filter(|_| gain.measure() != TrialMeasure::Money);
+        let rate = match money.filter(|money| shows_difference(money) && money.per_day * gain.per_day > 0.0) {
+            Some(money) => {
+                text!(language, "trial-whole-money", days = days, amount = whole(gain), money = whole(money))
+            }
+            None => text!(language, "trial-whole", days = days, amount = whole(gain)),
+        };
+        format!("{statement} {rate}")
+    }
+
+    /// Why a result with gains has none in money, or in CO2.
+    pub(super) fn omissions(self) -> Vec<String> {
+        let reasons = [(TrialMeasure::Money, "trial-without-money"), (TrialMeasure::Co2, "trial-without-co2")];
+        let mut omissions = Vec::new();
+        for (measure, id) in reasons {
+            if !self.gains().is_empty() && self.gain_of(measure).is_none() {
+                omissions.push(text!(self.language, id));
+            }
+        }
+        omissions
+    }
+
+    /// In a gain, or in the plot of the blocks.
+    pub(super) fn shows_money(self) -> bool {
+        let has_priced_block = self.trial.blocks.iter().any(|block| block.money_eur.is_some());
+        let plots_money = has_priced_block && self.plan.main_measure() == TrialMeasure::Money;
+        plots_money || self.gain_of(TrialMeasure::Money).is_some()
     }
 
     /// What the interval means. `None`: there is none.
     pub(super) fn certainty(self) -> Option<String> {
         let gain = self.main_gain()?;
-        let id = if gain.low_per_day > 0.0 || gain.high_per_day < 0.0 { "trial-sure" } else { "trial-unsure" };
+        let id = if shows_difference(gain) { "trial-sure" } else { "trial-unsure" };
         let range = text!(self.language, "trial-certainty", range = self.range(gain));
         Some(format!("{range} {}", text!(self.language, id)))
     }
@@ -131,6 +161,9 @@ impl<'a> Finding<'a> {
         if let Some(estimate) = result.estimate_per_day {
             let amount = self.amount(self.plan.main_measure(), estimate);
             remarks.push(text!(language, "trial-own-estimate", amount = amount));
+            if self.main_gain().is_some_and(|gain| !(gain.low_per_day..=gain.high_per_day).contains(&estimate)) {
+                remarks.push(text!(language, "trial-measurement-counts"));
+            }
         }
         remarks
     }
@@ -153,7 +186,8 @@ impl<'a> Finding<'a> {
         let [low, high] = [gain.low_per_day, gain.high_per_day].map(|end| self.converted(gain.measure(), end));
         let size = low.abs().max(high.abs());
         let unit = self.unit(gain.measure());
-        text!(self.language, "trial-range", low = self.number(low, size), high = self.number(high, size), unit = unit)
+        let [low, high] = [low, high].map(|end| self.figure(gain.measure(), end, size));
+        text!(self.language, "trial-range", low = low, high = high, unit = unit)
     }
 
     /// Money is converted from euros.
@@ -163,7 +197,16 @@ impl<'a> Finding<'a> {
 
     fn amount(self, measure: TrialMeasure, amount: f64) -> String {
         let amount = self.converted(measure, amount);
-        format!("{} {}", self.number(amount, amount), self.unit(measure))
+        format!("{} {}", self.figure(measure, amount, amount), self.unit(measure))
+    }
+
+    /// Money has two decimals, or none from a `size` of 100.
+    fn figure(self, measure: TrialMeasure, number: f64, size: f64) -> String {
+        if measure == TrialMeasure::Money && size.abs() < 100.0 {
+            self.language.number(number, 2)
+        } else {
+            self.number(number, size)
+        }
     }
 
     /// With the decimals that give three digits of `size`, and at most three.
@@ -186,6 +229,11 @@ impl<'a> Finding<'a> {
         let zone = time::parse_zone(&self.trial.time_zone).unwrap_or(TimeZone::UTC);
         self.language.date(zone.to_datetime(time).date())
     }
+}
+
+/// Whether its interval excludes zero.
+pub(super) fn shows_difference(gain: &TrialGain) -> bool {
+    gain.low_per_day > 0.0 || gain.high_per_day < 0.0
 }
 
 fn covariate_id(covariate: TrialCovariate) -> Option<&'static str> {

@@ -26,10 +26,10 @@ fn the_page_says_what_was_saved_against_what_how_sure_that_is_and_what_else_chan
     let english = [
         "Compared with a timer, the service saved 25.0 kWh a day.",
         "25.0 %",
-        "8 days that makes 200 kWh",
+        "At that rate, 8 days with the service would make 200 kWh and 300 DKK",
         "20.0 to 30.0 kWh",
-        "37.5 DKK",
-        "30.0 to 45.0 DKK",
+        "37.50 DKK",
+        "30.00 to 45.00 DKK",
         "1 December 2026 to 9 December 2026",
         "the length of the night",
         "80.0 %",
@@ -38,7 +38,7 @@ fn the_page_says_what_was_saved_against_what_how_sure_that_is_and_what_else_chan
         "own estimate for its blocks was 26.0 kWh",
     ];
     assert_has(&page(&finished(), "en"), &english);
-    assert_has(&page(&finished(), "da"), &["Sammenlignet med et ur sparede tjenesten 25,0 kWh", "30,0 til 45,0 kr."]);
+    assert_has(&page(&finished(), "da"), &["Sammenlignet med et ur sparede tjenesten 25,0 kWh", "30,00 til 45,00 kr."]);
 }
 
 #[test]
@@ -48,8 +48,19 @@ fn an_interval_that_includes_zero_claims_no_saving() {
     result.verdict = TrialVerdict::NoDifference.into();
     result.gains[0].low_per_day = -10.0;
     let text = page(&trial, "en");
-    assert_has(&text, &["No difference was shown.", "−10.0 to 30.0 kWh", "includes zero"]);
+    assert_has(&text, &["No difference was shown.", "−10.0 to 30.0 kWh", "includes zero", "No difference shown"]);
     assert!(!text.contains("the service saved"), "{text}");
+}
+
+#[test]
+fn the_page_says_why_money_is_missing_and_that_the_measurement_goes_before_the_estimate() {
+    let mut trial = finished();
+    let result = trial.result.as_mut().unwrap();
+    result.gains.truncate(1);
+    result.estimate_per_day = Some(2.0);
+    let text = page(&trial, "en");
+    assert_has(&text, &["too few pairs had prices", "the measurement is what counts"]);
+    assert!(!text.contains("DKK"), "{text}");
 }
 
 #[test]

@@ -16,7 +16,11 @@ use crate::merit::trial::{TrialTown, fast_forward};
 ///
 /// The town has the districts town-0 to town-3, with only the devices that one service needs. Its time advances in steps
 /// of 15 to 30 minutes, and waits for the service after each, also while a node fails. Needs a new cluster, e.g. from
-/// `kvarter dev --idle --clean`. Ctrl-C ends it.
+/// `kvarter dev --idle --clean`. Ctrl-C ends it. A day takes seconds to a minute, by the machine and the build.
+///
+/// A reading with the present time, e.g. from `kvarter device`, moves that district's service to the present and ends
+/// its past, so give your own devices another district. A trial's announcement needs ordinary history, which a cluster
+/// with a tiny `history.bytes` lacks.
 #[derive(Debug, Args)]
 pub(super) struct FastForwardArgs {
     #[command(flatten)]

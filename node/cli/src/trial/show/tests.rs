@@ -32,5 +32,6 @@ fn a_result_without_a_difference_has_its_interval_beside_the_verdict() {
     let finished = trial(TrialState::Finished, Some(result));
     assert_eq!(outcome(&finished), "no difference was shown (-0.500 to 4.50 kWh a day)");
     let shown = with_state(&finished, &Kind::default(), false);
+    assert!(shown.contains("money, since too few pairs had prices"), "{shown}");
     assert!(shown.ends_with("energy         2.00 kWh  -0.500 to 4.50  2.5 %  112 kWh"), "{shown}");
 }

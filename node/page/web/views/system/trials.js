@@ -45,10 +45,12 @@ export function Trials({ system }) {
     if (!list.data || !currency.data) return html`<${ReadStatus} error=${list.error ?? currency.error} isLoading />`;
     const trials = /** @type {Trial[]} */ (list.data).filter(({ plan }) => plan.kind === kind.name);
     const free = twins.filter(({ device }) => !trials.some((trial) => isOpen(trial) && trial.plan.service === short(device.name)));
+    const latest = trials.find(({ state }) => state === "TRIAL_STATE_FINISHED") ?? trials[0];
+    const unfolded = [latest, ...trials.slice(0, UNFOLDED_MAX).filter(({ state }) => state !== "TRIAL_STATE_STOPPED")];
     return html`<${ReadStatus} error=${list.error} />
       ${trials.length === 0 && html`<p>${t("trials-none")}</p>`}
       <${Start} twins=${free} meterKinds=${METER_KINDS[kind.name]} onStart=${list.again} />
-      ${trials.map((trial, index) => html`<${TrialCard} key=${trial.name} listed=${trial} currency=${currency.data} isUnfolded=${index < UNFOLDED_MAX} onStop=${list.again} />`)}`;
+      ${trials.map((trial) => html`<${TrialCard} key=${trial.name} listed=${trial} currency=${currency.data} isUnfolded=${unfolded.includes(trial)} onStop=${list.again} />`)}`;
   };
   return html`<p class="padded small quiet">${t("trials-lead")}</p>
     <${ServiceSections} services=${services?.filter(({ kind }) => hasTrials(kind.name)) ?? null} error=${error} content=${content} />`;

@@ -84,7 +84,8 @@ impl Asked {
         let remedy = if fitting.is_empty() {
             format!("{} has no {kinds}, so register and connect one", self.district)
         } else {
-            format!("choose among {}, or name the kind {kinds} for all of it", first_of(&fitting, NAMED_TWINS))
+            let names = first_of(&fitting, NAMED_TWINS);
+            format!("{} has these meters: {names}; name some of them, or the kind {kinds} for all of it", self.district)
         };
         Ok(status::invalid("meters", format!("`{measured}` {fault}: {remedy}")))
     }
@@ -159,7 +160,10 @@ impl Meters {
             None if !is_needed => {}
             None if twins.is_empty() => self.unread.push(name),
             None => {
-                let fault = format!("{name} has never reported `{attribute}`: connect it, or measure other meters");
+                let fault = format!(
+                    "{name} has never reported `{attribute}`, and imported readings do not count as a live meter: \
+                     connect it, or measure other meters"
+                );
                 return Err(status::invalid("meters", fault));
             }
         }
@@ -168,7 +172,8 @@ impl Meters {
 
     fn check_alive(&self, devices_read: Time) -> Result<(), Status> {
         if self.counters.is_empty() {
-            let fault = "no twin of that kind in the district has reported its counter: connect the meters first";
+            let fault = "no twin of that kind in the district has reported its counter, and imported readings do not \
+                         count as a live meter: connect the meters first";
             return Err(status::invalid("meters", fault));
         }
         let now = self.latest_reading().max(devices_read);

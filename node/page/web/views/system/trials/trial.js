@@ -71,12 +71,15 @@ function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedF
     const note = html`${optionalText(`trials-measure-${codeOf(measure)}`)}<br />${t("trials-interval", { low: value(lowPerDay), high: text(highPerDay) })}`;
     return html`<${Figure} value=${value(perDay)} unit=${sign} note=${note} />`;
   };
+  const lacks = (/** @type {string} */ wanted) => !gains.some(({ measure }) => measure === wanted);
   const main = gains.find(({ measure }) => measure === plan.mainMeasure);
   const { text } = writerOf(plan.mainMeasure, currency);
   const { perDay = 0, baselinePerDay = 0 } = main ?? {};
   const covariates = adjustedFor.flatMap((one) => optionalText(`trials-covariate-${codeOf(one)}`) ?? []);
   return html`<p><strong>${optionalText(`trials-verdict-${codeOf(verdict)}`)}</strong></p>
     ${gains.length > 0 && html`<div class="figures results">${gains.map(figure)}</div>`}
+    ${gains.length > 0 && lacks(MONEY) && html`<p class="small quiet">${t("trials-without-money")}</p>`}
+    ${gains.length > 0 && lacks("TRIAL_MEASURE_CO2") && html`<p class="small quiet">${t("trials-without-co2")}</p>`}
     ${main && html`<${Interval} gain=${main} text=${text} />`}
     <p class="small quiet">
       ${baselinePerDay > 0 && t("trials-share", { percent: number((100 * perDay) / baselinePerDay, 1) })}
@@ -101,7 +104,10 @@ function Blocks({ trial: { name, plan }, currency }) {
     const remarks = [...marks.map(markTitle), ...(leftOut ? [t("trials-left-out")] : [])].join(", ");
     return { title: `${day(Date.parse(beginTime))}: ${controlTitle(control)}`, amount, isService: control === "TRIAL_CONTROL_SERVICE", isLeftOut: leftOut, remarks };
   });
-  return html`<${BlockBars} rows=${rows} count=${2 * plan.pairs} text=${text} />
+  const hasData = rows.some(({ amount }) => amount !== null);
+  const isMetered = blocks.some(({ energyKwh }) => energyKwh !== undefined);
+  const absence = isMetered ? t("trials-blocks-without-prices") : t("trials-blocks-without-data");
+  return html`${hasData ? html`<${BlockBars} rows=${rows} count=${2 * plan.pairs} text=${text} />` : html`<p>${absence}</p>`}
     <details><summary>${t("trials-blocks-as-table")}</summary><table class="gain-table small">
       <thead><tr><th>${t("trials-block")}</th><th class="number">${t("trials-use")}</th></tr></thead>
       <tbody>${rows.map(({ title, amount, remarks }) => html`<tr>
