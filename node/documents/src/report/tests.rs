@@ -102,7 +102,7 @@ fn a_measured_gain_has_its_own_section_and_is_in_no_total() {
     let page = page::html(&report, language("en"), None);
     let (_, rest) = page.split_once(r#"<section class="measured">"#).unwrap();
     let (section, _) = rest.split_once("</section>").unwrap();
-    assert!(section.contains("40.0 to 60.0 SEK") && section.contains(r#"class="range""#), "{section}");
+    assert!(section.contains("40.00 to 60.00 SEK") && section.contains(r#"class="range""#), "{section}");
 }
 
 #[test]
