@@ -10,6 +10,9 @@ use crate::{Carrier, Consumption};
 /// The period of the day-ahead market.
 const QUARTER: Duration = Duration::from_mins(15);
 
+/// The last known price or CO2 stands in for a missing one for this long. It does not depend on the control.
+const HOLD_MAX: Duration = Duration::from_hours(24);
+
 /// What energy is worth at one time. Prices are in EUR/MWh.
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(crate) struct Rates {
@@ -51,16 +54,38 @@ pub(crate) struct RecentRates {
     /// In the order of time. Each holds until the next.
     #[prost(message, repeated, tag = "1")]
     changes: Vec<RateChange>,
+    /// When a price of electricity was last known. This and the next: microseconds since 1970.
+    #[prost(sint64, tag = "2")]
+    price_known_us: i64,
+    #[prost(sint64, tag = "3")]
+    co2_known_us: i64,
 }
 
 impl RecentRates {
     /// The last rates of a quarter hour count for all of it, since a new price arrives a little late.
     pub(crate) fn observe(&mut self, now: Time, rates: Rates) {
+        let rates = self.fill_gaps(now, rates);
         let from_us = now.floor(QUARTER).0;
         self.changes.pop_if(|last| last.from_us == from_us);
         if self.changes.last().is_none_or(|last| last.rates != rates) {
             self.changes.push(RateChange { from_us, rates });
         }
+    }
+
+    fn fill_gaps(&mut self, now: Time, mut rates: Rates) -> Rates {
+        let last = self.changes.last().map(|change| change.rates).unwrap_or_default();
+        if rates.electricity.is_some() {
+            self.price_known_us = now.0;
+        } else if now.since(Time(self.price_known_us)) <= HOLD_MAX {
+            rates.electricity = last.electricity;
+            rates.export = last.export;
+        }
+        if rates.co2.is_some() {
+            self.co2_known_us = now.0;
+        } else if now.since(Time(self.co2_known_us)) <= HOLD_MAX {
+            rates.co2 = last.co2;
+        }
+        rates
     }
 
     pub(crate) fn forget_before(&mut self, time: Time) {

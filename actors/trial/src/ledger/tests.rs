@@ -145,6 +145,22 @@ fn readings_that_arrive_a_day_late_get_the_prices_of_their_times() {
 }
 
 #[test]
+fn the_last_price_and_co2_stand_in_for_missing_ones_for_a_day() {
+    let mut trial = Nights::new(plan(0, 1, 5));
+    for hour in (0..=72).map(f64::from) {
+        let is_known = hour < 6.0 || (14.0..30.0).contains(&hour);
+        let rate = is_known.then_some(if hour < 6.0 { 500.0 } else { 100.0 });
+        let rates = Rates { electricity: rate, co2: rate, ..Rates::default() };
+        trial.read(hour, 1_000.0 * hour);
+        trial.ledger.observe(&Observation { now: at(hour), rates, ..Observation::default() });
+    }
+    for quantity in [Quantity::Money, Quantity::Co2] {
+        let blocks: Vec<_> = trial.ledger.closed().iter().map(|it| it.usable(quantity).map(f64::round)).collect();
+        assert_eq!(blocks, [Some(14.0 * 500.0 + 10.0 * 100.0), Some(24.0 * 100.0), None]);
+    }
+}
+
+#[test]
 fn time_without_decisions_and_another_baseline_leave_blocks_out() {
     let mut trial = Nights::new(plan(0, 1, 5));
     for hour in (0..=120).map(f64::from) {
