@@ -197,6 +197,8 @@ texts:
     en: has had the same `presence` for a day, so its lamps are not dimmed
   unknown_power:
     en: has neither a meter nor a `powerRating`, so it counts in no energy (like all such lamps)
+  wrong_power:
+    en: reports a power that cannot be right, so its meter counts in no energy
   lit_by_day:
     en: is also lit by day (like all lamps without a location)
   no_sensor:

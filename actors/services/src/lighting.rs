@@ -21,7 +21,7 @@ use kvarter_conventions::Sun;
 use prost::Message;
 
 use energy::Draw;
-use power::Power;
+use power::{Power, has_meter};
 use presence::{Paths, Presence};
 use timer::Timer;
 use traffic::{Road, Roads, Traffic};
@@ -113,8 +113,8 @@ impl Service for Lighting {
             scope.explain(lamp, light.reason);
         }
         district.report_missing(scope, &lamps);
-        if let Some(index) = powers.iter().position(Option::is_none) {
-            scope.fall_back(lamps[index], text::UNKNOWN_POWER);
+        if let Some((lamp, _)) = lamps.iter().zip(&powers).find(|(lamp, power)| power.is_none() && !has_meter(**lamp)) {
+            scope.fall_back(*lamp, text::UNKNOWN_POWER);
         }
         self.count_energy(scope, &draw);
         scope.report_baseline(if district.had_timer { district.timer.baseline() } else { reason::baseline_full() });

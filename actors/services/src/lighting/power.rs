@@ -2,12 +2,15 @@
 //!
 //! Power is not proportional to the level: a driver also draws some while its lamp is off, and is less efficient when it
 //! dims. So a meter's readings are kept for three levels, and interpolated.
+//!
+//! A reading in a wrong unit may be within its attribute's range. So a curve only counts while it is plausible.
 
 use std::collections::BTreeMap;
 
+use kvarter_control::kinds::lighting::text;
 use kvarter_control::kinds::luminaire::{ACTIVE_POWER, DIMMING_LEVEL, Status, UPSTREAM};
 use kvarter_control::kinds::{Cabinet, Luminaire, cabinet};
-use kvarter_control::{Kind, Scope, Service as _, Time, Twin};
+use kvarter_control::{Kind, Scope, Service as _, Time, Twin, median};
 use prost::Message;
 
 use super::Lighting;
@@ -24,6 +27,15 @@ const LIT_SHARE_MIN: f64 = 1.0 / 3.0;
 
 /// A power that is observed up to this long before a level belongs to the same report, seconds.
 const REPORT_SPAN_S: f64 = 1.0;
+
+/// No lamp draws more than this multiple of its rating. That leaves room for a driver's losses and a careless entry.
+const RATING_FACTOR_MAX: f64 = 3.0;
+
+/// Without a rating, the same for the median power of the district's lamps: a floodlight among street lamps.
+const MEDIAN_FACTOR_MAX: f64 = 10.0;
+
+/// A reading may be this multiple of one with more light, since voltage and temperature vary.
+const SCATTER_FACTOR_MAX: f64 = 1.1;
 
 /// What the meter of a lamp or a cabinet has shown, watts.
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -55,10 +67,11 @@ impl Power {
     }
 }
 
-/// Learns from the meters, and returns the power of each lamp; `None` if nothing is known of it.
+/// Learns from the meters, and returns the power of each lamp; `None` if it is unknown, or its meter is wrong.
 pub(super) fn learn(scope: &mut Scope<'_, Lighting>, lamps: &[Twin<'_, Luminaire>]) -> Vec<Option<Power>> {
-    let mut powers: Vec<_> = lamps.iter().map(|lamp| own_power(scope, *lamp)).collect();
-    if scope.all::<Cabinet>().is_empty() || lamps.iter().all(|lamp| lamp.active_power().is_some()) {
+    let median_w = median(lamps.iter().filter_map(|lamp| rating_w(*lamp).or_else(|| stored(scope, *lamp).full_w)));
+    let mut powers: Vec<_> = lamps.iter().map(|lamp| own_power(scope, *lamp, limit_w(*lamp, median_w))).collect();
+    if scope.all::<Cabinet>().is_empty() || lamps.iter().all(|lamp| has_meter(*lamp)) {
         return powers;
     }
     let mut fed: BTreeMap<String, Vec<usize>> = BTreeMap::new();
@@ -72,8 +85,14 @@ pub(super) fn learn(scope: &mut Scope<'_, Lighting>, lamps: &[Twin<'_, Luminaire
         let group: Vec<_> = indexes.iter().map(|index| lamps[*index]).collect();
         let shares = shares(&group);
         let Some(curve) = cabinet_curve(scope, cabinet, &group, &shares) else { continue };
+        // Its other loads have no limit, but do not follow the level.
+        let swing_max_w: f64 = group.iter().map(|lamp| limit_w(*lamp, median_w)).sum();
+        if !curve.rises() || curve.watts(100.0) - curve.watts(curve.dimmed_level) > swing_max_w {
+            scope.fall_back(cabinet, text::WRONG_POWER);
+            continue;
+        }
         for (index, share) in indexes.into_iter().zip(shares) {
-            if lamps[index].active_power().is_none() {
+            if !has_meter(lamps[index]) {
                 powers[index] = Some(Power { curve, share, is_broken: reports_defect(lamps[index]) });
             }
         }
@@ -81,16 +100,38 @@ pub(super) fn learn(scope: &mut Scope<'_, Lighting>, lamps: &[Twin<'_, Luminaire
     powers
 }
 
-fn own_power(scope: &mut Scope<'_, Lighting>, lamp: Twin<'_, Luminaire>) -> Option<Power> {
+/// Whether it has ever reported a power, trusted or not.
+pub(super) fn has_meter(lamp: Twin<'_, Luminaire>) -> bool {
+    lamp.observed(ACTIVE_POWER).is_some()
+}
+
+fn rating_w(lamp: Twin<'_, Luminaire>) -> Option<f64> {
+    lamp.power_rating().filter(|watts| *watts > 0.0)
+}
+
+/// The most that a lamp can draw.
+fn limit_w(lamp: Twin<'_, Luminaire>, median_w: Option<f64>) -> f64 {
+    let by_rating = rating_w(lamp).map(|watts| RATING_FACTOR_MAX * watts);
+    by_rating.or_else(|| median_w.map(|watts| MEDIAN_FACTOR_MAX * watts)).unwrap_or(f64::INFINITY)
+}
+
+fn own_power(scope: &mut Scope<'_, Lighting>, lamp: Twin<'_, Luminaire>, max_w: f64) -> Option<Power> {
     let mut curve = stored(scope, lamp);
     if let Some((level, watts)) = lamp.dimming_level().zip(lamp.active_power())
         && is_since_level(lamp.observed(ACTIVE_POWER), lamp)
         && !reports_defect(lamp)
     {
-        curve.observe_lamp(level, watts, lamp.power_rating());
+        curve.observe_lamp(level, watts, lamp.power_rating(), max_w);
         store(scope, lamp, curve);
     }
     curve.full_w = curve.full_w.or_else(|| lamp.power_rating());
+    let is_trusted = lamp.active_power().is_some();
+    let is_plausible = curve.rises() && curve.readings_w().all(|watts| watts <= max_w);
+    let is_sound = is_trusted && is_plausible;
+    if has_meter(lamp) && !is_sound {
+        scope.fall_back(lamp, text::WRONG_POWER);
+        return None;
+    }
     let is_known = curve.full_w.is_some() || curve.dimmed_w.is_some();
     is_known.then(|| Power { curve, share: 1.0, is_broken: curve.is_unlit || reports_defect(lamp) })
 }
@@ -119,7 +160,7 @@ fn cabinet_curve(
 
 /// The parts that lamps have of their cabinet's power: by their ratings, or equal ones if a rating is missing.
 fn shares(lamps: &[Twin<'_, Luminaire>]) -> Vec<f64> {
-    let ratings: Option<Vec<f64>> = lamps.iter().map(|lamp| lamp.power_rating().filter(|watts| *watts > 0.0)).collect();
+    let ratings: Option<Vec<f64>> = lamps.iter().map(|lamp| rating_w(*lamp)).collect();
     let weights = ratings.unwrap_or_else(|| vec![1.0; lamps.len()]);
     let total: f64 = weights.iter().sum();
     weights.into_iter().map(|weight| weight / total).collect()
@@ -146,9 +187,20 @@ fn store<K: Kind>(scope: &mut Scope<'_, Lighting>, twin: Twin<'_, K>, curve: Cur
 }
 
 impl Curve {
-    fn observe_lamp(&mut self, level: f64, watts: f64, rating_w: Option<f64>) {
+    /// In the order of their levels.
+    fn readings_w(self) -> impl Iterator<Item = f64> {
+        [self.off_w, self.dimmed_w, self.full_w].into_iter().flatten()
+    }
+
+    /// Whether less light never takes more power.
+    fn rises(self) -> bool {
+        self.readings_w().is_sorted_by(|darker_w, brighter_w| *darker_w <= SCATTER_FACTOR_MAX * brighter_w)
+    }
+
+    fn observe_lamp(&mut self, level: f64, watts: f64, rating_w: Option<f64>, max_w: f64) {
         if level > LEVEL_MARGIN {
-            let full_w = self.full_w.or(rating_w).unwrap_or(0.0);
+            // Beside a wrong reading at full light, all right ones would look unlit, and never replace it.
+            let full_w = self.full_w.filter(|full_w| *full_w <= max_w).or(rating_w).unwrap_or(0.0);
             self.is_unlit = watts <= LIT_SHARE_MIN * full_w * level / 100.0;
         }
         if level <= LEVEL_MARGIN || !self.is_unlit {

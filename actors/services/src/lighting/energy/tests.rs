@@ -81,6 +81,50 @@ fn a_lamp_of_unknown_power_counts_nothing_and_is_named() {
 }
 
 #[test]
+fn a_meter_that_cannot_be_right_counts_in_no_energy_and_is_named() {
+    let faults = [
+        ("standby in milliwatts", [(0.0, 2_000.0), (30.0, 28.0)]),
+        ("more power for less light", [(100.0, 60.0), (30.0, 90.0)]),
+        ("far above the rating", [(100.0, 800.0), (30.0, 280.0)]),
+        ("out of range", [(100.0, 60.0), (30.0, 28_000.0)]),
+    ];
+    for (fault, readings) in faults {
+        let mut street = empty_street();
+        for (level, watts) in readings {
+            meter(&mut street, level, watts);
+            street.run_after(MINUTE);
+        }
+        let used_kwh = street.metric(lighting::ENERGY_USED);
+        assert_eq!(gain_kwh(&mut street), 0.0, "{fault}");
+        assert_eq!(street.metric(lighting::ENERGY_USED), used_kwh, "{fault}");
+        assert!(street.fallback().contains("lamp reports a power that cannot be right"), "{}", street.fallback());
+    }
+}
+
+#[test]
+fn a_lamp_counts_again_when_its_meter_is_repaired() {
+    let mut street = empty_street();
+    for watts in [2_000.0, 60.0] {
+        meter(&mut street, 100.0, watts);
+        street.run_after(MINUTE);
+    }
+    meter(&mut street, 30.0, 28.0);
+    assert_eq!(gain_kwh(&mut street), 0.016);
+}
+
+#[test]
+fn a_meter_far_above_the_other_lamps_does_not_change_their_light() {
+    let mut street = street();
+    street.register::<Luminaire>("odd", Some(at(10.0)));
+    street.report("odd", DIMMING_LEVEL, 100.0);
+    street.report("odd", ACTIVE_POWER, 2_000.0);
+    add_lamp(&mut street, "next", 20.0);
+    level_after(&mut street, 0, 100);
+    assert_eq!(level_after(&mut street, 120, 10), Some(30.0));
+    assert!(street.fallback().contains("odd reports a power that cannot be right"), "{}", street.fallback());
+}
+
+#[test]
 fn a_lamp_that_is_broken_or_that_a_person_has_set_is_no_gain() {
     let faults: [fn(&mut Harness); 4] = [
         |street| street.report("lamp", STATUS, Status::DefectiveLamp),
