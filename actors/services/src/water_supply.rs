@@ -2,12 +2,12 @@
 //!
 //! `tank` learns what the pumps lift and what customers use, and notices sensors that contradict each other. `calibration`
 //! corrects rated flows. `plan` chooses the number of pumps, and `station` the pumps. `reasons` explains the choice, and
-//! `comparison` estimates what it gains, with the `draw` that the level switches would have.
+//! `comparison` estimates what it gains, with the `profile` of the power under the level switches.
 
 mod calibration;
 mod comparison;
-mod draw;
 mod plan;
+mod profile;
 mod reasons;
 mod slope;
 mod station;
@@ -166,9 +166,10 @@ fn steer(
         pumps: station.available(),
         running: station.steered.iter().filter(|pump| is_running(**pump)).count(),
         has_low_pressure: has_low_pressure(scope, twin),
+        has_low_source: has_low_source(scope, pumps),
     };
     scope.explain(twin, reason::band(situation.band.minimum, situation.band.high, situation.pumps as f64));
-    comparison::observe_draw(scope, twin, &situation, tank, pumps);
+    comparison::observe_profile(scope, twin, tank, pumps);
     if scope.runs_baseline() {
         tank.counterpart = None;
         let is_steered = pumps.iter().any(|pump| pump.ordered(water_pump::RUNNING) == Some(true));
@@ -234,6 +235,13 @@ fn has_low_pressure(scope: &Scope<'_, WaterSupply>, tank: Twin<'_, WaterTank>) -
     let mut gauges = scope.twins::<WaterGauge>();
     gauges.retain(|gauge| gauge.refers_to(water_gauge::TANK, tank));
     gauges.iter().filter_map(|gauge| gauge.pressure()).any(|pressure_bar| pressure_bar < minimum_bar)
+}
+
+/// Whether one of the `pumps` draws from a tank that is below its band.
+fn has_low_source(scope: &Scope<'_, WaterSupply>, pumps: &[Pump<'_>]) -> bool {
+    let sources = pumps.iter().filter_map(|pump| scope.linked::<_, WaterTank>(*pump, water_pump::SOURCE_TANK));
+    let mut sound = sources.filter(|source| !scope.is_released(*source));
+    sound.any(|source| source.level().is_some_and(|level| level < Band::of(source).low))
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 //!
 //! Each tank has a counterpart with the same daily use and the learnt pumps. It has the level switches while the service steers
 //! the real tank, and follows the plan while the service only advises. Released and overridden pumps do the same in both.
+//! Where the switches were metered for long enough, their `profile` takes the place of the counterpart's power.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +11,8 @@ use kvarter_control::kinds::{self, WaterPump, WaterTank, water_pump};
 use kvarter_control::{Gain, HOUR_S, Mode, Reason, Scope, Twin, mean};
 use prost::Message;
 
-use super::draw::Period;
 use super::plan::Situation;
+use super::profile::{Period, Setup};
 use super::station::is_running;
 use super::tank::{Lift, Tank};
 use super::{Pump, WaterSupply};
@@ -63,31 +64,58 @@ pub(super) fn baseline(scope: &Scope<'_, WaterSupply>) -> Reason<kinds::WaterSup
     }
 }
 
-/// Learns the draw under the control that is in force. `pumps` are all that fill the tank.
-///
-/// Not without flow meters: an error of the rated flows would look like a draw that follows the pumps.
-pub(super) fn observe_draw(
+/// Learns from the time since the last decision. `pumps` are all that fill the tank.
+pub(super) fn observe_profile(
     scope: &Scope<'_, WaterSupply>,
     twin: Twin<'_, WaterTank>,
-    real: &Situation,
     tank: &mut Tank,
     pumps: &[Pump<'_>],
 ) {
-    if tank.calibration.is_some() {
-        tank.draw = None;
+    let powers_kw: Option<Vec<_>> = pumps.iter().map(|pump| Some((pump.name(), pump.active_power()?))).collect();
+    let volume_m3 = |twin: Twin<'_, WaterTank>| Some(twin.level()? / 100.0 * twin.capacity()?);
+    let stored_m3: Option<f64> = higher_tanks(scope, twin).into_iter().map(volume_m3).chain([volume_m3(twin)]).sum();
+    let (Some(powers_kw), Some(stored_m3)) = (powers_kw, stored_m3) else { return };
+    if !are_undisturbed(scope, pumps) {
         return;
     }
-    let taken_m3_h =
-        |higher: Twin<'_, WaterTank>| Some(scope.item(higher)?.lift_of(&super::pumps_of(scope, higher)).flow_m3_h);
-    let all_taken_m3_h: f64 = higher_tanks(scope, twin).into_iter().filter_map(taken_m3_h).sum();
+    let has_flow_meters = tank.calibration.is_none();
+    let lift = tank.lift_of(pumps);
+    let kwh_m3 = tank.lifts(1).pop().map_or(0.0, |first| first.power_kw / first.flow_m3_h.max(1e-3));
     let period = Period {
-        now: real.now,
-        local_hour: real.local_hour,
-        stored_m3: real.level / 100.0 * real.capacity_m3,
-        inflow_m3_h: tank.lift_of(pumps).flow_m3_h - all_taken_m3_h,
+        end: scope.now,
+        local_hour: past_hour(scope),
         has_switches: !super::steers(scope),
+        powers_kw,
+        supply: if has_flow_meters { lift.flow_m3_h } else { lift.power_kw },
+        supply_per_m3: if has_flow_meters { 1.0 } else { kwh_m3 },
+        stored_m3,
     };
-    tank.draw.get_or_insert_default().observe(period);
+    let switches = pumps.iter().copied().filter_map(Switch::of);
+    let switch_levels = switches.flat_map(|switch| [switch.start, switch.stop]).collect();
+    tank.profile.get_or_insert_default().observe(Setup { has_flow_meters, switch_levels }, &period);
+}
+
+/// What the `pumps` would have drawn under their switches since the last decision, kW, if the tank's profile tells.
+fn profile_powers_kw(
+    scope: &Scope<'_, WaterSupply>,
+    twin: Twin<'_, WaterTank>,
+    tank: &Tank,
+    pumps: &[Pump<'_>],
+) -> Option<Vec<f64>> {
+    if !super::steers(scope) || !are_undisturbed(scope, &super::pumps_of(scope, twin)) {
+        return None;
+    }
+    let profile = tank.profile.as_ref()?;
+    pumps.iter().map(|pump| profile.power_kw(pump.name(), past_hour(scope))).collect()
+}
+
+fn are_undisturbed(scope: &Scope<'_, WaterSupply>, pumps: &[Pump<'_>]) -> bool {
+    pumps.iter().all(|pump| !scope.is_released(*pump) && pump.overridden(water_pump::RUNNING).is_none())
+}
+
+/// The local hour of the last decision.
+fn past_hour(scope: &Scope<'_, WaterSupply>) -> i64 {
+    scope.local_hour(scope.now.plus_seconds(-scope.elapsed.as_secs_f64()))
 }
 
 /// Since the last decision; `None` until the tank is learnt, and if it cannot be counted.
@@ -113,12 +141,10 @@ pub(super) fn gain(
     let hours = if known.is_some() { scope.elapsed.as_secs_f64() / HOUR_S } else { 0.0 };
     let mut own = known.unwrap_or_else(|| Counterpart::beginning(has_switches, &pumps));
     own.extra_m3 -= extra_drawn_m3(scope, twin);
-    if has_switches && let Some(draw) = &tank.draw {
-        own.extra_m3 -= draw.extra_m3_h(real.local_hour) * hours;
-    }
     let usable = if has_switches { pumps.len() } else { real.pumps.min(pumps.len()) };
     let lifts = tank.lifts_at(usable, real.level + 100.0 * own.extra_m3 / real.capacity_m3);
-    let powers_kw = own.pass(hours, &real, &pumps, &tank.lift_of(&pumps), &lifts);
+    let modelled_kw = own.pass(hours, &real, &pumps, &tank.lift_of(&pumps), &lifts);
+    let powers_kw = profile_powers_kw(scope, twin, tank, &pumps).unwrap_or(modelled_kw);
     let mut gain = Gain::default();
     for (pump, power_kw) in pumps.iter().zip(powers_kw) {
         let extra_kwh = (power_kw - pump.active_power()?) * hours;
@@ -141,7 +167,8 @@ pub(super) fn gain(
     if !has_switches {
         let level = real.level + 100.0 * own.extra_m3 / real.capacity_m3;
         let running = own.running(&lifts);
-        let situation = Situation { level, pumps: lifts.len() - 1, running, has_low_pressure: false, ..real };
+        let pumps = lifts.len() - 1;
+        let situation = Situation { level, pumps, running, has_low_pressure: false, has_low_source: false, ..real };
         own.running = u32::try_from(situation.plan(tank).pumps()).ok()?;
     }
     tank.counterpart = Some(own);
@@ -158,15 +185,16 @@ fn lack(pumps: &[Pump<'_>], needs_switches: bool) -> Option<&'static str> {
 
 /// How much more the counterparts of higher tanks have drawn from this one than the real tanks, in their last period.
 fn extra_drawn_m3(scope: &Scope<'_, WaterSupply>, source: Twin<'_, WaterTank>) -> f64 {
-    let tanks = higher_tanks(scope, source);
+    let mut tanks = higher_tanks(scope, source);
+    tanks.retain(|tank| !scope.is_released(*tank));
     tanks.into_iter().filter_map(|tank| Some(scope.item(tank)?.counterpart.as_ref()?.extra_lifted_m3)).sum()
 }
 
-/// Those whose pumps draw from `source`.
+/// Those whose pumps draw from `source`, with the released ones.
 fn higher_tanks<'a>(scope: &Scope<'a, WaterSupply>, source: Twin<'_, WaterTank>) -> Vec<Twin<'a, WaterTank>> {
     let mut pumps = scope.all::<WaterPump>();
     pumps.retain(|pump| pump.refers_to(water_pump::SOURCE_TANK, source));
-    let mut tanks = scope.twins::<WaterTank>();
+    let mut tanks = scope.all::<WaterTank>();
     tanks.retain(|tank| pumps.iter().any(|pump| pump.refers_to(water_pump::TANK, *tank)));
     tanks
 }

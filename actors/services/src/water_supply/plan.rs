@@ -31,12 +31,15 @@ const SWITCH_H: f64 = 0.02;
 /// A full tank makes a cubic metre dearer by at most this share. More is an error of the learnt slope.
 const HEAD_SHARE_MAX: f64 = 0.25;
 
+/// While the source is low, pumping now costs so many times the highest price more, so that any later time is cheaper.
+const LOW_SOURCE_SURCHARGE: f64 = 3.0;
+
 /// The levels between which a tank is kept, percent.
 #[derive(Clone, Copy)]
 pub(super) struct Band {
     pub(super) emergency: f64,
     pub(super) minimum: f64,
-    low: f64,
+    pub(super) low: f64,
     pub(super) high: f64,
 }
 
@@ -67,6 +70,8 @@ pub(super) struct Situation {
     pub(super) pumps: usize,
     pub(super) running: usize,
     pub(super) has_low_pressure: bool,
+    /// The tank that its pumps draw from needs its water, so they lift only what cannot wait.
+    pub(super) has_low_source: bool,
 }
 
 /// What has decided the first step of a plan.
@@ -99,7 +104,8 @@ impl Situation {
         let mut steps = self.cheapest(tank, &lifts);
         let untried = lifts.len();
         let has_room_for_trial = self.level < (self.band.high - TRIAL_ROOM_PERCENT).max(self.band.low);
-        let is_trial = untried <= self.pumps && has_room_for_trial;
+        let trial_waits = self.has_low_source && untried > 1 && self.level >= self.band.low;
+        let is_trial = untried <= self.pumps && has_room_for_trial && !trial_waits;
         let planned = if is_trial { untried } else { steps[0] };
         let needs_pressure = self.has_low_pressure && self.level < self.band.high - PRESSURE_ROOM_PERCENT;
         let (pumps, cause) = if self.level >= self.band.high {
@@ -146,8 +152,10 @@ impl Situation {
         for (later_steps, choices) in steps.iter_mut().rev().enumerate() {
             choices.iter_mut().for_each(|choice| choice.cost += choice.change * holding_cost * later_steps as f64);
         }
-        for (pumps, choice) in steps[0].iter_mut().enumerate() {
-            choice.cost += pumps.abs_diff(self.running) as f64 * switch_cost;
+        let highest_price = self.prices.iter().fold(1.0, |highest, price| price.abs().max(highest));
+        let surcharge = if self.has_low_source { LOW_SOURCE_SURCHARGE * highest_price } else { 0.0 };
+        for (pumps, (choice, lift)) in steps[0].iter_mut().zip(lifts).enumerate() {
+            choice.cost += pumps.abs_diff(self.running) as f64 * switch_cost + surcharge * lift.power_kw * STEP_H;
         }
         let full_band_worth = usual_price * first_pump.power_kw * self.band_m3() / first_pump.flow_m3_h.max(1e-3);
         let filling = (self.level - self.band.low) / self.band.width();

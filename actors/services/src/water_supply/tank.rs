@@ -11,8 +11,8 @@ use prost::Message;
 use super::Pump;
 use super::calibration::Calibration;
 use super::comparison::Counterpart;
-use super::draw::Draw;
 use super::plan::Band;
+use super::profile::Profile;
 use super::slope::Slope;
 use super::station::{self, is_running, take_turns};
 use crate::rate::{DailyRates, Rate};
@@ -100,8 +100,8 @@ pub(crate) struct Tank {
     keeps_falling: bool,
     #[prost(message, optional, tag = "16")]
     pub(super) calibration: Option<Calibration>,
-    #[prost(message, optional, tag = "17")]
-    pub(super) draw: Option<Draw>,
+    #[prost(message, optional, tag = "18")]
+    pub(super) profile: Option<Profile>,
 }
 
 #[derive(Clone, Copy, PartialEq, Message)]

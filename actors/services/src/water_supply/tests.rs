@@ -348,6 +348,39 @@ fn the_gain_is_near_the_true_difference_from_level_switches_also_while_it_advise
 }
 
 #[test]
+fn after_a_week_of_advice_the_gain_is_counted_against_the_metered_switches() {
+    let [mut steered, mut advised] = [Mode::Advise; 2].map(Tariffed::new);
+    // A model with these levels would be wrong.
+    steered.works.set("pump", water_pump::START_LEVEL, 10.0);
+    steered.operate(7 * 96);
+    advised.operate(7 * 96);
+    steered.works.set_mode("water-supply", Mode::Automatic);
+    steered.operate(4 * 96);
+    advised.operate(4 * 96);
+    let saved_eur = advised.cost_eur - steered.cost_eur;
+    let gain = steered.works.gain();
+    assert!((gain.eur.unwrap() / saved_eur - 1.0).abs() < 0.15, "{gain:?} for {saved_eur}");
+}
+
+#[test]
+fn a_pump_lifts_only_what_cannot_wait_while_the_tank_that_it_draws_from_is_low() {
+    let mut town = Tariffed::new(Mode::Automatic);
+    town.works.register::<WaterTank>("source", None);
+    town.works.set("source", CAPACITY, 1_000.0);
+    town.works.set("pump", water_pump::SOURCE_TANK, "source");
+    let mut level_after = |source_level: f64, quarters: i32| {
+        for quarter in 0..quarters {
+            town.works.report("source", LEVEL, source_level + f64::from(quarter % 2) / 2.0);
+            town.operate(1);
+            assert!(town.level > 50.0, "{}", town.level);
+        }
+        town.level
+    };
+    let levels = [level_after(52.0, 96 + 16), level_after(54.0, 16)];
+    assert!(levels[0] < 58.0 && levels[1] > 70.0, "{levels:?}");
+}
+
+#[test]
 fn the_baseline_is_named_and_a_pump_that_an_operator_runs_gains_nothing() {
     let mut town = Tariffed::new(Mode::Automatic);
     town.works.set("pump", RUNNING, false);
