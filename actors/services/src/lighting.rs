@@ -217,9 +217,10 @@ fn reason_by_day(level: f64) -> Reason<kinds::Lighting> {
 
 /// The lowest safe level in the dark, percent. For a lamp that does not report one, it depends on the label
 /// `road_type`. Assumed, following EN 13201-2, whose classes for major roads require about twice the light of those for
-/// residential streets.
+/// residential streets. A level above 0 and up to 1 is a fraction from faulty firmware, and would leave the street dark.
 fn minimum(lamp: Twin<'_, Luminaire>) -> f64 {
-    lamp.minimum_level().unwrap_or_else(|| match lamp.label("road_type") {
+    let stated = lamp.minimum_level().filter(|level| *level <= 0.0 || *level > 1.0);
+    stated.unwrap_or_else(|| match lamp.label("road_type") {
         Some("MAJOR_ROAD") => 40.0,
         Some("STREET") => 20.0,
         _ => 30.0,

@@ -109,6 +109,13 @@ fn the_minimum_that_an_operator_has_set_holds_without_an_echo_from_the_lamp() {
 }
 
 #[test]
+fn a_minimum_that_is_a_fraction_does_not_leave_the_street_dark() {
+    let mut street = street();
+    street.set("lamp", luminaire::MINIMUM_LEVEL, 0.4);
+    assert_eq!(level_after(&mut street, 0, 0), Some(30.0));
+}
+
+#[test]
 fn a_reason_names_the_sensor_and_changes_only_with_the_level() {
     let mut street = street();
     add_lamp(&mut street, "far", 1_000.0);
