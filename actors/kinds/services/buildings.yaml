@@ -226,7 +226,7 @@ inputs:
   - kind: building
     attribute: energyConsumed
     age_max_s: 10800
-    without: The heat balance is learnt from `heatPumpPower`. Without both, the gain uses `yearlyHeat`.
+    without: The heat balance is learnt from `heatPumpPower`. A building with `yearlyHeat` and no `heatPumpPower` counts by that.
   - kind: building
     attribute: yearlyHeat
     without: Without a heat pump, its heating is left out of the gain.

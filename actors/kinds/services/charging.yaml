@@ -44,6 +44,7 @@ attributes:
     title: {en: Energy lacking at departure}
     type: number
     unit: KWH
+    summary: mean
     minimum: 0
     description: What the cars that left last still needed, on average. Only cars that state their need count.
   - number: 20

@@ -24,7 +24,7 @@ attributes:
     summary: counter
     minimum: 0
     group: environmental
-    description: Sum over all lamps of rated power × level × time.
+    description: Sum over all lamps of power × time.
   - number: 12
     name: streetLightingSaved
     title: {en: Street lighting savings}

@@ -110,7 +110,7 @@ const REWORDED: &[(&str, &str)] = &[
         "Lamps that a light performance management system steers (ISO 37122).",
     ),
     (
-        "Sum over all lamps of rated power × level × time.",
+        "Sum over all lamps of power × time.",
         "Consumption of public street lighting (ISO 37120), since the service began.",
     ),
     (
