@@ -1,10 +1,13 @@
 //! Checks a request for a trial, makes its plan, and stores that.
 
+use std::time::Duration;
+
 use kvarter_access::{Permission, Role, Target};
 use kvarter_api::v1::{BatchGetTwinsRequest, StartTrialRequest, StartTrialResponse, Twin, Value};
 use kvarter_control::{BASELINE, Definition, Mode};
 use kvarter_conventions::DeviceName;
 use kvarter_trial::{Trial, TrialPlan, TrialPlanError, TrialState, record_name};
+use tokio::time::{Instant, sleep_until};
 use tonic::Status;
 
 use super::meters::{Asked, Meters};
@@ -14,8 +17,12 @@ use crate::api::caller::Caller;
 use crate::api::status;
 use crate::api::twins::batch;
 
+/// A service reports the baseline of new settings within about a second. Its twin does not tell when they were set.
+const SETTINGS_WAIT: Duration = Duration::from_secs(2);
+
 pub(super) async fn start(caller: &Caller, request: StartTrialRequest) -> Result<StartTrialResponse, Status> {
     let StartTrialRequest { service, meters, weeks, validate_only } = request;
+    let settled = Instant::now() + SETTINGS_WAIT.min(caller.deadline() / 5);
     let name = record::parse_name(&service, "service")?;
     let (twin, definition) = read_service(caller, &name).await?;
     let asked = Asked::read(caller, name.district(), &meters).await?;
@@ -44,6 +51,11 @@ pub(super) async fn start(caller: &Caller, request: StartTrialRequest) -> Result
     warnings.extend(meters.warning());
     plan.baseline = baseline(&twin, &service)?;
     plan.announcement = announcement::of(caller, &plan, &meters, &mut warnings).await?;
+    if !validate_only {
+        sleep_until(settled).await;
+        let (twin, _) = read_service(caller, &name).await?;
+        plan.baseline = baseline(&twin, &service).unwrap_or(plan.baseline);
+    }
     plan.check().map_err(|error| refusal(&error))?;
 
     let name = record_name(&service, latest.map_or(0, |latest| record::number_of(&latest.name)).saturating_add(1));
