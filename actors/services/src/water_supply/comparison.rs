@@ -81,10 +81,12 @@ pub(super) fn observe_profile(
     let has_flow_meters = tank.calibration.is_none();
     let lift = tank.lift_of(pumps);
     let kwh_m3 = tank.lifts(1).pop().map_or(0.0, |first| first.power_kw / first.flow_m3_h.max(1e-3));
+    // Protection steers the pumps also in the blocks of the previous control.
+    let was_steered = scope.runs_baseline() && pumps.iter().any(|pump| pump.ordered(water_pump::RUNNING).is_some());
     let period = Period {
         end: scope.now,
         local_hour: past_hour(scope),
-        has_switches: !super::steers(scope),
+        has_switches: !super::steers(scope) && !was_steered,
         powers_kw,
         supply: if has_flow_meters { lift.flow_m3_h } else { lift.power_kw },
         supply_per_m3: if has_flow_meters { 1.0 } else { kwh_m3 },
@@ -256,6 +258,8 @@ struct Switch {
 
 impl Switch {
     fn of(pump: Pump<'_>) -> Option<Self> {
-        Some(Self { start: pump.start_level()?, stop: pump.stop_level()? })
+        let start = pump.start_level()?;
+        let stop = pump.stop_level()?;
+        (start < stop).then_some(Self { start, stop })
     }
 }

@@ -55,7 +55,8 @@ fn switch(model: &Model<'_>, pump: usize) -> Option<[f64; 2]> {
     let tank = model.nodes[node].tank()?;
     let capacity_m3 = tank.volume_m3(tank.level_max_m);
     let percent = |head_m: f64| 100.0 * tank.volume_m3(head_m - model.nodes[node].elevation_m) / capacity_m3;
-    (capacity_m3 > 0.0).then(|| [start_m, stop_m].map(percent))
+    // Rules for different hours can give a start above the stop, which is no switch.
+    (capacity_m3 > 0.0 && start_m < stop_m).then(|| [start_m, stop_m].map(percent))
 }
 
 /// The tanks and heads of the rules that start the pump below a head, or else of those that stop it above one.

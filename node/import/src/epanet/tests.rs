@@ -84,6 +84,12 @@ fn pumps_get_their_tank_and_start_in_the_order_of_their_controls() {
 }
 
 #[test]
+fn a_pump_that_starts_above_its_stop_gets_no_levels() {
+    let town = TOWN.replace("[OPTIONS]", "LINK Spare CLOSED IF NODE Tower ABOVE 0.4\n[OPTIONS]");
+    assert_eq!(imported(&town).shown("pump-spare"), imported(TOWN).shown("pump-spare"));
+}
+
+#[test]
 fn a_pump_that_draws_from_a_filled_tank_has_it_as_its_source() {
     let town =
         TOWN.replace("[PIPES]", "Hill 70 2 0 4 4 0\n[PIPES]").replace("[VALVES]", "Up J-2 Hill HEAD lift\n[VALVES]");
