@@ -214,7 +214,9 @@ impl Waste {
         let errands = errands(roster, &bins, horizon, town.rules);
         self.further_tours += u64::from(needs_further_tour(roster, &bins, horizon, town.rules));
         let reporting = town.bins_with_level();
-        let occasion = (town.bins.len(), reporting, self.further_tours, (town.today() as f64).to_bits());
+        // A search at midnight without a crew would only delay the one for the first shift.
+        let day = if roster.on_duty() > 0 { town.today() as f64 } else { 0.0 };
+        let occasion = (town.bins.len(), reporting, self.further_tours, day.to_bits());
         let conditions = Conditions { shares_work: town.conditions.shares_work, ..self.dispatcher.conditions() };
         self.dispatcher.dispatch(scope, roster, &errands, &conditions, occasion)
     }
