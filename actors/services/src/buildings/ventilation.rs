@@ -33,10 +33,11 @@ pub(super) fn limit_ppm(scope: &Scope<'_, Buildings>, building: Twin<'_, Buildin
 pub(super) fn ventilate(scope: &mut Scope<'_, Buildings>, building: Twin<'_, Building>, is_used: bool) {
     let Some(current) = building.air_flow() else { return };
     let limit_ppm = limit_ppm(scope, building);
+    let is_above_limit = building.co2().is_some_and(|co2_ppm| co2_ppm > limit_ppm);
     let percent = match building.co2() {
-        _ if scope.runs_baseline() => baseline::air_percent(scope, is_used),
+        _ if scope.runs_baseline() && !is_above_limit => baseline::air_percent(scope, is_used),
         // Above the limit people are there, whatever the counter or the hours say.
-        Some(co2_ppm) if is_used || co2_ppm > limit_ppm => {
+        Some(co2_ppm) if is_used || is_above_limit => {
             let requests = (co2_ppm - limit_ppm + RESERVE_PPM) / REQUEST_PPM;
             AIR_TRIM.step(current, requests).max(CROWD_AIR_PERCENT * attendance(building))
         }

@@ -137,4 +137,9 @@ fn a_trial_runs_fixed_times_and_a_constant_air_flow_and_reports_the_comfort() {
         [buildings::COMFORT_SHARE, buildings::TEMPERATURE_IN_USE].map(|it| town.metric(it)),
         [Some(0.0), Some(17.0)]
     );
+    town.now = time("2026-01-05T16:05+01");
+    town.report("hall", AIR_FLOW, 0.0);
+    town.report("hall", CO2, 1_300.0);
+    town.run();
+    assert!(town.ordered("hall", AIR_FLOW).unwrap() >= 30.0, "the CO2 limit stays in force");
 }
