@@ -63,15 +63,15 @@ impl Playing {
         Self { process, addresses, profile: fleet.client_profile() }
     }
 
-    /// The energy in kWh that lighting reports as saved in a district.
-    async fn saved(&self) -> Option<f64> {
+    /// The energy in kWh that lighting reports as used in a district.
+    async fn used(&self) -> Option<f64> {
         let mut command = kvarter();
         command.args(["service", "list", "village-0", "--json", "--profile"]).arg(&self.profile);
         let output = command.output().await.unwrap();
         let services = String::from_utf8(output.stdout).unwrap();
         services.lines().find_map(|service| {
             let service: Value = serde_json::from_str(service).unwrap();
-            service["reported"]["energySaved"]["value"].as_f64()
+            service["reported"]["energyUsed"]["value"].as_f64()
         })
     }
 
@@ -101,13 +101,14 @@ pub(crate) async fn eventually(what: &str, mut look: impl AsyncFnMut() -> bool) 
 async fn a_city_can_be_left_and_found_again() {
     let dir = tempfile::tempdir().unwrap();
     let playing = Playing::start(dir.path()).await;
-    eventually("lamps were dimmed", async || playing.saved().await.is_some_and(|saved| saved > 0.0)).await;
+    // The town begins in the rush hour, when lamps need full light and save nothing.
+    eventually("lighting has counted", async || playing.used().await.is_some_and(|used| used > 0.0)).await;
     playing.signal(Signal::INT);
     let first = summary(playing.process.wait_with_output()).await;
     assert_eq!(["nodes", "shards", "shards_with_leader"].map(|key| number(&first, key)), [3, 3, 3]);
     assert!(number(&first, "readings_stored") > 1_000, "{first}");
     assert_eq!(["readings_rejected", "errors"].map(|key| number(&first, key)), [0, 0], "{first}");
-    for figure in [&first["ack_p50_ms"], &first["ack_p99_ms"], &first["services"]["lighting"]] {
+    for figure in [&first["ack_p50_ms"], &first["ack_p99_ms"]] {
         assert!(figure.as_f64().is_some_and(|figure| figure > 0.0), "{first}");
     }
 
@@ -116,7 +117,7 @@ async fn a_city_can_be_left_and_found_again() {
     // Readings of the exact moment at which the town stopped are repeated.
     assert!(number(&second, "readings_duplicate") * 10 < number(&second, "readings_stored"), "{second}");
     let saved = |summary: &Value| summary["services"]["lighting"].as_f64();
-    assert!(saved(&second) >= saved(&first), "{second}");
+    assert!(saved(&first).is_some() && saved(&second) >= saved(&first), "{first} {second}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
