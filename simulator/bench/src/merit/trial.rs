@@ -184,15 +184,16 @@ impl Copies<'_> {
         Ok(meters.used)
     }
 
-    /// The counters `gain` of the first copy, by district.
+    /// What the services of the first copy have counted, by district.
     async fn counted_gains(&mut self) -> anyhow::Result<BTreeMap<usize, f64>> {
         let service = self.town.service();
+        let counter = if self.town.gains_money() { "gainMoney" } else { "gain" };
         let districts = self.plays[0].world_mut().district_names();
         let mut gains = BTreeMap::new();
         for twin in self.plays[0].twins(service).await? {
             let name = twin.device.unwrap_or_default().name;
             let district = districts.iter().position(|district| name.split('/').nth(1) == Some(district));
-            gains.insert(district.expect("it is played"), number_of(&twin.reported, service, "gain")?);
+            gains.insert(district.expect("it is played"), number_of(&twin.reported, service, counter)?);
         }
         Ok(gains)
     }

@@ -11,7 +11,7 @@ pub(super) struct TrueMeters {
     meters: Vec<Meter>,
     market: DeviceIndex,
     at: Timestamp,
-    /// In the unit of the service's gain, by the index of the district. Only districts with meters.
+    /// Euros or kWh, by the index of the district. Only districts with meters.
     pub(super) used: BTreeMap<usize, f64>,
 }
 

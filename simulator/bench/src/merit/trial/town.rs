@@ -82,7 +82,7 @@ impl TrialTown {
         }
     }
 
-    /// Whether the service's gain is money. Otherwise it is energy.
+    /// Whether the verdict of its trials is about money. Otherwise it is about energy.
     pub(super) fn gains_money(self) -> bool {
         self == Self::WaterSupply
     }
