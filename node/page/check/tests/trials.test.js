@@ -37,7 +37,9 @@ before(async () => {
   await cluster.run("twin", "register", "city/forecast", "--kind", "forecast", "currency=DKK", "exchangeRate=7.5");
   await cluster.register([twin("quay/lamp", "luminaire"), twin("quay/cabinet-1", "cabinet"), twin("quay/cabinet-2", "cabinet")]);
   await until("the service runs", () => cluster.run("service", "set", "quay/lighting", "automatic").then(() => true, () => false));
-  await until("it names its baseline", async () => (await cluster.run("service", "get", "quay/lighting")).includes("baseline, since"));
+  (await cluster.device("quay/lamp")).types("dimmingLevel=100");
+  for (const cabinet of ["quay/cabinet-1", "quay/cabinet-2"]) (await cluster.device(cabinet)).types("energyConsumed=100");
+  await until("it names its baseline", async () => (await cluster.run("service", "get", "quay/lighting")).includes("full light from dusk to dawn"));
 }, { timeout: 2 * PATIENCE_MS });
 
 after(stop);
