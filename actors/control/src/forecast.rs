@@ -57,6 +57,21 @@ impl Forecast {
         export_share: 0.0,
         export_price: 0.0,
     };
+
+    /// The price without tariffs, EUR/MWh: that of the district's market, or else the forecast, or else the fixed one.
+    pub fn price_at(&self, time_s: f64, market: Option<f64>) -> Option<f64> {
+        market.or_else(|| self.prices.at(time_s)).or(self.fixed_price)
+    }
+
+    /// Grams for a kWh, from the same sources as [`Self::price_at`].
+    pub fn co2_at(&self, time_s: f64, market: Option<f64>) -> Option<f64> {
+        market.or_else(|| self.co2.at(time_s)).or(self.fixed_co2)
+    }
+
+    /// What exported energy earns at a price without tariffs, EUR/MWh.
+    pub fn export_pay(&self, price: f64) -> f64 {
+        self.export_share * price + self.export_price
+    }
 }
 
 impl Tariffs {

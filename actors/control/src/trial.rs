@@ -8,6 +8,8 @@ pub struct TrialDesign {
     pub settling_days: u8,
     /// Days of a block that are measured. Blocks begin at local noon, so one day is one night.
     pub measured_days: u8,
+    /// The service moves energy to cheaper hours, so the verdict is about money. Otherwise it is about energy.
+    pub gains_money: bool,
     /// The counters, kWh, that a trial can measure. Heat meters have the price of heat, and exported energy is subtracted.
     pub meters: &'static [AttributeKey],
     /// Metrics of the service whose means a result shows for both controls. It reports them under both, and only in

@@ -82,6 +82,7 @@ impl Service for Buildings {
     const TRIAL: Option<TrialDesign> = Some(TrialDesign {
         settling_days: 1,
         measured_days: 2,
+        gains_money: false,
         meters: &[ENERGY_CONSUMED.key, electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT.key, heat_meter::ENERGY.key],
         side_effects: &[buildings::COMFORT_SHARE.key, buildings::TEMPERATURE_IN_USE.key],
     });

@@ -97,6 +97,7 @@ impl Service for Charging {
     const TRIAL: Option<TrialDesign> = Some(TrialDesign {
         settling_days: 1,
         measured_days: 2,
+        gains_money: true,
         meters: &[ENERGY_ACTIVE_IMPORT_REGISTER.key, TOTAL_ACTIVE_ENERGY_IMPORT.key],
         side_effects: &[charging::ENERGY_LACKING.key, charging::WAITING_CARS.key],
     });

@@ -115,6 +115,7 @@ impl Service for Grid {
     const TRIAL: Option<TrialDesign> = Some(TrialDesign {
         settling_days: 1,
         measured_days: 2,
+        gains_money: true,
         meters: &[TOTAL_ACTIVE_ENERGY_IMPORT.key, TOTAL_ACTIVE_ENERGY_EXPORT.key],
         side_effects: &[grid::BATTERY_CHARGE.key, grid::TRANSFORMER_LOAD.key],
     });

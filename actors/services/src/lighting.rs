@@ -88,6 +88,7 @@ impl Service for Lighting {
     const TRIAL: Option<TrialDesign> = Some(TrialDesign {
         settling_days: 0,
         measured_days: 1,
+        gains_money: false,
         meters: &[cabinet::ENERGY_CONSUMED.key, electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT.key],
         side_effects: &[lighting::LIGHT_LEVEL.key],
     });

@@ -57,8 +57,7 @@ pub(crate) fn coming_quarters<S: Service>(scope: &Scope<'_, S>, market: Option<M
 
 /// What exported power earns in the same quarter hours, EUR/MWh; empty if no price is known.
 pub(crate) fn export_quarters<S: Service>(scope: &Scope<'_, S>, market: Option<Market<'_>>) -> Vec<f64> {
-    let forecast = scope.forecast();
-    let pay = |quote: Quote| forecast.export_share * (quote.price - quote.tariff) + forecast.export_price;
+    let pay = |quote: Quote| scope.forecast().export_pay(quote.price - quote.tariff);
     quotes(scope, market).into_iter().map(pay).collect()
 }
 
@@ -73,13 +72,13 @@ pub(crate) fn electricity_saved<S: Service>(scope: &Scope<'_, S>, energy_kwh: f6
     let markets = scope.twins::<ElectricityPrice>();
     let forecast = scope.forecast();
     let now_s = scope.now.seconds();
-    let price = markets.iter().find_map(|market| market.price()).or_else(|| forecast.prices.at(now_s));
-    let price = price.or(forecast.fixed_price).map(|price| price + tariff(scope, scope.now));
-    let co2 = markets.iter().find_map(|market| market.co2_intensity()).or_else(|| forecast.co2.at(now_s));
+    let price = forecast.price_at(now_s, markets.iter().find_map(|market| market.price()));
+    let price = price.map(|price| price + tariff(scope, scope.now));
+    let co2 = forecast.co2_at(now_s, markets.iter().find_map(|market| market.co2_intensity()));
     Gain {
         amount: energy_kwh,
         eur: price.map(|eur_per_mwh| energy_kwh * eur_per_mwh / 1_000.0),
-        co2_kg: co2.or(forecast.fixed_co2).map(|grams_per_kwh| energy_kwh * grams_per_kwh / 1_000.0),
+        co2_kg: co2.map(|grams_per_kwh| energy_kwh * grams_per_kwh / 1_000.0),
     }
 }
 

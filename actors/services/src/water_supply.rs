@@ -49,6 +49,7 @@ impl Service for WaterSupply {
     const TRIAL: Option<TrialDesign> = Some(TrialDesign {
         settling_days: 1,
         measured_days: 2,
+        gains_money: true,
         meters: &[electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT.key, water_pump::ENERGY_CONSUMED.key],
         side_effects: &[water_supply::RESERVE.key],
     });

@@ -260,6 +260,7 @@ mod tests {
     const DESIGN: TrialDesign = TrialDesign {
         settling_days: 0,
         measured_days: 1,
+        gains_money: false,
         meters: &[cabinet::ENERGY_CONSUMED.key, electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT.key],
         side_effects: &[],
     };

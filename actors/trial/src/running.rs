@@ -158,20 +158,17 @@ fn current(ctx: &Context<'_>, key: AttributeKey, age_max_s: f64) -> Option<f64> 
     samples.find(|sample| ctx.now.since(sample.time).as_secs_f64() <= age_max_s).map(|sample| sample.value)
 }
 
-/// From the same sources as the gains of services: the district's market, the city's forecast, or its fixed values.
 fn rates(ctx: &Context<'_>) -> Rates {
     let forecast = ctx.forecast;
     let now_s = ctx.now.seconds();
-    let price = current(ctx, electricity_price::PRICE.key, PRICE_AGE_MAX_S);
-    let price = price.or_else(|| forecast.prices.at(now_s)).or(forecast.fixed_price);
-    let co2 = current(ctx, electricity_price::CO2_INTENSITY.key, PRICE_AGE_MAX_S);
+    let price = forecast.price_at(now_s, current(ctx, electricity_price::PRICE.key, PRICE_AGE_MAX_S));
     let clock = ctx.time_zone.to_datetime(Timestamp::from_microsecond(ctx.now.0).unwrap_or_default());
     let tariff = forecast.tariffs.at(f64::from(clock.hour()) + f64::from(clock.minute()) / 60.0);
     Rates {
         electricity: price.map(|price| price + tariff),
         heat: heat_price(ctx),
-        export: price.map(|price| forecast.export_share * price + forecast.export_price),
-        co2: co2.or_else(|| forecast.co2.at(now_s)).or(forecast.fixed_co2),
+        export: price.map(|price| forecast.export_pay(price)),
+        co2: forecast.co2_at(now_s, current(ctx, electricity_price::CO2_INTENSITY.key, PRICE_AGE_MAX_S)),
     }
 }
 

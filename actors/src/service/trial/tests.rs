@@ -38,6 +38,7 @@ impl Service for Dimmer {
     const TRIAL: Option<TrialDesign> = Some(TrialDesign {
         settling_days: 0,
         measured_days: 1,
+        gains_money: false,
         meters: &[cabinet::ENERGY_CONSUMED.key],
         side_effects: &[lighting::LAMPS.key],
     });
