@@ -1,21 +1,20 @@
-//! A service in one district: its state, and when it takes a step. Pure.
+//! A service in one district: it processes events, and decides. Pure. `stored` has its stored state, and `steps` what it
+//! commits.
+
+mod steps;
+mod stored;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvarter_cluster::{LogIndex, Timestamp};
+use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
 use kvarter_control::{
-    Context, Controller, Decisions, Definition, DesiredChange, Mode, NewRecord, Reading, Time, TwinId, Value, listed,
+    Context, Controller, Decisions, Definition, DesiredChange, Mode, NewRecord, Reading, Time, TwinId, Value,
 };
-use kvarter_conventions::last_part;
-use kvarter_trial::Ledger;
-use prost::Message;
 
-use crate::decide::STEP_PARTS_MAX;
-use crate::kind::READINGS_HEARD;
-use crate::message::{self, LogPosition, shard_request::Request};
+use crate::message::LogPosition;
 use crate::service::district_twins::{DistrictTwins, Members};
 use crate::service::event_time::EventTime;
 use crate::service::problems::Problems;
@@ -24,40 +23,11 @@ use crate::service::trial::{DecidedPeriod, InstanceTrial};
 use crate::service::{ServiceContext, settings_hash, step};
 use crate::{DeviceNumber, setting};
 
-/// A changed state without new desired values is stored this long after the last step.
-const CHANGE_INTERVAL: Duration = Duration::from_secs(2);
-
-/// Without changes, a step at this interval shows that the service runs, and how far it has read.
-const SIGN_INTERVAL: Duration = Duration::from_secs(30);
-
 /// Between decisions, the required inputs of live devices are checked at this interval, and those of a replay are not.
 const GUARD_INTERVAL: Duration = Duration::from_secs(10);
 
 /// With a shorter period, new settings wait for the next one.
 const SETTINGS_WAIT_MAX: Duration = Duration::from_secs(10);
-
-/// The stored state of an instance.
-#[derive(Clone, PartialEq, Message)]
-struct StoredInstance {
-    /// Event time of the last decision, microseconds since 1970; 0: none.
-    #[prost(sint64, tag = "1")]
-    decided_us: i64,
-    #[prost(bytes = "vec", tag = "2")]
-    service: Vec<u8>,
-    /// Number of readings that the service has processed.
-    #[prost(uint64, tag = "3")]
-    readings: u64,
-    #[prost(message, required, tag = "4")]
-    problems: Problems,
-    /// As in [`EventTime`].
-    #[prost(uint64, optional, tag = "5")]
-    live_delay_s: Option<u64>,
-    /// Of the settings with which it has last decided.
-    #[prost(fixed64, optional, tag = "6")]
-    settings_hash: Option<u64>,
-    #[prost(message, optional, tag = "7")]
-    trial: Option<Ledger>,
-}
 
 /// What the next step commits.
 #[derive(Default)]
@@ -110,87 +80,12 @@ pub(super) struct Instance {
     has_failed: bool,
     /// The service has reported its status after the last change of its devices.
     has_current_status: bool,
-    /// As in [`StoredInstance`].
+    /// Identifies the settings with which it has last decided.
     settings_hash: Option<u64>,
     trial: InstanceTrial,
 }
 
 impl Instance {
-    /// Continues from the shard's state. Without a stored cursor, it begins after the entry `start`.
-    pub(super) fn new(
-        definition: Definition,
-        name: String,
-        members: Arc<Members>,
-        start: LogIndex,
-        ctx: ServiceContext<'_>,
-        now: Timestamp,
-    ) -> Self {
-        let record = ctx.state.service(&name);
-        let has_twin = ctx.state.device_named(&name).is_some();
-        let state = record.map_or(&[][..], |record| &*record.state);
-        let mut problems = Problems::default();
-        let mut stored = StoredInstance::default();
-        if has_twin {
-            stored = problems.decode_or_reset(text::STATE, state, now);
-        } else if !state.is_empty() {
-            // Without a twin, everything but its cursor is from the first release.
-            problems.add_loss(text::OLD_STATE_RESET, now);
-        }
-        if stored.problems != Problems::default() {
-            problems.clone_from(&stored.problems);
-        }
-        let mut controller = definition.create();
-        if let Err(error) = controller.restore(&stored.service) {
-            problems.add_reset(text::STATE, &error, now);
-        }
-        let decided = (stored.decided_us != 0).then_some(Time(stored.decided_us));
-        // The record of a service whose first step has failed has no cursor yet.
-        let cursor = record.map(|record| record.cursor).filter(|cursor| cursor.index > 0);
-        let mut instance = Self {
-            time: EventTime::new(definition.period, decided, stored.live_delay_s.map(Duration::from_secs), Time(now.0)),
-            name,
-            definition,
-            controller,
-            members,
-            imported: None,
-            is_importing: false,
-            readings: stored.readings,
-            stored: cursor,
-            stored_at: Time(now.0),
-            guarded_at: Time(now.0),
-            seen: cursor.unwrap_or(LogPosition { index: start.0, ordinal: 0 }),
-            pending: Pending::default(),
-            problems,
-            has_failed: false,
-            has_current_status: false,
-            settings_hash: stored.settings_hash,
-            trial: InstanceTrial::restore(stored.trial.take(), ctx.state),
-        };
-        if has_twin {
-            instance.restore_items(ctx, now);
-        }
-        instance.pending.is_state_changed = cursor.is_none() || instance.problems != stored.problems;
-        instance
-    }
-
-    fn restore_items(&mut self, ctx: ServiceContext<'_>, now: Timestamp) {
-        let mut damaged = Vec::new();
-        for device in self.definition.sees.iter().filter_map(|kind| self.members.get(kind)).flatten() {
-            let Some((item, twin)) = ctx.state.item(&self.name, *device).zip(ctx.state.device(*device)) else {
-                continue;
-            };
-            if self.controller.restore_item(TwinId(device.0), item).is_err() {
-                damaged.push(last_part(twin.name()).to_owned());
-                // The next step overwrites it, so that it is reported once.
-                self.pending.items.insert(TwinId(device.0));
-            }
-        }
-        if !damaged.is_empty() {
-            let names = listed(damaged.iter().cloned(), damaged.len());
-            self.problems.add_loss(&text::items_reset(names), now);
-        }
-    }
-
     /// Whether the batch has an observation of a period in which the service has not decided.
     pub(super) fn begins_period(&self, batch: &Batch) -> bool {
         let is_new = |observed: Time| self.time.decided < Some(observed.floor(self.definition.period));
@@ -422,85 +317,5 @@ impl Instance {
     /// The district has no more devices for the service.
     pub(super) fn is_over(&self) -> bool {
         !runs_with(&self.definition, &self.members)
-    }
-
-    /// The request that is due at `now`: a step with all changes since the last one, or the retirement of the service's
-    /// twin, which also deletes its stored data. If it is neither committed nor refused, the instance must be created
-    /// again from the shard's state.
-    pub(super) fn due_request(&mut self, now: Timestamp) -> Option<Request> {
-        if self.is_over() {
-            return Some(Request::RetireDevice(message::RetireDevice { name: self.name.clone() }));
-        }
-        let age = Time(now.0).since(self.stored_at);
-        let is_due = self.pending.is_due
-            || self.stored.is_none()
-            || (self.pending.is_state_changed && age >= CHANGE_INTERVAL)
-            || age >= SIGN_INTERVAL;
-        // After a refusal, a step without a decision would hide the failure and keep old desired values alive.
-        let may_step = !self.has_failed || self.pending.has_period;
-        (is_due && may_step).then(|| Request::StepService(Box::new(self.take_step(now))))
-    }
-
-    fn take_step(&mut self, now: Timestamp) -> message::StepService {
-        let state = self.pending.is_state_changed.then(|| self.encode().into());
-        let item = |id: &TwinId| message::ServiceItem { device: id.0, value: self.controller.encode_item(*id).into() };
-        let items = self.pending.items.iter().map(item).collect();
-        let observed_us = self.latest_time().map_or(0, |time| time.0);
-
-        let pending = &mut self.pending;
-        let desired_count = pending.desired.len().min(STEP_PARTS_MAX);
-        let with_desired = step::with_desired(pending.desired.drain(..desired_count));
-        let derived = std::iter::from_fn(|| pending.derived.pop_first()).take(STEP_PARTS_MAX - desired_count);
-        let derived = step::derived(derived);
-        let only_stores = !pending.has_period;
-        // What does not fit into this step follows in the next one, which is due at once.
-        pending.is_due = !pending.desired.is_empty() || !pending.derived.is_empty();
-        pending.has_period = pending.is_due;
-        pending.metrics.insert(READINGS_HEARD, Value::Integer(i64::try_from(self.readings).unwrap_or(i64::MAX)));
-        message::StepService {
-            name: self.name.clone(),
-            kind: self.definition.kind.to_owned(),
-            expected: self.stored,
-            cursor: Some(self.seen),
-            state,
-            items,
-            figures: step::metrics(&std::mem::take(&mut pending.metrics)),
-            observed_us,
-            derived,
-            records: step::registrations(std::mem::take(&mut pending.records)),
-            only_stores,
-            problem: Some(self.problems.text(now)),
-            ..with_desired
-        }
-    }
-
-    fn encode(&self) -> Vec<u8> {
-        let stored = StoredInstance {
-            decided_us: self.time.decided.map_or(0, |time| time.0),
-            service: self.controller.encode(),
-            readings: self.readings,
-            problems: self.problems.clone(),
-            live_delay_s: self.time.live_delay.map(|delay| delay.as_secs()),
-            settings_hash: self.settings_hash,
-            trial: self.trial.ledger(),
-        };
-        stored.encode_to_vec()
-    }
-
-    /// The last due step is committed.
-    pub(super) fn on_committed(&mut self, now: Timestamp) {
-        self.stored = Some(self.seen);
-        self.stored_at = Time(now.0);
-        self.pending.is_state_changed = false;
-        self.pending.items.clear();
-        self.has_failed = false;
-    }
-
-    /// The last step was refused, or its predecessors have failed. Its decisions are dropped; its state is part of the next step.
-    pub(super) fn on_failure(&mut self) {
-        self.pending.desired.clear();
-        self.pending.derived.clear();
-        self.pending.has_period = false;
-        self.has_failed = true;
     }
 }

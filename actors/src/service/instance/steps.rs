@@ -1,0 +1,87 @@
+//! When an instance takes a step, what that contains, and what follows from its outcome. Pure.
+
+use std::time::Duration;
+
+use kvarter_cluster::Timestamp;
+use kvarter_control::{Time, TwinId, Value};
+
+use super::Instance;
+use crate::decide::STEP_PARTS_MAX;
+use crate::kind::READINGS_HEARD;
+use crate::message::{self, shard_request::Request};
+use crate::service::step;
+
+/// A changed state without new desired values is stored this long after the last step.
+const CHANGE_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Without changes, a step at this interval shows that the service runs, and how far it has read.
+const SIGN_INTERVAL: Duration = Duration::from_secs(30);
+
+impl Instance {
+    /// The request that is due at `now`: a step with all changes since the last one, or the retirement of the service's
+    /// twin, which also deletes its stored data. If it is neither committed nor refused, the instance must be created
+    /// again from the shard's state.
+    pub(in crate::service) fn due_request(&mut self, now: Timestamp) -> Option<Request> {
+        if self.is_over() {
+            return Some(Request::RetireDevice(message::RetireDevice { name: self.name.clone() }));
+        }
+        let age = Time(now.0).since(self.stored_at);
+        let is_due = self.pending.is_due
+            || self.stored.is_none()
+            || (self.pending.is_state_changed && age >= CHANGE_INTERVAL)
+            || age >= SIGN_INTERVAL;
+        // After a refusal, a step without a decision would hide the failure and keep old desired values alive.
+        let may_step = !self.has_failed || self.pending.has_period;
+        (is_due && may_step).then(|| Request::StepService(Box::new(self.take_step(now))))
+    }
+
+    fn take_step(&mut self, now: Timestamp) -> message::StepService {
+        let state = self.pending.is_state_changed.then(|| self.encode().into());
+        let item = |id: &TwinId| message::ServiceItem { device: id.0, value: self.controller.encode_item(*id).into() };
+        let items = self.pending.items.iter().map(item).collect();
+        let observed_us = self.latest_time().map_or(0, |time| time.0);
+
+        let pending = &mut self.pending;
+        let desired_count = pending.desired.len().min(STEP_PARTS_MAX);
+        let with_desired = step::with_desired(pending.desired.drain(..desired_count));
+        let derived = std::iter::from_fn(|| pending.derived.pop_first()).take(STEP_PARTS_MAX - desired_count);
+        let derived = step::derived(derived);
+        let only_stores = !pending.has_period;
+        // What does not fit into this step follows in the next one, which is due at once.
+        pending.is_due = !pending.desired.is_empty() || !pending.derived.is_empty();
+        pending.has_period = pending.is_due;
+        pending.metrics.insert(READINGS_HEARD, Value::Integer(i64::try_from(self.readings).unwrap_or(i64::MAX)));
+        message::StepService {
+            name: self.name.clone(),
+            kind: self.definition.kind.to_owned(),
+            expected: self.stored,
+            cursor: Some(self.seen),
+            state,
+            items,
+            figures: step::metrics(&std::mem::take(&mut pending.metrics)),
+            observed_us,
+            derived,
+            records: step::registrations(std::mem::take(&mut pending.records)),
+            only_stores,
+            problem: Some(self.problems.text(now)),
+            ..with_desired
+        }
+    }
+
+    /// The last due step is committed.
+    pub(in crate::service) fn on_committed(&mut self, now: Timestamp) {
+        self.stored = Some(self.seen);
+        self.stored_at = Time(now.0);
+        self.pending.is_state_changed = false;
+        self.pending.items.clear();
+        self.has_failed = false;
+    }
+
+    /// The last step was refused, or its predecessors have failed. Its decisions are dropped; its state is part of the next step.
+    pub(in crate::service) fn on_failure(&mut self) {
+        self.pending.desired.clear();
+        self.pending.derived.clear();
+        self.pending.has_period = false;
+        self.has_failed = true;
+    }
+}

@@ -1,0 +1,132 @@
+//! The stored state of an instance: how it is encoded, and how an instance continues from it. Pure.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kvarter_cluster::{LogIndex, Timestamp};
+use kvarter_control::kinds::alarm::text;
+use kvarter_control::{Definition, Time, TwinId, listed};
+use kvarter_conventions::last_part;
+use kvarter_trial::Ledger;
+use prost::Message;
+
+use super::{Instance, Pending};
+use crate::message::LogPosition;
+use crate::service::ServiceContext;
+use crate::service::district_twins::Members;
+use crate::service::event_time::EventTime;
+use crate::service::problems::Problems;
+use crate::service::trial::InstanceTrial;
+
+/// The stored state of an instance.
+#[derive(Clone, PartialEq, Message)]
+struct StoredInstance {
+    /// Event time of the last decision, microseconds since 1970; 0: none.
+    #[prost(sint64, tag = "1")]
+    decided_us: i64,
+    #[prost(bytes = "vec", tag = "2")]
+    service: Vec<u8>,
+    /// Number of readings that the service has processed.
+    #[prost(uint64, tag = "3")]
+    readings: u64,
+    #[prost(message, required, tag = "4")]
+    problems: Problems,
+    /// As in [`EventTime`].
+    #[prost(uint64, optional, tag = "5")]
+    live_delay_s: Option<u64>,
+    /// Of the settings with which it has last decided.
+    #[prost(fixed64, optional, tag = "6")]
+    settings_hash: Option<u64>,
+    #[prost(message, optional, tag = "7")]
+    trial: Option<Ledger>,
+}
+
+impl Instance {
+    /// Continues from the shard's state. Without a stored cursor, it begins after the entry `start`.
+    pub(in crate::service) fn new(
+        definition: Definition,
+        name: String,
+        members: Arc<Members>,
+        start: LogIndex,
+        ctx: ServiceContext<'_>,
+        now: Timestamp,
+    ) -> Self {
+        let record = ctx.state.service(&name);
+        let has_twin = ctx.state.device_named(&name).is_some();
+        let state = record.map_or(&[][..], |record| &*record.state);
+        let mut problems = Problems::default();
+        let mut stored = StoredInstance::default();
+        if has_twin {
+            stored = problems.decode_or_reset(text::STATE, state, now);
+        } else if !state.is_empty() {
+            // Without a twin, everything but its cursor is from the first release.
+            problems.add_loss(text::OLD_STATE_RESET, now);
+        }
+        if stored.problems != Problems::default() {
+            problems.clone_from(&stored.problems);
+        }
+        let mut controller = definition.create();
+        if let Err(error) = controller.restore(&stored.service) {
+            problems.add_reset(text::STATE, &error, now);
+        }
+        let decided = (stored.decided_us != 0).then_some(Time(stored.decided_us));
+        // The record of a service whose first step has failed has no cursor yet.
+        let cursor = record.map(|record| record.cursor).filter(|cursor| cursor.index > 0);
+        let mut instance = Self {
+            time: EventTime::new(definition.period, decided, stored.live_delay_s.map(Duration::from_secs), Time(now.0)),
+            name,
+            definition,
+            controller,
+            members,
+            imported: None,
+            is_importing: false,
+            readings: stored.readings,
+            stored: cursor,
+            stored_at: Time(now.0),
+            guarded_at: Time(now.0),
+            seen: cursor.unwrap_or(LogPosition { index: start.0, ordinal: 0 }),
+            pending: Pending::default(),
+            problems,
+            has_failed: false,
+            has_current_status: false,
+            settings_hash: stored.settings_hash,
+            trial: InstanceTrial::restore(stored.trial.take(), ctx.state),
+        };
+        if has_twin {
+            instance.restore_items(ctx, now);
+        }
+        instance.pending.is_state_changed = cursor.is_none() || instance.problems != stored.problems;
+        instance
+    }
+
+    fn restore_items(&mut self, ctx: ServiceContext<'_>, now: Timestamp) {
+        let mut damaged = Vec::new();
+        for device in self.definition.sees.iter().filter_map(|kind| self.members.get(kind)).flatten() {
+            let Some((item, twin)) = ctx.state.item(&self.name, *device).zip(ctx.state.device(*device)) else {
+                continue;
+            };
+            if self.controller.restore_item(TwinId(device.0), item).is_err() {
+                damaged.push(last_part(twin.name()).to_owned());
+                // The next step overwrites it, so that it is reported once.
+                self.pending.items.insert(TwinId(device.0));
+            }
+        }
+        if !damaged.is_empty() {
+            let names = listed(damaged.iter().cloned(), damaged.len());
+            self.problems.add_loss(&text::items_reset(names), now);
+        }
+    }
+
+    pub(super) fn encode(&self) -> Vec<u8> {
+        let stored = StoredInstance {
+            decided_us: self.time.decided.map_or(0, |time| time.0),
+            service: self.controller.encode(),
+            readings: self.readings,
+            problems: self.problems.clone(),
+            live_delay_s: self.time.live_delay.map(|delay| delay.as_secs()),
+            settings_hash: self.settings_hash,
+            trial: self.trial.ledger(),
+        };
+        stored.encode_to_vec()
+    }
+}
