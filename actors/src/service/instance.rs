@@ -14,6 +14,7 @@ use kvarter_control::{
     Context, Controller, Decisions, Definition, DesiredChange, Mode, NewRecord, Reading, Time, TwinId, Value,
 };
 
+pub(crate) use self::stored::has_new_settings;
 use crate::message::LogPosition;
 use crate::service::district_twins::{DistrictTwins, Members};
 use crate::service::event_time::EventTime;
@@ -82,6 +83,8 @@ pub(super) struct Instance {
     has_current_status: bool,
     /// Identifies the settings with which it has last decided.
     settings_hash: Option<u64>,
+    /// Its last decision was in a block of the previous control.
+    has_run_baseline: bool,
     trial: InstanceTrial,
 }
 
@@ -203,6 +206,7 @@ impl Instance {
         let Some(period) = self.time.begin_period() else { return };
         self.pending.has_period = true;
         self.settings_hash = Some(self.hash_settings(ctx));
+        self.has_run_baseline = self.trial.runs_baseline(period.begin, ctx.state);
         if self.mode(ctx) == Mode::Off {
             self.problems.set_standing(&[]);
             return self.count_in_trial(ctx, period.begin, &Decisions::default());
@@ -228,17 +232,20 @@ impl Instance {
         self.pending.add_derived(report);
     }
 
-    /// Decides again in the current period if people have changed the service's settings. A copy of the service does
-    /// that, since services learn from each decision, and no period may count twice.
+    /// Decides again in the current period if people have changed the service's settings, or stopped its trial. A copy of
+    /// the service does that, since services learn from each decision, and no period may count twice.
     fn apply_settings(&mut self, ctx: ServiceContext<'_>) {
         let Some(now) = self.time.decided else { return };
         if self.definition.period <= SETTINGS_WAIT_MAX || self.has_failed {
             return;
         }
         let hash = self.hash_settings(ctx);
-        if self.settings_hash.replace(hash).is_none_or(|known| known == hash) {
+        let has_new_settings = self.settings_hash.replace(hash).is_some_and(|known| known != hash);
+        let runs_baseline = self.trial.runs_baseline(now, ctx.state);
+        if !has_new_settings && runs_baseline == self.has_run_baseline {
             return;
         }
+        self.has_run_baseline = runs_baseline;
         self.pending.has_period = true;
         if self.mode(ctx) == Mode::Off {
             return self.add_decisions(Decisions::default());
@@ -248,9 +255,7 @@ impl Instance {
     }
 
     fn hash_settings(&self, ctx: ServiceContext<'_>) -> u64 {
-        let hash = settings_hash(ctx.state.device_named(&self.name).into_iter().flat_map(|twin| twin.wishes()));
-        // The stop of a trial takes effect like a new setting.
-        hash ^ u64::from(self.time.decided.is_some_and(|now| self.trial.runs_baseline(now, ctx.state)))
+        settings_hash(ctx.state.device_named(&self.name).into_iter().flat_map(|twin| twin.wishes()))
     }
 
     fn add_decisions(&mut self, decisions: Decisions) {

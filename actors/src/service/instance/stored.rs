@@ -6,17 +6,18 @@ use std::time::Duration;
 use kvarter_cluster::{LogIndex, Timestamp};
 use kvarter_control::kinds::alarm::text;
 use kvarter_control::{Definition, Time, TwinId, listed};
-use kvarter_conventions::last_part;
+use kvarter_conventions::{district_of_short, last_part};
 use kvarter_trial::Ledger;
 use prost::Message;
 
 use super::{Instance, Pending};
 use crate::message::LogPosition;
-use crate::service::ServiceContext;
 use crate::service::district_twins::Members;
 use crate::service::event_time::EventTime;
 use crate::service::problems::Problems;
 use crate::service::trial::InstanceTrial;
+use crate::service::{ServiceContext, settings_hash};
+use crate::{CITY, Catalog, ShardState, TwinRef};
 
 /// The stored state of an instance.
 #[derive(Clone, PartialEq, Message)]
@@ -34,11 +35,30 @@ struct StoredInstance {
     /// As in [`EventTime`].
     #[prost(uint64, optional, tag = "5")]
     live_delay_s: Option<u64>,
-    /// Of the settings with which it has last decided.
+    /// Identifies the settings with which it has last decided.
     #[prost(fixed64, optional, tag = "6")]
     settings_hash: Option<u64>,
     #[prost(message, optional, tag = "7")]
     trial: Option<Ledger>,
+    /// As in [`Instance`].
+    #[prost(bool, tag = "8")]
+    has_run_baseline: bool,
+}
+
+/// Decodes one field of a [`StoredInstance`], and skips the others.
+#[derive(Clone, Copy, PartialEq, Message)]
+struct StoredSettings {
+    #[prost(fixed64, optional, tag = "6")]
+    settings_hash: Option<u64>,
+}
+
+/// Whether the twin is a built-in service of a district whose settings have changed since its last stored decision.
+pub(crate) fn has_new_settings(twin: TwinRef<'_>, state: &ShardState, catalog: &Catalog) -> bool {
+    if !catalog.runs_inside(twin.kind()) || district_of_short(twin.name()) == CITY {
+        return false;
+    }
+    let stored = state.service(twin.name()).and_then(|record| StoredSettings::decode(&*record.state).ok());
+    stored.and_then(|stored| stored.settings_hash).is_some_and(|known| known != settings_hash(twin.wishes().iter()))
 }
 
 impl Instance {
@@ -90,6 +110,7 @@ impl Instance {
             has_failed: false,
             has_current_status: false,
             settings_hash: stored.settings_hash,
+            has_run_baseline: stored.has_run_baseline,
             trial: InstanceTrial::restore(stored.trial.take(), ctx.state),
         };
         if has_twin {
@@ -126,6 +147,7 @@ impl Instance {
             live_delay_s: self.time.live_delay.map(|delay| delay.as_secs()),
             settings_hash: self.settings_hash,
             trial: self.trial.ledger(),
+            has_run_baseline: self.has_run_baseline,
         };
         stored.encode_to_vec()
     }

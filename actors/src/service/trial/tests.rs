@@ -11,6 +11,7 @@ use prost::Message;
 use crate::Priority;
 use crate::message::{self, shard_reply::Reply, shard_request::Request};
 use crate::request::samples;
+use crate::service::has_new_settings;
 use crate::service::test_harness::{SERVICE, TestShard};
 
 const RECORD: &str = "a/trial-lighting-1";
@@ -167,6 +168,20 @@ fn new_settings_keep_the_control_of_the_block_and_a_stop_ends_it() {
     assert_eq!(town.level(), 40.0);
     let trial = town.trial();
     assert_eq!((trial.state, trial.result), (TrialState::Stopped, None));
+}
+
+#[test]
+fn a_service_has_new_settings_until_it_has_decided_with_them() {
+    let mut town = Town::new();
+    town.run_into_baseline();
+    let is_new =
+        |shard: &TestShard| has_new_settings(shard.state.device_named(SERVICE).unwrap(), &shard.state, &shard.catalog);
+    assert!(!is_new(&town.shard));
+    let patch = samples::desiring(SERVICE, "minimumLevel", ValueRef::Number(10.0), Priority::Operator);
+    town.shard.ask(Request::PatchDesired(patch));
+    assert!(is_new(&town.shard));
+    town.shard.run();
+    assert!(!is_new(&town.shard));
 }
 
 #[test]

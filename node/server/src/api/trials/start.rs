@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use kvarter_access::{Permission, Role, Target};
+use kvarter_actors::message::{Failure, FailureReason};
 use kvarter_api::v1::{BatchGetTwinsRequest, StartTrialRequest, StartTrialResponse, Twin, Value};
 use kvarter_control::{BASELINE, Definition, Mode};
 use kvarter_conventions::DeviceName;
 use kvarter_trial::{Trial, TrialPlan, TrialPlanError, TrialState, record_name};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep};
 use tonic::Status;
 
 use super::meters::{Asked, Meters};
@@ -17,13 +18,13 @@ use crate::api::caller::Caller;
 use crate::api::status;
 use crate::api::twins::batch;
 
-/// A service reports the baseline of new settings within about a second. Its twin does not tell when they were set.
-const SETTINGS_WAIT: Duration = Duration::from_secs(2);
+/// A service decides with new settings within about a second.
+const SETTINGS_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) async fn start(caller: &Caller, request: StartTrialRequest) -> Result<StartTrialResponse, Status> {
     let StartTrialRequest { service, meters, weeks, validate_only } = request;
-    let settled = Instant::now() + SETTINGS_WAIT.min(caller.deadline() / 5);
     let name = record::parse_name(&service, "service")?;
+    await_settings(caller, &name).await?;
     let (twin, definition) = read_service(caller, &name).await?;
     let asked = Asked::read(caller, name.district(), &meters).await?;
     let seed = u32::try_from(caller.ports().random.next_u64() >> 32).expect("it has 32 bits");
@@ -51,11 +52,6 @@ pub(super) async fn start(caller: &Caller, request: StartTrialRequest) -> Result
     warnings.extend(meters.warning());
     plan.baseline = baseline(&twin, &service)?;
     plan.announcement = announcement::of(caller, &plan, &meters, &mut warnings).await?;
-    if !validate_only {
-        sleep_until(settled).await;
-        let (twin, _) = read_service(caller, &name).await?;
-        plan.baseline = baseline(&twin, &service).unwrap_or(plan.baseline);
-    }
     plan.check().map_err(|error| refusal(&error))?;
 
     let name = record_name(&service, latest.map_or(0, |latest| record::number_of(&latest.name)).saturating_add(1));
@@ -65,6 +61,25 @@ pub(super) async fn start(caller: &Caller, request: StartTrialRequest) -> Result
     let trial = Trial { plan, state: TrialState::Waiting, blocks: Vec::new(), result: None };
     let trial = Some(public::trial(&TrialRecord { name, trial }, caller));
     Ok(StartTrialResponse { trial, started: !validate_only, warnings })
+}
+
+/// Waits until the service has decided with its present settings, so that its twin names their baseline.
+async fn await_settings(caller: &Caller, name: &DeviceName) -> Result<(), Status> {
+    let give_up = Instant::now() + caller.deadline() / 2;
+    loop {
+        let (twins, _) = batch::read(caller, std::slice::from_ref(name), None).await?;
+        if !twins.values().any(|twin| twin.has_new_settings) {
+            return Ok(());
+        }
+        if Instant::now() >= give_up {
+            let short = name.short();
+            let text = format!(
+                "{short} has not decided with its new settings yet: try again, or see `kvarter service check {short}`"
+            );
+            return Err(status::of_failure(&Failure::new(FailureReason::Overloaded, text)));
+        }
+        sleep(SETTINGS_POLL_INTERVAL).await;
+    }
 }
 
 /// The twin of a built-in service whose mode the caller may set.
