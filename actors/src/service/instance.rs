@@ -221,6 +221,7 @@ impl Instance {
         let period = DecidedPeriod {
             service: &self.name,
             definition: &self.definition,
+            members: &self.members,
             begin,
             mode: self.mode(ctx),
             decisions,

@@ -22,6 +22,8 @@ pub(super) struct DecidedPeriod<'a> {
     /// `{district}/{service}`
     pub(super) service: &'a str,
     pub(super) definition: &'a Definition,
+    /// The twins that the service sees.
+    pub(super) members: &'a Members,
     pub(super) begin: Time,
     pub(super) mode: Mode,
     pub(super) decisions: &'a Decisions,
@@ -83,9 +85,7 @@ fn continued(known: Option<RunningTrial>, period: DecidedPeriod<'_>, ctx: Servic
     }
     let record = trials::active_of(state, service)?;
     let known = known.filter(|trial| trial.ledger.record == record.name());
-    let plan = known.as_ref().map(|trial| trial.plan.clone()).or_else(|| trials::plan(record))?;
-    let members = members(&plan, definition, state);
-    let twins = DistrictTwins { state, catalog, service, members: &members };
+    let twins = DistrictTwins { state, catalog, service, members: period.members };
     let context = Context {
         service,
         twins: &twins,
@@ -96,27 +96,23 @@ fn continued(known: Option<RunningTrial>, period: DecidedPeriod<'_>, ctx: Servic
         forecast,
         runs_baseline: false,
     };
-    let mut trial = known.unwrap_or_else(|| {
+    let mut trial = known.or_else(|| {
         // A record has its beginning already if the service has lost its state.
         let begin_s = stored(record.name(), BEGIN.key.name, ctx).and_then(|begin| begin.as_ref().number());
         let begin = begin_s.map(|seconds| Time::default().plus_seconds(seconds));
-        RunningTrial::start(record.name(), plan, begin, &context, definition.runs_with)
-    });
-    trial.on_decision(&context, period.decisions, marks(period, ctx));
+        Some(RunningTrial::start(record.name(), trials::plan(record)?, begin, &context, definition.runs_with))
+    })?;
+    let members = members(&trial.plan, state);
+    let twins = DistrictTwins { members: &members, ..twins };
+    trial.on_decision(&Context { twins: &twins, ..context }, period.decisions, marks(period, ctx));
     Some(trial)
 }
 
-/// The twins that a trial reads. The router lists only those that services see.
-fn members(plan: &TrialPlan, definition: &Definition, state: &ShardState) -> Members {
+/// The meters, and the sources of weather and prices. The router lists only the twins that services see.
+fn members(plan: &TrialPlan, state: &ShardState) -> Members {
     let mut members = Members::new();
-    let mut add = |kind: &str| {
-        members.insert(kind.to_owned(), state.of_kind_beside(kind, &plan.service).map(TwinRef::number).collect());
-    };
     for kind in RunningTrial::kinds(plan) {
-        add(kind);
-    }
-    for kind in definition.runs_with {
-        add(kind);
+        members.insert(kind.to_owned(), state.of_kind_beside(kind, &plan.service).map(TwinRef::number).collect());
     }
     members
 }
@@ -133,8 +129,8 @@ fn marks(period: DecidedPeriod<'_>, ctx: ServiceContext<'_>) -> Marks {
     if ctx.catalog.holds_orders {
         marks.add(Mark::Interrupted);
     }
-    for kind in period.definition.sees.iter() {
-        let twins = ctx.state.of_kind_beside(kind, period.service);
+    for numbers in period.definition.sees.iter().filter_map(|kind| period.members.get(kind)) {
+        let twins = numbers.iter().filter_map(|number| ctx.state.device(*number));
         for wish in twins.filter(|twin| twin.twin.identity.class == Class::Device).flat_map(TwinRef::desired) {
             if wish.priority == Priority::Emergency || *wish.holder == *playbook::SERVICE {
                 marks.add(Mark::Incident);
