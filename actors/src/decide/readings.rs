@@ -5,16 +5,17 @@ use std::collections::BTreeSet;
 use kvarter_access::{Permission, Rights};
 
 use crate::decide::plausibility::{Candidate, Checked};
+use crate::decide::services::Said;
 use crate::decide::streams::{stream_id, stream_unknown};
 use crate::decide::{Decider, PanicIsolation, THIS_ENTRY};
-use crate::kind::{Kind, ValueError};
+use crate::kind::{Kind, ValueError, ValueType};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::reading::{PART_BYTES_MAX, Reading, ReadingMark, UNCERTAIN_OFFSET};
 use crate::request::GUARDS_VERSION;
 use crate::state::page;
 use crate::state::recent::{self, Observation, RecentPage, Ring};
 use crate::{AttributeNumber, DeviceNumber, StreamId, Wish};
-use kvarter_control::{Plausibility, Value, ValueRef};
+use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, Plausibility, Value, ValueRef};
 
 /// 2000-01-01 UTC; no correct clock of a device or a node was ever earlier.
 pub(super) const CLOCK_MIN_US: i64 = 946_684_800 * 1_000_000;
@@ -280,6 +281,20 @@ impl Decider<'_> {
             }
         }
         self.append_readings(accepted, marks);
+    }
+
+    /// Lets the gains among a service's `metrics` begin at 0 if they are new, since history counts from the first value.
+    pub(super) fn begin_gains(&mut self, service: DeviceNumber, kind: &Kind, metrics: &[Said], observed_us: i64) {
+        let names = [GAIN_METRICS, POSSIBLE_GAIN_METRICS].into_iter().flatten();
+        let mut zeros = Vec::new();
+        for gain in names.filter_map(|name| kind.attribute_named(name)) {
+            let is_reported = metrics.iter().any(|(twin, number, _)| *twin == service && *number == gain.number);
+            if is_reported && self.latest(service, gain.number).is_none() {
+                let zero = if gain.value_type == ValueType::Integer { Value::Integer(0) } else { Value::Number(0.0) };
+                zeros.push((service, gain.number, zero));
+            }
+        }
+        self.record_derived(&zeros, observed_us);
     }
 
     /// Time of an attribute's last observation and the fingerprint of its value, including this batch's readings.

@@ -85,6 +85,9 @@ impl Decider<'_> {
         guard.explain(&mut figures);
         self.finish_trials(&said);
         said.extend(figures.into_iter().map(|(attribute, value)| (number, attribute, value)));
+        if !kind.baseline.is_empty() {
+            self.begin_gains(number, &kind, &said, step.observed_us);
+        }
         self.record_derived(&said, step.observed_us);
         Ok(Reply::ServiceStepTaken(message::ServiceStepTaken { steered, refused }))
     }

@@ -65,6 +65,11 @@ async fn check_the_report(fleet: &Fleet) {
     {
         assert!(page.contains(part), "{part}: {page}");
     }
+    // It has the first gain too, and no row for the months without a value.
+    let months = "twin history works/thrift gain --from 2025-10-01 --to 2026-04-01 --by month --csv";
+    let months = succeed(fleet, months, "").await;
+    assert!(months.contains("works/thrift,2025-11,500,") && months.contains("works/thrift,2025-12,10,"), "{months}");
+    assert!(!months.contains("thrift,2025-10") && !months.contains("thrift,2026-02"), "{months}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -63,8 +63,11 @@ impl Columns {
     pub(super) fn time_of(&self, point: &HistoryPoint, attribute: &Attribute) -> Option<jiff::Timestamp> {
         let begin = point.begin_time?;
         let age_s = begin.seconds - point.time?.seconds;
-        let is_known = if [Summary::Counter.name(), Summary::Balance.name()].contains(&attribute.summary.as_str()) {
+        let is_known = if attribute.summary == Summary::Counter.name() {
             point.increase.is_some()
+        } else if attribute.summary == Summary::Balance.name() {
+            // Without a reading, a total that has rested looks like one whose service did not run.
+            false
         } else {
             attribute.interval_s == 0 || age_s <= INTERVALS * i64::from(attribute.interval_s)
         };

@@ -194,7 +194,7 @@ impl Counters<'_> {
         gains.warnings.dedup();
     }
 
-    /// History counts from the first value that it has. If that is the first of the twin, it is itself a gain.
+    /// History counts from the first value that it has. Earlier releases stored no 0 before a twin's first gain.
     async fn count_from_zero(&self, metric: &str, history: &mut TwinHistory) -> Result<(), Status> {
         if history.initial.is_some() || !covers_life(history, self.twin, self.caller.ports().clock.now().0) {
             return Ok(());
