@@ -97,7 +97,8 @@ impl Shelf {
     /// Replaces a file with its sums, merged with those just before it. Nothing is deleted until they are on the disk.
     fn reduce(&mut self, index: usize, sums: Sums<'_>) -> Result<(), HistoryError> {
         let expired = self.segments[index].clone();
-        let open = self.segments[..index].last().filter(|earlier| earlier.can_take(&expired)).cloned();
+        let older_us = self.segments[..index].iter().nth_back(1).map_or(i64::MIN, |older| older.committed_us);
+        let open = self.segments[..index].last().filter(|earlier| earlier.can_take(&expired, older_us)).cloned();
         let mut rows = SeriesRows::new();
         for source in open.iter().chain([&expired]) {
             if let Err(reason) = sums.collect(&source.path, &mut rows) {
@@ -124,8 +125,11 @@ impl Shelf {
 
 impl Segment {
     /// Whether the sums of the next file may be added. A gap between the two must stay visible.
-    fn can_take(&self, next: &Self) -> bool {
-        let has_room = self.bytes < SUMS_FILE_BYTES && self.times.first_us > before(next.committed_us, SUMS_FILE_SPAN);
+    ///
+    /// `older_us`: when the file before this one ends. The rows of a replay are much older than their entries.
+    fn can_take(&self, next: &Self, older_us: i64) -> bool {
+        let begin_us = self.times.first_us.max(older_us);
+        let has_room = self.bytes < SUMS_FILE_BYTES && begin_us > before(next.committed_us, SUMS_FILE_SPAN);
         self.is_sums && has_room && self.entries.1 + 1 == next.entries.0
     }
 }
