@@ -95,6 +95,12 @@ pub enum MeritError {
     NoDevice { kind: &'static str },
     #[error("service `{service}` has not used what was reported by {at} after {} s", SETTLE_MAX.as_secs())]
     Behind { service: &'static str, at: Timestamp },
+    #[error(
+        "{service} has had a reading with a later time than the town's, e.g. from `kvarter device` or an earlier run, so \
+         it no longer steers the past, and its trial has lost the remaining blocks: start again with `kvarter dev --idle \
+         --clean`, and give your own devices another district"
+    )]
+    PastEnded { service: String },
     #[error("the simulation had {errors} errors, and {unanswered} readings were not acknowledged")]
     NotPlayed { errors: u64, unanswered: u64 },
 }

@@ -9,7 +9,7 @@ use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection, v1};
 use kvarter_simulator::{CityOptions, PlayReport, Signal, SimulatedKind, Steps, WatchedPart, World, wall_clock};
 use tokio::time::{Instant, sleep};
 
-use super::{MeritError, NEWS_INTERVAL, end, in_steps, mode, service_of, set};
+use super::{DAY, MeritError, NEWS_INTERVAL, end, in_steps, mode, service_of, set};
 use holds::Holds;
 
 /// A service takes no step while all its devices are silent. Otherwise it decides within this real time, also on a busy
@@ -32,6 +32,8 @@ pub(super) struct LockStep<'a> {
     has_reported: bool,
     /// How often a service has not decided in time.
     pub(super) undecided_steps: u32,
+    /// A service that has decided at a much later time than the town's.
+    pub(super) ahead: Option<DeviceName>,
     told: Instant,
 }
 
@@ -83,6 +85,7 @@ impl<'a> LockStep<'a> {
             position: at,
             has_reported: false,
             undecided_steps: 0,
+            ahead: None,
             told: Instant::now(),
         })
     }
@@ -154,6 +157,9 @@ impl<'a> LockStep<'a> {
                 // Asking less and less often leaves a busy machine to the services.
                 sleep((QUIET / 2).max(began.elapsed() / 2)).await;
             };
+            if is_ahead(&twin, self.at) {
+                self.ahead = Some(name.clone());
+            }
             *last_step = twin.activity;
             twins.push(twin);
         }
@@ -181,6 +187,12 @@ impl<'a> LockStep<'a> {
     pub(super) async fn end(self) -> anyhow::Result<PlayReport> {
         end(self.play).await
     }
+}
+
+/// Whether a service has reported a number more than a day after `at`. Its texts may have the time of the cluster's clock.
+fn is_ahead(service: &v1::Twin, at: Timestamp) -> bool {
+    let numbers = service.reported.iter().filter(|it| it.value.as_ref().and_then(v1::Value::number).is_some());
+    numbers.filter_map(|it| it.observe_time).any(|time| time.seconds > at.as_second() + DAY.as_secs())
 }
 
 async fn twins_of(client: &Client, world: &World, kind: &str) -> anyhow::Result<Vec<v1::Twin>> {

@@ -250,7 +250,12 @@ pub async fn fast_forward(
     let meter = town.meter().kind().name();
     tell(&format!("{} is automatic; twins of the kind {meter} measure it in {}", town.service(), metered.join(", ")));
     let mut copies = Copies { town, plays: vec![play], at: span.start };
-    copies.play(span.end - town.step(), tell).await?;
+    while copies.at < span.end - town.step() {
+        copies.step(tell).await?;
+        if let Some(service) = &copies.plays[0].ahead {
+            bail!(MeritError::PastEnded { service: service.short() });
+        }
+    }
     try_join_all(copies.plays.into_iter().map(LockStep::end)).await?;
     Ok(())
 }
