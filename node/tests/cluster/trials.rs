@@ -1,4 +1,5 @@
 //! A trial of `lighting` from its announcement to the council's page, with two weeks of the past at full speed.
+use std::ops::Range;
 use std::time::{Duration, SystemTime};
 
 use kvarter_api::v1::{
@@ -7,7 +8,7 @@ use kvarter_api::v1::{
 use kvarter_api::{Commit, DeviceName, Gateway};
 
 use crate::access::{Program, run, run_failing};
-use crate::fleet::Fleet;
+use crate::fleet::{Fleet, set};
 
 const SERVICE: &str = "quay/lighting";
 const RECORD: &str = "quay/trial-lighting-1";
@@ -16,6 +17,8 @@ const RECORD: &str = "quay/trial-lighting-1";
 const BEGIN: Duration = Duration::from_secs(1_736_186_400);
 const FULL_POWER_KW: f64 = 10.0;
 const LIT_HOURS: u32 = 12;
+/// From the evening at which the street's clock stands during the trial until 12:00 UTC, when a block has just ended.
+const NOON_HOURS: u32 = 17;
 
 /// A cabinet and its lamp. The street's clock stands in the evening between the days.
 struct Street {
@@ -46,8 +49,12 @@ impl Street {
 
     /// A night at this level, and the day after it.
     async fn pass_day(&mut self, level_percent: f64) {
+        self.pass_part_of_day(0..24, level_percent).await;
+    }
+
+    async fn pass_part_of_day(&mut self, hours: Range<u32>, level_percent: f64) {
         let mut commits = Vec::new();
-        for hour in 0..24 {
+        for hour in hours {
             commits.extend(self.pass_hour(if hour < LIT_HOURS { level_percent } else { 0.0 }).await);
         }
         for commit in commits {
@@ -106,8 +113,38 @@ async fn start(fleet: &Fleet) {
     assert_eq!((repeated.started, repeated.trial.unwrap().plan), (false, Some(plan)));
 }
 
+/// Makes a backup when the running block has ended. The cluster counts one more block with a dark night, and is lost.
+/// The restored one continues with the hour after the backup.
+async fn pass_day_with_restore(fleet: Fleet, street: &mut Street, level_percent: f64, place: &str) -> Fleet {
+    let ended = fleet.client().trial(SERVICE).await.unwrap().block_count + 1;
+    street.pass_part_of_day(0..NOON_HOURS, level_percent).await;
+    let saved = trial_when(&fleet, "the end of the block", |trial| trial.block_count == ended).await;
+    run(&fleet, &format!("backup {place}")).await;
+    let saved_hours = street.hours;
+    let saved_kwh = street.count_kwh;
+    street.pass_day(0.0).await;
+    trial_when(&fleet, "the block after the backup", |trial| trial.block_count > ended).await;
+    drop(fleet);
+
+    let fleet = Fleet::start_with(|settings| set(settings, "cluster", "restore_from", place)).await;
+    assert_eq!(trial_when(&fleet, "the restored trial", |_| true).await, saved);
+    let (gateway, _deliveries) = Gateway::open(fleet.client()).await.unwrap();
+    gateway.add_one(&street.cabinet).await.unwrap();
+    gateway.add_one(street.lamp.as_ref().unwrap()).await.unwrap();
+    street.gateway = gateway;
+    street.hours = saved_hours;
+    street.count_kwh = saved_kwh;
+    street.pass_part_of_day(NOON_HOURS..24, level_percent).await;
+    fleet
+}
+
+fn level_of(control: TrialControl) -> f64 {
+    if control == TrialControl::Service { 50.0 } else { 100.0 }
+}
+
 #[tokio::test(flavor = "multi_thread")]
-async fn a_trial_switches_the_lamp_across_a_killed_leader_and_measures_what_the_service_saves() {
+async fn a_trial_switches_the_lamp_across_a_restore_and_a_killed_leader_and_measures_what_the_service_saves() {
+    let place = tempfile::tempdir().unwrap();
     let mut fleet = Fleet::start().await;
     let mut street = street(&fleet).await;
     start(&fleet).await;
@@ -124,16 +161,26 @@ async fn a_trial_switches_the_lamp_across_a_killed_leader_and_measures_what_the_
         let is_in_block = |trial: &Trial| trial.state() == TrialState::Running && trial.block_count == block;
         let trial = trial_when(&fleet, "the next block", is_in_block).await;
         assert_eq!(trial.result, None);
-        let level = if trial.control() == TrialControl::Service { 50.0 } else { 100.0 };
+        let level = level_of(trial.control());
         let is_obeyed = async || {
             let lamp = fleet.read("quay/lamp-1").await?;
             (lamp.value("dimmingLevel").and_then(Value::number).unwrap_or(100.0) == level).then_some(())
         };
         fleet.eventually("the level of the block's control", is_obeyed).await;
-        street.pass_day(level).await;
+        if block == 3 {
+            fleet = Box::pin(pass_day_with_restore(fleet, &mut street, level, place.path().to_str().unwrap())).await;
+        } else {
+            street.pass_day(level).await;
+        }
     }
 
-    let result = trial_when(&fleet, "the result", |trial| trial.result.is_some()).await.result.unwrap();
+    let trial = trial_when(&fleet, "the result", |trial| trial.result.is_some()).await;
+    assert_eq!(trial.blocks.len(), 14);
+    for block in &trial.blocks {
+        let lamp_kwh = FULL_POWER_KW * f64::from(LIT_HOURS) * level_of(block.control()) / 100.0;
+        assert!((block.energy_kwh.unwrap() - lamp_kwh - 24.0).abs() < 1.0, "it is not counted once: {block:?}");
+    }
+    let result = trial.result.unwrap();
     assert_eq!((result.verdict(), result.pairs_used), (TrialVerdict::Gain, 7), "{result:?}");
     let energy = result.gains.iter().find(|gain| gain.measure() == TrialMeasure::Energy).unwrap();
     assert!((energy.per_day - 0.5 * FULL_POWER_KW * f64::from(LIT_HOURS)).abs() < 2.0, "{energy:?}");
