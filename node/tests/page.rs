@@ -1,6 +1,7 @@
 //! The page in a browser: runs the tests of `node/page/check/tests` with this build of the program.
 //!
 //! They start their own clusters. A machine that lacks what they need skips them; `.ci/page` installs it.
+use std::collections::BTreeSet;
 use std::io::{Write as _, stderr};
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -8,6 +9,17 @@ use std::process::{Command, Stdio};
 fn runs(program: &str) -> bool {
     let version = Command::new(program).arg("--version").stdin(Stdio::null()).output();
     version.is_ok_and(|output| output.status.success())
+}
+
+#[test]
+fn the_page_offers_the_trials_and_the_meters_that_services_declare() {
+    let source = include_str!("../page/web/views/system/trials.js");
+    for service in kvarter_services::all() {
+        let row = source.lines().find(|line| line.starts_with(&format!("  {}: [", service.kind)));
+        let offered: Option<BTreeSet<&str>> = row.map(|row| row.split('"').skip(1).step_by(2).collect());
+        let declared: Option<BTreeSet<&str>> = service.trial.map(|it| it.meters.iter().map(|key| key.kind).collect());
+        assert_eq!(offered, declared, "METER_KINDS of {}", service.kind);
+    }
 }
 
 #[test]

@@ -205,7 +205,8 @@ impl Instance {
         }
         let Some(period) = self.time.begin_period() else { return };
         self.pending.has_period = true;
-        self.settings_hash = Some(self.hash_settings(ctx));
+        let hash = self.hash_settings(ctx);
+        self.pending.is_state_changed |= self.settings_hash.replace(hash).is_some_and(|known| known != hash);
         self.has_run_baseline = self.trial.runs_baseline(period.begin, ctx.state);
         if self.mode(ctx) == Mode::Off {
             self.problems.set_standing(&[]);

@@ -185,6 +185,20 @@ fn a_gap_stays_between_sums_until_another_replica_fills_it() {
 }
 
 #[test]
+fn the_sums_of_a_replayed_past_are_merged_too() {
+    let (_dir, mut shelf) = shelf_with(&[]);
+    for hour in 0..10 {
+        let mut draft = Draft::after(shelf.last());
+        let series = draft.named_series(SERVICE, "gain");
+        draft.push_reading(series, hour * HOUR_US, &Value::Number(1.0), false);
+        draft.reach(draft.last() + 1, 700 * DAY_US + hour);
+        shelf.add(&draft).unwrap();
+    }
+    prune(&mut shelf, NO_ROOM);
+    assert_eq!(shelf.names().len(), 3, "the first sums, all later ones, and the newest file");
+}
+
+#[test]
 fn sums_end_after_ten_years() {
     let (_dir, mut shelf) = shelf_with(&[]);
     for year in 0..13 {
