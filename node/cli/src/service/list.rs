@@ -68,14 +68,14 @@ pub(super) fn text(services: &[Twin], kinds: &Kinds, by_district: bool) -> Strin
 
 /// A line for each baseline that is in force where the service has counted something.
 fn baselines(group: &[Instance<'_>], kind: &Kind) -> Vec<String> {
-    let mut names = BTreeMap::<&String, Vec<String>>::new();
+    let mut names = BTreeMap::<&String, Vec<Instance<'_>>>::new();
     for instance in group {
         let has_counted =
             [GAIN_METRICS[0], POSSIBLE_GAIN_METRICS[0]].into_iter().any(|it| instance.0.value(it).is_some());
         let reported = instance.0.reported.iter().find(|reported| reported.attribute == BASELINE);
         let sentences = reported.map_or(&kind.baseline, |reported| &reported.sentences);
         if has_counted && let Some(sentence) = sentences.get(ENGLISH).or(sentences.values().next()) {
-            names.entry(sentence).or_default().push(instance.name());
+            names.entry(sentence).or_default().push(*instance);
         }
     }
     let estimate = if kind.rough { "a rough estimate" } else { "an estimate" };
@@ -83,12 +83,27 @@ fn baselines(group: &[Instance<'_>], kind: &Kind) -> Vec<String> {
     for (sentence, users) in &names {
         let who = match users.len() {
             _ if names.len() == 1 => service_name(&kind.name),
-            ..=NAMED_MAX => users.join(", "),
+            ..=NAMED_MAX => users.iter().map(|user| user.name()).collect::<Vec<_>>().join(", "),
             count => format!("{} in {count} districts", service_name(&kind.name)),
         };
-        lines.push(format!("{who}: {estimate}, against {}", sentence.replace(char::is_control, " ")));
+        let gained = gained(users, kind).map(|gained| format!("{gained}, ")).unwrap_or_default();
+        lines.push(format!("{who}: {gained}{estimate}, against {}", sentence.replace(char::is_control, " ")));
     }
     lines
+}
+
+/// The gain of a service whose headline shows another metric.
+fn gained(group: &[Instance<'_>], kind: &Kind) -> Option<String> {
+    if headline(kind)?.name == GAIN_METRICS[0] {
+        return None;
+    }
+    let with_gain = Kind { headline: "gained {gain}".to_owned(), ..kind.clone() };
+    Some(headline_text(&with_gain, sum(group, GAIN_METRICS[0])?))
+}
+
+fn sum(group: &[Instance<'_>], metric: &str) -> Option<f64> {
+    let values = group.iter().filter_map(|instance| instance.0.value(metric).and_then(Value::number));
+    values.reduce(|sum, value| sum + value)
 }
 
 fn health(group: &[Instance<'_>]) -> String {
@@ -100,13 +115,9 @@ fn health(group: &[Instance<'_>]) -> String {
 fn result(group: &[Instance<'_>], kinds: &Kinds) -> String {
     let Some(kind) = kinds.named(group[0].kind()) else { return String::new() };
     let Some(metric) = headline(kind) else { return String::new() };
-    let sum = |name: &str| {
-        let values = group.iter().filter_map(|instance| instance.0.value(name).and_then(Value::number));
-        values.reduce(|sum, value| sum + value)
-    };
     let is_gain = metric.name == GAIN_METRICS[0];
     let mark = if is_gain && kind.rough { ", roughly" } else { "" };
-    match (sum(&metric.name), sum(POSSIBLE_GAIN_METRICS[0])) {
+    match (sum(group, &metric.name), sum(group, POSSIBLE_GAIN_METRICS[0])) {
         (Some(total), _) => headline_text(kind, total) + mark,
         (None, Some(possible)) if is_gain => format!("if automatic: {}{mark}", headline_text(kind, possible)),
         (None, _) => "nothing yet".to_owned(),

@@ -342,6 +342,13 @@ b/thrift: a rough estimate, against waste";
 }
 
 #[test]
+fn a_list_has_the_gain_of_a_service_whose_headline_is_another_metric() {
+    let waste = saying(twin("city/waste", "waste", &[]), "gain", 12.0);
+    let text = list::text(&[waste], &kinds(), false);
+    assert!(text.contains("\nwaste: gained 12 km, a"), "{text}");
+}
+
+#[test]
 fn the_list_has_one_short_line_for_each_built_in_service() {
     let mut services = Vec::new();
     for kind in built_in().iter().filter(|kind| kind.class() == KindClass::Service) {
