@@ -1,14 +1,17 @@
-//! The stored sums of one block and of its measured days, from which the analysis works.
+//! The stored sums of one block and of its days, from which the analysis works.
 
 use jiff::tz::TimeZone;
-use kvarter_control::{Time, mean};
+use kvarter_control::Time;
 use kvarter_conventions::Point;
 use prost::Message;
 
-use crate::{Block, Consumption, Covariate, Marks, Quantity, calendar};
+use crate::{Block, Consumption, Mark, Marks, Quantity, TrialPlan, calendar};
 
 /// As much as a steady load draws in three hours of a day.
 const GAPS_SHARE_MAX: f64 = 0.125;
+
+/// A meter has not measured a day if more than this share of its energy is in gaps.
+const METER_GAPS_SHARE_MAX: f64 = 0.5;
 
 /// A mean over time.
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -66,58 +69,119 @@ impl Amounts {
     }
 }
 
-/// One measured day of a block, from noon to noon.
+impl From<Consumption> for Amounts {
+    fn from(consumption: Consumption) -> Self {
+        Self { energy_kwh: Some(consumption.energy_kwh), eur: consumption.eur, co2_kg: consumption.co2_kg }
+    }
+}
+
+/// What one meter, or several, have counted on a day.
+#[derive(Clone, Copy, PartialEq, Message)]
+pub(crate) struct Metered {
+    /// Without energy, no counter has risen.
+    #[prost(message, required, tag = "1")]
+    amounts: Amounts,
+    /// The use in a part of the day is unknown.
+    #[prost(bool, tag = "2")]
+    pub(crate) is_lost: bool,
+    /// All that was counted during gaps that reach into the day.
+    #[prost(double, tag = "3")]
+    pub(crate) in_gaps_kwh: f64,
+}
+
+impl Metered {
+    pub(crate) fn add(&mut self, consumption: Consumption) {
+        self.amounts = self.counted().unwrap_or(Consumption::ZERO).plus(consumption).into();
+    }
+
+    pub(crate) fn plus(mut self, other: Self) -> Self {
+        if let Some(counted) = other.counted() {
+            self.add(counted);
+        }
+        self.is_lost |= other.is_lost;
+        self.in_gaps_kwh += other.in_gaps_kwh;
+        self
+    }
+
+    /// Whether a single meter has failed to measure the day.
+    pub(crate) fn is_faulty(self) -> bool {
+        self.is_lost || self.in_gaps_kwh > METER_GAPS_SHARE_MAX * self.magnitude_kwh()
+    }
+
+    /// Also above zero for exports.
+    pub(crate) fn magnitude_kwh(self) -> f64 {
+        self.amounts.energy_kwh.unwrap_or(0.0).abs()
+    }
+
+    /// `None`: no counter has risen.
+    fn counted(self) -> Option<Consumption> {
+        Some(Consumption { energy_kwh: self.amounts.energy_kwh?, eur: self.amounts.eur, co2_kg: self.amounts.co2_kg })
+    }
+}
+
+/// One day of a block, from noon to noon.
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(crate) struct Day {
     /// Microseconds since 1970.
     #[prost(sint64, tag = "1")]
     end_us: i64,
-    /// What the meters have counted. Without energy, they have counted nothing yet.
+    /// The sum of the meters, once its block is closed.
     #[prost(message, required, tag = "2")]
-    metered: Amounts,
-    /// A meter's use in a part of it is unknown.
+    metered: Metered,
+    /// It is not measured, and only shows how the use depends on covariates.
     #[prost(bool, tag = "3")]
-    pub(crate) is_lost: bool,
-    #[prost(double, tag = "4")]
-    working_share: f64,
-    #[prost(message, required, tag = "5")]
+    pub(crate) is_settling: bool,
+    /// This and the next: whether its afternoon, and its morning, belong to a working day.
+    #[prost(bool, tag = "4")]
+    pub(crate) begins_working: bool,
+    #[prost(bool, tag = "5")]
+    pub(crate) ends_working: bool,
+    #[prost(double, optional, tag = "6")]
+    pub(crate) night_h: Option<f64>,
+    #[prost(message, required, tag = "7")]
     pub(crate) heating_k: TimeMean,
+    /// W/m².
+    #[prost(message, required, tag = "8")]
+    pub(crate) sunshine: TimeMean,
     /// EUR/MWh.
-    #[prost(message, required, tag = "6")]
+    #[prost(message, required, tag = "9")]
     pub(crate) price: TimeMean,
-    /// All that meters have counted during gaps that reach into it.
-    #[prost(double, tag = "7")]
-    pub(crate) in_gaps_kwh: f64,
 }
 
 impl Day {
-    fn new(begin: Time, zone: &TimeZone) -> Self {
-        let end_us = calendar::noon(begin, 1, zone).0;
-        Self { end_us, working_share: calendar::working_share(begin, zone), ..Self::default() }
+    fn new(begin: Time, is_settling: bool, zone: &TimeZone, place: Option<Point>) -> Self {
+        let end = calendar::noon(begin, 1, zone);
+        Self {
+            end_us: end.0,
+            is_settling,
+            begins_working: calendar::is_working_day(begin, zone),
+            ends_working: calendar::is_working_day(end, zone),
+            night_h: place.map(|place| calendar::night_h(begin, end, place)),
+            ..Self::default()
+        }
     }
 
     pub(crate) fn end(&self) -> Time {
         Time(self.end_us)
     }
 
-    pub(crate) fn add(&mut self, consumption: Consumption) {
-        let sum = self.counted().unwrap_or(Consumption::ZERO).plus(consumption);
-        self.metered = Amounts { energy_kwh: Some(sum.energy_kwh), eur: sum.eur, co2_kg: sum.co2_kg };
+    /// Takes the `sum` of some meters, times `scale` for the others. The day is lost if too much of its energy may belong
+    /// to another time. That of one meter among many is not too much, and neither is that of lamps by day.
+    pub(crate) fn close(&mut self, sum: Metered, scale: f64) {
+        self.metered = Metered {
+            amounts: sum.counted().map(|counted| counted.times(scale).into()).unwrap_or_default(),
+            is_lost: sum.is_lost || sum.in_gaps_kwh > GAPS_SHARE_MAX * sum.magnitude_kwh(),
+            in_gaps_kwh: 0.0,
+        };
     }
 
-    /// Whether too much of its energy may belong to another time. That of one meter among many is not too much, and
-    /// neither is that of lamps by day.
-    pub(crate) fn rests_on_gaps(&self) -> bool {
-        self.in_gaps_kwh > GAPS_SHARE_MAX * self.metered.energy_kwh.unwrap_or(0.0).abs()
-    }
-
-    /// `None`: no counter has risen.
-    fn counted(&self) -> Option<Consumption> {
-        Some(Consumption { energy_kwh: self.metered.energy_kwh?, eur: self.metered.eur, co2_kg: self.metered.co2_kg })
+    /// `None`: the day is lost, or the quantity is unknown.
+    pub(crate) fn used(&self, quantity: Quantity) -> Option<f64> {
+        if self.metered.is_lost { None } else { self.metered.counted().unwrap_or(Consumption::ZERO).of(quantity) }
     }
 }
 
-/// All sums and means are of the measured days.
+/// Its estimate and its side effects cover the measured days.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Account {
     /// This and the next: microseconds since 1970.
@@ -131,8 +195,6 @@ pub(crate) struct Account {
     /// What the service has added to its own counters of gains.
     #[prost(message, required, tag = "5")]
     pub(crate) estimated: Amounts,
-    #[prost(double, optional, tag = "7")]
-    night_h: Option<f64>,
     /// In the order of the plan.
     #[prost(message, repeated, tag = "10")]
     pub(crate) side_effects: Vec<TimeMean>,
@@ -141,13 +203,15 @@ pub(crate) struct Account {
 }
 
 impl Account {
-    pub(crate) fn new(block: &Block, days: u8, zone: &TimeZone, place: Option<Point>) -> Self {
-        let day = |index: u8| Day::new(calendar::noon(block.measured_from, index.into(), zone), zone);
+    pub(crate) fn new(block: &Block, plan: &TrialPlan, zone: &TimeZone, place: Option<Point>) -> Self {
+        let day = |index: u32| {
+            let begin = calendar::noon(block.begin, index.into(), zone);
+            Day::new(begin, begin < block.measured_from, zone, place)
+        };
         Self {
             measured_from_us: block.measured_from.0,
             end_us: block.end.0,
-            days: (0..days).map(day).collect(),
-            night_h: place.map(|place| calendar::night_h(block.measured_from, days, zone, place)),
+            days: (0..plan.block_days()).map(day).collect(),
             ..Self::default()
         }
     }
@@ -164,33 +228,24 @@ impl Account {
         Marks(self.marks)
     }
 
-    pub(crate) fn mark(&mut self, mark: crate::Mark) {
-        self.marks |= mark as u32;
+    pub(crate) fn mark(&mut self, mark: Mark) {
+        self.set_mark(mark, true);
     }
 
-    fn kept_days(&self) -> impl Iterator<Item = &Day> {
-        self.days.iter().filter(|day| !day.is_lost)
+    pub(crate) fn set_mark(&mut self, mark: Mark, holds: bool) {
+        self.marks = if holds { self.marks | mark as u32 } else { self.marks & !(mark as u32) };
     }
 
     /// A lost day counts as the mean of the others. Only whole days stand in, since a control may move use within a day.
     /// `None`: no counter has risen on a day that is kept.
     pub(crate) fn counted(&self) -> Option<Consumption> {
-        let sum = self.kept_days().filter_map(Day::counted).reduce(Consumption::plus)?;
-        Some(sum.times(self.days.len() as f64 / self.kept_days().count() as f64))
+        let measured = self.days.iter().filter(|day| !day.is_settling);
+        let kept = measured.clone().map(|day| day.metered).filter(|metered| !metered.is_lost);
+        let sum = kept.clone().filter_map(Metered::counted).reduce(Consumption::plus)?;
+        Some(sum.times(measured.count() as f64 / kept.count() as f64))
     }
 
-    /// What was counted in the whole block. `None`: the block is left out, or the quantity is unknown.
     pub(crate) fn usable(&self, quantity: Quantity) -> Option<f64> {
-        if self.marks().excludes() { None } else { self.counted()?.of(quantity) }
-    }
-
-    pub(crate) fn covariate(&self, covariate: Covariate) -> Option<f64> {
-        let days = self.kept_days();
-        match covariate {
-            Covariate::HeatingDegrees => days.map(|day| day.heating_k).reduce(TimeMean::plus)?.mean(),
-            Covariate::NightLength => self.night_h,
-            Covariate::WorkingDays => mean(days.map(|day| day.working_share)),
-            Covariate::Price => days.map(|day| day.price).reduce(TimeMean::plus)?.mean(),
-        }
+        self.marks().usable(self.counted(), quantity)
     }
 }

@@ -7,24 +7,20 @@ use kvarter_control::mean;
 use serde::{Deserialize, Serialize};
 
 use crate::account::{Account, TimeMean};
-use crate::regression::Regression;
+use crate::regression::{Pair, adjust};
+use crate::student::student;
 use crate::{Arm, PAIRS_MIN, Quantity, TrialPlan};
 
-/// One covariate for this many planned pairs. If it explains nothing, the interval then grows by about a tenth.
-const PLANNED_PER_COVARIATE: usize = 6;
-
-/// And at most one for this many pairs that count, so that a few lost pairs do not cost a covariate.
-const COUNTED_PER_COVARIATE: usize = 5;
-
 /// What the use depends on, and a trial cannot affect.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Covariate {
     /// The outdoor temperature below 17 °C.
     HeatingDegrees,
+    Sunshine,
     NightLength,
     WorkingDays,
-    /// The mean price of electricity.
+    /// The mean price of electricity. Only money is adjusted for it.
     Price,
 }
 
@@ -97,60 +93,23 @@ impl MeasuredGain {
     }
 }
 
-/// Two blocks that both count.
-pub(crate) struct Pair<'a> {
-    baseline: &'a Account,
-    service: &'a Account,
-    /// This and the next: for one day.
-    pub(crate) difference: f64,
-    pub(crate) mean: f64,
-}
-
-impl<'a> Pair<'a> {
-    pub(crate) fn new(
-        plan: &TrialPlan,
-        quantity: Quantity,
-        baseline: &'a Account,
-        service: &'a Account,
-    ) -> Option<Self> {
-        let days = f64::from(plan.measured_days);
-        let before = baseline.usable(quantity)? / days;
-        let after = service.usable(quantity)? / days;
-        Some(Self { baseline, service, difference: before - after, mean: before.midpoint(after) })
-    }
-
-    /// Zero if it is unknown in one of the blocks.
-    fn difference_of(&self, covariate: Covariate) -> f64 {
-        let both = self.baseline.covariate(covariate).zip(self.service.covariate(covariate));
-        both.map_or(0.0, |(baseline, service)| baseline - service)
-    }
-}
-
 pub(crate) fn pairs<'a>(plan: &TrialPlan, accounts: &'a [Account], quantity: Quantity) -> Vec<Pair<'a>> {
     let pair = |(index, [first, second]): (usize, &'a [Account; 2])| match plan.arm(2 * index) {
-        Arm::Baseline => Pair::new(plan, quantity, first, second),
-        Arm::Service => Pair::new(plan, quantity, second, first),
+        Arm::Baseline => Pair::new(quantity, first, second),
+        Arm::Service => Pair::new(quantity, second, first),
     };
     accounts.as_chunks().0.iter().enumerate().filter_map(pair).collect()
 }
 
-/// Adjusts for the first covariates of the plan that vary, as many as `independent_pairs` allow.
-pub(crate) fn fit(
-    plan: &TrialPlan,
-    quantity: Quantity,
-    pairs: &[Pair<'_>],
-    independent_pairs: usize,
-) -> (Regression, Vec<Covariate>) {
-    let mut regression = Regression::new(pairs.iter().map(|pair| pair.difference).collect());
-    let count_max = (usize::from(plan.pairs) / PLANNED_PER_COVARIATE).min(independent_pairs / COUNTED_PER_COVARIATE);
-    let mut adjusted_for = Vec::new();
-    for covariate in plan.covariates_of(quantity) {
-        let has_room = adjusted_for.len() < count_max;
-        if has_room && regression.adjust_for(pairs.iter().map(|pair| pair.difference_of(covariate)).collect()) {
-            adjusted_for.push(covariate);
-        }
+/// The mean of paired differences, and half the width of its 95 % interval. `None`: there are too few.
+pub(crate) fn t_test(differences: &[f64]) -> Option<[f64; 2]> {
+    if differences.len() < PAIRS_MIN.into() {
+        return None;
     }
-    (regression, adjusted_for)
+    let degrees = differences.len() - 1;
+    let centre = mean(differences.iter().copied())?;
+    let variance = mean(differences.iter().map(|difference| (difference - centre).powi(2)))?;
+    Some([centre, student(0.975, degrees) * (variance / degrees as f64).sqrt()])
 }
 
 pub(crate) fn analyse(plan: &TrialPlan, accounts: &[Account]) -> TrialResult {
@@ -178,12 +137,8 @@ pub(crate) fn analyse(plan: &TrialPlan, accounts: &[Account]) -> TrialResult {
 
 fn measure(plan: &TrialPlan, accounts: &[Account], quantity: Quantity) -> Option<MeasuredGain> {
     let pairs = pairs(plan, accounts, quantity);
-    if pairs.len() < PAIRS_MIN.into() {
-        return None;
-    }
-    let (regression, adjusted_for) = fit(plan, quantity, &pairs, pairs.len());
-    let gain = regression.mean();
-    let margin = regression.margin();
+    let (differences, adjusted_for) = adjust(&pairs);
+    let [gain, margin] = t_test(&differences)?;
     // The `gain` of a service that gains money is energy that it has moved, and not saved.
     let is_estimated = quantity != Quantity::Energy || plan.main == Quantity::Energy;
     let estimates = pairs.iter().filter_map(|pair| pair.service.estimated.of(quantity));
@@ -196,7 +151,7 @@ fn measure(plan: &TrialPlan, accounts: &[Account], quantity: Quantity) -> Option
         high: thousandths(gain + margin, f64::ceil),
         baseline_per_day: thousandths(mean(pairs.iter().map(|pair| pair.mean))? + gain / 2.0, f64::round),
         estimated_per_day: estimated.map(|sum| thousandths(sum / measured_days, f64::round)),
-        adjusted_for,
+        adjusted_for: adjusted_for.into_iter().collect(),
     })
 }
 

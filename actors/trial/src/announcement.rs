@@ -5,9 +5,10 @@ use kvarter_control::mean;
 use serde::{Deserialize, Serialize};
 
 use crate::account::Account;
-use crate::analysis::{Pair, fit, thousandths};
-use crate::regression::student;
-use crate::{MeterHistory, PAIRS_MIN, Quantity, TrialPlan, calendar};
+use crate::analysis::{pairs, thousandths};
+use crate::regression::{Pair, adjust};
+use crate::student::student;
+use crate::{Ledger, MeterHistory, PAIRS_MIN, Quantity, TrialPlan, calendar};
 
 /// Older readings say little about the coming weeks.
 const HISTORY_DAYS_MAX: u32 = 84;
@@ -24,6 +25,8 @@ const SHORT_HISTORY: f64 = 1.4;
 
 /// The use may change once during a trial, as when lamps are replaced. One pair then differs by this share of the use.
 const STEP: f64 = 0.25;
+
+const NORMAL_KURTOSIS: f64 = 3.0;
 
 /// At most this share of the pairs is expected to count.
 const PAIRS_KEPT: f64 = 0.9;
@@ -61,33 +64,32 @@ pub fn announce(plan: &TrialPlan, history: &MeterHistory, zone: &TimeZone) -> Op
         history.replay(&placebo, begin, zone)
     };
     let ledgers: Vec<_> = (0..plan.block_days()).map(ledger).collect();
-    let neighbours: Vec<&[Account]> = ledgers.iter().flat_map(|ledger| ledger.closed().windows(2)).collect();
-    smallest_gain(plan, plan.main, &neighbours).or_else(|| smallest_gain(plan, Quantity::Energy, &neighbours))
+    smallest_gain(plan, plan.main, &ledgers).or_else(|| smallest_gain(plan, Quantity::Energy, &ledgers))
 }
 
-fn smallest_gain(plan: &TrialPlan, quantity: Quantity, neighbours: &[&[Account]]) -> Option<Announcement> {
-    // In both orders, as the coin would give them.
-    let orders = neighbours.iter().flat_map(|blocks| [(&blocks[0], &blocks[1]), (&blocks[1], &blocks[0])]);
-    let pairs: Vec<_> = orders.filter_map(|(first, second)| Pair::new(plan, quantity, first, second)).collect();
+fn smallest_gain(plan: &TrialPlan, quantity: Quantity, ledgers: &[Ledger]) -> Option<Announcement> {
+    // Each block can be the first or the second of a pair.
+    let layouts = ledgers.iter().flat_map(|ledger| [ledger.closed(), &ledger.closed()[1..]]);
+    let layouts: Vec<_> = layouts.map(|blocks| pairs(plan, blocks, quantity)).collect();
     // The first pair takes the days of two blocks, and each further one a day.
-    let history_days = u32::try_from(pairs.len() / 2).ok()? + 2 * plan.block_days() - 1;
+    let history_days = u32::try_from(layouts.iter().flatten().count()).ok()? + 2 * plan.block_days() - 1;
     let history_pairs = (history_days / (2 * plan.block_days())) as usize;
     if history_pairs < HISTORY_PAIRS_MIN {
         return None;
     }
-    let kept = expected_pairs(plan, quantity, neighbours)?;
+    let neighbours: Vec<&[Account]> = ledgers.iter().flat_map(|ledger| ledger.closed().windows(2)).collect();
+    let kept = expected_pairs(plan, quantity, &neighbours)?;
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a small positive count")]
     let kept_pairs = kept.ceil() as usize;
-    let (regression, adjusted_for) = fit(plan, quantity, &pairs, history_pairs.min(kept_pairs));
-    let slopes = adjusted_for.len();
-    let use_per_day = mean(pairs.iter().map(|pair| pair.mean))?;
-    // Slopes fit the history better than they will fit the trial, where they also cost information.
-    let unseen = history_pairs as f64 / (history_pairs - slopes) as f64;
+    let squares: Vec<f64> = layouts.iter().flat_map(|pairs| placebo_squares(pairs, kept_pairs)).collect();
+    let placebo_variance = mean(squares.iter().copied())?;
+    let use_per_day = mean(layouts.iter().flatten().map(|pair| pair.mean))?;
     // A variance that rests on a few outliers is less certain: this is the standard error that they add to it.
-    let outliers = 1.0 + (regression.excess_kurtosis() / history_pairs as f64).sqrt();
-    let variance = unseen * outliers * regression.deviation().powi(2) + (STEP * use_per_day).powi(2) / kept;
-    let error = (variance / (kept - slopes as f64)).sqrt();
-    let degrees = kept_pairs - slopes - 1;
+    let excess = mean(squares.iter().map(|square| square.powi(2)))? - NORMAL_KURTOSIS * placebo_variance.powi(2);
+    let outliers = (excess.max(0.0) / history_pairs as f64).sqrt();
+    let variance = placebo_variance + outliers + (STEP * use_per_day).powi(2) / kept;
+    let error = (variance / kept).sqrt();
+    let degrees = kept_pairs - 1;
     let caution = 1.0 + SHORT_HISTORY / history_pairs as f64;
     let per_day = caution * error * (student(0.975, degrees) + student(POWER, degrees));
     let percent = (use_per_day > 0.0).then(|| thousandths(100.0 * per_day / use_per_day, f64::ceil));
@@ -97,6 +99,13 @@ fn smallest_gain(plan: &TrialPlan, quantity: Quantity, neighbours: &[&[Account]]
         percent,
         history_days,
     })
+}
+
+/// The squares of the adjusted differences in trials of `count` of these pairs. A longer trial would adjust better.
+fn placebo_squares(pairs: &[Pair<'_>], count: usize) -> Vec<f64> {
+    let count = count.min(pairs.len()).max(2);
+    let trials = pairs.windows(count).rev().step_by(count / 2);
+    trials.flat_map(|pairs| adjust(pairs).0).map(|difference| difference.powi(2)).collect()
 }
 
 /// How many pairs of the trial will count, if it has gaps like the history. `None`: too few, in too many cases.

@@ -73,12 +73,14 @@ pub enum Mark {
     OtherBaseline = 16,
     /// The service did not run for hours, as before a restore.
     Interrupted = 32,
-    /// A meter was silent, was reset, or jumped, on each measured day.
+    /// Meters with over a third of the use were silent, were reset, or jumped, on each measured day.
     NoData = 64,
+    /// Some meters were faulty, so both blocks of the pair are measured by the others.
+    FewerMeters = 128,
 }
 
 impl Mark {
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Operator,
         Self::Incident,
         Self::Released,
@@ -86,12 +88,13 @@ impl Mark {
         Self::OtherBaseline,
         Self::Interrupted,
         Self::NoData,
+        Self::FewerMeters,
     ];
 
-    /// Whether the block's pair is left out of the result. The other marks may be effects of the control itself, so
-    /// leaving them out would bias the result.
+    /// Whether the block's pair is left out of the result. Settings, incidents and releases may be effects of the
+    /// control itself, so leaving them out would bias the result.
     pub fn excludes(self) -> bool {
-        !matches!(self, Self::Operator | Self::Incident | Self::Released)
+        !matches!(self, Self::Operator | Self::Incident | Self::Released | Self::FewerMeters)
     }
 }
 
@@ -115,6 +118,11 @@ impl Marks {
     pub fn excludes(self) -> bool {
         self.iter().any(Mark::excludes)
     }
+
+    /// What a block with these marks gives the analysis. `None`: its pair is left out.
+    pub(crate) fn usable(self, consumption: Option<Consumption>, quantity: Quantity) -> Option<f64> {
+        if self.excludes() { None } else { consumption?.of(quantity) }
+    }
 }
 
 /// Blocks `2n` and `2n + 1` are a pair.
@@ -130,4 +138,6 @@ pub struct Block {
     /// In all its measured days; one without data counts as the mean of the others. `None`: it has no data.
     pub consumption: Option<Consumption>,
     pub marks: Marks,
+    /// It or the other block of its pair is closed, and does not count for the plan's main quantity.
+    pub is_left_out: bool,
 }

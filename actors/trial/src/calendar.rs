@@ -3,7 +3,7 @@
 use jiff::civil::{Date, Weekday};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
-use kvarter_control::{HOUR_S, Time, mean};
+use kvarter_control::{HOUR_S, Time};
 use kvarter_conventions::{Country, Horizon, Point, SolarDay};
 
 use crate::{Block, Marks, TrialPlan};
@@ -37,29 +37,22 @@ pub(crate) fn blocks(plan: &TrialPlan, begin: Time, zone: &TimeZone) -> Vec<Bloc
             is_closed: false,
             consumption: None,
             marks: Marks::default(),
+            is_left_out: false,
         }
     };
     (0..2 * plan.pairs).map(block).collect()
 }
 
-/// The share of working days in the day from a local noon, 0 to 1.
-pub(crate) fn working_share(from: Time, zone: &TimeZone) -> f64 {
+pub(crate) fn is_working_day(time: Time, zone: &TimeZone) -> bool {
+    let date = date(time, zone);
     let country = zone.iana_name().and_then(Country::with_time_zone);
-    let is_working = |date: Date| {
-        let is_holiday = country.is_some_and(|country| country.is_holiday(date.year(), date.month(), date.day()));
-        !is_holiday && !matches!(date.weekday(), Weekday::Saturday | Weekday::Sunday)
-    };
-    let first = date(from, zone);
-    f64::from(is_working(first)).midpoint(f64::from(is_working(first.saturating_add(1.day()))))
+    let is_holiday = country.is_some_and(|country| country.is_holiday(date.year(), date.month(), date.day()));
+    !is_holiday && !matches!(date.weekday(), Weekday::Saturday | Weekday::Sunday)
 }
 
-/// The mean time from sunset to sunrise in `days` days from a local noon, hours.
-pub(crate) fn night_h(from: Time, days: u8, zone: &TimeZone, place: Point) -> f64 {
-    let solar_day = |day: i64| SolarDay::at(noon(from, day, zone).0, place);
-    let night_h = |day: i64| {
-        let sunset = Time(solar_day(day).setting(Horizon::Visible).unix_us);
-        let sunrise = Time(solar_day(day + 1).rising(Horizon::Visible).unix_us);
-        sunrise.since(sunset).as_secs_f64() / HOUR_S
-    };
-    mean((0..i64::from(days)).map(night_h)).unwrap_or_default()
+/// The time from sunset to sunrise between two noons, hours.
+pub(crate) fn night_h(from: Time, until: Time, place: Point) -> f64 {
+    let sunset = Time(SolarDay::at(from.0, place).setting(Horizon::Visible).unix_us);
+    let sunrise = Time(SolarDay::at(until.0, place).rising(Horizon::Visible).unix_us);
+    sunrise.since(sunset).as_secs_f64() / HOUR_S
 }

@@ -8,7 +8,7 @@ use crate::ledger::Observation;
 use crate::prices::Rates;
 use crate::{Carrier, Ledger, Sample, TrialPlan};
 
-/// A recorded price or temperature holds until the next one, but no longer than this, seconds.
+/// A recorded price or weather holds until the next one, but no longer than this, seconds.
 const SAMPLE_AGE_MAX_S: f64 = 6.0 * HOUR_S;
 
 /// All series are in the order of time. One sample an hour is enough.
@@ -19,6 +19,8 @@ pub struct MeterHistory {
     pub prices: Vec<Sample>,
     /// Outdoors, °C. May be empty.
     pub temperatures: Vec<Sample>,
+    /// W/m². May be empty.
+    pub sunshine: Vec<Sample>,
     /// Any place in the district, for the length of the night.
     pub place: Option<Point>,
 }
@@ -51,7 +53,8 @@ impl MeterHistory {
             let price = value_at(&self.prices, now);
             let rates = Rates { electricity: price, export: price, ..Rates::default() };
             let outdoor_c = value_at(&self.temperatures, now);
-            ledger.observe(&Observation { now, rates, outdoor_c, ..Observation::default() });
+            let sunshine = value_at(&self.sunshine, now);
+            ledger.observe(&Observation { now, rates, outdoor_c, sunshine, ..Observation::default() });
             now = now.plus_seconds(HOUR_S);
         }
         ledger

@@ -10,10 +10,10 @@ use kvarter_control::Time;
 use kvarter_conventions::Point;
 use prost::Message;
 
-use crate::account::{Account, Amounts, TimeMean};
+use crate::account::{Account, Amounts, Day, TimeMean};
 use crate::meter::{Increase, Meter};
 use crate::prices::{Rates, RecentRates};
-use crate::{Arm, Carrier, Mark, Marks, Quantity, Sample, TrialPlan, calendar};
+use crate::{Arm, Carrier, Mark, Marks, Quantity, Sample, TrialPlan, calendar, sum};
 
 /// A block waits this long after its end for the readings of a meter. Some meters send theirs once a day.
 const WAIT: Duration = Duration::from_hours(26);
@@ -38,6 +38,8 @@ pub(crate) struct Observation<'a> {
     pub(crate) marks: Marks,
     pub(crate) rates: Rates,
     pub(crate) outdoor_c: Option<f64>,
+    /// W/m².
+    pub(crate) sunshine: Option<f64>,
     /// As in [`TrialPlan::baseline`].
     pub(crate) baseline: Option<&'a str>,
     /// The service's own totals.
@@ -60,7 +62,7 @@ pub struct Ledger {
     /// One for each block of the plan.
     #[prost(message, repeated, tag = "4")]
     accounts: Vec<Account>,
-    /// This many of them no longer change.
+    /// This many of them take no more readings. The first block of a pair is added up again with the second.
     #[prost(uint32, tag = "5")]
     closed: u32,
     #[prost(btree_map = "string, message", tag = "6")]
@@ -80,7 +82,7 @@ impl Ledger {
         let blocks = calendar::blocks(plan, begin, zone);
         Self {
             begin_us: begin.0,
-            accounts: blocks.iter().map(|block| Account::new(block, plan.measured_days, zone, place)).collect(),
+            accounts: blocks.iter().map(|block| Account::new(block, plan, zone, place)).collect(),
             baseline: plan.baseline.clone(),
             ..Self::default()
         }
@@ -130,38 +132,42 @@ impl Ledger {
 
     /// Ignores counters that were not added.
     pub(crate) fn on_reading(&mut self, plan: &TrialPlan, name: &str, reading: Sample) {
+        let mut day_begin = self.open_from();
         let Some(meter) = self.meters.get_mut(name) else { return };
         let Some(Increase { from, until, energy_kwh }) = meter.on_reading(reading) else { return };
         let carrier = meter.carrier();
         meter.has_lost_day = false;
         let is_short = until.since(from) <= SPREAD_MAX * plan.measured_days.into();
-        let open = &mut self.accounts[self.closed as usize..];
-        for account in open.iter_mut().take_while(|account| account.measured_from() < until) {
+        let open = self.accounts[self.closed as usize..].iter();
+        let days = open.flat_map(|account| account.days.iter().map(move |day| (account, day)));
+        let closed_days = (self.closed % 2 * plan.block_days()) as usize;
+        for (index, (account, day)) in (closed_days..).zip(days) {
+            if day_begin >= until || energy_kwh == Some(0.0) {
+                break;
+            }
+            let begin = from.max(day_begin);
+            let end = until.min(day.end());
+            day_begin = day.end();
+            if begin >= end {
+                continue;
+            }
+            let Some(energy_kwh) = energy_kwh else {
+                meter.day_mut(index).is_lost = true;
+                meter.has_lost_day = true;
+                continue;
+            };
+            let share = end.since(begin).div_duration_f64(until.since(from));
+            meter.day_mut(index).add(self.rates.value(carrier, share * energy_kwh, begin, end));
             let is_inside = from >= account.measured_from() && until <= account.end();
             let is_certain = is_short || is_inside && plan.main == Quantity::Energy;
-            let mut day_begin = account.measured_from();
-            for day in &mut account.days {
-                let (begin, end) = (from.max(day_begin), until.min(day.end()));
-                day_begin = day.end();
-                if begin >= end || energy_kwh == Some(0.0) {
-                    continue;
-                }
-                let Some(energy_kwh) = energy_kwh else {
-                    day.is_lost = true;
-                    meter.has_lost_day = true;
-                    continue;
-                };
-                let share = end.since(begin).div_duration_f64(until.since(from));
-                day.add(self.rates.value(carrier, share * energy_kwh, begin, end));
-                if !is_certain {
-                    day.in_gaps_kwh += energy_kwh;
-                    meter.has_lost_day |= until.since(from) > GAP_MAX;
-                }
+            if !is_certain {
+                meter.day_mut(index).in_gaps_kwh += energy_kwh;
+                meter.has_lost_day |= until.since(from) > GAP_MAX;
             }
         }
     }
 
-    /// The counters that leave days without data now: they are silent, or their last increase could not be used.
+    /// The counters that give no data now: they are silent, or their last increase could not be used.
     pub(crate) fn faulty_meters(&self) -> Vec<&str> {
         let is_faulty = |meter: &Meter| meter.has_lost_day || Time(self.now_us).since(meter.read_until()) > WAIT;
         self.meters.iter().filter(|(_, meter)| is_faulty(meter)).map(|(name, _)| name.as_str()).collect()
@@ -185,9 +191,7 @@ impl Ledger {
         self.gains = observation.gains.combine(self.gains, Option::or);
         if let Some(block) = self.block_at(now) {
             self.mark(block, observation);
-            if now > self.accounts[block].measured_from() {
-                add_means(&mut self.accounts[block], observation, now.since(last).min(PAUSE_MAX), gained);
-            }
+            add_means(&mut self.accounts[block], observation, now.since(last).min(PAUSE_MAX), gained);
         }
         self.close_blocks(now);
     }
@@ -217,21 +221,30 @@ impl Ledger {
 
     fn close_blocks(&mut self, now: Time) {
         let read_until = self.meters.values().map(Meter::read_until).min().unwrap_or_default();
-        while let Some(account) = self.accounts.get_mut(self.closed as usize) {
+        while let Some(account) = self.accounts.get(self.closed as usize) {
             let is_read = read_until >= account.end();
             if now < account.end() || !is_read && now.since(account.end()) < WAIT {
                 break;
             }
-            for day in &mut account.days {
-                day.is_lost |= read_until < day.end() || day.rests_on_gaps();
-            }
-            // Counters that all stand still for a whole block are stuck, or their devices are switched off.
-            if account.counted().is_none() {
-                account.mark(Mark::NoData);
-            }
-            self.closed += 1;
+            self.close_block();
         }
         self.rates.forget_before(read_until.max(self.open_from()).min(now));
+    }
+
+    fn close_block(&mut self) {
+        let block = self.closed as usize;
+        let pair = &mut self.accounts[block - block % 2..=block];
+        let ends: Vec<Time> = pair.iter().flat_map(|account| &account.days).map(Day::end).collect();
+        let mut meters: Vec<&mut Meter> = self.meters.values_mut().collect();
+        for meter in &mut meters {
+            let read_days = ends.partition_point(|end| *end <= meter.read_until());
+            (read_days..ends.len()).for_each(|index| meter.day_mut(index).is_lost = true);
+        }
+        sum::add_up(pair, &mut meters);
+        if pair.len() == 2 {
+            self.meters.values_mut().for_each(|meter| meter.forget_days(ends.len()));
+        }
+        self.closed += 1;
     }
 
     /// The beginning of the first block that is not closed.
@@ -244,7 +257,11 @@ fn add_means(account: &mut Account, observation: &Observation<'_>, elapsed: Dura
     let seconds = elapsed.as_secs_f32();
     if let Some(day) = account.days.iter_mut().find(|day| observation.now < day.end()) {
         day.heating_k.add(observation.outdoor_c.map(|outdoor_c| (HEATING_BASE_C - outdoor_c).max(0.0)), seconds);
+        day.sunshine.add(observation.sunshine, seconds);
         day.price.add(observation.rates.electricity, seconds);
+    }
+    if observation.now <= account.measured_from() {
+        return;
     }
     account.side_effects.resize(observation.side_effects.len(), TimeMean::default());
     for (mean, value) in account.side_effects.iter_mut().zip(&observation.side_effects) {

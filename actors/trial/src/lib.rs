@@ -21,6 +21,8 @@ mod prices;
 mod record;
 mod regression;
 mod running;
+mod student;
+mod sum;
 pub mod test_harness;
 
 pub use analysis::{Covariate, MeasuredGain, SideEffect, TrialResult, Verdict};

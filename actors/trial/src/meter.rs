@@ -1,8 +1,10 @@
 //! One counter of a trial: turns its readings into increases, and finds those that cannot be true.
 
 use kvarter_control::kinds::{electricity_meter, heat_meter};
-use kvarter_control::{HOUR_S, Time};
+use kvarter_control::{HOUR_S, Time, mean};
 use prost::{Enumeration, Message};
+
+use crate::account::Metered;
 
 /// A counter has jumped, as after an exchange, if it rises this many times faster than ever before.
 const JUMP_FACTOR: f64 = 50.0;
@@ -55,9 +57,15 @@ pub(crate) struct Meter {
     /// is unknown, too.
     #[prost(bool, tag = "5")]
     is_doubtful: bool,
-    /// Its last increase has left a day without data.
+    /// Its last increase could not be used.
     #[prost(bool, tag = "6")]
     pub(crate) has_lost_day: bool,
+    /// From the first day of the first pair that is not closed.
+    #[prost(message, repeated, tag = "7")]
+    days: Vec<Metered>,
+    /// Its share of the use of all meters when it last had a good day, 0 to 1. Zero if it never had one.
+    #[prost(double, tag = "8")]
+    pub(crate) share: f64,
 }
 
 /// The time between two readings.
@@ -75,6 +83,24 @@ impl Meter {
 
     pub(crate) fn read_until(&self) -> Time {
         Time(self.read_us)
+    }
+
+    pub(crate) fn day(&self, index: usize) -> Metered {
+        self.days.get(index).copied().unwrap_or_default()
+    }
+
+    pub(crate) fn day_mut(&mut self, index: usize) -> &mut Metered {
+        self.days.resize(self.days.len().max(index + 1), Metered::default());
+        &mut self.days[index]
+    }
+
+    pub(crate) fn forget_days(&mut self, count: usize) {
+        self.days.drain(..count.min(self.days.len()));
+    }
+
+    /// The mean of the good ones among its first `days`.
+    pub(crate) fn daily_kwh(&self, days: usize) -> Option<f64> {
+        mean((0..days).map(|index| self.day(index)).filter(|day| !day.is_faulty()).map(Metered::magnitude_kwh))
     }
 
     /// `None`: the reading is not newer than the last one.

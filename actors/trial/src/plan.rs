@@ -1,12 +1,11 @@
 //! What is fixed before a trial begins: the service, the meters, the blocks and their draw, and the analysis.
 
-use kvarter_control::kinds::{Buildings, Charging, Grid, Lighting, WaterSupply};
+use kvarter_control::kinds::Flood;
 use kvarter_control::{AttributeKey, Definition, Kind as _, TrialDesign};
 use kvarter_conventions::{district_of_short, last_part};
 use serde::{Deserialize, Serialize};
 
-use crate::Covariate::{HeatingDegrees, NightLength, Price, WorkingDays};
-use crate::{Announcement, Arm, Covariate, Quantity};
+use crate::{Announcement, Arm, Quantity};
 
 /// The name and the version of what `analysis.rs` computes. Another method needs another name.
 pub const ANALYSIS: &str = "paired-regression-1";
@@ -26,16 +25,6 @@ const PLAN_BYTES_MAX: usize = 4_000;
 /// The record's `result` has room for these.
 const SIDE_EFFECTS_MAX: usize = 6;
 
-/// The services that a trial may switch off, each with its main quantity and with what its use depends on most. A
-/// service that moves energy to cheaper hours gains money, and no energy.
-const SERVICES: [(&str, Quantity, [Covariate; 3]); 5] = [
-    (Lighting::NAME, Quantity::Energy, [NightLength, WorkingDays, HeatingDegrees]),
-    (Buildings::NAME, Quantity::Energy, [HeatingDegrees, WorkingDays, NightLength]),
-    (WaterSupply::NAME, Quantity::Money, [WorkingDays, HeatingDegrees, NightLength]),
-    (Grid::NAME, Quantity::Money, [WorkingDays, HeatingDegrees, NightLength]),
-    (Charging::NAME, Quantity::Money, [WorkingDays, HeatingDegrees, NightLength]),
-];
-
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TrialPlan {
@@ -52,8 +41,6 @@ pub struct TrialPlan {
     pub analysis: String,
     /// The verdict is about this quantity.
     pub main: Quantity,
-    /// In the order in which the analysis takes them. For money, the price comes before them.
-    pub covariates: Vec<Covariate>,
     /// Metrics of the service.
     pub side_effects: Vec<String>,
     /// The service's attribute `baseline` at the start. Empty: its first one in the trial counts.
@@ -120,7 +107,7 @@ impl TrialPlan {
         seed: u32,
     ) -> Result<Self, TrialPlanError> {
         let service = definition.twin_name(district);
-        let (main, covariates) = analysis_of(&service)?;
+        check_is_no_protection(&service)?;
         let design = definition.trial.ok_or_else(|| TrialPlanError::WithoutTrial(service.clone()))?;
         let mut plan = Self {
             counters: counters(&design, district, measures)?,
@@ -130,9 +117,8 @@ impl TrialPlan {
             measured_days: design.measured_days,
             seed,
             analysis: ANALYSIS.to_owned(),
-            main,
-            covariates: covariates.to_vec(),
-            side_effects: design.side_effects.iter().take(SIDE_EFFECTS_MAX).map(|key| key.name.to_owned()).collect(),
+            main: if design.gains_money { Quantity::Money } else { Quantity::Energy },
+            side_effects: design.side_effects.iter().map(|key| key.name.to_owned()).collect(),
             baseline: String::new(),
             announcement: None,
         };
@@ -156,7 +142,7 @@ impl TrialPlan {
     }
 
     pub fn check(&self) -> Result<(), TrialPlanError> {
-        analysis_of(&self.service)?;
+        check_is_no_protection(&self.service)?;
         let malformed = |fault: &str| Err(TrialPlanError::Malformed(fault.to_owned()));
         if self.analysis != ANALYSIS {
             return malformed("its analysis is unknown");
@@ -198,10 +184,6 @@ impl TrialPlan {
         let is_of_key = |counter: &&Counter| counter.kind == key.kind && counter.attribute == key.name;
         self.counters.iter().filter(is_of_key).any(|counter| counter.selects(twin))
     }
-
-    pub(crate) fn covariates_of(&self, quantity: Quantity) -> impl Iterator<Item = Covariate> {
-        (quantity == Quantity::Money).then_some(Price).into_iter().chain(self.covariates.iter().copied())
-    }
 }
 
 pub(crate) fn split_mix(state: u64) -> u64 {
@@ -211,13 +193,8 @@ pub(crate) fn split_mix(state: u64) -> u64 {
     bits ^ (bits >> 31)
 }
 
-fn analysis_of(service: &str) -> Result<(Quantity, [Covariate; 3]), TrialPlanError> {
-    let kind = last_part(service).replace('-', "_");
-    match SERVICES.into_iter().find(|(name, ..)| *name == kind) {
-        Some((_, main, covariates)) => Ok((main, covariates)),
-        None if kind == kvarter_control::kinds::Flood::NAME => Err(TrialPlanError::Protects(service.to_owned())),
-        None => Err(TrialPlanError::WithoutTrial(service.to_owned())),
-    }
+fn check_is_no_protection(service: &str) -> Result<(), TrialPlanError> {
+    if last_part(service) == Flood::NAME { Err(TrialPlanError::Protects(service.to_owned())) } else { Ok(()) }
 }
 
 fn counters(design: &TrialDesign, district: &str, measures: &[Measure<'_>]) -> Result<Vec<Counter>, TrialPlanError> {

@@ -6,7 +6,7 @@ use kvarter_control::{AttributeKey, Kind as _, Time, Value, kinds};
 use kvarter_conventions::{district_of_short, last_part};
 
 use crate::account::Account;
-use crate::{Block, Consumption, Mark, Marks, TrialPlan, TrialPlanError, TrialResult, calendar};
+use crate::{Block, Consumption, Marks, TrialPlan, TrialPlanError, TrialResult, calendar};
 
 pub const KIND: &str = kinds::Trial::NAME;
 
@@ -68,6 +68,10 @@ impl Trial {
             let cells: Vec<Option<f64>> = serde_json::from_str(&closed).map_err(malformed)?;
             blocks.iter_mut().zip(cells.as_chunks().0).for_each(|(block, row)| close(block, *row));
         }
+        let is_unusable = |block: &Block| block.is_closed && block.marks.usable(block.consumption, plan.main).is_none();
+        for pair in blocks.chunks_mut(2).filter(|pair| pair.iter().any(is_unusable)) {
+            pair.iter_mut().for_each(|block| block.is_left_out = true);
+        }
         let result = (state == TrialState::Finished).then(|| serde_json::from_str(&text(RESULT.key)));
         Ok(Self { plan, state, blocks, result: result.transpose().map_err(malformed)? })
     }
@@ -83,7 +87,7 @@ fn close(block: &mut Block, [energy_kwh, eur, co2_kg, marks]: [Option<f64>; 4]) 
 /// The attribute `blocks`: a JSON list with kWh, EUR, kg of CO2 and the marks of each closed block.
 pub(crate) fn encode_blocks(closed: &[Account]) -> String {
     let row = |account: &Account| {
-        let counted = if account.marks().has(Mark::NoData) { None } else { account.counted() };
+        let counted = account.counted();
         let amounts = counted.map_or([None; 3], |counted| [Some(counted.energy_kwh), counted.eur, counted.co2_kg]);
         format!("{},{}", amounts.map(cell).join(","), account.marks().0)
     };

@@ -1,128 +1,184 @@
-//! Least squares for the mean of paired differences, and Student's distribution.
+//! Removes from the difference of each pair what weather, calendar and price explain.
+//!
+//! The slopes for a pair come from the single days of all other pairs. So they do not depend on its coin, and the mean of
+//! the adjusted differences has no bias, however wrong the model is (Wu and Gagnon-Bartsch, 2021: the P-LOOP estimator).
 
-use std::f64::consts::FRAC_PI_2;
+use std::array::from_fn;
+use std::collections::BTreeSet;
 
-/// A covariate that leaves less than this share of the information about the mean is all but the draw itself.
-const INFORMATION_MIN: f64 = 0.1;
+use kvarter_control::mean;
 
-/// A column of which less than this share of its squares is left follows from the earlier ones.
-const INDEPENDENT_MIN: f64 = 1e-9;
+use crate::Covariate::{self, HeatingDegrees, NightLength, Price, Sunshine, WorkingDays};
+use crate::Quantity;
+use crate::account::{Account, Day};
 
-/// Fits `values = mean + covariates × slopes`. Each covariate is removed from the values and from the constant in turn
-/// (Frisch, Waugh and Lovell).
-pub(crate) struct Regression {
-    values: Vec<f64>,
-    constant: Vec<f64>,
-    /// Orthogonal to each other.
-    covariates: Vec<Vec<f64>>,
+/// Something that a day's use may be proportional to.
+struct Term {
+    covariates: &'static [Covariate],
+    value: fn(&Day) -> Option<f64>,
 }
 
-impl Regression {
-    /// Needs at least two more values than it gets covariates.
-    pub(crate) fn new(values: Vec<f64>) -> Self {
-        Self { constant: vec![1.0; values.len()], values, covariates: Vec::new() }
-    }
+/// A day runs from noon to noon, and a working morning needs more heat than a working afternoon. Heat pumps lose
+/// efficiency in the cold, which the square stands for.
+const TERMS: [Term; 9] = [
+    Term { covariates: &[HeatingDegrees], value: |day| day.heating_k.mean() },
+    Term { covariates: &[HeatingDegrees], value: |day| Some(day.heating_k.mean()?.powi(2)) },
+    Term { covariates: &[WorkingDays], value: |day| Some(day.begins_working.into()) },
+    Term { covariates: &[WorkingDays], value: |day| Some(day.ends_working.into()) },
+    Term { covariates: &[HeatingDegrees, WorkingDays], value: |day| heating_k_if(day, day.begins_working) },
+    Term { covariates: &[HeatingDegrees, WorkingDays], value: |day| heating_k_if(day, day.ends_working) },
+    Term { covariates: &[Sunshine], value: |day| day.sunshine.mean() },
+    Term { covariates: &[NightLength], value: |day| day.night_h },
+    Term { covariates: &[Price], value: |day| day.price.mean() },
+];
 
-    /// Returns false, and changes nothing, if the column tells nothing new.
-    pub(crate) fn adjust_for(&mut self, column: Vec<f64>) -> bool {
-        let squares = dot(&column, &column);
-        let column = self.covariates.iter().fold(column, |column, earlier| without(&column, earlier));
-        if dot(&column, &column) <= INDEPENDENT_MIN * squares {
-            return false;
+/// The columns of a day: the terms, 1 under the previous control, and the use.
+const CONTROL: usize = TERMS.len();
+const USE: usize = CONTROL + 1;
+const COLUMNS: usize = USE + 1;
+
+type Row = [f64; COLUMNS];
+
+/// A term is used if its F statistic exceeds the first plus the second ÷ the degrees of freedom. With few days, chance
+/// often explains much.
+const F_MIN: f64 = 3.0;
+const F_FEW_DAYS: f64 = 30.0;
+
+/// Fewer degrees of freedom than this do not show whether a term explains anything.
+const DEGREES_MIN: usize = 3;
+
+/// Less than this share of a column's squares is a rounding error.
+const ROUNDING: f64 = 1e-9;
+
+fn heating_k_if(day: &Day, is_working: bool) -> Option<f64> {
+    Some(day.heating_k.mean()? * f64::from(is_working))
+}
+
+/// Two blocks that both count.
+pub(crate) struct Pair<'a> {
+    pub(crate) baseline: &'a Account,
+    pub(crate) service: &'a Account,
+    /// This and the next: the use on one measured day.
+    pub(crate) difference: f64,
+    pub(crate) mean: f64,
+    /// The previous control's mean of each term minus the service's.
+    contrast: Row,
+    /// Of all days, also those for settling, about the pair's own means.
+    products: Products,
+}
+
+impl<'a> Pair<'a> {
+    pub(crate) fn new(quantity: Quantity, baseline: &'a Account, service: &'a Account) -> Option<Self> {
+        let measured_days = baseline.days.iter().filter(|day| !day.is_settling).count() as f64;
+        let before = baseline.usable(quantity)? / measured_days;
+        let after = service.usable(quantity)? / measured_days;
+        let blocks = [(baseline, 1.0), (service, 0.0)];
+        let days = blocks.iter().flat_map(|(block, control)| block.days.iter().map(|day| (day, *control)));
+        let days: Vec<_> = days.filter_map(|(day, control)| Some((day, row(day, control, quantity)?))).collect();
+        // A term that is unknown on one of the days is constant in this pair.
+        let is_known: [bool; COLUMNS] = from_fn(|column| days.iter().all(|(_, row)| row[column].is_some()));
+        let filled = |row: &[Option<f64>; COLUMNS]| -> Row {
+            from_fn(|column| if is_known[column] { row[column].unwrap_or_default() } else { 0.0 })
+        };
+        let measured_mean = |control: f64| {
+            let measured = days.iter().filter(|(day, row)| !day.is_settling && row[CONTROL] == Some(control));
+            mean_row(&measured.map(|(_, row)| filled(row)).collect::<Vec<_>>())
+        };
+        let mut contrast = minus(&measured_mean(1.0), &measured_mean(0.0), 1.0);
+        contrast[CONTROL] = 0.0;
+        contrast[USE] = before - after;
+        let products = Products::of(&days.iter().map(|(_, row)| filled(row)).collect::<Vec<_>>());
+        Some(Self { baseline, service, difference: before - after, mean: before.midpoint(after), contrast, products })
+    }
+}
+
+/// `None`: the day's use is unknown.
+fn row(day: &Day, control: f64, quantity: Quantity) -> Option<[Option<f64>; COLUMNS]> {
+    let used = day.used(quantity)?;
+    Some(from_fn(|column| match column {
+        CONTROL => Some(control),
+        USE => Some(used),
+        _ if TERMS[column].covariates == [Price] && quantity != Quantity::Money => None,
+        _ => (TERMS[column].value)(day),
+    }))
+}
+
+/// The adjusted difference of each pair, and what any of them is adjusted for.
+pub(crate) fn adjust(pairs: &[Pair<'_>]) -> (Vec<f64>, BTreeSet<Covariate>) {
+    let all = pairs.iter().fold(Products::default(), |sum, pair| sum.plus(&pair.products));
+    let mut adjusted_for = BTreeSet::new();
+    let mut differences = Vec::new();
+    for pair in pairs {
+        let mut others = all.without(&pair.products);
+        let mut contrast = pair.contrast;
+        others.remove(CONTROL, &mut contrast);
+        while let Some(term) = others.best_term(&all) {
+            others.remove(term, &mut contrast);
+            adjusted_for.extend(TERMS[term].covariates);
         }
-        let constant = without(&self.constant, &column);
-        if dot(&constant, &constant) < INFORMATION_MIN * self.values.len() as f64 {
-            return false;
+        differences.push(contrast[USE]);
+    }
+    (differences, adjusted_for)
+}
+
+/// Sums of the products of each two columns, from which least squares works.
+#[derive(Default)]
+struct Products {
+    sums: [Row; COLUMNS],
+    degrees_of_freedom: usize,
+}
+
+impl Products {
+    /// About the means of the columns.
+    fn of(rows: &[Row]) -> Self {
+        // Differences from the first row are exactly zero in a constant column.
+        let shifted: Vec<Row> = rows.iter().map(|row| minus(row, &rows[0], 1.0)).collect();
+        let means = mean_row(&shifted);
+        let mut sums = [Row::default(); COLUMNS];
+        for row in shifted.iter().map(|row| minus(row, &means, 1.0)) {
+            sums = from_fn(|column| minus(&sums[column], &row, -row[column]));
         }
-        self.constant = constant;
-        self.values = without(&self.values, &column);
-        self.covariates.push(column);
-        true
+        Self { sums, degrees_of_freedom: rows.len().saturating_sub(1) }
     }
 
-    pub(crate) fn mean(&self) -> f64 {
-        dot(&self.values, &self.constant) / dot(&self.constant, &self.constant)
+    fn plus(&self, other: &Self) -> Self {
+        let sums = from_fn(|column| minus(&self.sums[column], &other.sums[column], -1.0));
+        Self { sums, degrees_of_freedom: self.degrees_of_freedom + other.degrees_of_freedom }
     }
 
-    /// The standard deviation of the residuals.
-    pub(crate) fn deviation(&self) -> f64 {
-        let residuals = without(&self.values, &self.constant);
-        (dot(&residuals, &residuals) / self.degrees_of_freedom() as f64).sqrt()
+    fn without(&self, part: &Self) -> Self {
+        let sums = from_fn(|column| minus(&self.sums[column], &part.sums[column], 1.0));
+        Self { sums, degrees_of_freedom: self.degrees_of_freedom - part.degrees_of_freedom }
     }
 
-    /// By how much the kurtosis of the residuals exceeds the normal distribution's 3. Zero if it does not.
-    pub(crate) fn excess_kurtosis(&self) -> f64 {
-        let squares: Vec<f64> = without(&self.values, &self.constant).iter().map(|residual| residual.powi(2)).collect();
-        let sum: f64 = squares.iter().sum();
-        if sum > 0.0 { (squares.len() as f64 * dot(&squares, &squares) / sum.powi(2) - 3.0).max(0.0) } else { 0.0 }
+    /// Subtracts what a column explains from all columns, and with the same slopes from `contrast` (Gaussian elimination).
+    fn remove(&mut self, column: usize, contrast: &mut Row) {
+        let pivot = self.sums[column];
+        *contrast = minus(contrast, &pivot, contrast[column] / pivot[column]);
+        self.sums = self.sums.map(|row| minus(&row, &pivot, row[column] / pivot[column]));
+        self.degrees_of_freedom = self.degrees_of_freedom.saturating_sub(1);
     }
 
-    /// Half the width of the mean's 95 % interval.
-    pub(crate) fn margin(&self) -> f64 {
-        student(0.975, self.degrees_of_freedom()) * self.deviation() / dot(&self.constant, &self.constant).sqrt()
-    }
-
-    fn degrees_of_freedom(&self) -> usize {
-        self.values.len() - self.covariates.len() - 1
-    }
-}
-
-fn dot(one: &[f64], other: &[f64]) -> f64 {
-    one.iter().zip(other).map(|(one, other)| one * other).sum()
-}
-
-/// The part of `column` that is orthogonal to `other`.
-fn without(column: &[f64], other: &[f64]) -> Vec<f64> {
-    let slope = dot(column, other) / dot(other, other);
-    column.iter().zip(other).map(|(value, other)| value - slope * other).collect()
-}
-
-/// The quantile of Student's distribution for a probability above one half.
-pub(crate) fn student(probability: f64, degrees_of_freedom: usize) -> f64 {
-    let mut low = 0.0;
-    let mut high = FRAC_PI_2;
-    for _ in 0..40 {
-        let angle = f64::midpoint(low, high);
-        if central_probability(angle, degrees_of_freedom) < 2.0 * probability - 1.0 {
-            low = angle;
-        } else {
-            high = angle;
+    /// The term that explains most of the remaining use, if chance is unlikely to do as much.
+    fn best_term(&self, all: &Self) -> Option<usize> {
+        let varies = |column: &usize| self.sums[*column][*column] > ROUNDING * all.sums[*column][*column];
+        if self.degrees_of_freedom <= DEGREES_MIN || !varies(&USE) {
+            return None;
         }
+        let explained = |term: usize| self.sums[term][USE].powi(2) / self.sums[term][term];
+        let best =
+            (0..TERMS.len()).filter(varies).max_by(|one, other| explained(*one).total_cmp(&explained(*other)))?;
+        let degrees = (self.degrees_of_freedom - 1) as f64;
+        let variance = (self.sums[USE][USE] - explained(best)) / degrees;
+        (explained(best) > (F_MIN + F_FEW_DAYS / degrees) * variance).then_some(best)
     }
-    (degrees_of_freedom as f64).sqrt() * low.tan()
 }
 
-/// The probability of `|t| < √degrees × tan(angle)`: Abramowitz and Stegun, 26.7.3 and 26.7.4.
-fn central_probability(angle: f64, degrees: usize) -> f64 {
-    let is_even = degrees.is_multiple_of(2);
-    let (sine, cosine) = angle.sin_cos();
-    let mut term = if is_even { 1.0 } else { cosine };
-    let mut sum = 0.0;
-    for power in (degrees % 2..degrees.saturating_sub(1)).step_by(2) {
-        sum += term;
-        term *= cosine * cosine * (power + 1) as f64 / (power + 2) as f64;
-    }
-    if is_even { sine * sum } else { (angle + sine * sum) / FRAC_PI_2 }
+/// `row − factor × other`
+fn minus(row: &Row, other: &Row, factor: f64) -> Row {
+    from_fn(|column| row[column] - factor * other[column])
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn quantiles_are_those_of_the_tables() {
-        for (degrees, quantile) in [(1, 12.706), (2, 4.303), (5, 2.571), (10, 2.228), (27, 2.052), (120, 1.980)] {
-            assert!((student(0.975, degrees) - quantile).abs() < 1e-3, "{degrees}");
-        }
-    }
-
-    #[test]
-    fn a_covariate_is_removed_once_and_a_constant_one_never() {
-        let covariate = vec![1.0, -2.0, 3.0, 0.0, 4.0, -1.0];
-        let mut regression = Regression::new(covariate.iter().map(|value| 7.0 + 2.0 * value).collect());
-        assert!(regression.margin() > 4.0);
-        assert!(!regression.adjust_for(vec![0.0; 6]) && !regression.adjust_for(vec![3.0; 6]));
-        assert!(regression.adjust_for(covariate.clone()) && !regression.adjust_for(covariate));
-        assert!((regression.mean() - 7.0).abs() < 1e-9 && regression.margin() < 1e-9);
-    }
+fn mean_row(rows: &[Row]) -> Row {
+    from_fn(|column| mean(rows.iter().map(|row| row[column])).unwrap_or_default())
 }

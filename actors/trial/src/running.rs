@@ -19,8 +19,8 @@ use crate::{Arm, Carrier, Counter, Ledger, Mark, Marks, Sample, TrialPlan, calen
 /// Prices come each hour, and one may be lost. The services have the same limit.
 const PRICE_AGE_MAX_S: f64 = 7_500.0;
 
-/// An older temperature says little about the present one.
-const TEMPERATURE_AGE_MAX_S: f64 = 6.0 * HOUR_S;
+/// Older weather says little about the present one.
+const WEATHER_AGE_MAX_S: f64 = 6.0 * HOUR_S;
 
 /// Meters that a problem names.
 const NAMED_METERS: usize = 3;
@@ -73,12 +73,14 @@ impl RunningTrial {
         }
         let metric = |name: &str| decisions.metrics.get(name)?.as_ref().number();
         let [energy_kwh, eur, co2_kg] = GAIN_METRICS.map(metric);
-        let measured_c = current(ctx, weather::TEMPERATURE.key, TEMPERATURE_AGE_MAX_S);
+        let measured_c = current(ctx, weather::TEMPERATURE.key, WEATHER_AGE_MAX_S);
+        let sunshine = current(ctx, weather::SOLAR_RADIATION.key, WEATHER_AGE_MAX_S);
         self.ledger.observe(&Observation {
             now: ctx.now,
             marks,
             rates: rates(ctx),
             outdoor_c: measured_c.or_else(|| ctx.forecast.temperatures.at(ctx.now.seconds())),
+            sunshine: sunshine.or_else(|| ctx.forecast.solar_radiation.at(ctx.now.seconds())),
             baseline: decisions.metrics.get(BASELINE).and_then(Value::text),
             gains: Amounts { energy_kwh, eur, co2_kg },
             side_effects: self.plan.side_effects.iter().map(|name| metric(name)).collect(),
@@ -106,7 +108,7 @@ impl RunningTrial {
         }
     }
 
-    /// Why it loses blocks now, for the service's alarm. One faulty meter is enough to lose all of them.
+    /// Why it loses data now, for the service's alarm.
     pub fn problems(&self, decisions: &Decisions) -> Vec<String> {
         let mut problems = Vec::new();
         if self.ledger.is_complete() {

@@ -5,11 +5,11 @@ use std::time::Duration;
 use jiff::tz::TimeZone;
 use kvarter_control::{HOUR_S, Time, mean, median};
 
-use crate::analysis::{analyse, fit, pairs};
+use crate::analysis::{analyse, pairs, t_test};
 use crate::plan::split_mix;
 use crate::{
-    ANALYSIS, Arm, Block, Carrier, Counter, CounterHistory, Covariate, Ledger, MeterHistory, Quantity, Sample,
-    TrialPlan, Verdict, announce, calendar,
+    ANALYSIS, Arm, Block, Carrier, Counter, CounterHistory, Ledger, MeterHistory, Quantity, Sample, TrialPlan, Verdict,
+    announce, calendar,
 };
 
 /// The planted effect: the previous control uses this much more.
@@ -38,7 +38,6 @@ pub fn plan(settling_days: u8, measured_days: u8, pairs: u16) -> TrialPlan {
         seed: 1,
         analysis: ANALYSIS.into(),
         main: Quantity::Energy,
-        covariates: vec![Covariate::HeatingDegrees, Covariate::WorkingDays, Covariate::NightLength],
         side_effects: Vec::new(),
         baseline: String::new(),
         announcement: None,
@@ -167,7 +166,9 @@ impl<'a> Case<'a> {
         let plan = &self.plan;
         let placebo = self.ledger(|used| used);
         let placebo_result = analyse(plan, placebo.closed());
-        let simple_margin = || fit(plan, plan.main, &pairs(plan, placebo.closed(), plan.main), 0).0.margin();
+        let differences: Vec<f64> =
+            pairs(plan, placebo.closed(), plan.main).iter().map(|pair| pair.difference).collect();
+        let simple_margin = t_test(&differences).map(|[_, margin]| margin);
 
         let planted = analyse(plan, self.ledger(|used| used * (1.0 + EFFECT)).closed());
         let is_measured = |time: Time| self.block_of(time).is_some_and(|block| time > block.measured_from);
@@ -183,7 +184,10 @@ impl<'a> Case<'a> {
             claims: matches!(placebo_result.verdict(plan.main), Verdict::GainShown | Verdict::LossShown),
             covers: planted.energy.map(|gain| (gain.low..=gain.high).contains(&truth)),
             finds: announcement.map(|announced| verdict_with(announced.per_day) == Verdict::GainShown),
-            margins: placebo_result.energy.map(|gain| [(gain.high - gain.low) / 2.0, simple_margin()]),
+            margins: placebo_result
+                .energy
+                .zip(simple_margin)
+                .map(|(gain, simple)| [(gain.high - gain.low) / 2.0, simple]),
             announced_percent: announcement.and_then(|announced| announced.percent),
         }
     }

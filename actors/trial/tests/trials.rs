@@ -34,6 +34,19 @@ fn trials_meet_their_bars_with_a_step_in_the_use() {
 }
 
 #[test]
+fn weather_and_weekdays_are_removed_from_a_trial_of_seven_pairs() {
+    let mut recording = recording(120);
+    for (index, hour) in recording.uses.iter_mut().enumerate() {
+        // The series begins on a Thursday.
+        let is_working_morning = !matches!(index / 24 % 7, 2 | 3) && (6..10).contains(&(index % 24));
+        let heating_k = (17.0 - recording.surroundings.temperatures[index].value).max(0.0);
+        hour.value = heating_k + 40.0 * f64::from(is_working_morning) + hour.value / 20.0;
+    }
+    let bars = recording.bars(&plan(1, 2, 7), Variant::Plain, 25).unwrap();
+    assert!(bars.width.unwrap() < 0.2 && bars.coverage.unwrap() >= 0.88, "{bars:?}");
+}
+
+#[test]
 fn a_fair_coin_orders_each_pair() {
     let plan = plan(0, 1, 182);
     assert!((0..182).all(|pair| plan.arm(2 * pair) != plan.arm(2 * pair + 1)));
@@ -69,7 +82,7 @@ fn a_stored_trial_keeps_its_draw_and_has_a_result_only_when_it_is_finished() {
     let read = |status: &str| {
         let plan = r#"{"service":"a/lighting","counters":[{"kind":"cabinet","attribute":"energyConsumed","twins":[]}],
             "pairs":5,"settling_days":0,"measured_days":1,"seed":1,"analysis":"paired-regression-1","main":"energy",
-            "covariates":["night_length"],"side_effects":[],"baseline":"","announcement":
+            "side_effects":[],"baseline":"","announcement":
             {"quantity":"energy","per_day":2.5,"percent":5.0,"history_days":30}}"#;
         let result = r#"{"pairs":5,"money":null,"co2":null,"side_effects":[],"energy":{"pairs":5,"per_day":3.0,"low":1.0,
             "high":5.0,"baseline_per_day":50.0,"estimated_per_day":null,"adjusted_for":[]}}"#;

@@ -5,6 +5,7 @@ use kvarter_control::kinds::trial::BLOCKS;
 use kvarter_control::{HOUR_S, kinds};
 
 use super::*;
+use crate::account::Metered;
 use crate::record::encode_blocks;
 use crate::test_harness::plan;
 use crate::{Consumption, WEEKS_MAX};
@@ -93,6 +94,40 @@ fn a_dead_or_stuck_meter_gives_no_data_and_never_a_zero() {
     assert_eq!(nights(74, |hour| (hour < 30.0).then_some(hour)), [Some(24.0), None]);
     assert_eq!(nights(48, |hour| Some(hour.min(24.0))), [Some(24.0), None]);
     assert_eq!(nights(48, |hour| (hour > 5.0).then_some(hour)), [None, Some(24.0)]);
+}
+
+/// The meter `m` beside one that draws `others_kw`: the use of each block, and whether it rests on fewer meters.
+fn beside(others_kw: f64, count: impl Fn(f64) -> Option<f64>) -> Vec<(Option<f64>, bool)> {
+    let mut trial = Nights::new(plan(0, 1, 5));
+    trial.ledger.add_meter("others", Carrier::Electricity);
+    for hour in (0..=170).map(f64::from) {
+        trial.ledger.on_reading(&trial.plan, "others", Sample { time: at(hour), value: others_kw * hour });
+        count(hour).into_iter().for_each(|count| trial.read(hour, count));
+        trial.decide(hour, 100.0);
+    }
+    let block = |it: &Account| (it.usable(Quantity::Energy).map(f64::round), it.marks().has(Mark::FewerMeters));
+    trial.ledger.closed()[..6].iter().map(block).collect()
+}
+
+#[test]
+fn the_others_stand_in_for_a_small_faulty_meter_in_both_blocks_of_a_pair() {
+    let all = (Some(240.0), false);
+    let fewer = (Some(240.0), true);
+    assert_eq!(beside(9.0, |hour| (hour < 80.0).then_some(hour)), [all, all, fewer, fewer, fewer, fewer], "dead");
+    assert_eq!(
+        beside(9.0, |hour| Some(if hour < 30.0 { hour } else { hour - 30.0 })),
+        [fewer, fewer, all, all, all, all]
+    );
+    let returns = beside(9.0, |hour| (!(30.0..130.0).contains(&hour)).then_some(hour));
+    assert_eq!(returns, [fewer; 6]);
+}
+
+#[test]
+fn nothing_stands_in_for_a_large_meter_or_for_one_that_never_had_data() {
+    let lost = (None, false);
+    let all = (Some(48.0), false);
+    assert_eq!(beside(1.0, |hour| (hour < 80.0).then_some(hour)), [all, all, all, lost, lost, lost]);
+    assert_eq!(beside(9.0, |_| None), [(Some(216.0), true); 6]);
 }
 
 #[test]
@@ -187,7 +222,9 @@ fn the_record_has_room_for_a_year_of_nights() {
     let pairs = u16::try_from(7 * WEEKS_MAX / 2).unwrap();
     let mut accounts = Nights::new(plan(0, 1, pairs)).ledger.accounts;
     for account in &mut accounts {
-        account.days[0].add(Consumption { energy_kwh: -1_234.567_8, eur: Some(-9.99e30), co2_kg: Some(1e7 - 1.0) });
+        let mut sum = Metered::default();
+        sum.add(Consumption { energy_kwh: -1_234.567_8, eur: Some(-9.99e30), co2_kg: Some(1e7 - 1.0) });
+        account.days[0].close(sum, 1.0);
         Mark::ALL.into_iter().filter(|mark| *mark != Mark::NoData).for_each(|mark| account.mark(mark));
     }
     let (.., document) = kinds::DOCUMENTS.iter().find(|(name, ..)| *name == crate::KIND).unwrap();
