@@ -161,7 +161,7 @@ texts:
   missed_readings:
     en: it has missed readings, while it was failing or because the log no longer had them
   trial_lacks_meters:
-    en: its trial loses blocks, since the readings of {twins:name} are missing or cannot be used
+    en: its trial loses data, since the readings of {twins:name} are missing or cannot be used
   trial_has_other_baseline:
     en: its trial loses blocks, since the settings of the previous control differ from the plan
   state:

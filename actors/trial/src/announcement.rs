@@ -24,7 +24,7 @@ const POWER: f64 = 0.95;
 const SHORT_HISTORY: f64 = 1.4;
 
 /// The use may change once during a trial, as when lamps are replaced. One pair then differs by this share of the use.
-const STEP: f64 = 0.25;
+const STEP: f64 = 0.3;
 
 const NORMAL_KURTOSIS: f64 = 3.0;
 

@@ -40,8 +40,9 @@ trial-settling = { $days ->
 trial-pairs = Resultatet bygger på { $used } af { $total } par af blokke.
 trial-adjusted = Det er korrigeret for { $covariates }.
 trial-covariate-temperature = udetemperaturen
+trial-covariate-sunshine = solskin
 trial-covariate-night-length = nattens længde
-trial-covariate-working-days = andelen af hverdage
+trial-covariate-working-days = hverdage
 trial-covariate-price = elprisen
 trial-what-else = Hvad ændrede sig ellers?
 trial-side-effect = I gennemsnit
@@ -59,6 +60,10 @@ trial-mark-incident = { $count ->
 trial-mark-released = { $count ->
     [one] I { $count } blok var enheder overladt til deres egen styring; sådanne blokke indgår i resultatet.
    *[other] I { $count } blokke var enheder overladt til deres egen styring; sådanne blokke indgår i resultatet.
+}
+trial-mark-fewer-meters = { $count ->
+    [one] I { $count } blok var nogle målere defekte; de øvrige måler sådanne par.
+   *[other] I { $count } blokke var nogle målere defekte; de øvrige måler sådanne par.
 }
 trial-mark-no-data = { $count ->
     [one] I { $count } blok havde målerne ingen data; sådanne par er udeladt.

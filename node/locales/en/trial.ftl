@@ -44,8 +44,9 @@ trial-settling = { $days ->
 trial-pairs = The result rests on { $used } of { $total } pairs of blocks.
 trial-adjusted = It is adjusted for { $covariates }.
 trial-covariate-temperature = the outdoor temperature
+trial-covariate-sunshine = sunshine
 trial-covariate-night-length = the length of the night
-trial-covariate-working-days = the share of working days
+trial-covariate-working-days = working days
 trial-covariate-price = the price of electricity
 trial-what-else = What else changed?
 trial-side-effect = On average
@@ -63,6 +64,10 @@ trial-mark-incident = { $count ->
 trial-mark-released = { $count ->
     [one] In { $count } block, devices were left to their own control; such blocks stay in the result.
    *[other] In { $count } blocks, devices were left to their own control; such blocks stay in the result.
+}
+trial-mark-fewer-meters = { $count ->
+    [one] In { $count } block, some meters were faulty; the others measure such pairs.
+   *[other] In { $count } blocks, some meters were faulty; the others measure such pairs.
 }
 trial-mark-no-data = { $count ->
     [one] In { $count } block, the meters had no data; such pairs are left out.

@@ -19,15 +19,20 @@ use crate::table::Table;
 const NAMED_METERS: usize = 3;
 
 /// The marks in the order in which they are counted, each as the end of a sentence about blocks.
-const MARKS: [(TrialMark, &str); 7] = [
+const MARKS: [(TrialMark, &str); 8] = [
     (TrialMark::Operator, "with an operator's setting"),
     (TrialMark::Incident, "with an incident"),
     (TrialMark::Released, "with released devices"),
+    (TrialMark::FewerMeters, "measured without faulty meters"),
     (TrialMark::NoData, "without data"),
     (TrialMark::NotAutomatic, "with the service not automatic"),
     (TrialMark::BaselineChanged, "with other settings of the previous control"),
     (TrialMark::Interrupted, "with the service interrupted"),
 ];
+
+/// These are never why a pair is left out.
+const KEPT_MARKS: [TrialMark; 4] =
+    [TrialMark::Operator, TrialMark::Incident, TrialMark::Released, TrialMark::FewerMeters];
 
 /// `kind` is that of the service.
 pub(super) fn with_state(trial: &Trial, kind: &Kind, with_blocks: bool) -> String {
@@ -134,8 +139,7 @@ fn progress(trial: &Trial, plan: &TrialPlan) -> Vec<String> {
         let marked: Vec<_> = trial.blocks.iter().filter(|block| block.marks().any(|own| own == mark)).collect();
         let fate = match marked.iter().filter(|block| block.left_out).count() {
             _ if marked.is_empty() => continue,
-            // These marks are never why a pair is left out.
-            _ if matches!(mark, TrialMark::Operator | TrialMark::Incident | TrialMark::Released) => String::new(),
+            _ if KEPT_MARKS.contains(&mark) => String::new(),
             0 => "; none left out".to_owned(),
             left_out => format!("; {left_out} left out, each with its pair"),
         };
@@ -258,6 +262,7 @@ fn control(control: TrialControl) -> &'static str {
 fn covariate(covariate: TrialCovariate) -> &'static str {
     match covariate {
         TrialCovariate::Temperature => "the outdoor temperature",
+        TrialCovariate::Sunshine => "sunshine",
         TrialCovariate::NightLength => "the length of the night",
         TrialCovariate::WorkingDays => "working days",
         TrialCovariate::Price => "the price",

@@ -239,6 +239,7 @@ pub(super) fn shows_difference(gain: &TrialGain) -> bool {
 fn covariate_id(covariate: TrialCovariate) -> Option<&'static str> {
     match covariate {
         TrialCovariate::Temperature => Some("trial-covariate-temperature"),
+        TrialCovariate::Sunshine => Some("trial-covariate-sunshine"),
         TrialCovariate::NightLength => Some("trial-covariate-night-length"),
         TrialCovariate::WorkingDays => Some("trial-covariate-working-days"),
         TrialCovariate::Price => Some("trial-covariate-price"),
@@ -251,6 +252,7 @@ fn mark_id(mark: TrialMark) -> Option<&'static str> {
         TrialMark::Operator => Some("trial-mark-operator"),
         TrialMark::Incident => Some("trial-mark-incident"),
         TrialMark::Released => Some("trial-mark-released"),
+        TrialMark::FewerMeters => Some("trial-mark-fewer-meters"),
         TrialMark::NoData => Some("trial-mark-no-data"),
         TrialMark::NotAutomatic => Some("trial-mark-not-automatic"),
         TrialMark::BaselineChanged => Some("trial-mark-baseline-changed"),

@@ -70,7 +70,8 @@ async fn read(caller: &Caller, plan: &TrialPlan, meters: &Meters) -> Result<Opti
     let district = district_of_short(&plan.service);
     let prices = search.of_first_twin(district, electricity_price::PRICE.key).await?;
     let temperatures = search.of_first_twin(district, weather::TEMPERATURE.key).await?;
-    Ok(Some(MeterHistory { counters, prices, temperatures, place: meters.place }))
+    let sunshine = search.of_first_twin(district, weather::SOLAR_RADIATION.key).await?;
+    Ok(Some(MeterHistory { counters, prices, temperatures, sunshine, place: meters.place }))
 }
 
 struct Search<'a> {

@@ -111,7 +111,7 @@ pub(super) struct ReportedCounter {
 pub(super) struct Meters {
     /// At least one.
     pub(super) counters: Vec<ReportedCounter>,
-    /// Twins of a measured kind that have never reported its counter.
+    /// Twins of a measured kind that have never reported its counter, and meters that are dead.
     unread: Vec<String>,
     /// Of one of the service's devices.
     pub(super) place: Option<Point>,
@@ -170,21 +170,28 @@ impl Meters {
         Ok(())
     }
 
-    fn check_alive(&self, devices_read: Time) -> Result<(), Status> {
+    /// Moves dead meters to `unread`, unless all are dead.
+    fn check_alive(&mut self, devices_read: Time) -> Result<(), Status> {
         if self.counters.is_empty() {
             let fault = "no twin of that kind in the district has reported its counter, and imported readings do not \
                          count as a live meter: connect the meters first";
             return Err(status::invalid("meters", fault));
         }
         let now = self.latest_reading().max(devices_read);
-        let Some(dead) = self.counters.iter().find(|counter| now.since(counter.read) > SILENCE) else { return Ok(()) };
-        let ReportedCounter { twin, attribute, read, .. } = dead;
-        let hours = now.since(*read).as_secs() / 3_600;
-        let fault = format!(
-            "{twin} has not reported `{attribute}` for {hours} hours, so no block would have data: repair it, or name only \
-             the other meters"
-        );
-        Err(status::invalid("meters", fault))
+        let is_dead = |counter: &ReportedCounter| now.since(counter.read) > SILENCE;
+        if self.counters.iter().all(is_dead) {
+            let ReportedCounter { twin, attribute, read, .. } = &self.counters[0];
+            let hours = now.since(*read).as_secs() / 3_600;
+            let fault = format!(
+                "{twin} has not reported `{attribute}` for {hours} hours, so no block would have data: repair it, or \
+                 measure other meters"
+            );
+            return Err(status::invalid("meters", fault));
+        }
+        self.unread.extend(self.counters.iter().filter(|counter| is_dead(counter)).map(|dead| dead.twin.clone()));
+        self.unread.dedup();
+        self.counters.retain(|counter| !is_dead(counter));
+        Ok(())
     }
 
     pub(super) fn latest_reading(&self) -> Time {

@@ -16,7 +16,7 @@ use crate::api::conversion::timestamp;
 
 pub(super) fn trial(record: &TrialRecord, caller: &Caller) -> v1::Trial {
     let TrialRecord { name, trial } = record;
-    let blocks = closed_blocks(trial);
+    let blocks: Vec<_> = trial.blocks.iter().filter(|block| block.is_closed).map(closed_block).collect();
     let state = match trial.state {
         TrialState::Waiting => v1::TrialState::Waiting,
         TrialState::Running => v1::TrialState::Running,
@@ -82,26 +82,17 @@ fn plan(plan: &TrialPlan, caller: &Caller) -> v1::TrialPlan {
     }
 }
 
-fn closed_blocks(trial: &Trial) -> Vec<TrialBlock> {
-    let is_unusable = |block: &Block| {
-        let main = block.consumption.and_then(|consumption| consumption.of(trial.plan.main));
-        block.is_closed && (block.marks.excludes() || main.is_none())
-    };
-    let mut blocks = Vec::new();
-    for pair in trial.blocks.chunks(2) {
-        let left_out = pair.iter().any(is_unusable);
-        blocks.extend(pair.iter().filter(|block| block.is_closed).map(|block| TrialBlock {
-            begin_time: Some(timestamp(block.begin.0)),
-            end_time: Some(timestamp(block.end.0)),
-            control: control(block.arm).into(),
-            energy_kwh: block.consumption.map(|consumption| consumption.energy_kwh),
-            money_eur: block.consumption.and_then(|consumption| consumption.eur),
-            co2_kg: block.consumption.and_then(|consumption| consumption.co2_kg),
-            marks: block.marks.iter().map(|own| i32::from(mark(own))).collect(),
-            left_out,
-        }));
+fn closed_block(block: &Block) -> TrialBlock {
+    TrialBlock {
+        begin_time: Some(timestamp(block.begin.0)),
+        end_time: Some(timestamp(block.end.0)),
+        control: control(block.arm).into(),
+        energy_kwh: block.consumption.map(|consumption| consumption.energy_kwh),
+        money_eur: block.consumption.and_then(|consumption| consumption.eur),
+        co2_kg: block.consumption.and_then(|consumption| consumption.co2_kg),
+        marks: block.marks.iter().map(|own| i32::from(mark(own))).collect(),
+        left_out: block.is_left_out,
     }
-    blocks
 }
 
 fn result(result: &TrialResult, trial: &Trial) -> v1::TrialResult {
@@ -168,12 +159,14 @@ fn mark(mark: Mark) -> TrialMark {
         Mark::OtherBaseline => TrialMark::BaselineChanged,
         Mark::Interrupted => TrialMark::Interrupted,
         Mark::NoData => TrialMark::NoData,
+        Mark::FewerMeters => TrialMark::FewerMeters,
     }
 }
 
 fn covariate(covariate: Covariate) -> TrialCovariate {
     match covariate {
         Covariate::HeatingDegrees => TrialCovariate::Temperature,
+        Covariate::Sunshine => TrialCovariate::Sunshine,
         Covariate::NightLength => TrialCovariate::NightLength,
         Covariate::WorkingDays => TrialCovariate::WorkingDays,
         Covariate::Price => TrialCovariate::Price,
