@@ -26,6 +26,7 @@ const SHORT_HISTORY: f64 = 1.4;
 /// The use may change once during a trial, as when lamps are replaced. One pair then differs by this share of the use.
 const STEP: f64 = 0.3;
 
+/// The mean fourth power of a normal distribution, in squared variances.
 const NORMAL_KURTOSIS: f64 = 3.0;
 
 /// At most this share of the pairs is expected to count.
@@ -37,7 +38,7 @@ pub struct Announcement {
     /// The plan's main quantity, or energy if the history has too few prices.
     pub quantity: Quantity,
     pub per_day: f64,
-    /// Of the use in the history. `None`: that was not above zero.
+    /// The gain as a share of the use in the history. `None`: that was not above zero.
     pub percent: Option<f64>,
     /// The days of history on which it rests.
     pub history_days: u32,
@@ -101,7 +102,8 @@ fn smallest_gain(plan: &TrialPlan, quantity: Quantity, ledgers: &[Ledger]) -> Op
     })
 }
 
-/// The squares of the adjusted differences in trials of `count` of these pairs. A longer trial would adjust better.
+/// The squares of the adjusted differences in trials of `count` of these pairs. All pairs at once would
+/// adjust better than the trial can.
 fn placebo_squares(pairs: &[Pair<'_>], count: usize) -> Vec<f64> {
     let count = count.min(pairs.len()).max(2);
     let trials = pairs.windows(count).rev().step_by(count / 2);

@@ -138,6 +138,6 @@ pub struct Block {
     /// In all its measured days; one without data counts as the mean of the others. `None`: it has no data.
     pub consumption: Option<Consumption>,
     pub marks: Marks,
-    /// It or the other block of its pair is closed, and does not count for the plan's main quantity.
+    /// Its pair does not count for the plan's main quantity, as far as its blocks are closed.
     pub is_left_out: bool,
 }

@@ -15,7 +15,7 @@ const SAMPLE_AGE_MAX_S: f64 = 6.0 * HOUR_S;
 #[derive(Clone, Debug, Default)]
 pub struct MeterHistory {
     pub counters: Vec<CounterHistory>,
-    /// Of electricity, EUR/MWh. May be empty.
+    /// The price of electricity, EUR/MWh. May be empty.
     pub prices: Vec<Sample>,
     /// Outdoors, °C. May be empty.
     pub temperatures: Vec<Sample>,

@@ -53,10 +53,10 @@ pub struct Ledger {
     /// The trial's record, `{district}/trial-{service}-{number}`.
     #[prost(string, tag = "1")]
     pub record: String,
-    /// Of the first block, microseconds since 1970.
+    /// The beginning of the first block, microseconds since 1970.
     #[prost(sint64, tag = "2")]
     begin_us: i64,
-    /// Of the last observation; 0: none.
+    /// The time of the last observation; 0: none.
     #[prost(sint64, tag = "3")]
     now_us: i64,
     /// One for each block of the plan.

@@ -32,7 +32,7 @@ pub struct TrialPlan {
     pub service: String,
     pub counters: Vec<Counter>,
     pub pairs: u16,
-    /// This and the next: of one block, as in [`TrialDesign`].
+    /// This and the next: the days of one block, as in [`TrialDesign`].
     pub settling_days: u8,
     pub measured_days: u8,
     /// Orders the blocks of each pair.

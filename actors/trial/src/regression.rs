@@ -12,7 +12,7 @@ use crate::Covariate::{self, HeatingDegrees, NightLength, Price, Sunshine, Worki
 use crate::Quantity;
 use crate::account::{Account, Day};
 
-/// Something that a day's use may be proportional to.
+/// A number that a day's use may be proportional to.
 struct Term {
     covariates: &'static [Covariate],
     value: fn(&Day) -> Option<f64>,
@@ -39,12 +39,13 @@ const COLUMNS: usize = USE + 1;
 
 type Row = [f64; COLUMNS];
 
-/// A term is used if its F statistic exceeds the first plus the second ÷ the degrees of freedom. With few days, chance
-/// often explains much.
+/// A term is used if its F statistic exceeds this. Chance alone does so in about one case of ten.
 const F_MIN: f64 = 3.0;
+
+/// With few days, chance often explains much. So the limit grows by this ÷ the degrees of freedom.
 const F_FEW_DAYS: f64 = 30.0;
 
-/// Fewer degrees of freedom than this do not show whether a term explains anything.
+/// A term must leave this many degrees of freedom, which show whether it explains anything.
 const DEGREES_MIN: usize = 3;
 
 /// Less than this share of a column's squares is a rounding error.
@@ -63,7 +64,7 @@ pub(crate) struct Pair<'a> {
     pub(crate) mean: f64,
     /// The previous control's mean of each term minus the service's.
     contrast: Row,
-    /// Of all days, also those for settling, about the pair's own means.
+    /// The sums over all days, also those for settling, about the pair's own means.
     products: Products,
 }
 

@@ -66,15 +66,15 @@ pub struct Recording {
 /// Shares are 0 to 1. `None`: no trial has given a value.
 #[derive(Debug)]
 pub struct Bars {
-    /// Of the trials without an effect, those that claim a gain or a loss.
+    /// The share of trials without an effect that claim a gain or a loss.
     pub false_claims: Option<f64>,
-    /// Of the intervals, those that contain the planted effect.
+    /// The share of intervals that contain the planted effect.
     pub coverage: Option<f64>,
-    /// Of the trials with an effect of the announced size, those that show a gain.
+    /// The share of trials with an effect of the announced size that show a gain.
     pub power: Option<f64>,
-    /// Of all trials, those with too few pairs for an interval.
+    /// The share of trials with too few pairs for an interval.
     pub too_few: Option<f64>,
-    /// Of all trials, those without an announcement.
+    /// The share of trials without an announcement.
     pub unannounced: Option<f64>,
     /// The median interval, divided by that of a paired t-test.
     pub width: Option<f64>,
@@ -106,7 +106,7 @@ struct Findings {
     claims: bool,
     covers: Option<bool>,
     finds: Option<bool>,
-    /// Of the analysis and of the t-test.
+    /// The margins of the analysis and of the t-test.
     margins: Option<[f64; 2]>,
     announced_percent: Option<f64>,
 }
