@@ -38,6 +38,9 @@ const USUAL_DAYS_MIN: u32 = 2;
 /// Reasons name the free speed in these steps, since each reading moves it, km/h.
 const REASON_STEP_KMH: f64 = 5.0;
 
+/// The resolution of a stored speed, which then takes two bytes, km/h.
+const SPEED_STEP_KMH: f64 = 0.02;
+
 /// Further roads are not followed: each takes up to 26 bytes of the stored state.
 const ROADS_MAX: usize = 20_000;
 
@@ -58,13 +61,18 @@ pub(crate) struct Congestion {
 struct Road {
     #[prost(float, tag = "1")]
     free_kmh: f32,
-    /// The latest speed, and the next the latest travel time. Zero: unknown.
-    #[prost(float, tag = "2")]
-    kmh: f32,
+    // Tag 2 was the latest speed as a float.
+    /// The latest travel time. Zero: unknown.
     #[prost(float, tag = "3")]
     travel_s: f32,
     #[prost(bool, tag = "4")]
     is_jammed: bool,
+    /// The latest speed in steps of [`SPEED_STEP_KMH`]. Zero: unknown.
+    #[prost(uint32, tag = "5")]
+    speed_steps: u32,
+    /// Its detector's rate of slowdowns, rounded to one byte. `None` before the first traffic.
+    #[prost(uint32, optional, tag = "6")]
+    slowdown_steps: Option<u32>,
 }
 
 /// What a sensor reports about one interval.
@@ -84,7 +92,7 @@ impl Service for Congestion {
     const SENSORS: &[AttributeKey] = &[AVERAGE_VEHICLE_SPEED.key, TRAVEL_TIME.key, OCCUPANCY.key];
     const READS: &[AttributeKey] = &[AVERAGE_VEHICLE_SPEED.key, TRAVEL_TIME.key, INTENSITY.key, OCCUPANCY.key];
 
-    #[expect(clippy::cast_possible_truncation, reason = "speeds and times need no more precision")]
+    #[expect(clippy::cast_possible_truncation, reason = "times need no more precision")]
     fn on_reading(&mut self, reading: &Reading<'_>, (): &mut ()) {
         let key = key(reading.device);
         if self.roads.len() >= ROADS_MAX && !self.roads.contains_key(&key) {
@@ -93,7 +101,7 @@ impl Service for Congestion {
         let road = self.roads.entry(key).or_default();
         self.detectors.0.entry(key).or_default().on_reading(reading, road);
         if let Some(kmh) = reading.get(AVERAGE_VEHICLE_SPEED) {
-            road.kmh = kmh as f32;
+            road.speed_steps = steps(kmh, SPEED_STEP_KMH);
         } else if let Some(travel_s) = reading.get(TRAVEL_TIME) {
             road.travel_s = travel_s as f32;
         } else if let Some(vehicles) = reading.number(INTENSITY) {
@@ -118,7 +126,7 @@ impl Service for Congestion {
                 road.travel_s = 0.0;
             }
             if twin.average_vehicle_speed().is_none() {
-                road.kmh = 0.0;
+                road.speed_steps = 0;
                 road.is_jammed = false;
             }
             jams.extend(classify(scope, twin, *road, detector).map(|state| (twin, state)));
@@ -203,6 +211,12 @@ impl Congestion {
     }
 }
 
+/// A value that is not negative, rounded to whole steps.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
+fn steps(value: f64, step: f64) -> u32 {
+    (value / step).round() as u32
+}
+
 impl Road {
     #[expect(clippy::cast_possible_truncation, reason = "speeds need no more precision")]
     fn learn_free_speed(&mut self, kmh: f64, weight: f64) {
@@ -216,10 +230,11 @@ impl Road {
 
     /// What a vehicle loses against the free road, seconds.
     fn lost_s(self) -> f64 {
-        if self.kmh == 0.0 || self.free_kmh <= 0.0 {
+        if self.speed_steps == 0 || self.free_kmh <= 0.0 {
             return 0.0;
         }
-        f64::from(self.travel_s) * (1.0 - f64::from(self.kmh / self.free_kmh)).max(0.0)
+        let kmh = f64::from(self.speed_steps) * SPEED_STEP_KMH;
+        f64::from(self.travel_s) * (1.0 - kmh / f64::from(self.free_kmh)).max(0.0)
     }
 
     /// Speed relative to that of the free road. `None`: it is unknown, or the road is empty.

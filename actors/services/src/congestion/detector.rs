@@ -1,5 +1,5 @@
-//! Finds the jams of one road by adding up the evidence of its congested reports. It uses only the times of readings,
-//! so a fast replay has the same jams as live traffic.
+//! Finds the jams of one road by the usual rule, several congested reports in a row, and tunes their number from the
+//! road's own readings. It uses only the times of readings, so a fast replay has the same jams as live traffic.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use kvarter_control::kinds::traffic_flow_sensor::{AVERAGE_VEHICLE_SPEED, INTENSI
 use kvarter_control::{Reading, Time};
 
 use super::history::History;
-use super::{CONGESTED, Road, Traffic};
+use super::{CONGESTED, Road, Traffic, steps};
 
 /// Readings that are observed within this time after a speed belong to its report.
 const REPORT_SPAN: Duration = Duration::from_secs(30);
@@ -16,7 +16,7 @@ const INTERVAL: Duration = Duration::from_mins(5);
 
 /// The evidence of a congested interval with a single vehicle, which may be a cyclist or a driver who stopped on the way.
 const SINGLE_EVIDENCE: f64 = 1.0;
-/// That of one with more. They add little, since one slow vehicle can decide their mean. A queue on the loop, or an
+/// The evidence of one with more vehicles. They add little, since one slow vehicle can decide their mean. A queue on the loop, or an
 /// unknown number, counts so.
 const SEVERAL_EVIDENCE: f64 = 1.5;
 
@@ -31,6 +31,9 @@ const SLOWDOWNS_MIN: f64 = 0.012;
 const SLOWDOWNS_EXPONENT: f64 = 0.3;
 /// The rate is a mean over about so many intervals with traffic, which is a day.
 const SLOWDOWNS_MEMORY: f64 = 200.0;
+/// The rate is stored in these steps, and up to a number of them that takes one byte.
+const SLOWDOWNS_STEP: f64 = 0.004;
+const SLOWDOWNS_STEPS_MAX: u32 = 127;
 
 /// Traffic below this part of the free speed keeps a jam going, and faster traffic restarts the count.
 const SLOW: f64 = 0.5;
@@ -49,7 +52,7 @@ pub(super) struct Detector {
     vehicles: Option<Observation>,
     occupancy: Option<Observation>,
     evidence: f64,
-    /// Its rate of slowdowns; `None` before the first traffic.
+    /// The exact rate of slowdowns; `None` before the first traffic since the start.
     slowdowns: Option<f64>,
     /// The last report, the last one with traffic, and the last one with slow traffic.
     reported: Time,
@@ -109,14 +112,10 @@ impl Detector {
         let free_kmh = f64::from(road.free_kmh);
         let is_slow = traffic.kmh < SLOW * free_kmh;
         let share = self.new_share(at);
-        let slowdowns = self.slowdowns.get_or_insert(SLOWDOWNS_AT_FIRST);
+        let slowdowns = self.learn_slowdowns(is_slow, share, road);
         if !is_slow {
-            *slowdowns -= share * *slowdowns / SLOWDOWNS_MEMORY;
             self.evidence = 0.0;
             return;
-        }
-        if self.evidence == 0.0 {
-            *slowdowns += share * (1.0 - *slowdowns) / SLOWDOWNS_MEMORY;
         }
         let needed = JAM_EVIDENCE * (slowdowns.max(SLOWDOWNS_MIN) / SLOWDOWNS_COMMON).powf(SLOWDOWNS_EXPONENT);
         self.was_slow = at;
@@ -128,6 +127,19 @@ impl Detector {
         if road.is_jammed {
             self.history.add_slow_report(at, traffic.kmh);
         }
+    }
+
+    /// Returns the road's rate of slowdowns with this report, and stores it.
+    fn learn_slowdowns(&mut self, is_slow: bool, share: f64, road: &mut Road) -> f64 {
+        let stored = road.slowdown_steps.map_or(SLOWDOWNS_AT_FIRST, |count| f64::from(count) * SLOWDOWNS_STEP);
+        let rate = self.slowdowns.get_or_insert(stored);
+        if !is_slow {
+            *rate -= share * *rate / SLOWDOWNS_MEMORY;
+        } else if self.evidence == 0.0 {
+            *rate += share * (1.0 - *rate) / SLOWDOWNS_MEMORY;
+        }
+        road.slowdown_steps = Some(steps(*rate, SLOWDOWNS_STEP).min(SLOWDOWNS_STEPS_MAX));
+        *rate
     }
 
     /// The part of a report's interval that the previous report did not cover, 0 to 1.

@@ -112,7 +112,11 @@ fn the_most_roads_fit_into_the_state_and_further_ones_are_a_problem() {
     assert_eq!(city.problem(), "");
     assert!(city.service::<Congestion>().roads.contains_key(&key("a/19999")));
     let mut jammed = Congestion { roads: city.service::<Congestion>().roads.clone(), ..Congestion::default() };
-    jammed.roads.values_mut().for_each(|road| road.is_jammed = true);
+    for road in jammed.roads.values_mut() {
+        road.is_jammed = true;
+        road.speed_steps = steps(250.0, SPEED_STEP_KMH);
+        assert!(road.slowdown_steps.is_some());
+    }
     assert!(jammed.encoded_len() < STATE_BYTES_MAX - 4_000);
     add_road(&mut city, "a/further");
     city.run();
@@ -171,12 +175,13 @@ fn a_jam_needs_two_slow_reports_and_outlasts_a_fast_one_and_a_restart() {
 }
 
 #[test]
-fn a_road_that_is_often_slow_by_chance_needs_more_evidence() {
+fn a_road_that_is_often_slow_by_chance_needs_more_evidence_also_after_a_restart() {
     let mut city = city();
     for _ in 0..20 {
         drive(&mut city, &["a/ring"], 1, 12.0, 1);
         drive(&mut city, &["a/ring", "b/quay"], 3, 50.0, 10);
     }
+    city.restart();
     drive(&mut city, &["a/ring", "b/quay"], 2, 10.0, 2);
     assert_eq!(["a/ring", "b/quay"].map(|road| city.reported(road, JAM)), [Some(Jam::None), Some(Jam::Unusual)]);
     drive(&mut city, &["a/ring"], 1, 10.0, 2);
