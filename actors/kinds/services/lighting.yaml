@@ -142,9 +142,9 @@ reasons:
   light_traffic:
     en: Dimmed to its minimum of {level} %, since there is little traffic at {sensor:name}.
   district_busy:
-    en: Full light, since there is much traffic in the district. It has no sensor nearby.
+    en: Full light, since there is much traffic in the district. It has no working sensor nearby.
   district_light_traffic:
-    en: Dimmed to its minimum of {level} %, since there is little traffic in the district. It has no sensor nearby.
+    en: Dimmed to its minimum of {level} %, since there is little traffic in the district. It has no working sensor nearby.
   twilight:
     en: Dimmed to its minimum of {level} %, since there is still some daylight.
   trial:
@@ -186,9 +186,9 @@ safe_state:
   fullLightFrom: 25
 texts:
   no_traffic_yet:
-    en: has not reported `intensity` yet, so its lamps are not dimmed
+    en: has not reported `intensity` yet, so its lamps follow other sensors or give full light
   traffic_stuck:
-    en: is stuck at `intensity` 0, so its lamps are not dimmed
+    en: is stuck at `intensity` 0, so its lamps follow other sensors or give full light
   sensor_without_location:
     en: has no location, so it controls no lamp
   no_presence_yet:
@@ -208,7 +208,7 @@ inputs:
     attribute: intensity
     # Sensors report every 5 minutes, and one report in twenty is lost.
     age_max_s: 900
-    without: Lamps beside the sensor are not dimmed. The others use the district's other sensors.
+    without: Lamps follow the district's other sensors. Without any, they are not dimmed.
   - kind: presence_sensor
     attribute: presence
     # Sensors repeat their value every hour, and one report may be lost.

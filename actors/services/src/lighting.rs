@@ -57,22 +57,22 @@ struct District<'a> {
     roads: Roads<'a>,
     paths: Paths<'a>,
     timer: Timer,
-    /// For lamps without a sensor nearby.
+    /// Whether lamps without a sensor nearby follow the timer.
     uses_timer: bool,
     had_timer: bool,
-    /// Percent.
+    /// The district's minimum level, percent.
     minimum: f64,
     runs_baseline: bool,
     /// The fraction of its road's peak from which a lamp of the mean power gives full light.
     busy: f64,
-    /// At full light, of the lamps whose power is known.
+    /// Mean power at full light of the lamps whose power is known.
     mean_w: Option<f64>,
 }
 
 /// Levels of a lamp, percent.
 struct Light {
     target: f64,
-    /// Under the town's previous control.
+    /// The level under the town's previous control.
     previous: f64,
     is_dark: bool,
     reason: Reason<kinds::Lighting>,
@@ -173,7 +173,7 @@ impl<'a> District<'a> {
         (self.busy * relative_power).min(BUSY_MAX)
     }
 
-    /// The level in the dark. Neither the timer nor other roads stand in for a lamp's own sensor that has failed.
+    /// The level in the dark. The district's other roads replace a traffic sensor that has failed. The timer does not.
     fn dim(&self, lamp: Twin<'_, Luminaire>, minimum: f64, busy: f64) -> (f64, Reason<kinds::Lighting>) {
         if minimum >= 100.0 {
             return (100.0, reason::never_dimmed());
@@ -183,20 +183,22 @@ impl<'a> District<'a> {
         let presence = lamp.place().and_then(|place| self.paths.near(place));
         let road = self.roads.nearest(lamp);
         let hold_minutes = self.paths.hold_minutes;
+        let by_district = || match self.roads.mean {
+            Some(traffic) if traffic >= busy => Some((100.0, reason::district_busy())),
+            Some(_) => Some((minimum, reason::district_light_traffic(minimum))),
+            None => None,
+        };
         match (presence, road) {
             (Some((Presence::Somebody, sensor)), _) => (100.0, reason::presence(sensor, hold_minutes)),
-            (Some((Presence::Unknown, sensor)), _) | (_, Some(Road { sensor, traffic: None, .. })) => {
-                (100.0, reason::failed_sensor(sensor))
+            (Some((Presence::Unknown, sensor)), _) => (100.0, reason::failed_sensor(sensor)),
+            (_, Some(Road { sensor, traffic: None, .. })) => {
+                by_district().unwrap_or_else(|| (100.0, reason::failed_sensor(sensor)))
             }
             (_, Some(Road { sensor, traffic: Some(traffic), .. })) if traffic >= busy => (100.0, reason::busy(sensor)),
             (_, Some(Road { sensor, .. })) => (minimum, reason::light_traffic(minimum, sensor)),
             (Some((Presence::Nobody, sensor)), None) => (minimum, reason::no_presence(minimum, sensor, hold_minutes)),
             (None, None) if self.uses_timer => (self.timer.level(minimum), self.timer.reason(minimum)),
-            (None, None) => match self.roads.mean {
-                Some(traffic) if traffic >= busy => (100.0, reason::district_busy()),
-                Some(_) => (minimum, reason::district_light_traffic(minimum)),
-                None => (100.0, reason::unknown_traffic()),
-            },
+            (None, None) => by_district().unwrap_or_else(|| (100.0, reason::unknown_traffic())),
         }
     }
 

@@ -16,7 +16,7 @@ pub(super) struct Draw {
     used_w: f64,
     /// While the service advises: what its levels would save.
     saved_w: f64,
-    /// Those that lamps report in the dark, percent.
+    /// The levels that lamps report in the dark, percent.
     levels: Vec<f64>,
 }
 

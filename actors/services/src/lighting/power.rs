@@ -44,7 +44,7 @@ pub(crate) struct Curve {
     off_w: Option<f64>,
     #[prost(double, optional, tag = "2")]
     dimmed_w: Option<f64>,
-    /// That of `dimmed_w`, percent.
+    /// The level at which `dimmed_w` was measured, percent.
     #[prost(double, tag = "3")]
     dimmed_level: f64,
     #[prost(double, optional, tag = "4")]

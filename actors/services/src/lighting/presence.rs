@@ -65,7 +65,7 @@ impl<'a> Paths<'a> {
         !self.sensors.is_empty()
     }
 
-    /// Of the sensors within range, the one that needs most light.
+    /// The sensor within range that needs most light.
     pub(super) fn near(&self, lamp: Point) -> Option<(Presence, &'a str)> {
         self.sensors.within(lamp, self.range_m).map(|(_, sensor)| sensor).max()
     }

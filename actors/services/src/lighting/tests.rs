@@ -7,6 +7,7 @@ use kvarter_control::kinds::presence_sensor::PRESENCE;
 use kvarter_control::kinds::traffic_flow_sensor::INTENSITY;
 use kvarter_control::kinds::{PresenceSensor, TrafficFlowSensor, Weather, weather};
 use kvarter_control::test_harness::{Harness, at};
+use proptest::prelude::*;
 
 use super::*;
 
@@ -48,14 +49,18 @@ fn a_silent_sensor_is_named_and_its_lamp_gets_full_light() {
 }
 
 #[test]
-fn a_lamp_beside_a_sensor_that_has_never_reported_is_not_dimmed_until_it_does() {
+fn a_lamp_beside_a_sensor_that_has_never_reported_follows_the_other_sensors() {
     let mut street = street();
     street.register::<TrafficFlowSensor>("sound", Some(at(2_000.0)));
-    add_lamp(&mut street, "far", 1_000.0);
-    street.report("sound", INTENSITY, 0);
-    street.run();
-    assert_eq!(["lamp", "far"].map(|lamp| street.ordered(lamp, DIMMING_LEVEL)), [Some(100.0), Some(30.0)]);
-    assert_eq!(street.fallback(), "sensor has not reported `intensity` yet, so its lamps are not dimmed");
+    let levels = [100, 0].map(|vehicles| {
+        street.advance(Duration::from_hours(1));
+        street.report("sound", INTENSITY, vehicles);
+        street.run();
+        street.ordered("lamp", DIMMING_LEVEL)
+    });
+    assert_eq!(levels, [Some(100.0), Some(30.0)]);
+    assert!(street.reason("lamp").ends_with("It has no working sensor nearby."));
+    assert!(street.fallback().starts_with("sensor has not reported `intensity` yet"), "{}", street.fallback());
     assert_eq!(street.problem(), "");
     assert_eq!(level_after(&mut street, 5, 0), Some(30.0));
     assert_eq!(street.fallback(), "");
@@ -71,9 +76,8 @@ fn a_loop_that_is_stuck_at_0_dims_no_lamp_and_does_not_enter_the_mean() {
         level_after(&mut street, 5, 0);
     }
     assert_eq!(["lamp", "far"].map(|lamp| street.ordered(lamp, DIMMING_LEVEL)), [Some(100.0); 2]);
-    assert_eq!(street.fallback(), "sensor is stuck at `intensity` 0, so its lamps are not dimmed");
-    street.report("sound", INTENSITY, 0);
-    assert_eq!(level_after(&mut street, 10, 0), Some(100.0), "also when the other road is quiet");
+    assert!(street.fallback().starts_with("sensor is stuck at `intensity` 0"), "{}", street.fallback());
+    assert_eq!(level_after(&mut street, 20, 0), Some(100.0), "also when the other sensor is silent");
     street.advance(Duration::from_hours(1));
     street.report("sound", INTENSITY, 1);
     assert_eq!(level_after(&mut street, 0, 1), Some(30.0), "until it counts again");
@@ -254,7 +258,19 @@ fn a_lamp_does_not_use_the_sensor_of_another_street() {
     street.label("sensor", "street", "Ring Road");
     street.label("lamp", "street", "Mill Lane");
     level_after(&mut street, 0, 100);
-    assert!(street.reason("lamp").ends_with("It has no sensor nearby."));
+    assert!(street.reason("lamp").ends_with("It has no working sensor nearby."));
+}
+
+#[test]
+fn a_quiet_lane_counts_less_in_the_mean_of_the_district_than_a_main_road() {
+    let mut street = street();
+    street.register::<TrafficFlowSensor>("lane", Some(at(2_000.0)));
+    add_lamp(&mut street, "far", 1_000.0);
+    level_after(&mut street, 0, 200);
+    street.advance(Duration::from_hours(2));
+    street.report("lane", INTENSITY, 5);
+    level_after(&mut street, 0, 2);
+    assert_eq!(street.ordered("far", DIMMING_LEVEL), Some(30.0), "the plain mean is 26 % of the peak");
 }
 
 #[test]
@@ -320,4 +336,33 @@ fn a_trial_runs_the_previous_control_above_the_minimum_and_gains_nothing() {
     assert_eq!(street.reason("lamp"), "30 % light, since a trial runs the previous control in this block.");
     assert_eq!(street.metric(lighting::LIGHT_LEVEL), Some(100.0));
     assert_eq!(street.metric(lighting::ENERGY_SAVED), Some(0.0));
+}
+
+/// The levels of a lamp with this minimum and power beside one of 80 W, for counts at night after a peak of 100 vehicles.
+fn night_levels(minimum: f64, watts: f64, counts: impl Iterator<Item = i64>) -> Vec<f64> {
+    let mut street = street();
+    add_lamp(&mut street, "next", 20.0);
+    street.set("lamp", luminaire::MINIMUM_LEVEL, minimum);
+    street.set("lamp", luminaire::POWER_RATING, watts);
+    level_after(&mut street, 0, 100);
+    counts.map(|vehicles| level_after(&mut street, 15, vehicles).unwrap()).collect()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(48))]
+
+    #[test]
+    fn a_lamp_has_its_minimum_or_full_light_and_more_traffic_for_each_watt_never_means_less(
+        minimum in 2.0..100.0f64,
+        watts in 10.0..200.0f64,
+        further_watts in 0.0..200.0f64,
+        counts in prop::collection::vec((1..50_i64, 0..40_i64), 1..10),
+    ) {
+        let less = night_levels(minimum, watts + further_watts, counts.iter().map(|(vehicles, _)| *vehicles));
+        let more = night_levels(minimum, watts, counts.iter().map(|(vehicles, further)| vehicles + further));
+        for (less, more) in less.into_iter().zip(more) {
+            prop_assert!([minimum, 100.0].contains(&less) && [minimum, 100.0].contains(&more), "{less}, {more}");
+            prop_assert!(less <= more);
+        }
+    }
 }

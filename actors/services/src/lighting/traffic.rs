@@ -47,7 +47,7 @@ const ZERO_MAX: Duration = Duration::from_hours(24);
 /// The traffic at a sensor, vehicles in five minutes.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Traffic {
-    /// Smoothed.
+    /// The smoothed count.
     #[prost(double, tag = "1")]
     flow: f64,
     #[prost(double, tag = "2")]
@@ -83,7 +83,7 @@ pub(super) struct Road<'a> {
 /// The roads of a district that have a sensor.
 pub(super) struct Roads<'a> {
     located: Nearby<Road<'a>>,
-    /// Of those whose traffic is known.
+    /// Mean relative flow of the roads whose traffic is known, weighted by the trust in each.
     pub(super) mean: Option<f64>,
     pub(super) has_sensors: bool,
 }
@@ -96,7 +96,7 @@ impl<'a> Roads<'a> {
         let counting = known.filter(|traffic| traffic.zero_for() < LONE_ZERO_MAX);
         let are_others_busy = mean(counting.map(Traffic::relative)).is_some_and(|traffic| traffic >= BUSY);
         let trusted: Vec<_> = sensors.iter().map(|sensor| trusted_traffic(scope, *sensor, are_others_busy)).collect();
-        let district = mean(trusted.iter().flatten().map(|traffic| traffic.relative()));
+        let district = weighted_mean(trusted.iter().flatten().copied());
         let located = sensors.iter().zip(trusted).filter_map(|(sensor, traffic)| {
             let traffic = traffic.zip(district).map(|(traffic, district)| traffic.estimate(district));
             Some((sensor.place()?, Road { sensor: sensor.name(), street: sensor.label(STREET), traffic }))
@@ -110,6 +110,12 @@ impl<'a> Roads<'a> {
         let near = self.located.within(lamp.place()?, NEAR_MAX_M).filter(|(_, road)| may_be_same(road));
         near.min_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, road)| road)
     }
+}
+
+fn weighted_mean<'a>(roads: impl Iterator<Item = &'a Traffic> + Clone) -> Option<f64> {
+    let weights: f64 = roads.clone().map(Traffic::trust).sum();
+    let total: f64 = roads.map(|traffic| traffic.trust() * traffic.relative()).sum();
+    (weights > 0.0).then(|| total / weights)
 }
 
 /// Names a sensor that is stuck or has never reported.
@@ -174,8 +180,13 @@ impl Traffic {
     /// The relative flow, drawn towards that of the `district` unless the road is clearly busy.
     fn estimate(&self, district: f64) -> f64 {
         let own = self.relative();
+        if own >= BUSY_MAX { own } else { district + (own - district) * self.trust() }
+    }
+
+    /// The weight of its own counts, 0 to 1.
+    fn trust(&self) -> f64 {
         let peak = self.peak.max(PEAK_MIN);
-        if own >= BUSY_MAX { own } else { district + (own - district) * peak / (peak + HALF_TRUSTED_PEAK) }
+        peak / (peak + HALF_TRUSTED_PEAK)
     }
 
     /// Flow relative to the peak, 0 to 1.

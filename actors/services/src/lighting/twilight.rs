@@ -21,8 +21,8 @@ const DUSK_ON_LUX: f64 = 60.0;
 /// Lamps are never on for darkness with the sun above this, degrees. An overcast sky is dark from -1.7°.
 pub(super) const OVERCAST_ON_DEG: f64 = -1.5;
 
-/// Without a sensor, lamps stay at their minimum until the sun is below this, degrees. Before, it is seldom dark.
-const UNMEASURED_DARK_DEG: f64 = -2.1;
+/// Without a sensor, lamps stay at their minimum until the sun is below this, degrees. An average sky is dark there.
+const UNMEASURED_DARK_DEG: f64 = -2.5;
 
 /// Civil twilight falls from 400 lux at sunset to 3 at -6°: the natural logarithm of that ratio for each degree.
 const FADING_PER_DEG: f64 = 0.82;

@@ -133,10 +133,26 @@ fn a_lamp_that_is_broken_or_that_a_person_has_set_is_no_gain() {
         |street| street.set("lamp", DIMMING_LEVEL, 30.0),
     ];
     for fault in faults {
-        let mut street = empty_street();
-        street.report("lamp", DIMMING_LEVEL, 30.0);
-        fault(&mut street);
-        assert_eq!(gain_kwh(&mut street), 0.0);
+        for previous in [PreviousControl::Full, PreviousControl::Timer] {
+            let mut street = empty_street();
+            street.configure(lighting::PREVIOUS_CONTROL, previous);
+            street.report("lamp", DIMMING_LEVEL, 30.0);
+            fault(&mut street);
+            assert_eq!(gain_kwh(&mut street), 0.0);
+        }
+    }
+}
+
+#[test]
+fn the_baseline_names_the_previous_control_with_its_settings() {
+    let mut street = empty_street();
+    let stored = |street: &Harness| format!("{:?}", street.decisions.metrics["baseline"]);
+    assert!(stored(&street).contains("baseline_full"), "{}", stored(&street));
+    street.configure(lighting::PREVIOUS_CONTROL, PreviousControl::Timer);
+    street.configure(lighting::TIMER_FROM, 22.5);
+    street.run_after(MINUTE);
+    for part in ["baseline_timer", "50", "22:30", "06:00"] {
+        assert!(stored(&street).contains(part), "{}", stored(&street));
     }
 }
 
