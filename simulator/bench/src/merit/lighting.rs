@@ -132,6 +132,7 @@ impl LightingPlan {
             figure("light that pedestrians meet", "%", &|it| sum(it).pedestrians.mean_percent()),
             figure("energy, if the whole city is like this", "kWh", &|it| sum(it).energy_kwh * lamps),
             Figure { name: format!("{day} orders"), unit: "", values: orders },
+            figure("energy for light in daylight", "kWh", &|districts| sum(districts).daylight_kwh),
             figure("energy saved", "kWh", &|districts| sum(without).energy_kwh - sum(districts).energy_kwh),
             Figure {
                 name: format!("{day} gain that the service counts"),
@@ -201,6 +202,7 @@ mod tests {
                 lamps: 100,
                 streets: 5,
                 energy_kwh,
+                daylight_kwh: 1.0,
                 dark_street_minutes,
                 unsafe_street_minutes,
                 drivers: LightMet { users: 1.0, levels: 2.0 * energy_kwh },
@@ -210,6 +212,7 @@ mod tests {
         };
         let figures = plan.figures(day, &[(light([60.0, 40.0], 0), 0), (light([30.0, 30.0], 12), 7)], 39.0);
         let with: Vec<f64> = figures.iter().map(|figure| figure.values[1].round()).collect();
-        assert_eq!(with, [60.0, 40.0, 25.0, 50.0, 8_000.0, 24.0, 60.0, 50.0, 60.0 * 49_000.0 / 200.0, 7.0, 40.0, 39.0]);
+        let city_kwh = 60.0 * 49_000.0 / 200.0;
+        assert_eq!(with, [60.0, 40.0, 25.0, 50.0, 8_000.0, 24.0, 60.0, 50.0, city_kwh, 7.0, 2.0, 40.0, 39.0]);
     }
 }

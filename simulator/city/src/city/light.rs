@@ -23,6 +23,8 @@ pub struct LightFigures {
     pub streets: u32,
     /// At the lamps, including the consumption of drivers and radios, day and night.
     pub energy_kwh: f64,
+    /// The part of it that lamps turn into light while it is not dark.
+    pub daylight_kwh: f64,
     /// Sum over all streets of the minutes in which it was dark.
     pub dark_street_minutes: u64,
     /// Those in which a working lamp gave less than the lowest safe level of its road. Broken lamps are dark whatever
@@ -122,6 +124,9 @@ impl LightFigures {
                 self.pedestrians.add(lamp.causes.people, glow.level);
             }
             self.energy_kwh += glow.power_w / MINUTES_AN_HOUR / 1_000.0;
+            if !glow.is_dark {
+                self.daylight_kwh += glow.light_w() / MINUTES_AN_HOUR / 1_000.0;
+            }
             is_dark |= glow.is_dark;
             is_unsafe |= glow.is_dark && !glow.is_defective && glow.level < glow.minimum;
         }
@@ -136,6 +141,7 @@ impl LightFigures {
             lamps: self.lamps + other.lamps,
             streets: self.streets + other.streets,
             energy_kwh: self.energy_kwh + other.energy_kwh,
+            daylight_kwh: self.daylight_kwh + other.daylight_kwh,
             dark_street_minutes: self.dark_street_minutes + other.dark_street_minutes,
             unsafe_street_minutes: self.unsafe_street_minutes + other.unsafe_street_minutes,
             drivers: self.drivers.with(other.drivers),

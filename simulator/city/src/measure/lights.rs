@@ -43,6 +43,13 @@ pub(crate) struct Glow {
     pub(crate) is_dark: bool,
 }
 
+impl Glow {
+    /// Its power without that of the driver and the radio.
+    pub(crate) fn light_w(self) -> f64 {
+        (self.power_w - STANDBY_W).max(0.0)
+    }
+}
+
 /// The site must be that of a lamp.
 pub(crate) fn glow(site: &Site<'_>) -> Glow {
     let is_on = is_fed(site) && site.causes.has_power;

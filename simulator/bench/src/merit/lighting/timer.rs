@@ -10,9 +10,8 @@ use kvarter_simulator::{LightFigures, LocalTime, Signal, SimulatedKind, World};
 
 use super::sum;
 
-const MINUTE: SignedDuration = SignedDuration::from_mins(1);
-/// The timer can switch at the beginning of each slot.
-const SLOT_MINUTES: i32 = 10;
+/// The timer can switch at the beginning of each slot. With longer ones, it would give more light than it has to.
+const SLOT: SignedDuration = SignedDuration::from_mins(1);
 
 pub(super) struct Timer {
     /// Local hours; `None` if it never dims.
@@ -43,7 +42,7 @@ impl Timer {
         let light = play(world.clone(), &day, is_dimmed).pop().unwrap_or_default();
         let hour = |slot: usize| {
             let slot = i32::try_from(slot % count).expect("a day has few slots");
-            LocalTime::of(day.start + MINUTE * SLOT_MINUTES * slot).hour
+            LocalTime::of(day.start + SLOT * slot).hour
         };
         Self { dims: Some(hour(window.start)..hour(window.end)), light }
     }
@@ -71,19 +70,15 @@ fn play(mut world: World, day: &Range<Timestamp>, is_dimmed: impl Fn(usize) -> b
     let mut switches = None;
     while at < day.end {
         let dims = is_dimmed(totals.len() - 1);
-        for _ in 0..SLOT_MINUTES {
-            let is_dark = world.is_dark(at);
-            if switches != Some((is_dark, dims)) {
-                switches = Some((is_dark, dims));
-                // The minutes so far count with the old levels.
-                world.figures(at);
-                for &(lamp, minimum) in &lamps {
-                    let dark_level = if dims { minimum } else { 100.0 };
-                    world.set(lamp, Signal::LuminaireDimmingLevel, if is_dark { dark_level } else { 0.0 });
-                }
+        let is_dark = world.is_dark(at);
+        if switches != Some((is_dark, dims)) {
+            switches = Some((is_dark, dims));
+            for &(lamp, minimum) in &lamps {
+                let dark_level = if dims { minimum } else { 100.0 };
+                world.set(lamp, Signal::LuminaireDimmingLevel, if is_dark { dark_level } else { 0.0 });
             }
-            at += MINUTE;
         }
+        at += SLOT;
         totals.push(world.figures(at).0);
     }
     totals
