@@ -27,11 +27,6 @@ use timer::Timer;
 use traffic::{Road, Roads, Traffic};
 use twilight::Twilight;
 
-/// The previous control's photocell is unknown, and no street may be dark. So it gives the minimum from when lamps
-/// without a light sensor do, until the sun is below this, degrees. That uses as much energy as a photocell under an
-/// average sky.
-const PREVIOUS_TWILIGHT_END_DEG: f64 = -3.0;
-
 /// A lamp at full light is dimmed only below this fraction of the traffic that has raised it.
 const HYSTERESIS: f64 = 0.8;
 
@@ -149,11 +144,12 @@ impl<'a> District<'a> {
         }
         let minimum = minimum(lamp).max(self.minimum);
         let at_night = if self.had_timer { self.timer.level(minimum) } else { 100.0 };
-        let in_twilight = minimum.max(by_day);
-        let previous = if sun_deg < PREVIOUS_TWILIGHT_END_DEG { at_night } else { in_twilight };
         // At dusk, a station's first reading does not switch off a lamp that is already on.
         let is_on = lamp.ordered(luminaire::DIMMING_LEVEL).is_some_and(|level| level > by_day);
-        let is_dark = sun_deg < self.twilight.on_deg || (is_on && self.twilight.is_dusk && !self.runs_baseline);
+        let is_dark = sun_deg < self.twilight.on_deg || (is_on && self.twilight.is_dusk);
+        let in_twilight = if is_dark { minimum.max(by_day) } else { by_day };
+        let is_night = sun_deg < self.twilight.previous_night_deg(minimum, at_night);
+        let previous = if is_night { at_night } else { in_twilight };
         let (target, reason) = if self.runs_baseline {
             (previous, reason::trial(previous))
         } else if sun_deg < self.twilight.dark_deg {

@@ -325,6 +325,28 @@ fn the_sun_switches_a_lamp_on_if_the_light_sensor_is_covered_or_stuck() {
 }
 
 #[test]
+fn the_previous_control_uses_as_much_energy_at_dusk_as_a_photocell_under_a_clear_sky() {
+    for (previous, at_night) in [(PreviousControl::Full, 100.0), (PreviousControl::Timer, 50.0)] {
+        let mut street = street();
+        street.runs_baseline = true;
+        street.configure(lighting::PREVIOUS_CONTROL, previous);
+        street.configure(lighting::TIMER_FROM, 12.0);
+        street.register::<Weather>("sky", Some(at(0.0)));
+        street.advance(Duration::from_hours(15));
+        let mut surplus_minutes = 0.0;
+        for _ in 0..120 {
+            street.advance(Duration::from_mins(1));
+            let lux = clear_sky_lux(Sun::at(street.now.0).elevation_deg(at(0.0)));
+            street.report("sky", weather::ILLUMINANCE, lux);
+            let level = level_after(&mut street, 0, 0).unwrap();
+            assert!(lux > 40.0 || level >= 30.0, "{level} % at {lux} lux");
+            surplus_minutes += level / at_night - f64::from(u8::from(lux < 30.0));
+        }
+        assert!(surplus_minutes.abs() < 1.5, "{surplus_minutes} minutes");
+    }
+}
+
+#[test]
 fn a_trial_runs_the_previous_control_above_the_minimum_and_gains_nothing() {
     let mut street = street();
     street.runs_baseline = true;

@@ -33,11 +33,20 @@ const CIVIL_DEG: Range<f64> = -6.0..0.0;
 /// Not even a clear sky gives [`DARK_LUX`] with the sun below this, degrees. Such a sensor is faulty, or a lamp lights it.
 const CLEAR_DARK_DEG: f64 = -3.2;
 
+/// The previous control's photocell is assumed to switch at this, lux, and never with the sun above this, degrees.
+const PHOTOCELL_LUX: f64 = 30.0;
+const PHOTOCELL_MAX_DEG: f64 = -1.7;
+
+/// The previous control has its level for the night at most this much later than by its photocell, degrees.
+const PREVIOUS_DELAY_MAX_DEG: f64 = 1.5;
+
 pub(super) struct Twilight {
     /// Lamps are on while the sun is below this elevation.
     pub(super) on_deg: f64,
     /// They stay at their minimum until the sun is below this.
     pub(super) dark_deg: f64,
+    /// Where the previous control's photocell would switch.
+    photocell_deg: f64,
     pub(super) is_dusk: bool,
 }
 
@@ -48,11 +57,21 @@ impl Twilight {
         let measured = stations.iter().filter_map(|station| measured_dark_deg(*station));
         let is_dusk = scope.hour_of_week(scope.now) % 24.0 >= 12.0;
         let Some(dark_deg) = measured.reduce(f64::max) else {
-            return Self { on_deg: OVERCAST_ON_DEG, dark_deg: UNMEASURED_DARK_DEG, is_dusk };
+            let dark_deg = UNMEASURED_DARK_DEG;
+            return Self { on_deg: OVERCAST_ON_DEG, dark_deg, photocell_deg: dark_deg, is_dusk };
         };
         let on_lux = if is_dusk { DUSK_ON_LUX } else { DAWN_OFF_LUX };
         let on_deg = dark_deg + (on_lux / DARK_LUX).ln() / FADING_PER_DEG;
-        Self { on_deg: on_deg.min(OVERCAST_ON_DEG), dark_deg, is_dusk }
+        let photocell_deg = (dark_deg + (PHOTOCELL_LUX / DARK_LUX).ln() / FADING_PER_DEG).min(PHOTOCELL_MAX_DEG);
+        Self { on_deg: on_deg.min(OVERCAST_ON_DEG), dark_deg, photocell_deg, is_dusk }
+    }
+
+    /// The elevation below which the previous control gives its level `at_night`. A trial runs that control, and must
+    /// leave no street dark. So it gives the `minimum` before its photocell would switch, and keeps it until it has
+    /// saved that energy again.
+    pub(super) fn previous_night_deg(&self, minimum: f64, at_night: f64) -> f64 {
+        let delay_deg = (self.on_deg - self.photocell_deg) * minimum / (at_night - minimum).max(f64::EPSILON);
+        self.photocell_deg - delay_deg.min(PREVIOUS_DELAY_MAX_DEG)
     }
 }
 
