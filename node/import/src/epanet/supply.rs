@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::model::{Link, LinkKind, Model, Setting, Valve};
-use super::rules::{Quantity, Relation};
+use super::rules::{Action, Quantity, Relation};
 
 pub(super) struct Supply {
     /// Its node.
@@ -12,7 +12,7 @@ pub(super) struct Supply {
     pub(super) start_order: i64,
     /// The levels at which controls or rules start and stop the pump, percent of the tank's capacity.
     pub(super) switch: Option<[f64; 2]>,
-    /// The node of the nearest tank upstream that pumps fill.
+    /// The node of the nearest tank upstream that pumps fill, unless a reservoir is nearer.
     pub(super) source: Option<usize>,
 }
 
@@ -35,8 +35,9 @@ pub(super) fn supplies(model: &Model<'_>) -> BTreeMap<usize, Supply> {
     for (pump, tank, _) in pumps {
         let count = counts.entry(tank).or_insert(0);
         *count += 1;
-        let is_source = |node: usize| node != tank && filled.contains(&node);
-        let source = nearest(model, &adjacency, model.links[pump].ends[0], Side::Inlet, is_source);
+        let has_water = |node: usize| is_reservoir(model, node) || (node != tank && filled.contains(&node));
+        let upstream = nearest(model, &adjacency, model.links[pump].ends[0], Side::Inlet, has_water);
+        let source = upstream.filter(|node| filled.contains(node));
         supplies.insert(pump, Supply { tank, start_order: *count, switch: switch(model, pump), source });
     }
     supplies
@@ -56,21 +57,28 @@ fn switch(model: &Model<'_>, pump: usize) -> Option<[f64; 2]> {
     let capacity_m3 = tank.volume_m3(tank.level_max_m);
     let percent = |head_m: f64| 100.0 * tank.volume_m3(head_m - model.nodes[node].elevation_m) / capacity_m3;
     // Rules for different hours can give a start above the stop, which is no switch.
-    (capacity_m3 > 0.0 && start_m < stop_m).then(|| [start_m, stop_m].map(percent))
+    (capacity_m3 > 0.0 && start_m <= stop_m).then(|| [start_m, stop_m].map(percent))
 }
 
-/// The tanks and heads of the rules that start the pump below a head, or else of those that stop it above one.
+/// The tanks and heads of the rules that start the pump below a head, or else of those that stop it above one. An `ELSE`
+/// acts on the other side of its rule's head.
 fn switching_heads(model: &Model<'_>, pump: usize, relation: Relation) -> Vec<(usize, f64)> {
     let stops = relation == Relation::Above;
-    let rules = model.rules.iter();
-    let rules =
-        rules.filter(|rule| rule.then.iter().any(|it| it.link == pump && (it.setting == Setting::Closed) == stops));
-    let heads = rules.flat_map(|rule| &rule.groups).flatten().filter_map(|condition| {
-        let Quantity::Head(node) = condition.quantity else { return None };
-        let is_of_tank = condition.relation == relation && model.nodes[node].tank().is_some();
-        is_of_tank.then_some((node, condition.value))
-    });
-    heads.collect()
+    let opposite = if stops { Relation::Below } else { Relation::Above };
+    let switches =
+        |actions: &[Action]| actions.iter().any(|it| it.link == pump && (it.setting == Setting::Closed) == stops);
+    let mut heads = Vec::new();
+    for rule in &model.rules {
+        for condition in rule.groups.iter().flatten() {
+            let Quantity::Head(node) = condition.quantity else { continue };
+            let by_then = condition.relation == relation && switches(&rule.then);
+            let by_else = condition.relation == opposite && switches(&rule.otherwise);
+            if (by_then || by_else) && model.nodes[node].tank().is_some() {
+                heads.push((node, condition.value));
+            }
+        }
+    }
+    heads
 }
 
 /// The side of a pump on which a search begins.
@@ -95,8 +103,7 @@ fn nearest(
         if is_wanted(node) {
             return Some(node);
         }
-        let is_reservoir = !model.nodes[node].is_junction() && model.nodes[node].tank().is_none();
-        if is_reservoir || !reached.insert(node) {
+        if is_reservoir(model, node) || !reached.insert(node) {
             continue;
         }
         for &(link, next) in &adjacency[node] {
@@ -105,6 +112,10 @@ fn nearest(
         }
     }
     None
+}
+
+fn is_reservoir(model: &Model<'_>, node: usize) -> bool {
+    !model.nodes[node].is_junction() && model.nodes[node].tank().is_none()
 }
 
 fn passable_length_m(link: &Link<'_>, from: usize) -> Option<f64> {

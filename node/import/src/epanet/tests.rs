@@ -97,6 +97,27 @@ fn a_pump_that_draws_from_a_filled_tank_has_it_as_its_source() {
 }
 
 #[test]
+fn a_pump_at_a_reservoir_has_no_source_although_a_pipe_leads_on_to_a_filled_tank() {
+    let town = TOWN
+        .replace("[RESERVOIRS]", "Inlet 0 0\n[RESERVOIRS]\nLake 41")
+        .replace("[PIPES]", "Hill 70 2 0 4 4 0\n[PIPES]\nNear Lake Inlet 10 150 120\nFar J-2 Inlet 900 50 120")
+        .replace("[VALVES]", "Up Inlet Hill HEAD lift\n[VALVES]");
+    assert_eq!(imported(&town).shown("pump-up"), "headCurve=[30.0,45.0] startOrder=1 tank=tank-hill");
+}
+
+#[test]
+fn a_rule_with_else_starts_and_stops_its_pump_at_one_level() {
+    for (relation, then, otherwise) in [("BELOW", "OPEN", "CLOSED"), ("ABOVE", "CLOSED", "OPEN")] {
+        let rule = format!(
+            "[RULES]\nRULE fill\nIF TANK Tower LEVEL {relation} 2\nTHEN PUMP Main STATUS IS {then}\n\
+             ELSE PUMP Main STATUS IS {otherwise}\n[TAGS]"
+        );
+        let main = imported(&TOWN.replace("[CONTROLS]", &rule)).shown("pump-main");
+        assert!(main.ends_with("startLevel=50 startOrder=1 stopLevel=50 tank=tank-tower"), "{main}");
+    }
+}
+
+#[test]
 fn a_tank_with_a_curve_holds_the_volume_at_its_highest_level() {
     let assets =
         imported(&TOWN.replace("4 4 0", "4 4 0 cone").replace("lift 30", "cone 0 0\ncone 2 20\ncone 6 100\nlift 30"));
