@@ -115,6 +115,12 @@ texts:
     en: counts no gain, since none of its pumps has a `startLevel` and a `stopLevel`
   no_power:
     en: counts no gain, since a pump reports no `activePower`
+  wrong_power:
+    en: counts no gain, since the `activePower` of a pump is too high for its flow; check that it is in kW
+  wrong_flow:
+    en: counts no gain, since it rises faster than the `flow` of its pumps explains; check that it is in m³/h
+  switches_unseen:
+    en: counts no gain until its pumps' own switches have been measured; let the service advise for two days
 inputs:
   - kind: water_tank
     attribute: level

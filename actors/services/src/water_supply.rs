@@ -1,11 +1,13 @@
 //! Drinking water: fills each tank in the cheapest hours that keep its level within its band.
 //!
 //! `tank` learns what the pumps lift and what customers use, and notices sensors that contradict each other. `calibration`
-//! corrects rated flows. `plan` chooses the number of pumps, and `station` the pumps. `reasons` explains the choice, and
-//! `comparison` estimates what it gains, with the `profile` of the power under the level switches.
+//! corrects rated flows, and `meters` notices wrong units. `plan` chooses the number of pumps, and `station` the pumps.
+//! `reasons` explains the choice. `comparison` estimates what it gains, with a `counterpart` of the tank or a `profile`.
 
 mod calibration;
 mod comparison;
+mod counterpart;
+mod meters;
 mod plan;
 mod profile;
 mod reasons;
@@ -94,10 +96,13 @@ impl Service for WaterSupply {
     }
 }
 
+fn volume_m3(tank: Twin<'_, WaterTank>) -> Option<f64> {
+    Some(tank.level()? / 100.0 * tank.capacity()?)
+}
+
 fn report_water(scope: &mut Scope<'_, WaterSupply>) {
     let tanks = scope.twins::<WaterTank>();
-    let volume_m3 = |tank: &Twin<'_, WaterTank>| Some(tank.level()? / 100.0 * tank.capacity()?);
-    let stored_m3 = tanks.iter().filter_map(volume_m3).fold(0.0, |sum, volume_m3| sum + volume_m3);
+    let stored_m3 = tanks.iter().copied().filter_map(volume_m3).fold(0.0, |sum, volume_m3| sum + volume_m3);
     scope.report(water_supply::WATER_STORED, stored_m3.round());
     let reserves = tanks.iter().filter_map(|tank| Some(tank.level()? - Band::of(*tank).minimum));
     if let Some(reserve) = reserves.reduce(f64::min) {
@@ -161,6 +166,7 @@ fn steer(
         now: scope.now,
         local_hour: scope.local_hour(scope.now),
         level: twin.level()?,
+        level_age: scope.now.since(twin.observed(kinds::water_tank::LEVEL)?),
         capacity_m3: twin.capacity()?,
         band: Band::of(twin),
         prices: coming_prices(scope, tariff),
@@ -170,19 +176,33 @@ fn steer(
         has_low_source: has_low_source(scope, pumps),
     };
     scope.explain(twin, reason::band(situation.band.minimum, situation.band.high, situation.pumps as f64));
-    comparison::observe_profile(scope, twin, tank, pumps);
-    if scope.runs_baseline() {
+    let used_m3 = if profile::is_needed(scope, tank) { profile::observe(scope, twin, tank, pumps) } else { None };
+    let gain = if scope.runs_baseline() {
         tank.counterpart = None;
-        let is_steered = pumps.iter().any(|pump| pump.ordered(water_pump::RUNNING) == Some(true));
-        if situation.needs_protection(is_steered) {
-            follow_plan(scope, &situation, tank, &station);
-        } else {
-            station.steered.iter().for_each(|pump| leave_to_switches(scope, *pump, reason::previous_control()));
-        }
-        return None;
+        follow_switches(scope, &situation, tank, &station, pumps);
+        None
+    } else {
+        follow_plan(scope, &situation, tank, &station);
+        comparison::gain(scope, twin, &situation, tank, &station.steered, used_m3)
+    };
+    tank.prices.get_or_insert_default().observe(scope, &situation, pumps);
+    gain
+}
+
+/// In a trial's block of the previous control, the plan only protects the tank.
+fn follow_switches(
+    scope: &mut Scope<'_, WaterSupply>,
+    situation: &Situation,
+    tank: &Tank,
+    station: &Station<'_>,
+    pumps: &[Pump<'_>],
+) {
+    let is_steered = pumps.iter().any(|pump| pump.ordered(water_pump::RUNNING) == Some(true));
+    if situation.needs_protection(is_steered) {
+        follow_plan(scope, situation, tank, station);
+    } else {
+        station.steered.iter().for_each(|pump| leave_to_switches(scope, *pump, reason::previous_control()));
     }
-    follow_plan(scope, &situation, tank, &station);
-    comparison::gain(scope, twin, situation, tank, &station.steered)
 }
 
 /// Only for a tank none of whose pumps has a flow meter.
@@ -229,6 +249,15 @@ fn pumps_of<'a>(scope: &Scope<'a, WaterSupply>, tank: Twin<'_, WaterTank>) -> Ve
     pumps.retain(|pump| pump.refers_to(water_pump::TANK, tank));
     pumps.sort_by_key(|pump| (pump.start_order().unwrap_or(i64::MAX), pump.name()));
     pumps
+}
+
+/// Those whose pumps draw from `source`, with the released ones.
+fn higher_tanks<'a>(scope: &Scope<'a, WaterSupply>, source: Twin<'_, WaterTank>) -> Vec<Twin<'a, WaterTank>> {
+    let mut pumps = scope.all::<WaterPump>();
+    pumps.retain(|pump| pump.refers_to(water_pump::SOURCE_TANK, source));
+    let mut tanks = scope.all::<WaterTank>();
+    tanks.retain(|tank| pumps.iter().any(|pump| pump.refers_to(water_pump::TANK, *tank)));
+    tanks
 }
 
 fn has_low_pressure(scope: &Scope<'_, WaterSupply>, tank: Twin<'_, WaterTank>) -> bool {

@@ -24,7 +24,7 @@ pub(super) struct Calibration {
     stages: Vec<Stage>,
     #[prost(message, optional, tag = "2")]
     last: Option<Sample>,
-    /// Of the period before `last`.
+    /// The rise in the period before `last`.
     #[prost(double, optional, tag = "3")]
     rise_m3_h: Option<f64>,
     /// The last periods in a row under the pumps' own switches, the oldest first.
@@ -127,7 +127,10 @@ impl Calibration {
         let stages = (0..).zip(self.stages.iter_mut().zip(rated_m3_h));
         let stages: Vec<_> = stages.filter(|(index, _)| switched.contains(index)).map(|(_, stage)| stage).collect();
         let all_rated_m3_h: f64 = stages.iter().map(|(_, rated_m3_h)| **rated_m3_h).sum();
-        if !PLAUSIBLE.contains(&(added_m3_h / all_rated_m3_h)) {
+        // A booster is rated 0, but adds to the flow of the pump before it.
+        let scale_m3_h =
+            if all_rated_m3_h > 0.0 { all_rated_m3_h } else { rated_m3_h.iter().copied().fold(0.0, f64::max) };
+        if !PLAUSIBLE.contains(&(added_m3_h / scale_m3_h)) {
             return;
         }
         let errors_m3_h: f64 = stages.iter().map(|(stage, _)| stage.error_m3_h.mean).sum();

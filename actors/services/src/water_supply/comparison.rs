@@ -1,53 +1,53 @@
 //! Estimates what the plan gains over the pumps' own level switches.
 //!
-//! Each tank has a counterpart with the same daily use and the learnt pumps. It has the level switches while the service steers
-//! the real tank, and follows the plan while the service only advises. Released and overridden pumps do the same in both.
-//! Where the switches were metered for long enough, their `profile` takes the place of the counterpart's power.
+//! The metered energy is compared with that of the tank's `counterpart`. Released and overridden pumps do the same in both.
+//! Where no counterpart can tell what the switches would do, their `profile` values the water used.
 
 use std::collections::BTreeMap;
 
 use kvarter_control::kinds::water_supply::{reason, text};
-use kvarter_control::kinds::{self, WaterPump, WaterTank, water_pump};
+use kvarter_control::kinds::{self, WaterTank, water_pump};
 use kvarter_control::{Gain, HOUR_S, Mode, Reason, Scope, Twin, mean};
 use prost::Message;
 
+use super::counterpart::{Counterpart, Switch};
 use super::plan::Situation;
-use super::profile::{Period, Setup};
-use super::station::is_running;
-use super::tank::{Lift, Tank};
-use super::{Pump, WaterSupply};
+use super::profile::{self, Profile};
+use super::tank::Tank;
+use super::{Pump, WaterSupply, higher_tanks, meters};
 use crate::prices::{coming_prices, electricity_saved};
 
-/// Switches act at any time, so a period is simulated in so many steps.
-const STEPS: u32 = 15;
-
+/// The prices of a tank at its last decision, EUR/MWh.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Counterpart {
-    #[prost(bool, tag = "1")]
-    has_switches: bool,
-    /// How much more it holds than the real tank.
-    #[prost(double, tag = "2")]
-    extra_m3: f64,
-    /// This and the next two: of the period since the last decision.
-    #[prost(uint32, tag = "3")]
-    running: u32,
-    #[prost(double, optional, tag = "4")]
-    price: Option<f64>,
-    #[prost(bool, tag = "5")]
+pub(super) struct Prices {
+    /// By the pump's name.
+    #[prost(btree_map = "string, double", tag = "1")]
+    by_pump: BTreeMap<String, f64>,
+    /// The first pump's latest price in each hour of the day, by hour. A forecast stands in for an hour not yet seen.
+    #[prost(btree_map = "int64, double", tag = "2")]
+    by_hour: BTreeMap<i64, f64>,
+    #[prost(bool, tag = "3")]
     is_expensive: bool,
-    /// Of the real tank at the last decision, percent.
-    #[prost(double, optional, tag = "6")]
-    real_level: Option<f64>,
-    /// Names of the pumps whose switches are closed.
-    #[prost(string, repeated, tag = "7")]
-    switched_on: Vec<String>,
-    /// How much more its pumps lifted than the real ones, in the period before the last decision.
-    #[prost(double, tag = "8")]
-    extra_lifted_m3: f64,
-    /// By the pump's name: its `price`, if it has a tariff of its own.
-    #[prost(btree_map = "string, double", tag = "9")]
-    prices: BTreeMap<String, f64>,
 }
+
+impl Prices {
+    pub(super) fn observe(&mut self, scope: &Scope<'_, WaterSupply>, real: &Situation, pumps: &[Pump<'_>]) {
+        let price = |pump: &Pump<'_>| Some((pump.name().to_owned(), *prices_of(scope, real, *pump).first()?));
+        self.by_pump = pumps.iter().filter_map(price).collect();
+        for (hour, price) in (real.local_hour..).zip(&real.prices) {
+            self.by_hour.entry(hour.rem_euclid(24)).or_insert(*price);
+        }
+        self.by_hour.extend(real.price_of(0).map(|price| (real.local_hour.rem_euclid(24), price)));
+        self.is_expensive = self.exceeds_mean(real.price_of(0));
+    }
+
+    fn exceeds_mean(&self, price: Option<f64>) -> bool {
+        price.zip(mean(self.by_hour.values().copied())).is_some_and(|(price, mean)| price - mean > ROUNDING)
+    }
+}
+
+/// A fixed price differs from its mean by less than this, EUR/MWh.
+const ROUNDING: f64 = 1e-6;
 
 /// The baseline that is in force.
 pub(super) fn baseline(scope: &Scope<'_, WaterSupply>) -> Reason<kinds::WaterSupply> {
@@ -58,131 +58,104 @@ pub(super) fn baseline(scope: &Scope<'_, WaterSupply>) -> Reason<kinds::WaterSup
     let switches: Vec<Switch> = scope.all::<WaterTank>().into_iter().filter_map(first_switch).collect();
     let start = mean(switches.iter().map(|switch| switch.start));
     let stop = mean(switches.iter().map(|switch| switch.stop));
+    let needs_profile = |twin| scope.item(twin).is_some_and(|tank| profile::is_needed(scope, tank));
+    let has_profiles = scope.all::<WaterTank>().into_iter().any(needs_profile);
     match (start, stop) {
-        (Some(start), Some(stop)) if scope.mode() == Mode::Automatic => reason::baseline_switches(start, stop),
+        (Some(start), Some(stop)) if scope.mode() == Mode::Automatic && !has_profiles => {
+            reason::baseline_switches(start, stop)
+        }
         _ => reason::baseline_own_control(),
     }
 }
 
-/// Learns from the time since the last decision. `pumps` are all that fill the tank.
-pub(super) fn observe_profile(
-    scope: &Scope<'_, WaterSupply>,
-    twin: Twin<'_, WaterTank>,
-    tank: &mut Tank,
-    pumps: &[Pump<'_>],
-) {
-    let powers_kw: Option<Vec<_>> = pumps.iter().map(|pump| Some((pump.name(), pump.active_power()?))).collect();
-    let volume_m3 = |twin: Twin<'_, WaterTank>| Some(twin.level()? / 100.0 * twin.capacity()?);
-    let stored_m3: Option<f64> = higher_tanks(scope, twin).into_iter().map(volume_m3).chain([volume_m3(twin)]).sum();
-    let (Some(powers_kw), Some(stored_m3)) = (powers_kw, stored_m3) else { return };
-    if !are_undisturbed(scope, pumps) {
-        return;
-    }
-    let has_flow_meters = tank.calibration.is_none();
-    let lift = tank.lift_of(pumps);
-    let kwh_m3 = tank.lifts(1).pop().map_or(0.0, |first| first.power_kw / first.flow_m3_h.max(1e-3));
-    // Protection steers the pumps also in the blocks of the previous control.
-    let was_steered = scope.runs_baseline() && pumps.iter().any(|pump| pump.ordered(water_pump::RUNNING).is_some());
-    let period = Period {
-        end: scope.now,
-        local_hour: past_hour(scope),
-        has_switches: !super::steers(scope) && !was_steered,
-        powers_kw,
-        supply: if has_flow_meters { lift.flow_m3_h } else { lift.power_kw },
-        supply_per_m3: if has_flow_meters { 1.0 } else { kwh_m3 },
-        stored_m3,
-    };
-    let switches = pumps.iter().copied().filter_map(Switch::of);
-    let switch_levels = switches.flat_map(|switch| [switch.start, switch.stop]).collect();
-    tank.profile.get_or_insert_default().observe(Setup { has_flow_meters, switch_levels }, &period);
-}
-
-/// What the `pumps` would have drawn under their switches since the last decision, kW, if the tank's profile tells.
-fn profile_powers_kw(
-    scope: &Scope<'_, WaterSupply>,
-    twin: Twin<'_, WaterTank>,
-    tank: &Tank,
-    pumps: &[Pump<'_>],
-) -> Option<Vec<f64>> {
-    if !super::steers(scope) || !are_undisturbed(scope, &super::pumps_of(scope, twin)) {
-        return None;
-    }
-    let profile = tank.profile.as_ref()?;
-    pumps.iter().map(|pump| profile.power_kw(pump.name(), past_hour(scope))).collect()
-}
-
-fn are_undisturbed(scope: &Scope<'_, WaterSupply>, pumps: &[Pump<'_>]) -> bool {
-    pumps.iter().all(|pump| !scope.is_released(*pump) && pump.overridden(water_pump::RUNNING).is_none())
-}
-
-/// The local hour of the last decision.
-fn past_hour(scope: &Scope<'_, WaterSupply>) -> i64 {
-    scope.local_hour(scope.now.plus_seconds(-scope.elapsed.as_secs_f64()))
-}
-
-/// Since the last decision; `None` until the tank is learnt, and if it cannot be counted.
+/// Since the last decision; `None` if it cannot be counted. `used_m3` is what [`profile::observe`] has returned.
 pub(super) fn gain(
     scope: &mut Scope<'_, WaterSupply>,
     twin: Twin<'_, WaterTank>,
-    real: Situation,
+    real: &Situation,
     tank: &mut Tank,
     steered: &[Pump<'_>],
+    used_m3: Option<f64>,
 ) -> Option<Gain> {
     let known = tank.counterpart.take();
     let mut pumps = steered.to_vec();
     pumps.retain(|pump| pump.overridden(water_pump::RUNNING).is_none());
-    if !tank.has_learnt() || pumps.is_empty() {
+    let has_switches = scope.mode() == Mode::Automatic;
+    if pumps.is_empty() || !(has_switches || tank.has_learnt()) {
         return None;
     }
-    let has_switches = scope.mode() == Mode::Automatic;
-    if let Some(lack) = lack(&pumps, has_switches) {
-        scope.fall_back(twin, lack);
+    let needs_profile = has_switches && profile::is_needed(scope, tank);
+    let lack = if needs_profile {
+        (!tank.profile.as_ref().is_some_and(Profile::is_known)).then_some(text::SWITCHES_UNSEEN)
+    } else {
+        (has_switches && pumps.iter().all(|pump| Switch::of(*pump).is_none())).then_some(text::NO_SWITCH_LEVELS)
+    };
+    if let Some(lack) = meters::lack(tank, &pumps).or(lack) {
+        if tank.has_learnt() {
+            scope.fall_back(twin, lack);
+        }
         return None;
+    }
+    if needs_profile {
+        return gain_over_profile(scope, real, tank, &pumps, used_m3?);
     }
     let known = known.filter(|known| known.has_switches == has_switches);
     let hours = if known.is_some() { scope.elapsed.as_secs_f64() / HOUR_S } else { 0.0 };
     let mut own = known.unwrap_or_else(|| Counterpart::beginning(has_switches, &pumps));
-    own.extra_m3 -= extra_drawn_m3(scope, twin);
-    let usable = if has_switches { pumps.len() } else { real.pumps.min(pumps.len()) };
-    let lifts = tank.lifts_at(usable, real.level + 100.0 * own.extra_m3 / real.capacity_m3);
-    let modelled_kw = own.pass(hours, &real, &pumps, &tank.lift_of(&pumps), &lifts);
-    let powers_kw = profile_powers_kw(scope, twin, tank, &pumps).unwrap_or(modelled_kw);
+    own.draw(extra_drawn_m3(scope, twin));
     let mut gain = Gain::default();
-    for (pump, power_kw) in pumps.iter().zip(powers_kw) {
+    for (pump, power_kw) in pumps.iter().zip(own.pass(hours, real, tank, &pumps)) {
         let extra_kwh = (power_kw - pump.active_power()?) * hours;
-        let saved_kwh = if has_switches { extra_kwh } else { -extra_kwh };
-        let price = own.prices.get(pump.name()).copied().or(own.price);
-        gain += Gain {
-            amount: if own.is_expensive { saved_kwh } else { 0.0 },
-            eur: price.map(|eur_per_mwh| saved_kwh * eur_per_mwh / 1_000.0),
-            co2_kg: electricity_saved(scope, saved_kwh).co2_kg,
-        };
+        gain += saved_in_period(scope, tank, *pump, if has_switches { extra_kwh } else { -extra_kwh });
     }
-
-    let own_price = |pump: &Pump<'_>| {
-        let prices = coming_prices(scope, Some(scope.linked(*pump, water_pump::TARIFF)?));
-        Some((pump.name().to_owned(), *prices.first()?))
-    };
-    own.prices = pumps.iter().filter_map(own_price).collect();
-    own.price = real.price_of(0);
-    own.is_expensive = own.price.is_some_and(|price| price > real.mean_price());
     if !has_switches {
-        let level = real.level + 100.0 * own.extra_m3 / real.capacity_m3;
-        let running = own.running(&lifts);
-        let pumps = lifts.len() - 1;
-        let situation = Situation { level, pumps, running, has_low_pressure: false, has_low_source: false, ..real };
-        own.running = u32::try_from(situation.plan(tank).pumps()).ok()?;
+        own.follow_plan(real, tank, &pumps);
     }
     tank.counterpart = Some(own);
     Some(gain)
 }
 
-/// Why no gain can be counted for a tank with these pumps.
-fn lack(pumps: &[Pump<'_>], needs_switches: bool) -> Option<&'static str> {
-    if needs_switches && pumps.iter().all(|pump| Switch::of(*pump).is_none()) {
-        return Some(text::NO_SWITCH_LEVELS);
+/// The water used is a share of what the switches lift in a day, and so costs that share of their day.
+fn gain_over_profile(
+    scope: &Scope<'_, WaterSupply>,
+    real: &Situation,
+    tank: &Tank,
+    pumps: &[Pump<'_>],
+    used_m3: f64,
+) -> Option<Gain> {
+    let profile = tank.profile.as_ref()?;
+    let known_prices = tank.prices.as_ref()?;
+    let share = used_m3 / profile.daily_m3(tank).max(1e-3);
+    let hours = scope.elapsed.as_secs_f64() / HOUR_S;
+    let mut gain = Gain::default();
+    for pump in pumps.iter().copied() {
+        gain += saved_in_period(scope, tank, pump, -pump.active_power()? * hours);
+        let prices = prices_of(scope, real, pump);
+        for (ahead, hour) in (0..24).zip(real.local_hour..) {
+            let is_expensive = known_prices.exceeds_mean(real.prices.get(ahead).copied());
+            gain += saved(scope, share * profile.energy_kwh(pump, hour), prices.get(ahead).copied(), is_expensive);
+        }
     }
-    pumps.iter().any(|pump| pump.active_power().is_none()).then_some(text::NO_POWER)
+    Some(gain)
+}
+
+/// For this hour and the following ones: the prices of the pump's own tariff, or else those of its tank.
+fn prices_of(scope: &Scope<'_, WaterSupply>, real: &Situation, pump: Pump<'_>) -> Vec<f64> {
+    let tariff = scope.linked(pump, water_pump::TARIFF);
+    tariff.map_or_else(|| real.prices.clone(), |tariff| coming_prices(scope, Some(tariff)))
+}
+
+fn saved_in_period(scope: &Scope<'_, WaterSupply>, tank: &Tank, pump: Pump<'_>, energy_kwh: f64) -> Gain {
+    let Some(prices) = &tank.prices else { return saved(scope, energy_kwh, None, false) };
+    saved(scope, energy_kwh, prices.by_pump.get(pump.name()).copied(), prices.is_expensive)
+}
+
+fn saved(scope: &Scope<'_, WaterSupply>, energy_kwh: f64, price: Option<f64>, is_expensive: bool) -> Gain {
+    Gain {
+        amount: if is_expensive { energy_kwh } else { 0.0 },
+        eur: price.map(|eur_per_mwh| energy_kwh * eur_per_mwh / 1_000.0),
+        co2_kg: electricity_saved(scope, energy_kwh).co2_kg,
+    }
 }
 
 /// How much more the counterparts of higher tanks have drawn from this one than the real tanks, in their last period.
@@ -190,76 +163,4 @@ fn extra_drawn_m3(scope: &Scope<'_, WaterSupply>, source: Twin<'_, WaterTank>) -
     let mut tanks = higher_tanks(scope, source);
     tanks.retain(|tank| !scope.is_released(*tank));
     tanks.into_iter().filter_map(|tank| Some(scope.item(tank)?.counterpart.as_ref()?.extra_lifted_m3)).sum()
-}
-
-/// Those whose pumps draw from `source`, with the released ones.
-fn higher_tanks<'a>(scope: &Scope<'a, WaterSupply>, source: Twin<'_, WaterTank>) -> Vec<Twin<'a, WaterTank>> {
-    let mut pumps = scope.all::<WaterPump>();
-    pumps.retain(|pump| pump.refers_to(water_pump::SOURCE_TANK, source));
-    let mut tanks = scope.all::<WaterTank>();
-    tanks.retain(|tank| pumps.iter().any(|pump| pump.refers_to(water_pump::TANK, *tank)));
-    tanks
-}
-
-impl Counterpart {
-    fn beginning(has_switches: bool, pumps: &[Pump<'_>]) -> Self {
-        let running = pumps.iter().filter(|pump| is_running(**pump));
-        Self { has_switches, switched_on: running.map(|pump| pump.name().to_owned()).collect(), ..Self::default() }
-    }
-
-    /// Simulates the time since the last decision. Returns the mean power of each of its `pumps`, kW.
-    fn pass(&mut self, hours: f64, real: &Situation, pumps: &[Pump<'_>], measured: &Lift, lifts: &[Lift]) -> Vec<f64> {
-        let first_level = self.real_level.unwrap_or(real.level);
-        let step_h = hours / f64::from(STEPS);
-        let point_m3 = real.capacity_m3 / 100.0;
-        let mut powers_kw = vec![0.0; pumps.len()];
-        self.extra_lifted_m3 = 0.0;
-        for step in 0..STEPS {
-            let real_level = first_level + (real.level - first_level) * f64::from(step) / f64::from(STEPS);
-            self.extra_m3 = self.extra_m3.clamp(-real_level * point_m3, (100.0 - real_level) * point_m3);
-            if self.has_switches {
-                self.switch(real_level + self.extra_m3 / point_m3, pumps);
-            }
-            let running = self.running(lifts);
-            let extra_m3 = (lifts[running].flow_m3_h - measured.flow_m3_h) * step_h;
-            self.extra_m3 += extra_m3;
-            self.extra_lifted_m3 += extra_m3;
-            // Each pump draws what it adds to those before it.
-            for (power_kw, pair) in powers_kw.iter_mut().zip(lifts[..=running].windows(2)) {
-                *power_kw += (pair[1].power_kw - pair[0].power_kw) / f64::from(STEPS);
-            }
-        }
-        self.real_level = Some(real.level);
-        powers_kw
-    }
-
-    fn switch(&mut self, level: f64, pumps: &[Pump<'_>]) {
-        let is_closed = |pump: &&Pump<'_>| {
-            let was_closed = self.switched_on.iter().any(|name| name == pump.name());
-            Switch::of(**pump).is_some_and(|switch| level < if was_closed { switch.stop } else { switch.start })
-        };
-        self.switched_on = pumps.iter().filter(is_closed).map(|pump| pump.name().to_owned()).collect();
-    }
-
-    /// The number of its running pumps, as far as their `lifts` are known.
-    fn running(&self, lifts: &[Lift]) -> usize {
-        let planned = usize::try_from(self.running).unwrap_or(usize::MAX);
-        let running = if self.has_switches { self.switched_on.len() } else { planned };
-        running.min(lifts.len() - 1)
-    }
-}
-
-/// The levels of a pump's own switch, percent.
-#[derive(Clone, Copy)]
-struct Switch {
-    start: f64,
-    stop: f64,
-}
-
-impl Switch {
-    fn of(pump: Pump<'_>) -> Option<Self> {
-        let start = pump.start_level()?;
-        let stop = pump.stop_level()?;
-        (start < stop).then_some(Self { start, stop })
-    }
 }

@@ -1,5 +1,7 @@
 //! Chooses how many pumps of a tank run now, from a plan for the next day.
 
+use std::time::Duration;
+
 use kvarter_control::kinds::WaterTank;
 use kvarter_control::{HOUR_S, Time, Twin, mean};
 
@@ -12,6 +14,10 @@ const STEP_H: f64 = 1.0 / STEPS_AN_HOUR as f64;
 
 /// The plan stays this far above `levelMin`, since the use is a forecast and sensors drift, percent.
 const RESERVE_PERCENT: f64 = 3.0;
+
+/// The plan expects so many times the usual use. Too little water costs several pumps in dear hours, and too much only
+/// moves some pumping from the next day.
+const USE_FACTOR: f64 = 1.1;
 
 /// Least width of the band, so that pumps do not switch in each step, percent.
 const WIDTH_MIN_PERCENT: f64 = 2.0;
@@ -31,8 +37,17 @@ const SWITCH_H: f64 = 0.02;
 /// A full tank makes a cubic metre dearer by at most this share. More is an error of the learnt slope.
 const HEAD_SHARE_MAX: f64 = 0.25;
 
+/// Without flow meters, the share is unknown, and this one is assumed: a band of 5 m on a head of 50 m.
+const ASSUMED_HEAD_SHARE: f64 = 0.1;
+
 /// While the source is low, pumping now costs so many times the highest price more, so that any later time is cheaper.
 const LOW_SOURCE_SURCHARGE: f64 = 3.0;
+
+/// A tank reports its level at this interval, so the level can be as old when an order arrives.
+const LEVEL_INTERVAL: Duration = Duration::from_mins(5);
+
+/// Above this level, a tank raises an alarm and is about to spill, percent.
+const BRIM_PERCENT: f64 = 99.5;
 
 /// The levels between which a tank is kept, percent.
 #[derive(Clone, Copy)]
@@ -57,14 +72,16 @@ impl Band {
 }
 
 /// A tank at the time of a decision.
+#[derive(Clone)]
 pub(super) struct Situation {
     pub(super) now: Time,
     pub(super) local_hour: i64,
     /// Percent.
     pub(super) level: f64,
+    pub(super) level_age: Duration,
     pub(super) capacity_m3: f64,
     pub(super) band: Band,
-    /// Of this hour and the following ones. Without any, all hours cost the same.
+    /// For this hour and the following ones. Without any, all hours cost the same.
     pub(super) prices: Vec<f64>,
     /// Those that can be steered, and how many of them run.
     pub(super) pumps: usize,
@@ -106,7 +123,7 @@ impl Situation {
         let has_room_for_trial = self.level < (self.band.high - TRIAL_ROOM_PERCENT).max(self.band.low);
         let trial_waits = self.has_low_source && untried > 1 && self.level >= self.band.low;
         let is_trial = untried <= self.pumps && has_room_for_trial && !trial_waits;
-        let planned = if is_trial { untried } else { steps[0] };
+        let planned = if is_trial { untried } else { self.without_spilling(steps[0], tank, &lifts) };
         let needs_pressure = self.has_low_pressure && self.level < self.band.high - PRESSURE_ROOM_PERCENT;
         let (pumps, cause) = if self.level >= self.band.high {
             (0, Cause::Full)
@@ -121,6 +138,17 @@ impl Situation {
         };
         steps[0] = pumps;
         Plan { steps, cause }
+    }
+
+    /// The most pumps, up to `wanted`, that cannot fill the tank to its brim before the next decision. The plan takes the
+    /// level as present, but it may have risen since it was read.
+    fn without_spilling(&self, wanted: usize, tank: &Tank, lifts: &[Lift]) -> usize {
+        let hours = STEP_H + self.level_age.max(LEVEL_INTERVAL).as_secs_f64() / HOUR_S;
+        let use_m3_h = tank.expected_use_m3_h(self.local_hour);
+        let reached =
+            |pumps: usize| self.level + 100.0 * (lifts[pumps].flow_m3_h - use_m3_h) * hours / self.capacity_m3;
+        let may_run = |pumps: &usize| reached(*pumps) <= BRIM_PERCENT || reached(pumps - 1) < self.band.low;
+        (1..=wanted).rev().find(may_run).unwrap_or(0)
     }
 
     /// Whether the plan must take over from the pumps' own switches. Once it runs a pump, it goes on to a safe level.
@@ -166,7 +194,8 @@ impl Situation {
     fn full_band_kwh_a_step(&self, tank: &Tank) -> f64 {
         let kwh_m3 = |level: f64| tank.lifts_at(1, level).pop().map_or(0.0, |it| it.power_kw / it.flow_m3_h.max(1e-3));
         let low_kwh_m3 = kwh_m3(self.band.low).max(0.0);
-        let more_kwh_m3 = (kwh_m3(self.band.high) - low_kwh_m3).min(HEAD_SHARE_MAX * low_kwh_m3).max(0.0);
+        let learnt_kwh_m3 = (kwh_m3(self.band.high) - low_kwh_m3).min(HEAD_SHARE_MAX * low_kwh_m3).max(0.0);
+        let more_kwh_m3 = if tank.calibration.is_some() { ASSUMED_HEAD_SHARE * low_kwh_m3 } else { learnt_kwh_m3 };
         let use_m3_h = mean((0..24).map(|hour| tank.expected_use_m3_h(hour))).unwrap_or_default();
         more_kwh_m3 * use_m3_h.max(0.0) * STEP_H
     }
@@ -176,7 +205,7 @@ impl Situation {
         let mut steps = Vec::new();
         for (ahead, hour) in (0..24).zip(self.local_hour..) {
             let price = self.prices.get(ahead).copied().unwrap_or(1.0);
-            let use_m3_h = tank.expected_use_m3_h(hour);
+            let use_m3_h = tank.expected_use_m3_h(hour) * USE_FACTOR;
             let choice = |lift: &Lift| Choice {
                 change: (lift.flow_m3_h - use_m3_h) * STEP_H / self.band_m3(),
                 cost: price * lift.power_kw * STEP_H,
@@ -186,7 +215,7 @@ impl Situation {
         steps.split_off(self.past_steps())
     }
 
-    /// Of the present hour.
+    /// The steps of the present hour that have passed.
     fn past_steps(&self) -> usize {
         let past_h = self.now.seconds() % HOUR_S / HOUR_S;
         (1..STEPS_AN_HOUR).filter(|step| *step as f64 * STEP_H <= past_h).count()

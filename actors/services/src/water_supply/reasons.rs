@@ -23,7 +23,7 @@ pub(super) fn for_running(
     }
 }
 
-/// Of the steered pump with this index.
+/// Explains the steered pump with this index.
 pub(super) fn for_resting(
     situation: &Situation,
     plan: &Plan,

@@ -10,7 +10,9 @@ use prost::Message;
 
 use super::Pump;
 use super::calibration::Calibration;
-use super::comparison::Counterpart;
+use super::comparison::Prices;
+use super::counterpart::Counterpart;
+use super::meters::Meters;
 use super::plan::Band;
 use super::profile::Profile;
 use super::slope::Slope;
@@ -100,8 +102,12 @@ pub(crate) struct Tank {
     keeps_falling: bool,
     #[prost(message, optional, tag = "16")]
     pub(super) calibration: Option<Calibration>,
-    #[prost(message, optional, tag = "18")]
+    #[prost(message, optional, tag = "19")]
     pub(super) profile: Option<Profile>,
+    #[prost(message, optional, tag = "20")]
+    pub(super) meters: Option<Meters>,
+    #[prost(message, optional, tag = "21")]
+    pub(super) prices: Option<Prices>,
 }
 
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -180,7 +186,7 @@ impl Tank {
         self.use_m3_h != DailyRates::default()
     }
 
-    /// Of no pump, one pump, and so on up to `pumps`, as far as they have run.
+    /// What no pump lifts, one pump, and so on up to `pumps`, as far as they have run.
     pub(super) fn lifts(&self, pumps: usize) -> Vec<Lift> {
         let lift = |(count, stage): (usize, &Stage)| {
             let flow_m3_h = stage.flow_m3_h.known()? + self.flow_error_m3_h(count);
@@ -208,7 +214,7 @@ impl Tank {
         Lift { flow_m3_h: lift.flow_m3_h + self.flow_error_m3_h(running), ..lift }
     }
 
-    fn flow_error_m3_h(&self, pumps: usize) -> f64 {
+    pub(super) fn flow_error_m3_h(&self, pumps: usize) -> f64 {
         self.calibration.as_ref().map_or(0.0, |calibration| calibration.flow_error_m3_h(pumps))
     }
 
@@ -322,6 +328,9 @@ impl Tank {
             return;
         }
         let used_m3 = balance.pumped_m3 - risen_m3;
+        if balance.pumped_m3 > 0.0 && !balance.lacks_flow && !balance.has_skipped {
+            self.meters.get_or_insert_default().observe_rise(risen_m3, balance.pumped_m3);
+        }
         let unexplained = 100.0 * (balance.used_m3 - used_m3) / capacity_m3;
         let is_large_step = 100.0 * risen_m3.abs() / capacity_m3 > JUMP_PERCENT;
         let may_hide_step = balance.has_skipped && !balance.lacks_flow;
@@ -367,6 +376,16 @@ impl Tank {
         if running == 0 || flow_m3_h == 0.0 || self.level >= FULL_PERCENT {
             return;
         }
+        let meters = self.meters.get_or_insert_default();
+        let had_wrong_power = meters.has_wrong_power(pumps);
+        // A pump that is starting has its power before its flow.
+        let usual_m3_h = self.stages.first().map_or(0.0, |stage| stage.flow_m3_h.mean);
+        meters.check_powers(pumps, flow_m3_h.max(usual_m3_h));
+        let has_wrong_power = meters.has_wrong_power(pumps);
+        if had_wrong_power && !has_wrong_power {
+            self.stages.clear();
+        }
+        let power_kw = if has_wrong_power { flow_m3_h * DEFAULT_KWH_M3 } else { power_kw };
         self.stages.resize(running.max(self.stages.len()), Stage::default());
         let stage = &mut self.stages[running - 1];
         stage.flow_m3_h.observe(flow_m3_h, 1.0);

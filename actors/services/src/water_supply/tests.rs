@@ -1,6 +1,7 @@
 //! A tank of 500 m³ with two pumps of 50 m³/h.
 
-use kvarter_control::Mode;
+mod tariff;
+
 use kvarter_control::kinds::water_pump::{ACTIVE_POWER, FLOW, RUNNING};
 use kvarter_control::kinds::water_tank::{self, CAPACITY, LEVEL};
 use kvarter_control::kinds::{ElectricityPrice, electricity_price};
@@ -281,127 +282,22 @@ fn an_offset_that_first_drives_the_level_to_the_end_of_its_range_is_not_trusted_
     }
 }
 
-/// A tank of 1,000 m³ and a use of 20 m³/h. Its pump lifts 80 m³/h with 16 kW, and has level switches at 75 and 99 %.
-/// Power costs 20 EUR/MWh before 8 o'clock, and else 90.
-struct Tariffed {
-    works: Harness,
-    level: f64,
-    is_running: bool,
-    quarter: i32,
-    cost_eur: f64,
-}
-
-impl Tariffed {
-    fn new(mode: Mode) -> Self {
-        let mut works = works(&["pump"]);
-        works.set_mode("water-supply", mode);
+#[test]
+fn a_tank_does_not_spill_although_its_level_is_five_minutes_old() {
+    for first_level in 60..64 {
+        let mut works = works(&PUMPS);
         works.register::<ElectricityPrice>("market", None);
-        works.set("tank", CAPACITY, 1_000.0);
-        Self { works, level: 80.0, is_running: true, quarter: 0, cost_eur: 0.0 }
-    }
-
-    fn operate(&mut self, quarters: i32) {
-        let price = |hour: i32| if hour % 24 < 8 { 20.0 } else { 90.0 };
-        for _ in 0..quarters {
-            let hour = self.quarter / 4;
-            let coming: Vec<f64> = (hour + 1..hour + 24).map(price).collect();
-            self.works.report("market", electricity_price::COMING_PRICES, &format!("{coming:?}"));
-            self.works.report("market", electricity_price::PRICE, price(hour));
-            self.works.report("tank", LEVEL, self.level);
-            report_pump(&mut self.works, "pump", self.is_running, 80.0 * f64::from(self.is_running));
-            self.works.run();
-            let is_switched_on = self.level < if self.is_running { 99.0 } else { 75.5 };
-            self.is_running = self.works.in_force("pump", RUNNING).unwrap_or(is_switched_on);
-            self.level += (80.0 * f64::from(self.is_running) - 20.0) / 40.0;
-            self.cost_eur += 4.0 * f64::from(self.is_running) * price(hour) / 1_000.0;
-            self.quarter += 1;
-            self.works.advance(WaterSupply::PERIOD);
+        let mut level = f64::from(first_level) + 0.3;
+        for _ in 0..24 {
+            let running = orders(&works).iter().filter(|order| **order == Some(true)).count() as f64;
+            let rise = (50.0 * running - 5.0) / 20.0;
+            level += rise;
+            assert!(level < 100.0, "{level} from {first_level}");
+            works.report("market", electricity_price::PRICE, -10.0);
+            pass(&mut works, level - rise / 3.0, None);
         }
+        assert!(level > 90.0, "{level}");
     }
-}
-
-#[test]
-fn a_pump_has_its_reason_and_its_plan() {
-    let mut town = Tariffed::new(Mode::Automatic);
-    town.operate(2);
-    assert_eq!(town.works.reason("pump"), "Runs at 20 EUR/MWh, since the mean of the next 24 hours is 67 EUR/MWh.");
-    assert_eq!(town.works.reason("tank"), "Is kept between 50 and 99 %, with up to 1 of its pumps at a time.");
-    town.operate(46);
-    let reason = town.works.reason("pump");
-    assert!(reason.starts_with("Off at 90 EUR/MWh, since the water lasts until its start at 0"), "{reason}");
-    assert!(reason.ends_with(" on 6 January, at 20 EUR/MWh."), "{reason}");
-    let plan: Vec<f64> = serde_json::from_str(town.works.reported("pump", water_pump::PLAN).unwrap()).unwrap();
-    assert_eq!([plan[1], plan[3]], [0.0, 100.0]);
-    assert!((12.25..20.25).contains(&((plan[2] - plan[0]) / HOUR_S)), "{plan:?}");
-}
-
-#[test]
-fn the_gain_is_near_the_true_difference_from_level_switches_also_while_it_advises() {
-    let [mut steered, mut advised] = [Mode::Automatic, Mode::Advise].map(Tariffed::new);
-    steered.operate(2 * 96);
-    advised.operate(2 * 96);
-    let saved_eur = advised.cost_eur - steered.cost_eur;
-    assert!(saved_eur > 5.0, "{saved_eur}");
-    for gain in [steered.works.gain(), advised.works.possible_gain()] {
-        assert!((gain.eur.unwrap() / saved_eur - 1.0).abs() < 0.1 && gain.amount > 50.0, "{gain:?} for {saved_eur}");
-    }
-}
-
-#[test]
-fn after_a_week_of_advice_the_gain_is_counted_against_the_metered_switches() {
-    let [mut steered, mut advised] = [Mode::Advise; 2].map(Tariffed::new);
-    // A model with these levels would be wrong.
-    steered.works.set("pump", water_pump::START_LEVEL, 10.0);
-    steered.operate(7 * 96);
-    advised.operate(7 * 96);
-    steered.works.set_mode("water-supply", Mode::Automatic);
-    steered.operate(4 * 96);
-    advised.operate(4 * 96);
-    let saved_eur = advised.cost_eur - steered.cost_eur;
-    let gain = steered.works.gain();
-    assert!((gain.eur.unwrap() / saved_eur - 1.0).abs() < 0.15, "{gain:?} for {saved_eur}");
-}
-
-#[test]
-fn a_pump_lifts_only_what_cannot_wait_while_the_tank_that_it_draws_from_is_low() {
-    let mut town = Tariffed::new(Mode::Automatic);
-    town.works.register::<WaterTank>("source", None);
-    town.works.set("source", CAPACITY, 1_000.0);
-    town.works.set("pump", water_pump::SOURCE_TANK, "source");
-    let mut level_after = |source_level: f64, quarters: i32| {
-        for quarter in 0..quarters {
-            town.works.report("source", LEVEL, source_level + f64::from(quarter % 2) / 2.0);
-            town.operate(1);
-            assert!(town.level > 50.0, "{}", town.level);
-        }
-        town.level
-    };
-    let levels = [level_after(52.0, 96 + 16), level_after(54.0, 16)];
-    assert!(levels[0] < 58.0 && levels[1] > 70.0, "{levels:?}");
-}
-
-#[test]
-fn the_baseline_is_named_and_a_pump_that_an_operator_runs_gains_nothing() {
-    let mut town = Tariffed::new(Mode::Automatic);
-    town.works.set("pump", RUNNING, false);
-    town.operate(48);
-    assert_eq!(town.works.gain(), Gain::default());
-    let baseline = town.works.decisions.metrics[kvarter_control::BASELINE].text().unwrap();
-    assert!(baseline.contains("baseline_switches"), "{baseline}");
-}
-
-#[test]
-fn a_tank_without_the_levels_of_its_switches_counts_no_gain_and_says_so() {
-    let mut works = Harness::new::<WaterSupply>();
-    works.register::<WaterTank>("tank", None);
-    works.set("tank", CAPACITY, 500.0);
-    for pump in PUMPS {
-        works.register::<WaterPump>(pump, None);
-        works.label(pump, "tank", "tank");
-    }
-    operate(&mut works, 60.0, 8, |level| level);
-    assert_eq!(works.fallback(), "tank counts no gain, since none of its pumps has a `startLevel` and a `stopLevel`");
-    assert_eq!(works.gain(), Gain::default());
 }
 
 #[test]

@@ -1,0 +1,128 @@
+//! A model of a tank with the same use and the learnt pumps, under the other control.
+//!
+//! It has the level switches while the service steers the real tank, and follows the plan while the service only advises.
+
+use prost::Message;
+
+use super::Pump;
+use super::plan::Situation;
+use super::station::is_running;
+use super::tank::{Lift, Tank};
+
+/// Switches act at any time, so a period is simulated in so many steps.
+const STEPS: u32 = 15;
+
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct Counterpart {
+    #[prost(bool, tag = "1")]
+    pub(super) has_switches: bool,
+    /// How much more it holds than the real tank.
+    #[prost(double, tag = "2")]
+    extra_m3: f64,
+    /// The number of pumps that its plan has run since the last decision.
+    #[prost(uint32, tag = "3")]
+    running: u32,
+    /// The level of the real tank at the last decision, percent.
+    #[prost(double, optional, tag = "6")]
+    real_level: Option<f64>,
+    /// Names of the pumps whose switches are closed.
+    #[prost(string, repeated, tag = "7")]
+    switched_on: Vec<String>,
+    /// How much more its pumps lifted than the real ones, in the period before the last decision.
+    #[prost(double, tag = "8")]
+    pub(super) extra_lifted_m3: f64,
+}
+
+impl Counterpart {
+    /// It begins as the real tank is now.
+    pub(super) fn beginning(has_switches: bool, pumps: &[Pump<'_>]) -> Self {
+        let running = pumps.iter().filter(|pump| is_running(**pump));
+        Self { has_switches, switched_on: running.map(|pump| pump.name().to_owned()).collect(), ..Self::default() }
+    }
+
+    /// Takes out what the counterparts of higher tanks have drawn beyond the real ones.
+    pub(super) fn draw(&mut self, extra_m3: f64) {
+        self.extra_m3 -= extra_m3;
+    }
+
+    /// Simulates the time since the last decision. Returns the mean power of each of its `pumps`, kW.
+    pub(super) fn pass(&mut self, hours: f64, real: &Situation, tank: &Tank, pumps: &[Pump<'_>]) -> Vec<f64> {
+        let lifts = self.lifts(real, tank, pumps);
+        let measured = tank.lift_of(pumps);
+        let first_level = self.real_level.unwrap_or(real.level);
+        let step_h = hours / f64::from(STEPS);
+        let point_m3 = real.capacity_m3 / 100.0;
+        let mut powers_kw = vec![0.0; pumps.len()];
+        self.extra_lifted_m3 = 0.0;
+        for step in 0..STEPS {
+            let real_level = first_level + (real.level - first_level) * f64::from(step) / f64::from(STEPS);
+            self.extra_m3 = self.extra_m3.clamp(-real_level * point_m3, (100.0 - real_level) * point_m3);
+            if self.has_switches {
+                self.switch(real_level + self.extra_m3 / point_m3, pumps);
+            }
+            let running = self.running(&lifts);
+            let extra_m3 = (lifts[running].flow_m3_h - measured.flow_m3_h) * step_h;
+            self.extra_m3 += extra_m3;
+            self.extra_lifted_m3 += extra_m3;
+            // Each pump draws what it adds to those before it.
+            for (power_kw, pair) in powers_kw.iter_mut().zip(lifts[..=running].windows(2)) {
+                *power_kw += (pair[1].power_kw - pair[0].power_kw) / f64::from(STEPS);
+            }
+        }
+        self.real_level = Some(real.level);
+        powers_kw
+    }
+
+    /// Chooses its number of pumps until the next decision.
+    pub(super) fn follow_plan(&mut self, real: &Situation, tank: &Tank, pumps: &[Pump<'_>]) {
+        let lifts = self.lifts(real, tank, pumps);
+        let situation = Situation {
+            level: self.level(real),
+            pumps: lifts.len() - 1,
+            running: self.running(&lifts),
+            has_low_pressure: false,
+            has_low_source: false,
+            ..real.clone()
+        };
+        self.running = u32::try_from(situation.plan(tank).pumps()).unwrap_or(u32::MAX);
+    }
+
+    fn level(&self, real: &Situation) -> f64 {
+        real.level + 100.0 * self.extra_m3 / real.capacity_m3
+    }
+
+    fn lifts(&self, real: &Situation, tank: &Tank, pumps: &[Pump<'_>]) -> Vec<Lift> {
+        let usable = if self.has_switches { pumps.len() } else { real.pumps.min(pumps.len()) };
+        tank.lifts_at(usable, self.level(real))
+    }
+
+    fn switch(&mut self, level: f64, pumps: &[Pump<'_>]) {
+        let is_closed = |pump: &&Pump<'_>| {
+            let was_closed = self.switched_on.iter().any(|name| name == pump.name());
+            Switch::of(**pump).is_some_and(|switch| level < if was_closed { switch.stop } else { switch.start })
+        };
+        self.switched_on = pumps.iter().filter(is_closed).map(|pump| pump.name().to_owned()).collect();
+    }
+
+    /// The number of its running pumps, as far as their `lifts` are known.
+    fn running(&self, lifts: &[Lift]) -> usize {
+        let planned = usize::try_from(self.running).unwrap_or(usize::MAX);
+        let running = if self.has_switches { self.switched_on.len() } else { planned };
+        running.min(lifts.len() - 1)
+    }
+}
+
+/// The levels of a pump's own switch, percent.
+#[derive(Clone, Copy)]
+pub(super) struct Switch {
+    pub(super) start: f64,
+    pub(super) stop: f64,
+}
+
+impl Switch {
+    pub(super) fn of(pump: Pump<'_>) -> Option<Self> {
+        let start = pump.start_level()?;
+        let stop = pump.stop_level()?;
+        (start <= stop).then_some(Self { start, stop })
+    }
+}
