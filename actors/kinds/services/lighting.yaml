@@ -119,6 +119,16 @@ attributes:
     maximum: 50
     writable: true
     description: A lamp of the district's mean power gives full light from this share of its road's peak traffic.
+  - number: 30
+    name: switching
+    title: {en: Switching on and off}
+    type: enum
+    values: [service, photocell]
+    value_titles:
+      service: {en: By the service}
+      photocell: {en: By a photocell}
+    writable: true
+    description: With `photocell`, lamps stay off in daylight whatever level is set, and the service only dims them.
   - number: 100
     name: gain
     title: {en: Electricity saved}
@@ -135,6 +145,8 @@ reasons:
     en: Off, since there is daylight.
   lit_by_day:
     en: '{level} % light, since it is also lit by day.'
+  photocell:
+    en: Off until its photocell finds it dark.
   never_dimmed:
     en: Full light, since its minimum is 100 %.
   busy:
@@ -184,6 +196,7 @@ safe_state:
   timerUntil: 6
   previousControl: full
   fullLightFrom: 25
+  switching: service
 texts:
   no_traffic_yet:
     en: has not reported `intensity` yet, so its lamps follow other sensors or give full light
