@@ -284,17 +284,15 @@ fn an_offset_that_first_drives_the_level_to_the_end_of_its_range_is_not_trusted_
 
 #[test]
 fn a_tank_does_not_spill_although_its_level_is_five_minutes_old() {
-    for first_level in 60..64 {
+    for mut level in [60.3, 61.3, 62.3, 63.3] {
         let mut works = works(&PUMPS);
         works.register::<ElectricityPrice>("market", None);
-        let mut level = f64::from(first_level) + 0.3;
         for _ in 0..24 {
             let running = orders(&works).iter().filter(|order| **order == Some(true)).count() as f64;
-            let rise = (50.0 * running - 5.0) / 20.0;
-            level += rise;
-            assert!(level < 100.0, "{level} from {first_level}");
+            level += (50.0 * running - 5.0) / 20.0;
+            assert!(level < 100.0, "{level}");
             works.report("market", electricity_price::PRICE, -10.0);
-            pass(&mut works, level - rise / 3.0, None);
+            pass(&mut works, level - (50.0 * running - 5.0) / 60.0, None);
         }
         assert!(level > 90.0, "{level}");
     }
