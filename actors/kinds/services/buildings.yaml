@@ -175,6 +175,8 @@ texts:
     en: has no metered heat pump or `yearlyHeat`, so its heating counts no gain
   no_heat_balance:
     en: counts its gain without the heat in its air, until its heat balance is learnt
+  too_high:
+    en: has too high a `{attribute:name}` for its size, which counts no gain; check its unit and `peopleCapacity`
   no_outdoor_temperature:
     en: the outdoor temperature is unknown, so heating counts no gain
 inputs:
@@ -206,7 +208,7 @@ inputs:
     without: The service's setting applies.
   - kind: building
     attribute: peopleCapacity
-    without: A building in use counts as half full.
+    without: A building in use counts as half full, and its meters are checked as for 200 places.
   - kind: building
     attribute: co2
     age_max_s: 2700
@@ -236,11 +238,11 @@ inputs:
   - kind: weather
     attribute: temperature
     age_max_s: 43200
-    without: It is assumed to be 0 °C outdoors, and heating counts no gain.
+    without: The city's forecast is used. Without that, 0 °C is assumed, and heating counts no gain.
   - kind: weather
     attribute: solarRadiation
     age_max_s: 7200
-    without: The heat balance leaves out sunshine.
+    without: The city's forecast is used. Without that, the heat balance leaves out sunshine.
   - kind: electricity_price
     attribute: price
     # Prices may be hourly, and one report may be lost.

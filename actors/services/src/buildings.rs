@@ -3,7 +3,7 @@
 //! `occupancy` and `calendar` say when a building is used. `heating` learns how fast it warms and cools, so it starts as
 //! late and stops as early as comfort allows; `plan` looks a day ahead with that. `thermometer` notices a temperature
 //! that has jumped. `savings` estimates the gain against the `baseline`, with a heat `balance` that `fit` learns from metered
-//! energy.
+//! energy. `size` bounds meters and ratings.
 
 mod balance;
 mod baseline;
@@ -14,6 +14,7 @@ mod heating;
 mod occupancy;
 mod plan;
 mod savings;
+mod size;
 mod thermometer;
 mod ventilation;
 
@@ -90,10 +91,14 @@ impl Service for Buildings {
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let prices = coming_prices(scope, None);
         let stations = scope.twins::<Weather>();
+        let forecast = scope.forecast();
+        let now_s = scope.now.seconds();
+        let measured_c = mean(stations.iter().filter_map(|station| station.temperature()));
+        let measured_w_m2 = mean(stations.iter().filter_map(|station| station.solar_radiation()));
         let district = District {
             calendar: Calendar::read(scope),
-            outdoor_c: mean(stations.iter().filter_map(|station| station.temperature())),
-            sun_w_m2: mean(stations.iter().filter_map(|station| station.solar_radiation())),
+            outdoor_c: measured_c.or_else(|| forecast.temperatures.at(now_s)),
+            sun_w_m2: measured_w_m2.or_else(|| forecast.solar_radiation.at(now_s)),
             swing: PriceSwing::of(&prices),
         };
         let mut heated = 0;

@@ -11,6 +11,9 @@ const WALLS_H: f64 = 4.0;
 const WATER_C: f64 = 45.0;
 const LIFT_MIN_K: f64 = 20.0;
 
+/// Open windows keep rooms below this temperature, unless their set point is higher. Assumed.
+const AIRED_C: f64 = 24.0;
+
 /// The terms, by index. The first four are the heat that leaves through the envelope and with the air, and the heat that
 /// goes into the rooms and into the walls. The others are free heat.
 pub(super) const TERMS: usize = 8;
@@ -47,7 +50,7 @@ pub(super) struct HeatBalance {
     pub(super) follows_carnot: bool,
 }
 
-/// Of a heat pump, relative to that at 0 °C.
+/// A heat pump's efficiency, relative to that at 0 °C.
 pub(super) fn efficiency(outdoor_c: f64) -> f64 {
     WATER_C / (WATER_C - outdoor_c).max(LIFT_MIN_K)
 }
@@ -99,7 +102,34 @@ impl HeatBalance {
         }
         let efficiency = if self.follows_carnot { efficiency(step.outdoor_c) } else { 1.0 };
         let given_kwh = wanted_kwh.clamp(0.0, self.power_max_kw * efficiency * step.hours);
-        step.terms(temperatures, setpoint_c + (given_kwh - wanted_kwh) / kwh_per_k, air);
+        let rooms_c = setpoint_c + (given_kwh - wanted_kwh) / kwh_per_k;
+        step.terms(temperatures, rooms_c.min(AIRED_C.max(setpoint_c)), air);
         given_kwh / efficiency
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_balance_with_hardly_any_losses_or_stores_keeps_its_temperatures_in_range() {
+        let factors = [0.004, 0.08, 0.05, 0.15, 0.01, 0.03, 0.0, 0.0];
+        let balance = HeatBalance { factors, power_max_kw: 5.0, follows_carnot: true };
+        let step = Step {
+            hours: 0.25,
+            outdoor_c: 15.0,
+            sun_w_m2: 0.0,
+            is_used: true,
+            co2_removed_ppm: 0.0,
+            co2_rise_ppm: 0.0,
+        };
+        let mut temperatures = Temperatures { rooms_c: 20.0, walls_behind_k: 0.0 };
+        for quarter in 0..960 {
+            let sun_w_m2 = if quarter % 96 < 48 { 600.0 } else { 0.0 };
+            balance.heat(&mut temperatures, 16.0, 0.5, Step { sun_w_m2, ..step });
+            let walls_c = temperatures.rooms_c - temperatures.walls_behind_k;
+            assert!([temperatures.rooms_c, walls_c].iter().all(|it| (15.0..24.1).contains(it)), "{walls_c}");
+        }
     }
 }

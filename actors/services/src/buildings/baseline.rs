@@ -16,8 +16,11 @@ pub(super) fn lead_h(scope: &Scope<'_, Buildings>) -> f64 {
 
 /// People who come outside the usual hours get no preheating, but [`super::heating::Conditions::setpoint_c`] keeps them warm.
 pub(super) fn heats(scope: &Scope<'_, Buildings>, occupancy: Occupancy) -> bool {
-    let is_closing = occupancy.is_used && occupancy.closes_in_h <= EARLY_STOP_H;
-    occupancy.opens_in_h <= lead_h(scope) && !is_closing
+    // Fixed times follow the true hours, without the margin of learnt ones.
+    let closes_in_h = occupancy.closes_in_h - occupancy.margin_h;
+    let has_begun = occupancy.opens_in_h <= (lead_h(scope) - occupancy.margin_h).max(0.0);
+    let has_stopped = closes_in_h <= 0.0 || (occupancy.is_used && closes_in_h <= EARLY_STOP_H);
+    has_begun && !has_stopped
 }
 
 pub(super) fn air_percent(scope: &Scope<'_, Buildings>, is_used: bool) -> f64 {

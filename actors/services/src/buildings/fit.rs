@@ -1,4 +1,4 @@
-//! Fits a building's heat balance to its metered electricity, hour by hour, by least squares without negative factors.
+//! Fits a building's heat balance to its metered electricity, two hours at a time, by least squares without negative factors.
 
 use kvarter_control::kinds::Building;
 use kvarter_control::kinds::building::ENERGY_CONSUMED;
@@ -7,6 +7,7 @@ use prost::Message;
 
 use super::balance::{AIR, HeatBalance, Step, TERMS, Temperatures, efficiency};
 use super::heating::ABOVE_OUTDOOR_MIN_K;
+use super::size;
 use super::ventilation::fans_kw;
 
 /// An hour that is so long ago counts a third of the last one: four weeks of heating.
@@ -15,8 +16,9 @@ const MEMORY_H: f64 = 28.0 * 24.0;
 /// A fit is used after so many hours of heating weather.
 const EVIDENCE_MIN_H: f64 = 72.0;
 
-/// A sample ends after an hour, with the next reading of the counter if there is one. Readings may come a little early.
-const SAMPLE_MIN_H: f64 = 0.75;
+/// A sample ends after two hours, with the next reading of the counter if there is one. Readings may come a little early.
+/// In a shorter one, the thermometer's noise makes the fit underestimate the heat in rooms and air.
+const SAMPLE_MIN_H: f64 = 1.75;
 
 /// Above this indoor temperature people open windows, which no term describes. Assumed.
 const INDOOR_MAX_C: f64 = 24.0;
@@ -24,16 +26,13 @@ const INDOOR_MAX_C: f64 = 24.0;
 /// A fit with a shorter time constant has not seen the building cool, hours. Even light buildings have more. Assumed.
 const TIME_CONSTANT_MIN_H: f64 = 5.0;
 
-/// No heat pump of a building draws more, kW. Assumed.
-const POWER_MAX_KW: f64 = 2_000.0;
-
 /// People bring heat just when the air takes it, so readings hardly tell the two apart. The factor of the air therefore
-/// leans towards that of a usual plant, kW/K for each kW of its fans: 1.8 kW for 1 m³/s, 75 % heat recovery, and a heat pump
+/// leans towards that of a usual plant, kW/K for each kW of its fans: 1.8 kW for 1 m³/s, 70 % heat recovery, and a heat pump
 /// that gives three times what it draws. Assumed.
-const USUAL_AIR_PER_K: f64 = 1.2 / 1.8 * 0.25 / 3.0;
+const USUAL_AIR_PER_K: f64 = 1.2 / 1.8 * 0.3 / 3.0;
 
-/// The weight of that assumption beside the readings. Tuned.
-const USUAL_AIR_WEIGHT: f64 = 0.02;
+/// The weight of that assumption beside the readings. With less, a few stale readings can double the factor. Tuned.
+const USUAL_AIR_WEIGHT: f64 = 0.2;
 
 /// Passes over all factors after each sample. Each search begins where the last one has ended.
 const PASSES: usize = 100;
@@ -47,7 +46,7 @@ pub(crate) struct Fit {
     factors: Vec<f64>,
     #[prost(double, tag = "3")]
     evidence_h: f64,
-    /// The highest mean of a sample.
+    /// The highest `heatPumpPower`, or mean of a sample.
     #[prost(double, tag = "4")]
     power_max_kw: f64,
     #[prost(message, optional, tag = "5")]
@@ -86,8 +85,18 @@ impl Fit {
         (self.evidence_h >= EVIDENCE_MIN_H && balance.time_constant_h() >= TIME_CONSTANT_MIN_H).then_some(balance)
     }
 
+    /// Whether the present sample has more energy than the building can draw, by its counter.
+    pub(super) fn has_counted_too_much(&self, building: Twin<'_, Building>, step: Step) -> bool {
+        let Some(sample) = &self.sample else { return false };
+        let hours = (sample.hours + step.hours).max(1.0);
+        let is_too_much = |counted_kwh: f64| counted_kwh > size::heating_max_kw(building) * hours;
+        let needs_counter = sample.heat_pump_kwh.is_none() || building.heat_pump_power().is_none();
+        needs_counter && sample.counted_kwh(building).is_some_and(is_too_much)
+    }
+
     /// `step` is `None` while the weather or the time since the last decision is unknown.
     pub(super) fn observe(&mut self, building: Twin<'_, Building>, indoor_c: Option<f64>, step: Option<Step>) {
+        self.power_max_kw = self.power_max_kw.max(building.heat_pump_power().unwrap_or(0.0));
         let sample = self.sample.take();
         let Some((indoor_c, step)) = indoor_c.zip(step) else { return };
         let Some(mut sample) = sample else {
@@ -100,7 +109,7 @@ impl Fit {
             let is_heating_weather = (step.outdoor_c + ABOVE_OUTDOOR_MIN_K..INDOOR_MAX_C).contains(&indoor_c);
             if let Some(energy_kwh) = sample.heating_kwh(building).filter(|_| is_heating_weather) {
                 self.learn(&sample, energy_kwh, step.outdoor_c);
-                let usual_air_kw_k = building.fan_rating().map(|rating_kw| USUAL_AIR_PER_K * rating_kw);
+                let usual_air_kw_k = size::fan_rating_kw(building).map(|rating_kw| USUAL_AIR_PER_K * rating_kw);
                 (0..PASSES).for_each(|_| self.improve(usual_air_kw_k));
             }
             sample = Sample::begin(building, indoor_c, sample.walls_behind_k);
@@ -166,13 +175,14 @@ impl Sample {
         is_counted
     }
 
-    /// The heat pump's own meter comes first, since the counter includes the fans. A counter that has run backwards or has
-    /// jumped was replaced.
+    /// The heat pump's own meter comes first, since the counter includes the fans.
     fn heating_kwh(&self, building: Twin<'_, Building>) -> Option<f64> {
-        self.heat_pump_kwh.or_else(|| {
-            let counted_kwh = building.energy_consumed()? - self.counter_kwh?;
-            let is_plausible = (0.0..POWER_MAX_KW * self.hours).contains(&counted_kwh);
-            is_plausible.then_some(counted_kwh - self.fans_kwh)
-        })
+        self.heat_pump_kwh.or_else(|| Some(self.counted_kwh(building)? - self.fans_kwh))
+    }
+
+    /// A counter that has run backwards was replaced.
+    fn counted_kwh(&self, building: Twin<'_, Building>) -> Option<f64> {
+        let counted_kwh = building.energy_consumed()? - self.counter_kwh?;
+        (counted_kwh >= 0.0).then_some(counted_kwh)
     }
 }

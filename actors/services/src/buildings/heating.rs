@@ -81,7 +81,7 @@ impl Conditions {
         Self {
             comfort_c,
             setback_c: setback_c.unwrap_or_default().min(comfort_c),
-            // A district without a weather station learns one rate for all weathers.
+            // Without a weather station or a forecast, a building learns one rate for all weathers.
             outdoor_c: outdoor_c.unwrap_or(0.0),
         }
     }
@@ -107,7 +107,7 @@ impl ThermalModel {
         conditions: Conditions,
     ) -> bool {
         let Conditions { comfort_c, setback_c, outdoor_c } = conditions;
-        let Occupancy { is_used, opens_in_h, closes_in_h } = occupancy;
+        let Occupancy { is_used, opens_in_h, closes_in_h, .. } = occupancy;
         let degree_h = START_FACTOR * self.warming_h(outdoor_c);
         let Some(indoor_c) = indoor_c else {
             return is_used || opens_in_h <= degree_h * (comfort_c - setback_c);
@@ -127,7 +127,7 @@ impl ThermalModel {
         self.warming.get(weather_index(outdoor_c)).map_or(USUAL_WARMING_H, |rate| rate.mean)
     }
 
-    /// Of its cooling.
+    /// The time in which an unheated building loses two thirds of its warmth.
     pub(super) fn time_constant_h(&self) -> f64 {
         1.0 / self.cooling.known().unwrap_or(USUAL_COOLING_PER_H).max(COOLING_MIN_PER_H)
     }

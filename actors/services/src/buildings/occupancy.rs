@@ -22,9 +22,12 @@ const WORKING_DAYS: Range<i64> = 0..5;
 /// A time counts as used from this mean number of people on.
 const PEOPLE_MIN: f64 = 0.5;
 
-/// The profile has hours, so an opening shows as a slope. Its true time is where the slope has this share of the value
-/// half an hour away.
+/// The profile has hours, so an opening shows as a slope. The use begins where the slope has this share of the
+/// value half an hour away.
 const SLOPE_SHARE: f64 = 0.4;
+
+/// By [`SLOPE_SHARE`], learnt hours begin this much before a sudden opening, and end this much after the closing.
+const LEARNT_MARGIN_H: f64 = (0.5 - SLOPE_SHARE) / (1.0 - SLOPE_SHARE);
 
 const DAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
 
@@ -36,6 +39,8 @@ pub(super) struct Occupancy {
     pub(super) opens_in_h: f64,
     /// Infinite outside its usual hours, so that people who stay longer keep their comfort.
     pub(super) closes_in_h: f64,
+    /// How much the usual hours exceed the true ones at each end.
+    pub(super) margin_h: f64,
 }
 
 /// The use of a building in the next day.
@@ -43,6 +48,8 @@ pub(super) struct Schedule {
     /// Its usual hours, in hours from now and in their order. One that lasts beyond the day has no end.
     pub(super) periods: Vec<Range<f64>>,
     people: Option<i64>,
+    /// As in [`Occupancy`].
+    margin_h: f64,
 }
 
 /// One row of the opening hours.
@@ -72,12 +79,13 @@ impl Schedule {
     pub(super) fn of(scope: &mut Scope<'_, Buildings>, building: Twin<'_, Building>, calendar: &Calendar) -> Self {
         let openings = openings(building);
         let people = building.people_occupancy();
-        if openings.is_empty() && people.is_none() && is_usually_used(scope, building, scope.now).is_none() {
+        let is_learnt = openings.is_empty() && is_usually_used(scope, building, scope.now).is_some();
+        if openings.is_empty() && people.is_none() && !is_learnt {
             scope.fall_back(building, text::NO_HOURS);
         }
         let days = days(scope, building, calendar);
         let parts = if openings.is_empty() { usual(scope, building, &days) } else { entered(scope, &openings, &days) };
-        Self { periods: join(parts), people }
+        Self { periods: join(parts), people, margin_h: if is_learnt { LEARNT_MARGIN_H } else { 0.0 } }
     }
 
     pub(super) fn now(&self) -> Occupancy {
@@ -87,6 +95,7 @@ impl Schedule {
             is_used: self.people.map_or(current.is_some(), |people| people > 0),
             opens_in_h: next.map_or(f64::INFINITY, |period| period.start),
             closes_in_h: current.map_or(f64::INFINITY, |period| period.end),
+            margin_h: self.margin_h,
         }
     }
 }

@@ -58,7 +58,8 @@ pub(super) fn make(
 fn pause_h(model: &ThermalModel, indoor_c: Option<f64>, opens_in_h: f64, conditions: Conditions) -> f64 {
     let must_heat = |after_h: f64| {
         let cooled_c = indoor_c.map(|it| model.predict_c(it, conditions.setback_c, conditions.outdoor_c, after_h));
-        let occupancy = Occupancy { is_used: false, opens_in_h: opens_in_h - after_h, closes_in_h: f64::INFINITY };
+        let occupancy =
+            Occupancy { is_used: false, opens_in_h: opens_in_h - after_h, closes_in_h: f64::INFINITY, margin_h: 0.0 };
         model.must_heat(cooled_c, false, occupancy, conditions)
     };
     let mut early_h = 0.0_f64;

@@ -3,7 +3,9 @@
 //! The building's heat balance runs twice, with the service's set points and air flow, and with the baseline's. Neither run
 //! uses the measured temperature, so that errors of the model do not count as savings.
 
-use kvarter_control::kinds::building::{AIR_FLOW, TEMPERATURE_SETPOINT};
+use kvarter_control::kinds::building::{
+    AIR_FLOW, ENERGY_CONSUMED, FAN_RATING, HEAT_PUMP_POWER, TEMPERATURE_SETPOINT, YEARLY_HEAT,
+};
 use kvarter_control::kinds::buildings::text;
 use kvarter_control::kinds::{Building, buildings};
 use kvarter_control::{Gain, HOUR_S, Mode, Scope, Twin};
@@ -13,7 +15,7 @@ use super::balance::{HeatBalance, Step, Temperatures};
 use super::fit::Fit;
 use super::heating::{ABOVE_OUTDOOR_MIN_K, Conditions, ThermalModel};
 use super::ventilation::{OUTDOOR_PPM, fans_kw, settled_percent};
-use super::{Buildings, District, Heating, baseline};
+use super::{Buildings, District, Heating, baseline, size};
 use crate::prices::electricity_saved;
 use crate::rate::Rate;
 
@@ -24,11 +26,11 @@ const WINTER_DAY_K_H: f64 = 20.0 * 24.0;
 /// Assumed.
 const YEAR_K_H: f64 = 3_600.0 * 24.0;
 
-/// People open the windows of rooms that are this much above the comfort temperature, kelvin. Assumed.
-const OVERHEATED_K: f64 = 3.5;
-
 /// A heat pump that draws nothing in rooms this far below the set point that they report has failed, kelvin.
 const UNHEATED_K: f64 = 1.0;
+
+/// A meter that has read too much is ignored for this long, hours: in a wrong unit, its low readings look plausible.
+const DISTRUST_H: f64 = 24.0;
 
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(crate) struct Comparison {
@@ -51,6 +53,9 @@ pub(crate) struct Comparison {
     /// At the last decision.
     #[prost(double, optional, tag = "7")]
     co2_ppm: Option<f64>,
+    /// What is left of [`DISTRUST_H`].
+    #[prost(double, tag = "8")]
+    distrust_h: f64,
 }
 
 /// What the service and the baseline each give a building.
@@ -79,7 +84,8 @@ pub(super) fn estimate(
     let air = air_shares(scope, building, heating.occupancy.is_used);
     let fans_saved_kw = fans_kw(building, air.fixed).zip(fans_kw(building, air.own)).map(|(fixed, own)| fixed - own);
     if fans_saved_kw.is_none() && building.air_flow().is_some() {
-        scope.fall_back(building, text::NO_FAN_RATING);
+        let too_high = building.fan_rating().map(|_| text::too_high(FAN_RATING.key.name));
+        scope.fall_back(building, too_high.as_deref().unwrap_or(text::NO_FAN_RATING));
     }
     let mut gain = electricity_saved(scope, fans_saved_kw.unwrap_or(0.0) * hours);
 
@@ -87,19 +93,15 @@ pub(super) fn estimate(
     let start = Comparison { own_c: comfort_c, fixed_c: comfort_c, ..Comparison::default() };
     let mut comparison = model.comparison.unwrap_or(start);
     let step = comparison.step(building, heating, district, hours);
-    let is_metered = building.heat_pump_power().is_some() || building.energy_consumed().is_some();
-    if is_metered || model.fit.is_some() {
-        model.fit.get_or_insert_default().observe(building, heating.indoor_c, step);
-    }
+    comparison.learn(building, &mut model.fit, heating.indoor_c, step);
     let setpoints_c = comparison.setpoints_c(scope, building, model, heating);
     if let Some(step) = step {
-        comparison.learn_heat_pump(building, step);
         match comparison.balance(scope, building, model, heating.conditions) {
             Some((balance, energy)) => {
-                let saved_kwh = comparison.advance(&balance, setpoints_c, air, step, comfort_c);
+                let saved_kwh = comparison.advance(&balance, setpoints_c, air, step);
                 gain += energy.saved(scope, if has_failed(building, energy) { 0.0 } else { saved_kwh });
             }
-            None => scope.fall_back(building, text::NO_METERED_HEAT),
+            None => scope.fall_back(building, &comparison.lack(building)),
         }
     }
     model.comparison = Some(comparison);
@@ -165,7 +167,7 @@ impl Comparison {
             let above_k = (conditions.comfort_c - conditions.outdoor_c).max(0.0);
             HeatBalance::simple(loss_kw_k, time_constant_h, loss_kw_k * (above_k + warming_k))
         };
-        if let (None, Some(yearly_kwh)) = (self.heat_pump.known(), building.yearly_heat()) {
+        if let (None, Some(yearly_kwh)) = (self.heat_pump.known(), size::yearly_heat_kwh(building)) {
             return Some((simple(yearly_kwh / YEAR_K_H), Energy::BoughtHeat));
         }
         if let Some(balance) = model.fit.as_ref().and_then(Fit::balance) {
@@ -177,24 +179,58 @@ impl Comparison {
     }
 
     /// Runs both controls for a step, and returns how much more the baseline draws, kWh.
-    fn advance(
-        &mut self,
-        balance: &HeatBalance,
-        setpoints_c: Controls,
-        air: Controls,
-        step: Step,
-        comfort_c: f64,
-    ) -> f64 {
+    fn advance(&mut self, balance: &HeatBalance, setpoints_c: Controls, air: Controls, step: Step) -> f64 {
         let mut own = Temperatures { rooms_c: self.own_c, walls_behind_k: self.own_behind_k };
         let mut fixed = Temperatures { rooms_c: self.fixed_c, walls_behind_k: self.fixed_behind_k };
         let own_kwh = balance.heat(&mut own, setpoints_c.own, air.own, step);
         let fixed_kwh = balance.heat(&mut fixed, setpoints_c.fixed, air.fixed, step);
-        let highest_c = setpoints_c.own.max(comfort_c + OVERHEATED_K);
-        self.own_c = own.rooms_c.min(highest_c);
-        self.fixed_c = fixed.rooms_c.min(highest_c);
+        self.own_c = own.rooms_c;
+        self.fixed_c = fixed.rooms_c;
         self.own_behind_k = own.walls_behind_k;
         self.fixed_behind_k = fixed.walls_behind_k;
         fixed_kwh - own_kwh
+    }
+
+    /// Learns from the building's meters. One that reads too much discards all that was learnt from them.
+    fn learn(
+        &mut self,
+        building: Twin<'_, Building>,
+        fit: &mut Option<Fit>,
+        indoor_c: Option<f64>,
+        step: Option<Step>,
+    ) {
+        let is_power_too_high = building.heat_pump_power() > Some(size::heating_max_kw(building));
+        let is_count_too_high =
+            fit.as_ref().zip(step).is_some_and(|(fit, step)| fit.has_counted_too_much(building, step));
+        if is_power_too_high || is_count_too_high {
+            self.distrust_h = DISTRUST_H;
+            self.heat_pump = Rate::default();
+            *fit = None;
+        }
+        if self.distrust_h > 0.0 {
+            self.distrust_h -= step.map_or(0.0, |step| step.hours);
+            return;
+        }
+        let is_metered = building.heat_pump_power().is_some() || building.energy_consumed().is_some();
+        if is_metered || fit.is_some() {
+            fit.get_or_insert_default().observe(building, indoor_c, step);
+        }
+        if let Some(step) = step {
+            self.learn_heat_pump(building, step);
+        }
+    }
+
+    /// Why the building has no heat balance, after its name.
+    fn lack(&self, building: Twin<'_, Building>) -> String {
+        if building.yearly_heat().is_some() {
+            text::too_high(YEARLY_HEAT.key.name)
+        } else if self.distrust_h <= 0.0 {
+            text::NO_METERED_HEAT.to_owned()
+        } else if building.heat_pump_power().is_some() {
+            text::too_high(HEAT_PUMP_POWER.key.name)
+        } else {
+            text::too_high(ENERGY_CONSUMED.key.name)
+        }
     }
 
     fn learn_heat_pump(&mut self, building: Twin<'_, Building>, step: Step) {

@@ -5,7 +5,7 @@ use kvarter_control::kinds::buildings::text;
 use kvarter_control::kinds::{Building, buildings};
 use kvarter_control::{Scope, Twin};
 
-use super::{Buildings, HOLD, baseline};
+use super::{Buildings, HOLD, baseline, size};
 use crate::trim::Trim;
 
 /// The air flow in percent. The target is a reserve below the CO2 limit, and each step above it is a request.
@@ -35,11 +35,13 @@ pub(super) fn ventilate(scope: &mut Scope<'_, Buildings>, building: Twin<'_, Bui
     let limit_ppm = limit_ppm(scope, building);
     let is_above_limit = building.co2().is_some_and(|co2_ppm| co2_ppm > limit_ppm);
     let percent = match building.co2() {
+        // The previous control ignored CO2. Without a reading, only the minimum for the people can keep the limit.
+        None if scope.runs_baseline() && is_used => baseline::air_percent(scope, is_used).max(crowd_percent(building)),
         _ if scope.runs_baseline() && !is_above_limit => baseline::air_percent(scope, is_used),
         // Above the limit people are there, whatever the counter or the hours say.
         Some(co2_ppm) if is_used || is_above_limit => {
             let requests = (co2_ppm - limit_ppm + RESERVE_PPM) / REQUEST_PPM;
-            AIR_TRIM.step(current, requests).max(CROWD_AIR_PERCENT * attendance(building))
+            AIR_TRIM.step(current, requests).max(crowd_percent(building))
         }
         Some(co2_ppm) if co2_ppm > STALE_AIR_PPM => PURGE_AIR_PERCENT,
         None if is_used => {
@@ -64,16 +66,17 @@ pub(super) fn settled_percent(
     }
     let target_ppm = limit_ppm(scope, building) - RESERVE_PPM;
     let needed = building.co2().map_or(100.0, |ppm| current * (ppm - OUTDOOR_PPM) / (target_ppm - OUTDOOR_PPM));
-    Some(needed.clamp(CROWD_AIR_PERCENT * attendance(building), 100.0))
+    Some(needed.clamp(crowd_percent(building), 100.0))
 }
 
 /// By the fan laws, the power goes with the cube of `air`, the share of the full flow.
 pub(super) fn fans_kw(building: Twin<'_, Building>, air: f64) -> Option<f64> {
-    Some(building.fan_rating()? * air.powi(3))
+    Some(size::fan_rating_kw(building)? * air.powi(3))
 }
 
-/// Share of its places that are taken.
-fn attendance(building: Twin<'_, Building>) -> f64 {
+/// The lowest air flow for the people who are there.
+fn crowd_percent(building: Twin<'_, Building>) -> f64 {
     let counts = building.number(PEOPLE_OCCUPANCY).zip(building.number(PEOPLE_CAPACITY));
-    counts.map_or(USUAL_ATTENDANCE, |(people, places)| (people / places.max(1.0)).min(1.0))
+    let attendance = counts.map_or(USUAL_ATTENDANCE, |(people, places)| (people / places.max(1.0)).min(1.0));
+    CROWD_AIR_PERCENT * attendance
 }

@@ -1,6 +1,8 @@
 //! The gain against the true difference from the baseline, and the baseline in a trial.
 
+use kvarter_control::Series;
 use kvarter_control::kinds::weather;
+use kvarter_control::test_harness::SensorFault;
 
 use super::*;
 
@@ -30,6 +32,9 @@ struct Hall {
     energy_kwh: f64,
 }
 
+/// Gets the power and the counter, in kW and kWh.
+type Meter = fn(&mut Harness, f64, f64);
+
 const STEPS_IN_HOUR: u32 = 3;
 const CAPACITY_KWH_K: f64 = 40.0;
 const HEAT_PUMP_KW: f64 = 80.0;
@@ -43,8 +48,8 @@ impl Hall {
         Self { town, steps: 0, indoor_c: 20.0, energy_kwh: 0.0 }
     }
 
-    /// `meter` gets the power and the counter. Returns the energy of these days.
-    fn play(&mut self, days: u32, meter: fn(&mut Harness, f64, f64)) -> f64 {
+    /// Returns the energy of these days.
+    fn play(&mut self, days: u32, meter: Meter) -> f64 {
         let before_kwh = self.energy_kwh;
         let step_h = 1.0 / f64::from(STEPS_IN_HOUR);
         for _ in 0..days * 24 * STEPS_IN_HOUR {
@@ -107,6 +112,83 @@ fn a_building_without_a_meter_gains_by_its_yearly_heat_or_else_nothing_and_is_na
     hall.play(2, |_, _, _| {});
     let gain = hall.town.gain();
     assert!(gain.amount > 0.0 && (gain.eur.unwrap() - 0.08 * gain.amount).abs() < 0.01, "{gain:?}");
+}
+
+#[test]
+fn without_a_weather_station_heating_gains_by_the_forecast() {
+    let gains_kwh = [Some(0.0), None].map(|forecast_c| {
+        let mut hall = Hall::new();
+        hall.town.inject(Weather::NAME, weather::TEMPERATURE.key.name, SensorFault::Missing);
+        let row = |hour: u32| Some([START.seconds() + f64::from(hour) * HOUR_S, forecast_c?]);
+        hall.town.forecast.temperatures = Series::new((0..72).filter_map(row).collect());
+        hall.play(2, report_power);
+        hall.town.gain().amount
+    });
+    assert!(gains_kwh[0] > 10.0 && gains_kwh[1] == 0.0, "{gains_kwh:?}");
+}
+
+#[test]
+fn a_meter_in_watts_or_watt_hours_gains_nothing_until_it_is_corrected() {
+    let power_w: Meter = |town, power_kw, energy_kwh| report_power(town, 1e3 * power_kw, energy_kwh);
+    let counter_wh: Meter = |town, power_kw, energy_kwh| report_counter(town, power_kw, 1e3 * energy_kwh);
+    for (meter, attribute) in [(power_w, "heatPumpPower"), (counter_wh, "energyConsumed")] {
+        let mut hall = Hall::new();
+        hall.play(2, meter);
+        assert_eq!(hall.town.gain().amount, 0.0);
+        let fallback = hall.town.fallback();
+        assert!(fallback.contains(&format!("hall has too high a `{attribute}` for its size")), "{fallback}");
+        let energy_kwh = hall.play(2, report_power);
+        let gain_kwh = hall.town.gain().amount;
+        assert!(gain_kwh != 0.0 && gain_kwh.abs() < energy_kwh / 2.0, "{gain_kwh} of {energy_kwh} kWh");
+    }
+}
+
+#[test]
+fn ratings_in_watts_or_watt_hours_gain_nothing() {
+    let mut hall = Hall::new();
+    hall.town.set("hall", building::FAN_RATING, 3_000.0);
+    hall.town.set("hall", building::YEARLY_HEAT, 86_400_000.0);
+    hall.play(1, |_, _, _| {});
+    assert_eq!(hall.town.gain().amount, 0.0);
+    let fallback = hall.town.fallback();
+    assert!(fallback.contains("too high a `fanRating`") && fallback.contains("too high a `yearlyHeat`"), "{fallback}");
+}
+
+#[test]
+fn without_co2_a_trial_keeps_the_previous_air_flow_unless_the_people_need_more() {
+    let flows = [60.0, 10.0].map(|previous_percent| {
+        let mut town = town();
+        town.runs_baseline = true;
+        town.configure(buildings::PREVIOUS_AIR_FLOW, previous_percent);
+        town.set("hall", building::PEOPLE_CAPACITY, 100);
+        town.report("hall", PEOPLE_OCCUPANCY, 40);
+        town.report("hall", AIR_FLOW, previous_percent);
+        town.run();
+        town.ordered("hall", AIR_FLOW)
+    });
+    assert_eq!(flows, [Some(60.0), Some(30.0)]);
+}
+
+#[test]
+fn the_baseline_heats_no_longer_with_learnt_hours_than_with_entered_ones() {
+    let mut town = town();
+    town.runs_baseline = true;
+    for hour in 0..8 * 24 {
+        town.now = START.plus_seconds((f64::from(hour) + 0.5) * HOUR_S);
+        town.report(
+            "hall",
+            PEOPLE_OCCUPANCY,
+            if (8..16).contains(&(hour % 24)) { 50 + i64::from(hour % 2) } else { 0 },
+        );
+        town.run();
+    }
+    let orders = [("03:55", 0), ("04:05", 0), ("14:55", 50), ("15:05", 51), ("16:05", 0)].map(|(hour, people)| {
+        town.now = time(&format!("2026-01-13T{hour}+01"));
+        town.report("hall", PEOPLE_OCCUPANCY, people);
+        town.run();
+        town.ordered("hall", TEMPERATURE_SETPOINT).unwrap()
+    });
+    assert_eq!(orders, [16.0, 20.5, 20.5, 20.2, 16.0]);
 }
 
 #[test]
