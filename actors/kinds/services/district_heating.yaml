@@ -2,7 +2,7 @@ name: district_heating
 title: {en: District heating}
 class: service
 description: Sets the lowest supply temperature that serves the worst-placed customer, loads the cheapest sources, and finds installations that cool badly.
-source: trim and respond
+source: supply temperature control by the network's critical point
 headline: 'supplies {power} of heat'
 attributes:
   - number: 10
@@ -54,6 +54,8 @@ reasons:
     en: Aims at {supply} °C by a heat curve for {outdoor} °C outdoors, since no customer reports.
   lacks_readings:
     en: The supply only rises, when customers ask, since the plant lacks readings. The coldest customer gets {coldest} °C.
+  no_demand:
+    en: Keeps {supply} °C, since no customer draws heat.
   unknown_setpoint:
     en: Keeps its own supply temperature, since its set point is unknown.
   other_plant:
@@ -94,6 +96,8 @@ texts:
     en: keeps its own supply temperature, since its `supplySetpoint` is unknown
   lacks_readings:
     en: lacks readings, so its supply only rises when customers ask
+  too_cold:
+    en: '{meter:name} is ignored, since its `forwardTemperature` is {gap:0} K below that of all other customers; check its meter and its service pipe'
   heat_curve:
     en: follows a heat curve, since its customers are silent
   as_in_frost:

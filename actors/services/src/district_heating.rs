@@ -11,12 +11,11 @@ use std::time::Duration;
 
 use kvarter_control::kinds::district_heating::{reason, text};
 use kvarter_control::kinds::{self, HeatMeter, HeatPlant, Weather, district_heating, heat_meter, heat_plant};
-use kvarter_control::{AttributeKey, Kind as _, Mode, Reading, Scope, Service, Twin, mean};
+use kvarter_control::{AttributeKey, Kind as _, Reading, Scope, Service, Twin, mean};
 use prost::Message;
 
 use crate::names::first_few;
 use crate::rate::{DailyRates, Rate};
-use crate::trim::Trim;
 use cooling::Installation;
 use supply_sensor::{DEVIATION_MAX_K, SupplySensor};
 
@@ -42,22 +41,28 @@ const SUPPLIES_MAX: usize = 14;
 /// Share of the pumps' highest flow that is planned with.
 const FLOW_USED: f64 = 0.9;
 
-/// Added to the supply; a request is a degree that the coldest customer has less than its reserve.
-const MARGIN: Trim = Trim { fall: 0.02, rise: 0.15, rise_max: 1.0, range: (0.0, 10.0) };
+/// Without the plant's readings, the supply rises in each period by this share of what the coldest customer lacks.
+const RISE_SHARE: f64 = 0.15;
 
-/// Bypasses keep a flow up at which water cools no more than this on its way, kelvin. Assumed.
-const LOSS_MAX_K: f64 = 25.0;
+/// Bypasses keep a flow up at which water cools little more than this on its way, kelvin. A higher loss is planned with only
+/// when it is measured. Tuned.
+const LOSS_MAX_K: f64 = 24.0;
 
 /// A large loss is planned with a surcharge, which doubles a loss of this size, kelvin. At a low demand, a little sunshine
 /// takes a large share of the flow, and the hotter supply that answers it slows the flow further. Tuned.
-const LOSS_DOUBLED_K: f64 = 30.0;
+const LOSS_DOUBLED_K: f64 = 35.0;
 
-/// Two sound temperatures of the network differ by no more than this against the flow, or between neighbours, kelvin.
-/// Assumed.
+/// A sound supply temperature is no more than this below a customer's, kelvin. Assumed.
 const DIFFERENCE_MAX_K: f64 = 12.0;
 
+/// A customer this much colder than all others has a faulty meter or service pipe, kelvin. Assumed.
+const GAP_MAX_K: f64 = 8.0;
+
+/// With fewer meters, the warmer one may be the faulty one.
+const COMPARED_MIN: usize = 3;
+
 /// The coldest customer is to get this much more than is promised, kelvin.
-const RESERVE_K: f64 = 0.6;
+const RESERVE_K: f64 = 0.5;
 
 /// The coldest of so many customers is ignored: its meter or its service pipe may be at fault.
 const IGNORED_EVERY: usize = 100;
@@ -82,6 +87,7 @@ pub(crate) struct DistrictHeating {
     loss: Rate,
     #[prost(message, required, tag = "2")]
     power_kw: DailyRates,
+    /// Not used. States of earlier versions have it.
     #[prost(double, tag = "3")]
     margin_k: f64,
     /// The meter of the coldest customer.
@@ -95,7 +101,7 @@ pub(crate) struct DistrictHeating {
     shortfall_until_us: i64,
     #[prost(message, optional, tag = "7")]
     supply_sensor: Option<SupplySensor>,
-    /// The supply in the last [`SUPPLIES_MAX`] periods, the newest first, °C.
+    /// The plant's set point in the last [`SUPPLIES_MAX`] periods, the newest first, °C.
     #[prost(double, repeated, tag = "8")]
     supplies_c: Vec<f64>,
     /// What the coldest customer had when `coldest_gap_k` was measured, °C.
@@ -154,14 +160,18 @@ impl DistrictHeating {
     }
 
     fn wanted_supply_c(&mut self, scope: &mut Scope<'_, Self>, plant: Plant<'_>, current_c: f64) -> f64 {
+        if is_without_demand(scope) {
+            scope.explain(plant, reason::no_demand(current_c));
+            return current_c;
+        }
         let Some(coldest_c) = self.coldest_c(scope) else { return heat_curve_c(scope, plant) };
         let promised_c = scope.setting(district_heating::CUSTOMER_TEMPERATURE).unwrap_or_default();
-        if let Some(lowest_c) = self.lowest_supply_c(scope, plant, coldest_c, promised_c) {
+        if let Some(lowest_c) = self.lowest_supply_c(scope, plant, current_c, coldest_c, promised_c) {
             return lowest_c;
         }
         scope.fall_back(plant, text::LACKS_READINGS);
         scope.explain(plant, reason::lacks_readings(coldest_c));
-        current_c + MARGIN.step(0.0, promised_c + 2.0 * RESERVE_K - coldest_c)
+        current_c + RISE_SHARE * (promised_c + 2.0 * RESERVE_K - coldest_c).max(0.0)
     }
 
     /// Learns from the present state, and returns the supply that is enough until its water has arrived.
@@ -169,45 +179,43 @@ impl DistrictHeating {
         &mut self,
         scope: &mut Scope<'_, Self>,
         plant: Plant<'_>,
+        current_c: f64,
         coldest_c: f64,
         promised_c: f64,
     ) -> Option<f64> {
         let hour = scope.local_hour(scope.now);
         // A supply that is far colder than what customers get is a faulty reading.
         let supply_c = plant.supply_temperature().filter(|supply_c| *supply_c > coldest_c - DIFFERENCE_MAX_K)?;
+        let setpoint_c = plant.supply_setpoint().unwrap_or(current_c);
         // A supply far below its set point is a fault of the sensor or of a source, and must not be learnt.
-        if plant.supply_setpoint().is_some_and(|setpoint_c| supply_c < setpoint_c - DEVIATION_MAX_K) {
+        if supply_c < setpoint_c - DEVIATION_MAX_K {
             return None;
         }
         let return_c = plant.return_temperature()?;
         let flow_m3_h = plant.flow().filter(|flow| *flow > 0.0)?;
         let power_kw = plant.power().filter(|power| *power > 0.0)?;
         let usable_m3_h = plant.flow_max().filter(|flow| *flow > 0.0).map(|flow| FLOW_USED * flow);
-        let (sent_min_c, sent_max_c) = self.track_supply(supply_c, scope.elapsed);
+        // The loss is counted from the set point, so an offset of the plant's sensor or controller leaves nobody cold.
+        let (sent_min_c, sent_max_c) = self.track_supply(setpoint_c, scope.elapsed);
         // The water left with some supply in that range, so only a loss outside of it corrects what was learnt.
         // Against the present supply, the loss would look too small while the supply falls.
         let expected_c = self.loss.known().map_or(sent_max_c, |loss| coldest_c + loss / flow_m3_h);
         let sent_c = expected_c.clamp(sent_min_c, sent_max_c);
-        self.loss.observe((sent_c - coldest_c) * flow_m3_h * PERIOD_H, PERIOD_H);
+        let measured_k = sent_c - coldest_c;
+        self.loss.observe(measured_k * flow_m3_h * PERIOD_H, PERIOD_H);
         self.power_kw.observe(hour, power_kw, PERIOD_H);
         let demands = (hour..=hour + AHEAD_H).map(|later| self.power_kw.at(later) / self.power_kw.at(hour));
         let demands: Vec<f64> = demands.map(|demand| demand.clamp(0.5, 2.0)).collect();
         let demand_min = demands.iter().copied().reduce(f64::min)?;
         let demand_max = demands.iter().copied().reduce(f64::max)?;
-        let expected_k = (self.loss.mean / (flow_m3_h * demand_min)).max(sent_c - coldest_c);
-        let loss_k = (expected_k * (1.0 + (expected_k / LOSS_DOUBLED_K).powi(2))).min(LOSS_MAX_K);
-        let target_c = promised_c + RESERVE_K;
-        // What customers get from another controller, or from a supply that was hotter for another reason, says
-        // nothing about the margin.
-        let was_hotter = sent_c > target_c + loss_k + self.margin_k + CHANGE_MAX_K;
-        if is_steered(scope, plant) && (coldest_c < target_c || !was_hotter) {
-            self.margin_k = MARGIN.step(self.margin_k, target_c - coldest_c);
-        }
-        let for_customers_c = target_c + loss_k + self.margin_k;
+        let expected_k = (self.loss.mean / (flow_m3_h * demand_min)).max(measured_k);
+        let surcharged_k = expected_k * (1.0 + (expected_k / LOSS_DOUBLED_K).powi(2));
+        let loss_k = surcharged_k.min(LOSS_MAX_K).max(measured_k);
+        let for_customers_c = promised_c + RESERVE_K + loss_k;
         let for_pumps_c = usable_m3_h.map_or(0.0, |usable| return_c + demand_max * power_kw / WATER_KWH / usable);
         let reason = match usable_m3_h {
             Some(usable_m3_h) if for_pumps_c > for_customers_c => reason::pumps(for_pumps_c, usable_m3_h),
-            _ => reason::customers(for_customers_c, for_customers_c - target_c, promised_c),
+            _ => reason::customers(for_customers_c, loss_k, promised_c),
         };
         scope.explain(plant, reason);
         Some(for_customers_c.max(for_pumps_c))
@@ -222,24 +230,28 @@ impl DistrictHeating {
         (supplies_c.clone().fold(supply_c, f64::min), supplies_c.fold(supply_c, f64::max))
     }
 
-    /// What the worst-placed customer gets. While its meter is silent, it stays as far below the next one as it was.
-    fn coldest_c(&mut self, scope: &Scope<'_, Self>) -> Option<f64> {
+    /// What the worst-placed customer gets. While its meter is silent or ignored, it stays as far below the next one as it
+    /// was.
+    fn coldest_c(&mut self, scope: &mut Scope<'_, Self>) -> Option<f64> {
         let mut meters = scope.twins::<HeatMeter>();
         // Water that stands still cools, whatever the plant does.
         meters.retain(|meter| meter.flow() != Some(0.0));
         let mut forwards: Vec<_> = meters.iter().filter_map(|it| Some((forward_c(scope, *it)?, it.name()))).collect();
         forwards.sort_by(|(one_c, _), (other_c, _)| one_c.total_cmp(other_c));
         let rank = forwards.len() / IGNORED_EVERY;
-        let (coldest_c, name) = *forwards.get(rank)?;
-        if scope.find::<HeatMeter>(&self.coldest_meter).is_some_and(|meter| forward_c(scope, meter).is_none()) {
+        forwards.drain(..rank);
+        let ignored = ignore_outlier(scope, &mut forwards);
+        let (coldest_c, name) = *forwards.first()?;
+        let is_silent = scope.find::<HeatMeter>(&self.coldest_meter).is_some_and(|it| forward_c(scope, it).is_none());
+        if is_silent || ignored == Some(self.coldest_meter.as_str()) {
             return Some(coldest_c - self.coldest_gap_k);
         }
         // A value that stays the same may be frozen, and would distort the gap.
         if name != self.coldest_meter || coldest_c != self.coldest_c {
             name.clone_into(&mut self.coldest_meter);
             self.coldest_c = coldest_c;
-            let next_c = forwards.get(rank + 1).map_or(coldest_c, |(next_c, _)| *next_c);
-            self.coldest_gap_k = (next_c - coldest_c).min(DIFFERENCE_MAX_K);
+            let next_c = forwards.get(1).map_or(coldest_c, |(next_c, _)| *next_c);
+            self.coldest_gap_k = (next_c - coldest_c).min(GAP_MAX_K);
         }
         Some(coldest_c)
     }
@@ -251,9 +263,22 @@ fn forward_c(scope: &Scope<'_, DistrictHeating>, meter: Twin<'_, HeatMeter>) -> 
     if age <= METER_AGE_MAX { meter.forward_temperature() } else { None }
 }
 
-fn is_steered(scope: &Scope<'_, DistrictHeating>, plant: Plant<'_>) -> bool {
-    let is_overridden = plant.overridden(heat_plant::SUPPLY_SETPOINT).is_some();
-    scope.mode() == Mode::Automatic && !scope.is_released(plant) && !is_overridden
+/// Whether customers report, but none draws water, as in a summer night.
+fn is_without_demand(scope: &Scope<'_, DistrictHeating>) -> bool {
+    let mut meters = scope.twins::<HeatMeter>();
+    meters.retain(|meter| forward_c(scope, *meter).is_some());
+    !meters.is_empty() && meters.iter().all(|meter| meter.flow() == Some(0.0))
+}
+
+/// Removes and names the first of `forwards`, which are in rising order, if it is far colder than all others.
+fn ignore_outlier<'a>(scope: &mut Scope<'_, DistrictHeating>, forwards: &mut Vec<(f64, &'a str)>) -> Option<&'a str> {
+    let [(coldest_c, name), (next_c, _), ..] = forwards[..] else { return None };
+    if forwards.len() < COMPARED_MIN || next_c - coldest_c <= GAP_MAX_K {
+        return None;
+    }
+    forwards.remove(0);
+    scope.report_problem(text::too_cold(name, next_c - coldest_c));
+    Some(name)
 }
 
 /// The supply without readings of customers.

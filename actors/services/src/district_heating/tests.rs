@@ -287,3 +287,48 @@ fn a_meter_that_loses_a_few_reports_is_not_named() {
     assert_eq!(fallback_after(4), "");
     assert!(fallback_after(2).starts_with("far: `forwardTemperature` is older"));
 }
+
+#[test]
+fn one_meter_that_reads_far_too_cold_is_named_and_does_not_raise_the_supply() {
+    let customers = [("near", 1.0), ("middle", 3.0), ("next", 5.0), ("far", 7.0)];
+    for (faulty, _) in customers {
+        let mut town = town(&customers.map(|(meter, _)| meter));
+        for period in 0..80 {
+            let supply_c = town.ordered("plant", SUPPLY_SETPOINT).unwrap_or(68.0);
+            assert!((67.0..69.0).contains(&supply_c), "{faulty}: {supply_c} °C in period {period}");
+            report_plant(&mut town, supply_c);
+            for (meter, loss_k) in customers {
+                let forward_c = if meter == faulty && period >= 20 { 35.0 } else { supply_c - loss_k };
+                report_meter(&mut town, meter, forward_c + f64::from(period % 2) / 100.0, 30.0);
+            }
+            town.run();
+        }
+        assert!(town.problem().starts_with(&format!("{faulty} is ignored")), "{}", town.problem());
+    }
+}
+
+#[test]
+fn a_customer_whose_water_cools_more_than_is_assumed_gets_its_temperature() {
+    let mut town = town(&["far"]);
+    let mut supply_c = 80.0;
+    for period in 0..48 {
+        report_plant(&mut town, supply_c);
+        // The plant's sensor reads too low.
+        town.report("plant", heat_plant::SUPPLY_TEMPERATURE, supply_c - 3.0);
+        report_meter(&mut town, "far", supply_c - 28.0 + f64::from(period % 2) / 100.0, 35.0);
+        town.run();
+        supply_c = town.ordered("plant", SUPPLY_SETPOINT).unwrap();
+    }
+    assert!((88.0..89.0).contains(&supply_c), "{supply_c}");
+}
+
+#[test]
+fn the_supply_stays_while_no_customer_draws_water() {
+    let mut town = town(&["far"]);
+    report_plant(&mut town, 90.0);
+    report_meter(&mut town, "far", 61.0, 35.0);
+    town.report("far", heat_meter::FLOW, 0.0);
+    town.run();
+    assert_eq!(town.ordered("plant", SUPPLY_SETPOINT), Some(90.0));
+    assert_eq!(town.reason("plant"), "Keeps 90 °C, since no customer draws heat.");
+}
