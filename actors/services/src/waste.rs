@@ -49,7 +49,7 @@ const LEFT_LEVEL: f64 = 0.5;
 const SILENT_MAX_S: f64 = 2.0 * DAY_S;
 /// Bounds the stored state, of which each takes 12 bytes. The plans of two days take up to 132,000 more.
 const EMPTIED_MAX: usize = 30_000;
-/// Of the stored times of emptyings.
+/// Precision of the stored times of emptyings.
 const RESOLUTION_S: f64 = 128.0;
 
 #[derive(Message)]
@@ -62,7 +62,7 @@ pub(crate) struct Waste {
     /// How often a truck has finished while too many bins were left.
     #[prost(uint64, tag = "3")]
     further_tours: u64,
-    /// Of the last round of connected trucks: local, since 1970.
+    /// The day of the last round of connected trucks: local, since 1970.
     #[prost(double, tag = "4")]
     round_day: f64,
     /// Bins that needed a work order when the tours were last current.
@@ -316,8 +316,10 @@ fn errands<'a>(roster: &Roster<'_>, bins: &[Bin<'a>], horizon: Horizon, rules: R
     let planned = roster.planned();
     let mut errands = Errands::new();
     for bin in bins {
-        let Some(task) = bin.task(horizon, rules) else { continue };
         let name = bin.twin.full_name();
+        let mut bin = *bin;
+        bin.is_on_tour = planned.contains_key(name);
+        let Some(task) = bin.task(horizon, rules) else { continue };
         let new_id = || StopId::of(&format!("empty {name} {}", roster.now_s));
         let id = planned.get(name).map_or_else(new_id, |(stop, _)| stop.id);
         let stops = task.visits.into_iter().map(|visit| (Stop::new(id, Action::Empty, name, visit.place), visit));

@@ -27,6 +27,12 @@ const FIRE_MAX_S: f64 = DAY_S;
 
 /// Emptying a full bin spares a later detour of about this length, so a round takes well-filled bins on its way. Tuned.
 const LATER_DETOUR_M: f64 = 600.0;
+/// Below this level, a bin is emptied only if it is due or may overflow, however short the way to it is.
+const WELL_FILLED: f64 = 0.5;
+/// A bin may overflow if it would by growing so many standard deviations more than usual: on one day of six.
+const DEVIATIONS: f64 = 1.0;
+/// A bin on a tour counts as this much fuller, so that a new reading does not take it off for a few percent.
+const KEPT_LEVEL: f64 = 0.06;
 /// A bin that is worth less is not worth the crew's time.
 const PRIZE_MIN_M: f64 = 60.0;
 /// More than any way in a town.
@@ -63,6 +69,8 @@ pub(super) struct Bin<'a> {
     pub(super) is_burning: bool,
     /// A driver could not get to it today.
     pub(super) is_inaccessible: bool,
+    /// A connected truck has it among its stops.
+    pub(super) is_on_tour: bool,
     known: Known,
     last_emptying_s: Option<f64>,
 }
@@ -87,6 +95,7 @@ impl<'a> Bin<'a> {
             is_known: known.is_some(),
             is_burning: has_recent_status && twin.status() == Some(Status::Burning),
             is_inaccessible: false,
+            is_on_tour: false,
             known: known.unwrap_or(Known { level: UNKNOWN_LEVEL, at_s: now_s }),
             last_emptying_s: twin.date_last_emptying(),
         }
@@ -135,7 +144,7 @@ impl<'a> Bin<'a> {
         if self.level(horizon.begin_s) <= EMPTY {
             return 0.0;
         }
-        let is_due = self.is_overdue(horizon.begin_s, rules) || self.reached_threshold(horizon.begin_s).is_some();
+        let is_due = self.is_due(horizon.begin_s, rules);
         self.known.spared_days(self.rate, self.deviation, horizon).max(if is_due { 1.0 } else { 0.0 })
     }
 
@@ -148,7 +157,19 @@ impl<'a> Bin<'a> {
         let prize_m = worth_m * level.max(1.0).powi(3) - PRIZE_MIN_M;
         let visit = self.visit(self.reached_level(horizon), rules)?;
         let task = Task { visits: vec![visit], prize_m: prize_m.min(PRIZE_MAX_M), vehicle: None };
-        (prize_m > 0.0 && !self.is_burning).then_some(task)
+        (prize_m > 0.0 && self.needs_emptying(horizon, rules) && !self.is_burning).then_some(task)
+    }
+
+    fn needs_emptying(&self, horizon: Horizon, rules: Rules) -> bool {
+        let reached_s = horizon.next_round_s + REACHED_S;
+        let days = (reached_s - self.known.at_s).max(0.0) / DAY_S;
+        let kept = if self.is_on_tour { KEPT_LEVEL } else { 0.0 };
+        let may_overflow = self.level(reached_s) + kept + DEVIATIONS * self.deviation * days.sqrt() >= 1.0;
+        self.reached_level(horizon) + kept >= WELL_FILLED || may_overflow || self.is_due(horizon.begin_s, rules)
+    }
+
+    pub(super) fn is_due(&self, at_s: f64, rules: Rules) -> bool {
+        self.is_overdue(at_s, rules) || self.reached_threshold(at_s).is_some()
     }
 
     /// When a truck reaches it.

@@ -75,8 +75,7 @@ impl Explanation<'_> {
         if trucks.is_empty() {
             return reason::no_truck(bin.waste_kind().name());
         }
-        let is_due = bin.is_overdue(horizon.begin_s, rules) || bin.reached_threshold(horizon.begin_s).is_some();
-        if bin.is_known && !is_due && !bin.would_overflow(horizon) {
+        if bin.is_known && !bin.is_due(horizon.begin_s, rules) && !bin.would_overflow(horizon) {
             return reason::can_wait(bin.rate * 100.0, full_hour(bin));
         }
         let tours = next.into_iter().flat_map(|plan| &plan.tours);

@@ -116,6 +116,28 @@ fn a_bin_that_is_a_third_full_waits_for_a_shift_that_begins_at_local_midnight() 
 }
 
 #[test]
+fn a_new_town_gets_no_tour_at_night_and_then_none_to_bins_that_are_a_third_full() {
+    let mut city = city(&[]);
+    let levels = [0.2, 0.33, 0.38, 0.6, 0.9];
+    for (number, metres) in [100.0, 110.0, 120.0, 130.0, 140.0].into_iter().enumerate() {
+        city.register::<WasteContainer>(&format!("b/{number}"), Some(at(metres)));
+    }
+    let shifts = [(1.0, ServiceStatus::OutOfService, 6), (6.0, ServiceStatus::Parked, 30)];
+    let tours = shifts.map(|(hour, status, next_shift_h)| {
+        city.now = START.plus_seconds(hour * HOUR_S);
+        drive(&mut city, "a/truck", 0.0);
+        city.report("a/truck", fleet_vehicle::SERVICE_STATUS, status);
+        city.report("a/truck", NEXT_SHIFT, START.0 / 1_000_000 + next_shift_h * 3_600);
+        for (number, level) in levels.into_iter().enumerate() {
+            city.report(&format!("b/{number}"), FILLING_LEVEL, level);
+        }
+        plan(&mut city);
+        bins(&city, "a/truck")
+    });
+    assert_eq!(tours, [vec![], vec!["b/3", "b/4"]]);
+}
+
+#[test]
 fn midnight_in_utc_begins_no_round() {
     let mut city = city(&[(900.0, 0.0, 0.3)]);
     let planned = [(23.5, 0.05), (24.5, 0.9)].map(|(hours, level)| {
