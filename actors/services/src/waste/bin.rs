@@ -162,7 +162,7 @@ impl<'a> Bin<'a> {
 
     fn needs_emptying(&self, horizon: Horizon, rules: Rules) -> bool {
         let reached_s = horizon.next_round_s + REACHED_S;
-        let days = (reached_s - self.known.at_s).max(0.0) / DAY_S;
+        let days = (reached_s - horizon.begin_s).max(0.0) / DAY_S;
         let kept = if self.is_on_tour { KEPT_LEVEL } else { 0.0 };
         let may_overflow = self.level(reached_s) + kept + DEVIATIONS * self.deviation * days.sqrt() >= 1.0;
         self.reached_level(horizon) + kept >= WELL_FILLED || may_overflow || self.is_due(horizon.begin_s, rules)
