@@ -192,11 +192,15 @@ def main() -> None:
     parser = referee.parser(__doc__, seeds=1, kills="when the first leak has begun")
     parser.add_argument("--network", choices=FILES, default="l-town", help="(l-town)")
     parser.add_argument("--drift", action="store_true", help="pressure gauges drift")
+    parser.add_argument("--first-seed", type=referee.seed, default=1, help="leave out the seeds before this one (1)")
+    parser.add_argument("--leaks", type=int, choices=range(1, LEAKS + 1), default=LEAKS, metavar="1..12", help="(12)")
     options = parser.parse_args()
+    if options.first_seed > options.seeds:
+        parser.error("--seeds names the last seed, so it must be at least --first-seed")
     network = Network(options.network)
     scores: dict[str, list[Score]] = {"night flow": [], "kvarter": []}
-    for seed in range(1, options.seeds + 1):
-        weeks = [Week(network, seed, number) for number in referee.progress(range(SOUND_WEEKS + 2 * LEAKS))]
+    for seed in range(options.first_seed, options.seeds + 1):
+        weeks = [Week(network, seed, number) for number in referee.progress(range(SOUND_WEEKS + 2 * options.leaks))]
         if options.drift:
             add_drift(weeks, seed)
         usual, own = night_flow(weeks), asyncio.run(kvarter(network, weeks, kills=options.kill))

@@ -31,6 +31,11 @@ pub(super) struct NightAlarm {
 }
 
 impl NightAlarm {
+    /// Starts from the nights that are already known, as after an upgrade.
+    pub(super) fn with_reference(reference_m3_h: BTreeMap<i64, f64>) -> Self {
+        Self { reference_m3_h, high_days: Vec::new() }
+    }
+
     /// Returns the excess of a night above the limit, unless it was also high a week before.
     pub(super) fn evaluate(&mut self, today: i64, flow_m3_h: f64, recent_m3_h: &BTreeMap<i64, f64>) -> Option<Excess> {
         let scores = recent_m3_h.iter().filter_map(|(day, flow_m3_h)| Some(self.excess(*day, *flow_m3_h)?.score));

@@ -23,7 +23,7 @@ const KNOWN_HOURS_MIN: usize = 18;
 /// A night counts as usual once the excess of a leak has fallen to this share.
 const REPAIRED_SHARE: f64 = 1.0 / 3.0;
 
-/// Of a gauge, or of a pump or tank, whose influence on the gauges is taken out.
+/// What is stored for a gauge, or for a pump or tank, whose influence on the gauges is taken out.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Record {
     #[prost(message, required, tag = "1")]
@@ -41,7 +41,7 @@ pub(crate) struct Record {
     night_flow: Rise,
     #[prost(message, optional, tag = "6")]
     pub(super) imported: Option<Imported>,
-    /// Of a gauge, once it is evaluated.
+    /// A gauge has it once it is evaluated.
     #[prost(message, optional, tag = "7")]
     drift: Option<Drift>,
     /// By how much the last night's flow was above the usual one, before any repair.
@@ -98,7 +98,7 @@ impl<'a> Sensor<'a> {
 }
 
 pub(super) struct Comparison<'a> {
-    /// Of the gauges that have enough readings.
+    /// For the gauges that have enough readings.
     pub(super) deviations: Vec<Deviation>,
     /// The meter of a zone whose night flow has risen, and by how much, m³/h.
     pub(super) rising_zone: Option<(Twin<'a, WaterGauge>, f64)>,
@@ -196,8 +196,15 @@ fn name_unused(scope: &mut Scope<'_, Leaks>, gauge: Twin<'_, WaterGauge>) {
     }
 }
 
+/// The highest and the lowest value count as the next ones, so that one wrong reading is no leak.
+fn winsorised_mean(mut values: Vec<f64>) -> Option<f64> {
+    values.sort_by(f64::total_cmp);
+    let [_, low, .., high, _] = values[..] else { return None };
+    mean(values.into_iter().map(|value| value.max(low).min(high)))
+}
+
 impl Record {
-    /// Of an hour since 1970.
+    /// The mean of an hour since 1970.
     fn mean(&self, hour: i64) -> Option<f64> {
         self.hours.of(hour).map(|(mean, _)| mean)
     }
@@ -216,7 +223,7 @@ impl Record {
         let shared = ((self.noise.mean - own) / hours).sqrt();
         Some(Deviation {
             gauge,
-            mean: mean(known.into_iter())?,
+            mean: winsorised_mean(known)?,
             variance: own / hours + day.unobserved_variance,
             shared,
         })

@@ -23,7 +23,7 @@ pub(super) const MAP_ERROR: f64 = 0.08;
 /// A gauge that deviates alone with this score is ignored.
 pub(super) const FAULTY_SCORE: f64 = 5.0;
 
-/// Of a gauge's last day from its usual one.
+/// How far a gauge's last day is from its usual one.
 pub(super) struct Deviation {
     pub(super) gauge: usize,
     pub(super) mean: f64,

@@ -53,7 +53,7 @@ struct Feed {
     start: Option<usize>,
     /// The nodes behind it.
     zone: Vec<usize>,
-    /// Of what is drawn there. Parallel feeds share it as they share the usual flow.
+    /// Its share of what is drawn there. Parallel feeds share it as they share the usual flow.
     share: f64,
 }
 
@@ -68,7 +68,7 @@ pub(super) struct Network {
     pub(super) signatures: Vec<Vec<f64>>,
     /// By gauge: the change of its reading if all use were doubled.
     pub(super) use_effects: Vec<f64>,
-    /// Of the gauges' daily means, without their noise.
+    /// The covariance of the gauges' daily means, without their noise.
     pub(super) covariance: Vec<Vec<f64>>,
 }
 

@@ -17,8 +17,8 @@ const HOURS: usize = 2;
 /// Least deviation of the night flow, m³/h: the resolution of a meter.
 pub(super) const DEVIATION_MIN_M3_H: f64 = 0.01;
 
-/// For an alarm, pumps and tanks must leave this share of the excess unexplained.
-const UNEXPLAINED_SHARE_MIN: f64 = 1.0 / 3.0;
+/// For an alarm, pumps and tanks must leave this share of the excess unexplained, and each hour must have it.
+const EXCESS_SHARE_MIN: f64 = 1.0 / 3.0;
 
 /// A night that is this many deviations above the others is not learnt.
 const LEARNT_SCORE_MAX: f64 = 2.5;
@@ -51,10 +51,14 @@ pub(super) struct Nights {
 }
 
 impl Nights {
-    /// The excess of a night that raises the alarm, unless pumps and tanks explain it.
+    /// The excess of a night that raises the alarm, unless pumps and tanks explain it, or only one of its hours has it.
     pub(super) fn alarm(&mut self, day: &Day, today: i64) -> Option<Excess> {
-        let excess = self.alarm.get_or_insert_default().evaluate(today, night_flow_m3_h(day)?, &self.flows_m3_h)?;
-        (mean(night(&day.hours))? > UNEXPLAINED_SHARE_MIN * excess.flow_m3_h).then_some(excess)
+        let alarm = self.alarm.get_or_insert_with(|| NightAlarm::with_reference(self.flows_m3_h.clone()));
+        let excess = alarm.evaluate(today, night_flow_m3_h(day)?, &self.flows_m3_h)?;
+        let unexplained_m3_h = mean(night(&day.hours))?;
+        let dip_m3_h = unexplained_m3_h - night(&day.hours).reduce(f64::min)?;
+        let confirmed_m3_h = unexplained_m3_h.min(excess.flow_m3_h - dip_m3_h);
+        (confirmed_m3_h > EXCESS_SHARE_MIN * excess.flow_m3_h).then_some(excess)
     }
 
     /// Also learns the night, if it is usual. A night that is high for the second week is a new use, and has no excess.
@@ -152,5 +156,12 @@ mod tests {
             nights.alarm(&day(16.0), 42).is_some()
         };
         assert_eq!([6.0, 0.1].map(has_alarm), [true, false]);
+    }
+
+    #[test]
+    fn the_nights_of_a_version_without_the_alarm_raise_it_at_once() {
+        let mut nights = Nights { flows_m3_h: (0..42).map(|day| (day, 10.0)).collect(), ..Nights::default() };
+        let day = Day { readings: vec![Some(16.0); 24], hours: vec![Some(6.0); 24], ..Day::default() };
+        assert!(nights.alarm(&day, 42).is_some());
     }
 }

@@ -94,7 +94,7 @@ impl Series {
         self.weeks.iter().copied().map(usize::from).sum()
     }
 
-    /// Of an hour of the last day from the usual one, if that is known from so many weeks.
+    /// How far an hour of the last day is from the usual one, if that is known from so many weeks.
     fn deviation(&self, hour: i64, weeks_min: u8) -> Option<f64> {
         let deviation = self.day[slot(hour, DAY_H)] - self.means[slot(hour, WEEK_H)];
         (deviation.is_finite() && self.weeks[slot(hour, WEEK_H)] >= weeks_min).then_some(deviation)

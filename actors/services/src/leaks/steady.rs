@@ -32,6 +32,9 @@ const NIGHT_SHARE: f64 = 0.25;
 /// that a brief use is no leak.
 const MISFIT_MAX: f64 = 2.5;
 
+/// An hour with this score is ignored as a wrong reading, if that is also twice the score of each other hour.
+const OUTLIER_SCORE: f64 = 5.0;
+
 /// This score is a leak.
 const LEAK_SCORE: f64 = 3.0;
 
@@ -51,10 +54,10 @@ pub(super) struct SteadyFlow {
     /// By local hour, without the change of the whole day's use.
     #[prost(double, repeated, tag = "2")]
     hour_variances: Vec<f64>,
-    /// Of the share by which a day's use differs from the usual one.
+    /// The variance of the share by which a day's use differs from the usual one.
     #[prost(double, tag = "3")]
     use_variance: f64,
-    /// Of a day's steady flow, beyond what the noise of its hours explains.
+    /// The variance of a day's steady flow, beyond what the noise of its hours explains.
     #[prost(double, tag = "4")]
     day_variance: f64,
     #[prost(double, tag = "5")]
@@ -80,13 +83,16 @@ impl SteadyFlow {
     /// Takes the day that ends with `hour`, and returns the leak that it shows.
     pub(super) fn evaluate(&mut self, day: &Day, hour: Hour) -> Option<Excess> {
         let local_hour = hour.number.rem_euclid(DAY_H);
-        let samples = samples(day, hour);
+        let is_known = self.days >= DAYS_MIN;
+        let mut samples = samples(day, hour);
+        if is_known {
+            self.remove_outlier(&mut samples);
+        }
         let begins_now = day.hours.last().is_some_and(Option::is_some);
         if local_hour > LAST_HOUR || samples.len() < HOURS_MIN || !begins_now {
             return None;
         }
         self.hour_variances.resize(day.hours.len(), 0.0);
-        let is_known = self.days >= DAYS_MIN;
         let whole = self.estimate(&samples, day.unobserved_variance);
         let estimates =
             (HOURS_MIN..=samples.len()).map(|hours| self.estimate(&samples[..hours], day.unobserved_variance));
@@ -102,6 +108,18 @@ impl SteadyFlow {
             if is_known && best.score > LEAK_SCORE { Some(best) } else { (self.sum >= SUM_MAX).then_some(whole) }?;
         self.sum = 0.0;
         Some(Excess { flow_m3_h: found.flow_m3_h, score: found.score })
+    }
+
+    /// The day is then incomplete, and is not learnt.
+    fn remove_outlier(&self, samples: &mut Vec<Sample>) {
+        let score = |sample: &Sample| sample.extra_m3_h.abs() / self.hour_variance(sample.slot).sqrt();
+        let mut scores: Vec<(usize, f64)> = samples.iter().map(score).enumerate().collect();
+        scores.sort_by(|one, other| one.1.total_cmp(&other.1));
+        if let [.., (_, second), (index, highest)] = scores[..]
+            && highest > OUTLIER_SCORE.max(2.0 * second)
+        {
+            samples.remove(index);
+        }
     }
 
     /// `unobserved_variance` is that of silent pumps and tanks.

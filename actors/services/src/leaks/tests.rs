@@ -14,7 +14,7 @@ use super::*;
 struct Scene {
     /// At node 3.
     leak_m3_h: f64,
-    /// Of the gauge there.
+    /// The error of the gauge there.
     error_bar: f64,
     has_pump: bool,
     silent: Option<&'static str>,
@@ -204,6 +204,27 @@ fn without_a_map_the_night_flow_finds_a_leak_in_one_night() {
     assert_eq!(pass(&mut town, 4, SOUND), None);
 }
 
+#[test]
+fn one_wrong_reading_at_night_is_no_leak_and_hides_none() {
+    // Pressures in such wide mains cannot contradict the meter.
+    let mut town = town_without_map();
+    add_pipes(&mut town, 400.0);
+    assert_eq!(pass(&mut town, 43, SOUND), None);
+    for (wrong_hour, factor) in (0..6).zip([2.0, 1_000.0].into_iter().cycle()) {
+        for _ in 0..2 * DAY_H {
+            town.advance(HOUR);
+            let hour = hour_of(town.now);
+            for (gauge, attribute, value) in readings(hour, SOUND) {
+                let is_wrong = gauge == "meter" && hour % (2 * DAY_H) == wrong_hour;
+                town.report(gauge, attribute, if is_wrong { factor * value } else { value });
+            }
+            town.run();
+            assert_eq!(town.metric(leaks::LEAKS), Some(0), "{factor} times the flow in hour {wrong_hour}");
+        }
+    }
+    assert!(pass(&mut town, 2, LEAK).is_some());
+}
+
 /// Plays days of a zone whose use follows the local clock, and differs by up to 0.2 m³/h from day to day. Returns the
 /// first day with a leak, counted from 1.
 fn first_day_with_leak(town: &mut Harness, days: i64, leak_m3_h: f64) -> Option<i64> {
@@ -222,12 +243,12 @@ fn first_day_with_leak(town: &mut Harness, days: i64, leak_m3_h: f64) -> Option<
 }
 
 #[test]
-fn a_small_rise_of_the_night_flow_is_a_leak_if_it_lasts() {
+fn a_small_rise_of_the_night_flow_is_a_leak_only_if_it_lasts_for_several_nights() {
     let mut town = town_without_map();
-    assert_eq!(first_day_with_leak(&mut town, 42, 0.0), None);
-    assert_eq!(first_day_with_leak(&mut town, 2, 0.05), None);
-    assert_eq!(first_day_with_leak(&mut town, 12, 0.0), None);
-    assert!(first_day_with_leak(&mut town, 7, 0.17).is_some());
+    assert_eq!(first_day_with_leak(&mut town, 43, 0.0), None);
+    assert_eq!(first_day_with_leak(&mut town, 2, 0.15), None);
+    assert_eq!(first_day_with_leak(&mut town, 13, 0.0), None);
+    assert_eq!(first_day_with_leak(&mut town, 7, 0.15), Some(3));
 }
 
 #[test]
