@@ -15,7 +15,7 @@ use crate::prices::{QUARTER, coming_quarters, export_quarters, quarters};
 /// its seeds 1 to 12.
 const FOR_ARRIVALS: f64 = 0.8;
 
-/// Of the quarter hour of now and the following ones, EUR/MWh; empty if they are unknown.
+/// The prices of the quarter hour of now and the following ones, EUR/MWh; empty if they are unknown.
 pub(super) struct Prices {
     bought: Vec<f64>,
     exported: Vec<f64>,

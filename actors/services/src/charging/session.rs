@@ -40,7 +40,7 @@ pub(crate) struct Session {
     phases: Option<u32>,
     #[prost(message, optional, tag = "8")]
     pub(super) visit: Option<Visit>,
-    /// Of earlier cars that named no departure, the oldest first.
+    /// The stays of earlier cars that named no departure, the oldest first.
     #[prost(message, repeated, tag = "9")]
     pub(super) stays: Vec<Stay>,
     #[prost(message, optional, tag = "10")]

@@ -19,7 +19,7 @@ const DAY_MINUTES: u32 = 24 * 60;
 
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(super) struct Stay {
-    /// Of the day, UTC.
+    /// The time of day, UTC.
     #[prost(uint32, tag = "1")]
     arrival_minute: u32,
     #[prost(uint32, tag = "2")]

@@ -80,9 +80,7 @@ fn all_cars_together_stay_below_the_limit_and_the_first_to_leave_is_charged_firs
     street.report("market", PRICE, 50.0);
     street.run_after(MINUTE);
     let limits_w = limits_w(&street, &names);
-    assert!(total_w(&street, &names) <= 100_000.0, "{limits_w:?}");
-    assert_eq!(limits_w[0], 11_000.0);
-    assert!(limits_w[11] < 5_000.0, "{limits_w:?}");
+    assert_eq!(limits_w, [[11_000.0; 7].as_slice(), &[4_554.0; 5]].concat());
 }
 
 #[test]
@@ -142,7 +140,7 @@ fn cars_do_not_all_wait_for_the_same_cheap_hours() {
     assert_eq!(street.ordered(&names[0], CHARGING_LIMIT), Some(0.0));
     names.iter().for_each(|name| plug(&mut street, name, 7.0, 14));
     street.run_after(MINUTE);
-    assert!((99_000.0..=100_000.0).contains(&total_w(&street, &names)));
+    assert_eq!(total_w(&street, &names), 99_981.0);
 }
 
 #[test]
@@ -209,6 +207,7 @@ fn a_charger_that_confirms_its_limit_but_draws_more_is_subtracted_at_once_and_th
         street.run();
         assert!((88_000.0..=89_000.0).contains(&total_w(&street, &names[..11])), "minute {minute}");
     }
+    assert_eq!(total_w(&street, &names[..11]), 88_000.0);
     assert!(street.problem().starts_with("charger-11 draws more than its `chargingLimit`"), "{}", street.problem());
 
     street.report(&names[11], POWER_ACTIVE_IMPORT, 3_680.0);
