@@ -52,7 +52,7 @@ attributes:
     title: {en: Peak load avoided}
     type: number
     unit: KWH
-    description: Less energy drawn above each transformer's mean load of the last two weeks than with simulated batteries that store surplus power.
+    description: How much less each transformer has carried in each day's busiest hour than with simulated batteries that store surplus power.
   - number: 190
     name: completeness
     title: {en: Transformers with sound data}
@@ -141,6 +141,8 @@ texts:
     en: '{devices:name}: left out, since `transformer` names none of the district''s transformers; set it'
   not_following:
     en: is left out, since its `{power:attribute}` does not follow `{order:attribute}`
+  contradicts_charge:
+    en: has an `activePower` that does not fit its `stateOfCharge` and `capacity`, so its transformer counts no gain; check their units and its sign
   unrated:
     en: has no `powerRating`, so it gives half of its capacity in an hour, and its gain is not counted
   rests_without:

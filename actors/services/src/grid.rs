@@ -5,7 +5,7 @@
 //! expected `load`. Each minute, each `battery` makes up for what differs from the plan, `guard` shares what the
 //! transformer can carry, and `curtailment` limits what is fed back. `area` says which devices are behind a transformer,
 //! and `response` leaves out those whose power does not follow their orders. `purpose` and `gain` only report;
-//! the gain uses each battery's learnt `efficiency`.
+//! the gain is each day's avoided `peak`, and uses each battery's learnt `efficiency`.
 //!
 //! While a trial runs the baseline, batteries follow their site's load instead of the plan. All else goes on.
 
@@ -18,6 +18,7 @@ mod gain;
 mod guard;
 mod load;
 mod outlook;
+mod peak;
 mod plan;
 mod purpose;
 mod response;

@@ -31,7 +31,7 @@ const METER_AGE_MAX: Duration = Duration::from_mins(2);
 
 pub(super) struct Battery<'a> {
     pub(super) twin: Twin<'a, kinds::Battery>,
-    /// Of its site, without the battery.
+    /// The load of its site, without the battery.
     pub(super) load_kw: f64,
     pub(super) rating_kw: f64,
     /// Energy between its lowest and its highest charge.

@@ -13,8 +13,12 @@ const WEAR: f64 = 0.05;
 
 /// The extra cost of storing a bought kWh, for each unit of `co2Weight`, where the batteries hold all that is bought in a
 /// day. Such energy is partly lost, and may take the room of solar power. That adds little to the CO2 of a district with
-/// smaller batteries, so its cost is lower in proportion. Chosen on CityLearn's phase 1.
-const BOUGHT: f64 = 4.0;
+/// smaller batteries, so its cost is lower in proportion. Chosen on CityLearn's phases 1 and 2.
+const BOUGHT: f64 = 5.0;
+
+/// The extra cost of a kWh that a site buys or exports in the present step, scaled like [`BOUGHT`]. Following the load
+/// saves for certain, while a later gain depends on forecasts. Chosen on spring days of CityLearn's phases 1 and 2.
+const CERTAIN: f64 = 0.3;
 
 /// The cost of a kWh above the transformer's limit, which heat pumps and cars would lack. It outweighs usual prices.
 const OVERLOAD: f64 = 10.0;
@@ -24,15 +28,17 @@ const MEAN_LOAD_MIN_KW: f64 = 0.1;
 
 pub(super) struct Costs<'s> {
     pub(super) steps: &'s [Step],
-    /// Of a kWh in each step.
+    /// The cost of a kWh in each step.
     pub(super) energy: Vec<EnergyCost>,
     /// What the transformer carries above this is peak load.
     mean_kw: f64,
     limit_kw: f64,
-    /// Of one more kWh, for each kW of peak load.
+    /// The cost of one more kWh, for each kW of peak load.
     peak: f64,
-    /// Of storing a bought kWh.
+    /// The cost of storing a bought kWh.
     bought: f64,
+    /// The extra cost of a kWh that is bought or exported now.
+    certain: f64,
     /// The worth of a kWh that is left at the end.
     pub(super) stored: f64,
 }
@@ -79,6 +85,7 @@ impl<'s> Costs<'s> {
             limit_kw: limit_kw.unwrap_or(f64::INFINITY),
             peak: peak_weight / mean_kw.max(MEAN_LOAD_MIN_KW),
             bought: BOUGHT * co2_weight * stored_share,
+            certain: CERTAIN * co2_weight * stored_share,
             stored: (1.0 + co2_weight) * EFFICIENCY,
         }
     }
@@ -86,6 +93,7 @@ impl<'s> Costs<'s> {
     pub(super) fn choices(&self, battery: &Battery<'_>, step: usize, loads: Loads, powers_kw: &[f64]) -> Vec<Choice> {
         let energy = &self.energy[step];
         let length_h = self.steps[step].length_h;
+        let certain = if step == 0 { self.certain } else { 0.0 };
         let choice = |discharge_kw: &f64| {
             let site_kw = loads.site_kw - discharge_kw;
             let drawn_kw = loads.transformer_kw - discharge_kw;
@@ -94,7 +102,7 @@ impl<'s> Costs<'s> {
             let of_peak = self.peak * peak_kw * peak_kw / 2.0 + OVERLOAD * (drawn_kw - self.limit_kw).max(0.0);
             let of_storing = WEAR * discharge_kw.abs() + self.bought * site_kw.min(-discharge_kw).max(0.0);
             let change = length_h * stored_kw(*discharge_kw, EFFICIENCY) / battery.band_kwh;
-            Choice { change, cost: length_h * (of_energy + of_peak + of_storing) }
+            Choice { change, cost: length_h * (of_energy + of_peak + of_storing + certain * site_kw.abs()) }
         };
         powers_kw.iter().map(choice).collect()
     }

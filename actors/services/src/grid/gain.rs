@@ -2,7 +2,8 @@
 //! lacks. They have the efficiency of the real ones.
 //!
 //! While the service advises, its own batteries are simulated too. Curtailment and the limits of heat pumps and cars are
-//! not counted, and neither is a battery that an operator has set.
+//! not counted, and neither is a battery that an operator has set. Nothing is counted while a battery's power contradicts
+//! its charge, since the transformer's load without batteries is then unknown.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +16,7 @@ use super::Grid;
 use super::battery::{Battery, stored_kw};
 use super::efficiency::Efficiency;
 use super::outlook::Terms;
-use crate::rate::Rate;
+use super::peak::Peaks;
 
 /// A load is assumed to last until the next one is known, but not for longer, hours.
 const SPAN_MAX_H: f64 = 1.0;
@@ -27,23 +28,21 @@ pub(super) struct Comparison {
     time_us: i64,
     #[prost(message, required, tag = "2")]
     pub(super) terms: Terms,
-    /// Of the transformer without its batteries.
+    /// The transformer's load without its batteries.
     #[prost(double, tag = "3")]
     load_kw: f64,
-    // Tag 4 was the mean load that the plan expected.
+    // The tags 4 and 6 were mean loads.
     /// By the name of the real battery.
     #[prost(btree_map = "string, message", tag = "5")]
     pub(super) batteries: BTreeMap<String, Simulated>,
-    /// Of `load_kw` in either direction over the last two weeks, with days as the unit of time. What the transformer
-    /// carries above its mean is peak load.
-    #[prost(message, optional, tag = "6")]
-    usual_load: Option<Rate>,
+    #[prost(message, optional, tag = "7")]
+    peaks: Option<Peaks>,
 }
 
 /// Levels are as [`Battery::level`].
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(super) struct Simulated {
-    /// Of its site.
+    /// The load of its site.
     #[prost(double, tag = "1")]
     load_kw: f64,
     #[prost(double, tag = "2")]
@@ -53,7 +52,7 @@ pub(super) struct Simulated {
     pub(super) advised_level: f64,
     #[prost(double, tag = "4")]
     pub(super) advised_kw: f64,
-    /// Of the real battery.
+    /// The level of the real battery.
     #[prost(double, optional, tag = "5")]
     level: Option<f64>,
     #[prost(message, optional, tag = "6")]
@@ -63,8 +62,10 @@ pub(super) struct Simulated {
 impl Comparison {
     /// Moves the simulated batteries on to now, and returns the gain since the last call.
     pub(super) fn advance(&mut self, scope: &mut Scope<'_, Grid>, load_kw: f64, batteries: &[Battery<'_>]) -> Gain {
-        let span_h = scope.now.since(Time(self.time_us)).as_secs_f64() / HOUR_S;
+        let begin = Time(self.time_us);
+        let span_h = scope.now.since(begin).as_secs_f64() / HOUR_S;
         let is_observed = span_h > 0.0 && span_h <= SPAN_MAX_H;
+        let mut is_load_known = is_observed;
         let mut previous = std::mem::take(&mut self.batteries);
         let mut gain = Gain::of(0.0);
         let mut baseline_load_kw = self.load_kw;
@@ -76,39 +77,39 @@ impl Comparison {
             let mut efficiency = known.and_then(|known| known.efficiency).unwrap_or_default();
             let known = if is_observed { known } else { None };
             if let Some(level_before) = known.and_then(|known| known.level) {
-                efficiency.observe(span_h * battery.power_kw / battery.band_kwh, battery.level - level_before);
+                efficiency.observe(span_h, span_h * battery.power_kw / battery.band_kwh, battery.level - level_before);
             }
+            is_load_known &= efficiency.is_plausible();
             let mut simulated = Simulated { baseline_level: level, advised_level: level, ..Simulated::default() };
-            if is_counted(scope, battery)
+            let mut baseline_kw = battery.power_kw;
+            let mut steered_kw = battery.power_kw;
+            if is_counted(scope, battery, efficiency)
                 && let Some(known) = known
             {
                 simulated = known;
                 let run = |level: &mut f64, wanted_kw| discharge(battery, efficiency, level, wanted_kw, span_h);
-                let baseline_kw = run(&mut simulated.baseline_level, known.load_kw);
-                let steered_kw = if scope.mode() == Mode::Automatic {
+                baseline_kw = run(&mut simulated.baseline_level, known.load_kw);
+                if scope.mode() == Mode::Automatic {
                     simulated.advised_level = level;
-                    battery.power_kw
                 } else {
-                    run(&mut simulated.advised_level, known.advised_kw)
-                };
+                    steered_kw = run(&mut simulated.advised_level, known.advised_kw);
+                }
                 gain += self.saved(span_h * (known.load_kw - baseline_kw), span_h * (known.load_kw - steered_kw));
-                baseline_load_kw -= baseline_kw;
-                steered_load_kw -= steered_kw;
             }
+            baseline_load_kw -= baseline_kw;
+            steered_load_kw -= steered_kw;
             simulated.load_kw = battery.load_kw;
             simulated.level = Some(battery.level);
             simulated.efficiency = Some(efficiency);
             self.batteries.insert(name.to_owned(), simulated);
         }
-        if is_observed {
-            let span_days = span_h / 24.0;
-            let usual = self.usual_load.get_or_insert_default();
-            usual.observe(self.load_kw.abs() * span_days, span_days);
-            gain.amount = span_h * (baseline_load_kw.max(usual.mean) - steered_load_kw.max(usual.mean));
-        }
         self.time_us = scope.now.0;
         self.load_kw = load_kw;
-        gain
+        if !is_load_known {
+            return Gain::of(0.0);
+        }
+        let peaks = self.peaks.get_or_insert_default();
+        Gain { amount: peaks.add(scope.local_hour(begin), span_h, baseline_load_kw, steered_load_kw), ..gain }
     }
 
     /// The money and CO2 that a site saves by drawing `steered_kwh` instead of `baseline_kwh`. Exports are negative.
@@ -125,7 +126,11 @@ impl Comparison {
 }
 
 /// Otherwise its simulated batteries start again from its real charge.
-fn is_counted(scope: &mut Scope<'_, Grid>, battery: &Battery<'_>) -> bool {
+fn is_counted(scope: &mut Scope<'_, Grid>, battery: &Battery<'_>, efficiency: Efficiency) -> bool {
+    if !efficiency.is_plausible() {
+        scope.fall_back(battery.twin, text::CONTRADICTS_CHARGE);
+        return false;
+    }
     if battery.twin.power_rating().is_none() {
         scope.fall_back(battery.twin, text::UNRATED);
         return false;

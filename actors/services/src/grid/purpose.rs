@@ -26,7 +26,7 @@ pub(super) struct Moment {
     pub(super) time_us: i64,
     #[prost(double, tag = "2")]
     pub(super) discharge_kw: f64,
-    /// Of buying, or while the site exports, of exporting, EUR/MWh.
+    /// The price of buying, or while the site exports, of exporting, EUR/MWh.
     #[prost(double, tag = "3")]
     pub(super) price: f64,
     /// Grams for a kWh.
@@ -89,7 +89,7 @@ impl Weighed {
 }
 
 impl Purpose {
-    /// Of the first of a plan's steps.
+    /// Explains the first of a plan's steps.
     pub(super) fn of(steps: &[Weighed]) -> Self {
         let now = &steps[0];
         let doing = |action: Action| steps[1..].iter().filter(move |step| step.moment.action() == action);

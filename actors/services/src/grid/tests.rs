@@ -63,10 +63,8 @@ fn a_battery_charges_before_expensive_hours_and_discharges_in_them() {
 fn the_battery_takes_an_overload_until_it_is_empty_and_then_the_heat_pump_gives_way() {
     let mut city = city();
     city.report("hall", building::HEAT_PUMP_POWER, 40.0);
-    assert!(minute(&mut city, 110.0, 50.0) >= Some(20.0));
+    assert_eq!(minute(&mut city, 110.0, 50.0), Some(20.0));
     assert_eq!(city.ordered("hall", HEAT_PUMP_LIMIT), Some(100.0));
-    let reason = city.reason("store");
-    assert!(reason.ends_with("keep the load of its transformer below 90 kW."), "{reason}");
     assert!(city.reason("station").starts_with("The demand is near or above 90 kW"), "{}", city.reason("station"));
     assert_eq!(minute(&mut city, 110.0, 10.0), Some(0.0));
     assert_eq!(city.ordered("hall", HEAT_PUMP_LIMIT), Some(50.0));
@@ -76,6 +74,15 @@ fn the_battery_takes_an_overload_until_it_is_empty_and_then_the_heat_pump_gives_
     city.run();
     assert_eq!(city.ordered("hall", HEAT_PUMP_LIMIT), Some(50.0));
     assert!(city.problem().starts_with("station: `activePower` is older than 5 min"), "{}", city.problem());
+}
+
+#[test]
+fn a_battery_leaves_its_plan_for_an_overload_and_says_so() {
+    let mut city = city();
+    assert_eq!(minute(&mut city, 60.0, 50.0), Some(0.0));
+    assert_eq!(minute(&mut city, 110.0, 50.0), Some(20.0));
+    let reason = city.reason("store");
+    assert!(reason.ends_with("keep the load of its transformer below 90 kW."), "{reason}");
 }
 
 #[test]

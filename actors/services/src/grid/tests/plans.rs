@@ -150,3 +150,29 @@ fn what_an_operator_makes_a_battery_do_is_no_gain() {
     follow(&mut city, 10.0, [30.0; 4]);
     assert_eq!((city.gain().amount, city.gain().eur), (0.0, None));
 }
+
+#[test]
+fn the_gain_is_what_the_busiest_hour_of_a_day_is_relieved_by() {
+    let mut city = priced_city();
+    city.advance(MINUTE);
+    let day = || (0..24).map(|hour| if hour == 18 { 110.0 } else { 60.0 });
+    let charge = follow(&mut city, 10.0, day());
+    assert!(city.gain().amount.abs() < 0.1, "the first peak is unexpected: {:?}", city.gain());
+    follow(&mut city, charge, day());
+    // Without sun the baseline rests. The guard alone keeps 90 kW, and the other hours have 60.
+    assert!((20.0..50.0).contains(&city.gain().amount), "{:?}", city.gain());
+}
+
+#[test]
+fn a_battery_that_reports_watts_counts_no_gain_and_is_named() {
+    let mut city = priced_city();
+    for count in 0..5 {
+        city.advance(MINUTE);
+        city.report("station", transformer::ACTIVE_POWER, 25.0 + f64::from(count));
+        city.report("store", battery::ACTIVE_POWER, 5_000.0);
+        city.report("store", battery::STATE_OF_CHARGE, 50.0 - f64::from(count) / 12.0);
+        city.run();
+    }
+    assert_eq!((city.gain().amount, city.gain().eur), (0.0, None));
+    assert!(city.fallback().contains(text::CONTRADICTS_CHARGE), "{}", city.fallback());
+}
