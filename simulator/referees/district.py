@@ -18,7 +18,15 @@ from pathlib import Path
 from typing import Self, TypeAlias
 
 from kvarter import Client, Gateway, Order, from_value
-from kvarter.v1 import cluster_admin_pb2, cluster_admin_pb2_grpc, service_pb2, service_pb2_grpc, twin_pb2, twin_pb2_grpc
+from kvarter.v1 import (
+    cluster_admin_pb2,
+    cluster_admin_pb2_grpc,
+    service_pb2,
+    service_pb2_grpc,
+    trial_pb2,
+    twin_pb2,
+    twin_pb2_grpc,
+)
 from kvarter.value import Plain
 
 MINUTE = timedelta(minutes=1)
@@ -138,6 +146,14 @@ class District:
         twin = await self._client.twin(self._full(name))
         return twin.device.properties[attribute].number
 
+    async def start_trial(self, weeks: int) -> None:
+        """Starts a trial that measures all electricity meters. They must have reported."""
+        await self._client.start_trial(self._short_service(), ["electricity_meter"], weeks)
+
+    async def trial(self) -> trial_pb2.Trial:
+        await self._service_has_seen_all()
+        return await self._client.trial(self._short_service())
+
     async def kill_leader(self) -> None:
         """Kills the node that runs the service, in the cluster of `kvarter dev`, which starts it again."""
         status: cluster_admin_pb2.ClusterStatus = await self._client.call(
@@ -166,6 +182,9 @@ class District:
     def _of_gateway(self) -> list[str]:
         """The devices that report through gRPC."""
         return list(self._kinds)
+
+    def _short_service(self) -> str:
+        return self._service.removeprefix("districts/").replace("/devices/", "/")
 
     def _full(self, name: str) -> str:
         return f"{self.name}/devices/{name}"
