@@ -22,6 +22,7 @@ pub(super) struct Counterpart {
     /// The number of pumps that its plan has run since the last decision.
     #[prost(uint32, tag = "3")]
     running: u32,
+    // The tags 4, 5 and 9 were about prices.
     /// The level of the real tank at the last decision, percent.
     #[prost(double, optional, tag = "6")]
     real_level: Option<f64>,

@@ -102,6 +102,7 @@ pub(crate) struct Tank {
     keeps_falling: bool,
     #[prost(message, optional, tag = "16")]
     pub(super) calibration: Option<Calibration>,
+    // Tag 18 was a profile with other fields.
     #[prost(message, optional, tag = "19")]
     pub(super) profile: Option<Profile>,
     #[prost(message, optional, tag = "20")]
