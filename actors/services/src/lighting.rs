@@ -70,6 +70,8 @@ struct Light {
     /// The level under the town's previous control.
     previous: f64,
     is_dark: bool,
+    /// Its photocell keeps it off, under any control.
+    is_held_off: bool,
     reason: Reason<kinds::Lighting>,
 }
 
@@ -99,8 +101,10 @@ impl Service for Lighting {
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let lamps = scope.all::<Luminaire>();
-        let powers = power::learn(scope, &lamps);
-        let district = District::read(scope, &powers);
+        let twilight = Twilight::read(scope, &lamps);
+        // A meter may show a photocell's switch before the lamps report their new levels.
+        let powers = power::learn(scope, &lamps, !twilight.photocells_may_switch);
+        let district = District::read(scope, &powers, twilight);
         let mut draw = Draw::default();
         for (lamp, power) in lamps.iter().copied().zip(&powers) {
             let light = district.light(lamp, power.as_ref());
@@ -119,10 +123,10 @@ impl Service for Lighting {
 }
 
 impl<'a> District<'a> {
-    fn read(scope: &mut Scope<'a, Lighting>, powers: &[Option<Power>]) -> Self {
+    fn read(scope: &mut Scope<'a, Lighting>, powers: &[Option<Power>], twilight: Twilight) -> Self {
         Self {
             sun: Sun::at(scope.now.0),
-            twilight: Twilight::read(scope),
+            twilight,
             roads: Roads::read(scope),
             paths: Paths::read(scope),
             timer: Timer::read(scope),
@@ -140,7 +144,13 @@ impl<'a> District<'a> {
         let sun_deg = lamp.place().map_or(f64::NEG_INFINITY, |place| self.sun.elevation_deg(place));
         let by_day = lamp.daytime_level().unwrap_or(0.0);
         if sun_deg >= twilight::OVERCAST_ON_DEG {
-            return Light { target: by_day, previous: by_day, is_dark: false, reason: reason_by_day(by_day) };
+            return Light {
+                target: by_day,
+                previous: by_day,
+                is_dark: false,
+                is_held_off: false,
+                reason: reason_by_day(by_day),
+            };
         }
         let minimum = minimum(lamp).max(self.minimum);
         let at_night = if self.had_timer { self.timer.level(minimum) } else { 100.0 };
@@ -148,18 +158,22 @@ impl<'a> District<'a> {
         let is_on = lamp.ordered(luminaire::DIMMING_LEVEL).is_some_and(|level| level > by_day);
         let is_dark = sun_deg < self.twilight.on_deg || (is_on && self.twilight.is_dusk);
         let in_twilight = if is_dark { minimum.max(by_day) } else { by_day };
-        let is_night = sun_deg < self.twilight.previous_night_deg(minimum, at_night);
+        // A photocell chooses the moment, so the level for the night is set early. A lamp that is lit by day has none.
+        let is_ready = is_dark && self.twilight.photocells_may_switch && by_day <= 0.0;
+        let is_night = is_ready || sun_deg < self.twilight.previous_night_deg(minimum, at_night);
         let previous = if is_night { at_night } else { in_twilight };
         let (target, reason) = if self.runs_baseline {
             (previous, reason::trial(previous))
-        } else if sun_deg < self.twilight.dark_deg {
+        } else if is_ready || sun_deg < self.twilight.dark_deg {
             self.dim(lamp, minimum, self.busy(power))
         } else if !is_dark || by_day > minimum {
             (by_day, reason_by_day(by_day))
         } else {
             (minimum, reason::twilight(minimum))
         };
-        Light { target, previous, is_dark, reason }
+        let is_held_off = is_ready && target > 0.0 && lamp.dimming_level().is_some_and(|level| level <= 0.0);
+        let reason = if is_held_off { reason::photocell() } else { reason };
+        Light { target, previous, is_dark, is_held_off, reason }
     }
 
     /// The fraction of its road's peak from which a lamp gives full light. For a given mean level that drivers meet,

@@ -29,11 +29,11 @@ impl Draw {
         light: &Light,
     ) {
         let reported = lamp.dimming_level();
-        if light.is_dark {
+        if light.is_dark && !light.is_held_off {
             self.levels.extend(reported);
         }
         let Some(power) = power else { return };
-        if power.is_broken {
+        if power.is_broken || light.is_held_off {
             self.used_w += power.watts(0.0);
             return;
         }

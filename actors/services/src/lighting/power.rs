@@ -67,10 +67,16 @@ impl Power {
     }
 }
 
-/// Learns from the meters, and returns the power of each lamp; `None` if it is unknown, or its meter is wrong.
-pub(super) fn learn(scope: &mut Scope<'_, Lighting>, lamps: &[Twin<'_, Luminaire>]) -> Vec<Option<Power>> {
+/// Learns from the meters if it `may_learn`, and returns the power of each lamp; `None` if it is unknown, or its meter is
+/// wrong.
+pub(super) fn learn(
+    scope: &mut Scope<'_, Lighting>,
+    lamps: &[Twin<'_, Luminaire>],
+    may_learn: bool,
+) -> Vec<Option<Power>> {
     let median_w = median(lamps.iter().filter_map(|lamp| rating_w(*lamp).or_else(|| stored(scope, *lamp).full_w)));
-    let mut powers: Vec<_> = lamps.iter().map(|lamp| own_power(scope, *lamp, limit_w(*lamp, median_w))).collect();
+    let mut powers: Vec<_> =
+        lamps.iter().map(|lamp| own_power(scope, *lamp, limit_w(*lamp, median_w), may_learn)).collect();
     if scope.all::<Cabinet>().is_empty() || lamps.iter().all(|lamp| has_meter(*lamp)) {
         return powers;
     }
@@ -84,7 +90,7 @@ pub(super) fn learn(scope: &mut Scope<'_, Lighting>, lamps: &[Twin<'_, Luminaire
         let Some(cabinet) = scope.find::<Cabinet>(&name) else { continue };
         let group: Vec<_> = indexes.iter().map(|index| lamps[*index]).collect();
         let shares = shares(&group);
-        let Some(curve) = cabinet_curve(scope, cabinet, &group, &shares) else { continue };
+        let Some(curve) = cabinet_curve(scope, cabinet, &group, &shares, may_learn) else { continue };
         // Its other loads have no limit, but do not follow the level.
         let swing_max_w: f64 = group.iter().map(|lamp| limit_w(*lamp, median_w)).sum();
         if !curve.rises() || curve.watts(100.0) - curve.watts(curve.dimmed_level) > swing_max_w {
@@ -115,9 +121,10 @@ fn limit_w(lamp: Twin<'_, Luminaire>, median_w: Option<f64>) -> f64 {
     by_rating.or_else(|| median_w.map(|watts| MEDIAN_FACTOR_MAX * watts)).unwrap_or(f64::INFINITY)
 }
 
-fn own_power(scope: &mut Scope<'_, Lighting>, lamp: Twin<'_, Luminaire>, max_w: f64) -> Option<Power> {
+fn own_power(scope: &mut Scope<'_, Lighting>, lamp: Twin<'_, Luminaire>, max_w: f64, may_learn: bool) -> Option<Power> {
     let mut curve = stored(scope, lamp);
     if let Some((level, watts)) = lamp.dimming_level().zip(lamp.active_power())
+        && may_learn
         && is_since_level(lamp.observed(ACTIVE_POWER), lamp)
         && !reports_defect(lamp)
     {
@@ -142,6 +149,7 @@ fn cabinet_curve(
     cabinet: Twin<'_, Cabinet>,
     lamps: &[Twin<'_, Luminaire>],
     shares: &[f64],
+    may_learn: bool,
 ) -> Option<Curve> {
     let mut curve = stored(scope, cabinet);
     let observed = cabinet.observed(cabinet::TOTAL_ACTIVE_POWER);
@@ -150,6 +158,7 @@ fn cabinet_curve(
     // Lamps repeat their levels at other times than the cabinet reports, so a new reading counts, too.
     let is_new = observed.is_some_and(|observed| scope.now.since(observed) < Lighting::PERIOD);
     if let Some((level, kw)) = level.zip(cabinet.total_active_power())
+        && may_learn
         && (is_new || lamps.iter().all(is_settled))
     {
         curve.observe(level, 1_000.0 * kw);

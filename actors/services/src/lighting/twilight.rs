@@ -5,7 +5,8 @@
 
 use std::ops::Range;
 
-use kvarter_control::kinds::{Weather, weather};
+use kvarter_control::kinds::lighting::Switching;
+use kvarter_control::kinds::{Luminaire, Weather, lighting, weather};
 use kvarter_control::{Scope, Twin};
 use kvarter_conventions::Sun;
 
@@ -48,22 +49,25 @@ pub(super) struct Twilight {
     /// Where the previous control's photocell would switch.
     photocell_deg: f64,
     pub(super) is_dusk: bool,
+    /// Lamps have photocells, and it is civil twilight, in which these switch.
+    pub(super) photocells_may_switch: bool,
 }
 
 impl Twilight {
     /// The darkest station counts. A covered one cannot switch lamps on earlier than they are without it.
-    pub(super) fn read(scope: &Scope<'_, Lighting>) -> Self {
+    pub(super) fn read(scope: &Scope<'_, Lighting>, lamps: &[Twin<'_, Luminaire>]) -> Self {
+        let photocells_may_switch = photocells_may_switch(scope, lamps);
         let stations = scope.twins::<Weather>();
         let measured = stations.iter().filter_map(|station| measured_dark_deg(*station));
         let is_dusk = scope.hour_of_week(scope.now) % 24.0 >= 12.0;
         let Some(dark_deg) = measured.reduce(f64::max) else {
             let dark_deg = UNMEASURED_DARK_DEG;
-            return Self { on_deg: OVERCAST_ON_DEG, dark_deg, photocell_deg: dark_deg, is_dusk };
+            return Self { on_deg: OVERCAST_ON_DEG, dark_deg, photocell_deg: dark_deg, is_dusk, photocells_may_switch };
         };
         let on_lux = if is_dusk { DUSK_ON_LUX } else { DAWN_OFF_LUX };
         let on_deg = dark_deg + (on_lux / DARK_LUX).ln() / FADING_PER_DEG;
         let photocell_deg = (dark_deg + (PHOTOCELL_LUX / DARK_LUX).ln() / FADING_PER_DEG).min(PHOTOCELL_MAX_DEG);
-        Self { on_deg: on_deg.min(OVERCAST_ON_DEG), dark_deg, photocell_deg, is_dusk }
+        Self { on_deg: on_deg.min(OVERCAST_ON_DEG), dark_deg, photocell_deg, is_dusk, photocells_may_switch }
     }
 
     /// The elevation below which the previous control gives its level `at_night`. A trial runs that control, and must
@@ -75,6 +79,12 @@ impl Twilight {
     }
 }
 
+fn photocells_may_switch(scope: &Scope<'_, Lighting>, lamps: &[Twin<'_, Luminaire>]) -> bool {
+    let is_twilight = |place| CIVIL_DEG.contains(&Sun::at(scope.now.0).elevation_deg(place));
+    scope.setting(lighting::SWITCHING) == Some(Switching::Photocell)
+        && lamps.iter().find_map(|lamp| lamp.place()).is_some_and(is_twilight)
+}
+
 /// The elevation at which the sky that a station has last seen gives [`DARK_LUX`].
 fn measured_dark_deg(station: Twin<'_, Weather>) -> Option<f64> {
     let lux = station.illuminance()?;
@@ -82,3 +92,6 @@ fn measured_dark_deg(station: Twin<'_, Weather>) -> Option<f64> {
     let dark_deg = sun_deg - (lux / DARK_LUX).ln() / FADING_PER_DEG;
     (CIVIL_DEG.contains(&sun_deg) && dark_deg >= CLEAR_DARK_DEG).then_some(dark_deg)
 }
+
+#[cfg(test)]
+mod tests;

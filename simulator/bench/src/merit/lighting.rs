@@ -40,6 +40,9 @@ pub struct LightingPlan {
     /// Longest simulated time between an event and the execution of the commands that follow from it
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = step)]
     pub step: SignedDuration,
+    /// Simulate lamps without a photocell, which the service must also switch on and off
+    #[arg(long)]
+    pub no_photocells: bool,
 }
 
 impl LightingPlan {
@@ -84,9 +87,11 @@ impl LightingPlan {
         let (name, districts) = (name.to_owned(), self.districts);
         let part = WatchedPart { name, kinds: &KINDS, districts, watched_from, watched_to };
         let world = World::part(&self.city(), &part, watched_from - BEFORE_DAY);
+        let (world, switching) =
+            if self.no_photocells { (world, "service") } else { (world.with_photocells(), "photocell") };
         Scene {
             service: SERVICE,
-            settings: Vec::new(),
+            settings: vec![("switching", switching.into())],
             districts: world.district_names(),
             world,
             from: watched_from,
@@ -195,7 +200,8 @@ mod tests {
     fn the_difference_of_two_plays_is_the_figure_of_merit() {
         let day = date(2025, 12, 21);
         let step = SignedDuration::from_mins(1);
-        let plan = LightingPlan { preset: Preset::Aarhus, seed: 1, days: vec![day], districts: 2, step };
+        let plan =
+            LightingPlan { preset: Preset::Aarhus, seed: 1, days: vec![day], districts: 2, step, no_photocells: false };
         let light = |kwh: [f64; 2], unsafe_street_minutes| {
             let dark_street_minutes = 4_000;
             let district = |energy_kwh| LightFigures {

@@ -16,6 +16,7 @@ fn plan() -> LightingPlan {
         days: vec![date(2025, 12, 21)],
         districts: 2,
         step: SignedDuration::from_hours(2),
+        no_photocells: false,
     }
 }
 
@@ -32,7 +33,8 @@ async fn a_service_that_orders_nothing_saves_nothing_and_both_plays_have_one_tra
 
     let state = city.state();
     let modes: Vec<&str> = state.modes.iter().map(|(_, mode)| mode.as_str()).collect();
-    assert_eq!(modes, ["advise", "advise", "advise", "advise", "automatic", "automatic"]);
+    assert_eq!(modes[..8], ["photocell", "advise"].repeat(4));
+    assert_eq!(modes[8..], ["automatic", "automatic"]);
     assert!(state.modes[0].0.contains("-without-") && state.modes[4].0.contains("-with-"), "{:?}", state.modes);
     let trace = |turn: &str| -> BTreeMap<_, _> {
         let own = state.readings.iter().filter(|((device, _), _)| device.contains(turn));

@@ -2,7 +2,6 @@
 use jiff::Timestamp;
 
 use super::World;
-use crate::causes::Causes;
 use crate::causes::calendar::LocalTime;
 use crate::city::utilities::UtilityFigures;
 use crate::device::DeviceIndex;
@@ -18,7 +17,14 @@ impl World {
     }
 
     pub fn is_dark(&mut self, at: Timestamp) -> bool {
-        Causes::of(&self.city.sky(at), &self.city.course.effect(at, 0.0)).is_dark
+        self.city.is_dark(at)
+    }
+
+    /// The same world, in which a photocell keeps each lamp off until it is dark, whatever level is commanded.
+    #[must_use]
+    pub fn with_photocells(mut self) -> Self {
+        self.city.fit_photocells(self.start);
+        self
     }
 
     /// Whether people use a building.
