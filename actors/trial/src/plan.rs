@@ -91,6 +91,8 @@ pub enum TrialPlanError {
     OtherDistrict(String),
     #[error("this trial needs {PAIRS_MIN} pairs of blocks: give it {weeks_min} to {WEEKS_MAX} weeks")]
     Length { weeks_min: u32 },
+    #[error("a trial lasts at most {WEEKS_MAX} weeks: give it fewer")]
+    TooLong,
     #[error("the plan is above {PLAN_BYTES_MAX} bytes: measure a kind instead of many twins")]
     TooLarge,
     #[error("the plan is not valid ({0}): start trials with `kvarter trial start`")]
@@ -122,9 +124,10 @@ impl TrialPlan {
             baseline: String::new(),
             announcement: None,
         };
-        if weeks <= WEEKS_MAX {
-            plan.pairs = u16::try_from(7 * weeks / (2 * plan.block_days()).max(1)).expect("a year has few days");
+        if weeks > WEEKS_MAX {
+            return Err(TrialPlanError::TooLong);
         }
+        plan.pairs = u16::try_from(7 * weeks / (2 * plan.block_days()).max(1)).expect("a year has few days");
         plan.check()?;
         Ok(plan)
     }
@@ -156,7 +159,10 @@ impl TrialPlan {
         if self.counters.is_empty() {
             return Err(TrialPlanError::WithoutMeter);
         }
-        if self.pairs < PAIRS_MIN || self.days() > 7 * WEEKS_MAX {
+        if self.days() > 7 * WEEKS_MAX {
+            return Err(TrialPlanError::TooLong);
+        }
+        if self.pairs < PAIRS_MIN {
             let weeks_min = (2 * u32::from(PAIRS_MIN) * self.block_days()).div_ceil(7);
             return Err(TrialPlanError::Length { weeks_min });
         }

@@ -5,6 +5,7 @@ mod json;
 mod report;
 mod show;
 
+use anyhow::Context as _;
 use kvarter_api::v1::{StartTrialRequest, Trial, TrialState};
 use kvarter_api::{Client, DeviceName, DistrictName};
 use kvarter_kit::output::Output;
@@ -15,6 +16,7 @@ use crate::call::{Call, WithLanguages};
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum TrialCommand {
     /// Fix the plan of a trial and start it; it first says how small a gain it could show
+    #[command(override_usage = "kvarter trial start [OPTIONS] <SERVICE> --measure <METER>... --weeks <WEEKS>")]
     #[command(after_help = "\
 Examples:
   kvarter trial start harbour/lighting --measure cabinet --weeks 8 --dry-run
@@ -59,7 +61,7 @@ how large a gain or a loss may still be.")]
 pub(super) struct StartArguments {
     /// DISTRICT/SERVICE, e.g. harbour/lighting
     #[arg(value_parser = parse_name)]
-    service: String,
+    service: Option<String>,
     /// Meters of energy in that district, whose sum is measured: devices, or a kind for all of its devices
     #[arg(long = "measure", value_name = "METER", required = true, num_args = 1.., value_delimiter = ',')]
     meters: Vec<String>,
@@ -110,7 +112,9 @@ impl Call for WithLanguages<'_, TrialCommand> {
 
 impl StartArguments {
     async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
-        let Self { service, meters, weeks, dry_run } = self;
+        let Self { service, mut meters, weeks, dry_run } = self;
+        let service = service.or_else(|| take_service(&mut meters));
+        let service = service.context("name the service with its district, such as harbour/lighting")?;
         let response = client.start_trial(StartTrialRequest { service, meters, weeks, validate_only: dry_run }).await?;
         let trial = response.trial.unwrap_or_default();
         let claim = match (response.started, dry_run) {
@@ -120,12 +124,22 @@ impl StartArguments {
         };
         let mut lines = vec![format!("{} {claim}", trial.name)];
         lines.extend(show::plan(&trial));
+        lines.extend(show::uses(&response.meter_uses));
         lines.extend(response.warnings.iter().map(|warning| format!("warning: {warning}")));
         let mut json = json::trial(&trial);
         json["started"] = response.started.into();
+        json["meter_uses"] = response.meter_uses.iter().map(json::meter_use).collect();
         json["warnings"] = response.warnings.into();
         Ok(output.say(&json, lines.join("\n"))?)
     }
+}
+
+/// `--measure` takes all words after it, also a service that follows the meters.
+fn take_service(meters: &mut Vec<String>) -> Option<String> {
+    let [_, .., last] = meters.as_slice() else { return None };
+    let service = parse_name(last).ok()?;
+    meters.pop();
+    Some(service)
 }
 
 fn list(mut trials: Vec<Trial>, output: Output) -> anyhow::Result<()> {

@@ -20,6 +20,7 @@ pub fn html(trial: &Trial, kind: &Kind, language: Language, currency: &Currency,
     let no_plan = TrialPlan::default();
     let finding = Finding { trial, plan: trial.plan.as_ref().unwrap_or(&no_plan), kind, language, currency };
     let conversion = currency.conversion(language).filter(|_| finding.shows_money());
+    let kicker = if finding.result().is_some() { "trial-kicker" } else { "trial-kicker-unfinished" };
     let page = html! {
         (DOCTYPE)
         html lang=(language.code()) {
@@ -31,18 +32,18 @@ pub fn html(trial: &Trial, kind: &Kind, language: Language, currency: &Currency,
             }
             body.measured.council {
                 header {
-                    p { @if let Some(town) = town { (town) " · " } (text!(language, "trial-kicker")) }
+                    p { @if let Some(town) = town { (town) " · " } (text!(language, kicker)) }
                     h1 { (finding.title()) }
                 }
                 main {
                     (outcome(finding))
                     @if let Some(certainty) = finding.certainty() {
                         h2 { (text!(language, "trial-how-sure")) }
-                        p { (certainty) }
+                        p { (certainty) " " (text!(language, "trial-season")) }
                         (plot::interval(finding))
                     }
                     h2 { (text!(language, "trial-how-measured")) }
-                    p { (finding.method()) }
+                    p { (finding.method()) " " (finding.meters()) }
                     (plot::blocks(finding))
                     @if finding.result().is_some() {
                         h2 { (text!(language, "trial-what-else")) }
@@ -89,6 +90,9 @@ fn outcome(finding: Finding<'_>) -> Markup {
     let omissions = finding.omissions().join(" ");
     html! {
         p.verdict { strong { (finding.verdict()) } " " (finding.statement()) }
+        @if finding.gains().is_empty() && !finding.trial.blocks.is_empty() {
+            p.caution { (text!(language, "trial-single-blocks")) }
+        }
         @if !finding.gains().is_empty() {
             dl.totals {
                 @for gain in finding.gains() {

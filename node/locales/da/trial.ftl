@@ -1,5 +1,6 @@
 trial-title = { $service } i { $district }
 trial-kicker = Det har et forsøg målt
+trial-kicker-unfinished = Et uafsluttet forsøg
 trial-measured = målt
 trial-without-result = intet resultat
 trial-verdict-gain = Forsøget viste en besparelse.
@@ -9,6 +10,7 @@ trial-verdict-too-few-pairs = For få blokke kunne måles til at sige noget.
 trial-verdict-stopped = Forsøget blev standset før tid og har intet resultat.
 trial-verdict-none = Forsøget har endnu intet resultat.
 trial-progress = Tjenesten sammenlignes med { $baseline }. { $done } af { $total } blokke er afsluttet.
+trial-single-blocks = Enkelte blokke beviser intet: Forbruget svinger også med vejret og fra dag til dag. Læs ikke en besparelse ud af søjlerne.
 trial-saved = Sammenlignet med { $baseline } sparede tjenesten { $amount } om dagen.
 trial-lost = Sammenlignet med { $baseline } brugte tjenesten { $amount } mere om dagen.
 trial-undecided = Sammenlignet med { $baseline } kan besparelsen være alt fra { $range } om dagen.
@@ -27,6 +29,7 @@ trial-how-sure = Hvor sikkert er det?
 trial-certainty = Forbruget svinger fra dag til dag, så den sande besparelse kendes kun som et interval: { $range } om dagen. Sådan et interval rummer sandheden i 95 af 100 forsøg.
 trial-sure = Dette omfatter ikke nul, så forskellen skyldes næppe tilfældigheder.
 trial-unsure = Dette omfatter nul, så forskellen kan skyldes tilfældigheder. Det beviser ikke, at tjenesten intet sparer.
+trial-season = Resultatet gælder for forsøgets årstid.
 trial-how-measured = Hvordan blev det målt?
 trial-span = Forsøget dækker { $first } til { $last }.
 trial-method = Tjenesten og den hidtidige styring skiftes i blokke på { $days ->
@@ -38,6 +41,10 @@ trial-settling = { $days ->
    *[other] De første { $days } døgn i hver blok måles ikke, så skiftet kan falde til ro.
 }
 trial-pairs = Resultatet bygger på { $used } af { $total } par af blokke.
+trial-pairs-too-few = { $used } af { $total } par af blokke kunne bruges, og det er for få til et resultat.
+trial-meters = Målerne: { $meters }.
+trial-meters-and-more = Målerne: { $meters } og { $more } mere.
+trial-meters-of-kind = alle i distriktet af typen { $kind }
 trial-adjusted = Det er korrigeret for { $covariates }.
 trial-covariate-temperature = udetemperaturen
 trial-covariate-sunshine = solskin
@@ -58,8 +65,8 @@ trial-mark-incident = { $count ->
    *[other] I { $count } blokke gik en hændelse forud; sådanne blokke indgår i resultatet.
 }
 trial-mark-released = { $count ->
-    [one] I { $count } blok var enheder overladt til deres egen styring; sådanne blokke indgår i resultatet.
-   *[other] I { $count } blokke var enheder overladt til deres egen styring; sådanne blokke indgår i resultatet.
+    [one] I { $count } blok kørte nogle enheder på deres egen styring, hvilket hører til normal drift.
+   *[other] I { $count } blokke kørte nogle enheder på deres egen styring, hvilket hører til normal drift.
 }
 trial-mark-fewer-meters = { $count ->
     [one] I { $count } blok var nogle målere defekte; de øvrige måler sådanne par.

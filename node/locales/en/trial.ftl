@@ -2,6 +2,7 @@
 
 trial-title = { $service } in { $district }
 trial-kicker = What a trial has measured
+trial-kicker-unfinished = An unfinished trial
 trial-measured = measured
 trial-without-result = no result
 trial-verdict-gain = The trial showed a saving.
@@ -12,6 +13,7 @@ trial-verdict-stopped = The trial was stopped early, and has no result.
 trial-verdict-none = The trial has no result yet.
 # $baseline is such as “a timer that dims to 50 % from 22:00 to 06:00”.
 trial-progress = The service is compared with { $baseline }. { $done } of { $total } blocks have ended.
+trial-single-blocks = Single blocks prove nothing: use also varies with the weather and from day to day. Do not read a saving from the bars.
 trial-saved = Compared with { $baseline }, the service saved { $amount } a day.
 trial-lost = Compared with { $baseline }, the service needed { $amount } more a day.
 trial-undecided = Compared with { $baseline }, the saving may be anything from { $range } a day.
@@ -31,6 +33,7 @@ trial-how-sure = How sure is that?
 trial-certainty = Use varies from day to day, so the true saving is only known to lie in a range: { $range } a day. Such a range contains the truth in 95 of 100 trials.
 trial-sure = This one does not include zero, so chance is an unlikely explanation.
 trial-unsure = This one includes zero, so the difference may be chance. That does not prove that the service saves nothing.
+trial-season = The result holds for the season of the trial.
 trial-how-measured = How was it measured?
 trial-span = The trial covers { $first } to { $last }.
 trial-method = The service and the previous control take turns in blocks of { $days ->
@@ -42,6 +45,10 @@ trial-settling = { $days ->
    *[other] The first { $days } days of each block are not measured, so that the change can settle.
 }
 trial-pairs = The result rests on { $used } of { $total } pairs of blocks.
+trial-pairs-too-few = { $used } of { $total } pairs of blocks could be used, which is too few for a result.
+trial-meters = The meters: { $meters }.
+trial-meters-and-more = The meters: { $meters } and { $more } more.
+trial-meters-of-kind = all in the district of the kind { $kind }
 trial-adjusted = It is adjusted for { $covariates }.
 trial-covariate-temperature = the outdoor temperature
 trial-covariate-sunshine = sunshine
@@ -62,8 +69,8 @@ trial-mark-incident = { $count ->
    *[other] In { $count } blocks, an incident went first; such blocks stay in the result.
 }
 trial-mark-released = { $count ->
-    [one] In { $count } block, devices were left to their own control; such blocks stay in the result.
-   *[other] In { $count } blocks, devices were left to their own control; such blocks stay in the result.
+    [one] In { $count } block, some devices ran on their own control, which is part of normal running.
+   *[other] In { $count } blocks, some devices ran on their own control, which is part of normal running.
 }
 trial-mark-fewer-meters = { $count ->
     [one] In { $count } block, some meters were faulty; the others measure such pairs.

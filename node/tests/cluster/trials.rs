@@ -94,6 +94,7 @@ async fn start(fleet: &Fleet) {
     let start = "trial start quay/lighting --weeks 2 --measure";
     assert!(run_failing(fleet, &format!("{start} cabinet-1")).await.contains("is not automatic"));
     assert!(run_failing(fleet, &format!("{start} lamp-1")).await.contains("these meters: cabinet-1"));
+    assert!(run_failing(fleet, "trial start --weeks 60 --measure cabinet quay/lighting").await.contains("at most 52"));
     fleet.automate(SERVICE).await;
 
     let stranger = Program::add(fleet, "bo", &["engineer --district park", "reader"]).await;

@@ -1,6 +1,6 @@
 //! Trials as JSON, with the fields of `trial.proto`.
 
-use kvarter_api::v1::{Trial, TrialBlock, TrialGain, TrialMark, TrialMeasure, TrialPlan, TrialResult};
+use kvarter_api::v1::{Trial, TrialBlock, TrialGain, TrialMark, TrialMeasure, TrialMeterUse, TrialPlan, TrialResult};
 use serde_json::Value as Json;
 
 use crate::json::{fields, time};
@@ -15,6 +15,10 @@ pub(super) fn trial(trial: &Trial) -> Json {
         "blocks": trial.blocks.iter().map(block).collect::<Vec<_>>(),
         "result": trial.result.as_ref().map(result),
     )
+}
+
+pub(super) fn meter_use(used: &TrialMeterUse) -> Json {
+    fields!(used: kwh_per_day; "meter": used.meter.as_str())
 }
 
 fn plan(plan: &TrialPlan) -> Json {

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use anyhow::ensure;
 use kvarter_api::Client;
 use kvarter_kit::output::Output;
 use kvarter_languages::Source;
@@ -48,6 +49,10 @@ impl ReportArguments {
         let trial = client.trial(&self.named.name).await?;
         let kind = client.kind(trial.plan.as_ref().map_or("", |plan| &plan.kind)).await?;
         let path = self.out.unwrap_or_else(|| format!("{}.html", trial.name.replace('/', "-")).into());
+        ensure!(
+            path.extension().is_some_and(|end| end == "html"),
+            "--out names a web page: write a name such as council.html. For a PDF, print that page from a browser"
+        );
         check_path(&path)?;
         write(&path, kvarter_documents::trial::html(&trial, &kind, language, &currency, title).as_bytes())?;
         let json = json!({ "name": trial.name, "page": path.display().to_string() });

@@ -5,8 +5,8 @@ mod tests;
 
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{
-    Kind, Trial, TrialBlock, TrialControl, TrialCovariate, TrialGain, TrialMark, TrialMeasure, TrialPlan, TrialResult,
-    TrialState, TrialVerdict,
+    Kind, Trial, TrialBlock, TrialControl, TrialCovariate, TrialGain, TrialMark, TrialMeasure, TrialMeterUse,
+    TrialPlan, TrialResult, TrialState, TrialVerdict,
 };
 use kvarter_conventions::unit_symbol;
 use kvarter_kit::time;
@@ -17,6 +17,8 @@ use crate::table::Table;
 
 /// Meters that a plan names.
 const NAMED_METERS: usize = 3;
+/// Meters whose use a start lists.
+const LISTED_METERS: usize = 10;
 
 /// The marks in the order in which they are counted, each as the end of a sentence about blocks.
 const MARKS: [(TrialMark, &str); 8] = [
@@ -70,13 +72,33 @@ pub(super) fn plan(trial: &Trial) -> Vec<String> {
     ]
 }
 
+/// What the meters have counted lately: their sum, and then the largest ones.
+pub(super) fn uses(uses: &[TrialMeterUse]) -> Vec<String> {
+    if uses.is_empty() {
+        return Vec::new();
+    }
+    let shown =
+        |kwh: Option<f64>| kwh.map_or_else(|| "not known yet".to_owned(), |kwh| format!("{} kWh a day", amount(kwh)));
+    let sum = uses.iter().filter_map(|used| used.kwh_per_day).reduce(|sum, kwh| sum + kwh);
+    let mut rows = vec![row("use now", &shown(sum))];
+    let mut sorted: Vec<_> = uses.iter().collect();
+    sorted.sort_by(|one, other| other.kwh_per_day.unwrap_or(0.0).total_cmp(&one.kwh_per_day.unwrap_or(0.0)));
+    for used in sorted.into_iter().take(LISTED_METERS) {
+        rows.push(row("", &format!("{}: {}", used.meter, shown(used.kwh_per_day))));
+    }
+    if uses.len() > LISTED_METERS {
+        rows.push(row("", &format!("and {} more, which --json lists", uses.len() - LISTED_METERS)));
+    }
+    rows
+}
+
 fn announced(plan: &TrialPlan) -> String {
     let Some(announcement) = plan.announcement else {
-        return "not known, since the meters had too little history".to_owned();
+        return "not known, since the meters had too little usable history".to_owned();
     };
     let mut gain = format!("{} {} a day", amount(announcement.gain_per_day), measure(announcement.measure()).1);
     if announcement.gain_percent > 0.0 {
-        gain += &format!(" ({:.1} %)", announcement.gain_percent);
+        gain += &format!(" ({:.1} % of the meters' recent use)", announcement.gain_percent);
     }
     format!("a gain of {gain} or more, in four of five such trials")
 }
@@ -181,7 +203,7 @@ fn findings(result: &TrialResult, plan: &TrialPlan, kind: &Kind) -> Vec<String> 
 fn gains(result: &TrialResult, plan: &TrialPlan) -> Table {
     let days = 2 * plan.pairs * (plan.settling_days + plan.measured_days);
     let whole = format!("AT THAT RATE IN {days} DAYS");
-    let mut table = Table::new(&["MEASURED GAIN", "A DAY", "95 % INTERVAL", "SHARE", &whole]);
+    let mut table = Table::new(&["MEASURED GAIN", "A DAY", "95 % INTERVAL", "OF PREVIOUS USE", &whole]);
     for gain in &result.gains {
         let (name, unit) = measure(gain.measure());
         let per_day = format!("{} {unit}", amount(gain.per_day));

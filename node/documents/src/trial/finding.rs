@@ -5,13 +5,16 @@ use jiff::tz::TimeZone;
 use kvarter_api::v1::{
     Kind, Trial, TrialCovariate, TrialGain, TrialMark, TrialMeasure, TrialPlan, TrialResult, TrialState, TrialVerdict,
 };
-use kvarter_conventions::district_of_short;
+use kvarter_conventions::{district_of_short, last_part};
 use kvarter_kit::time;
 use kvarter_languages::{Language, text};
 
 use crate::report::{Currency, symbol};
 
 pub(super) const EUR: &str = "EUR";
+
+/// More would not leave the page on one sheet.
+const NAMED_METERS: usize = 4;
 
 #[derive(Clone, Copy)]
 pub struct Finding<'a> {
@@ -82,7 +85,7 @@ impl<'a> Finding<'a> {
             _ => return text!(language, "trial-undecided", baseline = baseline, range = self.range(gain)),
         };
         let amount = gain.per_day.abs();
-        let mut statement = text!(language, id, baseline = baseline, amount = self.amount(gain.measure(), amount));
+        let mut statement = text!(language, id, baseline = baseline, amount = self.like_range(gain, amount));
         // With negative prices, the previous control may have cost nothing.
         if gain.baseline_per_day > 0.0 {
             let percent = language.number(100.0 * amount / gain.baseline_per_day, 1);
@@ -139,7 +142,8 @@ impl<'a> Finding<'a> {
             sentences.push(text!(language, "trial-settling", days = plan.settling_days));
         }
         if let Some(result) = self.result() {
-            sentences.push(text!(language, "trial-pairs", used = result.pairs_used, total = plan.pairs));
+            let id = if result.verdict() == TrialVerdict::TooFewPairs { "trial-pairs-too-few" } else { "trial-pairs" };
+            sentences.push(text!(language, id, used = result.pairs_used, total = plan.pairs));
             let covariates = result.adjusted_for().filter_map(covariate_id);
             let covariates: Vec<String> = covariates.map(|id| text!(language, id)).collect();
             if !covariates.is_empty() {
@@ -149,14 +153,31 @@ impl<'a> Finding<'a> {
         sentences.join(" ")
     }
 
+    /// Names what the plan measures: devices, or a kind for all of its devices.
+    pub(super) fn meters(self) -> String {
+        let Self { plan, language, .. } = self;
+        let mut names = Vec::new();
+        for meter in plan.meters.iter().take(NAMED_METERS) {
+            if meter.contains('/') {
+                names.push(last_part(meter).to_owned());
+            } else {
+                names.push(text!(language, "trial-meters-of-kind", kind = meter));
+            }
+        }
+        match u32::try_from(plan.meters.len() - names.len()).unwrap_or(u32::MAX) {
+            0 => text!(language, "trial-meters", meters = names.join(", ")),
+            more => text!(language, "trial-meters-and-more", meters = names.join(", "), more = more),
+        }
+    }
+
     /// The marked blocks of a finished trial, and the service's own estimate.
     pub(super) fn remarks(self) -> Vec<String> {
         let language = self.language;
         let Some(result) = self.result() else { return Vec::new() };
         let marked = result.marks.iter().filter_map(|marked| Some((mark_id(marked.mark())?, marked.count)));
         let mut remarks: Vec<String> = marked.map(|(id, count)| text!(language, id, count = count)).collect();
-        if remarks.is_empty() {
-            remarks.push(text!(language, "trial-no-marks"));
+        if !result.marks.iter().any(|marked| disturbs(marked.mark())) {
+            remarks.insert(0, text!(language, "trial-no-marks"));
         }
         if let Some(estimate) = result.estimate_per_day {
             let amount = self.amount(self.plan.main_measure(), estimate);
@@ -178,13 +199,24 @@ impl<'a> Finding<'a> {
     }
 
     pub(super) fn gain(self, gain: &TrialGain) -> String {
-        self.amount(gain.measure(), gain.per_day)
+        self.like_range(gain, gain.per_day)
+    }
+
+    /// An amount with the unit and the decimals of the range of `gain`.
+    fn like_range(self, gain: &TrialGain, amount: f64) -> String {
+        let measure = gain.measure();
+        format!("{} {}", self.figure(measure, self.converted(measure, amount), self.size(gain)), self.unit(measure))
+    }
+
+    /// The end of the range that is further from zero. It decides the decimals.
+    fn size(self, gain: &TrialGain) -> f64 {
+        self.converted(gain.measure(), gain.low_per_day.abs().max(gain.high_per_day.abs()))
     }
 
     /// `10.1 to 14.5 kWh`
     pub(super) fn range(self, gain: &TrialGain) -> String {
         let [low, high] = [gain.low_per_day, gain.high_per_day].map(|end| self.converted(gain.measure(), end));
-        let size = low.abs().max(high.abs());
+        let size = self.size(gain);
         let unit = self.unit(gain.measure());
         let [low, high] = [low, high].map(|end| self.figure(gain.measure(), end, size));
         text!(self.language, "trial-range", low = low, high = high, unit = unit)
@@ -234,6 +266,11 @@ impl<'a> Finding<'a> {
 /// Whether its interval excludes zero.
 pub(super) fn shows_difference(gain: &TrialGain) -> bool {
     gain.low_per_day > 0.0 || gain.high_per_day < 0.0
+}
+
+/// Released devices are part of normal running.
+pub(super) fn disturbs(mark: TrialMark) -> bool {
+    mark != TrialMark::Released
 }
 
 fn covariate_id(covariate: TrialCovariate) -> Option<&'static str> {

@@ -6,6 +6,7 @@ use kvarter_languages::text;
 use maud::{Markup, html};
 
 use super::Finding;
+use super::finding::disturbs;
 use crate::report::Scale;
 
 /// Sizes and margins, in pixels of a page that is as wide as A4.
@@ -75,7 +76,7 @@ pub(super) fn blocks(finding: Finding<'_>) -> Markup {
         let height = tenths((y(value) - y(0.0)).abs());
         html! {
             rect class=(class) x=(x) y=(top) width=(tenths(width * BAR_SHARE)) height=(height) {}
-            @if !block.marks.is_empty() { text x=(tenths(left + width / 2.0)) y=(top - 1.0) { "*" } }
+            @if block.marks().any(disturbs) { text x=(tenths(left + width / 2.0)) y=(top - 1.0) { "*" } }
         }
     };
     let caption = text!(language, "trial-plot-blocks", unit = finding.unit(measure));
@@ -99,7 +100,7 @@ pub(super) fn blocks(finding: Finding<'_>) -> Markup {
                 text class="first" x=(MARGIN) y=(BLOCKS_HEIGHT - 3.0) { (first_day) }
                 text class="last" x=(WIDTH) y=(BLOCKS_HEIGHT - 3.0) { (last_day) }
             }
-            @if trial.blocks.iter().any(|block| !block.marks.is_empty()) {
+            @if trial.blocks.iter().any(|block| block.left_out || block.marks().any(disturbs)) {
                 small { (text!(language, "trial-plot-marks")) }
             }
         }

@@ -1,6 +1,6 @@
 //! The council's page of given trials.
 
-use kvarter_api::v1::{Attribute, Kind, Trial, TrialState, TrialVerdict};
+use kvarter_api::v1::{Attribute, Kind, Trial, TrialMark, TrialState, TrialVerdict};
 use kvarter_languages::test_harness::{language, untranslated};
 
 use super::test_harness::finished;
@@ -32,6 +32,8 @@ fn the_page_says_what_was_saved_against_what_how_sure_that_is_and_what_else_chan
         "30.00 to 45.00 DKK",
         "1 December 2026 to 9 December 2026",
         "the length of the night",
+        "The meters: cabinet.",
+        "the season of the trial",
         "80.0 %",
         "61.0 %",
         "In 1 block, an operator",
@@ -69,9 +71,39 @@ fn a_trial_that_has_not_finished_shows_its_progress_and_no_gain() {
         let mut trial = Trial { state: state.into(), block_count: 3, ..finished() };
         trial.blocks.truncate(3);
         let text = page(&trial, "en");
-        assert_has(&text, &["no result", "3 of 8 blocks"]);
+        assert_has(&text, &["An unfinished trial", "no result", "3 of 8 blocks", "Single blocks prove nothing"]);
         assert!(!text.contains("25.0") && !text.contains("95 %"), "{text}");
     }
+}
+
+#[test]
+fn released_devices_disturb_no_block() {
+    let mut trial = finished();
+    trial.blocks[2].marks = vec![TrialMark::Released.into()];
+    trial.result.as_mut().unwrap().marks[0].mark = TrialMark::Released.into();
+    let text = page(&trial, "en");
+    assert_has(&text, &["No setting, incident or fault disturbed a block.", "part of normal running"]);
+    assert!(!text.contains("Disturbed"), "{text}");
+}
+
+#[test]
+fn a_gain_has_the_decimals_of_its_range() {
+    let mut trial = finished();
+    let gain = &mut trial.result.as_mut().unwrap().gains[0];
+    gain.per_day = 0.961;
+    gain.low_per_day = 0.51;
+    gain.high_per_day = 1.42;
+    assert_has(&page(&trial, "en"), &["saved 0.96 kWh", "0.51 to 1.42 kWh"]);
+}
+
+#[test]
+fn too_few_pairs_are_not_called_a_result() {
+    let mut trial = finished();
+    let result = trial.result.as_mut().unwrap();
+    result.verdict = TrialVerdict::TooFewPairs.into();
+    result.pairs_used = 3;
+    result.gains.clear();
+    assert_has(&page(&trial, "en"), &["3 of 4 pairs of blocks could be used, which is too few"]);
 }
 
 #[test]
@@ -80,6 +112,7 @@ fn the_page_has_no_word_from_outside_the_catalogues() {
     let plan = trial.plan.as_mut().unwrap();
     plan.service = "ø/ø".to_owned();
     plan.kind = "ø".to_owned();
+    plan.meters = vec!["ø/ø".to_owned(), "ø".to_owned()];
     plan.baseline_sentences.clear();
     let text = page(&trial, "en-XA");
     let mut words = untranslated(&text);

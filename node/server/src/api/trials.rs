@@ -1,12 +1,13 @@
-//! TrialService. `start` makes the plan, `meters` finds what it measures, `announcement` reads their history, `record` reads
-//! and writes the record, and `public` converts it. Deliberately not here: the switching and the analysis, which the
-//! service's instance does with `kvarter_trial`.
+//! TrialService. `start` makes the plan, `meters` finds what it measures, `announcement` reads their history, `usage`
+//! checks it, `record` reads and writes the record, and `public` converts it. Deliberately not here: the switching and
+//! the analysis, which the service's instance does with `kvarter_trial`.
 
 mod announcement;
 mod meters;
 mod public;
 mod record;
 mod start;
+mod usage;
 
 use kvarter_api::v1::trial_service_server::TrialService;
 use kvarter_api::v1::{

@@ -15,8 +15,11 @@ use crate::merit::trial::{TrialTown, fast_forward};
 /// Simulate months of a small town in minutes, to try a trial or a report
 ///
 /// The town has the districts town-0 to town-3, with only the devices that one service needs. Its time advances in steps
-/// of 15 to 30 minutes, and waits for the service after each, also while a node fails. Needs a new cluster, e.g. from
-/// `kvarter dev --idle --clean`. Ctrl-C ends it. A day takes seconds to a minute, by the machine and the build.
+/// of 15 to 30 minutes, and waits for the service after each, also while a node fails. Ctrl-C ends it. A day takes
+/// seconds to a minute, by the machine and the build.
+///
+/// Begin with a new cluster, e.g. from `kvarter dev --idle --clean`. A service's time never goes back, so give a second
+/// run in that cluster a `--from` after the end of the first.
 ///
 /// A reading with the present time, e.g. from `kvarter device`, moves that district's service to the present and ends
 /// its past, so give your own devices another district. A trial's announcement needs ordinary history, which a cluster
@@ -29,10 +32,10 @@ pub(super) struct FastForwardArgs {
     #[arg(value_name = "SERVICE")]
     town: TrialTown,
     /// First day (Danish time); by default 1 January of last year
-    #[arg(long, value_name = "DATE", default_value_t = last_new_year(), hide_default_value = true)]
+    #[arg(long, value_name = "DATE", value_parser = parse_date, default_value_t = last_new_year(), hide_default_value = true)]
     from: Date,
     /// Day before which it ends; by default it ends at the present
-    #[arg(long, value_name = "DATE")]
+    #[arg(long, value_name = "DATE", value_parser = parse_date)]
     until: Option<Date>,
     /// Seed of the town: the same seed builds the same town
     #[arg(long, default_value_t = 11)]
@@ -53,6 +56,10 @@ impl FastForwardArgs {
         stop.run_until_cancelled(playing).await.transpose()?;
         Ok(ExitCode::SUCCESS)
     }
+}
+
+fn parse_date(text: &str) -> Result<Date, &'static str> {
+    text.parse().ok().ok_or("write a date such as 2025-01-29")
 }
 
 fn last_new_year() -> Date {

@@ -33,5 +33,13 @@ fn a_result_without_a_difference_has_its_interval_beside_the_verdict() {
     assert_eq!(outcome(&finished), "no difference was shown (-0.500 to 4.50 kWh a day)");
     let shown = with_state(&finished, &Kind::default(), false);
     assert!(shown.contains("money, since too few pairs had prices"), "{shown}");
-    assert!(shown.ends_with("energy         2.00 kWh  -0.500 to 4.50  2.5 %  112 kWh"), "{shown}");
+    assert!(shown.ends_with("energy         2.00 kWh  -0.500 to 4.50  2.5 %            112 kWh"), "{shown}");
+}
+
+#[test]
+fn a_start_lists_the_meters_with_the_largest_use_first() {
+    let used = |meter: &str, kwh: f64| TrialMeterUse { meter: meter.to_owned(), kwh_per_day: Some(kwh) };
+    let rows = uses(&[used("a/small", 19.0), used("a/large", 19_000.0)]);
+    let rows: Vec<&str> = rows.iter().map(|line| line.trim()).collect();
+    assert_eq!(rows, ["use now   19019 kWh a day", "a/large: 19000 kWh a day", "a/small: 19.0 kWh a day"]);
 }

@@ -3,16 +3,17 @@
 use std::ops::Range;
 
 use futures::{StreamExt as _, stream};
-use kvarter_api::v1::{GetTwinHistoryRequest, HistoryPoint};
+use kvarter_api::v1::{GetTwinHistoryRequest, HistoryPoint, TrialMeterUse};
 use kvarter_control::kinds::{electricity_price, weather};
 use kvarter_control::{AttributeKey, DAY_S, Time};
 use kvarter_conventions::{DeviceName, district_of_short};
-use kvarter_trial::{Announcement, CounterHistory, MeterHistory, Sample, TrialPlan, announce};
+use kvarter_trial::{Announcement, Carrier, CounterHistory, MeterHistory, Sample, TrialPlan, announce};
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 use tonic::Status;
 
 use super::meters::{self, Meters};
+use super::usage::{self, Usage};
 use crate::api::caller::Caller;
 use crate::api::conversion::{microseconds, timestamp};
 use crate::api::status;
@@ -21,30 +22,33 @@ use crate::api::twins::history;
 /// A node runs four searches at a time, and other callers may need one.
 const SEARCHES_AT_ONCE: usize = 3;
 
-/// `None`: there is none, and `warnings` says why.
+/// The announcement, and what each meter has counted lately. If there is no announcement, `warnings` says why.
 pub(super) async fn of(
     caller: &Caller,
     plan: &TrialPlan,
     meters: &Meters,
     warnings: &mut Vec<String>,
-) -> Result<Option<Announcement>, Status> {
+) -> Result<(Option<Announcement>, Vec<TrialMeterUse>), Status> {
     let Some(history) = read(caller, plan, meters).await? else {
         warnings
             .push("the history of the meters could not be read in time: try fewer meters with --dry-run".to_owned());
-        return Ok(None);
+        return Ok((None, Vec::new()));
     };
+    let used = meters.counters.iter().zip(&history.counters).filter(|(counter, _)| counter.carrier != Carrier::Export);
+    let usages: Vec<_> = used.map(|(counter, past)| Usage::of(&counter.twin, &past.readings)).collect();
+    warnings.extend(usage::warnings(&usages));
     let days_min = *plan.history_days().start();
     let plan = plan.clone();
     let zone = caller.time_zone().clone();
     let announced = spawn_blocking(move || announce(&plan, &history, &zone)).await;
     let announced = announced.map_err(|error| status::broken_contract(error.to_string()))?;
-    if announced.is_none() {
+    if announced.is_none() && !usages.iter().all(Usage::stands_still) {
         warnings.push(format!(
             "it may be too short to show a gain. To know that, all meters need hourly readings of the last {days_min} days, \
              with few gaps: wait for them, or use `kvarter import readings`. If they often have gaps, choose more weeks"
         ));
     }
-    Ok(announced)
+    Ok((announced, usages.into_iter().map(Usage::into_public).collect()))
 }
 
 /// `None`: half of the caller's time was not enough.

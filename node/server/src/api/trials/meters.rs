@@ -18,7 +18,7 @@ use crate::api::twins::{batch, list};
 /// A meter is dead if its last reading is this far behind those of the district. Some meters report once a day.
 const SILENCE: Duration = Duration::from_hours(26);
 /// Twins that a message names.
-const NAMED_TWINS: usize = 5;
+pub(super) const NAMED_TWINS: usize = 5;
 /// Devices of a service that tell the district's time and place.
 const SAMPLED_DEVICES: usize = 100;
 

@@ -51,7 +51,8 @@ pub(super) async fn start(caller: &Caller, request: StartTrialRequest) -> Result
     let meters = Meters::of(caller, &definition, &plan, &asked).await?;
     warnings.extend(meters.warning());
     plan.baseline = baseline(&twin, &service)?;
-    plan.announcement = announcement::of(caller, &plan, &meters, &mut warnings).await?;
+    let (announced, meter_uses) = announcement::of(caller, &plan, &meters, &mut warnings).await?;
+    plan.announcement = announced;
     plan.check().map_err(|error| refusal(&error))?;
 
     let name = record_name(&service, latest.map_or(0, |latest| record::number_of(&latest.name)).saturating_add(1));
@@ -60,7 +61,7 @@ pub(super) async fn start(caller: &Caller, request: StartTrialRequest) -> Result
     }
     let trial = Trial { plan, state: TrialState::Waiting, blocks: Vec::new(), result: None };
     let trial = Some(public::trial(&TrialRecord { name, trial }, caller));
-    Ok(StartTrialResponse { trial, started: !validate_only, warnings })
+    Ok(StartTrialResponse { trial, started: !validate_only, warnings, meter_uses })
 }
 
 /// Waits until the service has decided with its present settings, so that its twin names their baseline.
@@ -108,7 +109,7 @@ async fn read_service(caller: &Caller, name: &DeviceName) -> Result<(Twin, Defin
 fn refusal(error: &TrialPlanError) -> Status {
     let field = match error {
         TrialPlanError::Protects(_) | TrialPlanError::WithoutTrial(_) => "service",
-        TrialPlanError::Length { .. } => "weeks",
+        TrialPlanError::Length { .. } | TrialPlanError::TooLong => "weeks",
         _ => "meters",
     };
     status::invalid(field, error.to_string())
@@ -123,7 +124,7 @@ fn repeated(active: &TrialRecord, plan: &TrialPlan, caller: &Caller) -> Result<S
              `kvarter trial stop {name}`"
         )));
     }
-    Ok(StartTrialResponse { trial: Some(public::trial(active, caller)), started: false, warnings: Vec::new() })
+    Ok(StartTrialResponse { trial: Some(public::trial(active, caller)), ..StartTrialResponse::default() })
 }
 
 fn is_automatic(service: &Twin) -> bool {
