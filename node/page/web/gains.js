@@ -14,7 +14,7 @@ import { money, quantity, t, translated } from "./words.js";
  * @typedef {{amount: number, unpriced: number, money: number | null, co2: number | null}} Gain
  *   `amount` is in the service's unit, and has no meaning in a sum of several services. `unpriced` is its part from periods without money.
  * @typedef {{total: Gain, periods: Gain[], districts: Record<string, Gain>}} Account
- * @typedef {{sentences: Title, districts: string[], first: number, last: number}} Baseline With the first and the last period in which it was in force.
+ * @typedef {{value: string, sentences: Title, districts: string[], first: number, last: number}} Baseline Each district had it from the first period to the last.
  * @typedef {{kind: string, achieved: Account, possible: Account, baselines: Baseline[]}} ServiceGains
  *   `possible` is from while it advised, and is never added to `achieved`.
  * @typedef {{
@@ -98,17 +98,39 @@ function accountOf(districts, account) {
   return { total: sum(periods), periods, districts: Object.fromEntries(districts.map((district, index) => [districtOf(district), sum(rows[index])])) };
 }
 
-/** The earliest first. @param {DistrictGains[]} districts @returns {Baseline[]} */
+/**
+ * Those of the periods with a gain, as in the report, or of all periods if none has one. The earliest first.
+ * Districts share an entry only if they had its baseline in the same periods.
+ * @param {DistrictGains[]} districts @returns {Baseline[]}
+ */
 function baselinesOf(districts) {
+  const hasGain = (/** @type {PeriodGains} */ { achieved, possible }) => achieved !== undefined || possible !== undefined;
+  const isAnyCounted = districts.some(({ periods }) => periods.some(hasGain));
   /** @type {Map<string, Baseline>} */
   const found = new Map();
   for (const district of districts) {
+    const counted = district.periods.flatMap((period, index) => (!isAnyCounted || hasGain(period) ? [index] : []));
     for (const { value = "", sentences = {}, periods } of district.baselines ?? []) {
-      const known = found.get(value) ?? { sentences, districts: [], first: Infinity, last: 0 };
-      found.set(value, { sentences, districts: [...known.districts, districtOf(district)], first: Math.min(known.first, ...periods), last: Math.max(known.last, ...periods) });
+      for (const { first, last } of spansOf(periods, counted)) {
+        const key = `${first} ${last} ${value}`;
+        found.set(key, { value, sentences, districts: [...(found.get(key)?.districts ?? []), districtOf(district)], first, last });
+      }
     }
   }
-  return [...found.values()].sort((one, other) => one.first - other.first);
+  return [...found.values()].sort((one, other) => one.first - other.first || one.last - other.last);
+}
+
+/** A span ends before a counted period that is not among `periods`. @param {number[]} periods @param {number[]} counted */
+function spansOf(periods, counted) {
+  /** @type {{first: number, last: number}[]} */
+  const spans = [];
+  for (const [index, period] of counted.entries()) {
+    if (!periods.includes(period)) continue;
+    const open = spans.find(({ last }) => last === counted[index - 1]);
+    if (open) open.last = period;
+    else spans.push({ first: period, last: period });
+  }
+  return spans;
 }
 
 /** Whether the service's gain may be far from the truth. @param {string} kind */

@@ -96,7 +96,12 @@ fn service_json(words: Words<'_>, service: &Service) -> Value {
     };
     let counter = service.counter();
     let baselines = words.baselines(service, None);
-    let named: Vec<&str> = baselines.iter().map(|baseline| baseline.sentence.as_str()).collect();
+    let mut named: Vec<&str> = Vec::new();
+    for baseline in &baselines {
+        if !named.contains(&baseline.sentence.as_str()) {
+            named.push(&baseline.sentence);
+        }
+    }
     let baseline = if named.is_empty() { words.baseline(service).to_owned() } else { named.join(" / ") };
     let unit = if service.gains_money() { &words.report.currency.code } else { unit_symbol(service.unit()) };
     json!({
@@ -194,6 +199,6 @@ mod tests {
         assert_eq!(figures["achieved"]["money"], 70.0);
         assert_eq!(figures["trials"][0]["verdict"], "gain");
         assert_eq!(figures["trials"][0]["gains"][1]["per_day"], 50.0);
-        assert_eq!(figures["services"][0]["baselines"][0]["districts"], serde_json::json!(["hill", "quay"]));
+        assert_eq!(figures["services"][0]["baselines"][0]["districts"], serde_json::json!(["quay"]));
     }
 }

@@ -87,7 +87,8 @@ fn baselines(group: &[Instance<'_>], kind: &Kind) -> Vec<String> {
             count => format!("{} in {count} districts", service_name(&kind.name)),
         };
         let gained = gained(users, kind).map(|gained| format!("{gained}, ")).unwrap_or_default();
-        lines.push(format!("{who}: {gained}{estimate}, against {}", sentence.replace(char::is_control, " ")));
+        let sentence = sentence.replace(char::is_control, " ");
+        lines.push(format!("{who}: {gained}{estimate}; the baseline in force now is {sentence}"));
     }
     lines
 }

@@ -315,7 +315,7 @@ lighting  automatic in 1 of 2  fallback in 1 of 2  saved 3.75 kWh of electricity
 }
 
 fn without_baselines(list: &str) -> Vec<&str> {
-    list.lines().filter(|line| !line.contains("estimate, against ")).collect()
+    list.lines().filter(|line| !line.contains("estimate; the baseline in force now is ")).collect()
 }
 
 #[test]
@@ -336,8 +336,8 @@ fn a_list_names_the_baseline_of_each_district_and_marks_a_rough_gain() {
 SERVICE   MODE    HEALTH  RESULT
 a/thrift  advise  ok      saved 2 kWh, roughly
 b/thrift  advise  ok      if automatic: saved 5 kWh, roughly
-a/thrift: a rough estimate, against a timer
-b/thrift: a rough estimate, against waste";
+a/thrift: a rough estimate; the baseline in force now is a timer
+b/thrift: a rough estimate; the baseline in force now is waste";
     assert_eq!(list::text(&[named, advising], &Kinds::new([kind]), true), expected);
 }
 

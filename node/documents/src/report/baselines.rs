@@ -16,33 +16,49 @@ pub struct Baseline {
     /// A noun phrase with its settings.
     pub sentence: String,
     pub districts: BTreeSet<String>,
-    /// The first and the last day on which any of these districts had it.
+    /// Each of these districts had it from the first day to the last.
     pub first: Date,
     pub last: Date,
 }
 
 impl Words<'_> {
     /// Those of the days with a gain in `account`, or else of all days with data, in the order of their first days.
+    /// Districts share an entry only if they had its baseline on the same days.
     pub fn baselines(self, service: &Service, account: Option<Account>) -> Vec<Baseline> {
         let mut baselines: Vec<Baseline> = Vec::new();
-        for (index, date) in self.report.month.days().enumerate() {
-            for district in &service.districts {
-                let day = &district.days[index];
-                if !account.map_or(day.has_data, |account| account.gain(day).is_some()) {
-                    continue;
-                }
-                for sentence in self.baselines_on(service, district, index) {
-                    let districts = BTreeSet::from([district.name.clone()]);
-                    if let Some(known) = baselines.iter_mut().find(|known| known.sentence == sentence) {
-                        known.districts.extend(districts);
-                        known.last = date;
-                    } else {
-                        baselines.push(Baseline { sentence, districts, first: date, last: date });
-                    }
-                }
+        for span in service.districts.iter().flat_map(|district| self.spans(service, district, account)) {
+            let same = baselines
+                .iter_mut()
+                .find(|known| known.sentence == span.sentence && known.first == span.first && known.last == span.last);
+            match same {
+                Some(known) => known.districts.extend(span.districts),
+                None => baselines.push(span),
             }
         }
+        baselines.sort_by_key(|baseline| (baseline.first, baseline.last));
         baselines
+    }
+
+    /// Of one district. A baseline that returns after another one has a new span.
+    fn spans(self, service: &Service, district: &District, account: Option<Account>) -> Vec<Baseline> {
+        let mut spans: Vec<Baseline> = Vec::new();
+        let mut previous = self.report.month.first;
+        for (index, date) in self.report.month.days().enumerate() {
+            let day = &district.days[index];
+            if !account.map_or(day.has_data, |account| account.gain(day).is_some()) {
+                continue;
+            }
+            for sentence in self.baselines_on(service, district, index) {
+                if let Some(open) = spans.iter_mut().find(|span| span.sentence == sentence && span.last >= previous) {
+                    open.last = date;
+                } else {
+                    let districts = BTreeSet::from([district.name.clone()]);
+                    spans.push(Baseline { sentence, districts, first: date, last: date });
+                }
+            }
+            previous = date;
+        }
+        spans
     }
 
     /// That of the kind, unless the service has named any on that day.
@@ -58,7 +74,9 @@ impl Words<'_> {
     pub fn comparisons(self, service: &Service, account: Account) -> Vec<String> {
         let language = self.language;
         let baselines = self.baselines(service, Some(account));
-        if let [only] = baselines.as_slice() {
+        if let [only, others @ ..] = baselines.as_slice()
+            && others.iter().all(|other| other.sentence == only.sentence)
+        {
             return vec![text!(language, "report-compared-with", baseline = &only.sentence)];
         }
         let sentence = |baseline: &Baseline| {

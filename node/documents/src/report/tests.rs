@@ -94,6 +94,24 @@ fn each_baseline_is_named_with_its_districts_and_days() {
 }
 
 #[test]
+fn districts_share_a_baseline_only_if_they_had_it_on_the_same_days() {
+    let mut report = report(vec![service("lamps", "KWH")]);
+    for district in ["hill", "park", "quay"] {
+        add(&mut report, 0, district, &[("gain", 0, 1.0), ("gain", 1, 1.0), ("gain", 2, 1.0)]);
+    }
+    let sentences = [("en".to_owned(), "a clock".to_owned())].into();
+    report.services[0].districts[2].baselines =
+        vec![GainBaseline { sentences, periods: vec![1], ..GainBaseline::default() }];
+    let expected = [
+        "In quay, 1 December 2026: compared with timers.",
+        "In hill, park, 1 December 2026 to 3 December 2026: compared with timers.",
+        "In quay, 2 December 2026: compared with a clock.",
+        "In quay, 3 December 2026: compared with timers.",
+    ];
+    assert_eq!(english(&report).comparisons(&report.services[0], Account::Achieved), expected);
+}
+
+#[test]
 fn a_measured_gain_has_its_own_section_and_is_in_no_total() {
     let mut report = loss_and_advice();
     let estimated = report.total(Account::Achieved);
@@ -147,6 +165,8 @@ fn a_month_that_has_expired_is_named_as_gone() {
     report.month = month(Some("2026-10")).unwrap();
     let cautions = english(&report).cautions();
     assert!(cautions[0].contains("History begins on 3 October 2026"), "{cautions:?}");
+    report.month = month(Some("2026-11")).unwrap();
+    assert!(without_data(&report).ends_with("try --month 2026-10"));
 }
 
 #[test]

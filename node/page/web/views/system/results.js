@@ -83,7 +83,7 @@ function DistrictLink({ twin: { device } }) {
 
 /** The baseline, or each of several with its districts and periods. @param {import("../../gains/bars.js").Props} props */
 function Baselines({ gains, own: { kind, baselines }, unit }) {
-  if (baselines.length < 2) return html`<p class="small quiet">${baselineNote(kind, baselines)}.</p>`;
+  if (baselines.every(({ value }) => value === baselines[0].value)) return html`<p class="small quiet">${baselineNote(kind, baselines)}.</p>`;
   return baselines.map((baseline) => {
     const { districts, first, last } = baseline;
     const where = districts.length > DISTRICTS_UNFOLDED_MAX ? t("services-district-count", { count: districts.length }) : districts.map(districtTitle).join(", ");
