@@ -66,7 +66,7 @@ test("a finished trial has its gain with the interval in the town's currency, an
   await page.getByRole("link", { name: "Trials" }).click();
   await page.waitForSelector(".trial-blocks .previous");
   const text = await page.locator(".trial").innerText();
-  for (const part of ["showed a saving", "20.1 to 29.9 kWh", "30 to 45 kr", "25 %", "Compared with a timer", "The meters had no data: 1 block"]) {
+  for (const part of ["showed a saving", "20.1 to 29.9 kWh", "30 to 45 kr", "25 %", "Compared with a timer", "the highest bar is 101 kWh", "The meters had no data: 1 block"]) {
     assert.ok(text.includes(part), `${part}: ${text}`);
   }
   assert.equal(await page.locator(".trial-blocks .bars-plot span").count(), 7);

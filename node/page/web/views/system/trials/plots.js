@@ -25,7 +25,7 @@ export function Interval({ gain: { perDay = 0, lowPerDay = 0, highPerDay = 0 }, 
 
 /**
  * The previous control has hollow bars.
- * @param {{rows: {title: string, amount: number | null, isService: boolean, isLeftOut: boolean, remarks: string}[], count: number, text: Text}} props
+ * @param {{rows: {title: string, amount: number | null, isService: boolean, isLeftOut: boolean, isDisturbed: boolean, remarks: string}[], count: number, text: Text}} props
  *   `count`: of all blocks, also those that have not ended.
  */
 export function BlockBars({ rows, count, text }) {
@@ -35,16 +35,17 @@ export function BlockBars({ rows, count, text }) {
   const percent = (/** @type {number} */ amount) => `${(100 * amount) / (high - low || 1)}%`;
   const column = (/** @type {number} */ index) => {
     if (index >= rows.length) return html`<div></div>`;
-    const { title, amount, isService, isLeftOut, remarks } = rows[index];
+    const { title, amount, isService, isLeftOut, isDisturbed, remarks } = rows[index];
     if (amount === null) return html`<div class="marked" title=${`${title}. ${remarks}`}></div>`;
-    return html`<div class=${remarks ? "marked" : ""} title=${`${title}, ${text(amount)}. ${remarks}`}>
+    return html`<div class=${isDisturbed ? "marked" : ""} title=${`${title}, ${text(amount)}. ${remarks}`}>
       <span class=${`${isService ? "own" : "previous"} ${isLeftOut ? "left-out" : ""}`} style=${{ top: percent(high - Math.max(amount, 0)), height: percent(Math.abs(amount)) }}></span>
     </div>`;
   };
   return html`<div class="bars trial-blocks" role="img" aria-label=${t("trials-plot")}>
-    <p>${t("trials-plot")} · ${text(high)}</p>
+    <p>${t("trials-plot")} · ${t("trials-plot-top", { amount: text(high) })}</p>
     <div class="bars-plot" style=${{ gap: count > SPACED_MAX ? 0 : undefined }}><hr style=${{ top: percent(high) }} />${Array.from({ length: count }, (_, index) => column(index))}</div>
     <p class="trial-keys"><span><i class="own"></i>${t("trials-service")}</span><span><i class="previous"></i>${t("trials-previous")}</span>
-      ${rows.some(({ remarks }) => remarks) && html`<span><i class="marked"></i>${t("trials-disturbed")}</span>`}</p>
+      ${rows.some(({ amount, isDisturbed }) => isDisturbed || amount === null) && html`<span><i class="marked"></i>${t("trials-disturbed")}</span>`}
+      ${rows.some(({ isLeftOut }) => isLeftOut) && html`<span><i class="own left-out"></i>${t("trials-left-out")}</span>`}</p>
   </div>`;
 }

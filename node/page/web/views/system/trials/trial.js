@@ -42,12 +42,20 @@ export function isOpen({ state }) {
   return state === "TRIAL_STATE_WAITING" || state === "TRIAL_STATE_RUNNING";
 }
 
-/** Writes amounts of a measure with three digits, and money in the town's currency. @param {string} measure @param {Currency} currency */
+/** Rounds as the command and the report do: by the exact binary value, and a tie to even. @param {number} amount @param {number} decimals */
+function rounded(amount, decimals) {
+  const isTie = Math.abs(amount * 2 ** (decimals + 1)) % 2 === 1;
+  return isTie ? (2 * Math.round((amount * 10 ** decimals) / 2)) / 10 ** decimals : Number(amount.toFixed(decimals));
+}
+
+/** Writes amounts of a measure with three digits, and money in the town's currency with cents below 100. @param {string} measure @param {Currency} currency */
 export function writerOf(measure, { code, perEuro }) {
   const sign = measure === MONEY ? money(1, code).unit : unit(measure === "TRIAL_MEASURE_CO2" ? "KGM" : "KWH");
   const value = (/** @type {number} */ amount) => {
     const converted = measure === MONEY ? amount * perEuro : amount;
-    return number(converted, [100, 10, 1].filter((bound) => Math.abs(converted) < bound).length);
+    const digits = [100, 10, 1].filter((bound) => Math.abs(converted) < bound).length;
+    const decimals = measure === MONEY && digits > 0 ? 2 : digits;
+    return number(rounded(converted, decimals), decimals);
   };
   return { sign, value, text: (/** @type {number} */ amount) => `${value(amount)} ${sign}` };
 }
@@ -102,7 +110,9 @@ function Blocks({ trial: { name, plan }, currency }) {
     const counted = plan.mainMeasure === MONEY ? moneyEur : energyKwh;
     const amount = counted === undefined ? null : counted / plan.measuredDays;
     const remarks = [...marks.map(markTitle), ...(leftOut ? [t("trials-left-out")] : [])].join(", ");
-    return { title: `${day(Date.parse(beginTime))}: ${controlTitle(control)}`, amount, isService: control === "TRIAL_CONTROL_SERVICE", isLeftOut: leftOut, remarks };
+    // Services release devices in their ordinary work.
+    const isDisturbed = marks.some((mark) => mark !== "TRIAL_MARK_RELEASED");
+    return { title: `${day(Date.parse(beginTime))}: ${controlTitle(control)}`, amount, isService: control === "TRIAL_CONTROL_SERVICE", isLeftOut: leftOut, isDisturbed, remarks };
   });
   const hasData = rows.some(({ amount }) => amount !== null);
   const isMetered = blocks.some(({ energyKwh }) => energyKwh !== undefined);
