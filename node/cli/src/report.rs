@@ -32,7 +32,7 @@ pub(super) struct ReportArguments {
     #[arg(long)]
     json: bool,
     /// The month in the city's time zone, e.g. 2026-12 [default: the last complete one]
-    #[arg(long, value_parser = parse_month)]
+    #[arg(long, alias = "year", value_parser = parse_month)]
     month: Option<Date>,
     /// Language of the page and the CSV, e.g. da [default: the town's, or en]
     #[arg(long)]
@@ -114,9 +114,15 @@ fn price(text: &str) -> Result<(String, f64), String> {
 }
 
 /// Reads `2026-12`, and returns the first day.
-fn parse_month(text: &str) -> Result<Date, &'static str> {
+fn parse_month(text: &str) -> Result<Date, String> {
+    if text.len() == "2026".len() && text.bytes().all(|byte| byte.is_ascii_digit()) {
+        return Err(format!(
+            "a report covers one month; write the twelve of {text} with\n  \
+             for month in $(seq -w 12); do kvarter report --month {text}-$month; done"
+        ));
+    }
     let first = format!("{text}-01").parse().ok().filter(|_| text.len() == "2026-12".len());
-    first.ok_or("write the year and the month, e.g. 2026-12")
+    first.ok_or_else(|| "write the year and the month, e.g. 2026-12".to_owned())
 }
 
 pub(super) fn parse_currency(text: &str) -> Result<String, &'static str> {
@@ -140,6 +146,7 @@ mod tests {
         for wrong in ["2026-13", "12-2026", "2026-12-01", "december", ""] {
             assert!(parse_month(wrong).is_err(), "{wrong}");
         }
+        assert!(parse_month("2025").unwrap_err().contains("--month 2025-$month"));
         assert_eq!(parse_positive("2,10"), Ok(2.1));
         for wrong in ["0", "-1", "inf", "NaN", "1.002,10"] {
             assert!(parse_positive(wrong).is_err(), "{wrong}");

@@ -51,20 +51,32 @@ pub async fn read(
     for (service, price) in prices {
         report.set_price(service, *price)?;
     }
-    add_services(client, &mut report).await?;
+    let later = add_services(client, &mut report).await?;
     report.trials = measured::read(client, &report.month).await?;
     let has_indicators = report.indicators.iter().any(|indicator| indicator.value.is_some());
     if report.days_with_data() == 0 && !has_indicators && report.trials.is_empty() {
         bail!(without_data(&report));
     }
+    for service in &mut report.services {
+        let name = service.name();
+        let is_later = |district: &District| later.contains(&format!("districts/{}/devices/{name}", district.name));
+        // A town that is played in the past has data from before its twins were created.
+        service.districts.retain(|district| district.days_with_data() > 0 || !is_later(district));
+    }
     Ok(report)
 }
 
-/// Adds each service's twins that the caller may read, also those that were retired since.
-async fn add_services(client: &Client, report: &mut Report) -> anyhow::Result<()> {
+/// Adds each service's twins that the caller may read, also those that were retired since. Returns the names of
+/// those that were created after the month.
+async fn add_services(client: &Client, report: &mut Report) -> anyhow::Result<BTreeSet<String>> {
+    let end = report.month.borders()[report.month.day_count()];
+    let mut later = BTreeSet::new();
     let mut counting: Vec<(usize, String)> = Vec::new();
     for twin in client.services(None, Duration::ZERO).await? {
         let Some(Device { name, kind, .. }) = &twin.device else { continue };
+        if twin.register_time.is_some_and(|registered| time::from_message(registered) >= end) {
+            later.insert(name.clone());
+        }
         let Some(index) = report.services.iter().position(|service| service.kind.name == *kind) else { continue };
         report.services[index].is_running = true;
         let indicators = indicators::read(client, &report.services[index].kind, &twin, report.month.borders()).await?;
@@ -101,7 +113,7 @@ async fn add_services(client: &Client, report: &mut Report) -> anyhow::Result<()
     for service in &mut report.services {
         service.districts.sort_by(|one, other| one.name.cmp(&other.name));
     }
-    Ok(())
+    Ok(later)
 }
 
 /// The names that retired twins may have had, each with the index of its service.
@@ -125,6 +137,10 @@ fn without_data(report: &Report) -> String {
     let Some(begin) = extent.begin.map(|begin| month.date_of(begin)) else {
         return format!("no service has reported anything in {month} or later: choose another month with --month");
     };
+    if begin < month.first {
+        let first = begin.strftime("%Y-%m");
+        return format!("no service has data for {month}; history begins on {begin}: try --month {first}");
+    }
     if begin <= month.first.last_of_month() {
         return format!("no service has data for {month}: choose another month with --month");
     }

@@ -62,7 +62,7 @@ pub fn html(trial: &Trial, kind: &Kind, language: Language, currency: &Currency,
 }
 
 pub(crate) fn article(finding: Finding<'_>) -> Markup {
-    let mark = if finding.result().is_some() { "trial-measured" } else { "trial-without-result" };
+    let mark = if finding.gains().is_empty() { "trial-without-result" } else { "trial-measured" };
     html! {
         article {
             h3 { (finding.title()) " " small { (text!(finding.language, mark)) } }

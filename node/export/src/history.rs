@@ -77,6 +77,8 @@ struct Totals {
     out_of_range: u64,
     uncertain: u64,
     retention_days: u64,
+    /// The earliest begin of history among the devices' shards.
+    history_begin: Option<Timestamp>,
     sums_until: Option<Timestamp>,
     warnings: BTreeSet<String>,
 }
@@ -222,7 +224,7 @@ impl Export<'_> {
     }
 
     fn report(&self, totals: &Totals, devices: usize, from: Timestamp) -> Vec<String> {
-        let Totals { rows, out_of_range, uncertain, retention_days, sums_until, warnings } = totals;
+        let Totals { rows, out_of_range, uncertain, retention_days, history_begin, sums_until, warnings } = totals;
         let begin = time::show(from, self.span.zone());
         let mut lines = vec![format!("{} of {}, from {begin}", counted(*rows, "row"), counted(devices, "device"))];
         if *uncertain > 0 {
@@ -232,7 +234,10 @@ impl Export<'_> {
             lines.push(format!("{out_of_range} values are out of range and count in no summary; --by raw has them"));
         }
         if self.span.now.timestamp().duration_since(from).as_hours().unsigned_abs() > retention_days * 24 {
-            lines.push(format!("nodes keep values for {retention_days} days after they were stored (`history.days`)"));
+            lines.push(match history_begin.filter(|first| *first > from) {
+                Some(first) => format!("history begins at {}", time::show(first, self.span.zone())),
+                None => format!("nodes keep values for {retention_days} days after they were stored (`history.days`)"),
+            });
         }
         if let Some(until) = sums_until {
             let until = time::show(*until, self.span.zone());
@@ -278,6 +283,7 @@ impl Series<'_> {
             self.totals.out_of_range += page.out_of_range_count;
             self.totals.uncertain += page.uncertain_count;
             self.totals.retention_days = page.retention_days;
+            self.totals.history_begin = page.first_time.map(time::from_message);
             self.totals.sums_until = self.totals.sums_until.max(page.sums_until_time.map(time::from_message));
             self.totals.warnings.extend(page.warnings);
         }
@@ -291,6 +297,7 @@ impl Totals {
         self.out_of_range += other.out_of_range;
         self.uncertain += other.uncertain;
         self.retention_days = self.retention_days.max(other.retention_days);
+        self.history_begin = self.history_begin.into_iter().chain(other.history_begin).min();
         self.sums_until = self.sums_until.max(other.sums_until);
         self.warnings.extend(other.warnings);
     }
