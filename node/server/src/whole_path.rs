@@ -2,7 +2,10 @@
 //!
 //! `.ci/instructions` counts this test's instructions for two values of `KVARTER_READINGS`. Both runs last equally long in
 //! simulated time, so periodic work cancels out. Nothing here may depend on real time.
+//!
+//! `counts` has the same path on three nodes.
 
+mod counts;
 mod test_harness;
 
 use std::time::Duration;
@@ -20,7 +23,7 @@ use tokio::time::{Instant, interval_at, sleep_until, timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 
-use self::test_harness::{SimulatedClock, SimulatedNode};
+use self::test_harness::{SimulatedClock, SimulatedCluster};
 
 const BINS: u32 = 256;
 /// In each round, a bin reports three numbers and a text.
@@ -42,15 +45,16 @@ async fn readings_reach_a_service_and_a_file_of_history() {
     assert!(readings.is_multiple_of(ROUND_READINGS), "KVARTER_READINGS must be a multiple of {ROUND_READINGS}");
     let rounds = readings / ROUND_READINGS;
     let hour_end = Instant::now() + 2 * PHASE;
-    let started = SimulatedNode::start(SimulatedClock { at: hour_end, shows_us: HOUR_END_US }, &GRANTS);
-    let node = timeout(PHASE, Box::pin(started)).await.expect("the cluster starts");
+    let started = SimulatedCluster::start(1, SimulatedClock { at: hour_end, shows_us: HOUR_END_US }, &GRANTS);
+    let cluster = timeout(PHASE, Box::pin(started)).await.expect("the cluster starts");
+    let node = &cluster.nodes[0];
     let mut twins = TwinServiceClient::new(node.api_as("client:admin"));
     let bin = |alias| Device { name: name(alias), kind: "waste_container".to_owned(), ..Device::default() };
     twins.batch_register_devices(BatchRegisterDevicesRequest { devices: (0..BINS).map(bin).collect() }).await.unwrap();
 
     let mut ticks = interval_at(hour_end - PHASE, BATCH_INTERVAL);
     ticks.tick().await;
-    let mut gateway = BinGateway::connect(node.api_as("client:bins")).await;
+    let mut gateway = TestGateway::connect(node.api_as("client:bins"), (0..BINS).map(name).collect()).await;
     for round in 0..rounds {
         let observed_us = OBSERVED_US + i64::from(round) * 100_000;
         let readings: Vec<_> = (0..BINS).flat_map(|alias| readings_of(alias, round, observed_us)).collect();
@@ -93,8 +97,8 @@ fn readings_of(alias: u32, round: u32, observed_us: i64) -> [Reading; 4] {
     ]
 }
 
-/// The client's end of a stream to which all bins are attached.
-struct BinGateway {
+/// The client's end of a stream to which devices are attached.
+struct TestGateway {
     requests: mpsc::Sender<ConnectRequest>,
     responses: Streaming<ConnectResponse>,
     sequence: u64,
@@ -102,12 +106,13 @@ struct BinGateway {
     stored: u64,
 }
 
-impl BinGateway {
-    async fn connect(api: Router) -> Self {
+impl TestGateway {
+    /// The alias of a device is its index in `names`.
+    async fn connect(api: Router, names: Vec<String>) -> Self {
         let (requests, rx) = mpsc::channel(1);
         let responses = DeviceGatewayClient::new(api).connect(ReceiverStream::new(rx)).await.unwrap().into_inner();
         let gateway = Self { requests, responses, sequence: 0, stored: 0 };
-        let devices = (0..BINS).map(|alias| Attachment { alias, device: name(alias), first: false }).collect();
+        let devices = (0..).zip(names).map(|(alias, device)| Attachment { alias, device, first: false }).collect();
         gateway.send(connect_request::Message::Open(OpenStream::default())).await;
         gateway.send(connect_request::Message::Attach(AttachDevices { devices })).await;
         gateway
@@ -126,7 +131,7 @@ impl BinGateway {
             let response = timeout(PHASE, self.responses.message()).await.expect("an answer").unwrap();
             let response = response.expect("the stream stays open");
             if let Some(connect_response::Message::Acknowledged(acknowledged)) = response.message {
-                self.stored = acknowledged.totals.expect("the bins are attached").stored;
+                self.stored = acknowledged.totals.expect("the devices are attached").stored;
                 return;
             }
         }

@@ -1,8 +1,9 @@
-//! One node with one shard on the test's thread, with tokio's paused time and its log in memory.
+//! Nodes on the test's thread, with tokio's paused time, and their logs and connections in memory.
 //!
-//! It has default settings, and those parts of [`crate::Node`] that a reading passes. History writes real files; tokio's
+//! Each has default settings, and those parts of [`crate::Node`] that a reading passes. History writes real files; tokio's
 //! time stands still meanwhile.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -10,6 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use axum::{Extension, Router};
 use futures::StreamExt as _;
+use futures::future::join_all;
 use futures::stream::BoxStream;
 use kvarter_actors::{City, PeerService, ShardState};
 use kvarter_cluster::{
@@ -18,11 +20,15 @@ use kvarter_cluster::{
 use kvarter_history::Shelf;
 use kvarter_languages::test_harness::languages;
 use kvarter_page::Session;
+use parking_lot::Mutex;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use tempfile::TempDir;
-use tokio::sync::watch;
+use tokio::io::DuplexStream;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
+use tokio_stream::wrappers::ReceiverStream;
+use tokio_util::io::InspectWriter;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::access::{Access, Uses};
@@ -30,21 +36,55 @@ use crate::admin::Readiness;
 use crate::api::{self, Lifetime, Parts, Reporter};
 use crate::audit::{Audit, AuditLog};
 use crate::config::Config;
+use crate::door::Door;
 use crate::history::History;
 use crate::metrics::{self, LeaderChanges};
 use crate::telemetry::Telemetry;
 
-const SETTINGS: &str = r#"
-id = 1
-data_dir = "unused"
-tls = { ca = "unused", certificate = "unused", key = "unused" }
-peer.address = "localhost:7401"
-api.address = "localhost:7400"
-disk.ballast_bytes = 0
-cluster = { shards = 1, replication_factor = 1, initial = [{ id = 1, peer_address = "localhost:7401" }] }
-"#;
+/// What a connection holds in each direction: more than any test has in flight.
+const CONNECTION_BYTES: usize = 1 << 20;
+/// Connections that a node has not accepted yet.
+const BACKLOG: usize = 16;
+
+/// The file of node `id`, in a cluster with a shard for each node.
+fn settings(id: u64, nodes: u64) -> String {
+    let initial: Vec<_> =
+        (1..=nodes).map(|id| format!("{{ id = {id}, peer_address = 'localhost:741{id}' }}")).collect();
+    let initial = initial.join(", ");
+    format!(
+        "id = {id}
+        zone = 'zone-{id}'
+        data_dir = 'unused'
+        tls = {{ ca = 'unused', certificate = 'unused', key = 'unused' }}
+        peer = {{ listen = '127.0.0.1:741{id}', address = 'localhost:741{id}' }}
+        api.address = 'localhost:7400'
+        disk.ballast_bytes = 0
+        cluster = {{ shards = {nodes}, replication_factor = {nodes}, initial = [{initial}] }}"
+    )
+}
+
+pub(super) struct SimulatedCluster {
+    pub(super) nodes: Vec<SimulatedNode>,
+    pub(super) network: Arc<MemoryNetwork>,
+}
+
+impl SimulatedCluster {
+    /// Each of the `size` nodes has a replica of each of as many shards. `grants` is the setting `access.grants`.
+    pub(super) async fn start(size: u64, clock: SimulatedClock, grants: &[&str]) -> Self {
+        let network = Arc::new(MemoryNetwork::default());
+        let starts = (1..=size).zip(identities(size)).map(|(id, identity)| {
+            let mut config = Config::from_text(&settings(id, size), "test", std::iter::empty()).unwrap();
+            config.access.grants = grants.iter().map(ToString::to_string).collect();
+            Box::pin(SimulatedNode::start(config, identity, clock, Arc::clone(&network)))
+        });
+        let nodes = join_all(starts).await;
+        Self { nodes, network }
+    }
+}
 
 pub(super) struct SimulatedNode {
+    pub(super) city: City,
+    pub(super) storage: MemoryStorage,
     api: Router,
     _telemetry: Telemetry,
     _tasks: JoinSet<()>,
@@ -52,26 +92,31 @@ pub(super) struct SimulatedNode {
 }
 
 impl SimulatedNode {
-    /// `grants` is the setting `access.grants`.
-    pub(super) async fn start(clock: SimulatedClock, grants: &[&str]) -> Self {
+    async fn start(
+        mut config: Config,
+        identity: TlsIdentity,
+        clock: SimulatedClock,
+        network: Arc<MemoryNetwork>,
+    ) -> Self {
+        let storage = MemoryStorage::new();
         let ports = Ports {
             clock: Arc::new(clock),
-            random: Arc::new(HashedCounter::default()),
-            transport: Arc::new(NoPeers),
+            random: Arc::new(HashedCounter(AtomicU64::new(config.id << 32))),
+            transport: network,
             execution: Execution::CallersRuntime,
-            storage: Arc::new(MemoryStorage::new()),
+            storage: Arc::new(storage.clone()),
         };
         let dir = tempfile::tempdir().unwrap();
-        let mut config = Config::from_text(SETTINGS, "test", std::iter::empty()).unwrap();
         config.data_dir = dir.path().to_owned();
-        config.access.grants = grants.iter().map(ToString::to_string).collect();
         let telemetry = Telemetry::start(&config.telemetry, &config.who()).unwrap();
         let history = History::new(dir.path().join("history"), config.history.clone(), languages());
         let uses = Uses::open(dir.path().join("uses"));
         let audit = Arc::new(AuditLog::open(dir.path().join("audit"), config.audit, ports.clone()).unwrap());
         let peers = PeerService::default();
-        let settings = config.for_cluster(identity(), None);
-        let cluster = Cluster::start::<ShardState>(settings, ports, Arc::new(peers.clone())).await.unwrap();
+        let door =
+            Door { city: peers.clone(), history: history.clone(), uses: uses.clone(), audit: Arc::clone(&audit) };
+        let settings = config.for_cluster(identity, None);
+        let cluster = Cluster::start::<ShardState>(settings, ports, Arc::new(door)).await.unwrap();
         let city = City::start(cluster.clone(), &peers, config.for_city());
         metrics::observe(&telemetry.meter(), &city, watch::channel(Readiness::Starting).1, watch::channel(0).1);
         // Kinds of records come last, when the cluster's version has risen.
@@ -81,7 +126,7 @@ impl SimulatedNode {
         let mut tasks = JoinSet::new();
         tasks.spawn(history.clone().keep(city.clone(), lifetime.stop.clone()));
         let parts = Parts {
-            city,
+            city: city.clone(),
             history,
             access: Access::new(cluster.clone(), config.access.bindings().unwrap(), uses),
             audit: Audit::new(audit, cluster),
@@ -91,7 +136,7 @@ impl SimulatedNode {
             links: None,
         };
         let api = api::router(parts, telemetry.calls(), &lifetime).await.unwrap();
-        Self { api, _telemetry: telemetry, _tasks: tasks, dir }
+        Self { city, storage, api, _telemetry: telemetry, _tasks: tasks, dir }
     }
 
     /// The API for a client whose identity is already proven. Its roles and limits apply.
@@ -105,18 +150,21 @@ impl SimulatedNode {
     }
 }
 
-fn identity() -> TlsIdentity {
+fn identities(nodes: u64) -> Vec<TlsIdentity> {
     let mut ca = CertificateParams::default();
     ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let ca = CertifiedIssuer::self_signed(ca, KeyPair::generate().unwrap()).unwrap();
-    let key = KeyPair::generate().unwrap();
-    let mut params = CertificateParams::new(["localhost".to_owned()]).unwrap();
-    params.distinguished_name.push(DnType::CommonName, "node:1");
-    TlsIdentity {
-        ca_pem: ca.pem().into_bytes(),
-        certificate_pem: params.signed_by(&key, &ca).unwrap().pem().into_bytes(),
-        key_pem: key.serialize_pem().into_bytes(),
-    }
+    let identity = |id: u64| {
+        let key = KeyPair::generate().unwrap();
+        let mut params = CertificateParams::new(["localhost".to_owned()]).unwrap();
+        params.distinguished_name.push(DnType::CommonName, format!("node:{id}"));
+        TlsIdentity {
+            ca_pem: ca.pem().into_bytes(),
+            certificate_pem: params.signed_by(&key, &ca).unwrap().pem().into_bytes(),
+            key_pem: key.serialize_pem().into_bytes(),
+        }
+    };
+    (1..=nodes).map(identity).collect()
 }
 
 /// A wall clock that follows tokio's time, and shows `shows_us` at the instant `at`.
@@ -134,7 +182,6 @@ impl Clock for SimulatedClock {
     }
 }
 
-#[derive(Default)]
 struct HashedCounter(AtomicU64);
 
 impl Random for HashedCounter {
@@ -143,16 +190,40 @@ impl Random for HashedCounter {
     }
 }
 
-/// Opens no socket.
-struct NoPeers;
+/// Connects nodes without delay. Opens no socket.
+#[derive(Default)]
+pub(super) struct MemoryNetwork {
+    /// By `localhost:PORT`.
+    listeners: Mutex<BTreeMap<String, mpsc::Sender<Box<dyn ByteStream>>>>,
+    messages: Arc<AtomicU64>,
+}
 
-#[tonic::async_trait]
-impl Transport for NoPeers {
-    async fn listen(&self, _address: SocketAddr) -> io::Result<BoxStream<'static, Box<dyn ByteStream>>> {
-        Ok(futures::stream::pending().boxed())
+impl MemoryNetwork {
+    /// The TLS records that all nodes have sent. What a node writes to a connection at once is one, up to 16 KiB.
+    pub(super) fn messages(&self) -> u64 {
+        self.messages.load(Ordering::Relaxed)
     }
 
-    async fn connect(&self, _address: &str) -> io::Result<Box<dyn ByteStream>> {
-        Err(io::ErrorKind::ConnectionRefused.into())
+    fn counted(&self, end: DuplexStream) -> Box<dyn ByteStream> {
+        let messages = Arc::clone(&self.messages);
+        Box::new(InspectWriter::new(end, move |_record: &[u8]| {
+            messages.fetch_add(1, Ordering::Relaxed);
+        }))
+    }
+}
+
+#[tonic::async_trait]
+impl Transport for MemoryNetwork {
+    async fn listen(&self, address: SocketAddr) -> io::Result<BoxStream<'static, Box<dyn ByteStream>>> {
+        let (tx, rx) = mpsc::channel(BACKLOG);
+        self.listeners.lock().insert(format!("localhost:{}", address.port()), tx);
+        Ok(ReceiverStream::new(rx).boxed())
+    }
+
+    async fn connect(&self, address: &str) -> io::Result<Box<dyn ByteStream>> {
+        let (near, far) = tokio::io::duplex(CONNECTION_BYTES);
+        let far = self.counted(far);
+        let is_accepted = self.listeners.lock().get(address).is_some_and(|listener| listener.try_send(far).is_ok());
+        if is_accepted { Ok(self.counted(near)) } else { Err(io::ErrorKind::ConnectionRefused.into()) }
     }
 }
