@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Measures three nodes that run Copenhagen in real time: all services automatic, a map open, a connector running.
 
+Every device first reports all its values, so that the twins are as large as after a day.
 Starts its own cluster on loopback, and ends it. Needs Linux. The map is the stream that the page reads; a browser
 would take the processors from the nodes. The connector gets ten messages a second by HTTP.
 """
@@ -17,6 +18,7 @@ import tempfile
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from pathlib import Path
 from threading import Event
 from urllib.parse import urljoin
@@ -31,6 +33,8 @@ SERVICES_START_S = 40
 """By then, the services of the city have their twins."""
 LAG_MAX_S = 1
 """A node that is no further behind has caught up."""
+READINGS_PER_SECOND_MAX = 100_000_000
+"""The highest limit that a node allows for a client. With the default, filling the twins would take much longer."""
 FIRST_RECORDS = [
     "twin register city/report-1 --kind report --at 55.68,12.57 category=lamp description=Dark",
     "twin register city/idea-1 --kind idea proposedTitle=Benches proposal=Benches",
@@ -90,17 +94,37 @@ def switch_on(launcher: Launcher) -> None:
     print(f"automatic: {len(names)} instances of {', '.join(services)}", flush=True)
 
 
-def measure(pids: list[int], duration_s: float) -> None:
-    began_s = time.monotonic()
-    used_s = sum(map(processor_s, pids))
-    largest_mb = []
-    while time.monotonic() < began_s + duration_s:
-        largest_mb.append(max(map(resident_mb, pids)))
-        time.sleep(1)
-    seconds = time.monotonic() - began_s
-    cores = (sum(map(processor_s, pids)) - used_s) / seconds
+@dataclass(frozen=True)
+class Sample:
+    at_s: float
+    used_s: float
+    """Processor time of all nodes so far."""
+    largest_mb: float
+
+
+def sample(pids: list[int]) -> Sample:
+    return Sample(time.monotonic(), sum(map(processor_s, pids)), max(map(resident_mb, pids)))
+
+
+def summary(samples: list[Sample]) -> str:
+    seconds = samples[-1].at_s - samples[0].at_s
+    cores = (samples[-1].used_s - samples[0].used_s) / seconds
+    largest_mb = [one.largest_mb for one in samples]
     mean_mb = sum(largest_mb) / len(largest_mb)
-    print(f"over {seconds:.0f} s: {cores:.2f} cores; largest node {mean_mb:.0f} MB, at most {max(largest_mb):.0f} MB")
+    return f"over {seconds:.0f} s: {cores:.2f} cores; largest node {mean_mb:.0f} MB, at most {max(largest_mb):.0f} MB"
+
+
+def measure(pids: list[int], duration_s: float) -> None:
+    """Also prints both halves, which are alike in a steady state."""
+    samples = [sample(pids)]
+    while samples[-1].at_s < samples[0].at_s + duration_s:
+        time.sleep(1)
+        samples.append(sample(pids))
+    print(summary(samples))
+    middle = (len(samples) - 1) // 2
+    if middle:
+        print(f"  first half, {summary(samples[: middle + 1])}")
+        print(f"  second half, {summary(samples[middle:])}")
 
 
 def show_disk(node: Path) -> None:
@@ -156,13 +180,15 @@ def play(launcher: Launcher, options: argparse.Namespace) -> None:
         f"--warm-up={options.warm_up}s",
         f"--for={options.warm_up + options.seconds + WAIT_MAX_S}s",
     ]
+    if not options.empty:
+        simulate.append("--fill")
     stop = Event()
     with (
         launcher.running("city", simulate) as city,
         launcher.running("connector", connect),
         ThreadPoolExecutor() as pool,
     ):
-        wait_for("the registration", lambda: city.has_logged("acknowledged"), 1)
+        wait_for("the registration and the first values", lambda: city.has_logged("acknowledged"), 1)
         warm_s = time.monotonic() + options.warm_up
         link = json.loads(launcher.ask("page", "open", "--json"))["address"]
         clients = [pool.submit(watch_map, link, stop), pool.submit(post_levels, port, stop)]
@@ -193,8 +219,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("program", help="path of kvarter, with kvarter-sim beside it")
     parser.add_argument("--devices", type=int, default=1_000_000, help="of the city")
-    parser.add_argument("--warm-up", type=int, default=180, help="seconds after the registration that are left out")
-    parser.add_argument("--seconds", type=int, default=120, help="of the measurement")
+    parser.add_argument("--warm-up", type=int, default=300, help="seconds after the first values that are left out")
+    parser.add_argument("--seconds", type=int, default=900, help="of the measurement; meters report every 900")
+    parser.add_argument("--empty", action="store_true", help="begin with empty twins, as a new city does")
     parser.add_argument("--kill", action="store_true", help="then kill a node under the devices' load")
     options = parser.parse_args()
     for program in (options.program, f"{options.program}-sim"):
@@ -206,6 +233,7 @@ def main() -> None:
         parser.error("--seconds must be at least 1")
     with tempfile.TemporaryDirectory() as directory:
         launcher = Launcher(options.program, Path(directory))
+        launcher.environment["KVARTER_NODE__ACCESS__READINGS_PER_SECOND"] = str(READINGS_PER_SECOND_MAX)
         with launcher.cluster(nodes=3):
             play(launcher, options)
         show_disk(launcher.directory / "cluster/node1")

@@ -412,6 +412,29 @@ impl SimulatedCity {
         readings.extend(values.map(|(signal, value)| TimedReading { observed: at, device, signal, value }));
     }
 
+    /// Appends all values of `devices` at `at`, without faults of transport. Streets then report nothing more.
+    pub(crate) fn report_all(&mut self, devices: &[DeviceIndex], at: Timestamp, readings: &mut Vec<TimedReading>) {
+        self.registers.extend(at, &self.course);
+        self.drive_fleet(at);
+        self.run_utilities(at);
+        self.introductions = Introductions::new(at, 0);
+        for &device in devices {
+            let (kind, ordinal) = self.plan.role(device);
+            if kind == SimulatedKind::RoadSegment {
+                self.introduce(ordinal, at, readings);
+            } else if kind != SimulatedKind::CitizenReports {
+                let signals = self.signals_of(kind);
+                self.measure(device, &signals, (at, at), readings);
+            }
+        }
+    }
+
+    /// All that devices of `kind` report regularly.
+    fn signals_of(&self, kind: SimulatedKind) -> Vec<Signal> {
+        let own = self.beats.iter().filter(|beat| beat.kind == kind);
+        own.flat_map(|beat| beat.signals.iter().copied()).collect()
+    }
+
     /// A device that restarts after a blackout reports all its values.
     fn restart_next(&mut self, place: usize, readings: &mut Vec<TimedReading>) {
         let Some((restart, device, due)) = self.restarting[place].take() else { return };
@@ -421,8 +444,7 @@ impl SimulatedCity {
         if is_on_radio(kind) || remoteness < from || remoteness >= to || !self.is_played(kind, ordinal) {
             return;
         }
-        let own = self.beats.iter().filter(|beat| beat.kind == kind);
-        let signals: Vec<Signal> = own.flat_map(|beat| beat.signals.iter().copied()).collect();
+        let signals = self.signals_of(kind);
         self.measure(device, &signals, (due, due), readings);
     }
 

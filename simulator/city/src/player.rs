@@ -40,6 +40,8 @@ pub use steps::{PlayEnded, Steps};
 /// A cluster with the data of an older program receives the current kinds within this time.
 const CATALOG_WAIT: Duration = Duration::from_secs(30);
 const CATALOG_PAUSE: Duration = Duration::from_millis(100);
+/// Devices whose first values are sent together. It bounds the memory of the outboxes.
+const FILL_DEVICES: u32 = 10_000;
 
 #[derive(Clone, Copy, Debug)]
 pub struct PlayOptions {
@@ -73,6 +75,21 @@ impl Player {
     /// Registers the devices of `world`, opens the streams and attaches each device to one.
     pub async fn prepare(client: &Client, world: World, options: PlayOptions) -> Result<Self, PlayError> {
         Ok(Self { client: client.clone(), stage: Stage::open(client, world, options).await? })
+    }
+
+    /// Lets every device report all its values, as a city has them after a day. Returns when they have their outcome.
+    pub async fn fill(&mut self) -> Result<(), PlayEnded> {
+        let start = self.stage.world.start();
+        let devices = self.stage.world.device_count();
+        for first in (0..devices).step_by(FILL_DEVICES as usize) {
+            let readings = self.stage.world.first_values(first..devices.min(first + FILL_DEVICES));
+            self.stage.send(start, readings);
+            while !self.stage.is_at(start) {
+                self.stage.turn(false).await;
+                self.stage.check_streams()?;
+            }
+        }
+        Ok(())
     }
 
     /// Leaves the beginning of the play out of the latencies.

@@ -9,6 +9,7 @@ mod part;
 mod registration;
 mod utilities;
 
+use std::ops::Range;
 use std::path::Path;
 
 use jiff::Timestamp;
@@ -204,6 +205,16 @@ impl World {
                 Some(_) | None => self.with_city(readings, SimulatedCity::report_next),
             }
         }
+    }
+
+    /// All values of the simulated devices with these numbers at the start. Call it before the first step.
+    pub(crate) fn first_values(&mut self, numbers: Range<u32>) -> Vec<TimedReading> {
+        let simulated = numbers.map(DeviceIndex).filter(|device| !self.is_recorded(*device));
+        let devices: Vec<_> = simulated.map(|device| self.in_city(device)).collect();
+        let start = self.start;
+        let mut readings = Vec::new();
+        self.with_city(&mut readings, |city, readings| city.report_all(&devices, start, readings));
+        readings
     }
 
     /// Executes `order` on a device at the moment `at`, and appends the readings that it then reports.

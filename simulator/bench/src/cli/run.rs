@@ -60,6 +60,9 @@ pub(super) struct RunArgs {
     /// Time at the beginning that is left out of the latencies
     #[arg(long, value_name = "TIME", default_value = "0s", value_parser = parse_duration, conflicts_with = "mqtt")]
     warm_up: Duration,
+    /// Before the city begins, let every device report all its values, also those that it reports only daily
+    #[arg(long, conflicts_with_all = ["replay", "mqtt"])]
+    fill: bool,
     /// Number of parallel gateway streams
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=64))]
     streams: u32,
@@ -86,7 +89,11 @@ impl RunArgs {
         let world = self.world()?;
         let client = self.connection.connect().await?;
         let options = PlayOptions { speed: self.speed, gateways: self.streams, patience: self.patience };
-        let player = Player::prepare(&client, world, options).await?.with_warm_up(self.warm_up);
+        let mut player = Player::prepare(&client, world, options).await?.with_warm_up(self.warm_up);
+        if self.fill {
+            player.fill().await?;
+            writeln!(std::io::stderr(), "filled the twins with {} readings", player.readings_acknowledged())?;
+        }
 
         let mut tasks = JoinSet::new();
         let stop = stop_token(self.duration, &mut tasks)?;

@@ -105,6 +105,20 @@ fn a_city_goes_on_from_any_moment_as_if_it_had_run_before() {
 }
 
 #[test]
+fn the_first_values_of_a_meter_include_those_that_it_reports_daily() {
+    let mut world = World::city(&options(Dials::default()), start());
+    let first = world.first_values(0..world.device_count());
+    let mut later = Vec::new();
+    world.step(start() + SignedDuration::from_hours(24), &mut later);
+    let of_meters = |readings: &[TimedReading]| -> BTreeSet<(u32, Signal)> {
+        let own = readings.iter().filter(|reading| reading.signal.kind() == SimulatedKind::ElectricityMeter);
+        own.map(|reading| (reading.device.0, reading.signal)).collect()
+    };
+    assert!(first.iter().any(|reading| reading.signal == Signal::ElectricityMeterConnected));
+    assert_eq!(of_meters(&first), of_meters(&later));
+}
+
+#[test]
 fn every_kind_reports_every_signal_within_a_day_and_within_its_range() {
     let mut world = World::city(&options(Dials::default()), start());
     let mut readings = Vec::new();
