@@ -43,11 +43,11 @@ pub(crate) enum CompareError {
 }
 
 impl ComparePlan {
-    /// Runs the comparison, which takes some minutes. All processes that it started have ended when it returns.
+    /// Runs the comparison, which takes over half an hour by default. All processes that it started have ended when it returns.
     pub(crate) async fn run(&self, tell: &mut impl FnMut(&str)) -> anyhow::Result<Comparison> {
         process::find(&self.kvarter, kvarter::HINT).await?;
-        process::find(&self.etcd, etcd::HINT).await?;
         let mut comparison = Comparison::new(self);
+        comparison.setting.etcd_version = process::find(&self.etcd, etcd::HINT).await?;
         let certificates = self.certificates().await?;
         let has_turns = self.measures(Measurement::Rates) || self.measures(Measurement::Failover);
         if self.measures(Measurement::Rates) {

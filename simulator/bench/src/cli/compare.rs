@@ -22,8 +22,9 @@ enum Other {
 
 /// Compare Kvarter with etcd: three nodes each, with the same clients, payload and durability
 ///
-/// Needs etcd (on Debian: `apt-get install etcd-server`) and `kvarter`. Run nothing else meanwhile. Both systems keep
-/// their data below --data, on the same disk; data of earlier comparisons is deleted.
+/// Needs etcd (on Debian: `apt-get install etcd-server`) and `kvarter`. It takes over half an hour by default;
+/// run nothing else meanwhile. Both systems keep their data below --data, on the same disk; data of earlier comparisons
+/// is deleted.
 ///
 /// The systems run one after the other. The same for both: three nodes with mutual TLS on this machine; a write is
 /// acknowledged when a quorum has synced it; clients, schedule, timing and values. First, short trials find the best

@@ -1,4 +1,4 @@
-//! Three etcd processes on loopback with etcd's own defaults, except that the database may grow to 8 GiB.
+//! Three etcd processes on loopback with etcd's own defaults, except that the database may grow to 8 GiB and is compacted.
 //!
 //! `writer` is its client.
 mod writer;
@@ -37,6 +37,8 @@ const UNUSABLE: &str = "an address or a certificate of etcd cannot be used";
 const MEMBERS: usize = 3;
 /// With the default of 2 GiB, a long run would end with an alarm.
 const DATABASE_BYTES_MAX: u64 = 8 << 30;
+/// etcd removes older revisions, as it must in production. Short, so that each measurement has several compactions.
+const REVISIONS_KEPT: &str = "30s";
 /// As in etcd's own benchmarks: 100 connections for 1,000 clients.
 const CLIENTS_PER_CONNECTION: usize = 10;
 /// etcd is one Raft group.
@@ -96,6 +98,8 @@ impl EtcdCluster {
             ("initial-cluster-state", "new".to_owned()),
             ("initial-cluster-token", "kvarter-compare".to_owned()),
             ("quota-backend-bytes", DATABASE_BYTES_MAX.to_string()),
+            ("auto-compaction-mode", "periodic".to_owned()),
+            ("auto-compaction-retention", REVISIONS_KEPT.to_owned()),
             ("logger", "zap".to_owned()),
             ("log-level", "error".to_owned()),
         ]

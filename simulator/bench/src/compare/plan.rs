@@ -47,9 +47,12 @@ pub(crate) struct ComparePlan {
     /// Directory for the data of both systems
     #[arg(long, value_name = "DIR", default_value = ".kvarter/compare")]
     pub(super) data: PathBuf,
-    /// Duration of each measurement
-    #[arg(long = "for", value_name = "TIME", default_value = "8s", value_parser = parse_duration)]
+    /// Duration of each measurement of a highest rate; one of a few seconds misses checkpoints and compactions
+    #[arg(long = "for", value_name = "TIME", default_value = "2m", value_parser = parse_duration)]
     pub(super) duration: Duration,
+    /// Duration of each measurement at half of a highest rate, unless --for is shorter
+    #[arg(long, value_name = "TIME", default_value = "15s", value_parser = parse_duration)]
+    pub(super) half_for: Duration,
     /// Warm-up before each measurement
     #[arg(long, value_name = "TIME", default_value = "2s", value_parser = parse_duration)]
     pub(super) warm_up: Duration,
@@ -66,7 +69,7 @@ pub(crate) struct ComparePlan {
     #[arg(long, value_name = "N", default_value_t = ClusterSize::USUAL.shards, value_parser = clap::value_parser!(u32).range(1..=256))]
     pub(super) shards: u32,
     /// Content of each record
-    #[arg(long, value_enum, default_value = "text")]
+    #[arg(long, value_enum, default_value = "random-text")]
     pub(super) payload: Payload,
     /// Number of entries for the comparison of memory and restart
     #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = count)]
@@ -76,6 +79,10 @@ pub(crate) struct ComparePlan {
 impl ComparePlan {
     pub(super) fn measures(&self, part: Measurement) -> bool {
         self.only.is_empty() || self.only.contains(&part)
+    }
+
+    pub(super) fn half_duration(&self) -> Duration {
+        self.half_for.min(self.duration)
     }
 
     pub(super) fn entries_rounds(&self) -> u32 {
@@ -102,11 +109,15 @@ pub(crate) struct Setting {
     pub nodes: u32,
     pub shards: u32,
     pub processors: usize,
+    pub payload: Payload,
+    /// The first line of `etcd --version`.
+    pub etcd_version: String,
     pub etcd_tls: bool,
     pub kvarter_tls: bool,
     pub rounds: u32,
     pub entries_rounds: u32,
     pub phase_s: f64,
+    pub half_phase_s: f64,
     pub warm_up_s: f64,
     pub devices: usize,
     pub batch_clients: usize,

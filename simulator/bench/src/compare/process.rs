@@ -12,10 +12,11 @@ use tokio::time::timeout;
 /// Maximum time for a process to end on request; then it is killed.
 const END_MAX: Duration = Duration::from_secs(60);
 
-/// Fails if there is no such program; `hint` says what to do then.
-pub(super) async fn find(program: &Path, hint: &'static str) -> anyhow::Result<()> {
+/// Returns the first line of the program's version. Fails if there is no such program; `hint` says what to do then.
+pub(super) async fn find(program: &Path, hint: &'static str) -> anyhow::Result<String> {
     let asked = Command::new(program).arg("--version").stdin(Stdio::null()).output().await;
-    asked.map(drop).map_err(|source| not_started(program, hint, source))
+    let answer = asked.map_err(|source| not_started(program, hint, source))?;
+    Ok(String::from_utf8_lossy(&answer.stdout).lines().next().unwrap_or_default().to_owned())
 }
 
 fn not_started(program: &Path, hint: &'static str, source: io::Error) -> anyhow::Error {

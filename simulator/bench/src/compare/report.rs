@@ -1,4 +1,4 @@
-//! Medians over the rounds, and ratios, as one object for programs and a table for people.
+//! Medians and ranges over the rounds, and ratios, as one object for programs and a table for people.
 use std::fmt;
 
 use clap::ValueEnum;
@@ -31,6 +31,14 @@ pub(crate) struct Comparison {
     pub entries: Vec<Contrast<EntriesFigures>>,
 }
 
+/// The lowest and the highest value of all rounds. Each ratio is that of one round.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+struct Ranges {
+    kvarter: [f64; 2],
+    etcd: [f64; 2],
+    ratio: [f64; 2],
+}
+
 impl Contrast<f64> {
     /// Kvarter's value divided by etcd's; `None` if the division is not possible.
     pub(crate) fn ratio(&self) -> Option<f64> {
@@ -49,11 +57,14 @@ impl Comparison {
             nodes: NODES,
             shards: plan.shards,
             processors: std::thread::available_parallelism().map_or(0, usize::from),
+            payload: plan.payload,
+            etcd_version: String::new(),
             etcd_tls: !plan.plain_etcd,
             kvarter_tls: true,
             rounds: plan.rounds,
             entries_rounds: plan.entries_rounds(),
             phase_s: plan.duration.as_secs_f64(),
+            half_phase_s: plan.half_duration().as_secs_f64(),
             warm_up_s: plan.warm_up.as_secs_f64(),
             devices: DEVICES,
             batch_clients: BATCH_CLIENTS,
@@ -73,6 +84,18 @@ impl Comparison {
         medians(&self.rounds, |turn| turn.rates.as_ref().map(&figure))
     }
 
+    fn ranges_of_rate(&self, figure: impl Fn(&RateFigures) -> f64) -> Option<Ranges> {
+        let of_round = |round: &Contrast<TurnFigures>| {
+            Some(Contrast { kvarter: figure(round.kvarter.rates.as_ref()?), etcd: figure(round.etcd.rates.as_ref()?) })
+        };
+        let rounds: Vec<Contrast<f64>> = self.rounds.iter().filter_map(of_round).collect();
+        Some(Ranges {
+            kvarter: range(rounds.iter().map(|round| round.kvarter))?,
+            etcd: range(rounds.iter().map(|round| round.etcd))?,
+            ratio: range(rounds.iter().filter_map(Contrast::ratio))?,
+        })
+    }
+
     fn median_of_entries(&self, figure: impl Fn(&EntriesFigures) -> f64) -> Option<Contrast<f64>> {
         medians(&self.entries, |entries| Some(figure(entries)))
     }
@@ -87,6 +110,12 @@ impl Comparison {
         let p99 = |phase: PhaseOf| self.median_rate(|rates| phase(rates).latency.p99_ms);
         let (each, each_single) = (p99(|rates| &rates.batched_half), p99(|rates| &rates.single_half));
         let etcd = |contrast: Option<Contrast<f64>>| contrast.map(|contrast| contrast.etcd);
+        let ranges = json!({
+            "single_per_s": self.ranges_of_rate(|rates| rates.single.records_per_s),
+            "batched_per_s": self.ranges_of_rate(|rates| rates.batched.records_per_s),
+            "cpu_us_per_record_single": self.ranges_of_rate(|rates| rates.single.cpu_us_per_record),
+            "cpu_us_per_record_batched": self.ranges_of_rate(|rates| rates.batched.cpu_us_per_record),
+        });
         json!({
             "ratio_single": ratio(single),
             "ratio_batched": ratio(batched),
@@ -105,6 +134,8 @@ impl Comparison {
             "p99_ms_single": each_single,
             "one_record_a_request_per_s": single,
             "cpu_us_per_record_batched": self.median_rate(|rates| rates.batched.cpu_us_per_record),
+            "cpu_us_per_record_single": self.median_rate(|rates| rates.single.cpu_us_per_record),
+            "ranges": ranges,
             "written_bytes_per_record_batched": self.median_rate(|rates| rates.batched.written_bytes_per_record),
             "failover_ms": self.failover_ms(),
             "entries": self.entries.first().map(|round| round.kvarter.entries),
@@ -156,6 +187,8 @@ impl fmt::Display for Comparison {
             f,
             "{nodes} nodes each on {processors} processors, one after the other; medians of {rounds} rounds, {phase_s} s per measurement"
         )?;
+        let Setting { etcd_version, half_phase_s, payload, .. } = &self.setting;
+        writeln!(f, "{half_phase_s} s at half rates; payload {}; {etcd_version}", json!(payload))?;
         let tls = if self.setting.etcd_tls { "TLS for both" } else { "TLS for Kvarter, none for etcd" };
         writeln!(
             f,
@@ -177,9 +210,11 @@ impl fmt::Display for Comparison {
         ];
         for (name, phase) in phases {
             row(f, &format!("{name}: records/s"), self.median_rate(|rates| phase(rates).records_per_s), 0)?;
+            ranges_row(f, self.ranges_of_rate(|rates| phase(rates).records_per_s), 0)?;
             row(f, "  p50 ms", self.median_rate(|rates| phase(rates).latency.p50_ms), 1)?;
             row(f, "  p99 ms", self.median_rate(|rates| phase(rates).latency.p99_ms), 1)?;
             row(f, "  CPU µs per record, all nodes", self.median_rate(|rates| phase(rates).cpu_us_per_record), 1)?;
+            ranges_row(f, self.ranges_of_rate(|rates| phase(rates).cpu_us_per_record), 1)?;
             let written = self.median_rate(|rates| phase(rates).written_bytes_per_record);
             row(f, "  bytes written per record, all nodes", written, 0)?;
         }
@@ -204,6 +239,15 @@ fn row(f: &mut fmt::Formatter<'_>, name: &str, contrast: Option<Contrast<f64>>, 
     writeln!(f, "{name:<46}{:>12.digits$}{:>12.digits$}{ratio:>9}", contrast.kvarter, contrast.etcd)
 }
 
+/// The ranges of the row above. Writes nothing if there are none.
+fn ranges_row(f: &mut fmt::Formatter<'_>, ranges: Option<Ranges>, digits: usize) -> fmt::Result {
+    let Some(Ranges { kvarter, etcd, ratio }) = ranges else { return Ok(()) };
+    for (end, name) in ["    lowest of the rounds", "    highest of the rounds"].into_iter().enumerate() {
+        writeln!(f, "{name:<46}{:>12.digits$}{:>12.digits$}{:>9.2}", kvarter[end], etcd[end], ratio[end])?;
+    }
+    Ok(())
+}
+
 impl fmt::Display for EntriesFigures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { prepare_s, fill_s, resident_bytes, resident_bytes_per_entry, restart_s, .. } = self;
@@ -218,6 +262,11 @@ fn medians<T>(rounds: &[Contrast<T>], figure: impl Fn(&T) -> Option<f64>) -> Opt
     let kvarter = median(rounds.iter().filter_map(|round| figure(&round.kvarter)).collect())?;
     let etcd = median(rounds.iter().filter_map(|round| figure(&round.etcd)).collect())?;
     Some(Contrast { kvarter, etcd })
+}
+
+/// The lowest and the highest of `values`; `None` if there are none.
+fn range(values: impl Iterator<Item = f64>) -> Option<[f64; 2]> {
+    values.map(|value| [value; 2]).reduce(|[low, high], [value, _]| [low.min(value), high.max(value)])
 }
 
 /// `None` for an empty list.
@@ -247,6 +296,7 @@ mod tests {
             data: "data".into(),
             only: only.to_vec(),
             duration: Duration::from_secs(8),
+            half_for: Duration::from_secs(8),
             warm_up: Duration::from_secs(2),
             rounds: 3,
             plain_etcd: false,
@@ -303,6 +353,17 @@ mod tests {
         assert!((ratio("restart_ratio") - 2.0).abs() < 1e-9);
         assert_eq!((summary["entries"].as_u64(), summary["errors"].as_u64()), (Some(1_000_000), Some(24)));
         assert!(comparison.to_string().contains("resident bytes per entry and node"));
+    }
+
+    #[test]
+    fn the_range_of_a_ratio_is_that_of_its_rounds() {
+        let mut comparison = Comparison::new(&plan(&[]));
+        for (kvarter, etcd) in [(8.0, 4.0), (6.0, 1.0), (9.0, 3.0)] {
+            comparison.rounds.push(Contrast { kvarter: turn(kvarter, 1.0, 1.0, 1.0), etcd: turn(etcd, 1.0, 1.0, 1.0) });
+        }
+        let expected = json!({ "kvarter": [6.0, 9.0], "etcd": [1.0, 4.0], "ratio": [2.0, 6.0] });
+        assert_eq!(comparison.summary()["ranges"]["single_per_s"], expected);
+        assert!(comparison.to_string().contains("highest of the rounds"));
     }
 
     #[test]

@@ -135,8 +135,9 @@ async fn rates<S: System>(
     first: Option<&RateFigures>,
     tell: &mut impl FnMut(&str),
 ) -> anyhow::Result<RateFigures> {
-    let mut phase = async |shape, pace| {
-        let figures = drive(system, plan, shape, pace, plan.duration).await?;
+    let mut phase = async |shape, pace: Pace| {
+        let duration = if pace.records_per_s().is_some() { plan.half_duration() } else { plan.duration };
+        let figures = drive(system, plan, shape, pace, duration).await?;
         tell(&format!("{}: {figures}", S::NAME));
         anyhow::Ok(figures)
     };

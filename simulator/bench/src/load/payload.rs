@@ -1,27 +1,36 @@
 //! The content of a record. It is byte for byte the same in every system, except for the device's name.
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+
 use bytes::Bytes;
 use clap::ValueEnum;
 use kvarter_api::v1::{self, Reading, reading::Value};
+use kvarter_simulator::mixed;
 use prost::Message;
+use serde::Serialize;
 
 use super::{LoadPlan, Serial, Turns};
 
 /// What a record carries besides the name of its device and attribute.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ValueEnum)]
+#[serde(rename_all = "kebab-case")]
 pub(crate) enum Payload {
-    /// A text of 200 bytes with the time of its observation
+    /// A text of 200 random letters and digits with the time of its observation
+    RandomText,
+    /// A text of 200 bytes that compresses well, with the time of its observation
     Text,
     /// A number with the time of its observation, as most devices report
     Number,
 }
 
 const TEXT_BYTES: usize = 200;
+/// The characters of base64: each has six random bits, and needs no escaping.
+const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 impl Payload {
     /// The kind of the devices that report it, and the attribute.
     fn attribute(self) -> (&'static str, &'static str) {
         match self {
-            Self::Text => ("bus", "line"),
+            Self::RandomText | Self::Text => ("bus", "line"),
             Self::Number => (LoadPlan::KIND, LoadPlan::ATTRIBUTE),
         }
     }
@@ -41,6 +50,7 @@ impl Payload {
     pub(crate) fn reading(self, turns: &Turns, serial: Serial, attribute: u32) -> Reading {
         let reading = turns.reading(serial, attribute);
         match self {
+            Self::RandomText => Reading { value: Some(Value::Text(random_text(turns, serial))), ..reading },
             Self::Text => Reading { value: Some(Value::Text(text(serial))), ..reading },
             Self::Number => reading,
         }
@@ -70,8 +80,22 @@ fn text(serial: Serial) -> String {
     text
 }
 
+/// Differs between devices and observations, since all clients count the same serials.
+fn random_text(turns: &Turns, serial: Serial) -> String {
+    let mut hasher = DefaultHasher::new();
+    turns.devices()[turns.turn(serial)].hash(&mut hasher);
+    turns.observed_us(serial).hash(&mut hasher);
+    let seed = hasher.finish();
+    let bytes = (0..).flat_map(|word: u64| mixed(seed.wrapping_add(word)).to_le_bytes());
+    let mut text = String::with_capacity(TEXT_BYTES);
+    text.extend(bytes.take(TEXT_BYTES).map(|byte| char::from(ALPHABET[usize::from(byte) % ALPHABET.len()])));
+    text
+}
+
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
     fn turns() -> Turns {
@@ -80,11 +104,21 @@ mod tests {
 
     #[test]
     fn both_systems_get_the_same_value() {
-        for payload in [Payload::Text, Payload::Number] {
+        for payload in [Payload::RandomText, Payload::Text, Payload::Number] {
             let decoded = Reading::decode(payload.etcd_value(&turns(), Serial(77))).unwrap();
             let reading = payload.reading(&turns(), Serial(77), 1);
             assert_eq!((decoded.value, decoded.observed_us), (reading.value, reading.observed_us));
         }
+    }
+
+    #[test]
+    fn random_texts_repeat_nothing_within_or_between_clients() {
+        let other = Turns::new(vec!["c".to_owned()], 1_700_000_000_000_000);
+        let of_client = |turns: &Turns| (0..10).map(|serial| random_text(turns, Serial(serial))).collect::<String>();
+        let all = of_client(&turns()) + &of_client(&other);
+        assert_eq!(all.len(), 20 * TEXT_BYTES);
+        let pieces = all.as_bytes().windows(8);
+        assert_eq!(pieces.len(), pieces.collect::<BTreeSet<_>>().len());
     }
 
     #[test]
