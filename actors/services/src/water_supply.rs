@@ -2,7 +2,8 @@
 //!
 //! `tank` learns what the pumps lift and what customers use, and notices sensors that contradict each other. `calibration`
 //! corrects rated flows, and `meters` notices wrong units. `plan` chooses the number of pumps, and `station` the pumps.
-//! `reasons` explains the choice. `comparison` estimates what it gains, with a `counterpart` of the tank or a `profile`.
+//! `reasons` explains the choice. `comparison` estimates what it gains, from the `readings`, with a `counterpart` of the
+//! tank or a `profile`.
 
 mod calibration;
 mod comparison;
@@ -10,6 +11,7 @@ mod counterpart;
 mod meters;
 mod plan;
 mod profile;
+mod readings;
 mod reasons;
 mod slope;
 mod station;
@@ -71,6 +73,9 @@ impl Service for WaterSupply {
             } else {
                 check_sensors(scope, twin, &mut tank, &pumps);
                 gain += steer(scope, twin, &mut tank, &pumps).unwrap_or_default();
+            }
+            if scope.is_released(twin) {
+                gain += bridge_gap(scope, twin, &mut tank, &pumps).unwrap_or_default();
             }
             scope.store(twin, tank);
         }
@@ -161,20 +166,7 @@ fn steer(
     let station = Station::new(scope, twin, pumps, &tank.running_hours);
     tank.observe_pumps(&station.steered);
     calibrate(scope, twin, tank, &station.steered);
-    let tariff = pumps.first().and_then(|pump| scope.linked(*pump, water_pump::TARIFF));
-    let situation = Situation {
-        now: scope.now,
-        local_hour: scope.local_hour(scope.now),
-        level: twin.level()?,
-        level_age: scope.now.since(twin.observed(kinds::water_tank::LEVEL)?),
-        capacity_m3: twin.capacity()?,
-        band: Band::of(twin),
-        prices: coming_prices(scope, tariff),
-        pumps: station.available(),
-        running: station.steered.iter().filter(|pump| is_running(**pump)).count(),
-        has_low_pressure: has_low_pressure(scope, twin),
-        has_low_source: has_low_source(scope, pumps),
-    };
+    let situation = situation(scope, twin, twin.level()?, pumps, &station)?;
     scope.explain(twin, reason::band(situation.band.minimum, situation.band.high, situation.pumps as f64));
     let used_m3 = if profile::is_needed(scope, tank) { profile::observe(scope, twin, tank, pumps) } else { None };
     let gain = if scope.runs_baseline() {
@@ -183,10 +175,51 @@ fn steer(
         None
     } else {
         follow_plan(scope, &situation, tank, &station);
-        comparison::gain(scope, twin, &situation, tank, &station.steered, used_m3)
+        comparison::gain(scope, twin, &situation, tank, pumps, used_m3)
     };
     tank.prices.get_or_insert_default().observe(scope, &situation, pumps);
     gain
+}
+
+/// The gain of a tank whose level is unknown. Its pumps follow their switches, but from the level that the plan has left.
+fn bridge_gap(
+    scope: &mut Scope<'_, WaterSupply>,
+    twin: Twin<'_, WaterTank>,
+    tank: &mut Tank,
+    pumps: &[Pump<'_>],
+) -> Option<Gain> {
+    let counterpart = tank.counterpart.as_ref()?;
+    if !steers(scope) || !counterpart.bridges_gaps() {
+        return None;
+    }
+    let station = Station::new(scope, twin, pumps, &tank.running_hours);
+    let situation = situation(scope, twin, counterpart.real_level?, pumps, &station)?;
+    let gain = comparison::gain(scope, twin, &situation, tank, pumps, None);
+    tank.prices.get_or_insert_default().observe(scope, &situation, pumps);
+    gain
+}
+
+fn situation(
+    scope: &Scope<'_, WaterSupply>,
+    twin: Twin<'_, WaterTank>,
+    level: f64,
+    pumps: &[Pump<'_>],
+    station: &Station<'_>,
+) -> Option<Situation> {
+    let tariff = pumps.first().and_then(|pump| scope.linked(*pump, water_pump::TARIFF));
+    Some(Situation {
+        now: scope.now,
+        local_hour: scope.local_hour(scope.now),
+        level,
+        level_age: scope.now.since(twin.observed(kinds::water_tank::LEVEL)?),
+        capacity_m3: twin.capacity()?,
+        band: Band::of(twin),
+        prices: coming_prices(scope, tariff),
+        pumps: station.available(),
+        running: station.steered.iter().filter(|pump| is_running(**pump)).count(),
+        has_low_pressure: has_low_pressure(scope, twin),
+        has_low_source: has_low_source(scope, pumps),
+    })
 }
 
 /// In a trial's block of the previous control, the plan only protects the tank.

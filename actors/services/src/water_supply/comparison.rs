@@ -1,6 +1,6 @@
 //! Estimates what the plan gains over the pumps' own level switches.
 //!
-//! The metered energy is compared with that of the tank's `counterpart`. Released and overridden pumps do the same in both.
+//! The metered energy is compared with that of the tank's `counterpart`. Faulty and overridden pumps do the same in both.
 //! Where no counterpart can tell what the switches would do, their `profile` values the water used.
 
 use std::collections::BTreeMap;
@@ -13,6 +13,7 @@ use prost::Message;
 use super::counterpart::{Counterpart, Switch};
 use super::plan::Situation;
 use super::profile::{self, Profile};
+use super::readings::Readings;
 use super::tank::Tank;
 use super::{Pump, WaterSupply, higher_tanks, meters};
 use crate::prices::{coming_prices, electricity_saved};
@@ -68,19 +69,24 @@ pub(super) fn baseline(scope: &Scope<'_, WaterSupply>) -> Reason<kinds::WaterSup
     }
 }
 
-/// Since the last decision; `None` if it cannot be counted. `used_m3` is what [`profile::observe`] has returned.
+/// Since the last decision; `None` if it cannot be counted. `all_pumps` fill the tank. `used_m3` is what
+/// [`profile::observe`] has returned.
 pub(super) fn gain(
     scope: &mut Scope<'_, WaterSupply>,
     twin: Twin<'_, WaterTank>,
     real: &Situation,
     tank: &mut Tank,
-    steered: &[Pump<'_>],
+    all_pumps: &[Pump<'_>],
     used_m3: Option<f64>,
 ) -> Option<Gain> {
-    let known = tank.counterpart.take();
-    let mut pumps = steered.to_vec();
-    pumps.retain(|pump| pump.overridden(water_pump::RUNNING).is_none());
     let has_switches = scope.mode() == Mode::Automatic;
+    let known = tank.counterpart.take().filter(|known| known.has_switches == has_switches);
+    let readings = Readings::new(scope, twin, tank, all_pumps, known.as_ref().is_some_and(Counterpart::bridges_gaps));
+    let pumps = &readings.pumps;
+    if readings.are_ahead {
+        // The power and the price are then of the same period.
+        tank.prices.get_or_insert_default().observe(scope, real, all_pumps);
+    }
     if pumps.is_empty() || !(has_switches || tank.has_learnt()) {
         return None;
     }
@@ -90,26 +96,24 @@ pub(super) fn gain(
     } else {
         (has_switches && pumps.iter().all(|pump| Switch::of(*pump).is_none())).then_some(text::NO_SWITCH_LEVELS)
     };
-    if let Some(lack) = meters::lack(tank, &pumps).or(lack) {
+    if let Some(lack) = meters::lack(tank, &readings.metered).or(lack) {
         if tank.has_learnt() {
             scope.fall_back(twin, lack);
         }
         return None;
     }
     if needs_profile {
-        return gain_over_profile(scope, real, tank, &pumps, used_m3?);
+        return gain_over_profile(scope, real, tank, pumps, used_m3?);
     }
-    let known = known.filter(|known| known.has_switches == has_switches);
     let hours = if known.is_some() { scope.elapsed.as_secs_f64() / HOUR_S } else { 0.0 };
-    let mut own = known.unwrap_or_else(|| Counterpart::beginning(has_switches, &pumps));
+    let mut own = known.unwrap_or_else(|| Counterpart::beginning(has_switches, pumps));
     own.draw(extra_drawn_m3(scope, twin));
     let mut gain = Gain::default();
-    for (pump, power_kw) in pumps.iter().zip(own.pass(hours, real, tank, &pumps)) {
-        let extra_kwh = (power_kw - pump.active_power()?) * hours;
+    for (pump, extra_kwh) in pumps.iter().zip(own.pass(hours, real, tank, &readings)) {
         gain += saved_in_period(scope, tank, *pump, if has_switches { extra_kwh } else { -extra_kwh });
     }
     if !has_switches {
-        own.follow_plan(real, tank, &pumps);
+        own.follow_plan(real, tank, pumps);
     }
     tank.counterpart = Some(own);
     Some(gain)

@@ -1,11 +1,13 @@
 //! A model of a tank with the same use and the learnt pumps, under the other control.
 //!
 //! It has the level switches while the service steers the real tank, and follows the plan while the service only advises.
+//! Switches keep every error of its level as a shift in time, so it also follows the real tank through gaps in the readings.
 
 use prost::Message;
 
 use super::Pump;
 use super::plan::Situation;
+use super::readings::{GAP_MAX_H, Readings};
 use super::station::is_running;
 use super::tank::{Lift, Tank};
 
@@ -23,15 +25,30 @@ pub(super) struct Counterpart {
     #[prost(uint32, tag = "3")]
     running: u32,
     // The tags 4, 5 and 9 were about prices.
-    /// The level of the real tank at the last decision, percent.
+    /// The level of the real tank at the last decision, as read or estimated, percent.
     #[prost(double, optional, tag = "6")]
-    real_level: Option<f64>,
+    pub(super) real_level: Option<f64>,
     /// Names of the pumps whose switches are closed.
     #[prost(string, repeated, tag = "7")]
     switched_on: Vec<String>,
     /// How much more its pumps lifted than the real ones, in the period before the last decision.
     #[prost(double, tag = "8")]
     pub(super) extra_lifted_m3: f64,
+    /// How long the readings have had a gap.
+    #[prost(double, tag = "10")]
+    gap_h: f64,
+    /// A real pump has had a gap since the level was last known.
+    #[prost(bool, tag = "11")]
+    has_unseen_pump: bool,
+}
+
+/// What the real tank has done since the last decision.
+struct Course {
+    /// Percent.
+    first_level: f64,
+    rise: f64,
+    /// Lifted by pumps with a gap in their readings.
+    unseen_m3: f64,
 }
 
 impl Counterpart {
@@ -46,32 +63,56 @@ impl Counterpart {
         self.extra_m3 -= extra_m3;
     }
 
-    /// Simulates the time since the last decision. Returns the mean power of each of its `pumps`, kW.
-    pub(super) fn pass(&mut self, hours: f64, real: &Situation, tank: &Tank, pumps: &[Pump<'_>]) -> Vec<f64> {
+    pub(super) fn bridges_gaps(&self) -> bool {
+        self.has_switches && self.gap_h < GAP_MAX_H
+    }
+
+    /// Simulates the time since the last decision. Returns how much more each compared pump has drawn than the real one, kWh.
+    pub(super) fn pass(&mut self, hours: f64, real: &Situation, tank: &Tank, readings: &Readings<'_>) -> Vec<f64> {
+        let pumps = &readings.pumps;
         let lifts = self.lifts(real, tank, pumps);
-        let measured = tank.lift_of(pumps);
-        let first_level = self.real_level.unwrap_or(real.level);
+        let course = self.follow_real(hours, real, tank, readings);
+        let lifted_m3 = tank.lift_of(&readings.metered).flow_m3_h * hours + course.unseen_m3;
         let step_h = hours / f64::from(STEPS);
         let point_m3 = real.capacity_m3 / 100.0;
-        let mut powers_kw = vec![0.0; pumps.len()];
+        let metered_kw = |pump: &Pump<'_>| if readings.is_metered(*pump) { pump.active_power() } else { None };
+        let mut extras_kwh: Vec<f64> = pumps.iter().map(|pump| -metered_kw(pump).unwrap_or_default() * hours).collect();
+        if let Some(lift) = lifts.get(1) {
+            let unseen = pumps.iter().position(|pump| !readings.is_metered(*pump)).unwrap_or_default();
+            extras_kwh[unseen] -= course.unseen_m3 * lift.power_kw / lift.flow_m3_h.max(1e-3);
+        }
         self.extra_lifted_m3 = 0.0;
         for step in 0..STEPS {
-            let real_level = first_level + (real.level - first_level) * f64::from(step) / f64::from(STEPS);
+            let real_level = course.first_level + course.rise * f64::from(step) / f64::from(STEPS);
             self.extra_m3 = self.extra_m3.clamp(-real_level * point_m3, (100.0 - real_level) * point_m3);
             if self.has_switches {
                 self.switch(real_level + self.extra_m3 / point_m3, pumps);
             }
             let running = self.running(&lifts);
-            let extra_m3 = (lifts[running].flow_m3_h - measured.flow_m3_h) * step_h;
+            let extra_m3 = lifts[running].flow_m3_h * step_h - lifted_m3 / f64::from(STEPS);
             self.extra_m3 += extra_m3;
             self.extra_lifted_m3 += extra_m3;
             // Each pump draws what it adds to those before it.
-            for (power_kw, pair) in powers_kw.iter_mut().zip(lifts[..=running].windows(2)) {
-                *power_kw += (pair[1].power_kw - pair[0].power_kw) / f64::from(STEPS);
+            for (extra_kwh, pair) in extras_kwh.iter_mut().zip(lifts[..=running].windows(2)) {
+                *extra_kwh += (pair[1].power_kw - pair[0].power_kw) * step_h;
             }
         }
-        self.real_level = Some(real.level);
-        powers_kw
+        extras_kwh
+    }
+
+    /// The usual use carries an old or missing level forward, and shows what a silent pump has lifted.
+    fn follow_real(&mut self, hours: f64, real: &Situation, tank: &Tank, readings: &Readings<'_>) -> Course {
+        let point_m3 = real.capacity_m3 / 100.0;
+        let rise_an_hour = (readings.flow_m3_h - tank.expected_use_m3_h(real.local_hour)) / point_m3;
+        let first_level = self.real_level.unwrap_or(real.level);
+        let expected = first_level + rise_an_hour * hours;
+        let level = readings.level_age_h.map_or(expected, |age_h| real.level + rise_an_hour * age_h);
+        let has_unseen_pump = self.has_unseen_pump || readings.metered.len() < readings.pumps.len();
+        let unseen_m3 = if has_unseen_pump && hours > 0.0 { (level - expected) * point_m3 } else { 0.0 };
+        self.has_unseen_pump = has_unseen_pump && readings.level_age_h.is_none();
+        self.gap_h = if readings.has_gap { self.gap_h + hours } else { 0.0 };
+        self.real_level = Some(level);
+        Course { first_level, rise: level - first_level, unseen_m3 }
     }
 
     /// Chooses its number of pumps until the next decision.

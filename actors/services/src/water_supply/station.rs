@@ -42,12 +42,8 @@ impl<'a> Station<'a> {
         pumps: &[Pump<'a>],
         hours: &RunningHours,
     ) -> Self {
-        let (released, mut steered): (Vec<Pump<'a>>, Vec<Pump<'a>>) =
-            pumps.iter().copied().partition(|pump| scope.is_released(*pump));
-        let rank_h = |pump: &Pump<'_>| hours_of(hours, *pump) - LEAD_MAX_H * f64::from(is_running(*pump));
-        for peers in steered.chunk_by_mut(|one, other| take_turns(*one, *other)) {
-            peers.sort_by(|one, other| rank_h(one).total_cmp(&rank_h(other)));
-        }
+        let (released, steered): (Vec<Pump<'a>>, Vec<Pump<'a>>) =
+            in_starting_order(pumps, hours).into_iter().partition(|pump| scope.is_released(*pump));
         let released_running = released.into_iter().filter(|pump| is_running(*pump)).count();
         Self { steered, pumps_max: pumps_max(tank), released_running }
     }
@@ -68,6 +64,16 @@ impl<'a> Station<'a> {
         chosen.truncate(room);
         (0..self.steered.len()).map(|index| chosen.contains(&index)).collect()
     }
+}
+
+/// `pumps` are sorted by their `startOrder`.
+pub(super) fn in_starting_order<'a>(pumps: &[Pump<'a>], hours: &RunningHours) -> Vec<Pump<'a>> {
+    let rank_h = |pump: &Pump<'_>| hours_of(hours, *pump) - LEAD_MAX_H * f64::from(is_running(*pump));
+    let mut pumps = pumps.to_vec();
+    for peers in pumps.chunk_by_mut(|one, other| take_turns(*one, *other)) {
+        peers.sort_by(|one, other| rank_h(one).total_cmp(&rank_h(other)));
+    }
+    pumps
 }
 
 pub(super) fn pumps_max(tank: Twin<'_, WaterTank>) -> usize {

@@ -15,6 +15,8 @@ struct Tariffed {
     /// The meters report so many times the true flow and power.
     flow_factor: f64,
     power_factor: f64,
+    /// A device that sends nothing.
+    silent: &'static str,
 }
 
 impl Tariffed {
@@ -33,6 +35,7 @@ impl Tariffed {
             use_m3_h: 20.0,
             flow_factor: 1.0,
             power_factor: 1.0,
+            silent: "",
         }
     }
 
@@ -51,9 +54,14 @@ impl Tariffed {
             let coming: Vec<f64> = (hour + 1..hour + 24).map(price).collect();
             self.works.report("market", electricity_price::COMING_PRICES, &format!("{coming:?}"));
             self.works.report("market", electricity_price::PRICE, price(hour));
-            self.works.report("tank", LEVEL, self.level);
-            report_pump(&mut self.works, "pump", self.is_running, self.flow_factor * 80.0 * f64::from(self.is_running));
-            self.works.report("pump", ACTIVE_POWER, self.power_factor * 16.0 * f64::from(self.is_running));
+            if self.silent != "tank" {
+                self.works.report("tank", LEVEL, self.level);
+            }
+            if self.silent != "pump" {
+                let share = f64::from(self.is_running);
+                report_pump(&mut self.works, "pump", self.is_running, self.flow_factor * 80.0 * share);
+                self.works.report("pump", ACTIVE_POWER, self.power_factor * 16.0 * share);
+            }
             self.works.run();
             let is_switched_on = self.level < if self.is_running { 99.0 } else { 75.5 };
             self.is_running = self.works.in_force("pump", RUNNING).unwrap_or(is_switched_on);
@@ -93,6 +101,34 @@ fn the_gain_is_near_the_true_difference_from_level_switches_also_while_it_advise
         assert!((gain.eur.unwrap() / saved_eur - 1.0).abs() < 0.1, "{gain:?} for {saved_eur}");
         assert!((gain.amount / moved_kwh - 1.0).abs() < 0.1, "{gain:?} for {moved_kwh}");
     }
+}
+
+#[test]
+fn the_gain_stays_near_the_true_one_when_the_tank_or_its_pump_is_silent_for_hours() {
+    let mut switched = Tariffed::new(Mode::Advise);
+    switched.operate(2 * 96);
+    for device in ["tank", "pump"] {
+        let mut town = Tariffed::new(Mode::Automatic);
+        town.operate(96 + 16);
+        town.silent = device;
+        town.operate(40);
+        town.silent = "";
+        town.operate(40);
+        let saved_eur = switched.cost_eur - town.cost_eur;
+        let gain = town.works.gain();
+        assert!((gain.eur.unwrap() / saved_eur - 1.0).abs() < 0.1, "{device}: {gain:?} for {saved_eur}");
+    }
+}
+
+#[test]
+fn a_tank_that_stays_silent_stops_counting() {
+    let mut town = Tariffed::new(Mode::Automatic);
+    town.operate(16);
+    town.silent = "tank";
+    town.operate(52);
+    let gain = town.works.gain();
+    town.operate(48);
+    assert_eq!(town.works.gain(), gain);
 }
 
 #[test]
