@@ -24,15 +24,15 @@ use super::{HOUR_END_US, TestGateway};
 /// All but the last are for 1,000 readings. The test prints these lines; when you raise a count, give the reason in the
 /// commit.
 const STORED: [(&str, f64); 9] = [
-    ("single readings: entries", 0.0),
-    ("single readings: syncs", 0.0),
-    ("single readings: messages", 0.0),
-    ("single readings: allocations", 0.0),
-    ("batches: entries", 0.0),
-    ("batches: syncs", 0.0),
-    ("batches: messages", 0.0),
-    ("batches: allocations", 0.0),
-    ("bytes of a filled twin", 0.0),
+    ("single readings: entries", 298.3),
+    ("single readings: syncs", 896.4),
+    ("single readings: messages", 2_444.4),
+    ("single readings: allocations", 123_920.0),
+    ("batches: entries", 7.8),
+    ("batches: syncs", 23.4),
+    ("batches: messages", 80.1),
+    ("batches: allocations", 4_540.0),
+    ("bytes of a filled twin", 1_088.7),
 ];
 const TOLERANCE_PERCENT: f64 = 3.0;
 
