@@ -1,8 +1,8 @@
 //! Fits a building's heat balance to its metered electricity, two hours at a time, by least squares without negative factors.
 
 use kvarter_control::kinds::Building;
-use kvarter_control::kinds::building::ENERGY_CONSUMED;
-use kvarter_control::{Time, Twin};
+use kvarter_control::kinds::building::{ENERGY_CONSUMED, TEMPERATURE};
+use kvarter_control::{DAY_S, HOUR_S, Time, Twin, UNOBSERVED_MAX};
 use prost::Message;
 
 use super::balance::{AIR, HeatBalance, Step, TERMS, Temperatures, efficiency};
@@ -51,6 +51,9 @@ pub(crate) struct Fit {
     power_max_kw: f64,
     #[prost(message, optional, tag = "5")]
     sample: Option<Sample>,
+    /// When the counter last had more than the building can draw, seconds since 1970.
+    #[prost(double, optional, tag = "6")]
+    jumped_s: Option<f64>,
 }
 
 /// The sums since the last sample ended.
@@ -76,6 +79,9 @@ struct Sample {
     rooms_c: f64,
     #[prost(double, tag = "8")]
     walls_behind_k: f64,
+    /// Seconds since 1970.
+    #[prost(double, tag = "9")]
+    begin_s: f64,
 }
 
 impl Fit {
@@ -85,23 +91,30 @@ impl Fit {
         (self.evidence_h >= EVIDENCE_MIN_H && balance.time_constant_h() >= TIME_CONSTANT_MIN_H).then_some(balance)
     }
 
-    /// Whether the present sample has more energy than the building can draw, by its counter.
-    pub(super) fn has_counted_too_much(&self, building: Twin<'_, Building>, step: Step) -> bool {
-        let Some(sample) = &self.sample else { return false };
-        let hours = (sample.hours + step.hours).max(1.0);
-        let is_too_much = |counted_kwh: f64| counted_kwh > size::heating_max_kw(building) * hours;
-        let needs_counter = sample.heat_pump_kwh.is_none() || building.heat_pump_power().is_none();
-        needs_counter && sample.counted_kwh(building).is_some_and(is_too_much)
+    /// Whether the counter has more than the building can draw, for the second time in a day. After a single jump it was
+    /// replaced, and only the present sample is lost.
+    pub(super) fn keeps_jumping(&mut self, building: Twin<'_, Building>, step: Step, now: Time) -> bool {
+        if self.sample.take_if(|sample| sample.has_counted_too_much(building, step)).is_none() {
+            return false;
+        }
+        let before_s = self.jumped_s.replace(now.seconds());
+        before_s.is_some_and(|before_s| now.seconds() - before_s < DAY_S)
     }
 
     /// `step` is `None` while the weather or the time since the last decision is unknown.
-    pub(super) fn observe(&mut self, building: Twin<'_, Building>, indoor_c: Option<f64>, step: Option<Step>) {
+    pub(super) fn observe(
+        &mut self,
+        building: Twin<'_, Building>,
+        indoor_c: Option<f64>,
+        step: Option<Step>,
+        now: Time,
+    ) {
         self.power_max_kw = self.power_max_kw.max(building.heat_pump_power().unwrap_or(0.0));
         let sample = self.sample.take();
         let Some((indoor_c, step)) = indoor_c.zip(step) else { return };
-        let Some(mut sample) = sample else {
+        let Some(mut sample) = sample.filter(|sample| !sample.is_behind(building, step)) else {
             // The counter's last reading is from before this sample.
-            self.sample = Some(Sample { counter_kwh: None, ..Sample::begin(building, indoor_c, 0.0) });
+            self.sample = Some(Sample { counter_kwh: None, ..Sample::begin(building, indoor_c, 0.0, now) });
             return;
         };
         let is_counted = sample.add(building, indoor_c, step);
@@ -112,7 +125,7 @@ impl Fit {
                 let usual_air_kw_k = size::fan_rating_kw(building).map(|rating_kw| USUAL_AIR_PER_K * rating_kw);
                 (0..PASSES).for_each(|_| self.improve(usual_air_kw_k));
             }
-            sample = Sample::begin(building, indoor_c, sample.walls_behind_k);
+            sample = Sample::begin(building, indoor_c, sample.walls_behind_k, now);
         }
         self.sample = Some(sample);
     }
@@ -145,7 +158,7 @@ impl Fit {
 }
 
 impl Sample {
-    fn begin(building: Twin<'_, Building>, rooms_c: f64, walls_behind_k: f64) -> Self {
+    fn begin(building: Twin<'_, Building>, rooms_c: f64, walls_behind_k: f64, now: Time) -> Self {
         Self {
             terms: vec![0.0; TERMS],
             heat_pump_kwh: Some(0.0),
@@ -153,8 +166,24 @@ impl Sample {
             counted_s: building.observed(ENERGY_CONSUMED).map(Time::seconds),
             rooms_c,
             walls_behind_k,
+            begin_s: now.seconds(),
             ..Self::default()
         }
+    }
+
+    /// Whether the readings are from well after this step: the service is catching up, or had released the building. The
+    /// rooms have then warmed or cooled with energy that the sample lacks.
+    fn is_behind(&self, building: Twin<'_, Building>, step: Step) -> bool {
+        let end_s = self.begin_s + (self.hours + step.hours) * HOUR_S;
+        building.observed(TEMPERATURE).is_some_and(|observed| observed.seconds() - end_s > UNOBSERVED_MAX.as_secs_f64())
+    }
+
+    /// Whether its counter has more energy than the building can draw.
+    fn has_counted_too_much(&self, building: Twin<'_, Building>, step: Step) -> bool {
+        let hours = (self.hours + step.hours).max(1.0);
+        let is_too_much = |counted_kwh: f64| counted_kwh > size::heating_max_kw(building) * hours;
+        let needs_counter = self.heat_pump_kwh.is_none() || building.heat_pump_power().is_none();
+        needs_counter && self.counted_kwh(building).is_some_and(is_too_much)
     }
 
     /// Returns whether the counter was read in this step.

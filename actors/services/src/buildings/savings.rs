@@ -8,7 +8,7 @@ use kvarter_control::kinds::building::{
 };
 use kvarter_control::kinds::buildings::text;
 use kvarter_control::kinds::{Building, buildings};
-use kvarter_control::{Gain, HOUR_S, Mode, Scope, Twin};
+use kvarter_control::{Gain, HOUR_S, Mode, Scope, Time, Twin};
 use prost::Message;
 
 use super::balance::{HeatBalance, Step, Temperatures};
@@ -93,7 +93,7 @@ pub(super) fn estimate(
     let start = Comparison { own_c: comfort_c, fixed_c: comfort_c, ..Comparison::default() };
     let mut comparison = model.comparison.unwrap_or(start);
     let step = comparison.step(building, heating, district, hours);
-    comparison.learn(building, &mut model.fit, heating.indoor_c, step);
+    comparison.learn(building, &mut model.fit, heating.indoor_c, step, scope.now);
     let setpoints_c = comparison.setpoints_c(scope, building, model, heating);
     if let Some(step) = step {
         match comparison.balance(scope, building, model, heating.conditions) {
@@ -198,10 +198,11 @@ impl Comparison {
         fit: &mut Option<Fit>,
         indoor_c: Option<f64>,
         step: Option<Step>,
+        now: Time,
     ) {
         let is_power_too_high = building.heat_pump_power() > Some(size::heating_max_kw(building));
         let is_count_too_high =
-            fit.as_ref().zip(step).is_some_and(|(fit, step)| fit.has_counted_too_much(building, step));
+            fit.as_mut().zip(step).is_some_and(|(fit, step)| fit.keeps_jumping(building, step, now));
         if is_power_too_high || is_count_too_high {
             self.distrust_h = DISTRUST_H;
             self.heat_pump = Rate::default();
@@ -213,7 +214,7 @@ impl Comparison {
         }
         let is_metered = building.heat_pump_power().is_some() || building.energy_consumed().is_some();
         if is_metered || fit.is_some() {
-            fit.get_or_insert_default().observe(building, indoor_c, step);
+            fit.get_or_insert_default().observe(building, indoor_c, step, now);
         }
         if let Some(step) = step {
             self.learn_heat_pump(building, step);

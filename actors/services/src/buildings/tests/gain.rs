@@ -30,6 +30,8 @@ struct Hall {
     steps: u32,
     indoor_c: f64,
     energy_kwh: f64,
+    /// How far the service's time is behind that of the readings.
+    behind_s: f64,
 }
 
 /// Gets the power and the counter, in kW and kWh.
@@ -45,7 +47,7 @@ impl Hall {
         town.register::<Weather>("mast", None);
         town.set("hall", OPENING_HOURS, WORKING_WEEK);
         town.configure(buildings::PREVIOUS_LEAD, 10.0);
-        Self { town, steps: 0, indoor_c: 20.0, energy_kwh: 0.0 }
+        Self { town, steps: 0, indoor_c: 20.0, energy_kwh: 0.0, behind_s: 0.0 }
     }
 
     /// Returns the energy of these days.
@@ -70,7 +72,10 @@ impl Hall {
             self.town.report("hall", AIR_FLOW, air_percent);
             self.town.report("hall", CO2, 500.0 + f64::from(self.steps % 2));
             meter(&mut self.town, power_kw, self.energy_kwh);
+            let now = self.town.now;
+            self.town.now = now.plus_seconds(-self.behind_s);
             self.town.run();
+            self.town.now = now;
         }
         self.energy_kwh - before_kwh
     }
@@ -141,6 +146,29 @@ fn a_meter_in_watts_or_watt_hours_gains_nothing_until_it_is_corrected() {
         let gain_kwh = hall.town.gain().amount;
         assert!(gain_kwh != 0.0 && gain_kwh.abs() < energy_kwh / 2.0, "{gain_kwh} of {energy_kwh} kWh");
     }
+}
+
+#[test]
+fn a_counter_that_jumps_once_keeps_its_heat_balance() {
+    let gains_kwh = [0.0, 1e6].map(|jump_kwh| {
+        let mut hall = Hall::new();
+        hall.play(7, report_counter);
+        let before_kwh = hall.town.gain().amount;
+        hall.energy_kwh += jump_kwh;
+        hall.play(1, report_counter);
+        hall.town.gain().amount - before_kwh
+    });
+    assert!((gains_kwh[1] / gains_kwh[0] - 1.0).abs() < 0.05, "{gains_kwh:?}");
+}
+
+#[test]
+fn a_service_that_is_behind_learns_no_heat_balance_from_later_readings() {
+    let is_learnt = [0.0, HOUR_S].map(|behind_s| {
+        let mut hall = Hall { behind_s, ..Hall::new() };
+        hall.play(4, report_power);
+        !hall.town.fallback().contains("until its heat balance is learnt")
+    });
+    assert_eq!(is_learnt, [true, false]);
 }
 
 #[test]
