@@ -19,6 +19,10 @@ use super::traffic::Traffic;
 /// Levels within this of 0 or 100 count as off or as full light, percent.
 const LEVEL_MARGIN: f64 = 1.0;
 
+/// Until all lamps of a cabinet report full light together, this mean level stands in for it, percent. Of fifty lamps,
+/// one is often late, broken or set by a person.
+const NEARLY_FULL: f64 = 90.0;
+
 /// A reading replaces a stored one if it differs by more than this fraction, so that noise is not stored.
 const CHANGE_MIN: f64 = 0.02;
 
@@ -162,6 +166,9 @@ fn cabinet_curve(
         && (is_new || lamps.iter().all(is_settled))
     {
         curve.observe(level, 1_000.0 * kw);
+        if level >= NEARLY_FULL {
+            curve.full_w.get_or_insert(1_000.0 * kw);
+        }
         store(scope, cabinet, curve);
     }
     (curve.full_w.is_some() && curve.dimmed_w.is_some()).then_some(curve)

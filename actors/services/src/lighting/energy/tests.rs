@@ -71,6 +71,22 @@ fn lamps_without_a_meter_share_that_of_their_cabinet_whose_other_load_is_no_gain
 }
 
 #[test]
+fn a_cabinet_counts_although_one_of_its_lamps_never_reports_full_light() {
+    let mut street = empty_street();
+    add_lamp(&mut street, "next", 20.0);
+    street.register::<Cabinet>("cabinet", None);
+    for (levels, kw) in [([100.0, 90.0], 0.62), ([30.0, 30.0], 0.56)] {
+        street.run_after(MINUTE);
+        for (lamp, level) in ["lamp", "next"].into_iter().zip(levels) {
+            street.label(lamp, "upstream", "cabinet");
+            street.report(lamp, DIMMING_LEVEL, level);
+        }
+        street.report("cabinet", cabinet::TOTAL_ACTIVE_POWER, kw);
+    }
+    assert_eq!(gain_kwh(&mut street), 0.03);
+}
+
+#[test]
 fn a_lamp_of_unknown_power_counts_nothing_and_is_named() {
     let mut street = street();
     street.register::<Luminaire>("bare", Some(at(10.0)));
