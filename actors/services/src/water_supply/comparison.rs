@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use kvarter_control::kinds::water_supply::{reason, text};
-use kvarter_control::kinds::{self, WaterTank, water_pump};
+use kvarter_control::kinds::{self, ElectricityPrice, WaterTank, electricity_price, water_pump};
 use kvarter_control::{Gain, HOUR_S, Mode, Reason, Scope, Twin, mean};
 use prost::Message;
 
@@ -29,6 +29,9 @@ pub(super) struct Prices {
     by_hour: BTreeMap<i64, f64>,
     #[prost(bool, tag = "3")]
     is_expensive: bool,
+    /// What the market of each pump had reported, without the city's tariffs. By the pump's name.
+    #[prost(btree_map = "string, double", tag = "4")]
+    reported: BTreeMap<String, f64>,
 }
 
 impl Prices {
@@ -40,6 +43,17 @@ impl Prices {
         }
         self.by_hour.extend(real.price_of(0).map(|price| (real.local_hour.rem_euclid(24), price)));
         self.is_expensive = self.exceeds_mean(real.price_of(0));
+        let reported = |pump: &Pump<'_>| Some((pump.name().to_owned(), market_of(scope, pumps, *pump)?.price()?));
+        self.reported = pumps.iter().filter_map(reported).collect();
+    }
+
+    /// The change of a pump's price since the last decision, and the share of the period that had the new one.
+    fn change(&self, scope: &Scope<'_, WaterSupply>, pumps: &[Pump<'_>], pump: Pump<'_>) -> Option<(f64, f64)> {
+        let market = market_of(scope, pumps, pump)?;
+        let rise = market.price()? - self.reported.get(pump.name())?;
+        let age = scope.now.since(market.observed(electricity_price::PRICE)?);
+        let has_changed = rise.abs() > ROUNDING && !scope.elapsed.is_zero();
+        has_changed.then(|| (rise, age.div_duration_f64(scope.elapsed).min(1.0)))
     }
 
     fn exceeds_mean(&self, price: Option<f64>) -> bool {
@@ -103,14 +117,15 @@ pub(super) fn gain(
         return None;
     }
     if needs_profile {
-        return gain_over_profile(scope, real, tank, pumps, used_m3?);
+        return gain_over_profile(scope, real, tank, all_pumps, pumps, used_m3?);
     }
     let hours = if known.is_some() { scope.elapsed.as_secs_f64() / HOUR_S } else { 0.0 };
     let mut own = known.unwrap_or_else(|| Counterpart::beginning(has_switches, pumps));
     own.draw(extra_drawn_m3(scope, twin));
     let mut gain = Gain::default();
     for (pump, extra_kwh) in pumps.iter().zip(own.pass(hours, real, tank, &readings)) {
-        gain += saved_in_period(scope, tank, *pump, if has_switches { extra_kwh } else { -extra_kwh });
+        let saved_kwh = if has_switches { extra_kwh } else { -extra_kwh };
+        gain += saved_in_period(scope, real, tank, all_pumps, *pump, saved_kwh);
     }
     if !has_switches {
         own.follow_plan(real, tank, pumps);
@@ -124,6 +139,7 @@ fn gain_over_profile(
     scope: &Scope<'_, WaterSupply>,
     real: &Situation,
     tank: &Tank,
+    all_pumps: &[Pump<'_>],
     pumps: &[Pump<'_>],
     used_m3: f64,
 ) -> Option<Gain> {
@@ -133,7 +149,7 @@ fn gain_over_profile(
     let hours = scope.elapsed.as_secs_f64() / HOUR_S;
     let mut gain = Gain::default();
     for pump in pumps.iter().copied() {
-        gain += saved_in_period(scope, tank, pump, -pump.active_power()? * hours);
+        gain += saved_in_period(scope, real, tank, all_pumps, pump, -pump.active_power()? * hours);
         let prices = prices_of(scope, real, pump);
         for (ahead, hour) in (0..24).zip(real.local_hour..) {
             let is_expensive = known_prices.exceeds_mean(real.prices.get(ahead).copied());
@@ -149,9 +165,34 @@ fn prices_of(scope: &Scope<'_, WaterSupply>, real: &Situation, pump: Pump<'_>) -
     tariff.map_or_else(|| real.prices.clone(), |tariff| coming_prices(scope, Some(tariff)))
 }
 
-fn saved_in_period(scope: &Scope<'_, WaterSupply>, tank: &Tank, pump: Pump<'_>, energy_kwh: f64) -> Gain {
+/// The twin whose price applies to `pump`, as in [`prices_of`]. `pumps` are all of its tank.
+fn market_of<'a>(
+    scope: &Scope<'a, WaterSupply>,
+    pumps: &[Pump<'_>],
+    pump: Pump<'_>,
+) -> Option<Twin<'a, ElectricityPrice>> {
+    let own = scope.linked(pump, water_pump::TARIFF);
+    let linked = own.or_else(|| scope.linked(*pumps.first()?, water_pump::TARIFF));
+    linked.or_else(|| scope.twins::<ElectricityPrice>().into_iter().find(|market| market.price().is_some()))
+}
+
+/// The energy is spread evenly over the period, so a new price applies from its reading on.
+fn saved_in_period(
+    scope: &Scope<'_, WaterSupply>,
+    real: &Situation,
+    tank: &Tank,
+    all_pumps: &[Pump<'_>],
+    pump: Pump<'_>,
+    energy_kwh: f64,
+) -> Gain {
     let Some(prices) = &tank.prices else { return saved(scope, energy_kwh, None, false) };
-    saved(scope, energy_kwh, prices.by_pump.get(pump.name()).copied(), prices.is_expensive)
+    let price = prices.by_pump.get(pump.name()).copied();
+    let Some((rise, share)) = prices.change(scope, all_pumps, pump) else {
+        return saved(scope, energy_kwh, price, prices.is_expensive);
+    };
+    let mut gain = saved(scope, (1.0 - share) * energy_kwh, price, prices.is_expensive);
+    gain += saved(scope, share * energy_kwh, price.map(|price| price + rise), prices.exceeds_mean(real.price_of(0)));
+    gain
 }
 
 fn saved(scope: &Scope<'_, WaterSupply>, energy_kwh: f64, price: Option<f64>, is_expensive: bool) -> Gain {

@@ -121,6 +121,36 @@ fn the_gain_stays_near_the_true_one_when_the_tank_or_its_pump_is_silent_for_hour
 }
 
 #[test]
+fn a_price_that_changes_within_a_period_applies_from_then_on() {
+    let eur_per_kwh = |minutes_left: u64| {
+        let mut town = Tariffed::new(Mode::Automatic);
+        // At noon the plan rests. Soon the switches would not.
+        town.operate(48);
+        for _ in 0..40 {
+            let before = town.works.gain().amount;
+            town.operate(1);
+            if town.works.gain().amount - before > 3.9 {
+                break;
+            }
+        }
+        let before = town.works.gain();
+        let end = town.works.now;
+        town.works.now = end.plus_seconds(-Duration::from_mins(minutes_left).as_secs_f64());
+        town.works.report("market", electricity_price::PRICE, 390.0);
+        town.works.now = end;
+        town.works.report("tank", LEVEL, town.level);
+        report_pump(&mut town.works, "pump", town.is_running, 80.0 * f64::from(town.is_running));
+        town.works.run();
+        let after = town.works.gain();
+        (after.eur.unwrap() - before.eur.unwrap()) / (after.amount - before.amount)
+    };
+    for (minutes_left, expected) in [(0, 0.09), (10, 0.29)] {
+        let paid = eur_per_kwh(minutes_left);
+        assert!((paid - expected).abs() < 0.01, "{minutes_left}: {paid}");
+    }
+}
+
+#[test]
 fn a_tank_that_stays_silent_stops_counting() {
     let mut town = Tariffed::new(Mode::Automatic);
     town.operate(16);
