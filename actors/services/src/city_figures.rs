@@ -1,7 +1,9 @@
 //! Indicators of the city, computed from the metrics of its services, by which cities can be compared.
 //!
-//! Their groups, formulas and names in standards are in the kind. `parts` combines the districts.
+//! Their groups, formulas and names in standards are in the kind. `parts` combines the districts, and `counters` keeps
+//! what retired services have counted.
 
+mod counters;
 mod parts;
 
 use std::time::Duration;
@@ -19,6 +21,7 @@ use kvarter_control::{
 use kvarter_conventions::district_of_short;
 use prost::Message;
 
+use counters::Counters;
 use parts::{Indicator, Parts};
 
 const KWH_PER_MWH: f64 = 1_000.0;
@@ -28,6 +31,8 @@ pub(crate) struct CityFigures {
     /// The money and CO2 of rough gains that an earlier release has added. They stay, so that the totals do not fall.
     #[prost(message, optional, tag = "1")]
     carried: Option<Gain>,
+    #[prost(message, optional, tag = "2")]
+    counters: Option<Counters>,
 }
 
 type City<'a> = Scope<'a, CityFigures>;
@@ -65,15 +70,16 @@ impl Service for CityFigures {
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let carried = *self.carried.get_or_insert_with(|| already_added(scope));
+        let counters = self.counters.get_or_insert_default();
         let mut have_data = Vec::new();
-        for (metric, completeness, indicator) in amounts(scope, carried) {
+        for (metric, completeness, indicator) in amounts(scope, counters, carried) {
             scope.report(completeness, indicator.completeness);
             if let Some(value) = indicator.value {
                 scope.report(metric, value);
             }
             have_data.push(indicator.completeness > 0.0);
         }
-        for (metric, completeness, indicator) in counts(scope) {
+        for (metric, completeness, indicator) in counts(scope, counters) {
             scope.report(completeness, indicator.completeness);
             if let Some(value) = indicator.value {
                 #[expect(clippy::cast_possible_truncation, reason = "a sum of counts is whole")]
@@ -86,12 +92,12 @@ impl Service for CityFigures {
     }
 }
 
-fn amounts(city: &City<'_>, carried: Gain) -> Vec<Row<f64>> {
+fn amounts(city: &City<'_>, counters: &mut Counters, carried: Gain) -> Vec<Row<f64>> {
     let [_, money, co2] = GAIN_METRICS;
     let lamps = of(city, lighting::LAMPS).total().value;
     let signals = Some(city.twins::<TrafficSignal>().len() as f64);
-    let lighting_mwh = of(city, lighting::ENERGY_USED).total().per(KWH_PER_MWH);
-    let charged_mwh = of(city, charging::ENERGY_CHARGED).total().per(KWH_PER_MWH);
+    let lighting_mwh = counters.total(city, lighting::ENERGY_USED).per(KWH_PER_MWH);
+    let charged_mwh = counters.total(city, charging::ENERGY_CHARGED).per(KWH_PER_MWH);
     let managed = automatic(city, lighting::LAMPS).percent_of(lamps);
     let adaptive = automatic(city, signals::JUNCTIONS).percent_of(signals);
     vec![
@@ -103,20 +109,20 @@ fn amounts(city: &City<'_>, carried: Gain) -> Vec<Row<f64>> {
         (own::NO2, own::NO2_COMPLETENESS, pollution(city, hot_spots::NO2, air_quality::NO2)),
         (own::VEHICLE_ENERGY, own::VEHICLE_ENERGY_COMPLETENESS, charged_mwh),
         (own::ADAPTIVE_JUNCTIONS, own::ADAPTIVE_JUNCTIONS_COMPLETENESS, adaptive),
-        (own::PEAK_LOAD_AVOIDED, own::PEAK_LOAD_AVOIDED_COMPLETENESS, of(city, grid::GAIN).total()),
+        (own::PEAK_LOAD_AVOIDED, own::PEAK_LOAD_AVOIDED_COMPLETENESS, counters.total(city, grid::GAIN)),
         (own::STORM_WATER_HELD, own::STORM_WATER_HELD_COMPLETENESS, of(city, flood::WATER_HELD).sum()),
-        (own::CO2_SAVED, own::CO2_SAVED_COMPLETENESS, gained(city, co2, false).plus(carried.co2_kg)),
-        (own::MONEY_SAVED, own::MONEY_SAVED_COMPLETENESS, gained(city, money, false).plus(carried.eur)),
-        (own::BUILDING_ENERGY_SAVED, own::BUILDING_ENERGY_SAVED_COMPLETENESS, of(city, buildings::GAIN).total()),
-        (own::WASTE_DRIVING_SAVED, own::WASTE_DRIVING_SAVED_COMPLETENESS, of(city, waste::GAIN).total()),
-        (own::TIME_LOST, own::TIME_LOST_COMPLETENESS, of(city, congestion::TIME_LOST).total()),
+        (own::CO2_SAVED, own::CO2_SAVED_COMPLETENESS, gained(city, counters, co2, false).plus(carried.co2_kg)),
+        (own::MONEY_SAVED, own::MONEY_SAVED_COMPLETENESS, gained(city, counters, money, false).plus(carried.eur)),
+        (own::BUILDING_ENERGY_SAVED, own::BUILDING_ENERGY_SAVED_COMPLETENESS, counters.total(city, buildings::GAIN)),
+        (own::WASTE_DRIVING_SAVED, own::WASTE_DRIVING_SAVED_COMPLETENESS, counters.total(city, waste::GAIN)),
+        (own::TIME_LOST, own::TIME_LOST_COMPLETENESS, counters.total(city, congestion::TIME_LOST)),
         (own::BUS_DELAY, own::BUS_DELAY_COMPLETENESS, bus_delay(city)),
         (own::KEPT_PROMISES, own::KEPT_PROMISES_COMPLETENESS, of(city, reports::KEPT_SHARE).mean()),
         (own::FRESH_DATA_SETS, own::FRESH_DATA_SETS_COMPLETENESS, of(city, open_data::FRESH_SHARE).mean()),
     ]
 }
 
-fn counts(city: &City<'_>) -> Vec<Row<i64>> {
+fn counts(city: &City<'_>, counters: &mut Counters) -> Vec<Row<i64>> {
     let mut orders = city.twins::<WorkOrder>();
     orders.retain(|order| order.status() == Some(work_order::Status::Open));
     let open_orders = Indicator { value: Some(orders.len() as f64), completeness: 100.0 };
@@ -131,7 +137,7 @@ fn counts(city: &City<'_>) -> Vec<Row<i64>> {
         (own::DRIFTING_DEVICES, own::DRIFTING_DEVICES_COMPLETENESS, of(city, maintenance::DRIFTING_DEVICES).sum()),
         (own::LATE_DELIVERIES, own::LATE_DELIVERIES_COMPLETENESS, of(city, fleet::LATE_JOBS).sum()),
         (own::BINS_SOON_FULL, own::BINS_SOON_FULL_COMPLETENESS, of(city, bin_forecast::FULL_BY_TOMORROW).sum()),
-        (own::COMPLETED_IDEAS, own::COMPLETED_IDEAS_COMPLETENESS, of(city, ideas::COMPLETED_IDEAS).total()),
+        (own::COMPLETED_IDEAS, own::COMPLETED_IDEAS_COMPLETENESS, counters.total(city, ideas::COMPLETED_IDEAS)),
         (own::VOTERS, own::VOTERS_COMPLETENESS, of(city, ideas::VOTERS).sum()),
         (own::OPEN_INCIDENTS, own::OPEN_INCIDENTS_COMPLETENESS, of(city, operations::OPEN).sum()),
         (own::DATA_SETS, own::DATA_SETS_COMPLETENESS, of(city, open_data::DATA_SETS).sum()),
@@ -192,17 +198,15 @@ fn already_added(city: &City<'_>) -> Gain {
     let [_, money, co2] = GAIN_METRICS;
     let twin = city.find::<kinds::CityFigures>("city-figures");
     let rough = |total: Attribute<kinds::CityFigures, f64>, metric: &str| {
-        twin?.last_known(total).and(gained(city, metric, true).value)
+        twin?.last_known(total).and(gained(city, &mut Counters::default(), metric, true).value)
     };
     Gain { amount: 0.0, eur: rough(own::MONEY_SAVED, money), co2_kg: rough(own::CO2_SAVED, co2) }
 }
 
 /// The sum of one of the [`GAIN_METRICS`] over the services that have counted it: the rough ones, or the others.
-fn gained(city: &City<'_>, metric: &str, is_rough: bool) -> Indicator {
-    fn counted<K: Kind>(city: &City<'_>, metric: &str, is_rough: bool) -> Parts {
-        let mut services = city.twins::<K>();
-        services.retain(|service| K::IS_ROUGH == is_rough && service.metric(metric).is_some());
-        Parts::of(services, |service| service.metric(metric))
+fn gained(city: &City<'_>, counters: &mut Counters, metric: &str, is_rough: bool) -> Indicator {
+    fn counted<K: Kind>(city: &City<'_>, counters: &mut Counters, metric: &str, is_rough: bool) -> Parts {
+        if K::IS_ROUGH == is_rough { counters.parts::<K>(city, metric) } else { Parts(Vec::new()) }
     }
     let services = [
         counted::<Buildings>,
@@ -216,7 +220,7 @@ fn gained(city: &City<'_>, metric: &str, is_rough: bool) -> Indicator {
         counted::<Waste>,
         counted::<WaterSupply>,
     ];
-    Parts(services.into_iter().flat_map(|parts| parts(city, metric, is_rough).0).collect()).total()
+    Parts(services.into_iter().flat_map(|parts| parts(city, counters, metric, is_rough).0).collect()).total()
 }
 
 /// Of those that are true; `None` if there are none at all.
@@ -286,6 +290,25 @@ mod tests {
                 city.restart();
             }
         }
+    }
+
+    #[test]
+    fn totals_keep_what_a_retired_service_has_counted_also_when_another_replaces_it() {
+        let mut city = city();
+        city.report("harbour/lighting", money_of(lighting::GAIN), 5.0);
+        city.report("village/lighting", money_of(lighting::GAIN), 2.0);
+        city.run();
+        city.retire("harbour/lighting");
+        city.run_after(CityFigures::PERIOD);
+        assert_eq!(city.metric(own::MONEY_SAVED), Some(7.0));
+        assert_eq!(city.metric(own::STREET_LIGHTING_ENERGY), Some(1.0));
+
+        city.restart();
+        city.retire("village/lighting");
+        city.register::<Lighting>("village/lighting", None);
+        city.report("village/lighting", money_of(lighting::GAIN), 1.0);
+        city.run_after(CityFigures::PERIOD);
+        assert_eq!(city.metric(own::MONEY_SAVED), Some(8.0));
     }
 
     #[test]
