@@ -330,6 +330,15 @@ impl Attribute {
         }
     }
 
+    /// An error of [`Self::check`] in words for people. For an enum, they list its values.
+    pub fn explain(&self, error: ValueError) -> String {
+        if self.value_type == ValueType::Enum {
+            format!("not one of {}", self.values.join(", "))
+        } else {
+            error.to_string()
+        }
+    }
+
     /// Whether a value of its type is within its range.
     pub fn allows(&self, value: ValueRef<'_>) -> bool {
         match value {
@@ -365,7 +374,7 @@ impl Attribute {
     }
 
     fn accept_value(&self, value: ValueRef<'_>) -> Result<Value, String> {
-        let checked = self.check(value).map_err(|error| format!("`{}`: {error}", self.name))?;
+        let checked = self.check(value).map_err(|error| format!("`{}`: {}", self.name, self.explain(error)))?;
         if checked.is_in_range {
             Ok(checked.value.to_value())
         } else {

@@ -135,6 +135,8 @@ fn a_value_is_held_to_its_attribute() {
     assert_eq!(power.check(ValueRef::Number(f64::INFINITY)), Err(ValueError::NotANumber));
     assert_eq!(power.check(ValueRef::Boolean(true)), Err(ValueError::WrongType));
     assert_eq!(state.check(ValueRef::Text("dim")), Err(ValueError::UnknownValue));
+    let refusal = state.accept(Some(&ValueRef::Text("dim").to_value().to_message()));
+    assert_eq!(refusal, Err("`state`: not one of on, off".to_owned()));
     let level = &kind.commands[0].arguments[0];
     assert_eq!(level.check(ValueRef::Number(5.0)), level.check(ValueRef::Integer(5)));
     assert!(!level.check(ValueRef::Number(101.0)).unwrap().is_in_range);

@@ -87,7 +87,7 @@ fn compares(attribute: &Attribute, comparison: u32, given: ValueRef<'_>) -> Resu
     match attribute.check(given) {
         Ok(_) => Ok(()),
         Err(ValueError::WrongType) if has_order && matches!(given, ValueRef::Number(_)) => Ok(()),
-        Err(error) => Err(error.to_string()),
+        Err(error) => Err(attribute.explain(error)),
     }
 }
 
