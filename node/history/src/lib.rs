@@ -21,7 +21,7 @@ pub use backup::Cut;
 pub use draft::Draft;
 pub use file::is_sound;
 pub use ranges::{name as file_name, range};
-pub use row::{Event, Row, Series, Value};
+pub use row::{Event, Row, Series, Value, is_dated};
 pub use search::{Search, SearchError};
 pub use shelf::{Bounds, Gap, HistoryError, Shelf};
 pub use summary::{Aggregation, Found, Point, Query, State};

@@ -1,5 +1,6 @@
 //! A row of history, and the series to which it belongs.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 /// In the column `who` of a reading with that quality. A column of its own would be another format of the files, which
@@ -8,6 +9,14 @@ pub(crate) const UNCERTAIN: &str = "uncertain";
 
 /// In the column `who` of an imported reading, before the id of its import.
 pub(crate) const IMPORT_PREFIX: &str = "import:";
+
+/// 1 January 2000 in UTC. Until its first reading a service has no time, and its rows get the first moments of that day.
+const UNDATED_US: Range<i64> = 946_684_800_000_000..946_771_200_000_000;
+
+/// Whether a row's time says when something happened. Other rows are found like any, but history does not begin with them.
+pub fn is_dated(time_us: i64) -> bool {
+    !UNDATED_US.contains(&time_us)
+}
 
 /// What has happened to an attribute or its device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

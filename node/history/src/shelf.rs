@@ -79,6 +79,8 @@ pub struct Gap {
 pub(crate) struct Segment {
     pub(crate) path: Arc<Path>,
     pub(crate) times: Times,
+    /// Of its oldest row that is dated.
+    first_dated_us: Option<i64>,
     entries: Entries,
     bytes: u64,
     /// When its last entry was committed.
@@ -162,10 +164,9 @@ impl Shelf {
         self.segments.last().map_or(0, |segment| segment.entries.1)
     }
 
-    /// Time of the oldest row, without sums.
+    /// Time of the oldest dated row, without sums.
     pub fn begins_us(&self) -> Option<i64> {
-        let times = self.segments.iter().filter(|segment| !segment.is_sums).map(|segment| segment.times);
-        times.filter(|times| *times != Times::NONE).map(|times| times.first_us).min()
+        self.segments.iter().filter(|segment| !segment.is_sums).filter_map(|segment| segment.first_dated_us).min()
     }
 
     /// Without sums.
@@ -302,7 +303,8 @@ impl Segment {
         let bytes = std::fs::metadata(path).map_err(HistoryError::at(path))?.len();
         let times = reader.groups().iter().map(|group| group.times).fold(Times::NONE, Times::union);
         let committed_us = reader.committed_us().unwrap_or(times.last_us);
-        Ok(Self { path: path.into(), times, entries, bytes, committed_us, is_sums: reader.is_sums() })
+        let first_dated_us = reader.first_dated_us();
+        Ok(Self { path: path.into(), times, first_dated_us, entries, bytes, committed_us, is_sums: reader.is_sums() })
     }
 
     /// For a file that cannot be opened now. It may have any time, so every search tries it and reports the reason.
@@ -310,7 +312,15 @@ impl Segment {
         let metadata = std::fs::metadata(path).map_err(HistoryError::at(path))?;
         let times = Times { first_us: 0, last_us: i64::MAX };
         let committed_us = metadata.mtime().saturating_mul(1_000_000);
-        Ok(Self { path: path.into(), times, entries, bytes: metadata.len(), committed_us, is_sums: false })
+        Ok(Self {
+            path: path.into(),
+            times,
+            first_dated_us: None,
+            entries,
+            bytes: metadata.len(),
+            committed_us,
+            is_sums: false,
+        })
     }
 }
 

@@ -16,7 +16,7 @@ use parquet::file::statistics::Statistics;
 
 use super::checksums::{Checksums, damage};
 use super::{ATTRIBUTE, COMMITTED_US, DEVICE, EVENT, GROUP_ROWS, NUMBER, SUMS, TEXT, TIME, WHO};
-use crate::row::{Event, Row, Value};
+use crate::row::{Event, Row, Value, is_dated};
 
 /// The times of the earliest and the latest of some rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -106,6 +106,20 @@ impl<F: ChunkReader + 'static> Reader<F> {
 
     pub(crate) fn groups(&self) -> &[Group] {
         &self.groups
+    }
+
+    /// The time of the oldest dated row. It reads the few groups that begin with an undated one, and skips those that
+    /// are damaged: searches and verification report that.
+    pub(crate) fn first_dated_us(&self) -> Option<i64> {
+        let of_group = |group: &Group| {
+            if is_dated(group.times.first_us) {
+                return Some(group.times.first_us);
+            }
+            let mut times_us = Vec::new();
+            self.read(group, None, |_, _, row| times_us.push(row.time_us)).ok()?;
+            times_us.into_iter().filter(|time_us| is_dated(*time_us)).min()
+        };
+        self.groups.iter().filter_map(of_group).min()
     }
 
     /// When the file's last entry was committed.

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Bounds, HistoryError, Segment, Shelf};
-use crate::file::Times;
 use crate::ranges::name;
 use crate::sums::{SUMS_DAYS, SeriesRows, Sums};
 
@@ -61,8 +60,8 @@ impl Shelf {
     /// The times of the oldest and the newest row of sums.
     pub fn sums_times_us(&self) -> Option<RangeInclusive<i64>> {
         let sums = self.segments.iter().filter(|segment| segment.is_sums);
-        let times = sums.map(|segment| segment.times).fold(Times::NONE, Times::union);
-        (times != Times::NONE).then_some(times.first_us..=times.last_us)
+        let first_us = sums.clone().filter_map(|segment| segment.first_dated_us).min()?;
+        Some(first_us..=sums.map(|segment| segment.times.last_us).max()?)
     }
 
     /// When the last entry was committed of which only sums remain.

@@ -289,6 +289,18 @@ fn a_replica_that_lacks_files_takes_those_of_another() {
 }
 
 #[test]
+fn history_does_not_begin_with_the_rows_of_a_service_that_has_no_time_yet() {
+    let first_of_2000 = 946_684_800 / 60;
+    let later = first_of_2000 + 13_000_000;
+    let (dir, mut shelf) = shelf_with(0..0, 1);
+    shelf.add(&upload(0, &[(first_of_2000, 0.0)], false)).unwrap();
+    assert_eq!(shelf.begins_us(), None);
+    shelf.add(&upload(1, &[(first_of_2000 + 1, 0.0), (later, 1.0), (later + 1, 2.0)], false)).unwrap();
+    assert_eq!(shelf.begins_us(), Some(later * MINUTE_US));
+    assert_eq!(Shelf::open(dir.path()).unwrap().begins_us(), Some(later * MINUTE_US));
+}
+
+#[test]
 fn the_oldest_files_are_deleted_beyond_the_bounds() {
     let (dir, mut shelf) = shelf_with(0..5, 1);
     let oldest = shelf.names().remove(0);

@@ -9,7 +9,7 @@ use kvarter_actors::{Attribute, City, Kind};
 use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::ShardId;
 use kvarter_conventions::district_of_short;
-use kvarter_history::{Found, Gap, Query, SUMS_DAYS, Search, SearchError, Series};
+use kvarter_history::{Found, Gap, Query, SUMS_DAYS, Search, SearchError, Series, is_dated};
 use kvarter_languages::Languages;
 use kvarter_records::translation::translated;
 use tokio::task::spawn_blocking;
@@ -162,7 +162,8 @@ fn search(
     if !is_lasting && let Some(expired_us) = shelf.expired_us() {
         gaps.retain(|gap| gap.until_us.is_none_or(|until_us| expired_us < until_us));
     }
-    let begins_us = recent.iter().map(|row| row.time_us).chain(shelf.begins_us()).min();
+    let recent_us = recent.iter().map(|row| row.time_us).filter(|time_us| is_dated(*time_us));
+    let begins_us = recent_us.chain(shelf.begins_us()).min();
     let search =
         Search::new(&shelf, recent, series, is_cancelled).without_imports(undone_imports).of_changes(is_lasting);
     if query.is_only_for_current && !search.retired_kinds(query.from_us)?.is_empty() {
@@ -193,7 +194,8 @@ fn search(
     if is_lasting && let Some(sums_us) = shelf.sums_times_us() {
         // Imported readings may be older than the sums, but say nothing about what is left of a service's values.
         let found_us = found.initial.iter().chain(&found.points).map(|point| point.time_us);
-        history.first_time = Some(timestamp(found_us.fold(*sums_us.start(), i64::min)));
+        let dated_us = found_us.filter(|time_us| is_dated(*time_us));
+        history.first_time = Some(timestamp(dated_us.fold(*sums_us.start(), i64::min)));
         history.retention_days = SUMS_DAYS;
         history.sums_until_time = (query.from_us <= *sums_us.end()).then(|| timestamp(*sums_us.end()));
     }
