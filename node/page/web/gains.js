@@ -1,5 +1,6 @@
 // Asks the cluster what services gained against their baselines, and adds up districts and periods. Nothing here knows a particular service.
-import { readSlowly } from "./api.js";
+import { mayEverywhere } from "./access.js";
+import { read, readSlowly } from "./api.js";
 import { deviceNow } from "./city.js";
 import { timeZone } from "./clock.js";
 import { bordersOf, periodOf } from "./gains/calendar.js";
@@ -23,7 +24,8 @@ import { money, quantity, t, translated } from "./words.js";
  * @typedef {import("./gains/calendar.js").Span} Span
  * @typedef {Partial<Record<"achieved" | "possible", {amount?: number, unpriced?: number, money?: number, co2Kg?: number}>>} PeriodGains
  * @typedef {{name: string, periods: PeriodGains[], firstTime?: string, warnings?: string[], baselines?: {value?: string, sentences?: Title, periods: number[]}[]}} DistrictGains
- * @typedef {{gains: Gains | null, error: Error | null, unasked: number}} Reading `unasked`: so many twins are not read until the user asks.
+ * @typedef {{services: Service[] | null, gains: Gains | null, error: Error | null, unasked: number}} Reading
+ *   `services`: those that run, and without twins those that only have gains from before their retirement. `unasked`: so many twins are not read until the user asks.
  */
 
 const SERVICES_MAX = 1000;
@@ -33,6 +35,8 @@ const CURRENCY_EVERY_MS = 60_000;
 /** Each read searches history, so many twins and long spans are read less often. */
 const PAUSE_PER_TWIN_MS = { hour: 1000, day: 5000, month: 20_000 };
 const PAUSE_MIN_MS = 4000;
+/** The search also begins anew when a twin appears or vanishes. */
+const RETIRED_EVERY_MS = 600_000;
 
 const isAskedFor = signal(false);
 
@@ -47,17 +51,58 @@ export function gainersFirst(services) {
 }
 
 /**
- * @param {Service[] | null} services @param {Span} span
+ * Also has the gains of the twins that were retired since the span began.
+ * @param {Service[] | null} running @param {Span} span @param {string[]} kindNames @param {string} [district] The last two as for `useServices`.
  * @returns {Reading}
  */
-export function useGains(services, span) {
-  const counted = services?.filter(hasBaseline).map(({ kind, twins }) => ({ kind: kind.name, names: twins.map(({ device }) => device.name) })) ?? [];
-  const count = counted.flatMap(({ names }) => names).length;
-  const unasked = count > TWINS_MAX && !isAskedFor.value ? count : 0;
+export function useGains(running, span, kindNames, district = "") {
+  const names = running?.filter(hasBaseline).flatMap(({ twins }) => twins.map(({ device }) => device.name)) ?? [];
+  const unasked = names.length > TWINS_MAX && !isAskedFor.value ? names.length : 0;
+  const all = kindNames.flatMap((name) => {
+    const kind = kinds.value.get(name);
+    return kind ? [{ kind, twins: running?.find((service) => service.kind.name === name)?.twins ?? [] }] : [];
+  });
+  const search = running && !unasked ? { span, kindNames: all.filter(hasBaseline).map(({ kind }) => kind.name), district, running: names } : null;
+  const retired = usePolled(findRetired, search, RETIRED_EVERY_MS);
+  /** @type {(kind: Kind) => string[]} */
+  const retiredOf = (kind) => retired.data?.[kind.name] ?? [];
+  const services = running && all.filter(({ kind, twins }) => twins.length > 0 || retiredOf(kind).length > 0);
+  const counted = services?.filter(hasBaseline).map(({ kind, twins }) => ({ kind: kind.name, names: [...twins.map(({ device }) => device.name), ...retiredOf(kind)] })) ?? [];
+  const count = counted.flatMap((service) => service.names).length;
   const currency = usePolled((_, stop) => readCurrency(stop), {}, CURRENCY_EVERY_MS);
   const request = currency.data && count > 0 && !unasked ? { span, currency: currency.data, services: counted } : null;
   const { data, error } = usePolled(readGains, request, Math.max(PAUSE_MIN_MS, count * PAUSE_PER_TWIN_MS[span.unit]));
-  return { gains: error ? null : data, error: error ?? currency.error, unasked };
+  return { services, gains: error ? null : data, error: error ?? currency.error ?? retired.error, unasked };
+}
+
+/**
+ * The names of retired twins with a gain in the span, by kind. As the report does, it asks for each name that no twin has now.
+ * @param {{span: Span, kindNames: string[], district: string, running: string[]}} request @param {AbortSignal} stop
+ * @returns {Promise<Record<string, string[]>>}
+ */
+async function findRetired({ span, kindNames, district, running }, stop) {
+  // Only a role for the whole city reads the history of a retired twin.
+  if (kindNames.length === 0 || !mayEverywhere("read")) return {};
+  /** @type {ClusterStatus} */
+  const { districts = [] } = await read("ClusterAdmin/GetClusterStatus", {}, stop);
+  const chosen = districts.filter((one) => !district || districtOf(one) === district);
+  const namesOf = (/** @type {string} */ kind) => chosen.map(({ name }) => `${name}/devices/${kind.replaceAll("_", "-")}`).filter((name) => !running.includes(name));
+  const borders = bordersOf(span, timeZone.value, deviceNow());
+  const borderTimes = [borders[0], borders[borders.length - 1]].map((ms) => new Date(ms).toISOString());
+  const answers = await listGains({ borderTimes }, kindNames.flatMap(namesOf), stop);
+  const found = answers.filter(({ periods: [{ achieved, possible }] }) => achieved ?? possible).map(({ name }) => name);
+  return Object.fromEntries(kindNames.map((kind) => [kind, namesOf(kind).filter((name) => found.includes(name))]));
+}
+
+/** An answer may have only the first of its names. @param {object} request @param {string[]} asked @param {AbortSignal} stop */
+async function listGains(request, asked, stop) {
+  /** @type {DistrictGains[]} */
+  const all = [];
+  while (all.length < asked.length) {
+    const names = asked.slice(all.length, all.length + SERVICES_MAX);
+    all.push(...(await readSlowly("ServiceResults/ListGains", { ...request, names }, stop)).services);
+  }
+  return all;
 }
 
 /**
@@ -67,13 +112,7 @@ export function useGains(services, span) {
 async function readGains({ span, currency, services }, stop) {
   const borders = bordersOf(span, timeZone.value, deviceNow());
   const request = { borderTimes: borders.map((ms) => new Date(ms).toISOString()), exchangeRate: currency.perEuro };
-  const asked = services.flatMap(({ names }) => names);
-  /** @type {DistrictGains[]} */
-  const all = [];
-  while (all.length < asked.length) {
-    const names = asked.slice(all.length, all.length + SERVICES_MAX);
-    all.push(...(await readSlowly("ServiceResults/ListGains", { ...request, names }, stop)).services);
-  }
+  const all = await listGains(request, services.flatMap(({ names }) => names), stop);
   const begins = all.flatMap(({ firstTime }) => (firstTime ? [Date.parse(firstTime)] : []));
   return {
     borders,

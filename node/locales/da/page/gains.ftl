@@ -16,6 +16,7 @@ page-gains-possibly = Ikke medregnet: Anbefalingerne ville have givet { $gain }
 page-gains-not-counted-money = Ingen af dagens gevinster har en pris
 page-gains-not-counted-co2 = Ingen tjeneste har opgjort CO₂ i dag
 page-gains-partly-unpriced = Der var ingen kendt pris for { $amount }.
+page-gains-retired = { $district } (nedlagt)
 page-gains-nothing = Der er ikke opgjort nogen gevinst i perioden.
 page-gains-no-baseline = Den har ingen reference og opgør derfor ingen gevinst.
 page-gains-method = Sådan er det skønnet

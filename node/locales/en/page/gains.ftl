@@ -20,6 +20,7 @@ page-gains-possibly = Not included: following advice would have gained { $gain }
 page-gains-not-counted-money = No gain of today has a price
 page-gains-not-counted-co2 = No service has counted CO₂ today
 page-gains-partly-unpriced = No price was known for { $amount }.
+page-gains-retired = { $district } (retired)
 page-gains-nothing = No gain was counted in this time.
 page-gains-no-baseline = It has no baseline, so it counts no gain.
 page-gains-method = How it is estimated

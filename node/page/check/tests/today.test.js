@@ -269,3 +269,10 @@ test("the map's choices stay in one row", async () => {
   assert.equal(new Set(tops).size, 1);
   assert.ok(await page.locator(".map-top .chips").evaluate((chips) => chips.scrollWidth > chips.clientWidth), "they need more room than there is");
 });
+
+test("the results keep the gains of a retired service", async () => {
+  await page.setViewportSize({ width: 1400, height: 900 });
+  await cluster.run("twin", "retire", "d2/saver");
+  await show(page, `${SYSTEM}/results?by=hour`, ".service");
+  await shows(".service .gain-table tr", /Havnen \((retired|nedlagt)\)\s*12/);
+});

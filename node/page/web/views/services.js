@@ -35,10 +35,11 @@ function ServiceRow({ service, gains, unit }) {
 }
 
 export function ServicesView() {
-  const { services, error } = useServices(systems.value.flatMap((system) => system.services));
+  const kindNames = systems.value.flatMap((system) => system.services);
+  const { services: running, error } = useServices(kindNames);
   const span = chosenSpan("hour");
-  const reading = useGains(services, span);
-  const { gains } = reading;
+  const reading = useGains(running, span, kindNames);
+  const { services, gains } = reading;
   const ordered = gainersFirst(services ?? []);
   return html`<section class="page">
     <${Heading}>${t("view-services")}<//>

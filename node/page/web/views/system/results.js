@@ -27,7 +27,7 @@ export function gainTitle(kind) {
 /** @param {{system: import("../../systems.js").System}} props */
 export function Headline({ system }) {
   const { services } = useServices(system.services, chosenDistrict());
-  const { gains } = useGains(services, { unit: "hour" });
+  const { gains } = useGains(services, { unit: "hour" }, system.services, chosenDistrict());
   const figures = [];
   const gainer = gains?.services.find(({ achieved }) => isCounted(achieved.total)) ?? gains?.services[0];
   const first = gainer?.kind ?? services?.find(hasBaseline)?.kind.name;
@@ -101,9 +101,10 @@ function Gain({ service: { kind, twins }, gains, unit }) {
   const text = (/** @type {number} */ some) => inLine(amountFigure(kind.name, some, gains.currency));
   const note = html`<${Baselines} gains=${gains} own=${own} unit=${unit} />`;
   if (!isCounted(achieved.total) && !isCounted(possible.total)) return html`<p>${t("gains-nothing")}</p>${note}`;
-  const rows = twins.map((twin) => {
-    const district = districtOf(twin.device);
-    return { title: html`<${DistrictLink} twin=${twin} />`, achieved: achieved.districts[district], possible: possible.districts[district] };
+  const rows = Object.keys(achieved.districts).map((district) => {
+    const twin = twins.find(({ device }) => districtOf(device) === district);
+    const title = twin ? html`<${DistrictLink} twin=${twin} />` : t("gains-retired", { district: districtTitle(district) });
+    return { title, achieved: achieved.districts[district], possible: possible.districts[district] };
   });
   const isPartlyPriced = money !== null && unit !== "hour" && hasUnpricedPart(achieved.total);
   const { description: method, descriptionIn } = attributeOf(kind.name, "gain") ?? {};
@@ -116,7 +117,7 @@ function Gain({ service: { kind, twins }, gains, unit }) {
     ${isPartlyPriced && html`<p class="small quiet">${t("gains-partly-unpriced", { amount: text(unpriced) })}</p>`}
     <${Bars} gains=${gains} own=${own} unit=${unit} label=${`${gainTitle(kind.name)}, ${t(`gains-span-${unit}`)}`} />
     ${isCounted(possible.total) && html`<p class="small possible-key">${t("gains-possibly", { gain: text(possible.total.amount) })}.</p>`}
-    ${twins.length > 1 && html`<details open=${twins.length <= DISTRICTS_UNFOLDED_MAX}><summary>${t("gains-by-district")}</summary>
+    ${rows.length > 1 && html`<details open=${rows.length <= DISTRICTS_UNFOLDED_MAX}><summary>${t("gains-by-district")}</summary>
       <${GainTable} kind=${kind.name} currency=${gains.currency} heading=${t("district")} rows=${rows} /></details>`}
     <details><summary>${t("gains-as-table")}</summary><${PeriodTable} gains=${gains} own=${own} unit=${unit} /></details>
     ${method && html`<details><summary>${t("gains-method")}</summary><p class="small quiet"><${Prose} english=${method} others=${descriptionIn} kinds=${[kind.name]} /></p></details>`}`;
@@ -137,15 +138,16 @@ function Metrics({ service: { kind, twins } }) {
 
 /** @param {{system: import("../../systems.js").System}} props */
 export function Results({ system }) {
-  const { services, error } = useServices(system.services, chosenDistrict());
+  const { services: running, error } = useServices(system.services, chosenDistrict());
   const span = chosenSpan("day");
-  const reading = useGains(services, span);
+  const reading = useGains(running, span, system.services, chosenDistrict());
+  const { services } = reading;
   const content = (/** @type {Service} */ service) => {
     if (service.kind.name === CITY_FIGURES) return html`<${IndicatorsLink} />`;
     if (!hasBaseline(service)) return html`<${Metrics} service=${service} /><p class="small quiet">${t("gains-no-baseline")}</p>`;
     if (!reading.gains) return !reading.error && !reading.unasked && html`<p class="quiet">${t("loading")}</p>`;
     return html`<${Gain} service=${service} gains=${reading.gains} unit=${span.unit} />
-      <details><summary>${t("gains-metrics")}</summary><${Metrics} service=${service} /></details>`;
+      ${service.twins.length > 0 && html`<details><summary>${t("gains-metrics")}</summary><${Metrics} service=${service} /></details>`}`;
   };
   return html`${services?.some(hasBaseline) && html`<div class="padded"><${SpanChoice} span=${span} gains=${reading.gains} /><${GainsNotice} reading=${reading} /></div>`}
     <${ServiceSections} services=${services && gainersFirst(services)} error=${error} content=${content} />`;
