@@ -118,7 +118,7 @@ pub enum Command {
     Vote(vote::VoteArguments),
     /// Read citizens' reports; publish, forward or reject them
     Inbox(ClientCommand<inbox::InboxCommand>),
-    /// Write what the services gained in a month, as a page with plots and as CSV
+    /// Write what the services gained in a month or a year, as a page with plots and as CSV
     Report(report::ReportArguments),
     Device(device::DeviceArguments),
     Connect(kvarter_connectors::ConnectArguments),

@@ -1,4 +1,4 @@
-//! `kvarter report`: writes the monthly report of `node/documents` to files, and prints its summary.
+//! `kvarter report`: writes the report of a month or a year to files, and prints its summary.
 
 mod summary;
 
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, ensure};
 use jiff::civil::Date;
 use kvarter_api::Client;
-use kvarter_documents::report::{self, Month, Words};
+use kvarter_documents::report::{self, Period, Words};
 use kvarter_import::sheet::Dialect;
 use kvarter_kit::output::Output;
 use kvarter_kit::{ConnectionArguments, time};
@@ -19,6 +19,7 @@ use crate::town;
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   kvarter report                                               last month
+  kvarter report --year 2025                                   the sums of a year
   kvarter report --month 2026-12 --currency DKK --language da  December, in Danish and kroner
   kvarter report --currency DKK --price lighting=2.10          2.10 kroner for each kWh that had no price
 
@@ -32,8 +33,11 @@ pub(super) struct ReportArguments {
     #[arg(long)]
     json: bool,
     /// The month in the city's time zone, e.g. 2026-12 [default: the last complete one]
-    #[arg(long, alias = "year", value_parser = parse_month)]
+    #[arg(long, value_parser = parse_month)]
     month: Option<Date>,
+    /// A whole year instead of a month, e.g. 2025
+    #[arg(long, conflicts_with = "month", value_parser = parse_year)]
+    year: Option<Date>,
     /// Language of the page and the CSV, e.g. da [default: the town's, or en]
     #[arg(long)]
     language: Option<String>,
@@ -51,7 +55,7 @@ pub(super) struct ReportArguments {
     /// Name of the town, for the heading
     #[arg(long, value_name = "NAME")]
     town: Option<String>,
-    /// File of the page; the CSV gets the same name with .csv [default: report-MONTH.html]
+    /// File of the page; the CSV gets the same name with .csv [default: report-MONTH.html or report-YEAR.html]
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// Write the CSV with semicolons and decimal commas, as a language with a decimal comma does
@@ -70,10 +74,14 @@ impl ReportArguments {
         let language = town.language(languages, self.language.as_deref())?;
         let currency = town.currency(self.currency.as_deref(), self.rate)?;
         let title = self.town.as_deref().or(town.title.as_deref());
-        let month = Month::new(self.month, time::now().to_zoned(time::city_zone(client).await?))?;
-        let page_path = self.out.clone().unwrap_or_else(|| format!("report-{month}.html").into());
+        let now = time::now().to_zoned(time::city_zone(client).await?);
+        let period = match self.year {
+            Some(first) => Period::year(first, now)?,
+            None => Period::month(self.month, now)?,
+        };
+        let page_path = self.out.clone().unwrap_or_else(|| format!("report-{period}.html").into());
         check_path(&page_path)?;
-        let report = report::read(client, month, currency, &self.prices).await?;
+        let report = report::read(client, period, currency, &self.prices).await?;
         let sheet_path = page_path.with_extension("csv");
         let dialect = Dialect { decimal_comma: self.decimal_comma || language.decimal_separator() == "," };
         write(&page_path, report::html(&report, language, title).as_bytes())?;
@@ -115,14 +123,17 @@ fn price(text: &str) -> Result<(String, f64), String> {
 
 /// Reads `2026-12`, and returns the first day.
 fn parse_month(text: &str) -> Result<Date, String> {
-    if text.len() == "2026".len() && text.bytes().all(|byte| byte.is_ascii_digit()) {
-        return Err(format!(
-            "a report covers one month; write the twelve of {text} with\n  \
-             for month in $(seq -w 12); do kvarter report --month {text}-$month; done"
-        ));
+    if parse_year(text).is_ok() {
+        return Err(format!("write the month too, e.g. {text}-12, or use --year {text}"));
     }
     let first = format!("{text}-01").parse().ok().filter(|_| text.len() == "2026-12".len());
     first.ok_or_else(|| "write the year and the month, e.g. 2026-12".to_owned())
+}
+
+/// Reads `2025`, and returns the first day.
+fn parse_year(text: &str) -> Result<Date, &'static str> {
+    let first = format!("{text}-01-01").parse().ok().filter(|_| text.len() == "2025".len());
+    first.ok_or("write a year with four digits, e.g. 2025")
 }
 
 pub(super) fn parse_currency(text: &str) -> Result<String, &'static str> {
@@ -141,12 +152,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn months_rates_and_prices_are_checked() {
+    fn months_years_rates_and_prices_are_checked() {
         assert_eq!(parse_month("2026-10"), Ok(jiff::civil::date(2026, 10, 1)));
         for wrong in ["2026-13", "12-2026", "2026-12-01", "december", ""] {
             assert!(parse_month(wrong).is_err(), "{wrong}");
         }
-        assert!(parse_month("2025").unwrap_err().contains("--month 2025-$month"));
+        assert!(parse_month("2025").unwrap_err().contains("--year 2025"));
+        assert_eq!(parse_year("2025"), Ok(jiff::civil::date(2025, 1, 1)));
+        for wrong in ["25", "2025-01", "last", ""] {
+            assert!(parse_year(wrong).is_err(), "{wrong}");
+        }
         assert_eq!(parse_positive("2,10"), Ok(2.1));
         for wrong in ["0", "-1", "inf", "NaN", "1.002,10"] {
             assert!(parse_positive(wrong).is_err(), "{wrong}");

@@ -1,4 +1,4 @@
-//! The monthly report: what the services gained, as a page for a town council and as CSV.
+//! The report of a month or a year: what the services gained, as a page for a town council and as CSV.
 //!
 //! The cluster reads its history, `gains` adds it up, and `page` and `sheet` lay it out. Nothing here knows a particular
 //! service: titles, units and baselines come from the kinds. `indicators` adds the city's indicators, and `measured` the
@@ -9,8 +9,8 @@ mod currency;
 mod gains;
 mod indicators;
 mod measured;
-mod month;
 mod page;
+mod period;
 mod plot;
 mod sheet;
 pub mod test_harness;
@@ -27,32 +27,32 @@ use kvarter_api::{Client, DeviceName, SERVICES_MAX};
 use kvarter_kit::progress::Progress;
 use kvarter_kit::time;
 
-pub use baselines::Baseline;
+pub use baselines::{Baseline, Comparison, ComparisonRow};
 pub use currency::Currency;
 pub use gains::{Absence, Account, District, Gain, Report, Service};
 pub use indicators::Indicator;
-pub use month::Month;
 pub(crate) use page::STYLE;
 pub use page::html;
+pub use period::Period;
 pub(crate) use plot::Scale;
 pub use sheet::{csv, indicators_csv, rounded};
 pub use words::Words;
 pub(crate) use words::{NOT_COUNTED, symbol};
 
-/// `prices` are by the name of a service's kind. Fails for a month without data, with the reason.
+/// `prices` are by the name of a service's kind. Fails for a period without data, with the reason.
 pub async fn read(
     client: &Client,
-    month: Month,
+    period: Period,
     currency: Currency,
     prices: &[(String, f64)],
 ) -> anyhow::Result<Report> {
     let kinds = client.kinds().await?.into_iter().filter(|kind| kind.class() == KindClass::Service);
-    let mut report = Report::new(month, currency, kinds.map(Service::new).collect());
+    let mut report = Report::new(period, currency, kinds.map(Service::new).collect());
     for (service, price) in prices {
         report.set_price(service, *price)?;
     }
     let later = add_services(client, &mut report).await?;
-    report.trials = measured::read(client, &report.month).await?;
+    report.trials = measured::read(client, &report.period).await?;
     let has_indicators = report.indicators.iter().any(|indicator| indicator.value.is_some());
     if report.days_with_data() == 0 && !has_indicators && report.trials.is_empty() {
         bail!(without_data(&report));
@@ -67,9 +67,9 @@ pub async fn read(
 }
 
 /// Adds each service's twins that the caller may read, also those that were retired since. Returns the names of
-/// those that were created after the month.
+/// those that were created after the period.
 async fn add_services(client: &Client, report: &mut Report) -> anyhow::Result<BTreeSet<String>> {
-    let end = report.month.borders()[report.month.day_count()];
+    let end = report.period.borders()[report.period.day_count()];
     let mut later = BTreeSet::new();
     let mut counting: Vec<(usize, String)> = Vec::new();
     for twin in client.services(None, Duration::ZERO).await? {
@@ -79,7 +79,7 @@ async fn add_services(client: &Client, report: &mut Report) -> anyhow::Result<BT
         }
         let Some(index) = report.services.iter().position(|service| service.kind.name == *kind) else { continue };
         report.services[index].is_running = true;
-        let indicators = indicators::read(client, &report.services[index].kind, &twin, report.month.borders()).await?;
+        let indicators = indicators::read(client, &report.services[index].kind, &twin, report.period.borders()).await?;
         report.indicators.extend(indicators);
         if report.services[index].counter().is_some() {
             counting.push((index, name.clone()));
@@ -91,16 +91,18 @@ async fn add_services(client: &Client, report: &mut Report) -> anyhow::Result<BT
     counting.extend(retired);
     let request = ListGainsRequest {
         names: Vec::new(),
-        border_times: report.month.borders().iter().copied().map(time::to_message).collect(),
+        border_times: report.period.borders().iter().copied().map(time::to_message).collect(),
         exchange_rate: report.currency.per_eur,
         prices: report.services.iter().filter_map(|it| Some((it.kind.name.clone(), it.price?))).collect(),
         with_readings: true,
     };
+    // The answer for a year is twelve times as large.
+    let names_max = if report.period.is_year() { SERVICES_MAX / 12 } else { SERVICES_MAX };
     let mut progress = Progress::new();
     let mut done = 0;
     while done < counting.len() {
         progress.show(format_args!("{done} of {} services are read", counting.len()));
-        let names = counting[done..].iter().take(SERVICES_MAX).map(|(_, name)| name.clone()).collect();
+        let names = counting[done..].iter().take(names_max).map(|(_, name)| name.clone()).collect();
         for gains in client.gains(ListGainsRequest { names, ..request.clone() }).await? {
             let index = counting[done].0;
             if done < running || gains.periods.iter().any(|day| day.has_data) {
@@ -127,25 +129,26 @@ fn absent(report: &Report, districts: &[DistrictStatus], running: &[(usize, Stri
     names
 }
 
-/// Why there is no report for the month.
+/// Why there is no report for the period.
 fn without_data(report: &Report) -> String {
-    let Report { month, extent, .. } = report;
+    let Report { period, extent, .. } = report;
     if report.services.iter().all(|service| service.districts.is_empty()) {
         return "no service that counts a gain runs in a district that you may read: see `kvarter service list`"
             .to_owned();
     }
-    let Some(begin) = extent.begin.map(|begin| month.date_of(begin)) else {
-        return format!("no service has reported anything in {month} or later: choose another month with --month");
+    let noun = period.noun();
+    let Some(begin) = extent.begin.map(|begin| period.date_of(begin)) else {
+        return format!("no service has reported anything in {period} or later: choose another {noun} with --{noun}");
     };
-    if begin < month.first {
-        let first = begin.strftime("%Y-%m");
-        return format!("no service has data for {month}; history begins on {begin}: try --month {first}");
+    if begin < period.first {
+        let first = period.name_at(begin);
+        return format!("no service has data for {period}; history begins on {begin}: try --{noun} {first}");
     }
-    if begin <= month.first.last_of_month() {
-        return format!("no service has data for {month}: choose another month with --month");
+    if begin <= period.last {
+        return format!("no service has data for {period}: choose another {noun} with --{noun}");
     }
     format!(
-        "{month} is not in history, which begins on {begin}: choose a later month with --month\n  \
+        "{period} is not in history, which begins on {begin}: choose a later {noun} with --{noun}\n  \
          nodes keep sums by day for ten years; what had expired before they kept sums is gone"
     )
 }

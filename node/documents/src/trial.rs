@@ -13,10 +13,17 @@ use kvarter_languages::{Language, text};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use crate::report::{Currency, NOT_COUNTED, STYLE, symbol};
-pub use finding::Finding;
+pub use finding::{Finding, pairs_left_out, shows_difference};
 
-/// `trial` has its blocks, and `kind` is that of its service.
-pub fn html(trial: &Trial, kind: &Kind, language: Language, currency: &Currency, town: Option<&str>) -> String {
+/// `trial` has its blocks, and `kind` is that of its service. `kinds` has those of its meters.
+pub fn html(
+    trial: &Trial,
+    kind: &Kind,
+    kinds: &[Kind],
+    language: Language,
+    currency: &Currency,
+    town: Option<&str>,
+) -> String {
     let no_plan = TrialPlan::default();
     let finding = Finding { trial, plan: trial.plan.as_ref().unwrap_or(&no_plan), kind, language, currency };
     let conversion = currency.conversion(language).filter(|_| finding.shows_money());
@@ -43,7 +50,7 @@ pub fn html(trial: &Trial, kind: &Kind, language: Language, currency: &Currency,
                         (plot::interval(finding))
                     }
                     h2 { (text!(language, "trial-how-measured")) }
-                    p { (finding.method()) " " (finding.meters()) }
+                    p { (finding.method()) " " (finding.meters(kinds)) }
                     (plot::blocks(finding))
                     @if finding.result().is_some() {
                         h2 { (text!(language, "trial-what-else")) }
@@ -87,7 +94,7 @@ pub(crate) fn end_of(trial: &Trial) -> Option<jiff::Timestamp> {
 /// The verdict, and a tile for each gain.
 fn outcome(finding: Finding<'_>) -> Markup {
     let language = finding.language;
-    let omissions = finding.omissions().join(" ");
+    let caveats = [finding.doubts(), finding.omissions()].concat().join(" ");
     html! {
         p.verdict { strong { (finding.verdict()) } " " (finding.statement()) }
         @if finding.gains().is_empty() && !finding.trial.blocks.is_empty() {
@@ -103,14 +110,14 @@ fn outcome(finding: Finding<'_>) -> Markup {
                             strong class=[(gain.per_day < 0.0).then_some("negative")] { (finding.gain(gain)) } " "
                             small {
                                 (text!(language, "trial-interval", range = range))
-                                @if !finding::shows_difference(gain) { br; " " (text!(language, "trial-not-shown")) }
+                                @if !shows_difference(gain) { br; " " (text!(language, "trial-not-shown")) }
                             }
                         }
                     }
                 }
             }
         }
-        @if !omissions.is_empty() { p.method { (omissions) } }
+        @if !caveats.is_empty() { p.method { (caveats) } }
     }
 }
 

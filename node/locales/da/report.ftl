@@ -1,11 +1,13 @@
 report-title = Byens gevinster i { $month }
 report-kicker = Månedsrapport om byens tjenester
+report-kicker-year = Årsrapport om byens tjenester
 
 report-money-saved = Sparede penge
 report-co2-saved = Sparet CO₂
 report-days-with-data = Dage med data
 report-share-of-days = { $days } af { $total }
 report-in-month = i måneden
+report-in-year = i året
 report-so-far = indtil nu
 report-not-counted = ikke opgjort
 report-estimate = skøn
@@ -17,12 +19,12 @@ report-scope = { $count ->
     [1] Rapporten dækker distriktet { $name }.
    *[other] Rapporten dækker { $count } distrikter.
 }
-report-incomplete = Måneden er ikke afsluttet: Tallene går til den { $date } kl. { $time }.
+report-incomplete = Perioden er ikke afsluttet: Tallene går til den { $date } kl. { $time }.
 report-history-begins = Historikken begynder den { $date }. Tidligere dage er ikke registreret eller er slettet.
 report-history-lacks = En del af historikken kunne ikke læses, så gevinster kan mangle eller stå på en senere dag.
 
 report-measured = Det har forsøg målt
-report-measured-lead = Et forsøg skifter mellem en tjeneste og den hidtidige styring og sammenligner, hvad målerne tæller. Resultatet gælder hele forsøget, ikke denne måned, og lægges aldrig sammen med skønnene. Mens den hidtidige styring kører, opgør tjenesten ingen gevinst.
+report-measured-lead = Et forsøg skifter mellem en tjeneste og den hidtidige styring og sammenligner, hvad målerne tæller. Resultatet gælder hele forsøget, ikke denne periode, og lægges aldrig sammen med skønnene. Mens den hidtidige styring kører, opgør tjenesten ingen gevinst.
 
 report-achieved = Det har tjenesterne opnået, skønnet
 report-no-gain = Ingen tjeneste har opgjort en gevinst.
@@ -38,7 +40,10 @@ report-co2 = CO₂
 report-money = Beløb
 report-estimate-of-advice = skøn, kun rådgivning
 report-compared-with = Sammenlignet med { $baseline }.
-report-compared-in = I { $districts }, { $days }: sammenlignet med { $baseline }.
+report-compared-with-several = Sammenlignet med flere grundlag, alt efter distrikt og dag.
+report-districts = Distrikter
+report-days = Dage
+report-baseline = Sammenlignet med
 report-from-to = { $first } til { $last }
 report-district-count = { $count } distrikter
 report-rough-services = Grove skøn, ikke medregnet
@@ -51,6 +56,8 @@ report-price-assumed = For { $amount } var prisen ukendt. Her regner rapporten m
 report-left-out = Beløbet omfatter ikke { $amount } fra dage uden kendt pris.
 report-plot = { $gain } pr. dag
 report-plot-with-unit = { $gain } pr. dag ({ $unit })
+report-plot-months = { $gain } pr. måned
+report-plot-months-with-unit = { $gain } pr. måned ({ $unit })
 report-plot-days = { $total ->
     [one] Data for { $days } af { $total } dag
    *[other] Data for { $days } af { $total } dage
@@ -72,10 +79,10 @@ report-unit = enhed
 
 report-indicators = Byens nøgletal
 report-indicators-without-data = { $count ->
-    [one] { $count } nøgletal havde ingen data i denne måned.
-   *[other] { $count } nøgletal havde ingen data i denne måned.
+    [one] { $count } nøgletal havde ingen data i denne periode.
+   *[other] { $count } nøgletal havde ingen data i denne periode.
 }
-report-indicators-lead = Datadækning er den del af måneden og af sensorerne, der havde gyldige data. Summer dækker kun den tid, hvor nøgletallene blev opgjort, og bruger ingen antagne priser, så de kan afvige fra gevinsterne ovenfor. Besparelser er opgjort i forhold til de sammenligningsgrundlag, der er nævnt dér.
+report-indicators-lead = Datadækning er den del af perioden og af sensorerne, der havde gyldige data. Summer dækker kun den tid, hvor nøgletallene blev opgjort, og bruger ingen antagne priser, så de kan afvige fra gevinsterne ovenfor. Besparelser er opgjort i forhold til de sammenligningsgrundlag, der er nævnt dér.
 report-value = Værdi
 report-completeness = Datadækning
 report-total = i alt
@@ -84,7 +91,7 @@ report-mean = gennemsnit
 report-absences = Tjenester uden gevinst
 report-absence-only-advised = Rådgav kun og styrede ikke noget
 report-absence-unchanged = Hidtil uden forskel fra sammenligningsgrundlaget, eller slået fra
-report-absence-no-data = Ingen data i denne måned
+report-absence-no-data = Ingen data i denne periode
 report-absence-no-baseline = Intet sammenligningsgrundlag, så der opgøres ingen gevinst
 report-absence-not-running = Ikke i brug
 report-notes = Om tallene
@@ -118,3 +125,4 @@ report-csv-standard = standard
 report-csv-summary = opgørelse
 report-csv-value = værdi
 report-csv-completeness = datadækning for måneden (%)
+report-csv-year-completeness = datadækning for året (%)

@@ -15,11 +15,16 @@ trial-saved = Sammenlignet med { $baseline } sparede tjenesten { $amount } om da
 trial-lost = Sammenlignet med { $baseline } brugte tjenesten { $amount } mere om dagen.
 trial-undecided = Sammenlignet med { $baseline } kan besparelsen være alt fra { $range } om dagen.
 trial-share = Det er { $percent } % af, hvad den hidtidige styring brugte.
-trial-whole = I samme takt ville { $days } dage med tjenesten give { $amount } i alt.
-trial-whole-money = I samme takt ville { $days } dage med tjenesten give { $amount } og { $money } i alt.
+trial-whole = I samme takt ville { $days } dage med tjenesten spare { $amount } i alt.
+trial-whole-money = I samme takt ville { $days } dage med tjenesten spare { $amount } og { $money } i alt.
+trial-whole-loss = I samme takt ville { $days } dage med tjenesten give et tab på { $amount } i alt.
+trial-whole-loss-money = I samme takt ville { $days } dage med tjenesten give et tab på { $amount } og { $money } i alt.
 trial-without-money = Beløb mangler, da for få par havde priser.
 trial-without-co2 = CO₂ mangler, da for få par havde tal for det.
 trial-not-shown = Ingen forskel påvist
+trial-doubt-energy = For energi blev der ikke påvist nogen forskel: Intervallet omfatter nul. At flytte forbrug til billigere timer kan ændre udgiften uden at ændre energiforbruget.
+trial-doubt-money = For penge blev der ikke påvist nogen forskel: Intervallet omfatter nul. Beløbet afhænger også af priserne, som svinger, så det kræver et længere forsøg end energi.
+trial-doubt-co2 = For CO₂ blev der ikke påvist nogen forskel: Intervallet omfatter nul. Udledningen afhænger også af, hvordan strømmen blev fremstillet, og det svinger.
 trial-energy = Sparet energi pr. dag
 trial-money = Sparede penge pr. dag
 trial-co2 = Sparet CO₂ pr. dag
@@ -44,7 +49,7 @@ trial-pairs = Resultatet bygger på { $used } af { $total } par af blokke.
 trial-pairs-too-few = { $used } af { $total } par af blokke kunne bruges, og det er for få til et resultat.
 trial-meters = Målerne: { $meters }.
 trial-meters-and-more = Målerne: { $meters } og { $more } mere.
-trial-meters-of-kind = alle i distriktet af typen { $kind }
+trial-meters-of-kind = { $kind } (alle i distriktet)
 trial-adjusted = Det er korrigeret for { $covariates }.
 trial-covariate-temperature = udetemperaturen
 trial-covariate-sunshine = solskin
@@ -73,24 +78,30 @@ trial-mark-fewer-meters = { $count ->
    *[other] I { $count } blokke var nogle målere defekte; de øvrige måler sådanne par.
 }
 trial-mark-no-data = { $count ->
-    [one] I { $count } blok havde målerne ingen data; sådanne par er udeladt.
-   *[other] I { $count } blokke havde målerne ingen data; sådanne par er udeladt.
+    [one] I { $count } blok var der lange huller i målingerne, eller de manglede eller var forkerte.
+   *[other] I { $count } blokke var der lange huller i målingerne, eller de manglede eller var forkerte.
 }
 trial-mark-not-automatic = { $count ->
-    [one] I { $count } blok var tjenesten ikke automatisk; sådanne par er udeladt.
-   *[other] I { $count } blokke var tjenesten ikke automatisk; sådanne par er udeladt.
+    [one] I { $count } blok var tjenesten ikke automatisk.
+   *[other] I { $count } blokke var tjenesten ikke automatisk.
 }
 trial-mark-baseline-changed = { $count ->
-    [one] I { $count } blok havde den hidtidige styring andre indstillinger; sådanne par er udeladt.
-   *[other] I { $count } blokke havde den hidtidige styring andre indstillinger; sådanne par er udeladt.
+    [one] I { $count } blok havde den hidtidige styring andre indstillinger.
+   *[other] I { $count } blokke havde den hidtidige styring andre indstillinger.
 }
 trial-mark-interrupted = { $count ->
-    [one] I { $count } blok kørte tjenesten ikke i flere timer; sådanne par er udeladt.
-   *[other] I { $count } blokke kørte tjenesten ikke i flere timer; sådanne par er udeladt.
+    [one] I { $count } blok kørte tjenesten ikke i flere timer.
+   *[other] I { $count } blokke kørte tjenesten ikke i flere timer.
+}
+trial-pairs-left-out = { $count ->
+    [one] Derfor er { $count } par udeladt.
+   *[other] Derfor er { $count } par udeladt.
 }
 trial-own-estimate = Tjenestens eget skøn for dens blokke var { $amount } om dagen.
 trial-measurement-counts = Det er uden for det målte interval; det er målingen, der gælder.
 trial-plot-interval = Besparelse pr. dag med 95 %-interval ({ $unit })
 trial-plot-blocks = Forbrug pr. dag i hver blok ({ $unit })
-trial-plot-marks = * Forstyrret. Bleg: udeladt. Grå baggrund: ingen data.
+trial-plot-disturbed = * Forstyrret
+trial-plot-left-out = Bleg: parret er udeladt
+trial-plot-no-data = × Ingen brugbare data
 trial-source = Lavet med Kvarter ud fra posten { $name }, som rummer planen og alle blokke.

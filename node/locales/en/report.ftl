@@ -1,7 +1,9 @@
-### The monthly report of `kvarter report`: its page and its CSV files.
+### The report of `kvarter report`: its page and its CSV files.
 
+# $month is such as December 2026, or a year.
 report-title = What the town gained in { $month }
 report-kicker = Monthly report on the town's services
+report-kicker-year = Yearly report on the town's services
 
 ## Totals
 
@@ -9,8 +11,9 @@ report-money-saved = Money saved
 report-co2-saved = CO₂ saved
 report-days-with-data = Days with data
 report-share-of-days = { $days } of { $total }
-# This and the next five stand below a figure.
+# This and the next six stand below a figure.
 report-in-month = in the month
+report-in-year = in the year
 report-so-far = so far
 report-not-counted = not counted
 report-estimate = estimate
@@ -22,14 +25,14 @@ report-scope = { $count ->
     [1] The report covers the district { $name }.
    *[other] The report covers { $count } districts.
 }
-report-incomplete = The month is incomplete: the figures end on { $date } at { $time }.
+report-incomplete = The period is incomplete: the figures end on { $date } at { $time }.
 report-history-begins = History begins on { $date }. Earlier days were not recorded or have expired.
 report-history-lacks = A part of the history could not be read, so gains may be missing or shown on a later day.
 
 ## Trials
 
 report-measured = What trials measured
-report-measured-lead = A trial switches between a service and the previous control, and compares what the meters count. Its result is for the whole trial, not for this month, and is never added to the estimates. While the previous control steers, the service counts no gain.
+report-measured-lead = A trial switches between a service and the previous control, and compares what the meters count. Its result is for the whole trial, not for this period, and is never added to the estimates. While the previous control steers, the service counts no gain.
 
 ## Services
 
@@ -47,8 +50,11 @@ report-co2 = CO₂
 report-money = Money
 report-estimate-of-advice = estimate, advice only
 report-compared-with = Compared with { $baseline }.
-# $days is a date, or report-from-to.
-report-compared-in = In { $districts }, { $days }: compared with { $baseline }.
+report-compared-with-several = Compared with several baselines, by district and day.
+# This and the next two head the table of baselines.
+report-districts = Districts
+report-days = Days
+report-baseline = Compared with
 report-from-to = { $first } to { $last }
 # There are at least two.
 report-district-count = { $count } districts
@@ -62,6 +68,8 @@ report-price-assumed = For { $amount } no price was known. The report assumes { 
 report-left-out = The money leaves out { $amount } from days without a known price.
 report-plot = { $gain } by day
 report-plot-with-unit = { $gain } by day ({ $unit })
+report-plot-months = { $gain } by month
+report-plot-months-with-unit = { $gain } by month ({ $unit })
 report-plot-days = { $total ->
     [one] Data on { $days } of { $total } day
    *[other] Data on { $days } of { $total } days
@@ -88,10 +96,10 @@ report-unit = unit
 
 report-indicators = The town's indicators
 report-indicators-without-data = { $count ->
-    [one] { $count } indicator had no data in this month.
-   *[other] { $count } indicators had no data in this month.
+    [one] { $count } indicator had no data in this period.
+   *[other] { $count } indicators had no data in this period.
 }
-report-indicators-lead = Completeness is the share of the month and of the sensors that had sound data. Totals cover only the time in which the indicators were recorded, and use no assumed prices, so they can differ from the gains above. Savings are against the baselines named there.
+report-indicators-lead = Completeness is the share of the period and of the sensors that had sound data. Totals cover only the time in which the indicators were recorded, and use no assumed prices, so they can differ from the gains above. Savings are against the baselines named there.
 report-value = Value
 report-completeness = Completeness
 report-total = total
@@ -102,7 +110,7 @@ report-mean = mean
 report-absences = Services without a gain
 report-absence-only-advised = Only advised, and controlled nothing
 report-absence-unchanged = No different from the baseline so far, or switched off
-report-absence-no-data = No data in this month
+report-absence-no-data = No data in this period
 report-absence-no-baseline = No baseline to compare with, so no gain is counted
 report-absence-not-running = Not in use
 report-notes = About the figures
@@ -139,3 +147,4 @@ report-csv-standard = standard
 report-csv-summary = summary
 report-csv-value = value
 report-csv-completeness = completeness of the month (%)
+report-csv-year-completeness = completeness of the year (%)

@@ -18,11 +18,16 @@ trial-saved = Compared with { $baseline }, the service saved { $amount } a day.
 trial-lost = Compared with { $baseline }, the service needed { $amount } more a day.
 trial-undecided = Compared with { $baseline }, the saving may be anything from { $range } a day.
 trial-share = That is { $percent } % of what the previous control needed.
-trial-whole = At that rate, { $days } days with the service would make { $amount }.
-trial-whole-money = At that rate, { $days } days with the service would make { $amount } and { $money }.
+trial-whole = At that rate, { $days } days with the service would save { $amount }.
+trial-whole-money = At that rate, { $days } days with the service would save { $amount } and { $money }.
+trial-whole-loss = At that rate, { $days } days with the service would lose { $amount }.
+trial-whole-loss-money = At that rate, { $days } days with the service would lose { $amount } and { $money }.
 trial-without-money = Money is missing, since too few pairs had prices.
 trial-without-co2 = CO₂ is missing, since too few pairs had figures for it.
 trial-not-shown = No difference shown
+trial-doubt-energy = For energy, no difference was shown: its interval includes zero. Moving use to cheaper hours can change the cost without changing the energy.
+trial-doubt-money = For money, no difference was shown: its interval includes zero. It also depends on prices, which vary, so it needs a longer trial than energy.
+trial-doubt-co2 = For CO₂, no difference was shown: its interval includes zero. It also depends on how the electricity was made, which varies.
 trial-energy = Energy saved a day
 trial-money = Money saved a day
 trial-co2 = CO₂ saved a day
@@ -48,7 +53,8 @@ trial-pairs = The result rests on { $used } of { $total } pairs of blocks.
 trial-pairs-too-few = { $used } of { $total } pairs of blocks could be used, which is too few for a result.
 trial-meters = The meters: { $meters }.
 trial-meters-and-more = The meters: { $meters } and { $more } more.
-trial-meters-of-kind = all in the district of the kind { $kind }
+# $kind is the title of a kind of device.
+trial-meters-of-kind = { $kind } (all in the district)
 trial-adjusted = It is adjusted for { $covariates }.
 trial-covariate-temperature = the outdoor temperature
 trial-covariate-sunshine = sunshine
@@ -77,24 +83,31 @@ trial-mark-fewer-meters = { $count ->
    *[other] In { $count } blocks, some meters were faulty; the others measure such pairs.
 }
 trial-mark-no-data = { $count ->
-    [one] In { $count } block, the meters had no data; such pairs are left out.
-   *[other] In { $count } blocks, the meters had no data; such pairs are left out.
+    [one] In { $count } block, the readings had long gaps, or were missing or faulty.
+   *[other] In { $count } blocks, the readings had long gaps, or were missing or faulty.
 }
 trial-mark-not-automatic = { $count ->
-    [one] In { $count } block, the service was not automatic; such pairs are left out.
-   *[other] In { $count } blocks, the service was not automatic; such pairs are left out.
+    [one] In { $count } block, the service was not automatic.
+   *[other] In { $count } blocks, the service was not automatic.
 }
 trial-mark-baseline-changed = { $count ->
-    [one] In { $count } block, the previous control had other settings; such pairs are left out.
-   *[other] In { $count } blocks, the previous control had other settings; such pairs are left out.
+    [one] In { $count } block, the previous control had other settings.
+   *[other] In { $count } blocks, the previous control had other settings.
 }
 trial-mark-interrupted = { $count ->
-    [one] In { $count } block, the service did not run for hours; such pairs are left out.
-   *[other] In { $count } blocks, the service did not run for hours; such pairs are left out.
+    [one] In { $count } block, the service did not run for hours.
+   *[other] In { $count } blocks, the service did not run for hours.
+}
+# Follows one of the last four.
+trial-pairs-left-out = { $count ->
+    [one] That leaves out { $count } pair.
+   *[other] That leaves out { $count } pairs.
 }
 trial-own-estimate = The service's own estimate for its blocks was { $amount } a day.
 trial-measurement-counts = That is outside the measured range; the measurement is what counts.
 trial-plot-interval = Saving a day, with its 95 % interval ({ $unit })
 trial-plot-blocks = Use a day in each block ({ $unit })
-trial-plot-marks = * Disturbed. Pale: left out. Grey ground: no data.
+trial-plot-disturbed = * Disturbed
+trial-plot-left-out = Pale: its pair is left out
+trial-plot-no-data = × No usable data
 trial-source = Made with Kvarter from the record { $name }, which has the plan and each block.

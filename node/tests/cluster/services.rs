@@ -60,11 +60,17 @@ async fn check_the_report(fleet: &Fleet) {
     };
     fleet.eventually("the report has 10 EUR in kroner", has_kroner).await;
     let page = std::fs::read_to_string(out).unwrap();
-    for part in
-        ["<strong>75 DKK</strong>", "In works, 20 December 2025: compared with a timer at 70 %.", "a timer at 50 %"]
-    {
+    for part in [
+        "<strong>75 DKK</strong>",
+        "<td>works</td><td>20 December 2025</td><td>a timer at 70 %</td>",
+        "a timer at 50 %",
+    ] {
         assert!(page.contains(part), "{part}: {page}");
     }
+    let out = fleet.profile().with_file_name("year.html");
+    let year = succeed(fleet, &format!("report --year 2025 --json --out {}", out.display()), "").await;
+    let year: Json = serde_json::from_str(&year).unwrap();
+    assert_eq!((&year["achieved"]["money"], &year["days"]), (&json!(510.0), &json!(365)), "{year}");
     // It has the first gain too, and no row for the months without a value.
     let months = "twin history works/thrift gain --from 2025-10-01 --to 2026-04-01 --by month --csv";
     let months = succeed(fleet, months, "").await;

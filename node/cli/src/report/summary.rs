@@ -14,9 +14,9 @@ use crate::table::Table;
 pub(super) fn text(words: Words<'_>, page: &Path, sheet: &Path) -> String {
     let report = words.report;
     let days = words.share_of_days(report.days_with_data());
-    let month = words.language.month(report.month.first);
+    let period = report.period.title(words.language);
     let exception = if report.trials.is_empty() { "" } else { ", except those of trials" };
-    let mut lines = vec![format!("{month}: data on {days} days. All gains are estimates{exception}.")];
+    let mut lines = vec![format!("{period}: data on {days} days. All gains are estimates{exception}.")];
     lines.extend(words.cautions());
     lines.extend(report.warnings.iter().map(|warning| format!("warning: {warning}")));
     lines.extend(words.conversion());
@@ -46,7 +46,15 @@ fn account(words: Words<'_>, account: Account, heading: &str) -> Vec<String> {
         let marked = if service.is_rough() { format!("{name}, rough") } else { name.clone() };
         table.row([&marked, &words.amount(service, gain.amount), &words.money(gain), &words.co2(gain)]);
         let rough = if service.is_rough() { " Its gain is rough, and in no total." } else { "" };
-        remarks.push(format!("{name}: {}{rough}", words.comparisons(service, account).join(" ")));
+        let comparison = words.comparison(service, account);
+        remarks.push(format!("{name}: {}{rough}", comparison.sentence));
+        if !comparison.rows.is_empty() {
+            let mut baselines = Table::new(&["DISTRICTS", "DAYS", "COMPARED WITH"]);
+            for row in &comparison.rows {
+                baselines.row([&row.districts, &row.days, &row.baseline]);
+            }
+            remarks.extend(baselines.to_string().lines().map(|line| format!("  {line}")));
+        }
         let hint =
             if service.price.is_none() { format!(" Value it with --price {name}=PRICE.") } else { String::new() };
         remarks.extend(words.pricing(service, gain).map(|pricing| format!("{name}: {pricing}{hint}")));
@@ -65,11 +73,12 @@ pub(super) fn json(words: Words<'_>, page: &Path, sheet: &Path) -> Value {
     };
     let services = report.services.iter().filter(|service| service.is_listed());
     json!({
-        "month": report.month.to_string(),
-        "time_zone": report.month.zone_name(),
-        "complete": report.month.is_complete(),
+        "month": (!report.period.is_year()).then(|| report.period.to_string()),
+        "year": report.period.first.year(),
+        "time_zone": report.period.zone_name(),
+        "complete": report.period.is_complete(),
         "estimated": true,
-        "days": report.month.day_count(),
+        "days": report.period.day_count(),
         "days_with_data": report.days_with_data(),
         "history_begins": report.late_history_begin().map(|begin| begin.to_string()),
         "warnings": report.warnings,

@@ -22,8 +22,9 @@ pub(super) fn meter_use(used: &TrialMeterUse) -> Json {
 }
 
 fn plan(plan: &TrialPlan) -> Json {
-    let announcement =
-        plan.announcement.map(|it| fields!(it: gain_per_day, gain_percent; "measure": measure(it.measure())));
+    let announcement = plan
+        .announcement
+        .map(|it| fields!(it: gain_per_day, gain_percent, history_days; "measure": measure(it.measure())));
     // Many readers of JSON would round a number as large as the seed.
     fields!(plan: service, kind, meters, pairs, settling_days, measured_days, analysis, baseline, baseline_sentences;
         "seed": plan.seed.to_string(),

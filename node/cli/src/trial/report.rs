@@ -54,7 +54,8 @@ impl ReportArguments {
             "--out names a web page: write a name such as council.html. For a PDF, print that page from a browser"
         );
         check_path(&path)?;
-        write(&path, kvarter_documents::trial::html(&trial, &kind, language, &currency, title).as_bytes())?;
+        let kinds = client.kinds().await?;
+        write(&path, kvarter_documents::trial::html(&trial, &kind, &kinds, language, &currency, title).as_bytes())?;
         let json = json!({ "name": trial.name, "page": path.display().to_string() });
         Ok(output.say(&json, format!("{}\nwrote {}", show::headline(&trial), path.display()))?)
     }

@@ -9,6 +9,7 @@ use kvarter_api::v1::{
     TrialPlan, TrialResult, TrialState, TrialVerdict,
 };
 use kvarter_conventions::unit_symbol;
+use kvarter_documents::trial::{pairs_left_out, shows_difference};
 use kvarter_kit::time;
 use kvarter_records::translation::ENGLISH;
 use prost_types::Timestamp;
@@ -26,15 +27,11 @@ const MARKS: [(TrialMark, &str); 8] = [
     (TrialMark::Incident, "with an incident"),
     (TrialMark::Released, "with released devices"),
     (TrialMark::FewerMeters, "measured without faulty meters"),
-    (TrialMark::NoData, "without data"),
+    (TrialMark::NoData, "with long gaps, or missing or faulty readings"),
     (TrialMark::NotAutomatic, "with the service not automatic"),
     (TrialMark::BaselineChanged, "with other settings of the previous control"),
     (TrialMark::Interrupted, "with the service interrupted"),
 ];
-
-/// These are never why a pair is left out.
-const KEPT_MARKS: [TrialMark; 4] =
-    [TrialMark::Operator, TrialMark::Incident, TrialMark::Released, TrialMark::FewerMeters];
 
 /// `kind` is that of the service.
 pub(super) fn with_state(trial: &Trial, kind: &Kind, with_blocks: bool) -> String {
@@ -58,18 +55,25 @@ pub(super) fn headline(trial: &Trial) -> String {
 pub(super) fn plan(trial: &Trial) -> Vec<String> {
     let Some(plan) = &trial.plan else { return Vec::new() };
     let baseline = plan.baseline_sentences.get(ENGLISH).map_or("the previous control", String::as_str);
-    let days = counted(plan.settling_days + plan.measured_days, "day");
-    let mut design = format!("{} in random order, each block {days} from noon", counted(plan.pairs, "pair"));
+    let days = counted((plan.settling_days + plan.measured_days) as usize, "day");
+    let mut design = format!("{} in random order, each block {days} from noon", counted(plan.pairs as usize, "pair"));
     if plan.settling_days > 0 {
-        design += &format!(", with {} to settle", counted(plan.settling_days, "day"));
+        design += &format!(", with {} to settle", counted(plan.settling_days as usize, "day"));
     }
-    vec![
+    let mut rows = vec![
         row("service", &plan.service),
         row("against", baseline),
         row("measure", &format!("{} at {}", measure(plan.main_measure()).0, meters(&plan.meters))),
         row("blocks", &design),
         row("can show", &announced(plan)),
-    ]
+    ];
+    if let Some(announcement) = plan.announcement {
+        let history = counted(announcement.history_days as usize, "day");
+        let cause =
+            format!("cautious: it rests on {history} of history, and allows for a change in use and lost pairs");
+        rows.extend([row("", &cause), row("", "the shorter the history, the more cautious it is")]);
+    }
+    rows
 }
 
 /// What the meters have counted lately: their sum, and then the largest ones.
@@ -158,21 +162,22 @@ fn progress(trial: &Trial, plan: &TrialPlan) -> Vec<String> {
     }
     rows.push(row("progress", &ended));
     for (mark, words) in MARKS {
-        let marked: Vec<_> = trial.blocks.iter().filter(|block| block.marks().any(|own| own == mark)).collect();
-        let fate = match marked.iter().filter(|block| block.left_out).count() {
-            _ if marked.is_empty() => continue,
-            _ if KEPT_MARKS.contains(&mark) => String::new(),
-            0 => "; none left out".to_owned(),
-            left_out => format!("; {left_out} left out, each with its pair"),
+        let marked = trial.blocks.iter().filter(|block| block.marks().any(|own| own == mark)).count();
+        if marked == 0 {
+            continue;
+        }
+        let fate = match pairs_left_out(trial, mark) {
+            0 => String::new(),
+            pairs => format!("; that leaves out {}", counted(pairs, "pair")),
         };
-        let count = u32::try_from(marked.len()).unwrap_or(u32::MAX);
-        rows.push(row("marked", &format!("{} {words}{fate}", counted(count, "block"))));
+        rows.push(row("marked", &format!("{} {words}{fate}", counted(marked, "block"))));
     }
     rows
 }
 
 fn findings(result: &TrialResult, plan: &TrialPlan, kind: &Kind) -> Vec<String> {
-    let mut analysis = format!("{} used, {} left out", counted(result.pairs_used, "pair"), result.pairs_left_out);
+    let mut analysis =
+        format!("{} used, {} left out", counted(result.pairs_used as usize, "pair"), result.pairs_left_out);
     let covariates: Vec<_> = result.adjusted_for().map(covariate).collect();
     if !covariates.is_empty() {
         analysis += &format!("; adjusted for {}", covariates.join(", "));
@@ -190,6 +195,9 @@ fn findings(result: &TrialResult, plan: &TrialPlan, kind: &Kind) -> Vec<String> 
         }
     }
     lines.extend([String::new(), gains(result, plan).to_string()]);
+    if matches!(result.verdict(), TrialVerdict::Gain | TrialVerdict::Loss) {
+        lines.extend(result.gains.iter().filter(|gain| !shows_difference(gain)).map(doubt));
+    }
     if let Some(estimate) = result.estimate_per_day {
         let unit = measure(plan.main_measure()).1;
         lines.push(format!("The service's own estimate, which is not measured: {} {unit} a day.", amount(estimate)));
@@ -198,6 +206,17 @@ fn findings(result: &TrialResult, plan: &TrialPlan, kind: &Kind) -> Vec<String> 
         lines.extend([String::new(), side_effects(result, kind).to_string()]);
     }
     lines
+}
+
+/// For a measure that shows no difference although the main one does.
+fn doubt(gain: &TrialGain) -> String {
+    let cause = match gain.measure() {
+        TrialMeasure::Energy => " Moving use to cheaper hours can change the cost without changing the energy.",
+        TrialMeasure::Money => " It also depends on prices, which vary, so it needs a longer trial than energy.",
+        TrialMeasure::Co2 => " It also depends on how the electricity was made, which varies.",
+        TrialMeasure::Unspecified => "",
+    };
+    format!("For {}, no difference was shown: its interval includes zero.{cause}", measure(gain.measure()).0)
 }
 
 fn gains(result: &TrialResult, plan: &TrialPlan) -> Table {
@@ -302,7 +321,7 @@ fn amount(number: f64) -> String {
     format!("{number:.decimals$}")
 }
 
-fn counted(count: u32, thing: &str) -> String {
+fn counted(count: usize, thing: &str) -> String {
     format!("{count} {thing}{}", if count == 1 { "" } else { "s" })
 }
 

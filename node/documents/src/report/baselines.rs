@@ -1,4 +1,4 @@
-//! Which baselines were in force in a month, where and when. Pure.
+//! Which baselines were in force in a period, where and when. Pure.
 
 use std::collections::BTreeSet;
 
@@ -19,6 +19,19 @@ pub struct Baseline {
     /// Each of these districts had it from the first day to the last.
     pub first: Date,
     pub last: Date,
+}
+
+/// What a service was compared with, in words.
+pub struct Comparison {
+    pub sentence: String,
+    /// Empty if there was only one baseline, which `sentence` then names.
+    pub rows: Vec<ComparisonRow>,
+}
+
+pub struct ComparisonRow {
+    pub districts: String,
+    pub days: String,
+    pub baseline: String,
 }
 
 impl Words<'_> {
@@ -42,8 +55,8 @@ impl Words<'_> {
     /// Of one district. A baseline that returns after another one has a new span.
     fn spans(self, service: &Service, district: &District, account: Option<Account>) -> Vec<Baseline> {
         let mut spans: Vec<Baseline> = Vec::new();
-        let mut previous = self.report.month.first;
-        for (index, date) in self.report.month.days().enumerate() {
+        let mut previous = self.report.period.first;
+        for (index, date) in self.report.period.days().enumerate() {
             let day = &district.days[index];
             if !account.map_or(day.has_data, |account| account.gain(day).is_some()) {
                 continue;
@@ -70,16 +83,16 @@ impl Words<'_> {
         if named.is_empty() { vec![self.baseline(service).to_owned()] } else { named }
     }
 
-    /// One sentence, or one for each baseline with its districts and days.
-    pub fn comparisons(self, service: &Service, account: Account) -> Vec<String> {
+    pub fn comparison(self, service: &Service, account: Account) -> Comparison {
         let language = self.language;
         let baselines = self.baselines(service, Some(account));
         if let [only, others @ ..] = baselines.as_slice()
             && others.iter().all(|other| other.sentence == only.sentence)
         {
-            return vec![text!(language, "report-compared-with", baseline = &only.sentence)];
+            let sentence = text!(language, "report-compared-with", baseline = &only.sentence);
+            return Comparison { sentence, rows: Vec::new() };
         }
-        let sentence = |baseline: &Baseline| {
+        let row = |baseline: Baseline| {
             let names: Vec<&str> = baseline.districts.iter().map(String::as_str).collect();
             let districts = if names.len() > DISTRICTS_NAMED_MAX {
                 text!(language, "report-district-count", count = names.len())
@@ -92,8 +105,9 @@ impl Words<'_> {
             } else {
                 text!(language, "report-from-to", first = language.date(baseline.first), last = last)
             };
-            text!(language, "report-compared-in", districts = districts, days = days, baseline = &baseline.sentence)
+            ComparisonRow { districts, days, baseline: baseline.sentence }
         };
-        baselines.iter().map(sentence).collect()
+        let sentence = text!(language, "report-compared-with-several");
+        Comparison { sentence, rows: baselines.into_iter().map(row).collect() }
     }
 }

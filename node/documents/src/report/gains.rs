@@ -13,17 +13,17 @@ use kvarter_kit::time;
 
 use super::currency::{Currency, EUR};
 use super::indicators::Indicator;
-use super::month::Month;
+use super::period::Period;
 
 /// Below this share of a gain, a part without money is not mentioned: a day's money may have been rounded to 0.
 const UNPRICED_SHARE_MIN: f64 = 0.005;
 
 pub struct Report {
-    pub month: Month,
+    pub period: Period,
     pub currency: Currency,
     pub services: Vec<Service>,
     pub indicators: Vec<Indicator>,
-    /// Those that had a block in the month. Their gains are in no total.
+    /// Those that had a block in the period. Their gains are in no total.
     pub trials: Vec<Trial>,
     /// Why values may be missing.
     pub warnings: BTreeSet<String>,
@@ -49,7 +49,7 @@ pub struct Service {
 
 pub struct District {
     pub name: String,
-    /// One for each day of the month that has begun.
+    /// One for each day of the period that has begun.
     pub(super) days: Vec<PeriodGains>,
     /// Empty if the node is of an older release.
     pub(super) baselines: Vec<GainBaseline>,
@@ -86,9 +86,9 @@ pub enum Absence {
 }
 
 impl Report {
-    pub(super) fn new(month: Month, currency: Currency, services: Vec<Service>) -> Self {
+    pub(super) fn new(period: Period, currency: Currency, services: Vec<Service>) -> Self {
         Self {
-            month,
+            period,
             currency,
             services,
             indicators: Vec::new(),
@@ -134,12 +134,12 @@ impl Report {
     /// Days on which any service had data.
     pub fn days_with_data(&self) -> usize {
         let has_data = |day: &usize| self.services.iter().any(|service| service.has_data_on(*day));
-        (0..self.month.day_count()).filter(has_data).count()
+        (0..self.period.day_count()).filter(has_data).count()
     }
 
-    /// The first day of history, if that is after the first of the month.
+    /// The first day of history, if that is after the first of the period.
     pub fn late_history_begin(&self) -> Option<Date> {
-        self.extent.begin.map(|begin| self.month.date_of(begin)).filter(|begin| *begin > self.month.first)
+        self.extent.begin.map(|begin| self.period.date_of(begin)).filter(|begin| *begin > self.period.first)
     }
 
     /// The services without an achieved gain, by reason.

@@ -1,4 +1,4 @@
-//! Reads from history the month's value of each indicator of the city, and how complete its data were.
+//! Reads from history the period's value of each indicator of the city, and how complete its data were.
 
 use anyhow::Context as _;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
@@ -42,7 +42,7 @@ pub(super) async fn read(
             return Ok(TwinHistory { initial, ..Default::default() });
         }
         let history = HistoryPages::periods(client, &name, attribute, borders).next().await;
-        history.map_err(explained_if_of_a_call)?.context("the month has no days")
+        history.map_err(explained_if_of_a_call)?.context("the period has no days")
     };
     let read_one = async |attribute: &Attribute| {
         let values = search(&attribute.name).await?;

@@ -1,4 +1,4 @@
-//! The trials of a month: which they are, and their section of the page. Their gains are never added to estimates.
+//! The trials of a period: which they are, and their section of the page. Their gains are never added to estimates.
 
 use kvarter_api::Client;
 use kvarter_api::v1::{Trial, TrialState};
@@ -6,12 +6,12 @@ use kvarter_kit::time;
 use kvarter_languages::text;
 use maud::{Markup, html};
 
-use super::month::Month;
+use super::period::Period;
 use super::words::Words;
 use crate::trial::{self, Finding};
 
 /// With their blocks.
-pub(super) async fn read(client: &Client, month: &Month) -> anyhow::Result<Vec<Trial>> {
+pub(super) async fn read(client: &Client, period: &Period) -> anyhow::Result<Vec<Trial>> {
     let listed = match client.trials(None).await {
         // A node of an older release has no trials.
         Err(error) if error.is_unknown_call() => Vec::new(),
@@ -19,18 +19,18 @@ pub(super) async fn read(client: &Client, month: &Month) -> anyhow::Result<Vec<T
     };
     let mut trials = Vec::new();
     for one in listed {
-        if reaches(&one, month) {
+        if reaches(&one, period) {
             trials.push(client.trial(&one.name).await?);
         }
     }
     // Only its blocks say when a stopped one has ended.
-    trials.retain(|one| reaches(one, month) && (one.state() != TrialState::Stopped || !one.blocks.is_empty()));
+    trials.retain(|one| reaches(one, period) && (one.state() != TrialState::Stopped || !one.blocks.is_empty()));
     Ok(trials)
 }
 
-fn reaches(one: &Trial, month: &Month) -> bool {
+fn reaches(one: &Trial, period: &Period) -> bool {
     let Some((begin, end)) = one.begin_time.zip(trial::end_of(one)) else { return false };
-    let borders = month.borders();
+    let borders = period.borders();
     time::from_message(begin) < borders[borders.len() - 1] && end > borders[0]
 }
 

@@ -6,10 +6,11 @@ use kvarter_languages::{Language, text};
 use kvarter_model::CITY;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
+use super::baselines::Comparison;
 use super::gains::{Account, Gain, Report, Service};
 use super::indicators::Indicator;
 use super::measured;
-use super::plot::{self, Scale};
+use super::plot::{self, Bar, Scale};
 use super::words::{MINUS, NOT_COUNTED, Words};
 
 pub(crate) const STYLE: &str = include_str!("page.css");
@@ -19,7 +20,8 @@ const DISTRICT_ROWS: usize = 12;
 
 pub fn html(report: &Report, language: Language, town: Option<&str>) -> String {
     let words = Words { report, language };
-    let title = text!(language, "report-title", month = language.month(report.month.first));
+    let title = text!(language, "report-title", month = report.period.title(language));
+    let kicker = if report.period.is_year() { "report-kicker-year" } else { "report-kicker" };
     let page = html! {
         (DOCTYPE)
         html lang=(language.code()) {
@@ -31,7 +33,7 @@ pub fn html(report: &Report, language: Language, town: Option<&str>) -> String {
             }
             body {
                 header {
-                    p { @if let Some(town) = town { (town) " · " } (text!(language, "report-kicker")) }
+                    p { @if let Some(town) = town { (town) " · " } (text!(language, kicker)) }
                     h1 { (title) }
                 }
                 main {
@@ -63,8 +65,11 @@ fn totals(words: Words<'_>) -> Markup {
     if report.gains(Account::Achieved).iter().any(has_assumed_price) {
         money_remark = text!(language, "report-with-assumed-prices", remark = money_remark);
     }
-    let span =
-        if report.month.is_complete() { text!(language, "report-in-month") } else { text!(language, "report-so-far") };
+    let span = match (report.period.is_complete(), report.period.is_year()) {
+        (false, _) => text!(language, "report-so-far"),
+        (true, false) => text!(language, "report-in-month"),
+        (true, true) => text!(language, "report-in-year"),
+    };
     html! {
         @for caution in words.cautions() { p.caution { (caution) } }
         dl.totals {
@@ -153,6 +158,7 @@ fn service(words: Words<'_>, service: &Service, gain: Gain, account: Account) ->
         Account::Achieved => text!(language, "report-estimate"),
         Account::Possible => text!(language, "report-estimate-of-advice"),
     };
+    let comparison = words.comparison(service, account);
     let figure = |label: String, value: String| html! { span { (label) ": " (strong(&value)) } " " };
     html! {
         article {
@@ -165,32 +171,55 @@ fn service(words: Words<'_>, service: &Service, gain: Gain, account: Account) ->
                 @if gain.co2_kg.is_some() { (figure(text!(language, "report-co2"), words.co2(gain))) }
             }
             p {
-                (words.comparisons(service, account).join(" "))
+                (comparison.sentence)
                 @if gain.amount < 0.0 { " " (text!(language, "report-did-worse")) }
                 @if service.is_rough() { " " (text!(language, "report-rough")) }
                 @if let Some(pricing) = words.pricing(service, gain) { " " (pricing) }
             }
-            (days(words, service, account))
+            (baselines(words, &comparison))
+            (over_time(words, service, account))
             @if service.districts.len() > 1 { (districts(words, service, gain, account)) }
             (method(words, service))
         }
     }
 }
 
-fn days(words: Words<'_>, service: &Service, account: Account) -> Markup {
+fn baselines(words: Words<'_>, comparison: &Comparison) -> Markup {
+    let headings = ["report-districts", "report-days", "report-baseline"].map(|id| text!(words.language, id));
+    html! {
+        @if !comparison.rows.is_empty() {
+            table.baselines {
+                thead { tr { @for heading in &headings { th scope="col" { (heading) } } } }
+                tbody {
+                    @for one in &comparison.rows { tr { td { (one.districts) } td { (one.days) } td { (one.baseline) } } }
+                }
+            }
+        }
+    }
+}
+
+/// By day, or for a year by month.
+fn over_time(words: Words<'_>, service: &Service, account: Account) -> Markup {
     let language = words.language;
-    let month = &words.report.month;
-    let amount = |day| service.on(day, account).map_or(0.0, |gain| gain.amount);
-    let values: Vec<_> = (0..month.day_count()).map(|day| service.has_data_on(day).then(|| amount(day))).collect();
+    let period = &words.report.period;
+    let days: Vec<_> = period.days().enumerate().collect();
+    let mut bars = Vec::new();
+    for days in days.chunk_by(|(_, day), (_, next)| period.bar_of(*day) == period.bar_of(*next)) {
+        let with_data = days.iter().filter(|(index, _)| service.has_data_on(*index));
+        let amounts = with_data.map(|(index, _)| service.on(*index, account).map_or(0.0, |gain| gain.amount));
+        bars.push(Bar { first: days[0].1, value: amounts.reduce(|sum, amount| sum + amount) });
+    }
     let unit = words.unit(service);
-    let caption = if unit.is_empty() {
-        text!(language, "report-plot", gain = words.gain_title(service))
-    } else {
-        text!(language, "report-plot-with-unit", gain = words.gain_title(service), unit = &unit)
+    let id = match (period.is_year(), unit.is_empty()) {
+        (false, true) => "report-plot",
+        (false, false) => "report-plot-with-unit",
+        (true, true) => "report-plot-months",
+        (true, false) => "report-plot-months-with-unit",
     };
-    let listed = month.days().zip(&values).map(|(day, value)| {
-        let value = value.map_or_else(|| text!(language, "report-no-data"), |value| words.number(value));
-        format!("{}: {value}", day.day())
+    let caption = text!(language, id, gain = words.gain_title(service), unit = &unit);
+    let listed = bars.iter().map(|bar| {
+        let value = bar.value.map_or_else(|| text!(language, "report-no-data"), |value| words.number(value));
+        format!("{}: {value}", period.bar_of(bar.first))
     });
     let label = format!("{caption}. {}", listed.collect::<Vec<_>>().join("; "));
     html! {
@@ -198,11 +227,11 @@ fn days(words: Words<'_>, service: &Service, account: Account) -> Markup {
             figcaption {
                 (caption) " "
                 small {
-                    (text!(language, "report-plot-days", days = service.days_with_data(), total = month.day_count()))
-                    @if values.contains(&None) { ". " (text!(language, "report-plot-gaps")) }
+                    (text!(language, "report-plot-days", days = service.days_with_data(), total = period.day_count()))
+                    @if bars.iter().any(|bar| bar.value.is_none()) { ". " (text!(language, "report-plot-gaps")) }
                 }
             }
-            (plot::by_day(words, &values, &unit, &label))
+            (plot::over_time(words, &bars, &unit, &label))
         }
     }
 }
@@ -315,8 +344,8 @@ fn absences(words: Words<'_>) -> Markup {
 
 fn notes(words: Words<'_>) -> Markup {
     let language = words.language;
-    let month = &words.report.month;
-    let today = language.date(month.now.date());
+    let period = &words.report.period;
+    let today = language.date(period.now.date());
     html! {
         section.end {
             h2 { (text!(language, "report-notes")) }
@@ -325,7 +354,7 @@ fn notes(words: Words<'_>) -> Markup {
                 li { (text!(language, "report-note-not-counted", sign = NOT_COUNTED)) }
                 @if let Some(conversion) = words.conversion() { li { (conversion) } }
                 li { (text!(language, "report-note-days")) }
-                li { (text!(language, "report-note-made", date = today, zone = month.zone_name())) }
+                li { (text!(language, "report-note-made", date = today, zone = period.zone_name())) }
             }
         }
     }

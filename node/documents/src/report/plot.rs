@@ -1,18 +1,19 @@
-//! Bars as inline SVG: by day, and beside a row of a table. `page.css` has their colours. Pure.
+//! Bars as inline SVG: by day or month, and beside a row of a table. `page.css` has their colours. Pure.
 
+use jiff::civil::Date;
 use kvarter_languages::Language;
 use maud::{Markup, PreEscaped, Render as _};
 
 use super::words::Words;
 
-/// The size of a plot by day and its margins, in pixels of a page that is as wide as A4.
+/// The size of a plot over time and its margins, in pixels of a page that is as wide as A4.
 const WIDTH: f64 = 680.0;
 const HEIGHT: f64 = 150.0;
 const LEFT: f64 = 58.0;
 const TOP: f64 = 8.0;
 const BOTTOM: f64 = HEIGHT - 20.0;
 
-/// The share of a day's width that its bar fills.
+/// The share of its column that a bar fills.
 const BAR_SHARE: f64 = 0.72;
 
 /// The range of the values is divided into at most this many steps, before the axis is widened to whole steps.
@@ -55,39 +56,49 @@ impl Scale {
     }
 }
 
-/// `values` has one item for each day that has begun, which is `None` without data.
-pub(super) fn by_day(words: Words<'_>, values: &[Option<f64>], unit: &str, label: &str) -> Markup {
-    let month = &words.report.month;
-    let (scale, step) = Scale::of(values.iter().flatten().copied()).rounded();
+/// The gain of a day, or in the report of a year that of a month.
+pub(super) struct Bar {
+    pub(super) first: Date,
+    /// `None`: it has no data.
+    pub(super) value: Option<f64>,
+}
+
+/// `bars` are those that have begun.
+pub(super) fn over_time(words: Words<'_>, bars: &[Bar], unit: &str, label: &str) -> Markup {
+    let Words { report, language } = words;
+    let period = &report.period;
+    let (scale, step) = Scale::of(bars.iter().filter_map(|bar| bar.value)).rounded();
     let y = |value: f64| BOTTOM - scale.share(value) * (BOTTOM - TOP);
-    let day_width = (WIDTH - LEFT) / f64::from(month.first.days_in_month());
-    let left = |day: i8| LEFT + f64::from(day - 1) * day_width;
+    let count = period.bar_of(period.last);
+    let width = (WIDTH - LEFT) / f64::from(count);
+    let left = |number: i8| LEFT + f64::from(number - 1) * width;
     let mut svg = format!(r#"<svg viewBox="0 0 {WIDTH} {HEIGHT}" role="img" aria-label="{}">"#, escaped(label));
-    for (day, _) in month.days().zip(values).filter(|(_, value)| value.is_none()) {
-        let x = left(day.day());
-        svg += &format!(r#"<rect class="gap" x="{x:.1}" y="{TOP}" width="{day_width:.1}" height="{}"/>"#, BOTTOM - TOP);
+    for bar in bars.iter().filter(|bar| bar.value.is_none()) {
+        let x = left(period.bar_of(bar.first));
+        svg += &format!(r#"<rect class="gap" x="{x:.1}" y="{TOP}" width="{width:.1}" height="{}"/>"#, BOTTOM - TOP);
     }
-    for (tick, number) in scale.ticks(step, words.language) {
+    for (tick, number) in scale.ticks(step, language) {
         let y = y(tick);
         svg += &format!(r#"<path class="grid" d="M{LEFT} {y:.1}H{WIDTH}"/>"#);
         let number = escaped(&number);
         svg += &format!(r#"<text class="tick" x="{}" y="{y:.1}">{number}</text>"#, LEFT - 6.0);
     }
-    for (day, value) in month.days().zip(values) {
-        let Some(value) = *value else { continue };
-        let x = left(day.day()) + day_width * (1.0 - BAR_SHARE) / 2.0;
+    for bar in bars {
+        let Some(value) = bar.value else { continue };
+        let x = left(period.bar_of(bar.first)) + width * (1.0 - BAR_SHARE) / 2.0;
+        let title = if period.is_year() { language.month(bar.first) } else { language.date(bar.first) };
         svg += &format!(
             r#"<rect class="{}" x="{x:.1}" y="{:.1}" width="{:.1}" height="{:.1}"><title>{}: {}</title></rect>"#,
             class(value),
             y(value.max(0.0)),
-            day_width * BAR_SHARE,
+            width * BAR_SHARE,
             (y(value) - y(0.0)).abs(),
-            escaped(&words.language.date(day)),
+            escaped(&title),
             escaped(&words.quantity(Some(value), unit))
         );
     }
-    for day in 1..=month.first.days_in_month() {
-        svg += &format!(r#"<text x="{:.1}" y="{}">{day}</text>"#, left(day) + day_width / 2.0, HEIGHT - 5.0);
+    for number in 1..=count {
+        svg += &format!(r#"<text x="{:.1}" y="{}">{number}</text>"#, left(number) + width / 2.0, HEIGHT - 5.0);
     }
     PreEscaped(svg + &format!(r#"<path class="zero" d="M{LEFT} {:.1}H{WIDTH}"/></svg>"#, y(0.0)))
 }

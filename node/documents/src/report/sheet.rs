@@ -29,14 +29,14 @@ const COLUMNS: [&str; 17] = [
     "report-csv-rough-co2",
     "report-csv-rough-possible-gain",
 ];
-const INDICATOR_COLUMNS: [&str; 7] = [
+/// The completeness follows them.
+const INDICATOR_COLUMNS: [&str; 6] = [
     "report-csv-name",
     "report-csv-indicator",
     "report-csv-standard",
     "report-csv-summary",
     "report-csv-unit",
     "report-csv-value",
-    "report-csv-completeness",
 ];
 
 pub fn csv(report: &Report, language: Language, dialect: Dialect) -> io::Result<Vec<u8>> {
@@ -47,7 +47,7 @@ pub fn csv(report: &Report, language: Language, dialect: Dialect) -> io::Result<
     writer.end_row()?;
     for service in &report.services {
         for district in &service.districts {
-            let days = report.month.days().zip(&district.days).enumerate();
+            let days = report.period.days().zip(&district.days).enumerate();
             for (index, (date, day)) in days.filter(|(_, (_, day))| day.has_data) {
                 writer.time(date)?;
                 let texts = [words.title(service), &district.name, &words.gain_title(service), &words.unit(service)];
@@ -77,7 +77,8 @@ pub fn indicators_csv(report: &Report, language: Language, dialect: Dialect) -> 
     let words = Words { report, language };
     let mut content = Vec::new();
     let mut writer = Writer::new(&mut content, dialect)?;
-    INDICATOR_COLUMNS.into_iter().try_for_each(|id| writer.text(&text!(language, id)))?;
+    let completeness = if report.period.is_year() { "report-csv-year-completeness" } else { "report-csv-completeness" };
+    INDICATOR_COLUMNS.into_iter().chain([completeness]).try_for_each(|id| writer.text(&text!(language, id)))?;
     writer.end_row()?;
     for indicator in &report.indicators {
         let attribute = &indicator.attribute;

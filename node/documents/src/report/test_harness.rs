@@ -4,13 +4,18 @@ use jiff::civil::Date;
 use kvarter_api::v1::{Attribute, Kind, ServiceGains};
 use kvarter_records::gain::{Changes, Valuation};
 
-use super::{Currency, Month, Report, Service};
+use super::{Currency, Period, Report, Service};
 
 const NOW: &str = "2027-01-01T00:30:00+01:00[Europe/Copenhagen]";
 
-pub(super) fn month(text: Option<&str>) -> anyhow::Result<Month> {
+pub(super) fn month(text: Option<&str>) -> anyhow::Result<Period> {
     let first = text.map(|text| format!("{text}-01").parse::<Date>()).transpose()?;
-    Month::new(first, NOW.parse::<jiff::Zoned>()?)
+    Period::month(first, NOW.parse::<jiff::Zoned>()?)
+}
+
+#[cfg(test)]
+pub(super) fn year(year: i16) -> anyhow::Result<Period> {
+    Period::year(Date::new(year, 1, 1)?, NOW.parse::<jiff::Zoned>()?)
 }
 
 pub(super) fn service(name: &str, unit: &str) -> Service {
@@ -30,7 +35,7 @@ pub(super) fn report(services: Vec<Service>) -> Report {
 pub(super) fn add(report: &mut Report, index: usize, district: &str, changes: &[(&'static str, usize, f64)]) {
     let service = &report.services[index];
     let valuation = Valuation { unit: service.unit(), per_eur: report.currency.per_eur, price: service.price };
-    let mut days = vec![Changes::new(); 31];
+    let mut days = vec![Changes::new(); report.period.day_count()];
     for (metric, day, change) in changes {
         days[*day].insert(metric, *change);
     }

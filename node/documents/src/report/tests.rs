@@ -5,7 +5,7 @@ use kvarter_import::sheet::Dialect;
 use kvarter_languages::test_harness::{language, untranslated};
 
 use super::plot::Scale;
-use super::test_harness::{add, loss_and_advice, month, report, service};
+use super::test_harness::{add, loss_and_advice, month, report, service, year};
 use super::*;
 
 fn english(report: &Report) -> Words<'_> {
@@ -16,6 +16,13 @@ fn english(report: &Report) -> Words<'_> {
 pub(crate) fn visible_text(html: &str) -> String {
     let (_head, body) = html.split_once("</style>").unwrap();
     body.split('<').filter_map(|part| Some(part.split_once('>')?.1)).collect::<Vec<_>>().join(" ")
+}
+
+/// The sentence, or else the rows.
+fn comparisons(report: &Report) -> Vec<String> {
+    let Comparison { sentence, rows } = english(report).comparison(&report.services[0], Account::Achieved);
+    let row = |row: &ComparisonRow| format!("{} | {} | {}", row.districts, row.days, row.baseline);
+    if rows.is_empty() { vec![sentence] } else { rows.iter().map(row).collect() }
 }
 
 fn csv_lines(report: &Report, tag: &str, decimal_comma: bool) -> Vec<String> {
@@ -33,6 +40,26 @@ fn a_month_has_the_local_days_that_have_begun() {
     let running = month(Some("2027-01")).unwrap();
     assert_eq!((running.day_count(), running.is_complete()), (1, false));
     assert!(month(Some("2027-02")).is_err());
+}
+
+#[test]
+fn a_year_has_the_sums_of_its_days_and_a_bar_for_each_month() {
+    let mut report = report(vec![service("lamps", "KWH")]);
+    report.period = year(2024).unwrap();
+    add(&mut report, 0, "quay", &[("gain", 0, 10.0), ("gain", 30, 20.0), ("gain", 365, 70.0)]);
+    let page = page::html(&report, language("en"), None);
+    for part in ["gained in 2024<", "Yearly report", "100 kWh", "3 of 366", "January 2024: 30 kWh", "by month (kWh)"] {
+        assert!(page.contains(part), "{part}: {page}");
+    }
+    assert_eq!(page.matches(r#"class="gap""#).count(), 10);
+    assert!(page::html(&report, language("da"), None).contains("Årsrapport"));
+    assert!(csv_lines(&report, "en", false)[3].starts_with("2024-12-31,"));
+
+    report.extent.begin = Some("2022-10-02T23:00:00Z".parse().unwrap());
+    assert!(without_data(&report).ends_with("try --year 2022"));
+    let running = year(2027).unwrap();
+    assert_eq!((running.day_count(), running.is_complete()), (1, false));
+    assert!(year(2028).is_err());
 }
 
 #[test]
@@ -77,7 +104,6 @@ fn each_baseline_is_named_with_its_districts_and_days() {
         let sentences = [("en".to_owned(), sentence.to_owned())].into();
         GainBaseline { sentences, periods, ..GainBaseline::default() }
     };
-    let comparisons = |report: &Report| english(report).comparisons(&report.services[0], Account::Achieved);
     report.services[0].districts[0].baselines = vec![baseline("full light", vec![0, 1, 2])];
     assert_eq!(comparisons(&report), ["Compared with full light."]);
 
@@ -85,12 +111,14 @@ fn each_baseline_is_named_with_its_districts_and_days() {
         vec![baseline("full light", vec![0, 1]), baseline("a clock", vec![1, 2])];
     add(&mut report, 0, "hill", &[("gain", 4, 1.0)]);
     let expected = [
-        "In quay, 1 December 2026 to 2 December 2026: compared with full light.",
-        "In quay, 2 December 2026 to 3 December 2026: compared with a clock.",
-        "In hill, 5 December 2026: compared with timers.",
+        "quay | 1 December 2026 to 2 December 2026 | full light",
+        "quay | 2 December 2026 to 3 December 2026 | a clock",
+        "hill | 5 December 2026 | timers",
     ];
     assert_eq!(comparisons(&report), expected);
     assert!(csv_lines(&report, "en", false)[2].contains(",full light / a clock,"));
+    let page = page::html(&report, language("da"), None);
+    assert!(page.contains("<tr><td>hill</td><td>5. december 2026</td><td>timers</td></tr>"), "{page}");
 }
 
 #[test]
@@ -103,12 +131,12 @@ fn districts_share_a_baseline_only_if_they_had_it_on_the_same_days() {
     report.services[0].districts[2].baselines =
         vec![GainBaseline { sentences, periods: vec![1], ..GainBaseline::default() }];
     let expected = [
-        "In quay, 1 December 2026: compared with timers.",
-        "In hill, park, 1 December 2026 to 3 December 2026: compared with timers.",
-        "In quay, 2 December 2026: compared with a clock.",
-        "In quay, 3 December 2026: compared with timers.",
+        "quay | 1 December 2026 | timers",
+        "hill, park | 1 December 2026 to 3 December 2026 | timers",
+        "quay | 2 December 2026 | a clock",
+        "quay | 3 December 2026 | timers",
     ];
-    assert_eq!(english(&report).comparisons(&report.services[0], Account::Achieved), expected);
+    assert_eq!(comparisons(&report), expected);
 }
 
 #[test]
@@ -157,15 +185,15 @@ fn each_service_without_a_gain_has_its_reason() {
 #[test]
 fn a_month_that_has_expired_is_named_as_gone() {
     let mut report = report(vec![service("lamps", "KWH")]);
-    report.month = month(Some("2026-08")).unwrap();
+    report.period = month(Some("2026-08")).unwrap();
     add(&mut report, 0, "quay", &[]);
     report.extent.begin = Some("2026-10-02T23:00:00Z".parse().unwrap());
     let text = without_data(&report);
     assert!(text.starts_with("2026-08 is not in history, which begins on 2026-10-03") && text.contains("ten years"));
-    report.month = month(Some("2026-10")).unwrap();
+    report.period = month(Some("2026-10")).unwrap();
     let cautions = english(&report).cautions();
     assert!(cautions[0].contains("History begins on 3 October 2026"), "{cautions:?}");
-    report.month = month(Some("2026-11")).unwrap();
+    report.period = month(Some("2026-11")).unwrap();
     assert!(without_data(&report).ends_with("try --month 2026-10"));
 }
 

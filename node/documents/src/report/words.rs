@@ -37,7 +37,7 @@ impl Words<'_> {
         self.language.translated(&service.kind.baseline).unwrap_or_default()
     }
 
-    /// How an indicator's days make its month.
+    /// How an indicator's days make its period.
     pub(super) fn summary(self, attribute: &Attribute) -> String {
         if is_total(attribute) { text!(self.language, "report-total") } else { text!(self.language, "report-mean") }
     }
@@ -74,17 +74,17 @@ impl Words<'_> {
 
     /// `26 of 31`
     pub fn share_of_days(self, days: usize) -> String {
-        text!(self.language, "report-share-of-days", days = days, total = self.report.month.day_count())
+        text!(self.language, "report-share-of-days", days = days, total = self.report.period.day_count())
     }
 
-    /// Why the figures may not cover the whole month.
+    /// Why the figures may not cover the whole period.
     pub fn cautions(self) -> Vec<String> {
         let language = self.language;
-        let Report { month, warnings, .. } = self.report;
+        let Report { period, warnings, .. } = self.report;
         let mut cautions = Vec::new();
-        if !month.is_complete() {
-            let date = language.date(month.now.date());
-            cautions.push(text!(language, "report-incomplete", date = date, time = language.time(month.now.time())));
+        if !period.is_complete() {
+            let date = language.date(period.now.date());
+            cautions.push(text!(language, "report-incomplete", date = date, time = language.time(period.now.time())));
         }
         if let Some(begin) = self.report.late_history_begin() {
             cautions.push(text!(language, "report-history-begins", date = language.date(begin)));

@@ -3,7 +3,8 @@
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{
-    Kind, Trial, TrialCovariate, TrialGain, TrialMark, TrialMeasure, TrialPlan, TrialResult, TrialState, TrialVerdict,
+    Kind, Trial, TrialBlock, TrialCovariate, TrialGain, TrialMark, TrialMeasure, TrialPlan, TrialResult, TrialState,
+    TrialVerdict,
 };
 use kvarter_conventions::{district_of_short, last_part};
 use kvarter_kit::time;
@@ -94,13 +95,33 @@ impl<'a> Finding<'a> {
         let days = 2 * self.plan.pairs * (self.plan.settling_days + self.plan.measured_days);
         let whole = |of: &TrialGain| self.amount(of.measure(), of.per_day.abs() * f64::from(days));
         let money = self.gain_of(TrialMeasure::Money).filter(|_| gain.measure() != TrialMeasure::Money);
+        let is_loss = gain.per_day < 0.0;
         let rate = match money.filter(|money| shows_difference(money) && money.per_day * gain.per_day > 0.0) {
             Some(money) => {
-                text!(language, "trial-whole-money", days = days, amount = whole(gain), money = whole(money))
+                let id = if is_loss { "trial-whole-loss-money" } else { "trial-whole-money" };
+                text!(language, id, days = days, amount = whole(gain), money = whole(money))
             }
-            None => text!(language, "trial-whole", days = days, amount = whole(gain)),
+            None => {
+                let id = if is_loss { "trial-whole-loss" } else { "trial-whole" };
+                text!(language, id, days = days, amount = whole(gain))
+            }
         };
         format!("{statement} {rate}")
+    }
+
+    /// Why another measure shows no difference although the main one does.
+    pub(super) fn doubts(self) -> Vec<String> {
+        if !self.main_gain().is_some_and(shows_difference) {
+            return Vec::new();
+        }
+        let unsure = self.gains().iter().filter(|gain| !shows_difference(gain));
+        let ids = unsure.filter_map(|gain| match gain.measure() {
+            TrialMeasure::Energy => Some("trial-doubt-energy"),
+            TrialMeasure::Money => Some("trial-doubt-money"),
+            TrialMeasure::Co2 => Some("trial-doubt-co2"),
+            TrialMeasure::Unspecified => None,
+        });
+        ids.map(|id| text!(self.language, id)).collect()
     }
 
     /// Why a result with gains has none in money, or in CO2.
@@ -154,14 +175,16 @@ impl<'a> Finding<'a> {
     }
 
     /// Names what the plan measures: devices, or a kind for all of its devices.
-    pub(super) fn meters(self) -> String {
+    pub(super) fn meters(self, kinds: &[Kind]) -> String {
         let Self { plan, language, .. } = self;
         let mut names = Vec::new();
         for meter in plan.meters.iter().take(NAMED_METERS) {
             if meter.contains('/') {
                 names.push(last_part(meter).to_owned());
             } else {
-                names.push(text!(language, "trial-meters-of-kind", kind = meter));
+                let kind = kinds.iter().find(|kind| kind.name == *meter);
+                let title = kind.and_then(|kind| language.translated(&kind.title));
+                names.push(text!(language, "trial-meters-of-kind", kind = title.unwrap_or(meter)));
             }
         }
         match u32::try_from(plan.meters.len() - names.len()).unwrap_or(u32::MAX) {
@@ -174,8 +197,15 @@ impl<'a> Finding<'a> {
     pub(super) fn remarks(self) -> Vec<String> {
         let language = self.language;
         let Some(result) = self.result() else { return Vec::new() };
-        let marked = result.marks.iter().filter_map(|marked| Some((mark_id(marked.mark())?, marked.count)));
-        let mut remarks: Vec<String> = marked.map(|(id, count)| text!(language, id, count = count)).collect();
+        let mut remarks = Vec::new();
+        for marked in &result.marks {
+            let Some(id) = mark_id(marked.mark()) else { continue };
+            remarks.push(text!(language, id, count = marked.count));
+            let pairs = pairs_left_out(self.trial, marked.mark());
+            if pairs > 0 {
+                remarks.push(text!(language, "trial-pairs-left-out", count = pairs));
+            }
+        }
         if !result.marks.iter().any(|marked| disturbs(marked.mark())) {
             remarks.insert(0, text!(language, "trial-no-marks"));
         }
@@ -263,8 +293,17 @@ impl<'a> Finding<'a> {
     }
 }
 
+/// How many pairs are left out for this mark. Both blocks of a pair may have it, and a pair may have several marks.
+pub fn pairs_left_out(trial: &Trial, mark: TrialMark) -> usize {
+    if matches!(mark, TrialMark::Operator | TrialMark::Incident | TrialMark::Released | TrialMark::FewerMeters) {
+        return 0;
+    }
+    let has_mark = |block: &TrialBlock| block.marks().any(|own| own == mark);
+    trial.blocks.chunks(2).filter(|pair| pair.iter().any(has_mark)).count()
+}
+
 /// Whether its interval excludes zero.
-pub(super) fn shows_difference(gain: &TrialGain) -> bool {
+pub fn shows_difference(gain: &TrialGain) -> bool {
     gain.low_per_day > 0.0 || gain.high_per_day < 0.0
 }
 

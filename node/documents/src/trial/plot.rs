@@ -66,8 +66,7 @@ pub(super) fn blocks(finding: Finding<'_>) -> Markup {
     let bar = |index: usize, block: &TrialBlock| {
         let left = MARGIN + index as f64 * width;
         let Some(value) = values[index] else {
-            let height = bottom - BLOCKS_TOP;
-            return html! { rect class="gap" x=(tenths(left)) y=(BLOCKS_TOP) width=(tenths(width)) height=(height) {} };
+            return html! { text x=(tenths(left + width / 2.0)) y=(y(0.0) - 3.0) { "×" } };
         };
         let control = if block.control() == TrialControl::Service { "gain" } else { "previous" };
         let class = if block.left_out { format!("{control} left-out") } else { control.to_owned() };
@@ -100,11 +99,20 @@ pub(super) fn blocks(finding: Finding<'_>) -> Markup {
                 text class="first" x=(MARGIN) y=(BLOCKS_HEIGHT - 3.0) { (first_day) }
                 text class="last" x=(WIDTH) y=(BLOCKS_HEIGHT - 3.0) { (last_day) }
             }
-            @if trial.blocks.iter().any(|block| block.left_out || block.marks().any(disturbs)) {
-                small { (text!(language, "trial-plot-marks")) }
-            }
+            small.marks { @for id in legend(&trial.blocks, &values) { span { (text!(language, id)) } " " } }
         }
     }
+}
+
+/// The texts of the signs that the plot has. A block without a value has no bar.
+fn legend(blocks: &[TrialBlock], values: &[Option<f64>]) -> Vec<&'static str> {
+    let mut with_bars = blocks.iter().zip(values).filter(|(_, value)| value.is_some()).map(|(block, _)| block);
+    let signs = [
+        ("trial-plot-disturbed", with_bars.clone().any(|block| block.marks().any(disturbs))),
+        ("trial-plot-left-out", with_bars.any(|block| block.left_out)),
+        ("trial-plot-no-data", values.contains(&None)),
+    ];
+    signs.into_iter().filter(|(_, is_used)| *is_used).map(|(id, _)| id).collect()
 }
 
 /// Of a pixel, which keeps the page short.

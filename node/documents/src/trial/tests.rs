@@ -12,7 +12,9 @@ fn page(trial: &Trial, tag: &str) -> String {
     let level = Attribute { name: "level".to_owned(), unit: "P1".to_owned(), title, ..Attribute::default() };
     let kind = Kind { attributes: vec![level], ..Kind::default() };
     let currency = Currency::new("DKK", Some(7.5)).unwrap();
-    visible_text(&super::html(trial, &kind, language(tag), &currency, None))
+    let title = [("en".to_owned(), "Lighting cabinet".to_owned()), ("da".to_owned(), "Tændskab".to_owned())].into();
+    let meter = Kind { name: "cabinet".to_owned(), title, ..Kind::default() };
+    visible_text(&super::html(trial, &kind, &[meter], language(tag), &currency, None))
 }
 
 fn assert_has(page: &str, parts: &[&str]) {
@@ -26,7 +28,7 @@ fn the_page_says_what_was_saved_against_what_how_sure_that_is_and_what_else_chan
     let english = [
         "Compared with a timer, the service saved 25.0 kWh a day.",
         "25.0 %",
-        "At that rate, 8 days with the service would make 200 kWh and 300 DKK",
+        "At that rate, 8 days with the service would save 200 kWh and 300 DKK",
         "20.0 to 30.0 kWh",
         "37.50 DKK",
         "30.00 to 45.00 DKK",
@@ -74,6 +76,57 @@ fn a_trial_that_has_not_finished_shows_its_progress_and_no_gain() {
         assert_has(&text, &["An unfinished trial", "no result", "3 of 8 blocks", "Single blocks prove nothing"]);
         assert!(!text.contains("25.0") && !text.contains("95 %"), "{text}");
     }
+}
+
+#[test]
+fn money_without_a_difference_beside_a_saving_of_energy_is_explained() {
+    let mut trial = finished();
+    assert!(!page(&trial, "en").contains("For money"));
+    trial.result.as_mut().unwrap().gains[1].low_per_day = -1.0;
+    assert_has(&page(&trial, "en"), &["showed a saving", "For money, no difference was shown", "prices"]);
+    assert_has(&page(&trial, "da"), &["For penge blev der ikke påvist nogen forskel"]);
+}
+
+#[test]
+fn blocks_without_usable_data_are_counted_in_pairs_and_the_legend_has_only_the_signs_in_use() {
+    let mut trial = finished();
+    for block in &mut trial.blocks[2..6] {
+        block.left_out = true;
+    }
+    for block in &mut trial.blocks[2..5] {
+        block.energy_kwh = None;
+        block.marks = vec![TrialMark::NoData.into()];
+    }
+    let marked = &mut trial.result.as_mut().unwrap().marks[0];
+    marked.mark = TrialMark::NoData.into();
+    marked.count = 3;
+    let text = page(&trial, "en");
+    assert_has(
+        &text,
+        &["In 3 blocks, the readings had long gaps", "That leaves out 2 pairs.", "× No usable data", "Pale"],
+    );
+    assert_eq!(text.matches('×').count(), 4, "{text}");
+    assert!(!text.contains("Disturbed"), "{text}");
+    assert_has(&page(&finished(), "en"), &["* Disturbed"]);
+}
+
+#[test]
+fn a_kind_of_meters_has_its_title_in_the_language_of_the_page() {
+    let mut trial = finished();
+    trial.plan.as_mut().unwrap().meters = vec!["cabinet".to_owned()];
+    assert_has(&page(&trial, "en"), &["The meters: Lighting cabinet (all in the district)."]);
+    assert_has(&page(&trial, "da"), &["Målerne: Tændskab (alle i distriktet)."]);
+}
+
+#[test]
+fn a_loss_is_not_called_a_saving_for_the_whole_trial() {
+    let mut trial = finished();
+    let result = trial.result.as_mut().unwrap();
+    result.verdict = TrialVerdict::Loss.into();
+    result.gains[0].per_day = -25.0;
+    result.gains[0].low_per_day = -30.0;
+    result.gains[0].high_per_day = -20.0;
+    assert_has(&page(&trial, "en"), &["8 days with the service would lose 200 kWh."]);
 }
 
 #[test]

@@ -26,6 +26,7 @@ const FINISHED = {
     gains: [
       { measure: "TRIAL_MEASURE_ENERGY", perDay: 25, lowPerDay: 20.1, highPerDay: 29.9, baselinePerDay: 100 },
       { measure: "TRIAL_MEASURE_MONEY", perDay: 5, lowPerDay: 4, highPerDay: 6, baselinePerDay: 20 },
+      { measure: "TRIAL_MEASURE_CO2", perDay: 1, lowPerDay: -1, highPerDay: 3, baselinePerDay: 10 },
     ],
     sideEffects: [{ attribute: "lamps", withService: 61, withBaseline: 80 }],
     marks: [{ mark: "TRIAL_MARK_NO_DATA", count: 1 }],
@@ -66,9 +67,10 @@ test("a finished trial has its gain with the interval in the town's currency, an
   await page.getByRole("link", { name: "Trials" }).click();
   await page.waitForSelector(".trial-blocks .previous");
   const text = await page.locator(".trial").innerText();
-  for (const part of ["showed a saving", "20.1 to 29.9 kWh", "30 to 45 kr", "25 %", "Compared with a timer", "the highest bar is 101 kWh", "The meters had no data: 1 block"]) {
+  for (const part of ["showed a saving", "20.1 to 29.9 kWh", "30 to 45 kr", "25 %", "Compared with a timer", "the highest bar is 101 kWh", "missing or faulty: 1 block; 1 pair is left out", "× No usable data", "For CO₂, no difference was shown"]) {
     assert.ok(text.includes(part), `${part}: ${text}`);
   }
+  assert.ok(!text.includes("Disturbed"), text);
   assert.equal(await page.locator(".trial-blocks .bars-plot span").count(), 7);
   assert.deepEqual(await violations(page, { runOnly: WCAG_AA }, ".panel"), []);
 });

@@ -1,5 +1,8 @@
 //! What a reader is told about a trial in each state.
 
+use kvarter_api::v1::TrialAnnouncement;
+use kvarter_documents::trial::test_harness::finished;
+
 use super::*;
 
 fn trial(state: TrialState, result: Option<TrialResult>) -> Trial {
@@ -14,7 +17,11 @@ fn a_trial_that_has_not_finished_is_called_no_result() {
     for state in [TrialState::Waiting, TrialState::Running, TrialState::Stopped] {
         let shown = with_state(&trial(state, None), &Kind::default(), true);
         assert!(shown.lines().next().unwrap().contains(": no result"), "{shown}");
-        assert!(shown.contains("1 block without data; 1 left out") && !shown.contains("GAIN"), "{shown}");
+        assert!(
+            shown.contains("1 block with long gaps, or missing or faulty readings; that leaves out 1 pair")
+                && !shown.contains("GAIN"),
+            "{shown}"
+        );
     }
 }
 
@@ -29,9 +36,9 @@ fn a_result_without_a_difference_has_its_interval_beside_the_verdict() {
     };
     let verdict = TrialVerdict::NoDifference.into();
     let result = TrialResult { verdict, gains: vec![gain], ..TrialResult::default() };
-    let finished = trial(TrialState::Finished, Some(result));
-    assert_eq!(outcome(&finished), "no difference was shown (-0.500 to 4.50 kWh a day)");
-    let shown = with_state(&finished, &Kind::default(), false);
+    let ended = trial(TrialState::Finished, Some(result));
+    assert_eq!(outcome(&ended), "no difference was shown (-0.500 to 4.50 kWh a day)");
+    let shown = with_state(&ended, &Kind::default(), false);
     assert!(shown.contains("money, since too few pairs had prices"), "{shown}");
     assert!(shown.ends_with("energy         2.00 kWh  -0.500 to 4.50  2.5 %            112 kWh"), "{shown}");
 }
@@ -42,4 +49,22 @@ fn a_start_lists_the_meters_with_the_largest_use_first() {
     let rows = uses(&[used("a/small", 19.0), used("a/large", 19_000.0)]);
     let rows: Vec<&str> = rows.iter().map(|line| line.trim()).collect();
     assert_eq!(rows, ["use now   19019 kWh a day", "a/large: 19000 kWh a day", "a/small: 19.0 kWh a day"]);
+}
+
+#[test]
+fn money_without_a_difference_beside_a_gain_of_energy_is_explained() {
+    let mut ended = finished();
+    assert!(!with_state(&ended, &Kind::default(), false).contains("no difference"));
+    ended.result.as_mut().unwrap().gains[1].low_per_day = -1.0;
+    let shown = with_state(&ended, &Kind::default(), false);
+    assert!(shown.contains("For cost of energy, no difference was shown"), "{shown}");
+}
+
+#[test]
+fn an_announcement_says_why_it_is_cautious() {
+    let mut waiting = trial(TrialState::Waiting, None);
+    let announcement = TrialAnnouncement { history_days: 7, ..TrialAnnouncement::default() };
+    waiting.plan.as_mut().unwrap().announcement = Some(announcement);
+    let shown = plan(&waiting).join("\n");
+    assert!(shown.contains("cautious: it rests on 7 days of history"), "{shown}");
 }

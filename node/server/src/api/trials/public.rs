@@ -62,6 +62,7 @@ fn plan(plan: &TrialPlan, caller: &Caller) -> v1::TrialPlan {
         gain_per_day: announced.per_day,
         gain_percent: announced.percent.unwrap_or_default(),
         measure: measure(announced.quantity).into(),
+        history_days: announced.history_days,
     });
     let kind = last_part(&plan.service).replace('-', "_");
     let catalog = caller.catalog();

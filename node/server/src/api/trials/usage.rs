@@ -21,30 +21,43 @@ pub(super) struct Usage {
     /// `None`: its recent readings cover less than a day.
     kwh_per_day: Option<f64>,
     unchanged_days: f64,
+    /// Over all its readings before the last change. `None`: they cover less than a day.
+    earlier_kwh_per_day: Option<f64>,
 }
 
 impl Usage {
     /// `readings` are counts in the order of time. A reset of the counter is left out.
     pub(super) fn of(twin: &str, readings: &[Sample]) -> Self {
-        let mut usage = Self { twin: twin.to_owned(), kwh_per_day: None, unchanged_days: 0.0 };
+        let mut usage =
+            Self { twin: twin.to_owned(), kwh_per_day: None, unchanged_days: 0.0, earlier_kwh_per_day: None };
         let Some(last) = readings.last() else { return usage };
         let mut kwh = 0.0;
         let mut days = 0.0;
+        let mut all_kwh = 0.0;
         for (earlier, later) in readings.iter().zip(&readings[1..]) {
             let increase_kwh = later.value - earlier.value;
             let step_days = later.time.since(earlier.time).as_secs_f64() / DAY_S;
             usage.unchanged_days = if increase_kwh == 0.0 { usage.unchanged_days + step_days } else { 0.0 };
+            all_kwh += increase_kwh.max(0.0);
             if increase_kwh >= 0.0 && last.time.since(later.time) < RECENT {
                 kwh += increase_kwh;
                 days += step_days;
             }
         }
         usage.kwh_per_day = (days >= 1.0).then_some(kwh / days);
+        let earlier_days = last.time.since(readings[0].time).as_secs_f64() / DAY_S - usage.unchanged_days;
+        usage.earlier_kwh_per_day = (earlier_days >= 1.0).then_some(all_kwh / earlier_days);
         usage
     }
 
     pub(super) fn stands_still(&self) -> bool {
         self.unchanged_days >= STILL_DAYS_MIN
+    }
+
+    /// What it counts in a day while it works. `None`: it has counted nothing.
+    fn working_kwh_per_day(&self) -> Option<f64> {
+        let kwh_per_day = if self.stands_still() { self.earlier_kwh_per_day } else { self.kwh_per_day };
+        kwh_per_day.filter(|kwh| *kwh > 0.0)
     }
 
     pub(super) fn into_public(self) -> TrialMeterUse {
@@ -53,11 +66,11 @@ impl Usage {
 }
 
 pub(super) fn warnings(usages: &[Usage]) -> Vec<String> {
-    wrong_unit(usages).into_iter().chain(standstill(usages)).collect()
+    wrong_unit(usages).into_iter().chain(standstill(usages)).chain(unchecked_unit(usages)).collect()
 }
 
 fn wrong_unit(usages: &[Usage]) -> Option<String> {
-    let mut counted: Vec<f64> = usages.iter().filter_map(|usage| usage.kwh_per_day).filter(|kwh| *kwh > 0.0).collect();
+    let mut counted: Vec<f64> = usages.iter().filter_map(Usage::working_kwh_per_day).collect();
     counted.sort_by(f64::total_cmp);
     let median = counted[counted.len().checked_sub(1)? / 2];
     let large = usages.iter().filter(|usage| usage.kwh_per_day.is_some_and(|kwh| kwh >= WRONG_UNIT_FACTOR * median));
@@ -67,6 +80,19 @@ fn wrong_unit(usages: &[Usage]) -> Option<String> {
             "{} counted hundreds of times as much as other meters, and would decide the result alone: check that \
              the counts are in kWh, not Wh",
             first_of(&names, NAMED_TWINS)
+        )
+    })
+}
+
+/// Of several meters, only one has counted anything, so `wrong_unit` has nothing to compare it with.
+fn unchecked_unit(usages: &[Usage]) -> Option<String> {
+    let counting: Vec<&Usage> = usages.iter().filter(|usage| usage.working_kwh_per_day().is_some()).collect();
+    let [only] = counting.as_slice() else { return None };
+    (usages.len() > 1).then(|| {
+        format!(
+            "only {} has counted anything, so no other meter confirms its unit: check that its counts are in kWh, \
+             not Wh",
+            only.twin
         )
     })
 }
@@ -99,6 +125,15 @@ mod tests {
         let reset = usage("a/reset", |day| 19.0 * (day % 15.0));
         assert_eq!(reset.kwh_per_day, Some(19.0));
         assert!(warnings(&[reset, usage("a/large", |day| 400.0 * day), Usage::of("a/new", &[])]).is_empty());
+    }
+
+    #[test]
+    fn a_counter_in_wh_is_named_when_the_only_other_one_stands_still() {
+        let in_wh = || usage("a/wh", |day| 19_000.0 * day);
+        let found = warnings(&[in_wh(), usage("a/stopped", |day| 19.0 * day.min(3.0))]);
+        assert!(found[0].starts_with("a/wh counted hundreds of times"), "{found:?}");
+        let found = warnings(&[in_wh(), usage("a/dead", |_| 5.0)]);
+        assert!(found[1].starts_with("only a/wh has counted anything"), "{found:?}");
     }
 
     #[test]

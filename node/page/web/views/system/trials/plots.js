@@ -36,7 +36,7 @@ export function BlockBars({ rows, count, text }) {
   const column = (/** @type {number} */ index) => {
     if (index >= rows.length) return html`<div></div>`;
     const { title, amount, isService, isLeftOut, isDisturbed, remarks } = rows[index];
-    if (amount === null) return html`<div class="marked" title=${`${title}. ${remarks}`}></div>`;
+    if (amount === null) return html`<div class="no-data" title=${`${title}. ${remarks}`}>×</div>`;
     return html`<div class=${isDisturbed ? "marked" : ""} title=${`${title}, ${text(amount)}. ${remarks}`}>
       <span class=${`${isService ? "own" : "previous"} ${isLeftOut ? "left-out" : ""}`} style=${{ top: percent(high - Math.max(amount, 0)), height: percent(Math.abs(amount)) }}></span>
     </div>`;
@@ -45,7 +45,8 @@ export function BlockBars({ rows, count, text }) {
     <p>${t("trials-plot")} · ${t("trials-plot-top", { amount: text(high) })}</p>
     <div class="bars-plot" style=${{ gap: count > SPACED_MAX ? 0 : undefined }}><hr style=${{ top: percent(high) }} />${Array.from({ length: count }, (_, index) => column(index))}</div>
     <p class="trial-keys"><span><i class="own"></i>${t("trials-service")}</span><span><i class="previous"></i>${t("trials-previous")}</span>
-      ${rows.some(({ amount, isDisturbed }) => isDisturbed || amount === null) && html`<span><i class="marked"></i>${t("trials-disturbed")}</span>`}
-      ${rows.some(({ isLeftOut }) => isLeftOut) && html`<span><i class="own left-out"></i>${t("trials-left-out")}</span>`}</p>
+      ${rows.some(({ amount, isDisturbed }) => isDisturbed && amount !== null) && html`<span><i class="marked"></i>${t("trials-disturbed")}</span>`}
+      ${rows.some(({ amount, isLeftOut }) => isLeftOut && amount !== null) && html`<span><i class="own left-out"></i>${t("trials-left-out")}</span>`}
+      ${rows.some(({ amount }) => amount === null) && html`<span>× ${t("trials-no-usable-data")}</span>`}</p>
   </div>`;
 }

@@ -22,11 +22,12 @@ const startTrial = (request) => readSlowly("TrialService/StartTrial", request);
 async function announce(request) {
   /** @type {{trial: import("./trial.js").Trial, warnings?: string[]}} */
   const { trial: { plan }, warnings = [] } = await startTrial({ ...request, validateOnly: true });
-  const { gainPerDay = 0, gainPercent = 0, measure = "" } = plan.announcement ?? {};
+  const { gainPerDay = 0, gainPercent = 0, measure = "", historyDays = 0 } = plan.announcement ?? {};
   const amount = writerOf(measure, await readCurrency()).text(gainPerDay);
   return html`<p>${t("trials-plan", { count: 2 * plan.pairs, baseline: translated(plan.baselineSentences) ?? "" })}</p>
     <p><strong>${plan.announcement ? t("trials-announcement", { amount }) : t("trials-no-announcement")}</strong>
       ${" "}${gainPercent > 0 && t("trials-announced-share", { percent: number(gainPercent, 1) })}</p>
+    ${historyDays > 0 && html`<p class="small">${t("trials-announced-caution", { days: historyDays })}</p>`}
     ${warnings.map((warning) => html`<p class="small" lang="en">${warning}</p>`)}`;
 }
 

@@ -13,12 +13,12 @@ import { BlockBars, Interval } from "./plots.js";
  * @typedef {{beginTime: string, control?: string, energyKwh?: number, moneyEur?: number, marks?: string[], leftOut?: boolean}} Block
  * @typedef {{measure: string, perDay?: number, lowPerDay?: number, highPerDay?: number, baselinePerDay?: number}} Gain
  * @typedef {{
- *   verdict: string, pairsUsed?: number, gains?: Gain[], adjustedFor?: string[], estimatePerDay?: number, marks?: {mark: string, count: number}[],
+ *   verdict: string, pairsUsed?: number, gains?: Gain[], adjustedFor?: string[], estimatePerDay?: number,
  *   sideEffects?: {attribute: string, withService?: number, withBaseline?: number}[],
  * }} Result
  * @typedef {{
  *   service: string, kind: string, pairs: number, measuredDays: number, mainMeasure: string, baselineSentences?: Title,
- *   announcement?: {gainPerDay?: number, gainPercent?: number, measure?: string},
+ *   announcement?: {gainPerDay?: number, gainPercent?: number, measure?: string, historyDays?: number},
  * }} Plan
  * @typedef {{name: string, plan: Plan, state: string, beginTime?: string, endTime?: string, blockCount?: number, blocks?: Block[], result?: Result, control?: string}} Trial
  * @typedef {{code: string, perEuro: number}} Currency
@@ -30,6 +30,12 @@ const BLOCKS_EVERY_MS = 600_000;
 
 /** `TRIAL_MARK_NO_DATA` as `no-data`. @param {string} value */
 const codeOf = (value) => value.split("_").slice(2).join("-").toLowerCase();
+
+/** A pair with one of these stays in the result. */
+const KEPT_MARKS = ["TRIAL_MARK_OPERATOR", "TRIAL_MARK_INCIDENT", "TRIAL_MARK_RELEASED", "TRIAL_MARK_FEWER_METERS"];
+
+/** Whether its interval excludes zero. @param {Gain} gain */
+const showsDifference = ({ lowPerDay = 0, highPerDay = 0 }) => lowPerDay > 0 || highPerDay < 0;
 
 /** @param {string} mark */
 const markTitle = (mark) => optionalText(`trials-mark-${codeOf(mark)}`) ?? mark;
@@ -73,19 +79,23 @@ function SideEffects({ kind, effects }) {
 }
 
 /** @param {{plan: Plan, result: Result, currency: Currency}} props */
-function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedFor = [], sideEffects = [], marks = [], estimatePerDay }, currency }) {
-  const figure = (/** @type {Gain} */ { measure, perDay = 0, lowPerDay = 0, highPerDay = 0 }) => {
+function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedFor = [], sideEffects = [], estimatePerDay }, currency }) {
+  const figure = (/** @type {Gain} */ gain) => {
+    const { measure, perDay = 0, lowPerDay = 0, highPerDay = 0 } = gain;
     const { sign, value, text } = writerOf(measure, currency);
-    const note = html`${optionalText(`trials-measure-${codeOf(measure)}`)}<br />${t("trials-interval", { low: value(lowPerDay), high: text(highPerDay) })}`;
+    const note = html`${optionalText(`trials-measure-${codeOf(measure)}`)}<br />${t("trials-interval", { low: value(lowPerDay), high: text(highPerDay) })}
+      ${!showsDifference(gain) && html`<br />${t("trials-not-shown")}`}`;
     return html`<${Figure} value=${value(perDay)} unit=${sign} note=${note} />`;
   };
   const lacks = (/** @type {string} */ wanted) => !gains.some(({ measure }) => measure === wanted);
   const main = gains.find(({ measure }) => measure === plan.mainMeasure);
   const { text } = writerOf(plan.mainMeasure, currency);
   const { perDay = 0, baselinePerDay = 0 } = main ?? {};
+  const doubted = main && showsDifference(main) ? gains.filter((gain) => !showsDifference(gain)) : [];
   const covariates = adjustedFor.flatMap((one) => optionalText(`trials-covariate-${codeOf(one)}`) ?? []);
   return html`<p><strong>${optionalText(`trials-verdict-${codeOf(verdict)}`)}</strong></p>
     ${gains.length > 0 && html`<div class="figures results">${gains.map(figure)}</div>`}
+    ${doubted.map(({ measure }) => html`<p class="small quiet">${optionalText(`trials-doubt-${codeOf(measure)}`)}</p>`)}
     ${gains.length > 0 && lacks(MONEY) && html`<p class="small quiet">${t("trials-without-money")}</p>`}
     ${gains.length > 0 && lacks("TRIAL_MEASURE_CO2") && html`<p class="small quiet">${t("trials-without-co2")}</p>`}
     ${main && html`<${Interval} gain=${main} text=${text} />`}
@@ -95,8 +105,17 @@ function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedF
       ${" "}${covariates.length > 0 && t("trials-adjusted", { covariates: new Intl.ListFormat(locale()).format(covariates) })}
       ${" "}${estimatePerDay !== undefined && t("trials-own-estimate", { amount: text(estimatePerDay) })}
     </p>
-    <${SideEffects} kind=${plan.kind} effects=${sideEffects} />
-    ${marks.map(({ mark, count }) => html`<p class="small quiet">${t("trials-marked", { mark: markTitle(mark), count })}</p>`)}`;
+    <${SideEffects} kind=${plan.kind} effects=${sideEffects} />`;
+}
+
+/** How many blocks have each mark, and how many pairs that leaves out. @param {{blocks: Block[]}} props */
+function Marks({ blocks }) {
+  return [...new Set(blocks.flatMap(({ marks = [] }) => marks))].map((mark) => {
+    const indexes = blocks.flatMap(({ marks = [] }, index) => (marks.includes(mark) ? [index] : []));
+    const pairs = new Set(indexes.map((index) => Math.floor(index / 2)));
+    const fate = KEPT_MARKS.includes(mark) ? "" : `; ${t("trials-pairs-left-out", { count: pairs.size })}`;
+    return html`<p class="small quiet">${t("trials-marked", { mark: markTitle(mark), count: indexes.length })}${fate}</p>`;
+  });
 }
 
 /** @param {{trial: Trial, currency: Currency}} props */
@@ -118,6 +137,7 @@ function Blocks({ trial: { name, plan }, currency }) {
   const isMetered = blocks.some(({ energyKwh }) => energyKwh !== undefined);
   const absence = isMetered ? t("trials-blocks-without-prices") : t("trials-blocks-without-data");
   return html`${hasData ? html`<${BlockBars} rows=${rows} count=${2 * plan.pairs} text=${text} />` : html`<p>${absence}</p>`}
+    <${Marks} blocks=${blocks} />
     <details><summary>${t("trials-blocks-as-table")}</summary><table class="gain-table small">
       <thead><tr><th>${t("trials-block")}</th><th class="number">${t("trials-use")}</th></tr></thead>
       <tbody>${rows.map(({ title, amount, remarks }) => html`<tr>
