@@ -209,7 +209,7 @@ texts:
   presence_stuck:
     en: has had the same `presence` for a day, so its lamps are not dimmed
   unknown_power:
-    en: has neither a meter nor a `powerRating`, so it counts in no energy (like all such lamps)
+    en: has neither a `powerRating` nor a meter that has shown its power, so it counts in no energy (like all such lamps)
   wrong_power:
     en: reports a power that cannot be right, so its meter counts in no energy
   lit_by_day:

@@ -2,8 +2,9 @@
 //! and counts the energy that this saves.
 //!
 //! `twilight` says when it is dark, and `traffic` and `presence` what the sensors near a lamp see. `timer` is for lamps
-//! without any. `power` says what a lamp draws, and `energy` adds it up.
+//! without any. `power` says what a lamp draws, `cabinet` does so for lamps that share a meter, and `energy` adds it up.
 
+mod cabinet;
 mod energy;
 mod nearby;
 mod power;
@@ -14,7 +15,7 @@ mod twilight;
 
 use kvarter_control::kinds::lighting::{PreviousControl, WithoutSensor, reason, text};
 use kvarter_control::kinds::{
-    self, Luminaire, cabinet, electricity_meter, lighting, luminaire, presence_sensor, traffic_flow_sensor,
+    self, Luminaire, electricity_meter, lighting, luminaire, presence_sensor, traffic_flow_sensor,
 };
 use kvarter_control::{AttributeKey, Gains, Kind as _, Reading, Reason, Scope, Service, TrialDesign, Twin, mean};
 use kvarter_conventions::Sun;
@@ -86,7 +87,7 @@ impl Service for Lighting {
         settling_days: 0,
         measured_days: 1,
         gains_money: false,
-        meters: &[cabinet::ENERGY_CONSUMED.key, electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT.key],
+        meters: &[kinds::cabinet::ENERGY_CONSUMED.key, electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT.key],
         side_effects: &[lighting::LIGHT_LEVEL.key],
     });
 

@@ -9,19 +9,15 @@ use std::collections::BTreeMap;
 
 use kvarter_control::kinds::lighting::text;
 use kvarter_control::kinds::luminaire::{ACTIVE_POWER, DIMMING_LEVEL, Status, UPSTREAM};
-use kvarter_control::kinds::{Cabinet, Luminaire, cabinet};
-use kvarter_control::{Kind, Scope, Service as _, Time, Twin, median};
+use kvarter_control::kinds::{Cabinet, Luminaire};
+use kvarter_control::{Kind, Scope, Time, Twin, median};
 use prost::Message;
 
-use super::Lighting;
 use super::traffic::Traffic;
+use super::{Lighting, cabinet};
 
 /// Levels within this of 0 or 100 count as off or as full light, percent.
-const LEVEL_MARGIN: f64 = 1.0;
-
-/// Until all lamps of a cabinet report full light together, this mean level stands in for it, percent. Of fifty lamps,
-/// one is often late, broken or set by a person.
-const NEARLY_FULL: f64 = 90.0;
+pub(super) const LEVEL_MARGIN: f64 = 1.0;
 
 /// A reading replaces a stored one if it differs by more than this fraction, so that noise is not stored.
 const CHANGE_MIN: f64 = 0.02;
@@ -56,6 +52,9 @@ pub(crate) struct Curve {
     /// At its last reading with a level above 0, a lamp drew too little to give light.
     #[prost(bool, tag = "5")]
     is_unlit: bool,
+    /// A lamp's part of its cabinet's curve, as the cabinet's meter has shown it.
+    #[prost(double, optional, tag = "6")]
+    pub(super) share: Option<f64>,
 }
 
 pub(super) struct Power {
@@ -93,8 +92,7 @@ pub(super) fn learn(
     for (name, indexes) in fed {
         let Some(cabinet) = scope.find::<Cabinet>(&name) else { continue };
         let group: Vec<_> = indexes.iter().map(|index| lamps[*index]).collect();
-        let shares = shares(&group);
-        let Some(curve) = cabinet_curve(scope, cabinet, &group, &shares, may_learn) else { continue };
+        let Some((curve, shares)) = cabinet::learn(scope, cabinet, &group, may_learn) else { continue };
         // Its other loads have no limit, but do not follow the level.
         let swing_max_w: f64 = group.iter().map(|lamp| limit_w(*lamp, median_w)).sum();
         if !curve.rises() || curve.watts(100.0) - curve.watts(curve.dimmed_level) > swing_max_w {
@@ -115,7 +113,7 @@ pub(super) fn has_meter(lamp: Twin<'_, Luminaire>) -> bool {
     lamp.observed(ACTIVE_POWER).is_some()
 }
 
-fn rating_w(lamp: Twin<'_, Luminaire>) -> Option<f64> {
+pub(super) fn rating_w(lamp: Twin<'_, Luminaire>) -> Option<f64> {
     lamp.power_rating().filter(|watts| *watts > 0.0)
 }
 
@@ -147,43 +145,8 @@ fn own_power(scope: &mut Scope<'_, Lighting>, lamp: Twin<'_, Luminaire>, max_w: 
     is_known.then(|| Power { curve, share: 1.0, is_broken: curve.is_unlit || reports_defect(lamp) })
 }
 
-/// A cabinet may also feed other loads, so its curve only counts once it has two readings with light.
-fn cabinet_curve(
-    scope: &mut Scope<'_, Lighting>,
-    cabinet: Twin<'_, Cabinet>,
-    lamps: &[Twin<'_, Luminaire>],
-    shares: &[f64],
-    may_learn: bool,
-) -> Option<Curve> {
-    let mut curve = stored(scope, cabinet);
-    let observed = cabinet.observed(cabinet::TOTAL_ACTIVE_POWER);
-    let level: Option<f64> = lamps.iter().zip(shares).map(|(lamp, share)| Some(share * lamp.dimming_level()?)).sum();
-    let is_settled = |lamp: &Twin<'_, Luminaire>| is_since_level(observed, *lamp);
-    // Lamps repeat their levels at other times than the cabinet reports, so a new reading counts, too.
-    let is_new = observed.is_some_and(|observed| scope.now.since(observed) < Lighting::PERIOD);
-    if let Some((level, kw)) = level.zip(cabinet.total_active_power())
-        && may_learn
-        && (is_new || lamps.iter().all(is_settled))
-    {
-        curve.observe(level, 1_000.0 * kw);
-        if level >= NEARLY_FULL {
-            curve.full_w.get_or_insert(1_000.0 * kw);
-        }
-        store(scope, cabinet, curve);
-    }
-    (curve.full_w.is_some() && curve.dimmed_w.is_some()).then_some(curve)
-}
-
-/// The parts that lamps have of their cabinet's power: by their ratings, or equal ones if a rating is missing.
-fn shares(lamps: &[Twin<'_, Luminaire>]) -> Vec<f64> {
-    let ratings: Option<Vec<f64>> = lamps.iter().map(|lamp| rating_w(*lamp)).collect();
-    let weights = ratings.unwrap_or_else(|| vec![1.0; lamps.len()]);
-    let total: f64 = weights.iter().sum();
-    weights.into_iter().map(|weight| weight / total).collect()
-}
-
 /// Whether a power was observed with the lamp's level, or after it.
-fn is_since_level(power: Option<Time>, lamp: Twin<'_, Luminaire>) -> bool {
+pub(super) fn is_since_level(power: Option<Time>, lamp: Twin<'_, Luminaire>) -> bool {
     let level = lamp.observed(DIMMING_LEVEL);
     power.zip(level).is_some_and(|(power, level)| level.since(power).as_secs_f64() <= REPORT_SPAN_S)
 }
@@ -192,11 +155,11 @@ fn reports_defect(lamp: Twin<'_, Luminaire>) -> bool {
     matches!(lamp.status(), Some(Status::DefectiveLamp | Status::BrokenLantern))
 }
 
-fn stored<K: Kind>(scope: &Scope<'_, Lighting>, twin: Twin<'_, K>) -> Curve {
+pub(super) fn stored<K: Kind>(scope: &Scope<'_, Lighting>, twin: Twin<'_, K>) -> Curve {
     scope.item(twin).and_then(|item| item.curve).unwrap_or_default()
 }
 
-fn store<K: Kind>(scope: &mut Scope<'_, Lighting>, twin: Twin<'_, K>, curve: Curve) {
+pub(super) fn store<K: Kind>(scope: &mut Scope<'_, Lighting>, twin: Twin<'_, K>, curve: Curve) {
     if curve != stored(scope, twin) {
         scope.store(twin, Traffic::of_meter(curve));
     }
@@ -206,6 +169,11 @@ impl Curve {
     /// In the order of their levels.
     fn readings_w(self) -> impl Iterator<Item = f64> {
         [self.off_w, self.dimmed_w, self.full_w].into_iter().flatten()
+    }
+
+    /// Whether it has full light and a lower level. A cabinet's other loads are in both, so they are no gain.
+    pub(super) fn has_swing(self) -> bool {
+        self.full_w.is_some() && (self.dimmed_w.is_some() || self.off_w.is_some())
     }
 
     /// Whether less light never takes more power.
@@ -224,7 +192,7 @@ impl Curve {
         }
     }
 
-    fn observe(&mut self, level: f64, watts: f64) {
+    pub(super) fn observe(&mut self, level: f64, watts: f64) {
         let known = if level <= LEVEL_MARGIN {
             &mut self.off_w
         } else if level >= 100.0 - LEVEL_MARGIN {
@@ -242,7 +210,7 @@ impl Curve {
     }
 
     /// Without a reading at full light, the line through the other two goes on.
-    fn watts(self, level: f64) -> f64 {
+    pub(super) fn watts(self, level: f64) -> f64 {
         let off_w = self.off_w.unwrap_or(0.0);
         let watts = match (self.dimmed_w, self.full_w) {
             (Some(dimmed_w), Some(full_w)) if level > self.dimmed_level => {

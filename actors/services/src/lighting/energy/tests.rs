@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::lighting::PreviousControl;
 use kvarter_control::kinds::luminaire::{ACTIVE_POWER, DIMMING_LEVEL, POWER_RATING, STATUS, Status};
-use kvarter_control::kinds::{Cabinet, ElectricityPrice, cabinet, electricity_price};
+use kvarter_control::kinds::{Cabinet, ElectricityPrice, TrafficFlowSensor, cabinet, electricity_price};
 use kvarter_control::test_harness::{Harness, MINUTE, at};
 
 use super::*;
@@ -70,20 +70,59 @@ fn lamps_without_a_meter_share_that_of_their_cabinet_whose_other_load_is_no_gain
     assert_eq!(gain_kwh(&mut street), 0.03);
 }
 
-#[test]
-fn a_cabinet_counts_although_one_of_its_lamps_never_reports_full_light() {
-    let mut street = empty_street();
-    add_lamp(&mut street, "next", 20.0);
+/// Against a timer at 50 %: eight lamps of 40 W with a minimum of 20 %, and two of 160 W with 40 %. None has a rating.
+fn unrated_street() -> Harness {
+    let mut street = Harness::new::<Lighting>();
+    street.configure(lighting::PREVIOUS_CONTROL, PreviousControl::Timer);
+    street.register::<TrafficFlowSensor>("sensor", Some(at(50.0)));
     street.register::<Cabinet>("cabinet", None);
-    for (levels, kw) in [([100.0, 90.0], 0.62), ([30.0, 30.0], 0.56)] {
-        street.run_after(MINUTE);
-        for (lamp, level) in ["lamp", "next"].into_iter().zip(levels) {
-            street.label(lamp, "upstream", "cabinet");
-            street.report(lamp, DIMMING_LEVEL, level);
-        }
-        street.report("cabinet", cabinet::TOTAL_ACTIVE_POWER, kw);
+    for (lamp, minimum) in UNRATED.into_iter().zip(MINIMA) {
+        street.register::<Luminaire>(lamp, Some(at(0.0)));
+        street.label(lamp, "upstream", "cabinet");
+        street.set(lamp, luminaire::MINIMUM_LEVEL, minimum);
     }
-    assert_eq!(gain_kwh(&mut street), 0.03);
+    street
+}
+
+const UNRATED: [&str; 10] = ["lamp", "b", "c", "d", "e", "f", "g", "h", "main-1", "main-2"];
+const MINIMA: [f64; 10] = [20.0, 20.0, 20.0, 20.0, 20.0, 20.0, 20.0, 20.0, 40.0, 40.0];
+
+/// The cabinet also feeds 100 W of other loads.
+fn meter_cabinet(street: &mut Harness, levels: [f64; 10], lamps_w: f64) {
+    for (lamp, level) in UNRATED.into_iter().zip(levels) {
+        street.report(lamp, DIMMING_LEVEL, level);
+    }
+    street.report("cabinet", cabinet::TOTAL_ACTIVE_POWER, (100.0 + lamps_w) / 1_000.0);
+    level_after(street, 1, 0);
+}
+
+#[test]
+fn a_cabinet_shows_that_its_brighter_lamps_are_larger_although_one_reports_full_light_late() {
+    let mut street = unrated_street();
+    let mut nearly_full = [100.0; 10];
+    nearly_full[1] = 0.0;
+    meter_cabinet(&mut street, nearly_full, 640.0);
+    meter_cabinet(&mut street, [0.0; 10], 0.0);
+    meter_cabinet(&mut street, MINIMA, 192.0);
+    street.restart();
+    assert_eq!(gain_kwh(&mut street), 0.064, "half an hour at 192 W instead of 320");
+}
+
+#[test]
+fn lamps_count_nothing_and_are_named_until_their_cabinet_has_shown_its_curve_and_their_shares() {
+    let mut without_curve = unrated_street();
+    meter_cabinet(&mut without_curve, [100.0; 10], 640.0);
+    meter_cabinet(&mut without_curve, MINIMA, 192.0);
+
+    let mut without_shares = unrated_street();
+    without_shares.set_mode("lighting", Mode::Advise);
+    meter_cabinet(&mut without_shares, [0.0; 10], 0.0);
+    meter_cabinet(&mut without_shares, [100.0; 10], 640.0);
+
+    for mut street in [without_curve, without_shares] {
+        assert_eq!([gain_kwh(&mut street), street.possible_gain().amount], [0.0, 0.0]);
+        assert!(street.fallback().contains("so it counts in no energy"), "{}", street.fallback());
+    }
 }
 
 #[test]
@@ -93,7 +132,7 @@ fn a_lamp_of_unknown_power_counts_nothing_and_is_named() {
     level_after(&mut street, 0, 0);
     street.report("bare", DIMMING_LEVEL, 30.0);
     assert_eq!(gain_kwh(&mut street), 0.0);
-    assert!(street.fallback().starts_with("bare has neither a meter nor a `powerRating`"), "{}", street.fallback());
+    assert!(street.fallback().starts_with("bare has neither"), "{}", street.fallback());
 }
 
 #[test]
