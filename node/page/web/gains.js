@@ -24,8 +24,9 @@ import { money, quantity, t, translated } from "./words.js";
  * @typedef {import("./gains/calendar.js").Span} Span
  * @typedef {Partial<Record<"achieved" | "possible", {amount?: number, unpriced?: number, money?: number, co2Kg?: number}>>} PeriodGains
  * @typedef {{name: string, periods: PeriodGains[], firstTime?: string, warnings?: string[], baselines?: {value?: string, sentences?: Title, periods: number[]}[]}} DistrictGains
- * @typedef {{services: Service[] | null, gains: Gains | null, error: Error | null, unasked: number}} Reading
+ * @typedef {{services: Service[] | null, gains: Gains | null, error: Error | null, unasked: number, lacksRetired: boolean}} Reading
  *   `services`: those that run, and without twins those that only have gains from before their retirement. `unasked`: so many twins are not read until the user asks.
+ *   `lacksRetired`: retired twins are not looked for until the user asks.
  */
 
 const SERVICES_MAX = 1000;
@@ -35,10 +36,13 @@ const CURRENCY_EVERY_MS = 60_000;
 /** Each read searches history, so many twins and long spans are read less often. */
 const PAUSE_PER_TWIN_MS = { hour: 1000, day: 5000, month: 20_000 };
 const PAUSE_MIN_MS = 4000;
+/** No call lists retired twins, and each name that one may have had takes a search of history. More are searched only on request. */
+const ABSENT_MAX = 100;
 /** The search also begins anew when a twin appears or vanishes. */
 const RETIRED_EVERY_MS = 600_000;
 
 const isAskedFor = signal(false);
+const areRetiredAskedFor = signal(false);
 
 /** @param {Service} service */
 export function hasBaseline({ kind }) {
@@ -62,36 +66,39 @@ export function useGains(running, span, kindNames, district = "") {
     const kind = kinds.value.get(name);
     return kind ? [{ kind, twins: running?.find((service) => service.kind.name === name)?.twins ?? [] }] : [];
   });
-  const search = running && !unasked ? { span, kindNames: all.filter(hasBaseline).map(({ kind }) => kind.name), district, running: names } : null;
-  const retired = usePolled(findRetired, search, RETIRED_EVERY_MS);
+  const gainers = all.filter(hasBaseline).map(({ kind }) => kind.name);
+  const search = { span, kindNames: gainers, district, running: names, isAsked: areRetiredAskedFor.value };
+  const retired = usePolled(findRetired, running && !unasked ? search : null, RETIRED_EVERY_MS);
   /** @type {(kind: Kind) => string[]} */
-  const retiredOf = (kind) => retired.data?.[kind.name] ?? [];
+  const retiredOf = (kind) => retired.data?.byKind?.[kind.name] ?? [];
   const services = running && all.filter(({ kind, twins }) => twins.length > 0 || retiredOf(kind).length > 0);
   const counted = services?.filter(hasBaseline).map(({ kind, twins }) => ({ kind: kind.name, names: [...twins.map(({ device }) => device.name), ...retiredOf(kind)] })) ?? [];
   const count = counted.flatMap((service) => service.names).length;
   const currency = usePolled((_, stop) => readCurrency(stop), {}, CURRENCY_EVERY_MS);
   const request = currency.data && count > 0 && !unasked ? { span, currency: currency.data, services: counted } : null;
   const { data, error } = usePolled(readGains, request, Math.max(PAUSE_MIN_MS, count * PAUSE_PER_TWIN_MS[span.unit]));
-  return { services, gains: error ? null : data, error: error ?? currency.error ?? retired.error, unasked };
+  return { services, gains: error ? null : data, error: error ?? currency.error ?? retired.error, unasked, lacksRetired: retired.data?.byKind === null };
 }
 
 /**
  * The names of retired twins with a gain in the span, by kind. As the report does, it asks for each name that no twin has now.
- * @param {{span: Span, kindNames: string[], district: string, running: string[]}} request @param {AbortSignal} stop
- * @returns {Promise<Record<string, string[]>>}
+ * @param {{span: Span, kindNames: string[], district: string, running: string[], isAsked: boolean}} request @param {AbortSignal} stop
+ * @returns {Promise<{byKind: Record<string, string[]> | null}>} `null`: there are too many such names.
  */
-async function findRetired({ span, kindNames, district, running }, stop) {
+async function findRetired({ span, kindNames, district, running, isAsked }, stop) {
   // Only a role for the whole city reads the history of a retired twin.
-  if (kindNames.length === 0 || !mayEverywhere("read")) return {};
+  if (kindNames.length === 0 || !mayEverywhere("read")) return { byKind: {} };
   /** @type {ClusterStatus} */
   const { districts = [] } = await read("ClusterAdmin/GetClusterStatus", {}, stop);
   const chosen = districts.filter((one) => !district || districtOf(one) === district);
   const namesOf = (/** @type {string} */ kind) => chosen.map(({ name }) => `${name}/devices/${kind.replaceAll("_", "-")}`).filter((name) => !running.includes(name));
+  const absent = kindNames.flatMap(namesOf);
+  if (absent.length > ABSENT_MAX && !isAsked) return { byKind: null };
   const borders = bordersOf(span, timeZone.value, deviceNow());
   const borderTimes = [borders[0], borders[borders.length - 1]].map((ms) => new Date(ms).toISOString());
-  const answers = await listGains({ borderTimes }, kindNames.flatMap(namesOf), stop);
+  const answers = await listGains({ borderTimes }, absent, stop);
   const found = answers.filter(({ periods: [{ achieved, possible }] }) => achieved ?? possible).map(({ name }) => name);
-  return Object.fromEntries(kindNames.map((kind) => [kind, namesOf(kind).filter((name) => found.includes(name))]));
+  return { byKind: Object.fromEntries(kindNames.map((kind) => [kind, namesOf(kind).filter((name) => found.includes(name))])) };
 }
 
 /** An answer may have only the first of its names. @param {object} request @param {string[]} asked @param {AbortSignal} stop */
@@ -220,11 +227,14 @@ export function baselineNote(kind, baselines = []) {
 }
 
 /** Why gains are missing or incomplete. @param {{reading: Reading}} props */
-export function GainsNotice({ reading: { gains, error, unasked } }) {
+export function GainsNotice({ reading: { gains, error, unasked, lacksRetired } }) {
   if (error) return html`<${ReadStatus} error=${error} />`;
   if (unasked > 0) {
     return html`<p class="facts"><span class="quiet">${t("gains-too-many", { count: unasked })}</span>
       <button type="button" onClick=${() => { isAskedFor.value = true; }}>${t("gains-add-up")}</button></p>`;
   }
-  return gains && gains.warnings.length > 0 ? html`<p class="error" role="status">${t("gains-incomplete")} <${Detail} text=${gains.warnings.join("; ")} /></p>` : null;
+  const warnings = gains?.warnings ?? [];
+  return html`${warnings.length > 0 && html`<p class="error" role="status">${t("gains-incomplete")} <${Detail} text=${warnings.join("; ")} /></p>`}
+    ${lacksRetired && html`<p class="facts"><span class="quiet">${t("gains-without-retired")}</span>
+      <button type="button" onClick=${() => { areRetiredAskedFor.value = true; }}>${t("gains-find-retired")}</button></p>`}`;
 }
