@@ -30,6 +30,7 @@ mod devices;
 mod erasure;
 mod guard;
 mod imports;
+mod joining;
 mod limits;
 mod links;
 mod orders;
@@ -258,7 +259,8 @@ impl<'a> Decider<'a> {
 
     /// The batch's entry.
     pub fn finish(self) -> message::Facts {
-        message::Facts { format: FACTS_FORMAT, time_us: self.now.0, facts: self.facts, traceparents: self.traceparents }
+        let facts = joining::join_readings(self.facts);
+        message::Facts { format: FACTS_FORMAT, time_us: self.now.0, facts, traceparents: self.traceparents }
     }
 
     /// Adds the trace of a fact to the entry, while there is room.

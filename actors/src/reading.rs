@@ -185,6 +185,14 @@ impl message::Readings {
         str::from_utf8(self.texts.get(usize::try_from(index).ok()?)?).ok()
     }
 
+    /// The bytes of the value in row `row`, if it is a text.
+    pub(crate) fn text_bytes(&self, row: usize) -> Option<&Bytes> {
+        if *self.r#type.get(row)? != TEXT {
+            return None;
+        }
+        self.texts.get(usize::try_from(*self.value.get(row)?).ok()?)
+    }
+
     /// All readings in order.
     pub fn iter(&self) -> impl Iterator<Item = Reading<'_>> {
         (0..self.len()).map_while(|row| self.reading(row))
@@ -197,16 +205,46 @@ impl message::Readings {
             ValueRef::Integer(integer) => (INTEGER, integer.cast_unsigned()),
             ValueRef::Boolean(boolean) => (BOOLEAN, u64::from(boolean)),
             ValueRef::Text(text) => {
-                self.texts.push(Bytes::copy_from_slice(text.as_bytes()));
-                (TEXT, (self.texts.len() - 1) as u64)
+                return self.push_text(device, attribute, observed_us, Bytes::copy_from_slice(text.as_bytes()));
             }
             ValueRef::Point(point) => (POINT, point_bits(point)),
         };
+        self.push_row(device, attribute, observed_us, value_type, bits);
+    }
+
+    /// Like [`Self::push`], without a copy of the text.
+    pub fn push_text(&mut self, device: DeviceNumber, attribute: AttributeNumber, observed_us: i64, text: Bytes) {
+        self.push_row(device, attribute, observed_us, TEXT, self.texts.len() as u64);
+        self.texts.push(text);
+    }
+
+    fn push_row(
+        &mut self,
+        device: DeviceNumber,
+        attribute: AttributeNumber,
+        observed_us: i64,
+        value_type: u32,
+        bits: u64,
+    ) {
         self.device.push(device.0);
         self.attribute.push(attribute.to_message());
         self.offset_us.push(observed_us.saturating_sub(self.base_us));
         self.r#type.push(value_type);
         self.value.push(bits);
+    }
+
+    /// Appends the readings of `other`. Their times must be representable as offsets from this `base_us`.
+    pub(crate) fn append(&mut self, other: Self) {
+        let base_us = self.base_us;
+        let rebased = |offset_us: &i64| other.base_us.saturating_add(*offset_us).saturating_sub(base_us);
+        self.offset_us.extend(other.offset_us.iter().map(rebased));
+        let texts = self.texts.len() as u64;
+        let values = other.value.iter().zip(&other.r#type);
+        self.value.extend(values.map(|(bits, value_type)| if *value_type == TEXT { bits + texts } else { *bits }));
+        self.device.extend(other.device);
+        self.attribute.extend(other.attribute);
+        self.r#type.extend(other.r#type);
+        self.texts.extend(other.texts);
     }
 
     /// Reserves capacity for `additional` more readings.

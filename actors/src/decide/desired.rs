@@ -6,7 +6,6 @@ use crate::decide::{Decider, Effect, links};
 use crate::kind::{Attribute, Class, Kind, Mode, ValueType};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::operations::RecordWrite;
-use crate::reading::Reading;
 use crate::request::HAND_BACK_VERSION;
 use crate::state::wishes::{Bound, Place, Wish};
 use crate::{DeviceNumber, Priority, TwinRef, setting};
@@ -216,14 +215,15 @@ impl Decider<'_> {
     /// Activates devices that had their desired values before the request of these readings, and no longer do.
     /// `request` is as in `Latest`.
     pub(super) fn activate_departed(&mut self, readings: &message::Readings, request: usize) {
-        let has_departed = |reading: &Reading<'_>| {
-            let twin = self.scratch.device(reading.device)?;
-            let wish = twin.desired().find(|wish| wish.attribute.to_message() == reading.attribute)?;
-            let latest = self.touched.get(&reading.device)?.latest(wish.attribute)?;
+        let has_departed = |device: DeviceNumber, attribute: u32| {
+            let twin = self.scratch.device(device)?;
+            let wish = twin.desired().find(|wish| wish.attribute.to_message() == attribute)?;
+            let latest = self.touched.get(&device)?.latest(wish.attribute)?;
             Some(latest.has_left(wish, request))
         };
-        let departed = readings.iter().filter(|reading| has_departed(reading) == Some(true));
-        let mut departed: Vec<_> = departed.map(|reading| reading.device).collect();
+        let rows = readings.device.iter().copied().map(DeviceNumber).zip(&readings.attribute);
+        let departed = rows.filter(|(device, attribute)| has_departed(*device, **attribute) == Some(true));
+        let mut departed: Vec<_> = departed.map(|(device, _)| device).collect();
         departed.dedup();
         self.effects.extend(departed.into_iter().map(Effect::Activate));
     }

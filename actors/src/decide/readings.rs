@@ -169,13 +169,14 @@ impl Decider<'_> {
         let begin = self.facts.len();
         let mut accepted = message::Readings { base_us: readings.base_us, ..Default::default() };
         accepted.reserve(readings.len());
+        accepted.texts.reserve(readings.texts.len());
         let mut marks = Vec::with_capacity(readings.len());
         let mut counts = [0u64; 5];
         let mut outcomes = Vec::with_capacity(readings.len());
         let (mut rejections, mut interlocked) = (Vec::new(), BTreeSet::new());
         // Devices were checked when they were attached. Only their labels can have changed since.
         let checks_labels = rights.depends_on_labels(Permission::Report);
-        for reading in readings.iter() {
+        for (row, reading) in readings.iter().enumerate() {
             let judged = match isolation {
                 _ if checks_labels && !self.may_report(rights, reading.device) => Err(Rejection::Forbidden),
                 PanicIsolation::NoReading => Err(Rejection::Defect),
@@ -186,7 +187,12 @@ impl Decider<'_> {
             let outcome = match judged {
                 Ok((outcome, valid, mark)) => {
                     if outcome != Outcome::Duplicate {
-                        accepted.push(reading.device, valid.attribute, reading.observed_us, valid.value);
+                        let Reading { device, observed_us, .. } = reading;
+                        // No check changes a text.
+                        match readings.text_bytes(row) {
+                            Some(text) => accepted.push_text(device, valid.attribute, observed_us, text.clone()),
+                            None => accepted.push(device, valid.attribute, observed_us, valid.value),
+                        }
                         marks.push(mark.0);
                     }
                     if valid.has_interlocks {

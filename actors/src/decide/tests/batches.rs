@@ -196,11 +196,12 @@ impl History {
     fn batch(&mut self, acts: &[Act]) {
         let mut decider = Decider::new(&self.shard.state, &self.shard.catalog, &self.shard.limits, self.shard.now);
         self.answers.extend(acts.iter().map(|act| run(&mut decider, act)));
+        // Before their readings are joined.
+        self.facts.extend(decider.facts.iter().cloned());
         let entry = decider.finish();
         if !entry.facts.is_empty() {
             let entry = ShardState::decode(&entry.encode_to_vec().into()).unwrap();
             self.ordinal = self.shard.state.apply_from(LogIndex(1), self.ordinal, &entry);
-            self.facts.extend(entry.facts);
         }
     }
 }
