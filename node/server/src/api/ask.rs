@@ -98,12 +98,17 @@ pub(crate) async fn all_twins(
 }
 
 /// Sends a request to the leader of `shard` unchanged.
-pub(crate) async fn put(city: &City, shard: ShardId, request: Request, context: CallContext) -> Result<Reply, Failure> {
+pub(crate) async fn put(
+    city: &City,
+    shard: ShardId,
+    request: Request,
+    mut context: CallContext,
+) -> Result<Reply, Failure> {
     let request = ShardRequest {
         shard: shard.0,
-        caller: context.caller.clone(),
-        rights: context.rights.clone(),
-        traceparent: context.traceparent.clone(),
+        caller: std::mem::take(&mut context.caller),
+        rights: context.rights.take(),
+        traceparent: std::mem::take(&mut context.traceparent),
         remaining_ms: u32::try_from(context.deadline.as_millis()).unwrap_or(u32::MAX),
         criticality: context.criticality.map_or(0, Criticality::to_message),
         request: Some(request),

@@ -8,7 +8,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{BoxFuture, join_all};
+use futures::future::{BoxFuture, FutureExt, join_all, pending};
 use futures::stream::{FuturesUnordered, StreamExt};
 use kvarter_access::{Permission, Rights};
 use kvarter_actors::message::{CloseStream, Failure, shard_reply::Reply, shard_request::Request};
@@ -115,7 +115,9 @@ impl Connection {
             requests,
             responses,
             backlog: Backlog::default(),
-            calls: FuturesUnordered::new(),
+            // `FuturesUnordered` wakes its task again whenever it has polled all of its futures, as it would after each
+            // new call. One that is never woken prevents that.
+            calls: FuturesUnordered::from_iter([pending().boxed()]),
             waiting: None,
             hint_at: Instant::now(),
             look_at: Instant::now() + LOOK_PAUSE_MAX,

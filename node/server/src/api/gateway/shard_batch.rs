@@ -1,10 +1,11 @@
 //! A shard batch: the readings of consecutive batches that belong to one shard, in columns, and their acknowledgements.
 //!
-//! This is the hot path of ingest: a reading costs a push into each column, and only text is allocated.
+//! This is the hot path of ingest: a reading costs a push into each column, and texts share one buffer.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use bytes::BytesMut;
 use kvarter_actors::{
     AttributeNumber, DeviceNumber, PART_BYTES_MAX, READING_BYTES, UNCERTAIN_OFFSET, ValueRef, message,
 };
@@ -35,6 +36,9 @@ const _: () = assert!(
 /// not affect the others.
 const BASE_US: RangeInclusive<i64> = 0..=1 << 60;
 
+/// Texts are copied into buffers of at most this size, since a shard may get only a small part of a batch.
+const TEXT_BUFFER_BYTES_MAX: usize = 32 * 1024;
+
 const NOT_A_NUMBER: ValueRef<'static> = ValueRef::Number(f64::NAN);
 
 /// Readings for one shard. All readings of one batch for a shard are in one shard batch, so that the batch's sequence
@@ -43,6 +47,8 @@ const NOT_A_NUMBER: ValueRef<'static> = ValueRef::Number(f64::NAN);
 pub(crate) struct ShardBatch {
     /// Column `device` holds aliases.
     readings: message::Readings,
+    /// Room for further texts.
+    text_buffer: BytesMut,
     /// Index of each reading within its batch.
     indexes: Vec<u32>,
     shares: Vec<Share>,
@@ -56,9 +62,12 @@ struct Share {
     readings: usize,
 }
 
-/// The size of a batch of readings in a shard batch, bytes.
+/// The size of a batch of readings.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct BatchSize(usize);
+pub(crate) struct BatchSize {
+    readings: usize,
+    text_bytes: usize,
+}
 
 impl BatchSize {
     pub(crate) fn of(batch: &ReadingBatch) -> Self {
@@ -66,11 +75,24 @@ impl BatchSize {
             Some(reading::Value::Text(text)) => text.len(),
             _ => 0,
         };
-        Self(batch.readings.iter().map(|reading| READING_BYTES + text_bytes(reading)).sum())
+        Self { readings: batch.readings.len(), text_bytes: batch.readings.iter().map(text_bytes).sum() }
+    }
+
+    /// In a shard batch.
+    fn bytes(self) -> usize {
+        READING_BYTES * self.readings + self.text_bytes
     }
 }
 
 impl ShardBatch {
+    /// An empty one with room for the readings of `batch`.
+    pub(crate) fn with_room(batch: BatchSize) -> Self {
+        let mut readings = message::Readings::default();
+        readings.reserve(batch.readings);
+        let text_buffer = BytesMut::with_capacity(batch.text_bytes.min(TEXT_BUFFER_BYTES_MAX));
+        Self { readings, text_buffer, indexes: Vec::with_capacity(batch.readings), ..Self::default() }
+    }
+
     /// Adds the reading numbered `index` of the batch `sequence`, which must not be below those added before.
     pub(crate) fn push(&mut self, sequence: u64, index: u32, reading: &Reading) {
         match self.shares.last_mut() {
@@ -86,17 +108,21 @@ impl ShardBatch {
             Some(reading::Value::Number(number)) => ValueRef::Number(*number),
             Some(reading::Value::Integer(integer)) => ValueRef::Integer(*integer),
             Some(reading::Value::Boolean(boolean)) => ValueRef::Boolean(*boolean),
-            Some(reading::Value::Text(text)) => {
-                self.bytes += text.len();
-                ValueRef::Text(text)
-            }
+            Some(reading::Value::Text(text)) => ValueRef::Text(text),
             // What is missing or not on Earth is sent as not a number, which the shard rejects.
             Some(reading::Value::Point(point)) => value::point_from_public(point).map_or(NOT_A_NUMBER, ValueRef::Point),
             None => NOT_A_NUMBER,
         };
         // Numbers that no attribute can have become 0, which is unknown too.
         let attribute = AttributeNumber::from_message(reading.attribute).unwrap_or_default();
-        self.readings.push(DeviceNumber(reading.alias), attribute, reading.observed_us, value);
+        let alias = DeviceNumber(reading.alias);
+        if let ValueRef::Text(text) = value {
+            self.bytes += text.len();
+            self.text_buffer.extend_from_slice(text.as_bytes());
+            self.readings.push_text(alias, attribute, reading.observed_us, self.text_buffer.split().freeze());
+        } else {
+            self.readings.push(alias, attribute, reading.observed_us, value);
+        }
         if reading.attribute >= UNCERTAIN_OFFSET
             && let Some(attribute) = self.readings.attribute.last_mut()
         {
@@ -135,7 +161,7 @@ impl ShardBatch {
     #[inline]
     pub(crate) fn takes(&self, sequence: u64, batch: BatchSize) -> bool {
         let is_same = self.shares.last().is_some_and(|share| share.sequence == sequence);
-        let has_room = self.bytes < PART_BYTES_FULL && self.bytes + batch.0 <= JOINED_BYTES_MAX;
+        let has_room = self.bytes < PART_BYTES_FULL && self.bytes + batch.bytes() <= JOINED_BYTES_MAX;
         !self.is_closed && (is_same || has_room)
     }
 
