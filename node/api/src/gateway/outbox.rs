@@ -26,7 +26,11 @@ impl EventOutbox {
 
     /// Adds an event. Drops it if there is no reader.
     pub(super) fn push(&mut self, event: GatewayEvent) {
-        if !self.reader.is_closed() {
+        if self.waiting.is_empty()
+            && let Ok(place) = self.reader.try_reserve()
+        {
+            place.send(event);
+        } else if !self.reader.is_closed() {
             self.waiting.push_back(event);
         }
     }

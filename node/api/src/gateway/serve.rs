@@ -50,6 +50,8 @@ impl Driver {
         self.heard_at = Instant::now();
         let client = self.client.clone();
         let mut gate_closed = pin!(client.gate_closed());
+        // Set again only when it has passed, since each acknowledgement postpones the time.
+        let mut silence = pin!(sleep_until(self.heard_at + self.patience));
         loop {
             // `select!` may prefer a frame to the gate.
             if let Err(error) = client.check_gate() {
@@ -68,15 +70,20 @@ impl Driver {
             if is_closing && !has_frame {
                 connection.to_node = None;
             }
-            let leave_at = leaving.as_ref().map_or_else(Instant::now, |(_, deadline)| *deadline);
+            // Cheaper than a further round of `select!`.
+            if has_frame && let Some(Ok(place)) = connection.to_node.as_ref().map(Sender::try_reserve) {
+                self.send_next(place);
+                continue;
+            }
+            let silent_at = self.heard_at + self.patience;
+            if silent_at < silence.deadline() {
+                silence.as_mut().reset(silent_at);
+            }
+            let leave_at = leaving.as_ref().map_or(silent_at, |(_, deadline)| *deadline);
             tokio::select! {
                 error = &mut gate_closed => return End::Lost(error),
                 writable = writable(connection.to_node.as_ref()), if has_frame && is_writable => match writable {
-                    Some(place) => {
-                        if let Some(frame) = self.next_frame() {
-                            place.send(frame);
-                        }
-                    }
+                    Some(place) => self.send_next(place),
                     // The node's last response has the reason.
                     None => is_writable = false,
                 },
@@ -102,13 +109,23 @@ impl Driver {
                         leaving = leave(End::Closed);
                     }
                 }
-                () = sleep_until(self.heard_at + self.patience), if is_waiting => {
+                () = &mut silence, if is_waiting => {
+                    if silence.deadline() < silent_at {
+                        silence.as_mut().reset(silent_at);
+                        continue;
+                    }
                     let silent = self.client.silent(connection.id, self.patience);
                     self.patience = (self.patience * 2).min(self.client.config().resume_deadline);
                     return End::Lost(silent);
                 }
                 () = sleep_until(leave_at), if leaving.is_some() => return end_of_responses(leaving),
             }
+        }
+    }
+
+    fn send_next(&mut self, place: Permit<'_, Frame>) {
+        if let Some(frame) = self.next_frame() {
+            place.send(frame);
         }
     }
 
