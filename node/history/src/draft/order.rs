@@ -44,11 +44,12 @@ impl Draft {
 
     /// The rank of each series by its names. A name that was registered again has several series of the same rank.
     fn ranks(&self) -> Vec<usize> {
-        let mut sorted: Vec<u32> = (0..).take(self.series.len()).collect();
-        sorted.sort_by_key(|series| self.names(*series));
+        // Looked up once, and not for each comparison.
+        let mut sorted: Vec<_> = (0..).take(self.series.len()).map(|series| (self.names(series), series)).collect();
+        sorted.sort_by_key(|(names, _)| *names);
         let mut ranks = vec![0; sorted.len()];
-        for (rank, same) in sorted.chunk_by(|one, other| self.names(*one) == self.names(*other)).enumerate() {
-            same.iter().for_each(|series| ranks[*series as usize] = rank);
+        for (rank, same) in sorted.chunk_by(|(one, _), (other, _)| one == other).enumerate() {
+            same.iter().for_each(|(_, series)| ranks[*series as usize] = rank);
         }
         ranks
     }
