@@ -249,6 +249,16 @@ impl Replica {
         Ok(())
     }
 
+    /// Moves the last checkpoint from the journal into the database. This is a step of its own, since Raft keeps
+    /// the state until a checkpoint is written, and pages that change meanwhile are copied.
+    pub(crate) async fn merge_checkpoint(&self) {
+        let checkpoints = self.checkpoints.clone();
+        let merged = off_threads(self.storage(), move || in_no_hurry(&*checkpoints.storage, || checkpoints.merge()));
+        if let Err(error) = merged.await.and_then(|merged| merged.map_err(io::Error::other)) {
+            self.storage().fail(&format!("the checkpoint of {} cannot be written: {error}", self.shard));
+        }
+    }
+
     /// Number of snapshots of other replicas that were installed since this one was opened.
     pub(crate) fn installed(&self) -> u64 {
         self.installed.load(Ordering::Relaxed)
@@ -274,7 +284,7 @@ impl Replica {
             match occasion {
                 // All replicas do this at the same time.
                 Occasion::Due => in_no_hurry(&*checkpoints.storage, || write(position.checkpoint)),
-                Occasion::Installed => write(None),
+                Occasion::Installed => write(None).and_then(|written| checkpoints.merge().map(|()| written)),
             }
         })
         .await

@@ -8,7 +8,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::{Database, DatabaseError, Storage};
+use super::journal::BATCH_CHANGES_MAX;
+use crate::{Batch, Database, DatabaseError, Storage};
 
 const SECOND: &str = "second";
 const USE_SECOND: &str = "use-second";
@@ -64,12 +65,16 @@ fn copy(database: &dyn Database, storage: &dyn Storage, directory: &Path) -> Res
     let copy = storage.open_database(directory)?;
     for name in database.tree_names() {
         let (from, to) = (database.tree(&name)?, copy.tree(&name)?);
-        for item in from.scan(&[]) {
-            let (key, value) = item?;
-            to.apply(vec![(key.to_vec(), Some(value.to_vec()))])?;
+        let mut changes = from.scan(&[]).map(|item| item.map(|(key, value)| (key.to_vec(), Some(value.to_vec()))));
+        loop {
+            let batch = changes.by_ref().take(BATCH_CHANGES_MAX).collect::<Result<Batch, _>>()?;
+            let is_last = batch.len() < BATCH_CHANGES_MAX;
+            to.apply(batch)?;
+            copy.flush()?;
+            if is_last {
+                break;
+            }
         }
-        // In parts, so that no long sync delays the log on the same disk.
-        copy.flush()?;
     }
     Ok(copy)
 }
@@ -103,10 +108,10 @@ fn damaged_count(storage: &dyn Storage, first: &Path) -> io::Result<u32> {
     Ok(count)
 }
 
-fn remove(storage: &dyn Storage, directory: &Path) -> io::Result<()> {
-    if storage.exists(directory)? { storage.remove(directory) } else { Ok(()) }
+pub(super) fn remove(storage: &dyn Storage, path: &Path) -> io::Result<()> {
+    if storage.exists(path)? { storage.remove(path) } else { Ok(()) }
 }
 
-fn sync_names(storage: &dyn Storage, first: &Path) -> io::Result<()> {
+pub(super) fn sync_names(storage: &dyn Storage, first: &Path) -> io::Result<()> {
     first.parent().map_or(Ok(()), |above| storage.sync_directory(above))
 }

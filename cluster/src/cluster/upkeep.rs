@@ -47,6 +47,7 @@ pub(super) fn handles(core: &Core) -> Vec<ShardHandle> {
 async fn checkpoint(core: Arc<Core>) {
     loop {
         tokio::time::sleep(CHECKPOINT_INTERVAL).await;
+        core.checkpoints.set_version(core.meta_view.borrow().version());
         checkpoint_group(&core.meta).await;
         for shard in handles(&core) {
             checkpoint_group(&shard).await;
@@ -73,6 +74,7 @@ async fn write_checkpoint(group: &ShardHandle) {
     if tokio::time::timeout(CHECKPOINT_TIMEOUT, written).await.is_err() {
         tracing::warn!(shard = %group.id(), "a checkpoint is not done after {CHECKPOINT_TIMEOUT:?}");
     }
+    group.replica.merge_checkpoint().await;
 }
 
 /// Writes a checkpoint, then purges the log up to it, or to `upto` if that is lower.

@@ -2,7 +2,8 @@
 //!
 //! `sled`'s own flush is not durable, so [`SledDatabase`] syncs the database file itself. `sled` puts a leaf above a
 //! quarter of a segment into a separate file that is never synced. A leaf has up to 17 values, hence the large segments
-//! and the limit for the values of a [`Tree`].
+//! and the limit for the values of a [`Tree`]. `sled` reuses segments as soon as it takes their replacements for durable,
+//! but not for those of the current batch. So flush after each batch.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -16,6 +17,10 @@ use self::direct::DirectFile;
 use super::storage::{Batch, Database, DatabaseError, Listing, Space, Storage, StoredFile, Tree};
 
 mod direct;
+
+/// `sled` evicts from each of the 256 parts of its cache only after 64 accesses to that part, so that a pass over the
+/// database leaves up to 16,000 leaves in memory. With this many further reads of each key, a few hundred stay.
+const EVICTING_READS: usize = 8;
 
 pub(super) struct DiskStorage;
 
@@ -142,7 +147,6 @@ impl Database for SledDatabase {
 
     fn flush(&self) -> Result<(), DatabaseError> {
         self.database.flush()?;
-        collect_garbage();
         Ok(File::open(&self.file)?.sync_data()?)
     }
 }
@@ -155,28 +159,41 @@ impl Tree for sled::Tree {
     fn scan<'a>(&'a self, prefix: &[u8]) -> Box<dyn Iterator<Item = Result<(Bytes, Bytes), DatabaseError>> + 'a> {
         Box::new(self.scan_prefix(prefix).map(|item| {
             let (key, value) = item?;
+            evict(self, &key)?;
             Ok((Bytes::from_owner(key), Bytes::from_owner(value)))
         }))
     }
 
     fn apply(&self, batch: Batch) -> Result<(), DatabaseError> {
         let mut changes = sled::Batch::default();
+        let mut keys = Vec::with_capacity(batch.len());
         for (key, value) in batch {
             match value {
-                Some(value) => changes.insert(key, value),
-                None => changes.remove(key),
+                Some(value) => changes.insert(&*key, value),
+                None => changes.remove(&*key),
             }
+            keys.push(key);
         }
-        Ok(self.apply_batch(changes)?)
+        self.apply_batch(changes)?;
+        keys.iter().try_for_each(|key| evict(self, key))?;
+        collect_garbage(keys.len());
+        Ok(())
     }
+}
+
+/// Makes `sled` evict other leaves, after it has loaded that of `key`.
+fn evict(tree: &sled::Tree, key: &[u8]) -> sled::Result<()> {
+    (0..EVICTING_READS).try_for_each(|_| tree.contains_key(key).map(drop))
 }
 
 /// Frees the old versions of the nodes that `sled` has changed, which take several times the memory of a batch. It frees
 /// them only during later calls, and there are none until the next checkpoint.
-fn collect_garbage() {
-    // Each round frees up to 512 objects.
-    const ROUNDS: usize = 4_096;
-    for _ in 0..ROUNDS {
+fn collect_garbage(changes: usize) {
+    // Garbage can be freed two rounds after it arose.
+    const ROUNDS_MIN: usize = 4;
+    // A round frees up to 512 objects, and a change leaves a few.
+    const CHANGES_PER_ROUND: usize = 16;
+    for _ in 0..ROUNDS_MIN + changes / CHANGES_PER_ROUND {
         crossbeam_epoch::pin().flush();
     }
 }
@@ -191,9 +208,10 @@ fn open_sled(directory: &Path) -> sled::Result<sled::Db> {
             .segment_size(8 << 20)
             .mode(sled::Mode::HighThroughput)
             .open()?;
-        for tree in database.tree_names() {
-            for item in &database.open_tree(tree)? {
-                item?;
+        for name in database.tree_names() {
+            let tree = database.open_tree(name)?;
+            for key in tree.iter().keys() {
+                evict(&tree, &key?)?;
             }
         }
         Ok(database)
