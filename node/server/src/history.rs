@@ -99,7 +99,11 @@ impl History {
                 () = sleep(REOPEN_PAUSE) => {}
             }
         }
-        // Replicas hold the city, whose cluster holds this history through `Door`.
+        self.close();
+    }
+
+    /// Releases the replicas. They hold the city, whose cluster holds this history through `Door`.
+    pub(crate) fn close(&self) {
         self.0.replicas.lock().clear();
     }
 
@@ -117,7 +121,7 @@ impl History {
 
     async fn open(&self, city: &City, shard: ShardId) -> Option<Arc<Replica>> {
         let dir = self.0.dir.join(folder(shard));
-        let opened = spawn_blocking(move || Shelf::open(&dir)).await.ok()?;
+        let opened = run_blocking(city, move || Shelf::open(&dir)).await?;
         let shelf = opened.inspect_err(|error| tracing::error!(%shard, %error, "no history is kept")).ok()?;
         for path in shelf.gaps(u64::MAX).into_iter().filter_map(|gap| gap.damaged) {
             tracing::error!(%shard, path = %path.display(), "a file of history is damaged");
@@ -137,6 +141,13 @@ impl History {
     fn replica(&self, shard: ShardId) -> Option<Arc<Replica>> {
         self.0.replicas.lock().get(&shard).cloned()
     }
+}
+
+/// Runs `work` on a thread for blocking work. `None`: it panicked, or the node stops.
+///
+/// A simulated node runs it at once, since a second thread would change the order of its tasks from run to run.
+async fn run_blocking<T: Send + 'static>(city: &City, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+    if city.cluster().ports().storage.blocks() { spawn_blocking(work).await.ok() } else { Some(work()) }
 }
 
 /// The directory with the files of a shard, here and in an object store.

@@ -19,6 +19,7 @@ mod metrics;
 mod node;
 mod page;
 mod telemetry;
+pub mod test_harness;
 mod tls;
 mod town_records;
 #[cfg(test)]

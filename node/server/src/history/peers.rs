@@ -11,9 +11,8 @@ use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::{NodeId, ShardId};
 use kvarter_history::is_sound;
 use prost::Message;
-use tokio::task::spawn_blocking;
 
-use super::{History, HistoryQuery};
+use super::{History, HistoryQuery, run_blocking};
 
 /// Bytes in one answer.
 const PART_BYTES: u64 = 1 << 20;
@@ -83,7 +82,7 @@ impl History {
             file.take(PART_BYTES).read_to_end(&mut content)?;
             Ok(content)
         };
-        let content = spawn_blocking(read).await.ok()?.ok()?.into();
+        let content = run_blocking(&replica.city, read).await?.ok()?.into();
         Some(Reply { content, ..Reply::default() })
     }
 }
@@ -109,7 +108,7 @@ pub(super) async fn fetch(city: &City, node: NodeId, shard: ShardId, name: &str)
         let wanted = Wanted { shard: shard.0, name: name.to_owned(), offset: file.len() as u64, query: None };
         let Reply { content, .. } = call(city, node, wanted).await?;
         if content.is_empty() {
-            return spawn_blocking(move || Some(Bytes::from(file)).filter(is_sound)).await.ok()?;
+            return run_blocking(city, move || Some(Bytes::from(file)).filter(is_sound)).await?;
         }
         file.extend_from_slice(&content);
     }

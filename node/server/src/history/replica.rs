@@ -8,7 +8,8 @@ use kvarter_cluster::ShardId;
 use kvarter_history::{Draft, Gap, Row, Series, Shelf};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
-use tokio::task::spawn_blocking;
+
+use super::run_blocking;
 
 pub(super) struct Replica {
     pub(super) city: City,
@@ -64,14 +65,14 @@ impl Replica {
         change: impl FnOnce(&mut Shelf) -> T + Send + 'static,
     ) -> Option<T> {
         let replica = Arc::clone(self);
-        let changed = spawn_blocking(move || {
+        let changed = run_blocking(&self.city, move || {
             let _exclusive = replica.directory.lock();
             let mut shelf = replica.shelf();
             let outcome = change(&mut shelf);
             replica.contents.lock().shelf = shelf;
             outcome
         });
-        changed.await.ok()
+        changed.await
     }
 
     /// Verifies a file and returns its path. `None`: it is damaged, unreadable or gone.

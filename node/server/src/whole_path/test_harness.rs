@@ -1,7 +1,6 @@
 //! Nodes on the test's thread, with tokio's paused time, and their logs and connections in memory.
 //!
-//! Each has default settings, and those parts of [`crate::Node`] that a reading passes. History writes real files; tokio's
-//! time stands still meanwhile.
+//! Each is a [`TestNode`] with default settings. History writes real files; tokio's time stands still meanwhile.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -9,37 +8,28 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use axum::{Extension, Router};
+use axum::Router;
 use futures::StreamExt as _;
 use futures::future::join_all;
 use futures::stream::BoxStream;
-use kvarter_actors::{City, PeerService, ShardState};
+use kvarter_actors::City;
 use kvarter_cluster::{
-    ByteStream, Clock, Cluster, Execution, MemoryStorage, Ports, Random, Timestamp, TlsIdentity, Transport,
+    ByteStream, Clock, Execution, MemoryStorage, Ports, Random, ShardId, Timestamp, TlsIdentity, Transport,
 };
 use kvarter_history::Shelf;
 use kvarter_languages::test_harness::languages;
-use kvarter_page::Session;
 use parking_lot::Mutex;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use tempfile::TempDir;
 use tokio::io::DuplexStream;
-use tokio::sync::{mpsc, watch};
-use tokio::task::JoinSet;
+use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::io::InspectWriter;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::access::{Access, Uses};
-use crate::admin::Readiness;
-use crate::api::{self, Lifetime, Parts, Reporter};
-use crate::audit::{Audit, AuditLog};
 use crate::config::Config;
-use crate::door::Door;
-use crate::history::History;
-use crate::metrics::{self, LeaderChanges};
-use crate::telemetry::Telemetry;
+use crate::test_harness::TestNode;
 
 /// What a connection holds in each direction: more than any test has in flight.
 const CONNECTION_BYTES: usize = 1 << 20;
@@ -85,19 +75,12 @@ impl SimulatedCluster {
 pub(super) struct SimulatedNode {
     pub(super) city: City,
     pub(super) storage: MemoryStorage,
-    api: Router,
-    _telemetry: Telemetry,
-    _tasks: JoinSet<()>,
+    node: TestNode,
     dir: TempDir,
 }
 
 impl SimulatedNode {
-    async fn start(
-        mut config: Config,
-        identity: TlsIdentity,
-        clock: SimulatedClock,
-        network: Arc<MemoryNetwork>,
-    ) -> Self {
+    async fn start(config: Config, identity: TlsIdentity, clock: SimulatedClock, network: Arc<MemoryNetwork>) -> Self {
         let storage = MemoryStorage::new();
         let ports = Ports {
             clock: Arc::new(clock),
@@ -107,46 +90,19 @@ impl SimulatedNode {
             storage: Arc::new(storage.clone()),
         };
         let dir = tempfile::tempdir().unwrap();
-        config.data_dir = dir.path().to_owned();
-        let telemetry = Telemetry::start(&config.telemetry, &config.who()).unwrap();
-        let history = History::new(dir.path().join("history"), config.history.clone(), languages());
-        let uses = Uses::open(dir.path().join("uses"));
-        let audit = Arc::new(AuditLog::open(dir.path().join("audit"), config.audit, ports.clone()).unwrap());
-        let peers = PeerService::default();
-        let door =
-            Door { city: peers.clone(), history: history.clone(), uses: uses.clone(), audit: Arc::clone(&audit) };
-        let settings = config.for_cluster(identity, None);
-        let cluster = Cluster::start::<ShardState>(settings, ports, Arc::new(door)).await.unwrap();
-        let city = City::start(cluster.clone(), &peers, config.for_city());
-        metrics::observe(&telemetry.meter(), &city, watch::channel(Readiness::Starting).1, watch::channel(0).1);
+        let node = TestNode::start(config, identity, ports, dir.path(), languages()).await.unwrap();
+        let city = node.city.clone();
         // Kinds of records come last, when the cluster's version has risen.
         city.catalog().wait_for(|catalog| catalog.kind("alarm").is_some()).await.unwrap();
-
-        let lifetime = Lifetime::default();
-        let mut tasks = JoinSet::new();
-        tasks.spawn(history.clone().keep(city.clone(), lifetime.stop.clone()));
-        let parts = Parts {
-            city: city.clone(),
-            history,
-            access: Access::new(cluster.clone(), config.access.bindings().unwrap(), uses),
-            audit: Audit::new(audit, cluster),
-            leader_changes: LeaderChanges::default(),
-            reporter: Reporter { settings: config, metrics: telemetry.page() },
-            languages: languages(),
-            links: None,
-        };
-        let api = api::router(parts, telemetry.calls(), &lifetime).await.unwrap();
-        Self { city, storage, api, _telemetry: telemetry, _tasks: tasks, dir }
+        Self { city, storage, node, dir }
     }
 
-    /// The API for a client whose identity is already proven. Its roles and limits apply.
     pub(super) fn api_as(&self, client: &str) -> Router {
-        let session = Session { client: client.to_owned(), control: true, identity: String::new(), is_personal: false };
-        self.api.clone().layer(Extension(session))
+        self.node.api_as(client)
     }
 
     pub(super) fn history_files(&self) -> Shelf {
-        Shelf::open(&self.dir.path().join("history/shard-00001")).unwrap()
+        Shelf::open(&TestNode::history_dir(self.dir.path(), ShardId(1))).unwrap()
     }
 }
 

@@ -1,0 +1,95 @@
+//! A node for tests in simulated time: those parts of [`crate::Node`] that a reading passes, on the caller's ports.
+//!
+//! `whole_path` and the simulation in `chaos` use it. Clients call the API's router directly, and history writes real
+//! files. Deliberately not here: sockets, the page, and the tasks that keep the audit log and follow the policy.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use axum::{Extension, Router};
+use kvarter_actors::{City, PeerService, ShardState};
+use kvarter_cluster::{Cluster, Ports, ShardId, TlsIdentity};
+use kvarter_languages::Languages;
+use kvarter_page::Session;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+use crate::access::{Access, Uses};
+use crate::admin::Readiness;
+use crate::api::{self, Lifetime, Parts, Reporter};
+use crate::audit::{Audit, AuditLog};
+use crate::door::Door;
+use crate::history::{self, History};
+use crate::metrics::{self, LeaderChanges};
+use crate::telemetry::Telemetry;
+use crate::{Config, NodeError};
+
+const HISTORY: &str = "history";
+
+pub struct TestNode {
+    pub city: City,
+    api: Router,
+    history: History,
+    _telemetry: Telemetry,
+    _tasks: JoinSet<()>,
+}
+
+impl TestNode {
+    /// Returns when the node serves. Logs and checkpoints are in `config.data_dir` of the ports' storage; all other
+    /// files are in the real directory `dir`.
+    pub async fn start(
+        mut config: Config,
+        identity: TlsIdentity,
+        ports: Ports,
+        dir: &Path,
+        languages: Languages,
+    ) -> Result<Self, NodeError> {
+        let settings = config.for_cluster(identity, None);
+        config.data_dir = dir.to_owned();
+        let telemetry = Telemetry::start(&config.telemetry, &config.who())?;
+        let history = History::new(dir.join(HISTORY), config.history.clone(), languages);
+        let uses = Uses::open(dir.join("uses"));
+        let audit = AuditLog::open(dir.join("audit"), config.audit, ports.clone());
+        let audit = Arc::new(audit.map_err(|reason| NodeError::Audit { reason })?);
+        let peers = PeerService::default();
+        let door =
+            Door { city: peers.clone(), history: history.clone(), uses: uses.clone(), audit: Arc::clone(&audit) };
+        let cluster = Cluster::start::<ShardState>(settings, ports, Arc::new(door)).await?;
+        let city = City::start(cluster.clone(), &peers, config.for_city());
+        metrics::observe(&telemetry.meter(), &city, watch::channel(Readiness::Starting).1, watch::channel(0).1);
+        city.catalog().wait_for(|catalog| catalog.kinds().next().is_some()).await.expect("the city has the sender");
+
+        let lifetime = Lifetime::default();
+        let mut tasks = JoinSet::new();
+        tasks.spawn(history.clone().keep(city.clone(), lifetime.stop.clone()));
+        let parts = Parts {
+            city: city.clone(),
+            history: history.clone(),
+            access: Access::new(cluster.clone(), config.access.bindings().expect("the grants are valid"), uses),
+            audit: Audit::new(audit, cluster),
+            leader_changes: LeaderChanges::default(),
+            reporter: Reporter { settings: config, metrics: telemetry.page() },
+            languages,
+            links: None,
+        };
+        let api = api::router(parts, telemetry.calls(), &lifetime).await.expect("the descriptors are valid");
+        Ok(Self { city, api, history, _telemetry: telemetry, _tasks: tasks })
+    }
+
+    /// The API for a client whose identity is already proven. Its roles and limits apply.
+    pub fn api_as(&self, client: &str) -> Router {
+        let session = Session { client: client.to_owned(), control: true, identity: String::new(), is_personal: false };
+        self.api.clone().layer(Extension(session))
+    }
+
+    /// The directory with the history of `shard`, for a node that was started with `dir`.
+    pub fn history_dir(dir: &Path, shard: ShardId) -> PathBuf {
+        dir.join(HISTORY).join(history::folder(shard))
+    }
+}
+
+impl Drop for TestNode {
+    fn drop(&mut self) {
+        self.history.close();
+    }
+}
