@@ -159,6 +159,6 @@ fn device(name: &str, kind: &str) -> Device {
 }
 
 /// Microseconds since 1970.
-fn micros(time: &prost_types::Timestamp) -> i64 {
+pub(crate) fn micros(time: &prost_types::Timestamp) -> i64 {
     time.seconds.saturating_mul(1_000_000).saturating_add(i64::from(time.nanos / 1_000))
 }

@@ -1,12 +1,13 @@
 //! The deterministic simulation of a whole cluster: three nodes with their disks, network and clocks in one thread,
 //! from one seed.
 //!
-//! Start at [`simulate`]. The nodes run `cluster` and `actors` as in production; only the interfaces to the outside
-//! differ (`ports`, and the cluster's own disk in memory). Gateways with lamps (`gateway`) and people (`desk`) use the
-//! city while `nemesis` causes faults. Then all faults are undone, and every shard must serve at every node. `judge`
-//! compares the clients' records (`history`) with the feeds. The same seed produces the same trace. Logs are truncated
-//! meanwhile, so that replicas install snapshots. Deliberately not here: the public API, and processes whose timers are
-//! paused.
+//! Start at [`simulate`]. The nodes run `cluster`, `actors`, and the server's gateway sessions and history as in
+//! production; only the interfaces to the outside differ (`ports`, and the cluster's own disk in memory). Gateways with
+//! lamps (`gateway`) and people (`desk`) use the city while `nemesis` causes faults. Then all faults are undone, and
+//! every shard must serve at every node. `judge` compares the clients' records (`history`) with the feeds, and with each
+//! node's files of history (`shelves`). The same seed produces the same trace. Checkpoints are written and logs are
+//! truncated meanwhile, so that replicas install snapshots and copy history. Deliberately not here: the rest of the
+//! public API, the clients' HTTP/2 and TLS, and processes whose timers are paused.
 
 mod call;
 mod context;
@@ -17,6 +18,7 @@ mod judge;
 mod nemesis;
 mod node;
 mod ports;
+mod shelves;
 mod tls;
 
 use std::collections::BTreeMap;
@@ -33,7 +35,7 @@ use turmoil::{Builder, Sim};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::check::{ReplicaHash, Violation, Violations};
-use context::{Context, Disk, NODES, Phase, SHARDS, host};
+use context::{Context, Disk, NODES, Phase, SHARDS, StoreCounts, host};
 use judge::{Replicas, judge, pages};
 use nemesis::Nemesis;
 
@@ -47,6 +49,10 @@ const SERVING_MAX: Duration = Duration::from_secs(20);
 /// By then clients must have finished, commands ended, and replicas converged.
 const QUIET_MAX: Duration = Duration::from_secs(30);
 const READING_MAX: Duration = Duration::from_secs(10);
+/// For writing the last files of history, and filling gaps.
+const RECORDING_MAX: Duration = Duration::from_secs(10);
+/// For one in this many seeds, faults begin before the cluster's version has risen, and so meet the first formats too.
+const EARLY_SEEDS: u64 = 4;
 /// A multiple of the number of lists in which tokio keeps tasks.
 const TASK_IDS: u64 = 64;
 /// Ticks between two expensive checks.
@@ -61,6 +67,8 @@ pub(crate) struct Outcome {
     pub(crate) faults: BTreeMap<&'static str, u64>,
     /// Number of snapshots that replicas installed because the log that they needed was truncated.
     pub(crate) snapshots: u64,
+    #[serde(flatten)]
+    pub(crate) stores: StoreCounts,
     pub(crate) violations: Violations,
     /// Hash of the trace, hex. Two runs of one seed by the same program have the same hash.
     pub(crate) trace_hash: String,
@@ -79,9 +87,11 @@ impl fmt::Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let verdict = if self.is_passed() { "holds" } else { "BROKEN" };
         let faults: u64 = self.faults.values().sum();
+        let StoreCounts { checkpoints, restarts } = self.stores;
         write!(
             f,
-            "seed {:>6}  {:>6.1} s  {:>5} operations  {faults:>2} faults  {:>2} snapshots  {verdict}  {}",
+            "seed {:>6}  {:>6.1} s  {:>5} operations  {faults:>2} faults  {checkpoints:>3} checkpoints  \
+             {restarts:>2} restarts  {:>2} snapshots  {verdict}  {}",
             self.seed, self.simulated_s, self.operations, self.snapshots, self.trace_hash
         )?;
         for violation in &self.violations.first {
@@ -102,12 +112,14 @@ fn simulate_on(seed: u64, disk: Disk) -> Outcome {
     align_task_ids();
     let ctx = Context::new(seed, disk);
     let mut nemesis = Nemesis::new(ctx.random(1));
-    let played = Play::new(&ctx, seed).play(&mut nemesis);
+    let played = Play::new(&ctx, seed).play(&mut nemesis, seed.is_multiple_of(EARLY_SEEDS));
     let mut violations = match &played {
         Ok(replicas) => judge(&ctx.history.lock(), replicas),
         Err(reason) => broken_off(&ctx, reason),
     };
     violations.require("nemesis", "faults", nemesis.made().values().sum(), 1);
+    let stores = *ctx.stores.lock();
+    violations.require("nemesis", "checkpoints", stores.checkpoints, 1);
     let history = ctx.history.lock();
     history.feeds.iter().for_each(|((node, shard), feed)| ctx.note(&format!("node-{node}, shard-{shard}: {feed:?}")));
     let trace = ctx.trace.lock().clone();
@@ -117,6 +129,7 @@ fn simulate_on(seed: u64, disk: Disk) -> Outcome {
         operations: history.answered(),
         faults: nemesis.made().clone(),
         snapshots: ctx.snapshots_installed(),
+        stores,
         violations,
         trace_hash: format!("{:032x}", xxh3_128(trace.join("\n").as_bytes())),
         trace,
@@ -211,9 +224,10 @@ impl<'a> Play<'a> {
         Ok(())
     }
 
-    fn play(&mut self, nemesis: &mut Nemesis) -> Result<Replicas, String> {
+    fn play(&mut self, nemesis: &mut Nemesis, is_early: bool) -> Result<Replicas, String> {
         let are_connected = |ctx: &Context| ctx.gateways.lock().iter().all(|gateway| gateway.is_connected);
         self.until(FORMING_MAX, "the cluster is not formed", are_connected)?;
+        self.until(FORMING_MAX, "the cluster's version has not risen", |ctx| is_early || has_version_risen(ctx))?;
         self.ctx.enter(Phase::Load);
         let end = self.elapsed + LOAD_TIME;
         while self.elapsed < end {
@@ -244,6 +258,10 @@ impl<'a> Play<'a> {
             };
             history.feeds.len() == served_everywhere && replicas.applied.iter().all(is_current)
         })?;
+        self.ctx.enter(Phase::Recording);
+        self.until(RECORDING_MAX, "a node's files of history have a gap", |ctx| {
+            ctx.history.lock().recorded.len() == served_everywhere
+        })?;
         // Services still write occasionally. Entries after the comparison of the replicas are left out.
         let mut history = self.ctx.history.lock();
         for (shard, applied) in &replicas.applied {
@@ -258,6 +276,11 @@ impl<'a> Play<'a> {
     }
 }
 
+/// A new cluster begins with version 1, and then rises to the program's version at once.
+fn has_version_risen(ctx: &Context) -> bool {
+    ctx.nodes.lock().values().all(|node| node.city.as_ref().is_some_and(|city| city.cluster().meta().version() > 1))
+}
+
 /// Whether clients have finished, commands have ended, and all replicas of each shard are at the same index.
 fn is_quiet(ctx: &Context) -> bool {
     let nodes = ctx.nodes.lock();
@@ -270,7 +293,7 @@ fn is_quiet(ctx: &Context) -> bool {
         let mut cities = nodes.values().filter_map(|node| node.city.as_ref());
         cities.any(|city| city.counters(ShardId(shard)).is_none_or(|counters| counters.commands_open > 0))
     };
-    ctx.gateways.lock().iter().all(gateway::Gateway::is_done)
+    ctx.gateways.lock().iter().all(|gateway| gateway.is_done(ctx))
         && (1..=SHARDS).all(|shard| is_alike(shard) && !has_open(shard))
 }
 

@@ -21,9 +21,9 @@ fn play(seed: &str) -> String {
     told
 }
 
-/// Number of installed snapshots in the output `told`.
-fn snapshots(told: &str) -> u32 {
-    let (before, _) = told.rsplit_once(" snapshots").unwrap();
+/// The number before `what` in the last line of the output `told`.
+fn count(told: &str, what: &str) -> u32 {
+    let (before, _) = told.rsplit_once(what).unwrap();
     before.split_whitespace().last().unwrap().parse().unwrap()
 }
 
@@ -31,7 +31,8 @@ fn snapshots(told: &str) -> u32 {
 fn the_kept_seeds_hold_and_a_seed_repeats_itself() {
     let seeds = kept_seeds();
     let told: Vec<String> = seeds.iter().map(|seed| play(seed)).collect();
-    assert!(told.iter().any(|told| snapshots(told) > 0), "no replica ever installed a snapshot");
+    assert!(told.iter().any(|told| count(told, "snapshots") > 0), "no replica ever installed a snapshot");
+    assert!(told.iter().any(|told| count(told, "restarts") > 0), "no replica ever started from a checkpoint");
     let again = play(seeds[0]);
     let differs = told[0].lines().zip(again.lines()).find(|(one, other)| one != other);
     assert_eq!(differs, None);

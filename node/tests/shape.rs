@@ -40,7 +40,7 @@ simulator/bench    | bench       | ractor RAFT                | api connectors k
 node/server        | server      | RAFT                       | access actors api cluster control conventions history languages page records schedule services trial
 node/cli           | cli         | ractor RAFT maud           | access api connectors control conventions documents edge export geo import kit languages login model records schedule services voting
 node               | node        | RAFT                       | access actors api cli cluster connectors control conventions edge export import kit languages local portal records server services simulator
-chaos              | chaos       |                            | actors api bench cluster connectors kit local services simulator
+chaos              | chaos       |                            | actors api bench cluster connectors conventions history kit languages local server simulator
 chaos/fuzz         | fuzz        | RAFT                       | access actors cluster login server
 ";
 

@@ -4,29 +4,31 @@
 //! Everything runs on one thread. Locks are held briefly, never across an `await`.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvarter_actors::{City, CityConfig, TimeZone};
-use kvarter_cluster::{
-    ClusterConfig, Execution, InitialNode, LogIndex, MemoryStorage, NodeId, Ports, ShardId, Storage, TlsIdentity, Who,
-};
+use kvarter_actors::City;
+use kvarter_cluster::{Execution, LogIndex, MemoryStorage, Ports, ShardId, Storage, TlsIdentity};
+use kvarter_server::Config;
+use kvarter_server::test_harness::TestNode;
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
+use tempfile::TempDir;
 
-use super::gateway::Gateway;
+use super::gateway::{self, Gateway};
 use super::history::History;
 use super::ports::{SeededRandom, SimulatedNetwork, SkewedClock, Time};
+use super::shelves;
 use super::tls::Authority;
 
 pub(super) const NODES: u64 = 3;
 pub(super) const SHARDS: u32 = 3;
-/// One gateway for each.
+/// One for each shard.
 pub(super) const DISTRICTS: [&str; 3] = ["centrum", "havn", "vest"];
-pub(super) const DISTRICT_DEVICES: u32 = 4;
+/// More than nodes, so that some share one.
+pub(super) const GATEWAYS: usize = 4;
 const PEER_PORT: u16 = 7001;
 /// How often a host checks whether it has something to do.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
@@ -47,12 +49,34 @@ pub(super) enum Phase {
     Quiet,
     /// Nothing new is written; feeds are read from their beginning.
     Reading,
+    /// Writes that are not judged push all earlier history into files. Then these are read.
+    Recording,
+}
+
+/// What an incarnation of a node starts with.
+pub(super) struct Life {
+    /// Unique among all nodes.
+    pub(super) number: u64,
+    pub(super) config: Config,
+    pub(super) identity: TlsIdentity,
+    pub(super) ports: Ports,
+    /// A real directory for its history.
+    pub(super) dir: PathBuf,
+}
+
+/// How often the replicas of twins have used their stores in these ways.
+#[derive(Clone, Copy, Debug, Default, serde::Serialize)]
+pub(crate) struct StoreCounts {
+    pub(crate) checkpoints: u64,
+    /// Starts with a truncated log, and so from a checkpoint.
+    pub(crate) restarts: u64,
 }
 
 /// A node over all its incarnations.
 pub(super) struct SimulatedNode {
     pub(super) clock: SkewedClock,
     pub(super) disk: MemoryStorage,
+    dir: TempDir,
     tls: TlsIdentity,
     lives: u64,
     /// Present while it runs.
@@ -73,6 +97,7 @@ pub(super) struct Context {
     pub(super) served: Mutex<BTreeSet<(u64, u32)>>,
     /// The events, line by line; identical for two runs of one seed.
     pub(super) trace: Mutex<Vec<String>>,
+    pub(super) stores: Mutex<StoreCounts>,
     /// The compactions that each node should do, with their index.
     compactions: Mutex<BTreeMap<u64, VecDeque<(ShardId, LogIndex)>>>,
     /// Number of snapshots installed by replicas in earlier incarnations.
@@ -88,17 +113,17 @@ pub(super) fn host(node: u64) -> String {
 impl Context {
     pub(super) fn new(seed: u64, disk: Disk) -> Arc<Self> {
         let (time, authority) = (Time::default(), Authority::new());
-        let mut random = StdRng::seed_from_u64(seed);
         let node = |node: u64| SimulatedNode {
             clock: SkewedClock::new(time.clone()),
             disk: MemoryStorage::new(),
+            dir: tempfile::tempdir().expect("the machine has a temporary directory"),
             tls: authority.identity(node),
             lives: 0,
             city: None,
         };
         let nodes = (1..=NODES).map(|id| (id, node(id))).collect();
-        let gateways = DISTRICTS.iter().zip((1..=NODES).cycle());
-        let gateways = gateways.map(|(district, home)| Gateway::new(district, random.random(), home)).collect();
+        let homes = (0..GATEWAYS).zip((1..=NODES).cycle());
+        let gateways = homes.map(|(number, home)| Gateway::new(number, home)).collect();
         Arc::new(Self {
             seed,
             disk,
@@ -110,6 +135,7 @@ impl Context {
             history: Mutex::default(),
             served: Mutex::default(),
             trace: Mutex::default(),
+            stores: Mutex::default(),
             compactions: Mutex::default(),
             installed: Mutex::default(),
             values: Mutex::new(0),
@@ -136,12 +162,18 @@ impl Context {
         self.history.lock().broken.push(what);
     }
 
-    /// Makes `node` write a checkpoint of `shard` and truncate its log, up to what the shard's subscriber has received.
+    /// Makes `node` write a checkpoint of `shard` and truncate its log, up to what the shard's subscriber has received
+    /// and some node has in its files of history. Other nodes may then have to copy those files.
     pub(super) fn compact(&self, node: u64, shard: ShardId) {
         let history = self.history.lock();
         let given = history.subscribed.get(&shard.0).and_then(|feed| feed.last()).map_or(0, |last| last.0);
-        let upto = if shard == ShardId::META { LogIndex(u64::MAX) } else { LogIndex(given) };
+        let filed = (1..=NODES).map(|node| shelves::complete_until(&self.history_dir(node, shard))).max().unwrap_or(0);
+        let upto = if shard == ShardId::META { LogIndex(u64::MAX) } else { LogIndex(given.min(filed)) };
         self.compactions.lock().entry(node).or_default().push_back((shard, upto));
+    }
+
+    pub(super) fn history_dir(&self, node: u64, shard: ShardId) -> PathBuf {
+        TestNode::history_dir(self.nodes.lock()[&node].dir.path(), shard)
     }
 
     pub(super) fn has_compaction(&self, node: u64) -> bool {
@@ -182,8 +214,8 @@ impl Context {
         }
     }
 
-    /// Begins a new incarnation of `node`: returns its configuration, its ports and the number of the incarnation.
-    pub(super) fn begin_life(&self, node: u64) -> (ClusterConfig, Ports, u64) {
+    /// Begins a new incarnation of `node`.
+    pub(super) fn begin_life(&self, node: u64) -> Life {
         let mut nodes = self.nodes.lock();
         let staged = nodes.get_mut(&node).expect("only nodes of this ctx run");
         staged.lives += 1;
@@ -196,39 +228,17 @@ impl Context {
             storage,
             execution: Execution::CallersRuntime,
         };
-        let address = |node: u64| format!("{}:{PEER_PORT}", host(node));
-        let initial = (1..=NODES).map(|id| InitialNode { id: NodeId(id), peer_address: address(id) }).collect();
-        let config = ClusterConfig {
-            who: Who::Id(NodeId(node)),
-            zone: format!("zone-{node}"),
-            data_dir: PathBuf::from("/data"),
-            peer_listen: SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), PEER_PORT),
-            peer_address: address(node),
-            api_address: format!("{}:7000", host(node)),
-            initial,
-            join: Vec::new(),
-            replace_silent_after: None,
-            shards: SHARDS,
-            restore_from: None,
-            replication_factor: 3,
-            tls: staged.tls.clone(),
-            heartbeat: Duration::from_millis(150),
-            election_timeout_min: Duration::from_millis(500),
-            election_timeout_max: Duration::from_millis(1000),
-            retention_bytes: 1 << 30,
-            retention_entries: 1_000_000,
-            retention_age: Duration::from_secs(3600),
-            disk_free_min_percent: 0,
-            ballast_bytes: 0,
-            sync_timeout: Duration::from_secs(30),
-        };
-        (config, ports, life)
+        let dir = staged.dir.path().to_owned();
+        Life { number: life, config: config(node), identity: staged.tls.clone(), ports, dir }
     }
 
     /// The devices of all gateways' districts with their shards, as far as this city knows them.
     pub(super) fn devices(city: &City) -> Vec<(ShardId, String)> {
         let placed = DISTRICTS.iter().filter_map(|district| Some((city.shard_of(district)?, district)));
-        placed.flat_map(|(shard, district)| device_names(district).map(move |name| (shard, name))).collect()
+        let lamps = |(shard, district): (ShardId, &'static &str)| {
+            (0..GATEWAYS).map(move |gateway| (shard, lamp_name(district, gateway)))
+        };
+        placed.flat_map(lamps).collect()
     }
 }
 
@@ -237,20 +247,35 @@ fn installed(city: &City) -> u64 {
     city.cluster().shards().borrow().values().map(kvarter_cluster::ShardHandle::snapshots_installed).sum()
 }
 
-pub(super) fn device_names(district: &str) -> impl Iterator<Item = String> {
-    (0..DISTRICT_DEVICES).map(move |device| format!("{district}/lamp-{device}"))
+pub(super) fn lamp_name(district: &str, gateway: usize) -> String {
+    format!("{district}/lamp-{gateway}")
 }
 
-pub(super) fn city_config() -> CityConfig {
-    CityConfig {
-        linger_max: Duration::from_millis(2),
-        district_devices_max: 20_000,
-        device_actors_max: 1_000,
-        inbox_requests_max: 256,
-        stream_age_max: Duration::from_secs(3600),
-        facts_age_max: Duration::from_secs(3600),
-        time_zone: TimeZone::UTC,
-        services: kvarter_services::all(),
-        poison: None,
-    }
+fn config(node: u64) -> Config {
+    let address = |node: u64| format!("{}:{PEER_PORT}", host(node));
+    let initial: Vec<_> = (1..=NODES).map(|id| format!("{{ id = {id}, peer_address = '{}' }}", address(id))).collect();
+    let text = format!(
+        "id = {node}
+        zone = 'zone-{node}'
+        data_dir = '/data'
+        tls = {{ ca = 'unused', certificate = 'unused', key = 'unused' }}
+        peer = {{ listen = '0.0.0.0:{PEER_PORT}', address = '{peer}' }}
+        api.address = '{host}:7000'
+        access.grants = ['gateway={client} --kind {kind}']
+        disk = {{ free_min_percent = 0, ballast_bytes = 0, sync_timeout_ms = 30000 }}
+        city = {{ inbox_requests_max = 256, time_zone = 'UTC' }}
+        history.file_rows = 100
+        telemetry.log_filter = 'off'
+        [cluster]
+        initial = [{initial}]
+        shards = {SHARDS}
+        election_timeout_min_ms = 500
+        election_timeout_max_ms = 1000",
+        peer = address(node),
+        host = host(node),
+        client = gateway::CLIENT,
+        kind = gateway::KIND,
+        initial = initial.join(", "),
+    );
+    Config::from_text(&text, "the simulation", std::iter::empty()).expect("the settings are valid")
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::join_all;
 use kvarter_actors::City;
 use kvarter_actors::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
 use kvarter_cluster::ShardId;
@@ -19,6 +20,8 @@ use crate::check::{
 /// The attribute used as a register: `minimumLevel` of a luminaire.
 pub(super) const LEVEL: u32 = 6;
 const LEVEL_NAME: &str = "minimumLevel";
+/// Writes at a time that add rows to history: a third of a file.
+const FILLING_WRITES: u32 = 32;
 
 /// Uses `city` while clients work.
 pub(super) async fn run(ctx: Arc<Context>, city: City, name: String, mut random: StdRng) {
@@ -59,6 +62,21 @@ pub(super) async fn probe(ctx: Arc<Context>, city: City, node: u64) {
     }
 }
 
+/// Adds rows to the history of `shard`, by writes that are not recorded and may fail.
+pub(super) async fn fill_history(ctx: &Context, city: &City, shard: ShardId, device: &str) {
+    join_all((0..FILLING_WRITES).map(|_| Box::pin(call(city, shard, set_level(device, ctx.fresh_value()))))).await;
+}
+
+fn set_level(device: &str, thousandths: u32) -> Request {
+    let value = message::Value { kind: Some(message::value::Kind::Number(f64::from(thousandths) / 1_000.0)) };
+    let patch = message::PatchDesired {
+        name: device.to_owned(),
+        set: vec![message::NamedValue { name: LEVEL_NAME.to_owned(), value: Some(value), ..Default::default() }],
+        ..Default::default()
+    };
+    Request::PatchDesired(patch)
+}
+
 /// Sets the level of `device` to a unique value. Returns whether the write is certainly applied.
 async fn write(ctx: &Context, city: &City, shard: ShardId, device: &str) -> bool {
     let thousandths = ctx.fresh_value();
@@ -72,13 +90,7 @@ async fn write(ctx: &Context, city: &City, shard: ShardId, device: &str) -> bool
         register.writes.push(begun);
         register.writes.len() - 1
     });
-    let value = message::Value { kind: Some(message::value::Kind::Number(f64::from(thousandths) / 1_000.0)) };
-    let patch = message::PatchDesired {
-        name: device.to_owned(),
-        set: vec![message::NamedValue { name: LEVEL_NAME.to_owned(), value: Some(value), ..Default::default() }],
-        ..Default::default()
-    };
-    let outcome = match call(city, shard, Request::PatchDesired(patch)).await {
+    let outcome = match call(city, shard, set_level(device, thousandths)).await {
         Ok(Reply::DesiredPatched(message::DesiredPatched { position: Some(position), .. })) => {
             WriteOutcome::Applied(FeedPosition { index: position.index, ordinal: position.ordinal })
         }

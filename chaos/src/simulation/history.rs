@@ -3,25 +3,52 @@
 //! It exists outside all nodes, like gateways and devices, so a crash loses nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::sync::Arc;
 
 use kvarter_actors::message::Facts;
+use kvarter_api::v1::ReadingTotals;
 
 use crate::check::{IssuedCommand, RegisterHistory};
 
-/// A reading that a gateway sent, by device number.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct SentReading {
-    pub(super) device: u32,
+/// What identifies a reading.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Observation {
+    /// `{district}/{device}`
+    pub(super) device: String,
     pub(super) attribute: u32,
     pub(super) observed_us: i64,
 }
 
+impl fmt::Display for Observation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}, attribute {}, observed at {} µs", self.device, self.attribute, self.observed_us)
+    }
+}
+
 #[derive(Clone, Debug)]
-pub(super) struct SentBatch {
+pub(super) struct SentReading {
+    pub(super) observation: Observation,
+    pub(super) value: f64,
+    pub(super) alias: u32,
     pub(super) shard: u32,
-    pub(super) readings: Vec<SentReading>,
     pub(super) is_acknowledged: bool,
+}
+
+/// A reading in a feed, or in a node's history.
+#[derive(Clone, Debug)]
+pub(super) struct FoundReading {
+    pub(super) observation: Observation,
+    /// `None` if it is not a number.
+    pub(super) value: Option<f64>,
+}
+
+/// The totals in one acknowledgement.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ToldTotals {
+    pub(super) gateway: usize,
+    pub(super) shard: u32,
+    pub(super) totals: ReadingTotals,
 }
 
 /// A delivery to a gateway for one of its devices, whatever the device did with it.
@@ -29,8 +56,8 @@ pub(super) struct SentBatch {
 pub(super) struct Arrival {
     pub(super) shard: u32,
     pub(super) epoch: u64,
-    pub(super) stream: u128,
-    /// Number of the stream's connection.
+    pub(super) gateway: usize,
+    /// Number of the gateway's connection.
     pub(super) connection: u64,
     /// True time.
     pub(super) arrived_us: i64,
@@ -51,8 +78,10 @@ pub(super) type Feed = Vec<(u64, Arc<Facts>)>;
 
 #[derive(Default)]
 pub(super) struct History {
-    /// Batches by stream, in order.
-    pub(super) parts: BTreeMap<u128, Vec<SentBatch>>,
+    /// Batches by gateway, in the order of their sequence.
+    pub(super) batches: BTreeMap<usize, Vec<Vec<SentReading>>>,
+    /// One for each acknowledgement of readings.
+    pub(super) totals: Vec<ToldTotals>,
     /// Desired levels by device. A call whose caller failed before the answer has an unknown outcome.
     pub(super) registers: BTreeMap<String, RegisterHistory>,
     /// With their full names: [`command_name`].
@@ -67,6 +96,8 @@ pub(super) struct History {
     pub(super) feeds: BTreeMap<(u64, u32), Feed>,
     /// The first index of feeds that lack their beginning.
     pub(super) begins: BTreeMap<(u64, u32), u64>,
+    /// The readings in each node's files of history, by node and shard.
+    pub(super) recorded: BTreeMap<(u64, u32), Vec<FoundReading>>,
     /// Answers that no client may get.
     pub(super) broken: Vec<String>,
 }
@@ -74,10 +105,13 @@ pub(super) struct History {
 impl History {
     /// Number of client operations of any kind; readings and reads only if they were answered.
     pub(super) fn answered(&self) -> u64 {
-        let parts = self.parts.values().flatten().filter(|part| part.is_acknowledged).count();
         let registers = self.registers.values();
         let operations: usize = registers.map(|register| register.writes.len() + register.reads.len()).sum();
-        (parts + operations + self.issued.len()) as u64
+        (self.totals.len() + operations + self.issued.len()) as u64
+    }
+
+    pub(super) fn sent_to(&self, shard: u32) -> impl Iterator<Item = &SentReading> {
+        self.batches.values().flatten().flatten().filter(move |reading| reading.shard == shard)
     }
 }
 

@@ -3,22 +3,25 @@
 //! The feed is the reference: it must be the same on every node and produce the nodes' state. Then every promise is
 //! checked against it.
 
+mod readings;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_actors::message::{CommandChanged, CommandIssued, DesiredChanged, fact::Fact};
-use kvarter_actors::{Class, ShardState, ordinals};
+use kvarter_actors::{ShardState, ordinals};
 use kvarter_api::v1::CommandState;
 use kvarter_cluster::{LogIndex, PageId, StateMachine as _};
 
 use super::desk::{LEVEL, thousandths};
-use super::history::{Arrival, Feed, History, SentReading, command_name};
+use super::history::{Arrival, Feed, History, command_name};
 use crate::check::{
     CommandAudit, Deed, DeliveredCommand, Deliveries, FeedPosition, IssueOutcome, IssuedCommand, RegisterHistory,
     RegisterRead, ReplicaHash, Violation, Violations, WriteOutcome, check_registers, check_replicas, is_end,
 };
+use readings::check_readings;
 
 /// Minimum evidence of each kind for a valid verdict.
-const ACKNOWLEDGED_PARTS_MIN: u64 = 30;
+const ACKNOWLEDGEMENTS_MIN: u64 = 30;
 const WRITES_MIN: u64 = 30;
 const READS_MIN: u64 = 15;
 const COMMANDS_MIN: u64 = 3;
@@ -28,9 +31,6 @@ const HANDED_OVER_MAX_US: i64 = 50_000;
 /// How long after a command's end, in its shard's time, the command may still arrive. A leader's clock is wrong by up
 /// to 3 s, a message may be delayed by up to 6 s, and a leader may send again until it knows that it is deposed.
 const ON_ITS_WAY_MAX_US: i64 = 12_000_000;
-
-/// `reason` of a luminaire, which the service lighting derives.
-const REASON: u32 = 200;
 
 const NO_FEED: &Feed = &Vec::new();
 
@@ -62,15 +62,15 @@ pub(super) fn judge(history: &History, replicas: &Replicas) -> Violations {
     history.broken.iter().for_each(|what| found.broken(what.clone()));
     let placed = (1..=replicas.shards).map(|shard| (shard, (1..=replicas.nodes).collect())).collect();
     found.append(check_replicas(&replicas.hashes, &placed));
-    let (mut told, mut written, mut commands) = (Readings::default(), BTreeMap::new(), CommandAudit::default());
+    let mut written = BTreeMap::new();
+    let mut commands = CommandAudit::default();
     for shard in 1..=replicas.shards {
         let feed = check_feeds(history, replicas, shard, &mut found);
-        told.count(shard, feed, &mut found);
+        check_readings(history, shard, feed, replicas.nodes, &mut found);
         written.extend(written_levels(feed));
         follow_commands(shard, feed, &mut commands);
         check_arrivals(history, shard, feed, &mut found);
     }
-    told.check(history, &mut found);
     let registers = history.registers.values().cloned();
     let settle = |register: RegisterHistory| {
         let written = written.get(&register.device).map_or(&[][..], Vec::as_slice);
@@ -79,9 +79,8 @@ pub(super) fn judge(history: &History, replicas: &Replicas) -> Violations {
     let (wrong, registers) = check_registers(&registers.map(settle).collect::<Vec<_>>(), 0);
     found.append(wrong);
     found.append(commands.conclude(&history.issued, &deeds(history), 0).0);
-    let acknowledged = history.parts.values().flatten().filter(|part| part.is_acknowledged).count();
     let accepted = history.issued.iter().filter(|command| command.outcome == IssueOutcome::Accepted).count();
-    found.require("readings", "acknowledged parts", acknowledged as u64, ACKNOWLEDGED_PARTS_MIN);
+    found.require("readings", "acknowledgements", history.totals.len() as u64, ACKNOWLEDGEMENTS_MIN);
     found.require("registers", "writes", registers.writes, WRITES_MIN);
     found.require("registers", "reads", registers.reads, READS_MIN);
     found.require("commands", "accepted commands", accepted as u64, COMMANDS_MIN);
@@ -123,63 +122,6 @@ fn check_feeds<'h>(history: &'h History, replicas: &Replicas, shard: u32, found:
         found.broken(format!("the feed of shard {shard} does not make the state that its replicas have"));
     }
     feed
-}
-
-/// How often each reading is in the feeds, by shard.
-#[derive(Default)]
-struct Readings(BTreeMap<(u32, SentReading), u32>);
-
-impl Readings {
-    fn count(&mut self, shard: u32, feed: &Feed, found: &mut Violations) {
-        let mut sequences: BTreeMap<&[u8], u64> = BTreeMap::new();
-        // Services report values about themselves, which no gateway sends.
-        let mut services = BTreeSet::new();
-        for (index, facts) in feed {
-            for fact in &facts.facts {
-                match &fact.fact {
-                    Some(Fact::DeviceRegistered(registered)) if registered.class == Class::Service as u32 => {
-                        services.insert(registered.device);
-                    }
-                    Some(Fact::ReadingsReported(reported)) => {
-                        let readings = reported.readings.iter().flat_map(|readings| readings.iter());
-                        let readings = readings.filter(|reading| reading.attribute != REASON);
-                        for reading in readings.filter(|reading| !services.contains(&reading.device.0)) {
-                            let (device, attribute) = (reading.device.0, reading.attribute);
-                            let sent = SentReading { device, attribute, observed_us: reading.observed_us };
-                            *self.0.entry((shard, sent)).or_default() += 1;
-                        }
-                    }
-                    Some(Fact::ReadingsAccepted(accepted)) => {
-                        let last = sequences.insert(&accepted.stream, accepted.sequence).unwrap_or(0);
-                        if accepted.sequence != last + 1 {
-                            let sequence = accepted.sequence;
-                            found.broken(format!("shard {shard}, index {index}: part {sequence} follows {last}"));
-                        }
-                    }
-                    _ => {}
-                }
-            }
-        }
-    }
-
-    fn check(mut self, history: &History, found: &mut Violations) {
-        for part in history.parts.values().flatten() {
-            for reading in &part.readings {
-                let device =
-                    format!("shard {}, device {}, attribute {}", part.shard, reading.device, reading.attribute);
-                let observed_us = reading.observed_us;
-                match self.0.remove(&(part.shard, *reading)) {
-                    None if part.is_acknowledged => found.add(Violation::ReadingLost { device, observed_us }),
-                    None | Some(1) => {}
-                    Some(_) => found.add(Violation::ReadingRepeated { device, observed_us }),
-                }
-            }
-        }
-        for (shard, reading) in self.0.into_keys() {
-            let device = format!("shard {shard}, device {}, attribute {}", reading.device, reading.attribute);
-            found.add(Violation::ReadingInvented { device, observed_us: reading.observed_us });
-        }
-    }
 }
 
 /// The writes to each device's level in a feed, in order.
@@ -290,11 +232,11 @@ fn check_arrivals(history: &History, shard: u32, feed: &Feed, found: &mut Violat
             }
         }
     }
-    let mut highest: BTreeMap<(u128, u64), u64> = BTreeMap::new();
+    let mut highest: BTreeMap<(usize, u64), u64> = BTreeMap::new();
     for arrival in history.arrivals.iter().filter(|arrival| arrival.shard == shard) {
-        let Arrival { epoch, stream, connection, arrived_us, node_us, command, .. } = arrival;
+        let Arrival { epoch, gateway, connection, arrived_us, node_us, command, .. } = arrival;
         let named = || command.as_ref().map_or_else(|| "a desired state".to_owned(), |command| command.id.clone());
-        let highest = highest.entry((*stream, *connection)).or_default();
+        let highest = highest.entry((*gateway, *connection)).or_default();
         if epoch < highest {
             let (epoch, highest) = (*epoch, *highest);
             found.add(Violation::DeliveredStale { command: named(), shard, epoch, highest });

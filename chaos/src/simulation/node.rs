@@ -1,39 +1,48 @@
-//! The software on a simulated host: a node's cluster and city as in production, and the clients that use it.
+//! The software on a simulated host: a node's cluster, city, API and history as in production, and the clients that use it.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 use futures::future::LocalBoxFuture;
-use kvarter_actors::{City, PeerService, ShardState};
-use kvarter_cluster::{Cluster, LogIndex, ShardId};
+use kvarter_actors::{City, ShardState};
+use kvarter_cluster::{LogIndex, ShardId};
+use kvarter_languages::{Languages, Source};
+use kvarter_server::test_harness::TestNode;
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 
-use super::context::{Context, DISTRICTS, Phase, SHARDS, city_config};
-use super::{desk, gateway};
+use super::context::{Context, DISTRICTS, GATEWAYS, Life, Phase, SHARDS, lamp_name};
+use super::{desk, gateway, shelves};
 
 /// Number of concurrent desks at a node.
 const DESKS: u64 = 2;
+/// Long enough for history to read the new entries.
+const FILLING_PAUSE: Duration = Duration::from_millis(250);
+
+/// No client of a simulation reads a text.
+static LANGUAGES: LazyLock<Languages> = LazyLock::new(|| Source { built_in: &[], town: None }.read().0);
 
 /// One incarnation of `node`, until its host crashes.
 pub(super) async fn run(ctx: Arc<Context>, node: u64) -> turmoil::Result {
-    let (config, ports, life) = ctx.begin_life(node);
-    let door = PeerService::default();
-    let cluster = match Cluster::start::<ShardState>(config, ports, Arc::new(door.clone())).await {
-        Ok(cluster) => cluster,
+    let Life { number: life, config, identity, ports, dir } = ctx.begin_life(node);
+    let server = match Box::pin(TestNode::start(config, identity, ports, &dir, *LANGUAGES)).await {
+        Ok(server) => server,
         Err(error) => {
-            ctx.accuse(format!("node-{node} does not start: {error}"));
+            ctx.accuse(format!("node-{node} does not start: {:#}", anyhow::Error::new(error)));
             return Ok(());
         }
     };
-    let city = City::start(cluster, &door, city_config());
+    let city = server.city.clone();
+    let replicas = (1..=SHARDS).filter_map(|shard| city.cluster().shard(ShardId(shard)));
+    ctx.stores.lock().restarts += replicas.filter(|replica| replica.first_index().0 > 1).count() as u64;
     ctx.note(&format!("node-{node} is open"));
     ctx.nodes.lock().get_mut(&node).expect("it began a life").city = Some(city.clone());
     let mut random = ctx.random(life + 500_000);
     let mut client_random = || rand::SeedableRng::seed_from_u64(random.random());
-    let mut clients: Vec<LocalBoxFuture<'static, ()>> = Vec::new();
-    for number in 0..DISTRICTS.len() {
+    let mut clients: Vec<LocalBoxFuture<'_, ()>> = Vec::new();
+    for number in 0..GATEWAYS {
         let random: StdRng = client_random();
-        clients.push(Box::pin(gateway::run(Arc::clone(&ctx), city.clone(), node, number, random)));
+        clients.push(Box::pin(gateway::run(Arc::clone(&ctx), &server, node, number, random)));
     }
     for desk in 1..=DESKS {
         let name = format!("order-{life}-{desk}");
@@ -42,6 +51,9 @@ pub(super) async fn run(ctx: Arc<Context>, node: u64) -> turmoil::Result {
     for shard in (1..=SHARDS).map(ShardId) {
         clients.push(Box::pin(subscribe(Arc::clone(&ctx), city.clone(), node, shard)));
         clients.push(Box::pin(read_feed(Arc::clone(&ctx), city.clone(), node, shard)));
+    }
+    for district in DISTRICTS {
+        clients.push(Box::pin(read_history(Arc::clone(&ctx), city.clone(), node, district)));
     }
     clients.push(Box::pin(compact(Arc::clone(&ctx), city.clone(), node)));
     clients.push(Box::pin(desk::probe(Arc::clone(&ctx), city.clone(), node)));
@@ -69,7 +81,7 @@ async fn subscribe(ctx: Arc<Context>, city: City, node: u64, shard: ShardId) {
                 }
                 Err(failure) => {
                     ctx.note(&format!("the feed of {shard} at node-{node}: {}", failure.message));
-                    tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+                    tokio::time::sleep(Duration::from_millis(100)).await;
                     break;
                 }
             }
@@ -82,7 +94,9 @@ async fn compact(ctx: Arc<Context>, city: City, node: u64) {
     loop {
         ctx.until(|ctx| ctx.has_compaction(node)).await;
         let Some((shard, upto)) = ctx.next_compaction(node) else { continue };
-        city.cluster().compact(shard, upto).await;
+        if city.cluster().compact(shard, upto).await && shard != ShardId::META {
+            ctx.stores.lock().checkpoints += 1;
+        }
     }
 }
 
@@ -95,7 +109,7 @@ async fn read_feed(ctx: Arc<Context>, city: City, node: u64, shard: ShardId) {
     let mut feed = Vec::new();
     while reader.position() < view.applied {
         // Entries after the last facts have none, so nothing more arrives.
-        let next = tokio::time::timeout(std::time::Duration::from_millis(500), reader.next(256)).await;
+        let next = tokio::time::timeout(Duration::from_millis(500), reader.next(256)).await;
         match next {
             Ok(Ok(entries)) => feed.extend(entries.into_iter().map(|entry| (entry.index.0, entry.entry))),
             Ok(Err(error)) => return ctx.accuse(format!("the feed of {shard} at node-{node}: {error}")),
@@ -107,4 +121,24 @@ async fn read_feed(ctx: Arc<Context>, city: City, node: u64, shard: ShardId) {
         history.begins.insert((node, shard.0), begin);
     }
     history.feeds.insert((node, shard.0), feed);
+}
+
+/// Reads the node's own history of the shard of `district`, once its files have all entries that are judged.
+async fn read_history(ctx: Arc<Context>, city: City, node: u64, district: &str) {
+    ctx.until(|ctx| ctx.phase() == Phase::Recording).await;
+    let shard = city.shard_of(district).expect("the district has served at this node");
+    let last = ctx.history.lock().subscribed.get(&shard.0).and_then(|feed| Some(feed.last()?.0)).unwrap_or(0);
+    let dir = ctx.history_dir(node, shard);
+    while shelves::complete_until(&dir) < last {
+        desk::fill_history(&ctx, &city, shard, &lamp_name(district, 0)).await;
+        tokio::time::sleep(FILLING_PAUSE).await;
+    }
+    let catalog = city.catalog().borrow().clone();
+    let read = shelves::read(&dir, ctx.history.lock().sent_to(shard.0), &catalog);
+    let readings = read.unwrap_or_else(|error| {
+        ctx.accuse(format!("the history of {shard} at node-{node} cannot be read: {error:#}"));
+        Vec::new()
+    });
+    ctx.note(&format!("the history of {shard} at node-{node} has {} readings", readings.len()));
+    ctx.history.lock().recorded.insert((node, shard.0), readings);
 }

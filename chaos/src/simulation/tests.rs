@@ -17,7 +17,7 @@ const IS_CHILD: &str = "KVARTER_SIMULATE_WITH_LYING_DISKS";
 
 const LOSSES: [&str; 4] = [
     "acknowledged, but not in the feed",
-    "parts were acknowledged, the shard has",
+    "readings, but shard",
     "is not linearizable",
     "follower log reversion is not allowed",
 ];

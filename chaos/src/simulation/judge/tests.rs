@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use kvarter_actors::message::{self, DesiredAttribute, Facts, fact, value};
 use kvarter_actors::{AttributeNumber, DeviceNumber, ValueRef};
+use kvarter_api::v1::ReadingTotals;
 
-use super::super::history::{ArrivedCommand, SentBatch};
+use super::super::history::{ArrivedCommand, FoundReading, Observation, SentReading, ToldTotals};
 use super::*;
 use crate::check::RegisterWrite;
 
@@ -76,18 +77,23 @@ fn feed() -> Feed {
 fn arrival(epoch: u64, ordered_ms: Option<i64>) -> Arrival {
     let at_us = ordered_ms.unwrap_or(5) * 1_000;
     let command = ordered_ms.map(|_| ArrivedCommand { id: "order".to_owned(), deadline_us: 200_000 });
-    Arrival { shard: 1, epoch, stream: STREAM, connection: 1, arrived_us: at_us, node_us: at_us, command }
+    Arrival { shard: 1, epoch, gateway: 0, connection: 1, arrived_us: at_us, node_us: at_us, command }
 }
 
 /// A correct history, and the state of its three replicas.
 fn sound() -> (History, Replicas) {
     let mut history = History::default();
-    let parts = (0..40).map(|number| SentBatch {
-        shard: 1,
-        readings: vec![SentReading { device: 0, attribute: 8, observed_us: 10 + number }],
-        is_acknowledged: true,
-    });
-    history.parts.insert(STREAM, parts.collect());
+    for sequence in 1..=40_u32 {
+        let observation = Observation { device: LAMP.to_owned(), attribute: 8, observed_us: 9 + i64::from(sequence) };
+        for node in 1..=3 {
+            let recorded = FoundReading { observation: observation.clone(), value: Some(1.0) };
+            history.recorded.entry((node, 1)).or_default().push(recorded);
+        }
+        let sent = SentReading { observation, value: 1.0, alias: 0, shard: 1, is_acknowledged: true };
+        history.batches.entry(0).or_default().push(vec![sent]);
+        let totals = ReadingTotals { sequence: sequence.into(), stored: sequence.into(), ..ReadingTotals::default() };
+        history.totals.push(ToldTotals { gateway: 0, shard: 1, totals });
+    }
     // Calls begin at 1,000 µs.
     let register = RegisterHistory {
         device: LAMP.to_owned(),
@@ -153,14 +159,51 @@ fn too_few_operations_do_not_pass() {
     assert_eq!(found.len(), 2);
 }
 
+/// Like [`found`], as sentences.
+fn said(change: impl FnOnce(&mut History, &mut Replicas)) -> Vec<String> {
+    found(change).iter().map(ToString::to_string).collect()
+}
+
+fn about_the_last_reading(problem: &str) -> [String; 1] {
+    [format!("{LAMP}, attribute 8, observed at 49 µs: {problem}")]
+}
+
 #[test]
-fn a_lost_a_repeated_and_an_invented_reading_are_named() {
-    let lost = found(|history, replicas| feeds(history, replicas, |feed| feed.retain(|(index, _)| *index != 49)));
-    assert!(matches!(lost[..], [Violation::ReadingLost { observed_us: 49, .. }]), "{lost:?}");
-    let repeated = found(|history, replicas| feeds(history, replicas, |feed| feed[3].1 = Arc::clone(&feed[2].1)));
-    assert!(repeated.iter().any(|one| matches!(one, Violation::ReadingRepeated { .. })), "{repeated:?}");
-    let invented = found(|history, _| drop(history.parts.get_mut(&STREAM).unwrap().pop()));
-    assert!(matches!(invented[..], [Violation::ReadingInvented { observed_us: 49, .. }]), "{invented:?}");
+fn a_reading_that_the_feed_loses_repeats_invents_or_has_out_of_order_is_named() {
+    let in_feeds = |change: fn(&mut Feed)| said(|history, replicas| feeds(history, replicas, change));
+    let lost = in_feeds(|feed| feed.retain(|(index, _)| *index != 49));
+    assert_eq!(lost, about_the_last_reading("acknowledged, but not in the feed"));
+    let repeated = in_feeds(|feed| feed.insert(42, (50, part(49, 41).1)));
+    assert_eq!(repeated, about_the_last_reading("more than once in the feed"));
+    let invented = in_feeds(|feed| feed.insert(42, part(50, 41)));
+    assert_eq!(invented, [format!("{LAMP}, attribute 8, observed at 50 µs: never sent, but in the feed")]);
+    let overtaken = in_feeds(|feed| {
+        feed[40].1 = part(49, 39).1;
+        feed[41].1 = part(48, 40).1;
+    });
+    assert_eq!(overtaken, [format!("{LAMP}, observed at 48 µs: in the feed after a later reading")]);
+}
+
+#[test]
+fn a_reading_that_one_history_loses_repeats_or_changes_is_named() {
+    let in_history =
+        |change: fn(&mut Vec<FoundReading>)| said(|history, _| change(history.recorded.get_mut(&(2, 1)).unwrap()));
+    let lost = in_history(|recorded| recorded.truncate(39));
+    assert_eq!(lost, about_the_last_reading("acknowledged, but not in the history of node 2"));
+    let repeated = in_history(|recorded| recorded.extend_from_within(39..));
+    assert_eq!(repeated, about_the_last_reading("more than once in the history of node 2"));
+    let changed = in_history(|recorded| recorded[39].value = Some(2.0));
+    assert_eq!(changed, about_the_last_reading("with another value in the history of node 2"));
+}
+
+#[test]
+fn totals_that_count_a_reading_twice_or_never_are_named() {
+    let changes: [fn(&mut ReadingTotals); 3] =
+        [|totals| totals.stored += 1, |totals| totals.duplicate += 1, |totals| totals.stored -= 1];
+    for change in changes {
+        let said = said(|history, _| change(&mut history.totals[9].totals));
+        assert!(said.len() == 1 && said[0].contains("sent 10 readings, but shard 1 has counted"), "{said:?}");
+    }
 }
 
 #[test]
