@@ -18,10 +18,10 @@ use std::time::Duration;
 use kvarter_control::kinds::bus::{CURRENT_STATUS, CURRENT_STOP_SEQUENCE, CurrentStatus, DEPARTURES, TRIP_ID};
 use kvarter_control::kinds::public_transport::{reason, text};
 use kvarter_control::kinds::{self, BusStop, public_transport};
-use kvarter_control::{AttributeKey, Kind as _, Reach, Reading, Scope, Service, Twin, mean};
+use kvarter_control::{AttributeKey, Kind as _, Reach, Reading, Scope, Service, Twin, Unstored, mean};
 use prost::Message;
 
-use self::timetable::{DISTRICT_LABEL, Journey, NoJourney, Timetable, trip_key};
+use self::timetable::{DISTRICT_LABEL, Journey, NoJourney, Timetable, TimetableCache, trip_key};
 use self::tour::Tour;
 use crate::names::key;
 use crate::whole::whole;
@@ -49,7 +49,7 @@ const PHASES_MAX: usize = 1_000_000;
 /// The twins of buses by [`key`].
 type BusTwins<'a> = BTreeMap<u32, Twin<'a, kinds::Bus>>;
 
-#[derive(Clone, PartialEq, Message)]
+#[derive(Message)]
 pub(crate) struct PublicTransport {
     /// By [`key`].
     #[prost(btree_map = "fixed32, message", tag = "1")]
@@ -67,6 +67,8 @@ pub(crate) struct PublicTransport {
     #[prost(message, repeated, tag = "5")]
     phases: Vec<Phase>,
     // Tag 6 was a clock.
+    #[prost(message, required, tag = "7")]
+    timetable: Unstored<TimetableCache>,
 }
 
 /// What a bus does: it drives to a stop, or stands there. Times are seconds since 1970.
@@ -164,7 +166,7 @@ impl Service for PublicTransport {
     }
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
-        let timetable = Timetable::read(scope.all());
+        let timetable = self.timetable.0.read(scope.all());
         if let Some(first) = timetable.incomplete.first() {
             scope.report_problem(text::incomplete_timetables(first, timetable.incomplete.len()));
         }

@@ -345,6 +345,15 @@ fn a_state_with_the_crc32_of_trips_keeps_its_buses_and_running_times() {
 }
 
 #[test]
+fn a_changed_timetable_counts_from_the_next_decision() {
+    let mut town = Town::new();
+    town.report("1", "ten", 1, StoppedAt, 0);
+    let before_s = town.expected_s("a/2", "1-ten").unwrap();
+    town.city.set("a/line-1", record::TRIPS, &json!(["1-ten", 36_300, "1"]).to_string());
+    assert_eq!(town.expected_s("a/2", "1-ten"), Some(before_s + 300));
+}
+
+#[test]
 fn no_arrival_is_shown_once_all_buses_have_been_silent_for_ten_minutes() {
     let mut town = Town::new();
     town.report("1", "ten", 2, InTransitTo, 10);

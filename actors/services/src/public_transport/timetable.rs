@@ -1,10 +1,11 @@
 //! The timetable that a city keeps in its records: which stops a trip serves, when, and which trip its bus runs next.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use jiff::civil::Date;
-use kvarter_control::Twin;
 use kvarter_control::kinds::{self, timetable::Status};
+use kvarter_control::{Time, Twin};
 use kvarter_conventions::district_of_short;
 use kvarter_routing::{Pattern, repeated_trip};
 use xxhash_rust::xxh3::xxh3_64;
@@ -25,6 +26,14 @@ pub(super) struct Timetable {
     blocks: BTreeMap<String, Vec<(i64, usize)>>,
     /// Names of the records that cannot be used.
     pub(super) incomplete: Vec<String>,
+}
+
+/// Records rarely change, and reading them takes longer than the rest of a decision.
+#[derive(Default)]
+pub(super) struct TimetableCache {
+    /// The name, registration and version of each record of `timetable`.
+    sources: Vec<(String, Time, u64)>,
+    timetable: Arc<Timetable>,
 }
 
 /// Why a bus has no journey.
@@ -56,8 +65,20 @@ pub(super) struct Journey<'a> {
     pub(super) start_s: i64,
 }
 
+impl TimetableCache {
+    pub(super) fn read(&mut self, records: Vec<Twin<'_, kinds::Timetable>>) -> Arc<Timetable> {
+        let sources = records.iter().map(|it| (it.full_name().to_owned(), it.registered(), it.version()));
+        let sources: Vec<_> = sources.collect();
+        if sources != self.sources {
+            self.timetable = Arc::new(Timetable::read(records));
+            self.sources = sources;
+        }
+        Arc::clone(&self.timetable)
+    }
+}
+
 impl Timetable {
-    pub(super) fn read(records: Vec<Twin<'_, kinds::Timetable>>) -> Self {
+    fn read(records: Vec<Twin<'_, kinds::Timetable>>) -> Self {
         let mut timetable = Self::default();
         for record in records {
             // An import registers records before it fills them.
