@@ -1,8 +1,9 @@
 //! The ractor actor around [`Router`]: reads a shard's feed, sends batches to the actors of its districts' services, and
 //! supervises them.
 //!
-//! Each turn reads until no more entries arrive. A restarted actor gets the entries after its stored cursor again. One in
-//! quarantine does not, since one of them may be what it fails on.
+//! Each turn reads until no more entries arrive. An actor gets a batch when a period begins for it, and else once a second.
+//! A restarted actor gets the entries after its stored cursor again. One in quarantine does not, since one of them may be
+//! what it fails on.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -150,7 +151,8 @@ impl Reading {
             return true;
         }
         let began = Instant::now();
-        let mut wait = if self.router.backlog() > 0 { BURST_GAP } else { TURN_MAX };
+        let until_regular = TURN_MAX.saturating_sub(self.sent_to_all.elapsed());
+        let mut wait = if self.router.due_instances().is_empty() { until_regular.max(BURST_GAP) } else { BURST_GAP };
         while let Ok(entries) = timeout(wait, self.feed.next(ENTRIES_MAX)).await {
             match entries {
                 Ok(entries) => {
@@ -209,7 +211,8 @@ impl Reading {
         if is_for_all {
             self.sent_to_all = Instant::now();
         }
-        for id in self.router.instances() {
+        let instances = if is_for_all { self.router.instances() } else { self.router.due_instances() };
+        for id in instances {
             let is_new = !self.children.contains_key(&id);
             if is_new && self.router.has_only_own_kinds(id, &self.ctx.city.catalog.borrow()) {
                 self.router.suspend(id);
@@ -223,8 +226,7 @@ impl Reading {
                 self.router.suspend(id);
                 continue;
             };
-            let has_room = child.mailbox.load(Ordering::Relaxed) < MAILBOX_MAX;
-            if has_room && (is_new || is_for_all || self.router.has_events(id)) {
+            if child.mailbox.load(Ordering::Relaxed) < MAILBOX_MAX {
                 child.mailbox.fetch_add(1, Ordering::Relaxed);
                 // If the actor has ended, supervision reports it, and its successor gets everything again.
                 drop(actor.send_message(self.router.batch(id)));

@@ -23,6 +23,9 @@ use crate::{AttributeNumber, Catalog, DeviceNumber, ShardState, ordinals};
 const STALLED_AFTER: Duration = Duration::from_mins(10);
 const STALLED_ENTRIES_MAX: u64 = 10_000;
 
+/// Bounds the events that wait only because they begin no period, so that a busy instance gets them in small batches.
+const WAITING_EVENTS_MAX: usize = 1_000;
+
 /// What an instance gets from the reader.
 pub(crate) struct Batch {
     /// Each with the index of its entry.
@@ -97,13 +100,28 @@ struct Route {
     events: Vec<(LogIndex, Event)>,
     /// That of the last [`Event::Observed`] in `events`.
     listed_period: Option<Time>,
+    /// That of the last observation, also after its event was taken.
+    last_period: Option<Time>,
+    /// It is new, or an observation in `events` is of another period than the one before.
+    may_decide: bool,
     latest_period: Time,
 }
 
 impl Route {
     fn new(after: LogIndex) -> Self {
         let after = LogPosition { index: after.0, ordinal: 0 };
-        Self { after, events: Vec::new(), listed_period: None, latest_period: Time::default() }
+        Self {
+            after,
+            events: Vec::new(),
+            listed_period: None,
+            last_period: None,
+            may_decide: true,
+            latest_period: Time::default(),
+        }
+    }
+
+    fn is_due(&self) -> bool {
+        self.may_decide || self.events.len() >= WAITING_EVENTS_MAX
     }
 }
 
@@ -150,10 +168,19 @@ impl Router {
 
     /// The instances that get batches.
     pub(super) fn instances(&self) -> Vec<InstanceId> {
-        let districts = 0..self.districts.len();
-        let all = districts
-            .flat_map(|district| (0..self.services.len()).map(move |service| InstanceId { district, service }));
-        all.filter(|id| self.districts[id.district].routes[id.service].is_some()).collect()
+        self.routes().map(|(id, _)| id).collect()
+    }
+
+    /// Those that need a batch now. The events of the others cause no decision, and can wait for the next regular one.
+    pub(super) fn due_instances(&self) -> Vec<InstanceId> {
+        self.routes().filter(|(_, route)| route.is_due()).map(|(id, _)| id).collect()
+    }
+
+    fn routes(&self) -> impl Iterator<Item = (InstanceId, &Route)> {
+        self.districts.iter().enumerate().flat_map(|(district, District { routes, .. })| {
+            let routes = routes.iter().enumerate();
+            routes.filter_map(move |(service, route)| Some((InstanceId { district, service }, route.as_ref()?)))
+        })
     }
 
     pub(super) fn definition(&self, id: InstanceId) -> &Definition {
@@ -254,10 +281,6 @@ impl Router {
         self.position = LogPosition { index: index.0, ordinal: 0 };
     }
 
-    pub(super) fn has_events(&self, id: InstanceId) -> bool {
-        self.districts[id.district].routes[id.service].as_ref().is_some_and(|route| !route.events.is_empty())
-    }
-
     /// Takes the instance's events since its last batch.
     pub(super) fn batch(&mut self, id: InstanceId) -> Batch {
         let mut events = Vec::new();
@@ -265,6 +288,7 @@ impl Router {
         if let Some(route) = &mut self.districts[id.district].routes[id.service] {
             events = std::mem::take(&mut route.events);
             route.listed_period = None;
+            route.may_decide = false;
             // While the log is read again for another instance, this one may still have events from before.
             if route.after.index > position.index {
                 position = route.after;
@@ -398,6 +422,8 @@ impl Route {
         if self.listed_period.replace(begin) != Some(begin) {
             self.events.push((index, Event::Observed { observed, accepted }));
         }
+        self.may_decide |= self.last_period != Some(begin);
+        self.last_period = Some(begin);
         let is_new = begin > self.latest_period;
         self.latest_period = self.latest_period.max(begin);
         is_new

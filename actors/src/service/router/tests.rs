@@ -284,6 +284,29 @@ fn a_restarted_instance_gets_its_entries_again_and_the_others_do_not() {
 }
 
 #[test]
+fn a_batch_is_due_at_once_only_if_the_period_changes_or_many_events_wait() {
+    let mut shard = lamp(TestShard::automatic::<Echo>());
+    shard.report("lamp", "temperature", 40.0, minute(1));
+    let [id] = shard.router.instances().try_into().unwrap();
+    let mut is_due_after = |attribute, observed| {
+        shard.observe("lamp", attribute, 41.0, observed);
+        shard.read();
+        let is_due = shard.router.due_instances() == [id];
+        assert!(!shard.router.batch(id).events.is_empty());
+        is_due
+    };
+    assert!(!is_due_after("temperature", Timestamp(minute(1).0 + 1)));
+    assert!(is_due_after("temperature", minute(2)));
+    assert!(is_due_after("dimmingLevel", minute(-600)), "a replay may begin");
+    for _ in 0..WAITING_EVENTS_MAX {
+        assert_eq!(shard.router.due_instances(), []);
+        let route = shard.router.districts[id.district].routes[id.service].as_mut().unwrap();
+        route.events.push((LogIndex(1), Event::Changed));
+    }
+    assert_eq!(shard.router.due_instances(), [id]);
+}
+
+#[test]
 fn a_batch_never_has_events_beyond_its_position_while_the_log_is_read_again() {
     let mut shard = lamp(TestShard::automatic::<Echo>());
     for name in ["b/lamp", "b/later"] {
