@@ -34,7 +34,7 @@ use crate::state::{ShardState, TwinRef};
 use crate::{Catalog, DeviceNumber, LABEL_KEY_BYTES_MAX, LABELS_MAX, StreamId};
 
 pub(crate) use rules::KindRules;
-pub(crate) use survey::{Findings, survey};
+pub(crate) use survey::{Findings, begin_survey, survey};
 
 /// The members of a condition are named up to this size, and all are counted.
 const MEMBERS_BYTES_MAX: usize = 9_900;

@@ -4,7 +4,7 @@
 //! shard ─┬─ reader ─┬─ harbour/lighting      ReaderActor decodes the feed once; its Router says who gets what
 //!        │          └─ harbour/charging      DistrictActor runs an Instance, and commits its steps
 //!        ├─ city-reader                      CityReader decodes each shard's feed once for the services of the city
-//!        └─ city/waste                       CityActor lists the twins of all shards. Both on the first shard only
+//!        └─ city/waste                       CityActor reads the twins of all shards. `placement` says on which one each runs
 //! ```
 //!
 //! Actors only have copies of stored data, so they are stopped by killing them. After a failure, or under the next
@@ -16,12 +16,14 @@ mod city_calls;
 mod city_memory;
 mod city_reader;
 mod city_router;
+mod city_twins;
 mod computation;
 mod district_actor;
 mod district_twins;
 mod event_time;
 mod instance;
 mod listed_twins;
+mod placement;
 mod problems;
 mod reader_actor;
 mod router;
@@ -44,6 +46,7 @@ pub(crate) use city_reader::{CityReader, SendBatch};
 pub(crate) use district_twins::DistrictTwins;
 pub(crate) use instance::has_new_settings;
 pub(crate) use listed_twins::ListedTwins;
+pub(crate) use placement::{FIRST_SHARD, shard_of_service};
 pub(crate) use problems::{conditions, shortened};
 pub(crate) use reader_actor::{ReaderActor, ReaderMessage};
 

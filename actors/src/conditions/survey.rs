@@ -53,12 +53,8 @@ impl Findings {
     }
 }
 
-/// Asks all shards with `call` for their conditions, and about those of the `alarms` that are active.
-pub(crate) async fn survey<Answer: Future<Output = Result<Reply, Failure>>>(
-    cluster: &Cluster,
-    alarms: &ListedTwins<'_>,
-    call: impl Fn(ShardId, Request) -> Answer,
-) -> Findings {
+/// The findings about nodes, and those of the `alarms` about which shards must be asked.
+pub(crate) fn begin_survey(cluster: &Cluster, alarms: &ListedTwins<'_>) -> (Findings, Vec<ActiveAlarm>) {
     let mut findings = Findings { conditions: nodes::conditions(cluster), ..Findings::default() };
     let mut active = Vec::new();
     for alarm in alarms.of_kind("alarm").into_iter().filter(|alarm| alarms.content(*alarm, "status") == "active") {
@@ -73,7 +69,16 @@ pub(crate) async fn survey<Answer: Future<Output = Result<Reply, Failure>>>(
         let member = text("members").split('"').nth(1).unwrap_or_default().to_owned();
         active.push(ActiveAlarm { rule, cause, member });
     }
+    (findings, active)
+}
 
+/// Asks all shards with `call` for their conditions and about the `active` alarms, and adds that to the `findings`.
+pub(crate) async fn survey<Answer: Future<Output = Result<Reply, Failure>>>(
+    cluster: &Cluster,
+    mut findings: Findings,
+    active: Vec<ActiveAlarm>,
+    call: impl Fn(ShardId, Request) -> Answer,
+) -> Findings {
     let meta = cluster.meta();
     let mut calls = Vec::new();
     for shard in meta.shards.keys() {

@@ -1,8 +1,8 @@
-//! The ractor actor around a city-wide service: regularly lists twins of all shards, lets the service decide, commits its
+//! The ractor actor around a city-wide service: regularly reads twins of all shards, lets the service decide, commits its
 //! step, and then delivers its desired values to the districts.
 //!
-//! It runs on the leader of the first shard. If two run at once for a moment after a failover, one of their steps is
-//! refused.
+//! It runs on the leader of the shard that `placement` names. If two run at once for a moment after a failover or a move,
+//! one of their steps is refused.
 
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
@@ -22,13 +22,15 @@ use tokio::time::{Instant, sleep, sleep_until};
 use crate::alarms::Alarms;
 use crate::blocking::blocking;
 use crate::city::Inner;
-use crate::conditions::survey;
+use crate::conditions::{begin_survey, survey};
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::request::{DELIVERIES_VERSION, PROBLEMS_VERSION, RECORDS_VERSION};
-use crate::service::city_calls::{Listing, call, deliver, list, look_up, read_stored, unexpected};
+use crate::service::city_calls::{Listing, call, deliver, list, read_stored, unexpected};
 use crate::service::city_memory::CityMemory;
 use crate::service::city_router::{Sources, sources};
+use crate::service::city_twins::{CityTwins, ShardTwins};
 use crate::service::computation::compute;
+use crate::service::listed_twins::ListedTwin;
 use crate::service::problems::{failure_cause, failure_report, is_lasting, panic_cause};
 use crate::service::warnings::{Topic, Warnings};
 use crate::service::{ListedTwins, SendBatch, settings_hash, step};
@@ -224,28 +226,34 @@ impl Running {
             return Ok(());
         }
         self.deliver_again(city, &catalog).await?;
-        let mut twins = Vec::new();
+        let mut twins = CityTwins::default();
         let mut shard_sources = BTreeMap::new();
+        let mut is_needed = false;
+        let seen = self.service.seen_by(&*self.memory.controller);
+        // A further kind is named by the town, and may be its own.
+        let is_shadowed = |kind: &String| self.service.sees.contains(kind) && catalog.shadows_built_in(kind);
+        let seen: Vec<&str> = seen.iter().filter(|kind| !is_shadowed(kind)).map(String::as_str).collect();
         for shard in city.cluster.meta().shards.keys() {
-            let listed = self.list_seen(*shard, &catalog).await?;
+            let found = ShardTwins::followed(city, *shard, &seen).await?;
+            let starts_service = |twin: &ListedTwin<'_>| self.service.runs_with.contains(&twin.kind());
+            is_needed = is_needed || found.read(&catalog, |twins| twins.iter().any(starts_service));
             if !self.service.reads.is_empty() {
-                shard_sources.insert(*shard, sources(&self.service, &listed, &catalog));
+                shard_sources.insert(*shard, found.read(&catalog, |twins| sources(&self.service, twins, &catalog)));
             }
-            twins.extend(listed);
+            twins.shards.push(found);
         }
-        let mut is_needed = twins.iter().any(|twin| self.service.runs_with.contains(&twin.kind.as_str()));
         if let Some(home) = self.home() {
-            let count = twins.len();
-            for kind in self.service.keeps.iter().filter(|kind| !catalog.shadows_built_in(kind)) {
-                list(city, home, kind, Listing::Own, &mut twins).await?;
-            }
+            let kept: Vec<&str> =
+                self.service.keeps.iter().copied().filter(|kind| !catalog.shadows_built_in(kind)).collect();
+            let found = ShardTwins::current(city, home, &kept, self.service.kind).await?;
             // Work orders may be those of another service.
-            is_needed |= twins[count..].iter().any(|twin| twin.kind != WorkOrder::NAME);
+            is_needed |= found.read(&catalog, |twins| twins.iter().any(|twin| twin.kind() != WorkOrder::NAME));
+            twins.shards.push(found);
         }
         let mut findings = None;
         if self.memory.controller.service().is::<Alarms>() {
-            let alarms = ListedTwins::new(&twins, &catalog, &self.name);
-            let found = survey(&city.cluster, &alarms, |shard, request| call(city, shard, request)).await;
+            let (of_nodes, active) = twins.read(&catalog, &self.name, |alarms| begin_survey(&city.cluster, alarms));
+            let found = survey(&city.cluster, of_nodes, active, |shard, request| call(city, shard, request)).await;
             is_needed |= !found.conditions.is_empty();
             findings = Some(found);
         }
@@ -259,10 +267,13 @@ impl Running {
         if stored.cursor.is_none() || stored.cursor != self.stored {
             self.memory = CityMemory::restore(&self.service, &stored.state, self.ctx.now());
         }
+        if !self.memory.claim(self.ctx.handle.id()) {
+            return Ok(());
+        }
         if let Some((findings, alarms)) = findings.zip(self.memory.controller.service().downcast_mut::<Alarms>()) {
             alarms.findings.0 = findings;
         }
-        look_up(city, self.memory.controller.lookups(), &mut twins).await?;
+        twins.look_up(city, self.memory.controller.lookups()).await?;
         // Positions in the feeds change the stored state in each step. That is spared where readings are optional.
         let are_optional = self.service.reads.iter().all(|key| !self.service.runs_with.contains(&key.kind));
         if are_optional && shard_sources.values().all(Sources::is_empty) {
@@ -272,14 +283,17 @@ impl Running {
         for (shard, sources) in shard_sources {
             self.read_feed(city, shard, sources).await?;
         }
-        let index = list(city, home, self.service.kind, Listing::Own, &mut twins).await?;
+        let index = list(city, home, self.service.kind, Listing::Own, &mut twins.own).await?;
         let now = self.ctx.now();
-        let mode = self.mode(&twins, &catalog);
-        self.settings_hash = self.hash_settings(&twins);
-        // Dropping the twins takes long, too.
-        let (step, elsewhere) = blocking(|| self.decide(&std::mem::take(&mut twins), mode, &catalog, now)).await;
+        let mode = self.mode(&twins.own, &catalog);
+        self.settings_hash = self.hash_settings(&twins.own);
+        let name = self.name.clone();
+        // Dropping copies takes long, too.
+        let decide =
+            || std::mem::take(&mut twins).read(&catalog, &name, |twins| self.decide(twins, mode, &catalog, now));
+        let (step, elsewhere) = blocking(decide).await;
         let cursor = Some(message::LogPosition { index, ordinal: 0 });
-        let delivery = message::StepService { name: self.name.clone(), cursor, ..elsewhere };
+        let delivery = message::StepService { name, cursor, ..elsewhere };
         let is_empty = delivery.wishes.is_empty() && delivery.releases.is_empty();
         let is_fenced = city.cluster.meta().version() >= DELIVERIES_VERSION;
         let is_stored = !is_empty && is_fenced && mode == Mode::Automatic;
@@ -319,38 +333,22 @@ impl Running {
         Mode::named(Some(ValueRef::Text(own.content(kvarter_control::TwinId(0), Mode::ATTRIBUTE))))
     }
 
-    /// The twins of a shard that the service sees and needs, without closed records.
-    async fn list_seen(&mut self, shard: ShardId, catalog: &Catalog) -> Result<Vec<message::Twin>, Failure> {
-        let mut twins = Vec::new();
-        for kind in self.service.seen_by(&*self.memory.controller) {
-            // A further kind is named by the town, and may be its own.
-            if self.service.sees.contains(&kind) && catalog.shadows_built_in(&kind) {
-                continue;
-            }
-            list(&self.ctx.city, shard, &kind, Listing::Followed, &mut twins).await?;
-        }
-        // Older programs list closed records, too.
-        twins.retain(|twin| !is_closed(twin, catalog));
-        Ok(twins)
-    }
-
     /// Returns the step without its cursors and state, and its delivery: the desired values for other districts, and all
     /// derived values.
     fn decide(
         &mut self,
-        twins: &[message::Twin],
+        twins: &ListedTwins<'_>,
         mode: Mode,
         catalog: &Catalog,
         now: Timestamp,
     ) -> (message::StepService, message::StepService) {
         let began = Instant::now();
-        let twins = ListedTwins::new(twins, catalog, &self.name);
         let forecast = self.ctx.city.forecast.borrow().clone();
         let elapsed = Time(now.0).since(self.decided);
         self.decided = Time(now.0);
         let ctx = Context {
             service: &self.name,
-            twins: &twins,
+            twins,
             now: self.decided,
             elapsed: if elapsed > UNOBSERVED_MAX { Duration::ZERO } else { elapsed },
             clock: self.decided,
@@ -376,7 +374,7 @@ impl Running {
         losses.iter().for_each(|loss| self.memory.problems.add_loss(loss, now));
         let (own, mut elsewhere): (Vec<_>, Vec<_>) =
             desired.into_iter().partition(|it| district_of_short(&it.twin) == CITY);
-        let refused_elsewhere = step::remove_invalid(&mut elsewhere, &twins, catalog);
+        let refused_elsewhere = step::remove_invalid(&mut elsewhere, twins, catalog);
         // In a replay, derived values get the time of the devices, so that they are in the same history as the readings.
         let observed_us = if Time(now.0).since(input_time) > UNOBSERVED_MAX { input_time.0 } else { now.0 };
         let elsewhere =
@@ -475,10 +473,4 @@ impl Running {
         }
         Ok(())
     }
-}
-
-fn is_closed(twin: &message::Twin, catalog: &Catalog) -> bool {
-    let Some(kind) = catalog.kind(&twin.kind).filter(|kind| !kind.closed.is_empty()) else { return false };
-    let twins = ListedTwins::new(std::slice::from_ref(twin), catalog, "");
-    kind.closed.iter().any(|status| status == twins.content(kvarter_control::TwinId(0), "status"))
 }

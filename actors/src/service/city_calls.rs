@@ -1,6 +1,6 @@
 //! The calls of city-wide services to shards: listing twins, and delivering desired and derived values.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -15,7 +15,7 @@ use crate::request::DELIVERIES_VERSION;
 use crate::{Criticality, Priority};
 
 /// The twins may be this old, so that any replica can answer.
-const STALENESS_MAX_MS: u32 = 10_000;
+pub(super) const STALENESS_MAX_MS: u32 = 10_000;
 
 const CALL_MAX: Duration = Duration::from_secs(5);
 
@@ -73,13 +73,10 @@ async fn list_pages(
     }
 }
 
-/// Adds the twins that a service has asked for. Those that it names replace older copies.
-pub(super) async fn look_up(city: &Inner, lookups: Lookups, twins: &mut Vec<message::Twin>) -> Result<(), Failure> {
-    if lookups.names.is_empty() && lookups.areas.is_empty() {
-        return Ok(());
-    }
+/// The twins that a service has asked for. One that it names may be in an area, too.
+pub(super) async fn look_up(city: &Inner, lookups: &Lookups) -> Result<Vec<message::Twin>, Failure> {
     let meta = city.cluster.meta();
-    twins.retain(|twin| !lookups.names.contains(&twin.name));
+    let mut twins = Vec::new();
     for shard in meta.shards.keys() {
         let names = lookups.names.iter().filter(|name| meta.districts.get(district_of_short(name)) == Some(shard));
         let names: Vec<String> = names.cloned().collect();
@@ -95,12 +92,10 @@ pub(super) async fn look_up(city: &Inner, lookups: Lookups, twins: &mut Vec<mess
             let filter =
                 message::TwinFilter { area: Some(message::twin_filter::Area::Circle(circle)), ..Default::default() };
             let request = message::ListTwins { filter: Some(filter), ..list_request(kind, Listing::Followed) };
-            list_pages(city, *shard, request, twins).await?;
+            list_pages(city, *shard, request, &mut twins).await?;
         }
     }
-    let mut seen = BTreeSet::new();
-    twins.retain(|twin| seen.insert(twin.name.clone()));
-    Ok(())
+    Ok(twins)
 }
 
 /// The cursor and state of a service.

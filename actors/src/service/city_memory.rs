@@ -12,6 +12,7 @@ use kvarter_control::{Controller, Definition, Reading, STATE_BYTES_MAX, Time};
 use prost::Message;
 
 use crate::message;
+use crate::service::FIRST_SHARD;
 use crate::service::city_router::CityBatch;
 use crate::service::problems::Problems;
 
@@ -29,6 +30,9 @@ struct StoredCityService {
     /// Since cluster version 9.
     #[prost(message, optional, tag = "4")]
     delivery: Option<message::StepService>,
+    /// Since cluster version 10.
+    #[prost(bool, tag = "5")]
+    has_moved: bool,
 }
 
 pub(super) struct CityMemory {
@@ -38,6 +42,8 @@ pub(super) struct CityMemory {
     pub(super) problems: Problems,
     /// The desired values of the last step for other districts, unless they are known to have arrived.
     pub(super) delivery: Option<message::StepService>,
+    /// It has taken a step on another shard than the first.
+    has_moved: bool,
 }
 
 impl CityMemory {
@@ -48,11 +54,13 @@ impl CityMemory {
             positions: BTreeMap::new(),
             problems: Problems::default(),
             delivery: None,
+            has_moved: false,
         };
         let restored = StoredCityService::decode(state).and_then(|stored| {
             memory.positions = stored.positions;
             memory.problems = stored.problems;
             memory.delivery = stored.delivery;
+            memory.has_moved = stored.has_moved;
             memory.controller.restore(&stored.service)
         });
         if let Err(error) = restored {
@@ -68,11 +76,19 @@ impl CityMemory {
             positions: self.positions.clone(),
             problems: self.problems.clone(),
             delivery: self.delivery.clone(),
+            has_moved: self.has_moved,
         };
         if stored.encoded_len() > STATE_BYTES_MAX {
             stored.delivery = None;
         }
         stored.encode_to_vec()
+    }
+
+    /// Returns whether the leader of `shard` may take the next step. That of the first shard may not once the service has
+    /// moved, even if it has yet to learn of the cluster version that moves it.
+    pub(super) fn claim(&mut self, shard: ShardId) -> bool {
+        self.has_moved |= shard != FIRST_SHARD;
+        shard != FIRST_SHARD || !self.has_moved
     }
 
     /// The delivery that may have to be sent again.
@@ -87,5 +103,30 @@ impl CityMemory {
             // Only weekly profiles need the time zone, and they are items.
             self.controller.on_reading(None, &reading, &TimeZone::UTC);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::alarms::Alarms;
+
+    /// As cluster version 9 stores it: no state of the service, the position 7 in shard 2, and no problem.
+    const OF_VERSION_9: &[u8] = &[0x0a, 0, 0x12, 4, 0x08, 2, 0x10, 7, 0x1a, 0];
+
+    #[test]
+    fn a_service_moves_with_its_old_state_and_takes_no_further_step_on_the_first_shard() {
+        let restore = |state: &[u8]| CityMemory::restore(&Definition::of::<Alarms>(), state, Timestamp(0));
+        let mut before = restore(OF_VERSION_9);
+        assert!(before.claim(FIRST_SHARD));
+        assert!(before.encode().ends_with(&OF_VERSION_9[2..]), "older programs get no new field");
+
+        let mut moved = restore(OF_VERSION_9);
+        assert!(moved.claim(ShardId(3)));
+        let mut after = restore(&moved.encode());
+        assert_eq!(after.positions, BTreeMap::from([(2, 7)]));
+        assert_eq!(after.problems.text(Timestamp(0)), "");
+        assert!(!after.claim(FIRST_SHARD));
+        assert!(after.claim(ShardId(3)));
     }
 }

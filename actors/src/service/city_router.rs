@@ -9,6 +9,7 @@ use kvarter_control::{AttributeKey, Definition, Time, Value};
 
 use crate::city::FeedEntry;
 use crate::message::{self, fact};
+use crate::service::listed_twins::ListedTwin;
 use crate::{AttributeNumber, Catalog, DeviceNumber, Kind};
 
 /// A service that leaves more readings waiting gets no further ones. The log is read again when it asks for them.
@@ -107,9 +108,9 @@ fn route(reported: &message::ReadingsReported, index: LogIndex, sources: &Source
 }
 
 /// Those of `twins` whose readings the service processes.
-pub(super) fn sources(service: &Definition, twins: &[message::Twin], catalog: &Catalog) -> Sources {
-    let read = twins.iter().filter(|twin| reads(service, &twin.kind));
-    read.flat_map(|twin| source(twin.device, &twin.name, &twin.kind, catalog)).collect()
+pub(super) fn sources(service: &Definition, twins: &[ListedTwin<'_>], catalog: &Catalog) -> Sources {
+    let read = twins.iter().filter(|twin| reads(service, twin.kind()));
+    read.flat_map(|twin| source(twin.number().0, twin.name(), twin.kind(), catalog)).collect()
 }
 
 fn source(device: u32, name: &str, kind: &str, catalog: &Catalog) -> Option<(DeviceNumber, Source)> {

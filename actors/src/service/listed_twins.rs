@@ -1,117 +1,211 @@
-//! Twins that were listed from any shards, as the framework of services reads them.
+//! Twins of any shards, as the framework of services reads them. Each is in a local replica, or is a copy.
 
 use std::collections::BTreeMap;
 
-use kvarter_control::{Desired, Identity, Reported, Role, Time, TwinId, Twins, Value, ValueRef};
+use fnv::FnvHashMap;
+use kvarter_control::{Desired, Identity, Quality, Reported, Role, Time, TwinId, Twins, Value, ValueRef};
 
 use crate::service::{quality, role};
-use crate::{Attribute, Catalog, Priority, message};
+use crate::state::wishes::Bound;
+use crate::{Attribute, Catalog, DeviceNumber, Kind, Priority, TwinRef, message};
+
+#[derive(Clone, Copy)]
+pub(super) enum ListedTwin<'a> {
+    InPlace(TwinRef<'a>),
+    Copied(&'a message::Twin),
+}
+
+/// A desired value that is no bound.
+struct ExactValue<'a> {
+    value: Option<ValueRef<'a>>,
+    priority: Option<Priority>,
+    holder: &'a str,
+    until: Option<Time>,
+}
 
 /// A twin's id is its index in the list.
 pub(crate) struct ListedTwins<'a> {
-    twins: &'a [message::Twin],
+    /// Each with its kind, if the catalog has that.
+    twins: Vec<(ListedTwin<'a>, Option<&'a Kind>)>,
     catalog: &'a Catalog,
     /// `city/{service}`
     service: &'a str,
-    ids: BTreeMap<&'a str, TwinId>,
+    by_name: FnvHashMap<&'a str, TwinId>,
+    by_kind: BTreeMap<&'a str, Vec<TwinId>>,
+}
+
+impl<'a> ListedTwin<'a> {
+    /// In its shard.
+    pub(super) fn number(self) -> DeviceNumber {
+        match self {
+            Self::InPlace(twin) => twin.number(),
+            Self::Copied(twin) => DeviceNumber(twin.device),
+        }
+    }
+
+    pub(super) fn name(self) -> &'a str {
+        match self {
+            Self::InPlace(twin) => twin.name(),
+            Self::Copied(twin) => &twin.name,
+        }
+    }
+
+    pub(super) fn kind(self) -> &'a str {
+        match self {
+            Self::InPlace(twin) => twin.kind(),
+            Self::Copied(twin) => &twin.kind,
+        }
+    }
+
+    /// Whether it is a record whose status closes it.
+    pub(super) fn is_closed(self, catalog: &Catalog) -> bool {
+        let Some(kind) = catalog.kind(self.kind()).filter(|kind| !kind.closed.is_empty()) else { return false };
+        let status = self.content(kind, "status");
+        kind.closed.iter().any(|closed| closed == status)
+    }
+
+    fn content(self, kind: &'a Kind, name: &str) -> &'a str {
+        let stated = kind.attribute_named(name).and_then(|it| self.exact_values(it).find_map(|exact| exact.value));
+        let value = stated.or_else(|| kind.safe_state.get(name).map(Value::as_ref));
+        if let Some(ValueRef::Text(text)) = value { text } else { "" }
+    }
+
+    fn reported(self, attribute: &Attribute) -> Option<Reported<'a>> {
+        let (value, observed_us, stored_quality) = match self {
+            Self::InPlace(twin) => {
+                let reported = twin.reported_attribute(attribute.number)?;
+                (reported.value.as_ref(), reported.observed_us, reported.quality.into())
+            }
+            Self::Copied(twin) => {
+                let reported = twin.reported.iter().find(|it| it.attribute == attribute.number.to_message())?;
+                (ValueRef::from_message(reported.value.as_ref()?)?, reported.observed_us, reported.quality)
+            }
+        };
+        // In a copy, the quality *stale* may hide that the value is out of range.
+        let quality = if attribute.allows(value) { quality(stored_quality) } else { Quality::OutOfRange };
+        Some(Reported { value, observed: Time(observed_us), quality })
+    }
+
+    /// The highest priority is first.
+    fn exact_values(self, attribute: &Attribute) -> impl Iterator<Item = ExactValue<'a>> + use<'a> {
+        let number = attribute.number;
+        let (in_place, copied) = match self {
+            Self::InPlace(twin) => (twin.wishes(), &[][..]),
+            Self::Copied(twin) => (&[][..], &twin.desired[..]),
+        };
+        let in_place = in_place.iter().filter(move |wish| wish.attribute == number && wish.bound == Bound::Exact);
+        let in_place = in_place.map(|wish| ExactValue {
+            value: Some(wish.value.as_ref()),
+            priority: Some(wish.priority),
+            holder: &wish.holder,
+            until: wish.until_us.map(Time),
+        });
+        let copied = copied.iter().filter(move |wish| wish.attribute == number.to_message() && wish.bound == 0);
+        in_place.chain(copied.map(|wish| ExactValue {
+            value: wish.value.as_ref().and_then(ValueRef::from_message),
+            priority: Priority::from_message(wish.priority),
+            holder: &wish.holder,
+            until: (wish.until_us != 0).then_some(Time(wish.until_us)),
+        }))
+    }
 }
 
 impl<'a> ListedTwins<'a> {
-    pub(crate) fn new(twins: &'a [message::Twin], catalog: &'a Catalog, service: &'a str) -> Self {
-        let ids = twins.iter().zip(0..).map(|(twin, index)| (twin.name.as_str(), TwinId(index))).collect();
-        Self { twins, catalog, service, ids }
+    pub(crate) fn new(copies: &'a [message::Twin], catalog: &'a Catalog, service: &'a str) -> Self {
+        Self::of(copies.iter().map(ListedTwin::Copied), catalog, service)
+    }
+
+    /// Of two twins with one name, the later one is found.
+    pub(super) fn of(twins: impl IntoIterator<Item = ListedTwin<'a>>, catalog: &'a Catalog, service: &'a str) -> Self {
+        let with_kind = |twin: ListedTwin<'a>| (twin, catalog.kind(twin.kind()).map(|kind| &**kind));
+        let twins: Vec<_> = twins.into_iter().map(with_kind).collect();
+        let ids = || twins.iter().map(|(twin, _)| *twin).zip((0..).map(TwinId));
+        let by_name = ids().map(|(twin, id)| (twin.name(), id)).collect();
+        let mut by_kind: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (twin, id) in ids() {
+            by_kind.entry(twin.kind()).or_default().push(id);
+        }
+        Self { twins, catalog, service, by_name, by_kind }
     }
 
     /// A text in the content of a record, or its default; empty if it has neither.
     pub(crate) fn content(&self, id: TwinId, attribute: &str) -> &str {
-        let value = self.desired(id, attribute).in_force.or_else(|| self.default_value(&self.twin(id).kind, attribute));
-        if let Some(ValueRef::Text(text)) = value { text } else { "" }
+        self.kind(id).map_or("", |kind| self.twin(id).content(kind, attribute))
     }
 
-    fn twin(&self, id: TwinId) -> &'a message::Twin {
-        &self.twins[id.0 as usize]
+    fn twin(&self, id: TwinId) -> ListedTwin<'a> {
+        self.twins[id.0 as usize].0
     }
 
-    fn attribute(&self, kind: &str, name: &str) -> Option<&'a Attribute> {
-        self.catalog.kind(kind)?.attribute_named(name)
+    fn kind(&self, id: TwinId) -> Option<&'a Kind> {
+        self.twins[id.0 as usize].1
     }
 
-    fn is_own(&self, wish: &message::DesiredAttribute) -> bool {
-        wish.priority == Priority::Service.to_message() && wish.bound == 0 && wish.holder == self.service
+    fn is_own(&self, exact: &ExactValue<'_>) -> bool {
+        exact.priority == Some(Priority::Service) && exact.holder == self.service
     }
 }
 
 impl Twins for ListedTwins<'_> {
     fn of_kind(&self, kind: &str) -> Vec<TwinId> {
-        self.twins.iter().zip(0..).filter(|(twin, _)| twin.kind == kind).map(|(_, index)| TwinId(index)).collect()
+        self.by_kind.get(kind).cloned().unwrap_or_default()
     }
 
     fn find(&self, name: &str) -> Option<TwinId> {
-        self.ids.get(name).copied()
+        self.by_name.get(name).copied()
     }
 
     fn identity(&self, id: TwinId) -> Identity<'_> {
-        let twin = self.twin(id);
-        Identity {
-            name: &twin.name,
-            kind: &twin.kind,
-            location: twin.location.map(Into::into),
-            labels: &twin.labels,
-            registered: Time(twin.registered_us),
-            version: twin.version,
+        match self.twin(id) {
+            ListedTwin::InPlace(twin) => twin.identity(),
+            ListedTwin::Copied(twin) => Identity {
+                name: &twin.name,
+                kind: &twin.kind,
+                location: twin.location.map(Into::into),
+                labels: &twin.labels,
+                registered: Time(twin.registered_us),
+                version: twin.version,
+            },
         }
     }
 
     fn reported(&self, id: TwinId, attribute: &str) -> Option<Reported<'_>> {
-        let twin = self.twin(id);
-        let attribute = self.attribute(&twin.kind, attribute)?;
-        let reported = twin.reported.iter().find(|reported| reported.attribute == attribute.number.to_message())?;
-        let value = ValueRef::from_message(reported.value.as_ref()?)?;
-        // In a list, the quality *stale* may hide that the value is out of range.
-        let quality =
-            if attribute.allows(value) { quality(reported.quality) } else { kvarter_control::Quality::OutOfRange };
-        Some(Reported { value, observed: Time(reported.observed_us), quality })
+        self.twin(id).reported(self.kind(id)?.attribute_named(attribute)?)
     }
 
     fn has_reported(&self, id: TwinId) -> bool {
-        let Some(kind) = self.catalog.kind(&self.twin(id).kind) else { return false };
+        let Some(kind) = self.kind(id) else { return false };
         let mut measured = kind.attributes.iter().filter(|attribute| role(attribute) == Role::Measured);
-        measured.any(|attribute| self.reported(id, &attribute.name).is_some())
+        measured.any(|attribute| self.twin(id).reported(attribute).is_some())
     }
 
     fn desired(&self, id: TwinId, name: &str) -> Desired<'_> {
         let twin = self.twin(id);
         let mut desired = Desired::default();
-        let Some(attribute) = self.attribute(&twin.kind, name) else { return desired };
-        let overriding = [Priority::Emergency, Priority::Operator].map(Priority::to_message);
-        // The highest priority is first.
-        for wish in twin.desired.iter().filter(|it| it.attribute == attribute.number.to_message() && it.bound == 0) {
-            let value = wish.value.as_ref().and_then(ValueRef::from_message);
+        let Some(attribute) = self.kind(id).and_then(|kind| kind.attribute_named(name)) else { return desired };
+        for exact in twin.exact_values(attribute) {
             if desired.in_force.is_none() {
-                desired.in_force = value;
-                desired.holder = &wish.holder;
-                desired.is_met = self.reported(id, name).is_some_and(|reported| Some(reported.value) == value);
+                desired.in_force = exact.value;
+                desired.holder = exact.holder;
+                desired.is_met = twin.reported(attribute).is_some_and(|reported| Some(reported.value) == exact.value);
             }
-            desired.is_overridden |= overriding.contains(&wish.priority);
-            if self.is_own(wish) {
-                desired.own = value;
-                desired.own_until = (wish.until_us != 0).then_some(Time(wish.until_us));
+            desired.is_overridden |= matches!(exact.priority, Some(Priority::Emergency | Priority::Operator));
+            if self.is_own(&exact) {
+                desired.own = exact.value;
+                desired.own_until = exact.until;
             }
         }
         desired
     }
 
     fn steered_attributes(&self, id: TwinId) -> Vec<&str> {
-        let twin = self.twin(id);
-        let Some(kind) = self.catalog.kind(&twin.kind) else { return Vec::new() };
-        let is_steered = |attribute: &&Attribute| {
-            twin.desired.iter().any(|wish| wish.attribute == attribute.number.to_message() && self.is_own(wish))
-        };
+        let Some(kind) = self.kind(id) else { return Vec::new() };
+        let is_steered = |attribute: &&Attribute| self.twin(id).exact_values(attribute).any(|it| self.is_own(&it));
         kind.attributes.iter().filter(is_steered).map(|attribute| attribute.name.as_str()).collect()
     }
 
     fn role(&self, kind: &str, attribute: &str) -> Option<Role> {
-        self.attribute(kind, attribute).map(role)
+        self.catalog.kind(kind)?.attribute_named(attribute).map(role)
     }
 
     fn default_value(&self, kind: &str, attribute: &str) -> Option<ValueRef<'_>> {

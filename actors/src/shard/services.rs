@@ -1,9 +1,9 @@
-//! The actors that a shard starts for services: the reader for those of districts, and the services of the city with
-//! their reader. Also the scheduler.
+//! The actors that a shard starts for services: the reader for those of districts, and its share of the services of
+//! the city and their reader. Also the scheduler.
 
 use std::sync::Arc;
 
-use kvarter_cluster::ShardId;
+use kvarter_cluster::{MetaView, ShardId};
 use kvarter_control::{Definition, Reach};
 use ractor::{ActorCell, ActorId, ActorRef, ActorRuntime, SpawnErr};
 use tokio::sync::{oneshot, watch};
@@ -11,12 +11,9 @@ use tokio::sync::{oneshot, watch};
 use crate::CITY;
 use crate::request::WISHES_VERSION;
 use crate::scheduler::SchedulerActor;
-use crate::service::{CityActor, CityReader, ReaderActor, ReaderMessage, SendBatch};
+use crate::service::{CityActor, CityReader, FIRST_SHARD, ReaderActor, ReaderMessage, SendBatch, shard_of_service};
 use crate::shard::{ShardContext, ShardMessage};
 use crate::supervision::{ActorStatus, Restarts};
-
-/// City-wide services run here, since every city has this shard.
-const FIRST_SHARD: ShardId = ShardId(1);
 
 /// Tells the services of the city where their reader is.
 type ReaderAddress = watch::Sender<Option<ActorRef<SendBatch>>>;
@@ -39,31 +36,32 @@ pub(crate) struct Services {
     ctx: Arc<ShardContext>,
     shard: ActorRef<ShardMessage>,
     city_reader: ReaderAddress,
-    /// The reader for districts is the last.
+    /// Also for the jobs of other shards, since a new cluster version may move them. The reader for districts is the last.
     slots: Vec<Slot>,
 }
 
 impl Services {
     pub(crate) fn new(ctx: Arc<ShardContext>, shard: ActorRef<ShardMessage>) -> Self {
-        let runs_here = |service: &&Definition| service.reach == Reach::City && ctx.handle.id() == FIRST_SHARD;
-        let mut jobs: Vec<Job> =
-            ctx.city.config.services.iter().filter(runs_here).cloned().map(Job::CityService).collect();
-        if !jobs.is_empty() {
-            jobs.push(Job::CityReader);
-        }
-        jobs.extend([Job::Scheduler, Job::DistrictReader]);
+        let of_city = ctx.city.config.services.iter().filter(|service| service.reach == Reach::City);
+        let mut jobs: Vec<Job> = of_city.cloned().map(Job::CityService).collect();
+        jobs.extend([Job::CityReader, Job::Scheduler, Job::DistrictReader]);
         let slots = jobs.into_iter().map(|job| Slot { job, actor: None, restarts: Restarts::default() }).collect();
         Self { ctx, shard, city_reader: watch::Sender::new(None), slots }
     }
 
-    /// Starts the actors that should run and do not.
+    /// Starts the actors that should run and do not, and kills those of services that have moved.
     pub(crate) fn tick(&mut self) {
+        let meta = self.ctx.city.cluster.meta();
         // Older programs do not support the facts of a service's step.
-        if self.ctx.city.cluster.meta().version() < WISHES_VERSION {
+        if meta.version() < WISHES_VERSION {
             return;
         }
         let now = self.ctx.now();
-        for slot in self.slots.iter_mut().filter(|slot| slot.actor.is_none() && slot.restarts.is_due(now)) {
+        let shard = self.ctx.handle.id();
+        let elsewhere = self.slots.iter_mut().filter(|slot| !slot.runs_on(shard, &meta));
+        elsewhere.filter_map(|slot| slot.actor.take()).for_each(|actor| actor.kill());
+        let here = self.slots.iter_mut().filter(|slot| slot.runs_on(shard, &meta));
+        for slot in here.filter(|slot| slot.actor.is_none() && slot.restarts.is_due(now)) {
             slot.restarts.on_start(now);
             match slot.spawn(Arc::clone(&self.ctx), &self.shard, &self.city_reader) {
                 Ok(actor) => slot.actor = Some(actor),
@@ -99,7 +97,9 @@ impl Services {
 
     /// Adds these actors and their children to the shard's `status`, and answers with it.
     pub(crate) fn inspect(&self, mut status: ActorStatus, reply: oneshot::Sender<ActorStatus>) {
-        status.children.extend(self.slots.iter().map(|slot| slot.restarts.status(slot.name(), slot.actor.is_some())));
+        let meta = self.ctx.city.cluster.meta();
+        let here = self.slots.iter().filter(|slot| slot.runs_on(self.ctx.handle.id(), &meta));
+        status.children.extend(here.map(|slot| slot.restarts.status(slot.name(), slot.actor.is_some())));
         // If an answer gets lost, the caller leaves the shard out.
         match self.slots.last().and_then(|slot| slot.actor.as_ref()) {
             Some(reader) => drop(reader.send_message(ReaderMessage::Inspect(status, reply))),
@@ -109,6 +109,16 @@ impl Services {
 }
 
 impl Slot {
+    fn runs_on(&self, shard: ShardId, meta: &MetaView) -> bool {
+        match &self.job {
+            Job::CityReader => shard == FIRST_SHARD,
+            Job::CityService(service) => {
+                shard == shard_of_service(service.kind, meta.version(), meta.shards.keys().copied())
+            }
+            Job::Scheduler | Job::DistrictReader => true,
+        }
+    }
+
     fn name(&self) -> String {
         match &self.job {
             Job::CityReader => "city-reader".to_owned(),

@@ -115,6 +115,57 @@ async fn a_service_of_the_city_gets_the_readings_of_all_shards_from_the_reader()
     fleet.stop_all().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_service_of_the_city_runs_on_its_own_shard_and_also_steers_where_its_node_has_no_replica() {
+    let mut fleet = TestCity::new(4);
+    fleet.shards = 4;
+    fleet.config.services = vec![Definition::of::<Dimming>()];
+    let (city, _) = fleet.begin().await;
+    let mut lamps = Vec::new();
+    for lamp in ["a/lamp", "b/lamp", "c/lamp", "d/lamp"] {
+        let shard = city.assign_district(&lamp[..1]).await.unwrap();
+        call_until_known(&city, shard, samples::register([samples::device(lamp, LAMP.1)])).await.unwrap();
+        lamps.push((shard, lamp));
+    }
+    let home = city.assign_district("city").await.unwrap();
+    let patch = samples::patch("city/waste", "mode", ValueRef::Text("automatic"), 0);
+    eventually("the service is switched on", async || call(&city, home, patch.clone()).await.is_ok()).await;
+    for (shard, lamp) in &lamps {
+        eventually(lamp, async || !twin(&city, *shard, lamp).await.desired.is_empty()).await;
+    }
+    let host = fleet.city(fleet.leader(ShardId(2)).await);
+    assert!(lamps.iter().any(|(shard, _)| host.view(*shard).is_none()));
+    eventually("only the second shard has the service", async || {
+        let mut shards = Vec::new();
+        for node in 1..=4 {
+            shards.extend(fleet.city(node).actors().await);
+        }
+        shards.retain(|shard| shard.children.iter().any(|actor| actor.name == "city/waste"));
+        matches!(&*shards, [only] if only.name == "shard-2")
+    })
+    .await;
+    fleet.stop_all().await;
+}
+
+/// Dims all lamps.
+#[derive(prost::Message)]
+struct Dimming {}
+
+impl Service for Dimming {
+    type Kind = kinds::Waste;
+    type Item = ();
+    const REACH: Reach = Reach::City;
+    const PERIOD: Duration = Duration::from_millis(100);
+    const RUNS_WITH: &[&str] = &[Luminaire::NAME];
+    const KEEPS: &[&str] = &[kinds::Tour::NAME];
+
+    fn decide(&mut self, scope: &mut Scope<'_, Self>) {
+        for lamp in scope.twins::<Luminaire>() {
+            scope.set(lamp, luminaire::DIMMING_LEVEL, 30.0);
+        }
+    }
+}
+
 /// The description of an active alarm.
 async fn active_alarm(city: &City, rule: &str, source: &str) -> Option<String> {
     let list = Request::ListTwins(message::ListTwins { kind: "alarm".to_owned(), ..Default::default() });

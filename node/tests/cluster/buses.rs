@@ -65,7 +65,7 @@ async fn arrivals_are_predicted_across_districts_when_the_leader_is_killed() {
     let place = b"tripId=morning currentStopSequence=2 currentStatus=IN_TRANSIT_TO\n";
     shows(&fleet, &mut bus, place, [false, true, true, true]).await;
 
-    fleet.kill_leader_of_city_services().await;
+    fleet.kill_node_of_service("city/public-transport").await;
     let place = b"tripId=morning currentStopSequence=4 currentStatus=IN_TRANSIT_TO\n";
     shows(&fleet, &mut bus, place, [false, false, false, true]).await;
     let is_told = async || {

@@ -254,11 +254,19 @@ impl Fleet {
         self.eventually(&format!("a leader of {name}"), leader).await
     }
 
-    /// They run where the first shard is led.
-    pub(crate) async fn kill_leader_of_city_services(&mut self) {
-        let leader = async || self.client.cluster_status().await.ok()?.shards.iter().find(|it| it.shard == 1)?.leader;
-        let leader = self.eventually("a leader of the first shard", leader).await;
-        self.kill(leader).await;
+    /// Kills the node that runs a service of the city, such as `city/waste`.
+    pub(crate) async fn kill_node_of_service(&mut self, service: &str) {
+        let find = async || {
+            for node in self.processes.keys() {
+                let shards = self.only(*node).local_actors().await.ok()?.shards;
+                if shards.iter().flat_map(|shard| &shard.children).any(|actor| actor.name == service) {
+                    return Some(*node);
+                }
+            }
+            None
+        };
+        let node = self.eventually(&format!("a node that runs {service}"), find).await;
+        self.kill(node).await;
     }
 
     /// Repeats `look` until it returns a value, or fails with the ends of the nodes' logs.

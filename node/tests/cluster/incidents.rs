@@ -41,7 +41,7 @@ async fn a_killed_node_repeats_and_loses_no_step_of_a_playbook() {
     for step in ["4", "5"] {
         fleet.command(&["incident", "approve", "1", step]).await;
     }
-    fleet.kill_leader_of_city_services().await;
+    fleet.kill_node_of_service("city/operations").await;
     fleet.eventually("the lamp's value", async || is_lit(&fleet).await?.then_some(())).await;
     assert_eq!(webhooks.count("raised burning"), 0, "the incident stands for its alarm");
     fleet.command(&["incident", "close", "1"]).await;

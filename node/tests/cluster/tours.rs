@@ -59,7 +59,7 @@ async fn no_stop_is_lost_or_served_twice_when_the_leader_is_killed() {
     play.go_on(at("07:42")).await.unwrap();
     assert!((1..bins.len()).contains(&ahead(play.world(), true).len()));
     assert!(play.world().jobs().iter().any(|job| job.carrier.is_some()));
-    fleet.kill_leader_of_city_services().await;
+    fleet.kill_node_of_service("city/waste").await;
     for time in ["07:43", "08:00", "08:30", "09:00", "10:00"] {
         play.go_on(at(time)).await.unwrap();
         agree(&fleet, &mut play).await;
