@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { PATIENCE_MS, cookieFor, until } from "./cluster.js";
 import { browser, cluster, start, stop } from "./harness.js";
-import { colourOf, listedDevices, openPage } from "./page.js";
+import { colourOf, keepMapInPlace, listedDevices, openPage } from "./page.js";
 
 /** The colour of a lamp that is off, on the dark map. */
 const UNLIT = "85,99,122";
@@ -95,6 +95,7 @@ test("among 100,000 devices, a lamp has the colour of its state, and a click the
   });
 
   const map = await openPage(browser, cluster, `/?at=${MIDDLE.latitude},${MIDDLE.longitude},13`);
+  await keepMapInPlace(map);
   await until("the lamp is on the map", async () => (await colourOf(map)) === UNLIT);
   await map.locator(".map-canvas").click();
   await map.waitForURL(/device=centre%2Flamp(&|$)/);

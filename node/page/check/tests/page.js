@@ -79,6 +79,18 @@ export function redraw(page) {
   });
 }
 
+/**
+ * Hides what lies above and below the map of *Today*. Gains and notices come at any time, and move the map under a click that is on its way.
+ * @param {import("playwright-core").Page} page
+ */
+export function keepMapInPlace(page) {
+  return page.evaluate(() => {
+    const sheet = new CSSStyleSheet();
+    sheet.replaceSync(".notices, .today > :not(.today-middle) { display: none !important; }");
+    document.adoptedStyleSheets = [sheet];
+  });
+}
+
 /** The colour in the middle of the map. @param {import("playwright-core").Page} page */
 export function colourOf(page) {
   return page.evaluate(() => {
