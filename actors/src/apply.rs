@@ -55,6 +55,7 @@ impl StateMachine for ShardState {
     }
 
     fn apply(&mut self, index: LogIndex, entry: &Self::Entry) {
+        self.note_applied(index);
         self.apply_from(index, 0, entry);
     }
 

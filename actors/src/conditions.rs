@@ -1,11 +1,13 @@
 //! Finds what is wrong with the devices of a shard, by the [rules](crate::kind::AlarmRule) of their kinds. [`Scan`] is
-//! pure and has no memory. [`survey`] collects the results of all shards, and the service `alarms` makes alarms of them.
+//! pure, and [`Notes`] let it skip most twins. [`survey`] collects the results of all shards, and the service `alarms`
+//! makes alarms of them.
 //!
 //! A condition that is not found may still be there, for example behind a lost gateway. So a request names the active
 //! alarms, and the answer says which of them cannot be checked.
 
 mod gateways;
 mod nodes;
+mod notes;
 mod parts;
 mod receivers;
 mod references;
@@ -33,6 +35,7 @@ use crate::message::{self, ActiveAlarm, Condition};
 use crate::state::{ShardState, TwinRef};
 use crate::{Catalog, DeviceNumber, LABEL_KEY_BYTES_MAX, LABELS_MAX, StreamId};
 
+pub(crate) use notes::Notes;
 pub(crate) use rules::KindRules;
 pub(crate) use survey::{Findings, begin_survey, survey};
 
@@ -45,15 +48,20 @@ const ANSWER_BYTES_MAX: usize = 8 << 20;
 /// Rules and causes.
 type Keys<'a> = HashSet<(&'a str, &'a str)>;
 
+type RulesByKind<'a> = FnvHashMap<&'a str, KindRules<'a>>;
+
 /// Finds what is wrong now with the devices and services of a shard.
 pub(crate) struct Scan<'a> {
     state: &'a ShardState,
     now: Timestamp,
-    kinds: FnvHashMap<&'a str, KindRules<'a>>,
+    kinds: RulesByKind<'a>,
     conditions: Vec<Condition>,
     gateways: Gateways<'a>,
     references: BrokenReferences,
+    /// In the order of their numbers.
     expected: Vec<Expected>,
+    /// A measure of the scan's cost.
+    pub(crate) twins_read: usize,
 }
 
 /// A twin that should report regularly and has not lost its gateway. It has what shows that most are not silent, so
@@ -70,7 +78,13 @@ struct Expected {
 impl<'a> Scan<'a> {
     /// Checks all twins.
     pub(crate) fn new(state: &'a ShardState, catalog: &'a Catalog, now: Timestamp) -> Self {
-        let mut scan = Self {
+        let mut scan = Self::empty(state, catalog, now);
+        state.devices(DeviceNumber(0)).for_each(|twin| scan.check(twin));
+        scan
+    }
+
+    fn empty(state: &'a ShardState, catalog: &'a Catalog, now: Timestamp) -> Self {
+        Self {
             state,
             now,
             kinds: catalog.kinds().map(|kind| (&*kind.name, KindRules::new(kind))).collect(),
@@ -78,12 +92,13 @@ impl<'a> Scan<'a> {
             gateways: Gateways::new(state, now),
             references: BrokenReferences::default(),
             expected: Vec::new(),
-        };
-        state.devices(DeviceNumber(0)).for_each(|twin| scan.check(twin));
-        scan
+            twins_read: 0,
+        }
     }
 
+    /// A condition that is added here needs a line in [`is_suspect`].
     fn check(&mut self, twin: TwinRef<'a>) {
+        self.twins_read += 1;
         let Some(rules) = self.kinds.get(twin.kind()) else { return };
         if rules.kind.class == Class::Record {
             self.conditions.extend(receivers::undelivered(rules.kind, twin, self.now));
@@ -188,8 +203,13 @@ impl<'a> Scan<'a> {
         condition.labels = labels.filter(|(key, _)| key.len() <= LABEL_KEY_BYTES_MAX).take(LABELS_MAX).collect();
     }
 
+    /// The time by which a twin is found silent.
+    fn silence_clock_us(&self, gateway: Option<StreamId>, has_reported: bool) -> i64 {
+        if has_reported { self.gateways.clock_us(gateway) } else { self.now.0 }
+    }
+
     fn silent(&self, expected: &Expected) -> Option<Silent<'_>> {
-        let clock_us = if expected.has_reported { self.gateways.clock_us(expected.gateway) } else { self.now.0 };
+        let clock_us = self.silence_clock_us(expected.gateway, expected.has_reported);
         let silent_us = clock_us.saturating_sub(expected.since_us);
         if silent_us <= expected.silent_after_us {
             return None;
@@ -229,6 +249,31 @@ impl<'a> Scan<'a> {
                 twin.session().is_none() && rules.silent_after_us().is_some_and(is_overdue)
             }
             None => false,
+        }
+    }
+}
+
+/// Whether [`Scan::check`] finds a condition of this twin, or may find one later although the twin stays as it is.
+/// [`Notes`] follow references, gateways and silence themselves.
+fn is_suspect(twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
+    let kind = rules.kind;
+    let may_be_met = |rule: &AlarmRule| match rules::evaluate(rule, kind, twin) {
+        Verdict::Met(_) => true,
+        // It is met when the twin's stream opens.
+        Verdict::Unknown => matches!(rule.trigger, Trigger::Ignored { .. }),
+        Verdict::NotMet => false,
+    };
+    match kind.class {
+        Class::Record => {
+            receivers::is_receiver(kind) || parts::is_part(kind, twin) || schedules::problem(kind, twin).is_some()
+        }
+        // Its steps are signs of life, and do not change its twin.
+        Class::Service => true,
+        Class::Device => {
+            rules.of_values.iter().any(may_be_met)
+                || rules.out_of_range(twin).is_some()
+                || rules.uncertain(twin).is_some()
+                || !twin.releases().is_empty()
         }
     }
 }

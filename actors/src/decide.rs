@@ -59,7 +59,7 @@ pub(crate) use guard::{PanicIsolation, guarded, panic_text};
 pub(crate) use limits::bounded;
 pub(crate) use personal::has_unlimited_personal;
 pub(crate) use readings::defective_devices;
-pub(crate) use releases::has_abandoned;
+pub(crate) use releases::Holders;
 pub(crate) use services::SERVICE_GONE_US;
 pub use services::STEP_PARTS_MAX;
 pub use vendors::check_vendor_command;

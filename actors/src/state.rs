@@ -11,6 +11,7 @@ use kvarter_cluster::{LogIndex, PageTable, Timestamp};
 
 use crate::{DeviceNumber, Epoch, StreamId, message};
 
+pub(crate) mod changes;
 pub(crate) mod commands;
 pub(crate) mod header;
 pub(crate) mod imports;
@@ -54,6 +55,8 @@ pub struct ShardState {
     pub(crate) groups: names::NameIndex,
     /// The page of each service; derived.
     pub(crate) service_pages: Arc<BTreeMap<Arc<str>, u32>>,
+    /// Differs between replicas, and is in no page.
+    applied: Option<changes::AppliedSpan>,
 }
 
 impl ShardState {

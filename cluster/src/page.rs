@@ -87,6 +87,12 @@ impl<P: PageContent> PageTable<P> {
         block.slots[slot_of(number)].as_ref().map(|slot| &slot.content)
     }
 
+    /// The last entry that changed the page `number`; zero for a page that was restored since.
+    pub fn changed(&self, number: u32) -> Option<LogIndex> {
+        let (_, block) = &self.blocks[self.find_block(number).ok()?];
+        block.slots[slot_of(number)].as_ref().map(|slot| slot.changed)
+    }
+
     /// The page `number`, to be changed by the entry at `index`; a new empty page if there is none.
     pub fn page_mut(&mut self, number: u32, index: LogIndex) -> &mut P {
         let position = self.find_block(number).unwrap_or_else(|position| {

@@ -1,5 +1,6 @@
 //! Answers a request on this node without asking another one: as leader, or from any replica if that is sufficient.
 
+use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -126,7 +127,7 @@ impl Inner {
         match timeout_at(deadline, led.confirmations.confirm(criticality)).await {
             Ok(Ok(())) => Here::Answered(match asked {
                 Request::ReadConditions(read) if request.rights.is_none() => {
-                    blocking(|| self.conditions(&handle, read)).await
+                    blocking(|| self.conditions(&handle, led, read)).await
                 }
                 _ => self.read(&handle, asked, request.rights(), Duration::ZERO),
             }),
@@ -146,10 +147,14 @@ impl Inner {
         reader.read(request).unwrap_or_else(|| Reply::Failure(Failure::invalid("request", "this is no read")))
     }
 
-    /// Looks at all devices of a shard.
-    fn conditions(&self, handle: &ShardHandle, read: &message::ReadConditions) -> Reply {
+    /// Finds what is wrong in a shard. The first call of a leadership reads all its twins.
+    fn conditions(&self, handle: &ShardHandle, led: &LedShard, read: &message::ReadConditions) -> Reply {
         let (view, catalog) = (handle.view::<ShardState>(), self.catalog.borrow().clone());
-        let mut scan = Scan::new(&view.state, &catalog, self.cluster.ports().clock.now());
+        let kept = || led.notes.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut notes = std::mem::take(&mut *kept());
+        let mut scan = Scan::with_notes(&view.state, &catalog, self.cluster.ports().clock.now(), &mut notes);
+        *kept() = notes;
+        tracing::trace!(shard = %handle.id(), twins_read = scan.twins_read, "scanned for conditions");
         let devices = self.counters.quarantined.borrow().get(&handle.id()).cloned().unwrap_or_default();
         scan.add_quarantined(devices);
         if let Some(failure) = self.counters.failing_schedulers.borrow().get(&handle.id()) {

@@ -1,7 +1,7 @@
 //! Runs an actor for every shard that this node leads, from the moment a leadership is ready until it ends.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::city::Inner;
+use crate::conditions::Notes;
 use crate::shard::{Admission, Confirmations, Inbox, InboxBounds, ShardActor, ShardContext, ShardMessage};
 use crate::supervision::{ActorState, ActorStatus};
 
@@ -37,6 +38,8 @@ const RESTART_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), ma
 pub(crate) struct LedShard {
     pub(crate) inbox: Inbox,
     pub(crate) confirmations: Confirmations,
+    /// Of the last scan for conditions. A scan takes them out, so one that panics leaves none.
+    pub(crate) notes: Arc<Mutex<Notes>>,
     actor: ActorRef<ShardMessage>,
 }
 
@@ -151,7 +154,7 @@ impl Inner {
         tracing::info!(shard = %handle.id(), term = term.0, "leading");
         let inbox = ctx.inbox(actor.clone());
         let confirmations = Confirmations::start(handle.clone(), &tasks, stop.clone());
-        self.led.insert(handle.id(), LedShard { inbox, confirmations, actor: actor.clone() });
+        self.led.insert(handle.id(), LedShard { inbox, confirmations, notes: Arc::default(), actor: actor.clone() });
         let ended_by_itself = tokio::select! {
             () = self.stop.cancelled() => false,
             _ = leadership.wait_for(|known| is_over(known, term)) => false,

@@ -29,7 +29,7 @@ pub(super) struct Gateways<'a> {
     by_stream: BTreeMap<StreamId, Gateway<'a>>,
 }
 
-struct Gateway<'a> {
+pub(super) struct Gateway<'a> {
     stream: &'a Stream,
     /// The newest observation of its devices that report regularly.
     clock_us: Option<i64>,
@@ -66,23 +66,42 @@ impl<'a> Gateways<'a> {
     pub(super) fn add(&mut self, twin: TwinRef<'_>, rules: &KindRules<'_>, last_us: Option<i64>) -> bool {
         let silent_after_us = rules.silent_after_us();
         let Some(id) = twin.session() else { return false };
-        let Some(stream) = self.state.stream(id) else { return false };
         if twin.has_reported_only_properties(rules.kind) {
             return false;
         }
+        let now = self.now;
+        let Some(gateway) = self.add_in_contact(id, silent_after_us, last_us) else { return false };
+        let stream = gateway.stream;
+        let since_us = if stream.is_open { stream.used_us } else { twin.connectivity().1 };
+        let after_us = if stream.is_open { silent_after_us } else { Some(GONE_AFTER_US) };
+        let is_lost = after_us.is_some_and(|after_us| now.0.saturating_sub(since_us) > after_us);
+        if is_lost {
+            gateway.lose(id, twin, rules, since_us, now);
+        }
+        is_lost
+    }
+
+    /// Adds devices without checking whether they have lost their gateway. `last_us` is their last sign of life.
+    pub(super) fn add_in_contact(
+        &mut self,
+        id: StreamId,
+        silent_after_us: Option<i64>,
+        last_us: Option<i64>,
+    ) -> Option<&mut Gateway<'a>> {
+        let stream = self.state.stream(id)?;
         let gateway =
             self.by_stream.entry(id).or_insert(Gateway { stream, clock_us: None, silent_after_us: None, lost: None });
         if let Some(after_us) = silent_after_us {
             gateway.clock_us = gateway.clock_us.max(last_us);
             gateway.silent_after_us = Some(gateway.silent_after_us.map_or(after_us, |least| least.min(after_us)));
         }
-        let since_us = if stream.is_open { stream.used_us } else { twin.connectivity().1 };
-        let after_us = if stream.is_open { silent_after_us } else { Some(GONE_AFTER_US) };
-        let is_lost = after_us.is_some_and(|after_us| self.now.0.saturating_sub(since_us) > after_us);
-        if is_lost {
-            gateway.lose(id, twin, rules, since_us, self.now);
-        }
-        is_lost
+        Some(gateway)
+    }
+
+    /// Whether [`Self::add`] may find that a device has lost this gateway.
+    pub(super) fn may_be_lost(&self, id: StreamId, silent_after_us: Option<i64>) -> bool {
+        let Some(stream) = self.state.stream(id) else { return false };
+        !stream.is_open || silent_after_us.is_some_and(|after_us| self.now.0.saturating_sub(stream.used_us) > after_us)
     }
 
     /// Since when a gateway has sent nothing new, for example only what it has cached, if that is more than `after_us`

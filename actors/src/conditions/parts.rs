@@ -18,10 +18,13 @@ const FAILING_DELAY_S: u32 = 30;
 /// A part that fails at each start also runs for moments. It has recovered after this time without a failure.
 const RECOVERY_S: i64 = 60;
 
+pub(super) fn is_part(kind: &Kind, record: TwinRef<'_>) -> bool {
+    kind.has(part::RENEWED_AT.key) && record.name().starts_with(RECORD_PREFIX)
+}
+
 /// `None` for a part that runs, and for other records.
 pub(super) fn condition(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
-    if !kind.has(part::RENEWED_AT.key) || !record.name().starts_with(RECORD_PREFIX) || setting::is_closed(kind, record)
-    {
+    if !is_part(kind, record) || setting::is_closed(kind, record) {
         return None;
     }
     let value = |key: AttributeKey| setting::value(kind, Some(record), key.name);

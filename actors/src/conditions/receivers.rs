@@ -16,9 +16,13 @@ const UNSERVED_AFTER_S: i64 = 60;
 /// Time for notifiers to renew their leases after an outage of the cluster.
 const RENEWAL_DELAY_S: u32 = 30;
 
+pub(super) fn is_receiver(kind: &Kind) -> bool {
+    kind.name == RECEIVER
+}
+
 /// `None` for a receiver that gets its alarms, and for records of other kinds.
 pub(super) fn undelivered(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
-    if kind.name != RECEIVER || setting::is_closed(kind, record) {
+    if !is_receiver(kind) || setting::is_closed(kind, record) {
         return None;
     }
     let value = |name| setting::value(kind, Some(record), name);

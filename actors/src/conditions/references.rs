@@ -8,6 +8,7 @@ use kvarter_conventions::district_of_short;
 use super::rules::KindRules;
 use crate::message::Condition;
 use crate::state::TwinRef;
+use crate::{Attribute, DeviceNumber};
 
 /// Imports and people register a twin some time after those that refer to it, seconds.
 const LASTING_S: u32 = 60;
@@ -18,13 +19,9 @@ pub(super) struct BrokenReferences {
 }
 
 impl BrokenReferences {
-    /// Adds those of a twin. Other districts may be in other shards, so references to them are not checked.
+    /// Adds those of a twin.
     pub(super) fn add(&mut self, twin: TwinRef<'_>, rules: &KindRules<'_>) {
-        for attribute in &rules.references {
-            let Some(target) = twin.target_of(attribute) else { continue };
-            if district_of_short(&target) != district_of_short(twin.name()) {
-                continue;
-            }
+        for (attribute, target) in checked(twin, rules) {
             let fault = match twin.state.device_named(&target) {
                 Some(found) if attribute.may_refer_to(found.kind()) => continue,
                 Some(found) => text::wrong_kind(found.kind(), attribute.refers_to.join(" or ")),
@@ -41,4 +38,19 @@ impl BrokenReferences {
     pub(super) fn take(&mut self) -> impl Iterator<Item = Condition> + use<> {
         std::mem::take(&mut self.by_target).into_values()
     }
+}
+
+/// The twins that a twin refers to. `None`: one of its references is broken.
+pub(super) fn intact_targets(twin: TwinRef<'_>, rules: &KindRules<'_>) -> Option<Vec<DeviceNumber>> {
+    let intact = |(attribute, target): (&Attribute, String)| {
+        let found = twin.state.device_named(&target)?;
+        attribute.may_refer_to(found.kind()).then_some(found.number())
+    };
+    checked(twin, rules).map(intact).collect()
+}
+
+/// References with their targets. Other districts may be in other shards, so references to them are not checked.
+fn checked<'k>(twin: TwinRef<'_>, rules: &KindRules<'k>) -> impl Iterator<Item = (&'k Attribute, String)> {
+    let all = rules.references.iter().filter_map(move |attribute| Some((*attribute, twin.target_of(attribute)?)));
+    all.filter(move |(_, target)| district_of_short(target) == district_of_short(twin.name()))
 }

@@ -1,12 +1,18 @@
 //! Hands devices back: the releases that twins keep for their gateways, and the end of services' values on their
 //! request, with their mode or their retirement, and when they are gone.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use kvarter_cluster::LogIndex;
+
 use crate::decide::desired::accept_wish;
 use crate::decide::services::SERVICE_GONE_US;
 use crate::decide::{Decider, Effect};
 use crate::kind::Class;
 use crate::message::{self, Failure, FailureReason};
 use crate::state::ServiceRecord;
+use crate::state::changes::devices_on;
 use crate::state::wishes::{Bound, Place, SAFE_STATE, Wish};
 use crate::{DeviceNumber, Priority, TwinRef};
 
@@ -137,9 +143,49 @@ impl Decider<'_> {
     }
 }
 
-/// Whether [`Decider::end_abandoned`] has something to do.
-pub(crate) fn has_abandoned(state: &crate::ShardState, catalog: &crate::Catalog, now_us: i64, since_us: i64) -> bool {
-    expired_fences(state, now_us).next().is_some() || abandoned(state, catalog, now_us, since_us).next().is_some()
+/// The services that may have desired values which can be abandoned. While all of them steer, nobody has to search the twins.
+#[derive(Default)]
+pub(crate) struct Holders {
+    seen: Option<LogIndex>,
+    documents_version: u64,
+    /// For each, the shortest inactivity that one of its values allows, seconds. Some may have no such value any more.
+    allowed_s: BTreeMap<Arc<str>, u32>,
+}
+
+impl Holders {
+    /// Whether [`Decider::end_abandoned`] has something to do.
+    pub(crate) fn has_abandoned(
+        &mut self,
+        state: &crate::ShardState,
+        catalog: &crate::Catalog,
+        now_us: i64,
+        since_us: i64,
+    ) -> bool {
+        if expired_fences(state, now_us).next().is_some() {
+            return true;
+        }
+        self.update(state, catalog);
+        if !self.allowed_s.iter().any(|(holder, allowed_s)| is_inactive(state, holder, *allowed_s, now_us, since_us)) {
+            return false;
+        }
+        // The next call finds the services that still have values.
+        *self = Self::default();
+        abandoned(state, catalog, now_us, since_us).next().is_some()
+    }
+
+    fn update(&mut self, state: &crate::ShardState, catalog: &crate::Catalog) {
+        if self.documents_version != catalog.documents_version() {
+            *self = Self { documents_version: catalog.documents_version(), ..Self::default() };
+        }
+        let changes = state.changes_after(self.seen);
+        let pages = state.twin_pages().filter(|page| changes.as_ref().is_none_or(|it| it.has_changed_twins(*page)));
+        let twins = pages.flat_map(devices_on).filter_map(|device| state.device(device));
+        for (wish, allowed_s) in twins.flat_map(|twin| abandonable(twin, catalog)) {
+            let least_s = self.allowed_s.entry(Arc::clone(&wish.holder)).or_insert(allowed_s);
+            *least_s = allowed_s.min(*least_s);
+        }
+        self.seen = state.last_applied();
+    }
 }
 
 /// The desired values of a service on devices and on other services.
@@ -164,12 +210,21 @@ fn abandoned<'a>(
     let is_any_gone = state.services().any(|service| !service.is_fence() && silent_us(service) >= SERVICE_GONE_US);
     let devices = state.devices(DeviceNumber(0)).take_while(move |_| is_any_gone);
     devices.flat_map(move |twin: TwinRef<'a>| {
-        let is_abandoned = move |wish: &&Wish| {
-            let allowed_s = catalog.kind(twin.kind()).and_then(|kind| wish.abandoned_after_s(kind));
-            let allowed = allowed_s.zip(state.service(&wish.holder));
-            allowed.is_some_and(|(allowed_s, service)| silent_us(service) >= i64::from(allowed_s) * 1_000_000)
-        };
-        let wishes = twin.wishes().iter().filter(|wish| wish.priority >= Priority::Service && !wish.holder.is_empty());
-        wishes.filter(is_abandoned).map(move |wish| (twin.number(), wish))
+        let values = abandonable(twin, catalog);
+        let left =
+            values.filter(move |(wish, allowed_s)| is_inactive(state, &wish.holder, *allowed_s, now_us, since_us));
+        left.map(move |(wish, _)| (twin.number(), wish))
     })
+}
+
+/// The desired values of a twin that end when their service is inactive, each with the seconds that it allows.
+fn abandonable<'a>(twin: TwinRef<'a>, catalog: &'a crate::Catalog) -> impl Iterator<Item = (&'a Wish, u32)> {
+    let wishes = twin.wishes().iter().filter(|wish| wish.priority >= Priority::Service && !wish.holder.is_empty());
+    wishes.filter_map(move |wish| Some((wish, wish.abandoned_after_s(catalog.kind(twin.kind())?)?)))
+}
+
+/// Whether `holder` is a service that has not steered for `allowed_s`, counted from `since_us` at the earliest.
+fn is_inactive(state: &crate::ShardState, holder: &str, allowed_s: u32, now_us: i64, since_us: i64) -> bool {
+    let steered_us = state.service(holder).map(|service| service.steered_us.max(since_us));
+    steered_us.is_some_and(|steered_us| now_us.saturating_sub(steered_us) >= i64::from(allowed_s) * 1_000_000)
 }

@@ -21,6 +21,7 @@ mod external_inputs;
 mod hand_back;
 mod holds;
 mod imports;
+mod incremental;
 mod limits;
 mod links;
 mod map;

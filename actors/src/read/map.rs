@@ -1,17 +1,23 @@
 //! What a map shows of a shard's twins: where they are, and how they are. Pure.
+//!
+//! A caller that returns the [`memo`] of its last answer gets only the twins that may have changed.
 
-use std::collections::BTreeMap;
+mod memo;
 
 use fnv::FnvHashMap;
+use kvarter_cluster::LogIndex;
 use kvarter_conventions::Point;
 use kvarter_model::modbus;
+use prost::Message as _;
 
+use self::memo::{Gateways, hash_with};
 use super::{LOOKED_AT_MAX, Reader};
 use crate::conditions::KindRules;
 use crate::kind::{Kind, ValueType};
-use crate::message::{self, DeviceIdentity, GatewayClock, MapRead};
-use crate::state::TwinRef;
-use crate::{AttributeNumber, Class, DeviceNumber, StreamId, ValueRef};
+use crate::message::{DeviceIdentity, MapGateway, MapMemo, MapRead, ReadMap};
+use crate::state::changes::devices_on;
+use crate::state::{TwinRef, twins};
+use crate::{AttributeNumber, Class, DeviceNumber, ValueRef};
 
 /// A device without a known place. It is outside of the Earth.
 const NOWHERE: Point = Point { latitude_e7: i32::MAX, longitude_e7: i32::MAX };
@@ -75,75 +81,161 @@ impl Level<'_> {
 }
 
 /// A page of the map, from `request.from` on.
-pub(super) fn read(reader: &Reader<'_>, request: &message::ReadMap) -> MapRead {
-    let lag = |clock: &GatewayClock| Some((StreamId::from_message(&clock.stream)?, clock.behind_us?));
-    let recorded: BTreeMap<StreamId, i64> = request.recorded.iter().filter_map(lag).collect();
-    let mut gateways: BTreeMap<StreamId, GatewayClock> = BTreeMap::new();
-    let mut kinds: FnvHashMap<&str, Option<Shown<'_>>> = FnvHashMap::default();
-    let mut read = MapRead::default();
-    for (looked_at, twin) in reader.state.devices(DeviceNumber(request.from)).enumerate() {
-        if looked_at == LOOKED_AT_MAX {
-            read.next = Some(twin.number().0);
-            break;
+pub(super) fn read(reader: &Reader<'_>, request: &ReadMap) -> MapRead {
+    // An empty memo decodes, but belongs to no answer. Without a memo, the answer is only longer.
+    let memo = MapMemo::decode(request.memo.clone()).ok().filter(|memo| memo.applied > 0);
+    // A page keeps its end, or else the following ones would not fit their memos.
+    let end = memo.as_ref().and_then(|memo| memo.next);
+    let changes = memo.and_then(|memo| Walk::new(reader, request).read_changes(memo));
+    changes.unwrap_or_else(|| Walk::new(reader, request).read_all(end))
+}
+
+/// Builds one answer.
+struct Walk<'a> {
+    reader: &'a Reader<'a>,
+    request: &'a ReadMap,
+    kinds: FnvHashMap<&'a str, Option<Shown<'a>>>,
+    gateways: Gateways<'a>,
+    /// Whether a memo can tell when the twins that were shown change.
+    is_predictable: bool,
+    read: MapRead,
+}
+
+impl<'a> Walk<'a> {
+    fn new(reader: &'a Reader<'a>, request: &'a ReadMap) -> Self {
+        let gateways = Gateways::new(reader, request);
+        Self { reader, request, kinds: FnvHashMap::default(), gateways, is_predictable: true, read: MapRead::default() }
+    }
+
+    /// Shows as many twins as fit, below the number `end`.
+    fn read_all(mut self, end: Option<u32>) -> MapRead {
+        let mut memo = MapMemo::default();
+        for (looked_at, twin) in self.reader.state.devices(DeviceNumber(self.request.from)).enumerate() {
+            let number = twin.number().0;
+            if looked_at == LOOKED_AT_MAX || end.is_some_and(|end| number >= end) {
+                memo.next = Some(end.map_or(number, |end| end.min(number)));
+                break;
+            }
+            let page = number / twins::PER_PAGE;
+            if memo.pages.last() != Some(&page) {
+                memo.pages.push(page);
+                memo.hashes.push(0);
+            }
+            if self.show(twin) {
+                self.gateways.count(twin);
+                let hash = memo.hashes.last_mut().expect("the twin's page has one");
+                *hash = hash_with(*hash, twin);
+            }
         }
+        self.finish(memo)
+    }
+
+    /// Shows the twins on pages that have changed. `None`: others may look different too, or twins have come or gone.
+    fn read_changes(mut self, memo: MapMemo) -> Option<MapRead> {
+        let state = self.reader.state;
+        let changes = state.changes_after(Some(LogIndex(memo.applied)))?;
+        let has_grown = memo.next.is_none() && memo.next_device != state.next_device();
+        let has_new_kinds = memo.documents_version != self.reader.catalog.documents_version();
+        if has_grown || has_new_kinds || !self.gateways.resume(&memo.gateways) {
+            return None;
+        }
+        let numbers = self.request.from..memo.next.unwrap_or(u32::MAX);
+        let twin_of = |device: DeviceNumber| if numbers.contains(&device.0) { state.device(device) } else { None };
+        for (page, hash) in memo.pages.iter().zip(&memo.hashes) {
+            if changes.has_changed_twins(*page) {
+                let shown = devices_on(*page).filter_map(twin_of).filter(|twin| self.show(*twin));
+                if shown.fold(0, hash_with) != *hash {
+                    return None;
+                }
+            } else {
+                for twin in changes.reporting_on(*page).filter_map(twin_of) {
+                    self.show(twin);
+                }
+            }
+        }
+        self.read.is_partial = true;
+        self.is_predictable.then(|| self.finish(memo))
+    }
+
+    fn finish(self, mut memo: MapMemo) -> MapRead {
+        let Reader { state, catalog, .. } = self.reader;
+        let mut read = MapRead { next: memo.next, gateways: self.gateways.clocks(), ..self.read };
+        if self.is_predictable
+            && let Some(applied) = state.last_applied()
+        {
+            memo.applied = applied.0;
+            memo.documents_version = catalog.documents_version();
+            memo.next_device = state.next_device();
+            memo.gateways = self.gateways.finish();
+            read.memo = memo.encode_to_vec().into();
+        }
+        read
+    }
+
+    /// Adds a twin to the answer. `false`: the caller may not read it, or its kind is unknown.
+    fn show(&mut self, twin: TwinRef<'a>) -> bool {
+        let reader = self.reader;
         if !reader.may_read(twin) {
-            continue;
+            return false;
         }
-        let shown = kinds.entry(twin.kind()).or_insert_with(|| Some(Shown::new(reader.catalog.kind(twin.kind())?)));
-        let Some(shown) = shown else { continue };
+        let shown =
+            self.kinds.entry(twin.kind()).or_insert_with(|| Some(Shown::new(reader.catalog.kind(twin.kind())?)));
+        let Some(shown) = shown else { return false };
         let kind = shown.kind;
+        let number = twin.number().0;
         let newest_us = twin.last_sign_of_life_us(kind);
-        let mut behind_us = request.behind_us;
-        if let Some(id) = twin.session() {
-            behind_us = recorded.get(&id).copied().unwrap_or(0);
-            let unknown = || GatewayClock { stream: id.to_message(), ..GatewayClock::default() };
-            let gateway = gateways.entry(id).or_insert_with(unknown);
-            gateway.devices += 1;
-            gateway.behind_us = gateway.behind_us.into_iter().chain(delay_us(twin, newest_us)).min();
+        let session = twin.session();
+        let behind_us = self.gateways.lag_us(session);
+        let gateway = self.gateways.of(session);
+        if session.is_some() {
+            self.is_predictable &= gateway.observe(number, newest_us);
+        }
+        if kind.class == Class::Service {
+            // Its steps are signs of life, and do not change its twin.
+            self.is_predictable &= session.is_none() && shown.rules.silent_after_us().is_none();
         }
         let value = |number: AttributeNumber| Some(twin.value(kind.attribute(number)?)?.as_ref());
         let here =
             shown.place.and_then(value).and_then(|value| if let ValueRef::Point(at) = value { Some(at) } else { None });
         let at = here.or(twin.location()).unwrap_or(NOWHERE);
         let level = shown.level.as_ref().and_then(|(number, level)| level.of(value(*number)?));
-        let state = if shown.kind.class == Class::Record {
-            of_record(twin, shown.kind)
+        let state = if kind.class == Class::Record {
+            of_record(twin, kind)
         } else {
-            of_device(twin, shown, newest_us, reader.now.0.saturating_sub(behind_us))
+            of_device(twin, shown, gateway, newest_us, reader.now.0.saturating_sub(behind_us))
         };
-        read.devices.push(twin.number().0);
+        let read = &mut self.read;
+        read.devices.push(number);
         read.latitudes.push(at.latitude_e7);
         read.longitudes.push(at.longitude_e7);
         read.states.push(state as u32);
         read.recorded.push(behind_us > 0);
         read.levels.push(level.unwrap_or(NO_LEVEL));
-        if twin.number().0 >= request.described_from {
+        if number >= self.request.described_from {
             read.described.push(DeviceIdentity { name: twin.name().to_owned(), kind: twin.kind().to_owned() });
         }
+        true
     }
-    read.gateways = gateways.into_values().collect();
-    read
 }
 
-/// How old the newest observation of a connected device was when its gateway last sent readings.
-fn delay_us(twin: TwinRef<'_>, newest_us: Option<i64>) -> Option<i64> {
-    let (_, stream) = twin.open_sessions().next()?;
-    // A gateway that has only connected again says nothing about its clock.
-    let has_sent = stream.used_us > stream.state_us;
-    has_sent.then_some(stream.used_us.saturating_sub(newest_us?).max(0))
-}
-
-fn of_device(twin: TwinRef<'_>, shown: &Shown<'_>, newest_us: Option<i64>, clock_us: i64) -> State {
+fn of_device(
+    twin: TwinRef<'_>,
+    shown: &Shown<'_>,
+    gateway: &mut MapGateway,
+    newest_us: Option<i64>,
+    clock_us: i64,
+) -> State {
     if shown.rules.lacks_gateway(twin) {
         return State::Normal;
     }
-    let (is_connected, _) = twin.connectivity();
-    if twin.session().is_some() && !is_connected && !twin.has_reported_only_properties(shown.kind) {
+    if !gateway.stream.is_empty() && !gateway.is_open && !twin.has_reported_only_properties(shown.kind) {
         return State::NoContact;
     }
     match (shown.rules.silent_after_us(), newest_us) {
         (Some(_), None) => State::NeverReported,
-        (Some(after_us), Some(newest_us)) if clock_us.saturating_sub(newest_us) > after_us => State::NoContact,
+        (Some(after_us), Some(newest_us)) if gateway.has_passed(newest_us.saturating_add(after_us), clock_us) => {
+            State::NoContact
+        }
         _ => State::Normal,
     }
 }

@@ -19,7 +19,7 @@ use bytes::Bytes;
 use kvarter_cluster::{LogIndex, NodeId, Timestamp};
 use prost::Message;
 
-use crate::decide::{has_abandoned, has_unlimited_personal};
+use crate::decide::{Holders, has_unlimited_personal};
 use crate::message::{self, shard_reply::Reply};
 use crate::shard::defect::Defect;
 use crate::{Catalog, Decider, DeviceNumber, Effect, Epoch, Limits, ShardState};
@@ -34,7 +34,7 @@ const BEGIN_RETRY: Duration = Duration::from_millis(200);
 /// Facts from one sweep. Keeps a batch of expiries short.
 const SWEEP_FACTS_MAX: usize = 1_000;
 
-/// Interval of the search for devices whose service is gone: it examines all of them.
+/// Interval of the search for devices whose service is gone, and for personal values without an end.
 const ABANDONED_INTERVAL_US: i64 = 10 * 1_000_000;
 
 /// Panics in one batch before it is closed, since each panic causes all previous work to be decided again.
@@ -158,6 +158,9 @@ pub(crate) struct WritePath<T> {
     is_sweep_due: bool,
     /// Time of the last search for devices whose service is gone.
     looked_us: i64,
+    holders: Holders,
+    /// That search has found something. Otherwise sweeps do not repeat it, since it may read all twins.
+    has_found: bool,
     /// The last sweep panicked.
     has_sweep_failed: bool,
     is_deposed: bool,
@@ -178,6 +181,8 @@ impl<T> WritePath<T> {
             must_begin: true,
             is_sweep_due: false,
             looked_us: 0,
+            holders: Holders::default(),
+            has_found: false,
             has_sweep_failed: false,
             is_deposed: false,
             actions: Vec::new(),
@@ -233,11 +238,11 @@ impl<T> WritePath<T> {
         let is_look_due = now.0.saturating_sub(self.looked_us) >= ABANDONED_INTERVAL_US;
         if is_look_due {
             self.looked_us = now.0;
+            self.has_found = self.holders.has_abandoned(ctx.state, ctx.catalog, now.0, ctx.since_us)
+                || has_unlimited_personal(ctx.state, ctx.catalog, now.0);
         }
-        self.is_sweep_due |= due_us.is_some_and(|due_us| due_us <= now.0)
-            || streams.next().is_some()
-            || is_look_due && has_abandoned(ctx.state, ctx.catalog, now.0, ctx.since_us)
-            || is_look_due && has_unlimited_personal(ctx.state, ctx.catalog, now.0);
+        self.is_sweep_due |=
+            due_us.is_some_and(|due_us| due_us <= now.0) || streams.next().is_some() || is_look_due && self.has_found;
         if self.is_sweep_due && self.phase == Phase::Idle && !self.must_begin {
             self.close(ctx);
         }
@@ -255,6 +260,7 @@ impl<T> WritePath<T> {
             decider.begin_leadership(self.node);
         } else {
             if std::mem::take(&mut self.is_sweep_due) {
+                batch.searches = self.has_found;
                 self.has_sweep_failed = !batch.sweep(&mut decider, ctx, self.has_sweep_failed, &mut self.actions);
             }
             self.decide_queue(&mut decider, &mut batch, ctx);
@@ -370,7 +376,10 @@ impl<'a> DecisionContext<'a> {
         self.now.max(self.state.time())
     }
 
-    fn sweep(&self, decider: &mut Decider<'_>) -> Vec<Effect> {
+    fn sweep(&self, decider: &mut Decider<'_>, searches: bool) -> Vec<Effect> {
+        if !searches {
+            return decider.sweep(SWEEP_FACTS_MAX);
+        }
         decider.limit_personal(SWEEP_FACTS_MAX);
         let mut effects = decider.sweep(SWEEP_FACTS_MAX);
         effects.extend(decider.end_abandoned(self.since_us, SWEEP_FACTS_MAX));

@@ -1,8 +1,8 @@
 //! What a map shows of the city, for `MapService`. Callers who may read the same twins share a map, which is kept only
 //! while somebody watches.
 //!
-//! Every second, each shard is asked for the places and states of its devices, and what has changed goes to all
-//! watchers. That costs less than to follow the feed, which has every reading.
+//! Every second, each shard is asked for the places and states of its devices that may have changed, and what has changed
+//! goes to all watchers. That costs less than to follow the feed, which has every reading.
 
 mod clocks;
 
@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use bytes::Bytes;
 use kvarter_access::{Permission, Rights};
 use kvarter_actors::message::{
     Consistency, Failure, GatewayClock, MapRead, ReadMap, shard_reply::Reply, shard_request::Request,
@@ -165,8 +166,10 @@ struct Table {
 }
 
 struct Shard {
-    /// Numbers of rows by the device's number in the shard. Retired twins leave gaps between those.
-    rows: BTreeMap<u32, u32>,
+    /// Each device's number in the shard, in ascending order, and the number of its row.
+    rows: Vec<(u32, u32)>,
+    /// By the first device of a page: the memo of the last answer, if the rows are as that answer left them.
+    memos: BTreeMap<u32, Bytes>,
     /// The lowest device that had no row when it was last shown. New labels can bring an old device into a scope.
     undescribed: Option<u32>,
     answered: Instant,
@@ -175,7 +178,7 @@ struct Shard {
 impl Shard {
     /// The first device whose name and kind the shard has to send.
     fn described_from(&self) -> u32 {
-        self.undescribed.unwrap_or_else(|| self.rows.last_key_value().map_or(0, |(last, _)| last.saturating_add(1)))
+        self.undescribed.unwrap_or_else(|| self.rows.last().map_or(0, |(last, _)| last.saturating_add(1)))
     }
 }
 
@@ -218,10 +221,11 @@ impl Table {
     ) -> Result<Vec<GatewayClock>, Failure> {
         let (mut from, mut gateways) = (0, Vec::new());
         loop {
-            let described_from = self.shards.get(&id).map_or(0, Shard::described_from);
+            let shard = self.shards.get(&id);
             let request = Request::ReadMap(ReadMap {
                 from,
-                described_from,
+                described_from: shard.map_or(0, Shard::described_from),
+                memo: shard.and_then(|shard| shard.memos.get(&from)).cloned().unwrap_or_default(),
                 behind_us: self.clocks.city_behind_us(),
                 recorded: self.clocks.recorded(),
                 consistency: Some(Consistency { staleness_max_ms: STALENESS_MAX_MS }),
@@ -240,7 +244,8 @@ impl Table {
     /// Takes over a page of a shard's devices, from the number `from` on.
     fn take(&mut self, id: ShardId, from: u32, read: &MapRead, changed: &mut Vec<u32>) {
         let mut shard = self.shards.remove(&id).unwrap_or_else(|| Shard {
-            rows: BTreeMap::new(),
+            rows: Vec::new(),
+            memos: BTreeMap::new(),
             undescribed: None,
             answered: Instant::now(),
         });
@@ -248,12 +253,17 @@ impl Table {
         let described_from = shard.described_from();
         let page = from..read.next.unwrap_or(u32::MAX).max(from);
         shard.undescribed.take_if(|number| page.contains(number));
+        shard.memos.retain(|first, _| !page.contains(first));
+        shard.memos.insert(from, read.memo.clone());
         let mut described = read.described.iter();
-        let mut expected = shard.rows.range(page).peekable();
+        let index_of = |number: u32| shard.rows.partition_point(|(device, _)| *device < number);
+        let mut expected = shard.rows[index_of(page.start)..index_of(page.end)].iter().copied().peekable();
         let mut added = Vec::new();
         for (place, number) in read.devices.iter().copied().enumerate() {
-            while let Some((_, gone)) = expected.next_if(|(device, _)| **device < number) {
-                self.set_gone(*gone, changed);
+            while let Some((_, missing)) = expected.next_if(|(device, _)| *device < number) {
+                if !read.is_partial {
+                    self.set_gone(missing, changed);
+                }
             }
             let row = Row {
                 latitude: read.latitudes[place],
@@ -264,7 +274,7 @@ impl Table {
                 is_recorded: read.recorded.get(place).copied().unwrap_or(self.clocks.city_behind_us() > 0),
             };
             let identity = if number >= described_from { described.next() } else { None };
-            if let Some((_, &known)) = expected.next_if(|(device, _)| **device == number) {
+            if let Some((_, known)) = expected.next_if(|(device, _)| *device == number) {
                 let old = &mut self.rows[known as usize];
                 if *old != row {
                     *old = row;
@@ -276,10 +286,16 @@ impl Table {
                 changed.push(new);
             } else {
                 shard.undescribed = Some(shard.undescribed.map_or(number, |lowest| lowest.min(number)));
+                shard.memos.remove(&from);
             }
         }
-        expected.for_each(|(_, gone)| self.set_gone(*gone, changed));
-        shard.rows.extend(added);
+        if !read.is_partial {
+            expected.for_each(|(_, missing)| self.set_gone(missing, changed));
+        }
+        if !added.is_empty() {
+            shard.rows.extend(added);
+            shard.rows.sort();
+        }
         self.shards.insert(id, shard);
     }
 
@@ -310,8 +326,9 @@ impl Table {
 
     /// Nothing is known of a shard's devices any more once it has been silent for long.
     fn lose(&mut self, id: ShardId, changed: &mut Vec<u32>) {
-        let Some(shard) = self.shards.get(&id).filter(|shard| shard.answered.elapsed() > SILENT) else { return };
-        for number in shard.rows.values() {
+        let Some(shard) = self.shards.get_mut(&id).filter(|shard| shard.answered.elapsed() > SILENT) else { return };
+        shard.memos.clear();
+        for (_, number) in &shard.rows {
             let row = &mut self.rows[*number as usize];
             if !matches!(row.state, MapState::Gone | MapState::NoContact) {
                 row.state = MapState::NoContact;
@@ -404,6 +421,34 @@ mod tests {
         assert_eq!(table.shards[&ShardId(1)].described_from(), 0);
         table.take(ShardId(1), 0, &read(&both, &["a/0", "a/1"], None), &mut changed);
         assert_eq!((&*table.complete()[0].names, table.shards[&ShardId(1)].described_from()), ("a/1\na/0\n", 2));
+    }
+
+    #[test]
+    fn devices_that_a_partial_answer_lacks_stay_as_they_are() {
+        let (mut table, mut changed) = (Table::default(), Vec::new());
+        let all = [0, 1, 2].map(|device| (device, MapState::Normal));
+        table.take(ShardId(1), 0, &read(&all, &["a/0", "a/1", "a/2"], None), &mut changed);
+        changed.clear();
+        let partial = MapRead { is_partial: true, ..read(&[(1, MapState::NoContact)], &[], None) };
+        table.take(ShardId(1), 0, &partial, &mut changed);
+        assert_eq!((changed, table.gone()), (vec![1], 0));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_memo_is_kept_only_while_the_rows_are_as_its_answer_left_them() {
+        let (mut table, mut changed) = (Table::default(), Vec::new());
+        let mut take = |from, device, new: &[&str], next| {
+            let page = MapRead { memo: "memo".into(), ..read(&[(device, MapState::Normal)], new, next) };
+            table.take(ShardId(1), from, &page, &mut changed);
+            table.shards[&ShardId(1)].memos.keys().copied().collect::<Vec<_>>()
+        };
+        assert_eq!(take(0, 1, &["a/1"], Some(5)), [0]);
+        assert_eq!(take(5, 5, &["a/5"], None), [0, 5]);
+        assert_eq!(take(0, 0, &[], Some(5)), [5], "a device has no row yet");
+        assert_eq!(take(0, 0, &["a/0"], None), [0], "one page has replaced both");
+        tokio::time::advance(SILENT * 2).await;
+        table.lose(ShardId(1), &mut changed);
+        assert!(table.shards[&ShardId(1)].memos.is_empty());
     }
 
     #[test]

@@ -26,6 +26,8 @@ pub(super) struct Decided {
 pub(super) struct Batch<T> {
     pub(super) decided: Vec<(T, Decided)>,
     sweeps: bool,
+    /// Its sweep also searches for abandoned values, and for personal ones without an end.
+    pub(super) searches: bool,
     swept: Vec<Effect>,
     pub(super) begins: Option<Epoch>,
 }
@@ -89,7 +91,7 @@ fn defective(work: &Work, verdict: &Verdict) -> impl Iterator<Item = DeviceNumbe
 
 impl<T> Default for Batch<T> {
     fn default() -> Self {
-        Self { decided: Vec::new(), sweeps: false, swept: Vec::new(), begins: None }
+        Self { decided: Vec::new(), sweeps: false, searches: false, swept: Vec::new(), begins: None }
     }
 }
 
@@ -103,7 +105,7 @@ impl<T> Batch<T> {
         actions: &mut Vec<Action<T>>,
     ) -> bool {
         self.sweeps = true;
-        match guarded(is_told, || ctx.sweep(decider)) {
+        match guarded(is_told, || ctx.sweep(decider, self.searches)) {
             Ok(swept) => self.swept = swept,
             Err(panic) => {
                 self.sweeps = false;
@@ -156,7 +158,7 @@ impl<T> Batch<T> {
     fn decide_again<'c>(&mut self, ctx: &DecisionContext<'c>) -> Decider<'c> {
         let mut decider = ctx.decider();
         if self.sweeps {
-            self.swept = ctx.sweep(&mut decider);
+            self.swept = ctx.sweep(&mut decider, self.searches);
         }
         for (_, decided) in &mut self.decided {
             decided.verdict = decided.work.decide(&mut decider, decided.isolation);

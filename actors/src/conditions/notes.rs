@@ -1,0 +1,218 @@
+//! What a leader remembers of each twin between scans, so that a scan reads only twins that have changed or may have a
+//! condition. Start at [`Scan::with_notes`].
+//!
+//! Notes only select twins. [`Scan`] finds the conditions, so they are those of a scan of all twins. Silence needs no
+//! timers: a note has 16 bytes, and each scan compares all of them with the clocks.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use fnv::FnvHashMap;
+use kvarter_cluster::{LogIndex, Timestamp};
+
+use super::{Expected, RulesByKind, Scan, is_suspect, references};
+use crate::state::changes::devices_on;
+use crate::state::{ShardState, TwinRef};
+use crate::{Catalog, Class, DeviceNumber, Kind, StreamId};
+
+/// Scans after which the notes begin anew, about an hour. That drops the groups of gateways that are gone.
+const RENEWAL_SCANS: u32 = 720;
+
+#[derive(Default)]
+pub(crate) struct Notes {
+    /// The last entry of the last scan.
+    seen: Option<LogIndex>,
+    scans: u32,
+    kinds: Vec<Arc<Kind>>,
+    /// A note for each slot of each page of twins.
+    pages: BTreeMap<u32, Box<[Note]>>,
+    groups: Vec<Group>,
+    group_indexes: FnvHashMap<Group, u32>,
+    /// The twins that references name. When one is retired, twins that have not changed get a condition.
+    targets: BTreeSet<DeviceNumber>,
+    /// The streams of twins that have several, each with its state. These decide which one is a twin's gateway.
+    shared_streams: BTreeMap<StreamId, (bool, i64)>,
+}
+
+#[derive(Clone, Copy)]
+struct Note {
+    /// The lower half of the twin's version.
+    version: u32,
+    /// Index in [`Notes::groups`].
+    group: u32,
+    /// As in [`Expected`].
+    since_us: i64,
+}
+
+/// What many twins have in common. The default is for those that can have no condition, and for empty slots.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
+struct Group {
+    /// Each scan checks them.
+    is_suspect: bool,
+    gateway: Option<StreamId>,
+    /// Whether their gateway has to stay connected for them.
+    needs_gateway: bool,
+    has_reported: bool,
+    silent_after_us: Option<i64>,
+}
+
+impl Group {
+    const SUSPECT: Self =
+        Self { is_suspect: true, gateway: None, needs_gateway: false, has_reported: false, silent_after_us: None };
+
+    fn needed_gateway(&self) -> Option<StreamId> {
+        if self.needs_gateway { self.gateway } else { None }
+    }
+}
+
+impl Notes {
+    /// Returns how many slots it has read.
+    fn update(&mut self, state: &ShardState, catalog: &Catalog, kinds: &RulesByKind<'_>) -> usize {
+        if self.is_outdated(state, catalog) {
+            *self = Self { kinds: catalog.kinds().cloned().collect(), ..Self::default() };
+        }
+        let changes = state.changes_after(self.seen);
+        let mut before = std::mem::take(&mut self.pages);
+        let mut read = 0;
+        let pages = state.twin_pages().map(|page| {
+            let unchanged = changes.as_ref().filter(|changes| !changes.has_changed_twins(page));
+            let Some((changes, mut notes)) = unchanged.zip(before.remove(&page)) else {
+                let notes: Box<[Note]> = devices_on(page).map(|device| self.note(state, kinds, device)).collect();
+                read += notes.len();
+                return (page, notes);
+            };
+            for device in changes.reporting_on(page) {
+                let slot = device.0 as usize % notes.len();
+                if notes[slot].version != short_version(state, device) {
+                    notes[slot] = self.note(state, kinds, device);
+                    read += 1;
+                }
+            }
+            (page, notes)
+        });
+        self.pages = pages.collect();
+        self.seen = state.last_applied();
+        self.scans += 1;
+        read
+    }
+
+    /// Whether the notes of twins that have not changed may be wrong, or are due for renewal.
+    fn is_outdated(&self, state: &ShardState, catalog: &Catalog) -> bool {
+        self.scans >= RENEWAL_SCANS
+            || !self.kinds.iter().map(Arc::as_ptr).eq(catalog.kinds().map(Arc::as_ptr))
+            || self.targets.iter().any(|target| state.device(*target).is_none())
+            || self.shared_streams.iter().any(|(id, known)| state.stream_state(*id) != *known)
+    }
+
+    fn note(&mut self, state: &ShardState, kinds: &RulesByKind<'_>, device: DeviceNumber) -> Note {
+        let (group, since_us) = state.device(device).and_then(|twin| self.classify(twin, kinds)).unwrap_or_default();
+        let index = self.group_indexes.entry(group).or_insert_with(|| {
+            self.groups.push(group);
+            u32::try_from(self.groups.len() - 1).expect("groups are fewer than the notes of an hour")
+        });
+        Note { version: short_version(state, device), group: *index, since_us }
+    }
+
+    /// A twin's group and [`Note::since_us`]. `None`: it can have no condition while it stays as it is.
+    fn classify(&mut self, twin: TwinRef<'_>, kinds: &RulesByKind<'_>) -> Option<(Group, i64)> {
+        let rules = kinds.get(twin.kind())?;
+        if is_suspect(twin, rules) {
+            return Some((Group::SUSPECT, 0));
+        }
+        if rules.kind.class == Class::Record {
+            return None;
+        }
+        let Some(targets) = references::intact_targets(twin, rules) else { return Some((Group::SUSPECT, 0)) };
+        self.targets.extend(targets);
+        if rules.lacks_gateway(twin) {
+            return None;
+        }
+        if twin.twin.sessions().count() > 1 {
+            self.shared_streams.extend(twin.twin.sessions().map(|id| (id, twin.state.stream_state(id))));
+        }
+        let last_us = twin.last_sign_of_life_us(rules.kind);
+        let group = Group {
+            is_suspect: false,
+            gateway: twin.session(),
+            needs_gateway: !twin.has_reported_only_properties(rules.kind),
+            has_reported: last_us.is_some(),
+            silent_after_us: rules.silent_after_us(),
+        };
+        Some((group, last_us.unwrap_or(twin.registered_us())))
+    }
+
+    /// In the order of the devices' numbers.
+    fn iter(&self) -> impl Iterator<Item = (DeviceNumber, &Note)> {
+        self.pages.iter().flat_map(|(page, notes)| devices_on(*page).zip(notes))
+    }
+}
+
+#[expect(clippy::cast_possible_truncation, reason = "no twin changes 2^32 times between two scans")]
+fn short_version(state: &ShardState, device: DeviceNumber) -> u32 {
+    state.version(device) as u32
+}
+
+impl<'a> Scan<'a> {
+    /// Finds what [`Self::new`] finds, and updates the `notes`, which may be of any other state of this shard.
+    pub(crate) fn with_notes(state: &'a ShardState, catalog: &'a Catalog, now: Timestamp, notes: &mut Notes) -> Self {
+        let mut scan = Self::empty(state, catalog, now);
+        scan.twins_read = notes.update(state, catalog, &scan.kinds);
+        let newest_us = scan.check_suspects(notes);
+        for (group, newest_us) in notes.groups.iter().zip(&newest_us) {
+            if let Some((id, newest_us)) = group.needed_gateway().zip(*newest_us) {
+                scan.gateways.add_in_contact(id, group.silent_after_us, group.has_reported.then_some(newest_us));
+            }
+        }
+        scan.expect_overdue(notes, &newest_us);
+        scan
+    }
+
+    /// Checks the suspects, and the twins that may have lost their gateway. Returns for each other group that has twins
+    /// the latest [`Note::since_us`].
+    fn check_suspects(&mut self, notes: &Notes) -> Vec<Option<i64>> {
+        let may_be_lost = |group: &Group| {
+            group.needed_gateway().is_some_and(|id| self.gateways.may_be_lost(id, group.silent_after_us))
+        };
+        let is_checked: Vec<bool> = notes.groups.iter().map(|group| group.is_suspect || may_be_lost(group)).collect();
+        let mut newest_us = vec![None; notes.groups.len()];
+        notes.iter().for_each(|(device, note)| {
+            let group = note.group as usize;
+            if !is_checked[group] {
+                newest_us[group] = newest_us[group].max(Some(note.since_us));
+            } else if let Some(twin) = self.state.device(device) {
+                self.check(twin);
+            }
+        });
+        newest_us
+    }
+
+    /// Adds those of the unchecked twins that may be silent, or have a stalled gateway. Needs the clocks of all gateways.
+    fn expect_overdue(&mut self, notes: &Notes, newest_us: &[Option<i64>]) {
+        let groups = notes.groups.iter().zip(newest_us);
+        let overdue_us: Vec<_> = groups.map(|(group, newest_us)| newest_us.and(self.overdue_us(group))).collect();
+        notes.iter().for_each(|(device, note)| {
+            let group = note.group as usize;
+            if Some(note.since_us) <= overdue_us[group]
+                && let Group { gateway, has_reported, silent_after_us: Some(silent_after_us), .. } = notes.groups[group]
+            {
+                self.expected.push(Expected {
+                    device,
+                    gateway,
+                    since_us: note.since_us,
+                    has_reported,
+                    silent_after_us,
+                });
+            }
+        });
+        self.expected.sort_by_key(|expected| expected.device);
+    }
+
+    /// The latest [`Note::since_us`] with which a twin of the group may be part of a condition.
+    fn overdue_us(&self, group: &Group) -> Option<i64> {
+        let after_us = group.silent_after_us?;
+        if group.gateway.is_some_and(|id| self.gateways.stalled_since_us(id, after_us).is_some()) {
+            return Some(i64::MAX);
+        }
+        Some(self.silence_clock_us(group.gateway, group.has_reported).saturating_sub(after_us))
+    }
+}
