@@ -13,6 +13,7 @@ mod group;
 mod mark;
 mod record;
 mod scrub;
+mod shared_sync;
 #[cfg(test)]
 mod tests;
 

@@ -89,7 +89,19 @@ impl ShardHandle {
     /// that is cut off keeps its term, and the entry, until it reaches the others. An entry proposed after it in the
     /// same term is applied only after it. Dropping the future does not withdraw the entry.
     pub fn propose(&self, term: Term, payload: Bytes) -> BoxFuture<'_, Result<LogIndex, ProposeError>> {
+        self.propose_on_tick(term, payload, Duration::ZERO)
+    }
+
+    /// Like [`Self::propose`], for an entry that is proposed on a tick with this `period`, together with those of other
+    /// shards. Each replica waits for up to an eighth of the period, to sync them together.
+    pub fn propose_on_tick(
+        &self,
+        term: Term,
+        payload: Bytes,
+        period: Duration,
+    ) -> BoxFuture<'_, Result<LogIndex, ProposeError>> {
         Box::pin(async move {
+            self.log.set_tick(period);
             let unknown = ProposeError::Unknown { shard: self.shard };
             let leads = || {
                 let leadership = self.leadership.borrow();

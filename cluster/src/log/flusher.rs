@@ -18,6 +18,7 @@ use tokio::time::Instant;
 use super::engine::LogEngine;
 use super::mark::RoundMark;
 use super::record::{Indexed, Record};
+use super::shared_sync::{SharedSync, TickEntry};
 use crate::Storage;
 
 /// Bytes after which a round is written although more waits.
@@ -47,6 +48,8 @@ pub(super) enum Operation {
         group: u64,
         records: Vec<Record>,
         overwrites: bool,
+        /// The period of the tick on which they were proposed; zero: on none.
+        tick: Duration,
         done: Box<dyn Flushed>,
     },
     /// A key that must be durable when `done` fires.
@@ -78,6 +81,7 @@ type Notes = BTreeMap<(u64, &'static [u8]), Vec<u8>>;
 #[derive(Clone)]
 pub(super) struct FlusherSender {
     operations: UnboundedSender<Operation>,
+    shared_sync: Arc<SharedSync>,
     notes: Arc<Mutex<Notes>>,
 }
 
@@ -87,8 +91,14 @@ impl FlusherSender {
             // The keys of the reset are newer.
             self.notes.lock().retain(|(noted, _), _| *noted != group);
         }
+        let entry = match operation {
+            Operation::Append { group, tick, .. } if !tick.is_zero() => Some(TickEntry { group, period: tick }),
+            _ => None,
+        };
+        let mut sent = Ok(());
+        self.shared_sync.add(entry, || sent = self.operations.send(operation));
         // After `Stop` the node is ending; unwritten operations were never acknowledged.
-        if self.operations.send(operation).is_err() {
+        if sent.is_err() {
             tracing::debug!("the log is closed");
         }
     }
@@ -132,7 +142,9 @@ impl Flusher {
     ) -> io::Result<Self> {
         let (sender, mut operations) = unbounded_channel();
         let notes = Arc::new(Mutex::new(Notes::new()));
-        let sender = FlusherSender { operations: sender, notes: Arc::clone(&notes) };
+        let shared_sync = Arc::new(SharedSync::default());
+        let sender =
+            FlusherSender { operations: sender, shared_sync: Arc::clone(&shared_sync), notes: Arc::clone(&notes) };
         let blocks = storage.blocks();
         let begun = Arc::default();
         let observer = Arc::default();
@@ -152,20 +164,24 @@ impl Flusher {
             let thread = std::thread::Builder::new().name("log-flusher".to_owned());
             Running::Thread(thread.spawn(move || {
                 while let Some(first) = operations.blocking_recv() {
+                    shared_sync.wait_blocking();
                     rounds.begin();
                     if !rounds.write(first, &mut operations) {
                         return;
                     }
+                    shared_sync.end_round(|| operations.is_empty());
                 }
             })?)
         } else {
             Running::Task(Handle::current().spawn(async move {
                 while let Some(first) = operations.recv().await {
+                    shared_sync.wait().await;
                     rounds.begin();
                     tokio::time::sleep(rounds.storage.sync_time()).await;
                     if !rounds.write(first, &mut operations) {
                         return;
                     }
+                    shared_sync.end_round(|| operations.is_empty());
                 }
             }))
         };
@@ -297,7 +313,7 @@ impl Rounds {
         let mut next = Some(first);
         while let Some(operation) = next {
             match operation {
-                Operation::Append { group, records, overwrites, done: flushed } => {
+                Operation::Append { group, records, overwrites, done: flushed, .. } => {
                     if overwrites {
                         // The engine accepts overlapping entries of a group only in separate batches.
                         engine.write(&mut batch, false)?;

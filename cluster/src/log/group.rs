@@ -6,6 +6,7 @@ use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
+use std::time::Duration;
 
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
@@ -50,6 +51,8 @@ struct State {
     tail_bytes: usize,
     /// Entries below are durable. The others are never removed from the tail.
     synced_end: u64,
+    /// See [`GroupLog::set_tick`].
+    tick: Duration,
 }
 
 impl GroupLog {
@@ -114,6 +117,17 @@ impl GroupLog {
 
     pub(crate) fn committed(&self) -> Option<LogId> {
         self.state.lock().committed
+    }
+
+    /// The last value of [`GroupLog::set_tick`].
+    pub(crate) fn tick(&self) -> Duration {
+        self.state.lock().tick
+    }
+
+    /// Sets the period of the tick on which the next entries are proposed; zero: on none. It affects only when they are
+    /// synced (`log/shared_sync.rs`).
+    pub(crate) fn set_tick(&self, period: Duration) {
+        self.state.lock().tick = period;
     }
 
     /// The last value of [`GroupLog::note_samples`]; empty before the first.
@@ -339,8 +353,8 @@ impl RaftLogStorage<Types> for GroupLog {
             return Ok(());
         };
         let (told, durable) = (callback, Arc::clone(&self.state));
-        let done = Completion { told, durable, last };
-        self.flusher.send(Operation::Append { group: self.group(), records, overwrites, done: Box::new(done) });
+        let done = Box::new(Completion { told, durable, last });
+        self.flusher.send(Operation::Append { group: self.group(), records, overwrites, tick: self.tick(), done });
         Ok(())
     }
 

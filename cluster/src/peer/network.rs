@@ -160,6 +160,7 @@ pub(crate) fn append_to_wire(
         entries: request.entries.iter().map(raft::entry_to_wire).collect(),
         leader_commit: request.leader_commit.as_ref().map(raft::log_id_to_wire),
         word,
+        tick_ms: 0,
     }
 }
 
@@ -203,7 +204,8 @@ impl NetStreamAppend<Types> for Link {
                 counted.fetch_add(1, Ordering::Relaxed);
                 led.store(request.vote.leader_id().term, Ordering::Relaxed);
                 ends.fetch_or(known.lacks_entries(&request), Ordering::Relaxed);
-                append_to_wire(&request, Some(known.teller.word(known.target)))
+                let tick_ms = u32::try_from(known.log.tick().as_millis()).unwrap_or(u32::MAX);
+                wire::AppendRequest { tick_ms, ..append_to_wire(&request, Some(known.teller.word(known.target))) }
             });
             let (mut client, request) = way.request(requests)?;
             let limit = option.soft_ttl().max(PROGRESS_TIMEOUT);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::future::ready;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::stream::BoxStream;
@@ -14,6 +15,7 @@ use parking_lot::{Mutex, RwLock};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status, Streaming};
 
+use crate::log::GroupLog;
 use crate::meta::{MetaClient, MetaError, node_to_wire};
 use crate::peer::calls::{self, Answers};
 use crate::peer::freshness::Stamper;
@@ -43,6 +45,7 @@ pub(crate) struct PeerServer {
     pub(crate) shard: ShardId,
     pub(crate) raft: Raft,
     pub(crate) replica: Arc<Replica>,
+    pub(crate) log: GroupLog,
     pub(crate) stamper: Stamper,
 }
 
@@ -72,7 +75,7 @@ pub(crate) fn append_from_wire(request: wire::AppendRequest) -> Result<AppendEnt
 /// The requests up to the first that is damaged or lost, each with the leader's quorum report. From the answer to the
 /// last valid one the leader knows where to continue. Calls `broken` when the connection breaks.
 fn well_formed(
-    requests: Streaming<wire::AppendRequest>,
+    requests: impl Stream<Item = Result<wire::AppendRequest, Status>> + Send + Unpin + 'static,
     broken: impl Fn() + Send + 'static,
 ) -> impl Stream<Item = (AppendEntriesRequest<Types>, Option<wire::QuorumWord>)> + Send + 'static {
     futures::stream::unfold((requests, broken), |(mut requests, broken)| async move {
@@ -99,6 +102,11 @@ impl PeerServer {
         // The Raft core answers in order, and accepts no more before the oldest few dozen are answered.
         let heard = Arc::new(Mutex::new(VecDeque::new()));
         let hearing = Arc::clone(&heard);
+        let log = self.log.clone();
+        let requests = requests.inspect(move |request| match request {
+            Ok(request) if !request.entries.is_empty() => log.set_tick(Duration::from_millis(request.tick_ms.into())),
+            Ok(_) | Err(_) => {}
+        });
         let requests = well_formed(requests, broken).map(move |(request, word)| {
             hearing.lock().push_back(word);
             request
