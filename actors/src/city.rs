@@ -22,7 +22,7 @@ use tokio_util::task::TaskTracker;
 use crate::alarms::Alarms;
 use crate::explainer::Explainer;
 use crate::message::{self, Failure, FailureReason};
-use crate::shard::{NodeCounters, ProposalEnd, Proposals, Refusals};
+use crate::shard::{NodeCounters, ProposalEnd, Proposals, Refusals, tick_period};
 use crate::steady_clock::SteadyClock;
 use crate::supervision::ActorStatus;
 use crate::{Catalog, ConnectionNumber, Criticality, DeviceNumber, Kind, Limits, ShardCounters, ShardState, StreamId};
@@ -183,6 +183,11 @@ impl City {
     /// Streams expire after this time without use.
     pub fn stream_age_max(&self) -> Duration {
         self.inner.config.stream_age_max
+    }
+
+    /// Busy gateway streams send their readings when the wall clock shows a multiple of this. Zero: they never wait.
+    pub fn tick_period(&self) -> Duration {
+        tick_period(self.inner.config.linger_max)
     }
 
     /// The most devices that a district may have, and the most records.

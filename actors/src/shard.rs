@@ -2,9 +2,9 @@
 //!
 //! Start at `state` (pure: requests become batches, batches become entries, answers wait for the commit) and
 //! [`ShardActor`], which runs its actions. Requests enter only through [`Inbox`], which limits them (`admission`: low
-//! criticality is refused first; `refusals`: when to retry). `slots` decides which devices have an actor, `outbox`
-//! sends deliveries, `time` is the clock. Deliberately not here: decisions on requests ([`crate::Decider`]) and
-//! elections (the cluster).
+//! criticality is refused first; `refusals`: when to retry). `pace` decides when a batch closes, `slots` which devices
+//! have an actor, `outbox` sends deliveries, `time` is the clock. Deliberately not here: decisions on requests
+//! ([`crate::Decider`]) and elections (the cluster).
 
 mod actor;
 mod admission;
@@ -15,6 +15,7 @@ mod delivery;
 mod devices;
 mod inbox;
 mod outbox;
+mod pace;
 mod proposals;
 mod refusals;
 mod services;
@@ -27,6 +28,7 @@ pub(crate) use admission::{Admission, Bounds as InboxBounds};
 pub(crate) use confirm::{Confirmations, Unconfirmed};
 pub(crate) use context::{NodeCounters, ShardContext};
 pub(crate) use inbox::{Inbox, Refusal};
+pub(crate) use pace::tick_period;
 pub(crate) use proposals::Proposals;
 pub use proposals::{ProposalEnd, ProposalOutcome};
 pub(crate) use refusals::Refusals;

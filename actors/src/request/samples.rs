@@ -45,7 +45,7 @@ pub(crate) fn submit(stream: u128, previous: u64, sequence: u64, rows: &[Row<'_>
     }
     let stream = StreamId(stream).to_message();
     let readings = Some(readings);
-    Request::SubmitReadings(message::SubmitReadings { stream, previous, sequence, readings, attaches_again: false })
+    Request::SubmitReadings(message::SubmitReadings { stream, previous, sequence, readings, ..Default::default() })
 }
 
 /// Each reading has device, attribute, microseconds since 1970 and value.

@@ -7,6 +7,7 @@ use std::time::Duration;
 use kvarter_cluster::{LogIndex, NodeId, ProposeError};
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use tokio::sync::oneshot;
+use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
 use crate::device::DeviceReport;
@@ -15,6 +16,7 @@ use crate::shard::defect::{Defect, Recurrences};
 use crate::shard::delivery::Outcome;
 use crate::shard::devices::Devices;
 use crate::shard::inbox::ReplyTo;
+use crate::shard::pace::tick_period;
 use crate::shard::services::Services;
 use crate::shard::state::{Action, BatchBounds, DecisionContext, Event, Loss, Submission, Work, WritePath};
 use crate::shard::time::ShardTime;
@@ -50,6 +52,8 @@ pub(crate) struct Leading {
     ctx: Arc<ShardContext>,
     myself: ActorRef<ShardMessage>,
     write_path: WritePath<ReplyTo>,
+    /// The timer of the open batch.
+    linger: Option<AbortHandle>,
     time: ShardTime,
     /// Counts sweeps that panicked.
     recurrences: Recurrences,
@@ -74,6 +78,7 @@ impl Actor for ShardActor {
         let bounds = BatchBounds { linger_max: ctx.city.config.linger_max, payload_bytes_max: PAYLOAD_BYTES_MAX };
         Ok(Leading {
             write_path: WritePath::new(ctx.city.cluster.node(), bounds),
+            linger: None,
             time: ShardTime::default(),
             recurrences: Recurrences::default(),
             devices: Devices::new(Arc::clone(&ctx), myself.clone()),
@@ -144,13 +149,15 @@ impl Leading {
     fn write(&mut self, event: Event<ReplyTo>) {
         let actions = {
             let (view, catalog) = (self.ctx.handle.view::<ShardState>(), self.ctx.city.catalog.borrow().clone());
-            let now = self.time.now(self.ctx.now(), view.state.time(), Instant::now());
+            let at = Instant::now();
+            let now = self.time.now(self.ctx.now(), view.state.time(), at);
             let ctx = DecisionContext {
                 state: &view.state,
                 catalog: &catalog,
                 limits: &self.ctx.city.limits,
                 now,
                 since_us: self.since_us,
+                at,
             };
             self.write_path.step(event, &ctx)
         };
@@ -162,12 +169,19 @@ impl Leading {
     fn run(&mut self, action: Action<ReplyTo>) {
         match action {
             Action::Gather => self.tell_myself(ShardMessage::GatherOver),
-            Action::Linger(time) => self.tell_myself_after(time, ShardMessage::LingerOver),
-            Action::Propose(payload) => {
+            Action::Linger(time) => {
+                let timer = self.tell_myself_after(time, ShardMessage::LingerOver);
+                if let Some(earlier) = self.linger.replace(timer) {
+                    earlier.abort();
+                }
+            }
+            Action::Propose { payload, is_on_tick } => {
                 let ctx = Arc::clone(&self.ctx);
+                let period = if is_on_tick { tick_period(ctx.city.config.linger_max) } else { Duration::ZERO };
                 let pending = ctx.city.proposals.begin(ctx.handle.id());
                 self.later(async move {
-                    let outcome = ctx.handle.propose(ctx.term, payload).await.map_err(|error| match error {
+                    let outcome = ctx.handle.propose_on_tick(ctx.term, payload, period).await;
+                    let outcome = outcome.map_err(|error| match error {
                         ProposeError::NotLeader { .. } => Loss::NotLeader,
                         ProposeError::Unknown { .. } => Loss::Unknown,
                     });
@@ -244,20 +258,21 @@ impl Leading {
         drop(self.myself.send_message(message));
     }
 
-    fn tell_myself_after(&self, time: Duration, message: ShardMessage) {
+    fn tell_myself_after(&self, time: Duration, message: ShardMessage) -> AbortHandle {
         self.later(async move {
             tokio::time::sleep(time).await;
             message
-        });
+        })
     }
 
     /// Runs `work` as a task of this shard and sends its result back, unless the shard is aborted before.
-    fn later(&self, work: impl Future<Output = ShardMessage> + Send + 'static) {
+    fn later(&self, work: impl Future<Output = ShardMessage> + Send + 'static) -> AbortHandle {
         let (myself, stop) = (self.myself.clone(), self.ctx.stop.clone());
-        self.ctx.tasks.spawn(async move {
+        let task = self.ctx.tasks.spawn(async move {
             if let Some(message) = stop.run_until_cancelled(work).await {
                 drop(myself.send_message(message));
             }
         });
+        task.abort_handle()
     }
 }

@@ -4,7 +4,7 @@
 //! ```text
 //!  Submitted ─► queue ──close──► decide ─┬─ facts ────► Propose ─► Committed ─┬─► answers, effects
 //!                 ▲                      └─ no facts ─► Confirm ─► Confirmed ─┘        │
-//!                 └───────── the next batch gathers meanwhile, lingers a little ◄──────┘
+//!                 └───────── the next batch gathers, and waits as `pace` says ◄────────┘
 //! ```
 //! A leadership starts with a separate entry, `LeadershipBegan`. The same entry follows a proposal with an unknown
 //! outcome: the unknown entry is either before it in the log or was never committed, so once it is applied, deciding is
@@ -18,10 +18,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use kvarter_cluster::{LogIndex, NodeId, Timestamp};
 use prost::Message;
+use tokio::time::Instant;
 
 use crate::decide::{Holders, has_unlimited_personal};
 use crate::message::{self, shard_reply::Reply};
 use crate::shard::defect::Defect;
+use crate::shard::pace::{Pace, Urgency};
 use crate::{Catalog, Decider, DeviceNumber, Effect, Epoch, Limits, ShardState};
 
 mod batch;
@@ -39,9 +41,6 @@ const ABANDONED_INTERVAL_US: i64 = 10 * 1_000_000;
 
 /// Panics in one batch before it is closed, since each panic causes all previous work to be decided again.
 const DEFECTS_MAX: usize = 8;
-
-/// Readings wait this many times as long for batching as other work: an entry costs more than its content.
-const REST_LINGERS: u32 = 5;
 
 /// Work for the writer.
 #[derive(Debug)]
@@ -98,10 +97,14 @@ pub(crate) enum Event<T> {
 pub(crate) enum Action<T> {
     /// Send `GatherOver` to the own mailbox, after the messages in it.
     Gather,
-    /// Send `LingerOver` after this time.
+    /// Send `LingerOver` after this time, instead of an earlier one.
     Linger(Duration),
     /// Propose; send `Committed`.
-    Propose(Bytes),
+    Propose {
+        payload: Bytes,
+        /// Other shards propose now, too, and this entry may wait to share a sync with theirs.
+        is_on_tick: bool,
+    },
     /// Confirm leadership; send `Confirmed`.
     Confirm,
     Answer(T, Answer),
@@ -125,12 +128,13 @@ pub(crate) struct DecisionContext<'a> {
     pub(crate) now: Timestamp,
     /// When this leadership began, microseconds since 1970.
     pub(crate) since_us: i64,
+    /// The steady clock, which affects only batching.
+    pub(crate) at: Instant,
 }
 
 #[derive(Debug)]
 pub(crate) struct BatchBounds {
-    /// Maximum batching delay after a batch with several requests; readings wait [`REST_LINGERS`] times as long after
-    /// one with only readings. Zero: no delay.
+    /// Maximum batching delay after a batch with several requests. The other delays of [`Pace`] are multiples of it.
     pub(crate) linger_max: Duration,
     pub(crate) payload_bytes_max: usize,
 }
@@ -140,8 +144,6 @@ enum Phase {
     Idle,
     Gathering,
     Lingering,
-    /// Delayed longer, until work arrives that cannot wait.
-    Resting,
     InFlight,
     Ended,
 }
@@ -150,8 +152,11 @@ pub(crate) struct WritePath<T> {
     node: NodeId,
     bounds: BatchBounds,
     phase: Phase,
+    pace: Pace,
     queue: VecDeque<Submission<T>>,
     queue_bytes: usize,
+    /// The highest of the work in the queue, while the batch is gathered or lingers.
+    urgency: Urgency,
     in_flight: Option<Batch<T>>,
     /// The next entry has only `LeadershipBegan`.
     must_begin: bool,
@@ -173,10 +178,12 @@ impl<T> WritePath<T> {
     pub(crate) fn new(node: NodeId, bounds: BatchBounds) -> Self {
         Self {
             node,
+            pace: Pace::new(bounds.linger_max),
             bounds,
             phase: Phase::Idle,
             queue: VecDeque::new(),
             queue_bytes: 0,
+            urgency: Urgency::Urgent,
             in_flight: None,
             must_begin: true,
             is_sweep_due: false,
@@ -194,7 +201,7 @@ impl<T> WritePath<T> {
             Event::Begin => self.close(ctx),
             Event::Submitted(submission) => self.submit(submission, ctx),
             Event::GatherOver if self.phase == Phase::Gathering => self.close(ctx),
-            Event::LingerOver if matches!(self.phase, Phase::Lingering | Phase::Resting) => self.close(ctx),
+            Event::LingerOver if self.phase == Phase::Lingering => self.close(ctx),
             Event::GatherOver | Event::LingerOver => {}
             Event::Committed(outcome) => self.finish(outcome, ctx),
             Event::Confirmed(outcome) => {
@@ -216,19 +223,37 @@ impl<T> WritePath<T> {
             self.actions.push(Action::Answer(submission.reply_to, Answer::NotLed(submission.work)));
             return;
         }
-        let can_wait = submission.work.can_wait();
+        let urgency = submission.work.urgency(self.pace.expects_tick(ctx.at));
+        if urgency == Urgency::OnTick {
+            self.pace.on_tick(ctx.at);
+        }
         self.queue_bytes += submission.bytes;
         self.queue.push_back(submission);
         match self.phase {
             _ if self.must_begin => {}
-            Phase::Lingering | Phase::Resting if self.is_batch_full() => self.close(ctx),
-            Phase::Resting if can_wait => {}
-            Phase::Idle | Phase::Resting => {
-                self.phase = Phase::Gathering;
-                self.actions.push(Action::Gather);
+            Phase::Lingering if self.is_batch_full() => self.close(ctx),
+            Phase::Lingering if urgency <= self.urgency => {}
+            Phase::Idle | Phase::Lingering => {
+                if !self.linger(urgency, ctx) {
+                    self.phase = Phase::Gathering;
+                    self.actions.push(Action::Gather);
+                }
             }
-            _ => {}
+            Phase::Gathering => self.urgency = self.urgency.max(urgency),
+            Phase::InFlight | Phase::Ended => {}
         }
+    }
+
+    /// Delays the batch as long as `urgency` allows. `false`: it is due.
+    fn linger(&mut self, urgency: Urgency, ctx: &DecisionContext<'_>) -> bool {
+        self.urgency = urgency;
+        let wait = self.pace.wait(urgency, ctx.at);
+        if wait.is_zero() || self.is_batch_full() {
+            return false;
+        }
+        self.phase = Phase::Lingering;
+        self.actions.push(Action::Linger(wait));
+        true
     }
 
     fn sweep(&mut self, ctx: &DecisionContext<'_>) {
@@ -243,7 +268,7 @@ impl<T> WritePath<T> {
         }
         self.is_sweep_due |=
             due_us.is_some_and(|due_us| due_us <= now.0) || streams.next().is_some() || is_look_due && self.has_found;
-        if self.is_sweep_due && self.phase == Phase::Idle && !self.must_begin {
+        if self.is_sweep_due && self.phase == Phase::Idle && !self.must_begin && !self.pace.expects_tick(ctx.at) {
             self.close(ctx);
         }
     }
@@ -255,6 +280,8 @@ impl<T> WritePath<T> {
         }
         let mut decider = ctx.decider();
         let mut batch = Batch::default();
+        batch.is_on_tick = !self.must_begin && !self.queue.is_empty() && self.urgency == Urgency::OnTick;
+        self.pace.on_close();
         if self.must_begin {
             batch.begins = Some(Epoch(ctx.state.epoch().0 + 1));
             decider.begin_leadership(self.node);
@@ -266,7 +293,8 @@ impl<T> WritePath<T> {
             self.decide_queue(&mut decider, &mut batch, ctx);
         }
         if !decider.is_empty() {
-            self.actions.push(Action::Propose(decider.finish().encode_to_vec().into()));
+            let payload = decider.finish().encode_to_vec().into();
+            self.actions.push(Action::Propose { payload, is_on_tick: batch.is_on_tick });
         } else if batch.decided.is_empty() {
             self.phase = Phase::Idle;
             return;
@@ -295,8 +323,9 @@ impl<T> WritePath<T> {
     fn finish(&mut self, outcome: Result<LogIndex, Loss>, ctx: &DecisionContext<'_>) {
         let Some(batch) = self.in_flight.take() else { return };
         self.phase = Phase::Idle;
-        let had_company = batch.decided.len() > 1 || !self.queue.is_empty();
-        let may_rest = batch.is_calm() && self.queue.iter().all(|submission| submission.work.can_wait());
+        let expects_tick = self.pace.expects_tick(ctx.at);
+        let waiting = self.queue.iter().map(|submission| submission.work.urgency(expects_tick)).max();
+        self.pace.on_commit(batch.pause(waiting), ctx.at);
         match outcome {
             Ok(index) => {
                 if let Some(epoch) = batch.begins {
@@ -322,8 +351,10 @@ impl<T> WritePath<T> {
         }
         if self.is_deposed {
             self.end();
-        } else if self.phase == Phase::Idle {
-            self.begin_next(had_company, may_rest, ctx);
+        } else if let (Phase::Idle, Some(urgency)) = (self.phase, waiting)
+            && !self.linger(urgency, ctx)
+        {
+            self.close(ctx);
         }
     }
 
@@ -337,20 +368,6 @@ impl<T> WritePath<T> {
         let answers =
             requests.into_iter().map(|request| Action::Answer(request.reply_to, Answer::NotLed(request.work)));
         self.actions.extend(answers);
-    }
-
-    /// After a commit: callers with answers may soon ask again, so the next batch waits. Later requests are decided at
-    /// once.
-    fn begin_next(&mut self, had_company: bool, may_rest: bool, ctx: &DecisionContext<'_>) {
-        let linger = self.bounds.linger_max;
-        if self.is_batch_full() || (!self.queue.is_empty() && linger.is_zero()) {
-            self.close(ctx);
-        } else if !linger.is_zero() && (had_company || may_rest) {
-            let (phase, wait) =
-                if may_rest { (Phase::Resting, linger * REST_LINGERS) } else { (Phase::Lingering, linger) };
-            self.phase = phase;
-            self.actions.push(Action::Linger(wait));
-        }
     }
 
     fn is_batch_full(&self) -> bool {

@@ -68,7 +68,7 @@ impl Gateway {
             previous: self.sequence,
             sequence: self.sequence + 1,
             readings: Some(readings),
-            attaches_again: false,
+            ..Default::default()
         };
         self.sequence += 1;
         match call_until_known(&self.city, self.shard, Request::SubmitReadings(submit)).await {

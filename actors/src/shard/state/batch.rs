@@ -6,6 +6,7 @@ use super::{Action, Answer, DecisionContext, Loss, Work};
 use crate::decide::{PanicIsolation, defective_devices, guarded};
 use crate::message::{self, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::shard::defect::Defect;
+use crate::shard::pace::{Pause, Urgency};
 use crate::{Criticality, Decider, Decision, DeviceNumber, Effect, Epoch};
 
 /// The result of work.
@@ -30,6 +31,8 @@ pub(super) struct Batch<T> {
     pub(super) searches: bool,
     swept: Vec<Effect>,
     pub(super) begins: Option<Epoch>,
+    /// It has the readings of a tick, and nothing urgent.
+    pub(super) is_on_tick: bool,
 }
 
 impl Work {
@@ -38,14 +41,23 @@ impl Work {
         matches!(self, Self::Request(request) if matches!(request.request, Some(Request::SubmitReadings(_))))
     }
 
-    /// Whether it may be delayed for a larger batch, which is cheaper: readings of at most normal criticality, and steps
-    /// that only store the state of a service.
-    pub(super) fn can_wait(&self) -> bool {
-        let Self::Request(request) = self else { return false };
+    /// Readings of at most normal criticality may be delayed for a larger batch, and so may steps that only store the
+    /// state of a service. Steps of built-in services and records of deliveries also wait for an expected tick.
+    pub(super) fn urgency(&self, expects_tick: bool) -> Urgency {
+        let Self::Request(request) = self else {
+            return if expects_tick { Urgency::Background } else { Urgency::Urgent };
+        };
         match &request.request {
-            Some(Request::SubmitReadings(_)) => Criticality::of(request) <= Criticality::Normal,
-            Some(Request::StepService(step)) => step.only_stores && step.wishes.is_empty() && step.releases.is_empty(),
-            _ => false,
+            Some(Request::SubmitReadings(_)) if Criticality::of(request) > Criticality::Normal => Urgency::Urgent,
+            Some(Request::SubmitReadings(submit)) if submit.on_tick => Urgency::OnTick,
+            Some(Request::SubmitReadings(_)) => Urgency::Calm,
+            Some(Request::StepService(_)) if expects_tick && request.caller.is_empty() => Urgency::Background,
+            Some(Request::StepService(step))
+                if step.only_stores && step.wishes.is_empty() && step.releases.is_empty() =>
+            {
+                Urgency::Calm
+            }
+            _ => Urgency::Urgent,
         }
     }
 
@@ -91,7 +103,7 @@ fn defective(work: &Work, verdict: &Verdict) -> impl Iterator<Item = DeviceNumbe
 
 impl<T> Default for Batch<T> {
     fn default() -> Self {
-        Self { decided: Vec::new(), sweeps: false, searches: false, swept: Vec::new(), begins: None }
+        Self { decided: Vec::new(), sweeps: false, searches: false, swept: Vec::new(), begins: None, is_on_tick: false }
     }
 }
 
@@ -166,9 +178,21 @@ impl<T> Batch<T> {
         decider
     }
 
+    /// The pause after its commit. `waiting` is the highest urgency of the work that has arrived meanwhile.
+    pub(super) fn pause(&self, waiting: Option<Urgency>) -> Pause {
+        if self.is_calm() && waiting != Some(Urgency::Urgent) {
+            Pause::Rest
+        } else if self.decided.len() > 1 || waiting.is_some() {
+            Pause::Linger
+        } else {
+            Pause::None
+        }
+    }
+
     /// Whether all of its work can wait.
-    pub(super) fn is_calm(&self) -> bool {
-        !self.decided.is_empty() && self.decided.iter().all(|(_, decided)| decided.work.can_wait())
+    fn is_calm(&self) -> bool {
+        let can_wait = |(_, decided): &(T, Decided)| decided.work.urgency(self.is_on_tick) < Urgency::Urgent;
+        !self.decided.is_empty() && self.decided.iter().all(can_wait)
     }
 
     pub(super) fn release(self, index: LogIndex, actions: &mut Vec<Action<T>>) {

@@ -11,9 +11,11 @@ use crate::message::{FailureReason, shard_request::Request};
 use crate::request::samples::{self, NOW_US, device, dimming};
 
 mod defects;
+mod ticks;
 
 const NODE: NodeId = NodeId(1);
 const LINGER: Duration = Duration::from_millis(2);
+const REST: Duration = Duration::from_millis(10);
 
 /// A shard around the write path. A proposal that is accepted is applied at once.
 struct Shard {
@@ -23,13 +25,16 @@ struct Shard {
     catalog: Catalog,
     limits: Limits,
     now: Timestamp,
+    at: Instant,
     /// The pending proposal.
     proposed: Option<Bytes>,
+    is_on_tick: bool,
     is_confirming: bool,
     answers: Vec<(u64, Answer)>,
     effects: Vec<Effect>,
     reports: Vec<Defect>,
-    lingers: Vec<Duration>,
+    /// The running timer.
+    timer: Option<Duration>,
     is_gathering: bool,
     has_ended: bool,
 }
@@ -43,12 +48,14 @@ impl Shard {
             catalog: Catalog::built_in(),
             limits: Limits::default(),
             now: Timestamp(NOW_US),
+            at: Instant::now(),
             proposed: None,
+            is_on_tick: false,
             is_confirming: false,
             answers: Vec::new(),
             effects: Vec::new(),
             reports: Vec::new(),
-            lingers: Vec::new(),
+            timer: None,
             is_gathering: false,
             has_ended: false,
         }
@@ -63,14 +70,15 @@ impl Shard {
 
     fn step(&mut self, event: Event<u64>) {
         let (state, catalog, limits) = (&self.state, &self.catalog, &self.limits);
-        let ctx = DecisionContext { state, catalog, limits, now: self.now, since_us: NOW_US };
+        let ctx = DecisionContext { state, catalog, limits, now: self.now, since_us: NOW_US, at: self.at };
         for action in self.path.step(event, &ctx) {
             match action {
                 Action::Gather => self.is_gathering = true,
-                Action::Linger(time) => self.lingers.push(time),
-                Action::Propose(payload) => {
+                Action::Linger(time) => self.timer = Some(time),
+                Action::Propose { payload, is_on_tick } => {
                     assert!(self.proposed.is_none() && !self.is_confirming, "one batch in flight");
                     self.proposed = Some(payload);
+                    self.is_on_tick = is_on_tick;
                 }
                 Action::Confirm => {
                     assert!(self.proposed.is_none() && !self.is_confirming, "one batch in flight");
@@ -111,8 +119,10 @@ impl Shard {
         self.commit();
     }
 
+    /// Lets the timer end, or without one any pause.
     fn linger(&mut self) {
-        if self.lingers.pop().is_some() {
+        self.at += self.timer.unwrap_or(REST);
+        if self.timer.take().is_some() {
             self.step(Event::LingerOver);
         }
     }
@@ -173,12 +183,12 @@ fn an_idle_shard_commits_at_once_and_a_busy_one_lingers() {
     let mut shard = Shard::leading();
     shard.submit(1, register(1));
     shard.gather_and_commit();
-    assert!(shard.lingers.is_empty(), "nobody else is here");
     shard.submit(2, register(2));
+    assert!(shard.is_gathering, "nobody else is here");
     shard.gather();
     shard.submit(3, register(3));
     shard.commit();
-    assert_eq!(shard.lingers, [LINGER]);
+    assert_eq!(shard.timer, Some(LINGER));
     shard.submit(4, register(4));
     assert!(shard.proposed.is_none());
     shard.linger();
@@ -198,13 +208,14 @@ fn readings_rest_together_until_something_comes_that_can_not_wait() {
     shard.gather();
     shard.submit(4, reading(2));
     shard.commit();
-    assert_eq!(shard.lingers, [LINGER * REST_LINGERS]);
+    assert_eq!(shard.timer, Some(REST));
     shard.submit(5, reading(3));
     assert!(!shard.is_gathering && shard.proposed.is_none());
     shard.submit(6, command(1, "c"));
     shard.gather_and_commit();
     assert_eq!(shard.answers.iter().map(|(id, _)| *id).collect::<Vec<_>>(), [1, 2, 3, 4, 5, 6]);
-    assert_eq!(shard.lingers.last(), Some(&LINGER), "a command may be followed by another");
+    shard.submit(7, command(1, "d"));
+    assert_eq!(shard.timer, Some(LINGER), "a command may be followed by another");
 }
 
 #[test]
@@ -212,15 +223,15 @@ fn readings_that_follow_each_other_closely_go_together_and_a_lone_one_at_once() 
     let reading = |sequence| samples::submit(1, sequence - 1, sequence, &[(0, 1, 0, ValueRef::Number(40.0))]);
     let mut shard = Shard::leading();
     for (id, request) in [(1, register(1)), (2, Request::OpenStream(samples::opening(1))), (3, reading(1))] {
-        assert!(shard.lingers.is_empty());
+        assert!(shard.timer.is_none());
         shard.submit(id, request);
         shard.gather_and_commit();
     }
-    assert_eq!(shard.lingers, [LINGER * REST_LINGERS], "another may follow");
     for sequence in 2..=3 {
         shard.submit(2 + sequence, reading(sequence));
         assert!(!shard.is_gathering && shard.proposed.is_none());
     }
+    assert_eq!(shard.timer, Some(REST));
     shard.linger();
     shard.commit();
     assert_eq!(shard.answers.len(), 5, "both are in one entry");
@@ -382,6 +393,7 @@ fn what_waits_behind_an_unknown_outcome_is_handed_back() {
 enum Turn {
     Register(u64),
     Command(u64, u8),
+    TickReadings,
     Gather,
     Linger,
     Commit,
@@ -393,6 +405,7 @@ fn turns() -> impl Strategy<Value = Vec<Turn>> {
     let turn = prop_oneof![
         3 => (0u64..5).prop_map(Turn::Register),
         3 => (0u64..5, 0u8..4).prop_map(|(device, id)| Turn::Command(device, id)),
+        3 => Just(Turn::TickReadings),
         3 => Just(Turn::Gather),
         3 => Just(Turn::Linger),
         4 => Just(Turn::Commit),
@@ -419,6 +432,10 @@ proptest! {
                 Turn::Command(device, id) => {
                     ids += 1;
                     shard.submit(ids, command(device, &format!("c{id}")));
+                }
+                Turn::TickReadings => {
+                    ids += 1;
+                    shard.submit(ids, ticks::on_tick(1, ids));
                 }
                 Turn::Gather => shard.gather(),
                 Turn::Linger => shard.linger(),

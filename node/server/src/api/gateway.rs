@@ -16,6 +16,7 @@ mod shard_batch;
 mod shard_session;
 mod stream;
 mod stream_context;
+mod tick;
 mod ticket;
 
 #[cfg(test)]
@@ -108,7 +109,10 @@ pub(crate) async fn serve(
     tracing::debug!(stream = %ticket.id, client, is_resumed, "stream opened");
     let identity = StreamIdentity { ticket, client, node: city.cluster().node(), connection, hand_back };
     let context = CallContext { criticality, rights: caller.rights().if_restricted(), ..CallContext::default() };
-    let stream = Stream::new(identity, is_resumed);
+    let mut stream = Stream::new(identity, is_resumed);
+    if !city.tick_period().is_zero() && criticality.is_none_or(|criticality| criticality <= Criticality::Normal) {
+        stream.use_ticks();
+    }
     let connection = Connection::new(city, ticket, stream, context, Arc::clone(caller.audit()), requests, responses);
     let status = connection.run(&claim, lifetime, caller).await;
     tracing::debug!(stream = %ticket.id, status = status.as_ref().map(Status::message), "stream ended");

@@ -49,7 +49,8 @@ impl Shard {
                 self.commit();
             } else if std::mem::take(&mut self.is_confirming) {
                 self.step(Event::Confirmed(Ok(())));
-            } else if self.lingers.is_empty() {
+            } else if self.timer.is_none() {
+                self.linger();
                 return entries;
             } else {
                 self.linger();

@@ -28,6 +28,7 @@ use super::backlog::Backlog;
 use super::registry::StreamClaim;
 use super::stream::{ATTACH_DEVICES_MAX, BATCH_READINGS_MAX, Ended, READINGS_IN_FLIGHT_MAX, Stream};
 use super::stream_context::{CallId, Effect};
+use super::tick::until_tick;
 use super::ticket::StreamTicket;
 use crate::api::audit::AuditedCall;
 use crate::api::caller::Caller;
@@ -77,6 +78,8 @@ pub(crate) struct Connection {
     refresh_at: Instant,
     /// When to check next whether this node can still serve the stream.
     look_at: Instant,
+    /// The tick for which readings wait.
+    tick_at: Option<Instant>,
     /// When the client was asked to move.
     moving_since: Option<Instant>,
 }
@@ -121,6 +124,7 @@ impl Connection {
             waiting: None,
             hint_at: Instant::now(),
             look_at: Instant::now() + LOOK_PAUSE_MAX,
+            tick_at: None,
             moving_since: None,
         }
     }
@@ -180,7 +184,8 @@ impl Connection {
                 return End::Stopping;
             }
             let waits_until = self.waiting.as_ref().map(|(_, until)| *until);
-            let wakes_at = [moves_at, waits_until, reads_at].into_iter().flatten().fold(self.look_at, Instant::min);
+            let times = [moves_at, waits_until, reads_at, self.tick_at];
+            let wakes_at = times.into_iter().flatten().fold(self.look_at, Instant::min);
             if alarm.deadline() != wakes_at {
                 alarm.as_mut().reset(wakes_at);
             }
@@ -226,7 +231,19 @@ impl Connection {
             if let Err(ended) = outcome {
                 return End::Ended(ended);
             }
+            self.follow_ticks();
             self.run_effects();
+        }
+    }
+
+    /// Passes a due tick to the stream, and plans the next one if readings wait for it.
+    fn follow_ticks(&mut self) {
+        if self.tick_at.take_if(|at| *at <= Instant::now()).is_some() {
+            self.stream.tick();
+        }
+        if self.tick_at.is_none() && self.stream.awaits_tick() {
+            let wait = until_tick(self.city.cluster().ports().clock.now(), self.city.tick_period());
+            self.tick_at = Some(Instant::now() + wait);
         }
     }
 

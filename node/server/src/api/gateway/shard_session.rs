@@ -17,6 +17,7 @@ use super::outbox::{Outbox, confirmation};
 use super::shard_batch::{BatchSize, ShardBatch};
 use super::stream::{ATTACH_DEVICES_MAX, Ended};
 use super::stream_context::{CallId, StreamContext};
+use super::tick::Departure;
 
 /// Index of a shard session in its stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,6 +46,8 @@ pub(crate) struct ShardSession {
     totals: StreamTotals,
     attaches: VecDeque<AttachShare>,
     shard_batches: VecDeque<ShardBatch>,
+    /// When the last of them is sent. The others take no more readings, and do not wait.
+    departure: Departure,
     in_flight: InFlight,
     failures: u32,
     /// Highest epoch seen in a delivery from the shard.
@@ -97,6 +100,7 @@ impl ShardSession {
             totals: StreamTotals::default(),
             attaches: VecDeque::new(),
             shard_batches: VecDeque::new(),
+            departure: Departure::AtOnce,
             in_flight: InFlight::Nothing,
             failures: 0,
             epoch: 0,
@@ -129,6 +133,24 @@ impl ShardSession {
         }
         if let Some(shard_batch) = self.shard_batches.back_mut() {
             shard_batch.push(sequence, index, reading);
+        }
+    }
+
+    /// Sets when the next readings are sent, unless they join earlier ones.
+    pub(super) fn plan(&mut self, departure: Departure) {
+        if self.shard_batches.is_empty() {
+            self.departure = departure;
+        }
+    }
+
+    pub(super) fn awaits_tick(&self) -> bool {
+        self.departure == Departure::NextTick && !self.shard_batches.is_empty()
+    }
+
+    /// Gives readings that wait for a tick another departure.
+    pub(super) fn stop_waiting(&mut self, departure: Departure) {
+        if self.awaits_tick() {
+            self.departure = departure;
         }
     }
 
@@ -227,7 +249,10 @@ impl ShardSession {
         if let Some(share) = self.attaches.pop_front() {
             return InFlight::Attach(share);
         }
-        while let Some(mut shard_batch) = self.shard_batches.pop_front() {
+        let held = usize::from(self.awaits_tick());
+        while self.shard_batches.len() > held
+            && let Some(mut shard_batch) = self.shard_batches.pop_front()
+        {
             ctx.acknowledge(shard_batch.trim(self.shard, self.totals.sequence, &self.totals));
             if !shard_batch.is_empty() {
                 shard_batch.close();
@@ -264,6 +289,7 @@ impl ShardSession {
                 sequence: shard_batch.sequence(),
                 readings: Some(shard_batch.readings(&ctx.aliases)),
                 attaches_again: true,
+                on_tick: self.departure == Departure::ThisTick,
             }),
         };
         ctx.call(CallId::ShardSession(self.id), self.shard, request, pause);

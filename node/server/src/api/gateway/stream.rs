@@ -17,6 +17,7 @@ use super::outbox::confirmation;
 use super::shard_batch::{self, BatchSize};
 use super::shard_session::{AttachShare, AttachingDevice, ShardSession, ShardSessionId};
 use super::stream_context::{CallId, Effect, StreamContext};
+use super::tick::{Departure, Pipelining};
 use super::ticket::StreamTicket;
 
 /// Readings that may await their acknowledgement. Beyond this no batch is read; the last one read may exceed it.
@@ -80,11 +81,30 @@ pub(crate) struct Stream {
     /// A shard was found for every device so far. So no device of an earlier connection is in a shard that this
     /// connection does not know.
     is_placed: bool,
+    /// `None`: readings never wait for a tick.
+    pipelining: Option<Pipelining>,
 }
 
 impl Stream {
     pub(crate) fn new(identity: StreamIdentity, is_resumed: bool) -> Self {
-        Self { ctx: StreamContext::new(identity), sessions: Vec::new(), is_resumed, sequence: 0, is_placed: true }
+        let ctx = StreamContext::new(identity);
+        Self { ctx, sessions: Vec::new(), is_resumed, sequence: 0, is_placed: true, pipelining: None }
+    }
+
+    /// From now on, the readings of a busy client wait for [`Self::tick`].
+    pub(crate) fn use_ticks(&mut self) {
+        self.pipelining.get_or_insert_with(Pipelining::new);
+    }
+
+    /// Whether readings wait for [`Self::tick`].
+    pub(crate) fn awaits_tick(&self) -> bool {
+        self.sessions.iter().any(ShardSession::awaits_tick)
+    }
+
+    /// Sends the readings that wait for the tick.
+    pub(crate) fn tick(&mut self) {
+        self.sessions.iter_mut().for_each(|session| session.stop_waiting(Departure::ThisTick));
+        self.advance();
     }
 
     /// Removes and returns the oldest effect.
@@ -178,6 +198,10 @@ impl Stream {
     pub(crate) fn readings(&mut self, batch: &ReadingBatch) -> Result<(), Ended> {
         self.check_batch(batch)?;
         self.sequence = batch.sequence;
+        if let Some(pipelining) = &mut self.pipelining {
+            let departure = pipelining.on_batch(self.ctx.readings_in_flight);
+            self.sessions.iter_mut().for_each(|session| session.plan(departure));
+        }
         let (readings_count, size) = (batch.readings.len(), BatchSize::of(batch));
         let mut unattached = Vec::new();
         for (index, reading) in (0..).zip(&batch.readings) {
@@ -258,7 +282,10 @@ impl Stream {
 
     fn acknowledge(&mut self, alias: u32, acknowledgement: message::Acknowledgement) {
         if let Some(session) = self.ctx.aliases.session(alias).filter(|_| !self.ctx.aliases.is_refused(alias)) {
-            self.sessions[session.0 as usize].outbox.push(alias, acknowledgement);
+            let session = &mut self.sessions[session.0 as usize];
+            session.outbox.push(alias, acknowledgement);
+            // Readings can share its entry, and may report the command's effect.
+            session.stop_waiting(Departure::AtOnce);
         }
     }
 

@@ -30,6 +30,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         1 => (0_u32..9).prop_map(Step::Retire),
         1 => (0_u32..9).prop_map(Step::Register),
         1 => Just(Step::Refresh),
+        3 => Just(Step::Tick),
         2 => Just(Step::Reconnect),
     ];
     prop::collection::vec(step, 0..120)

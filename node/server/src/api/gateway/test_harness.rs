@@ -80,6 +80,8 @@ pub(super) enum Step {
     /// The device is registered, perhaps again.
     Register(u32),
     Refresh,
+    /// From the first on, readings of this connection may wait for ticks.
+    Tick,
     Reconnect,
 }
 
@@ -146,6 +148,10 @@ impl Chain {
             }
             Step::Register(alias) => self.shard(ShardId(1 + alias % SHARDS)).register([format!("d/{alias}")]),
             Step::Refresh => self.stream.refresh(),
+            Step::Tick => {
+                self.stream.use_ticks();
+                self.stream.tick();
+            }
             Step::Reconnect => self.reconnect(),
             Step::Answer(..) | Step::Arrive(_) => {}
         }
@@ -254,8 +260,12 @@ impl Chain {
 
     /// Answers all pending requests.
     pub(super) fn settle(&mut self) {
-        while !self.calls.is_empty() {
-            self.answer(0, Fate::Answered);
+        while !self.calls.is_empty() || self.stream.awaits_tick() {
+            if self.calls.is_empty() {
+                self.step(Step::Tick);
+            } else {
+                self.answer(0, Fate::Answered);
+            }
         }
     }
 
