@@ -19,7 +19,7 @@ use super::storage::{Batch, Database, DatabaseError, Listing, Space, Storage, St
 mod direct;
 
 /// `sled` evicts from each of the 256 parts of its cache only after 64 accesses to that part, so that a pass over the
-/// database leaves up to 16,000 leaves in memory. With this many further reads of each key, a few hundred stay.
+/// database leaves up to 16,000 leaves in memory. This many further reads of each key make it evict sooner.
 const EVICTING_READS: usize = 8;
 
 pub(super) struct DiskStorage;
