@@ -1,8 +1,8 @@
 //! What a map shows of the city, for `MapService`. Callers who may read the same twins share a map, which is kept only
 //! while somebody watches.
 //!
-//! Every second, each shard is asked for the places and states of its devices that may have changed, and what has changed
-//! goes to all watchers. That costs less than to follow the feed, which has every reading.
+//! Every second, or less often in a large city, each shard is asked for the places and states of its devices that may have
+//! changed, and what has changed goes to all watchers. That costs less than to follow the feed, which has every reading.
 
 mod clocks;
 
@@ -29,6 +29,8 @@ use crate::api::{Lifetime, ask, route, status};
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a look is so many times as long as the look, up to [`QUIET_MAX`].
 const SHARE: u32 = 10;
+/// A map of this many devices always pauses for [`QUIET_MAX`], since each look costs the nodes and all watchers more.
+const LARGE_MAP_ROWS: f64 = 1_000_000.0;
 /// Without changes, an empty message comes after this time.
 const QUIET_MAX: Duration = Duration::from_secs(5);
 /// A shard that has not answered for this long is out of contact, with all its devices.
@@ -125,9 +127,8 @@ impl Map {
             let began = Instant::now();
             let known = table.rows.len();
             let changed = table.look(&self).await;
-            // A look also takes long while it waits for a shard, and pages take a longer silence for a dead node.
-            pause = (began.elapsed() * SHARE).clamp(INTERVAL, QUIET_MAX);
-            if !changed.is_empty() || told.elapsed() >= QUIET_MAX {
+            pause = pause_after(began.elapsed(), table.rows.len());
+            if !changed.is_empty() || is_heartbeat_due(told.elapsed(), pause) {
                 for part in changed.chunks(PART).chain(changed.is_empty().then_some(&[][..])) {
                     // An error only says that the last watcher has just left.
                     drop(changes.send(table.update(part, known)));
@@ -136,6 +137,19 @@ impl Map {
             }
         }
     }
+}
+
+/// The pause after a look at `rows` devices. It grows with their square, so that half a million still get 1.25 s.
+fn pause_after(look: Duration, rows: usize) -> Duration {
+    let size = rows as f64 / LARGE_MAP_ROWS;
+    let pause = QUIET_MAX.mul_f64(size * size).max(look * SHARE);
+    // A look also takes long while it waits for a shard, and pages take a longer silence for a dead node.
+    pause.clamp(INTERVAL, QUIET_MAX)
+}
+
+/// Whether an empty message would be more than an [`INTERVAL`] late after the next `pause`.
+fn is_heartbeat_due(quiet: Duration, pause: Duration) -> bool {
+    quiet + pause >= QUIET_MAX + INTERVAL
 }
 
 /// A device on the map.
@@ -386,6 +400,22 @@ mod tests {
             next,
             ..MapRead::default()
         }
+    }
+
+    #[test]
+    fn a_large_map_is_refreshed_less_often_although_its_looks_are_short() {
+        let pauses_ms = [1_000, 400_000, 500_000, 1_000_000, 3_000_000]
+            .map(|rows| pause_after(Duration::from_millis(10), rows).as_millis());
+        assert_eq!(pauses_ms, [1_000, 1_000, 1_250, 5_000, 5_000]);
+        assert_eq!(pause_after(Duration::from_millis(300), 1_000), Duration::from_secs(3));
+    }
+
+    #[test]
+    fn a_quiet_map_does_not_wait_for_two_long_pauses_before_its_empty_message() {
+        let long = Duration::from_millis(4_600);
+        assert!(is_heartbeat_due(long, long));
+        assert!(is_heartbeat_due(QUIET_MAX, INTERVAL));
+        assert!(!is_heartbeat_due(long, INTERVAL));
     }
 
     #[test]
