@@ -21,7 +21,7 @@ pub use addresses::NodeAddresses;
 use addresses::Reservation;
 pub use authority::Authority;
 
-pub(crate) const NODES_MAX: u64 = 7;
+pub(crate) const NODES_MAX: u64 = 9;
 
 /// Further nodes with a certificate, which may join later, when the authority no longer exists.
 const SPARES: usize = 2;
@@ -43,7 +43,7 @@ pub struct Home {
 pub struct HomeOptions<'a> {
     /// Remove an earlier cluster first.
     pub clean: bool,
-    /// Number of nodes of a new cluster, with ids from 1; an existing one keeps its own. One to seven.
+    /// Number of nodes of a new cluster, with ids from 1; an existing one keeps its own. One to nine.
     pub nodes: u64,
     /// Number of shards of a new cluster; an existing one keeps its own.
     pub shards: u32,
