@@ -25,9 +25,6 @@ use crate::load::Payload;
 use crate::load::course::Pace;
 use little::LittleFigures;
 
-const CLIENTS: usize = 256;
-const READINGS_PER_BATCH: u32 = 128;
-
 /// Used where the size does not vary.
 const FIXED: ClusterSize = ClusterSize::USUAL;
 const DEVICES_FIXED: usize = 10_000;
@@ -59,12 +56,21 @@ pub(crate) struct ScalePlan {
     /// Readings per second for --commands, --devices, --nodes and --shards
     #[arg(long, value_name = "READINGS", default_value_t = 20_000.0, value_parser = rate)]
     rate: f64,
-    /// Numbers of nodes, separated by commas, at most 7
+    /// Numbers of nodes, separated by commas, at most 9
     #[arg(long, value_name = "N,…", default_value = "1,3,5")]
     nodes: Numbers<u32>,
     /// Numbers of shards, separated by commas
     #[arg(long, value_name = "N,…", default_value = "4,16,64")]
     shards: Numbers<u32>,
+    /// Number of clients for --devices, --nodes and --shards; each sends one batch at a time
+    #[arg(long, value_name = "N", default_value_t = 256, value_parser = clap::value_parser!(u16).range(1..))]
+    clients: u16,
+    /// Readings in each batch of these clients
+    #[arg(long, value_name = "READINGS", default_value_t = 128, value_parser = clap::value_parser!(u32).range(1..=4_096))]
+    batch: u32,
+    /// Content of their readings
+    #[arg(long, value_enum, default_value = "number")]
+    payload: Payload,
 }
 
 /// A list on the command line, which may be empty.
@@ -123,8 +129,8 @@ impl ScalePlan {
     pub(crate) async fn run(&self, tell: &mut impl FnMut(&str)) -> anyhow::Result<Scale> {
         let mut scale = Scale {
             processors: std::thread::available_parallelism().map_or(0, usize::from),
-            clients: CLIENTS,
-            readings_per_batch: READINGS_PER_BATCH,
+            clients: usize::from(self.clients),
+            readings_per_batch: self.batch,
             phase_s: self.duration.as_secs_f64(),
             warm_up_s: self.warm_up.as_secs_f64(),
             nodes_fixed: FIXED.nodes,
@@ -155,11 +161,11 @@ impl ScalePlan {
 
     async fn measure(&self, size: ClusterSize, devices: usize, pace: Pace) -> anyhow::Result<ClusterFigures> {
         let mut cluster = KvarterCluster::start(&self.kvarter, &self.data.join("scale"), size).await?;
-        let clients = Clients::new(CLIENTS, devices, Payload::Number);
+        let clients = Clients::new(usize::from(self.clients), devices, self.payload);
         let begun = Instant::now();
         let writers = cluster.writers(&clients).await?;
         let prepare_s = begun.elapsed().as_secs_f64();
-        let shape = RequestShape { clients: CLIENTS, records_per_request: READINGS_PER_BATCH, leader_only: false };
+        let shape = RequestShape { clients: clients.count, records_per_request: self.batch, leader_only: false };
         let phase = measure(&cluster, writers, shape, pace, self.warm_up, self.duration).await?;
         let (resident, count) = (cluster.usage()?.resident_bytes, cluster.pids()?.len());
         cluster.pause().await?;
