@@ -74,8 +74,9 @@ class Launcher:
         return subprocess.run(command, env=self.environment, text=True, stdout=subprocess.PIPE, check=True).stdout
 
     @contextmanager
-    def cluster(self, nodes: int) -> Iterator[None]:
-        dev = [self.program, "dev", "--idle", "--nodes", str(nodes), "--data", f"{self.directory}/cluster"]
+    def cluster(self, nodes: int, shards: int = 3) -> Iterator[None]:
+        dev = [self.program, "dev", "--idle", "--data", f"{self.directory}/cluster"]
+        dev += ["--nodes", str(nodes), "--shards", str(shards)]
         with self.running("cluster", dev) as cluster:
             wait_for("the cluster", lambda: cluster.has_logged("Ctrl-C"))
             yield

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures three nodes that run Copenhagen in real time: all services automatic, a map open, a connector running.
+"""Measures a cluster that runs Copenhagen in real time: all services automatic, a map open, a connector running.
 
 Every device first reports all its values, so that the twins are as large as after a day.
 Starts its own cluster on loopback, and ends it. Needs Linux. The map is the stream that the page reads; a browser
@@ -25,6 +25,7 @@ from urllib.parse import urljoin
 from urllib.request import HTTPCookieProcessor, ProxyHandler, Request, build_opener
 
 from local_processes import WAIT_MAX_S, Launcher, Process, processor_s, resident_mb, wait_for
+from node_work import read_metrics, show_work
 
 CONNECTOR = "bins"
 BINS = 100
@@ -35,6 +36,12 @@ LAG_MAX_S = 1
 """A node that is no further behind has caught up."""
 READINGS_PER_SECOND_MAX = 100_000_000
 """The highest limit that a node allows for a client. With the default, filling the twins would take much longer."""
+LATER_ATTRIBUTES = [
+    ("building", 12, "energyConsumed", "type: number, unit: KWH, summary: counter, interval_s: 3600"),
+    ("water_pump", 4, "energyConsumed", "type: number, unit: KWH, summary: counter, interval_s: 3600"),
+    ("connector", 10, "messagesUnsent", "type: integer"),
+]
+"""The simulator needs these, and programs before cluster version 10 lack them."""
 FIRST_RECORDS = [
     "twin register city/report-1 --kind report --at 55.68,12.57 category=lamp description=Dark",
     "twin register city/idea-1 --kind idea proposedTitle=Benches proposal=Benches",
@@ -66,6 +73,18 @@ def post_levels(port: int, stop: Event) -> None:
         count += 1
         message = json.dumps({"fillingLevel": count % 53 / 100}).encode()
         sensors.open(f"http://127.0.0.1:{port}/devices/bin-{count % BINS}", message, WAIT_MAX_S).close()
+
+
+def extend_older_kinds(launcher: Launcher) -> None:
+    """So that an older program can be measured with the same load."""
+    for kind, number, name, fields in LATER_ATTRIBUTES:
+        text = launcher.ask("kind", "get", kind, "--yaml")
+        if f'name: "{name}"' not in text:
+            previous = f"\n  - {{number: {number - 1}, "
+            end = text.index("\n", text.index(previous) + 1)
+            file = launcher.directory / f"{kind}.yaml"
+            file.write_text(f"{text[:end]}\n  - {{number: {number}, name: {name}, {fields}}}{text[end:]}")
+            launcher.ask("kind", "put", str(file))
 
 
 def start_other_systems(launcher: Launcher) -> None:
@@ -167,6 +186,7 @@ def kill(launcher: Launcher, city: Process, pid: int, address: str, survivor_add
 def play(launcher: Launcher, options: argparse.Namespace) -> None:
     nodes = json.loads((launcher.directory / "cluster/fleet.json").read_text())
     pids = [node["pid"] for node in nodes]
+    extend_older_kinds(launcher)
     profile = launcher.directory / "connector.toml"
     launcher.add_connector(CONNECTOR, profile)
     with socket.create_server(("127.0.0.1", 0)) as free:
@@ -177,6 +197,7 @@ def play(launcher: Launcher, options: argparse.Namespace) -> None:
     simulate += [
         "--speed",
         "1",
+        f"--streams={options.nodes}",
         f"--warm-up={options.warm_up}s",
         f"--for={options.warm_up + options.seconds + WAIT_MAX_S}s",
     ]
@@ -200,8 +221,10 @@ def play(launcher: Launcher, options: argparse.Namespace) -> None:
             if spare_s < 0:
                 raise SystemExit(f"the services were switched on {-spare_s:.0f} s too late: give a longer --warm-up")
             time.sleep(spare_s)
+            before = [read_metrics(node["pid"], node["admin_address"]) for node in nodes]
             measure(pids, options.seconds)
             print(city.log.read_text().splitlines()[-1], flush=True)
+            show_work(before, [read_metrics(node["pid"], node["admin_address"]) for node in nodes])
         finally:
             stop.set()
         for client in clients:
@@ -219,6 +242,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("program", help="path of kvarter, with kvarter-sim beside it")
     parser.add_argument("--devices", type=int, default=1_000_000, help="of the city")
+    parser.add_argument("--nodes", type=int, default=3, help="of the cluster; the city has as many gateway streams")
+    parser.add_argument("--shards", type=int, default=3, help="of the cluster; each has three replicas")
     parser.add_argument("--warm-up", type=int, default=300, help="seconds after the first values that are left out")
     parser.add_argument("--seconds", type=int, default=900, help="of the measurement; meters report every 900")
     parser.add_argument("--empty", action="store_true", help="begin with empty twins, as a new city does")
@@ -231,10 +256,12 @@ def main() -> None:
         parser.error(f"--warm-up must be above {SERVICES_START_S}, when the services are switched on")
     if options.seconds < 1:
         parser.error("--seconds must be at least 1")
+    if options.kill and options.nodes != 3:
+        parser.error("--kill needs three nodes, which each have every shard")
     with tempfile.TemporaryDirectory() as directory:
         launcher = Launcher(options.program, Path(directory))
         launcher.environment["KVARTER_NODE__ACCESS__READINGS_PER_SECOND"] = str(READINGS_PER_SECOND_MAX)
-        with launcher.cluster(nodes=3):
+        with launcher.cluster(options.nodes, options.shards):
             play(launcher, options)
         show_disk(launcher.directory / "cluster/node1")
 
