@@ -73,7 +73,7 @@ pub use scheduler::sensor_of;
 pub use shard::{ProposalEnd, ProposalOutcome};
 pub use state::{
     CommandState, ReportedValue, SERVICE_STATE_BYTES_MAX, ServiceRecord, ShardCounters, ShardState, Stream, TwinRef,
-    Wish,
+    TwinValue, Wish,
 };
 pub use supervision::{ActorState, ActorStatus};
 

@@ -122,7 +122,7 @@ impl Reader<'_> {
             running: stepped_us > self.now.0.saturating_sub(SERVICE_GONE_US).max(0),
             lacks_service: crate::explainer::lacks_service(twin, self.state, self.catalog, self.now.0),
             has_new_settings: service.is_some() && crate::service::has_new_settings(twin, self.state, self.catalog),
-            ..twin.description().clone().into()
+            ..twin.description().into()
         }
     }
 

@@ -14,12 +14,14 @@ use crate::{DeviceNumber, Epoch, StreamId, message};
 pub(crate) mod changes;
 pub(crate) mod commands;
 pub(crate) mod header;
+pub(crate) mod identity;
 pub(crate) mod imports;
 pub(crate) mod items;
 pub(crate) mod names;
 pub(crate) mod page;
 pub(crate) mod recent;
 pub(crate) mod releases;
+mod reported;
 mod restore;
 mod safe_state;
 pub(crate) mod services;
@@ -30,7 +32,7 @@ pub(crate) mod wishes;
 
 pub use commands::CommandState;
 pub use header::ShardCounters;
-pub use recent::ReportedValue;
+pub use reported::{ReportedValue, TwinValue};
 pub use services::{SERVICE_STATE_BYTES_MAX, ServiceRecord};
 pub use streams::Stream;
 pub use twin_ref::TwinRef;
@@ -113,7 +115,7 @@ impl ShardState {
 
     /// Labels of a device; empty for one that was retired before cluster version 9.
     pub fn labels(&self, number: DeviceNumber) -> Option<&BTreeMap<String, String>> {
-        Some(&self.twin(number)?.identity.description.labels)
+        Some(self.twin(number)?.identity.labels())
     }
 
     /// The retired twins whose names are still known, by name; the latest one of each name. Scans the pages that have any.
@@ -123,7 +125,7 @@ impl ShardState {
         let targets = identities.filter(|identity| identity.is_retired).map(|identity| Target {
             name: &identity.name,
             kind: self.kind_name(identity.kind),
-            labels: &identity.description.labels,
+            labels: identity.labels(),
         });
         targets.map(|target| (target.name, target)).collect()
     }

@@ -1,4 +1,4 @@
-//! The size of a shard's state over simulated years. `--nocapture` prints the figures.
+//! The size of a shard's state: for each twin, and over simulated years. `--nocapture` prints the figures.
 //!
 //! It is a program of its own, since `allocation_counter` replaces the allocator.
 
@@ -11,7 +11,7 @@ mod samples;
 use kvarter_actors::message::{self, shard_reply::Reply, shard_request::Request};
 use kvarter_actors::{Catalog, Decider, Limits, ShardState, ValueRef};
 use kvarter_cluster::{LogIndex, ShardId, StateMachine, Timestamp};
-use samples::{NOW_US, attach, device, dimming, opening, patch, register, retire, submit};
+use samples::{NOW_US, Row, attach, device, dimming, opening, patch, register, retire, submit};
 
 const WEEK_US: i64 = 7 * 24 * 3_600 * 1_000_000;
 const YEAR_WEEKS: u32 = 52;
@@ -20,6 +20,12 @@ const LAMPS: u32 = 500;
 const YEARLY_LAMPS: u32 = LAMPS / 10;
 const WEEKLY_RECORDS: u32 = 64;
 const RECORD_KINDS: [&str; 5] = ["alarm", "bulk_order", "work_order", "report", "job"];
+
+/// Of 6,400 devices, about as in the simulator's Copenhagen. Meters stand for all other kinds.
+const CITY: [(&str, u32); 3] = [("electricity_meter", 5_568), ("parking_bay", 640), ("luminaire", 192)];
+const QUARTER_US: i64 = 15 * 60 * 1_000_000;
+/// Lamps with equal labels.
+const SEGMENT_LAMPS: u32 = 4;
 
 #[derive(Default)]
 struct Town {
@@ -86,6 +92,23 @@ impl Town {
         self.commit(requests);
     }
 
+    /// Registers and attaches the devices of [`CITY`], and lets them report for two quarters of an hour.
+    fn fill(&mut self, describe: fn(&mut message::DeviceRegistration, u32)) {
+        self.commit([Request::OpenStream(opening(1))]);
+        let kinds = CITY.into_iter().flat_map(|(kind, count)| (0..count).map(move |_| kind));
+        let numbered: Vec<_> = kinds.zip(0..).collect();
+        for (batch, previous) in numbered.chunks(500).zip(0..) {
+            let mut devices: Vec<_> = batch.iter().map(|&(kind, number)| city_device(kind, number)).collect();
+            devices.iter_mut().zip(batch).for_each(|(device, (_, number))| describe(device, *number));
+            self.commit([register(devices.clone())]);
+            let names: Vec<_> = devices.iter().map(|device| device.name.as_str()).collect();
+            let rows: Vec<_> = batch.iter().flat_map(|&(kind, number)| reports(kind, number)).collect();
+            self.commit([attach(1, &names), submit(1, previous, previous + 1, &rows)]);
+        }
+        let counters = self.state.counters();
+        assert_eq!((counters.devices, counters.readings_rejected), (numbered.len() as u64, 0));
+    }
+
     /// The memory is what dropping the state frees.
     fn into_size(self) -> Size {
         let mut checkpoint = Vec::new();
@@ -93,6 +116,59 @@ impl Town {
         let memory_bytes = -allocation_counter::measure(|| drop(self.state)).bytes_current;
         Size { checkpoint_bytes: checkpoint.len(), memory_bytes }
     }
+}
+
+fn city_device(kind: &str, number: u32) -> message::DeviceRegistration {
+    let mut device = device(&format!("copenhagen-123/{kind}-{number:06}").replace('_', "-"), kind);
+    device.location = Some(message::Point { latitude_e7: 556_760_000, longitude_e7: number.cast_signed() });
+    if kind == "luminaire" {
+        let segment = (number / SEGMENT_LAMPS).to_string();
+        let labels = [
+            ("upstream", "copenhagen-123/cabinet-1"),
+            ("street", "Havnegade"),
+            ("road_type", "STREET"),
+            ("segment", segment.as_str()),
+        ];
+        device.labels = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
+    }
+    device
+}
+
+/// All values of a device, and a quarter of an hour later those that it reports most often.
+fn reports(kind: &str, device: u32) -> Vec<Row<'static>> {
+    use ValueRef::{Boolean, Number, Text};
+    let numbers = |attributes: &[u16]| attributes.iter().map(|attribute| (*attribute, Number(50.0))).collect();
+    let (frequent, rare): (Vec<_>, Vec<_>) = match kind {
+        "parking_bay" => (vec![(1, Text("occupied"))], numbers(&[2])),
+        "luminaire" => (numbers(&[1, 2, 5, 6, 7, 8, 9, 10, 131]), vec![(3, Text("on")), (4, Text("ok"))]),
+        _ => (numbers(&[3, 4, 5]), vec![(1, Number(1.0)), (2, Number(0.0)), (6, Boolean(true))]),
+    };
+    let first = rare.iter().chain(&frequent).map(|&(attribute, value)| (device, attribute, -QUARTER_US, value));
+    first.chain(frequent.iter().map(|&(attribute, value)| (device, attribute, 0, value))).collect()
+}
+
+fn twin_bytes(describe: fn(&mut message::DeviceRegistration, u32)) -> i64 {
+    let mut town = Town::default();
+    town.fill(describe);
+    let twins = town.state.counters().devices.cast_signed();
+    let bytes = town.into_size().memory_bytes / twins;
+    println!("a filled twin: {bytes} bytes");
+    bytes
+}
+
+#[test]
+fn a_filled_twin_of_a_city_takes_a_few_hundred_bytes() {
+    assert!(twin_bytes(|_, _| {}) < 425);
+}
+
+#[test]
+fn a_title_and_a_property_that_neighbours_share_add_little_to_a_twin() {
+    let bytes = twin_bytes(|device, number| {
+        device.title = Some(format!("Havnegade {number}"));
+        let transformer = format!("copenhagen-123/transformer-{}", number / 100);
+        device.properties.insert("upstream".to_owned(), ValueRef::Text(&transformer).to_message());
+    });
+    assert!(bytes < 490);
 }
 
 fn size_after(years: u32) -> Size {

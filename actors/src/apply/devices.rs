@@ -1,14 +1,13 @@
 //! Facts about devices and their desired attributes.
 
-use std::sync::Arc;
-
 use kvarter_cluster::LogIndex;
 use kvarter_conventions::district_of_short;
 
 use crate::kind::Class;
 use crate::state::commands::{self, Moment};
+use crate::state::identity::Identity;
 use crate::state::releases::Releases;
-use crate::state::twins::{self, Identity, Twin};
+use crate::state::twins::{self, Twin};
 use crate::state::wishes::{Place, Wish, Wishes};
 use crate::state::{items, names, page, recent};
 use crate::{AttributeNumber, Description, DeviceNumber, Priority, ShardState, message};
@@ -26,25 +25,10 @@ impl ShardState {
         let class = Class::from_message(fact.class).unwrap_or_default();
         header.count(class, district_of_short(&fact.name), true);
         let kind = header.intern_kind(&fact.kind);
-        let identity = Identity {
-            name: fact.name.as_str().into(),
-            kind,
-            description: fact.description(),
-            registered_us: moment.time_us,
-            is_retired: false,
-            class,
-        };
-        let twin = Twin {
-            identity: Arc::new(identity),
-            wishes: Wishes::default(),
-            releases: Releases::default(),
-            session: None,
-            earlier_sessions: Box::default(),
-            session_us: 0,
-            until_us: None,
-        };
         let (number_of_page, slot) = page::place(number.0, twins::PER_PAGE);
-        self.twins.page_mut(number_of_page, moment.index).insert(slot, twin);
+        let twins = self.twins.page_mut(number_of_page, moment.index);
+        twins.insert(slot, Identity::new(fact.name.clone(), kind, class, moment.time_us));
+        twins.describe(slot, fact.description());
         let (number_of_page, slot) = page::place(number.0, recent::PER_PAGE);
         let recent = self.recent.page_mut(number_of_page, moment.index);
         recent.register(slot, kind);
@@ -55,31 +39,36 @@ impl ShardState {
 
     fn apply_device_described(&mut self, index: LogIndex, fact: &message::DeviceRegistered) {
         let number = DeviceNumber(fact.device);
-        let Some(twin) = self.twin_mut(number, index).filter(|twin| !twin.identity.is_retired) else { return };
-        Arc::make_mut(&mut twin.identity).description = fact.description();
+        if self.device(number).is_none() {
+            return;
+        }
+        let (number_of_page, slot) = page::place(number.0, twins::PER_PAGE);
+        self.twins.page_mut(number_of_page, index).describe(slot, fact.description());
         self.raise_version(number, index);
     }
 
     /// Keeps name and kind, so that facts about the device can still be displayed.
     pub(super) fn apply_device_retired(&mut self, moment: Moment, fact: &message::DeviceRetired) {
         let number = DeviceNumber(fact.device);
-        let Some(twin) = self.twin_mut(number, moment.index).filter(|twin| !twin.identity.is_retired) else { return };
-        let identity = Arc::make_mut(&mut twin.identity);
-        let labels = if fact.keeps_labels { Arc::clone(&identity.description.labels) } else { Arc::default() };
-        identity.description = Description { labels, ..Description::default() };
-        identity.is_retired = true;
-        let (name, class) = (identity.name.clone(), identity.class);
-        let kind = identity.kind;
-        twin.session_us = 0;
-        for session in std::mem::take(&mut twin.earlier_sessions).into_iter().chain(twin.session.take()) {
+        let Some(twin) = self.device(number).map(|device| device.twin.clone()) else { return };
+        let Identity { name, kind, class, .. } = &twin.identity;
+        for session in twin.sessions() {
             self.set_attached(session, number, false, moment.index);
             if fact.keeps_streams {
-                self.set_retired(session, &name, true, moment.index);
+                self.set_retired(session, name, true, moment.index);
             }
         }
         self.raise_version(number, moment.index);
         let (number_of_page, slot) = page::place(number.0, twins::PER_PAGE);
-        self.twins.page_mut(number_of_page, moment.index).change_ends(slot, |twin| {
+        let twins = self.twins.page_mut(number_of_page, moment.index);
+        let mut kept = Description::default();
+        if fact.keeps_labels {
+            kept.labels = twin.identity.description().labels;
+        }
+        twins.describe(slot, kept);
+        twins.set_sessions(slot, Vec::new(), 0);
+        twins.change_ends(slot, |twin| {
+            twin.identity.is_retired = true;
             twin.wishes = Wishes::default();
             twin.releases = Releases::default();
             twin.until_us = (fact.until_us != 0).then_some(fact.until_us);
@@ -93,12 +82,12 @@ impl ShardState {
         if self.items.page(number.0 / items::PER_PAGE).is_some() {
             self.items.page_mut(number.0 / items::PER_PAGE, moment.index).forget(number.0 % items::PER_PAGE);
         }
-        self.names.remove(&name, number, moment.index);
-        let group = names::group(&name, self.kind_name(kind));
+        self.names.remove(name, number, moment.index);
+        let group = names::group(name, self.kind_name(*kind));
         self.groups.remove(&group, number, moment.index);
-        self.header_mut(moment.index).count(class, district_of_short(&name), false);
-        if class == Class::Service {
-            self.forget_service(moment, &name);
+        self.header_mut(moment.index).count(*class, district_of_short(name), false);
+        if *class == Class::Service {
+            self.forget_service(moment, name);
         }
     }
 
@@ -123,7 +112,8 @@ impl ShardState {
             return;
         }
         let (number_of_page, slot) = page::place(number.0, twins::PER_PAGE);
-        self.twins.page_mut(number_of_page, moment.index).change_ends(slot, |Twin { wishes, releases, .. }| {
+        let twins = self.twins.page_mut(number_of_page, moment.index);
+        twins.change_ends(slot, |Twin { wishes, releases, .. }| {
             let cleared = fact.clear.iter().filter_map(|attribute| AttributeNumber::from_message(*attribute));
             cleared.for_each(|attribute| wishes.end(&Place::exact(attribute, Priority::Default)));
             fact.ended.iter().filter_map(Place::from_message).for_each(|place| wishes.end(&place));
@@ -132,18 +122,12 @@ impl ShardState {
             steered.chain(fact.confirmed.iter().copied()).for_each(|attribute| releases.remove(attribute));
             fact.released.iter().for_each(|release| releases.put(release));
         });
+        twins.share_properties(slot);
         self.raise_version(number, moment.index);
     }
 
     pub(super) fn raise_version(&mut self, number: DeviceNumber, index: LogIndex) {
         let (number_of_page, slot) = page::place(number.0, recent::PER_PAGE);
         self.recent.page_mut(number_of_page, index).raise_version(slot);
-    }
-
-    /// The twin, to be changed. Checks first that it exists, so that an unknown device creates no page.
-    pub(super) fn twin_mut(&mut self, number: DeviceNumber, index: LogIndex) -> Option<&mut Twin> {
-        self.twin(number)?;
-        let (number_of_page, slot) = page::place(number.0, twins::PER_PAGE);
-        self.twins.page_mut(number_of_page, index).twin_mut(slot)
     }
 }

@@ -10,16 +10,24 @@ use crate::{AttributeNumber, ShardState, StreamId, message};
 impl ShardState {
     pub(super) fn apply_readings_reported(&mut self, index: LogIndex, fact: &message::ReadingsReported) {
         let Some(readings) = &fact.readings else { return };
-        for (reading, mark) in readings.iter().zip(&fact.mark) {
-            if ReadingMark(*mark).is_imported() {
+        let marked = readings.iter().zip(fact.mark.iter().copied().map(ReadingMark));
+        let mut rows = marked.filter(|(_, mark)| !mark.is_imported()).peekable();
+        while let Some((first, _)) = rows.peek() {
+            let (number, slot) = page::place(first.device.0, recent::PER_PAGE);
+            if self.recent.page(number).is_none_or(|page| page.kind(slot).is_none()) {
+                rows.next();
                 continue;
             }
-            let (number, slot) = page::place(reading.device.0, recent::PER_PAGE);
-            let is_known = self.recent.page(number).is_some_and(|page| page.kind(slot).is_some());
-            let attribute = AttributeNumber::from_message(reading.attribute);
-            if let (true, Some(attribute), Some(value)) = (is_known, attribute, reading.value) {
-                let page = self.recent.page_mut(number, index);
-                page.report(slot, attribute, reading.observed_us, value, ReadingMark(*mark));
+            // Taking a page for a change costs more than a reading, so successive readings of a page do it once.
+            let page = self.recent.page_mut(number, index);
+            while let Some((reading, mark)) = rows.next_if(|(next, _)| next.device.0 / recent::PER_PAGE == number) {
+                let (_, slot) = page::place(reading.device.0, recent::PER_PAGE);
+                if page.kind(slot).is_some()
+                    && let Some(attribute) = AttributeNumber::from_message(reading.attribute)
+                    && let Some(value) = reading.value
+                {
+                    page.report(slot, attribute, reading.observed_us, value, mark);
+                }
             }
         }
     }

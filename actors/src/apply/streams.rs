@@ -5,7 +5,7 @@ use std::sync::Arc;
 use kvarter_cluster::{LogIndex, NodeId};
 
 use crate::state::commands::Moment;
-use crate::state::{Stream, streams};
+use crate::state::{Stream, page, streams, twins};
 use crate::{ConnectionNumber, DeviceNumber, ShardState, StreamId, message};
 
 /// Streams to which a device stays attached besides the last one.
@@ -38,7 +38,7 @@ impl ShardState {
         let Some(id) = StreamId::from_message(&fact.stream).filter(|id| self.stream(*id).is_some()) else { return };
         for number in fact.device.iter().copied().map(DeviceNumber) {
             let Some(twin) = self.twin(number).filter(|twin| !twin.identity.is_retired) else { continue };
-            let identity = Arc::clone(&twin.identity);
+            let name = twin.identity.name.clone();
             let others: Vec<_> = twin.sessions().filter(|other| *other != id).collect();
             // A closed stream attaches its devices again when it is resumed.
             let is_kept = |other: &StreamId| fact.keeps_earlier && self.stream(*other).is_some_and(|it| it.is_open);
@@ -48,10 +48,9 @@ impl ShardState {
                 self.set_attached(other, number, false, moment.index);
             }
             self.set_attached(id, number, true, moment.index);
-            self.set_retired(id, &identity.name, false, moment.index);
-            if let Some(twin) = self.twin_mut(number, moment.index) {
-                (twin.session, twin.session_us, twin.earlier_sessions) = (Some(id), moment.time_us, earlier.into());
-            }
+            self.set_retired(id, &name, false, moment.index);
+            earlier.push(id);
+            self.set_sessions(number, earlier, moment.time_us, moment.index);
             self.raise_version(number, moment.index);
         }
     }
@@ -92,14 +91,16 @@ impl ShardState {
     }
 
     fn end_session(&mut self, stream: StreamId, device: DeviceNumber, lost_us: i64, index: LogIndex) {
-        let Some(twin) = self.twin_mut(device, index) else { return };
-        let mut earlier = twin.earlier_sessions.to_vec();
-        earlier.retain(|other| *other != stream);
-        if twin.session == Some(stream) {
-            twin.session = earlier.pop();
-            twin.session_us = twin.session_us.max(lost_us);
-        }
-        twin.earlier_sessions = earlier.into();
+        let Some(twin) = self.twin(device) else { return };
+        let others = twin.sessions().filter(|other| *other != stream).collect();
+        let was_last = twin.last_session() == Some(stream);
+        let session_us = if was_last { twin.session_us.max(lost_us) } else { twin.session_us };
+        self.set_sessions(device, others, session_us, index);
+    }
+
+    fn set_sessions(&mut self, device: DeviceNumber, streams: Vec<StreamId>, session_us: i64, index: LogIndex) {
+        let (number, slot) = page::place(device.0, twins::PER_PAGE);
+        self.twins.page_mut(number, index).set_sessions(slot, streams, session_us);
     }
 
     /// Records in the derived set of `stream` whether `device` is attached to it.

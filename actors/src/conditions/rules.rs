@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::kind::{AlarmRule, Attribute, Class, Kind, Limit, Trigger, is_named};
 use crate::message::Condition;
 use crate::state::TwinRef;
-use crate::{AttributeNumber, ReportedValue};
+use crate::{AttributeNumber, ReportedValue, TwinValue};
 use kvarter_control::ValueRef;
 use kvarter_control::kinds::alarm::text;
 
@@ -176,8 +176,8 @@ fn limit_in_force(limit: &Limit, kind: &Kind, twin: TwinRef<'_>) -> Option<f64> 
     if is_uncertain(twin, number) && twin.in_force(number).is_none() {
         return None;
     }
-    let known = twin.in_force(number).or_else(|| twin.value(attribute));
-    known.or_else(|| kind.safe_state.get(&attribute.name))?.as_ref().number()
+    let known = twin.in_force(number).map(TwinValue::from).or_else(|| twin.value(attribute));
+    known.or_else(|| kind.safe_state.get(&attribute.name).map(TwinValue::from))?.as_ref().number()
 }
 
 /// Whether a limit may change with each reading.

@@ -340,9 +340,11 @@ fn check_limits(
         if let Some(broken) = number.and_then(|number| own.find(|interlock| !interlock.bound.is_met_by(number))) {
             return Err(Failure::invalid("arguments", format!("an interlock applies now: `{}`", broken.text)));
         }
-        let before = device.reported_attribute(attribute.number).map(|reported| &reported.value);
-        let limited =
-            before.zip(wanted.as_ref()).and_then(|(before, wanted)| super::limits::limited(attribute, before, wanted));
+        let before = device.reported_attribute(attribute.number).map(|reported| reported.value.to_value());
+        let limited = before
+            .as_ref()
+            .zip(wanted.as_ref())
+            .and_then(|(before, wanted)| super::limits::limited(attribute, before, wanted));
         if limited.is_some_and(|(value, _)| value.as_ref().number() != number) {
             let text = format!(
                 "`{}` may change by {} in a minute: set the desired value",

@@ -97,12 +97,12 @@ impl Decider<'_> {
         }
         let mut description = device.description();
         description.check()?;
-        let title = description.title.or_else(|| known?.description().title.clone());
+        let title = description.title.or_else(|| known?.description().title);
         description.title = title.filter(|title| !title.is_empty());
-        let route = description.route.or_else(|| known?.description().route.clone());
+        let route = description.route.or_else(|| known?.description().route);
         description.route = route.filter(|route| !route.gateway.is_empty());
         let mut changes = self.property_changes(kind, device, known)?;
-        let is_described = known.is_some_and(|known| *known.description() == description);
+        let is_described = known.is_some_and(|known| known.description() == description);
         if is_described && changes.is_empty() {
             return Ok(UNCHANGED);
         }

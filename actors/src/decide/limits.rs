@@ -95,11 +95,11 @@ fn limit(
     now_us: i64,
 ) -> Option<Wish> {
     let attribute = kind.attribute(number)?;
-    let reported = twin.reported_attribute(number).map(|reported| &reported.value);
-    let before = twin.desired().find(|wish| wish.attribute == number).map(|wish| &wish.value).or(reported);
+    let reported = twin.reported_attribute(number).map(|reported| reported.value.to_value());
+    let before = twin.desired().find(|wish| wish.attribute == number).map(|wish| &wish.value).or(reported.as_ref());
     let wanted = wishes.in_force().find(|wish| wish.attribute == number);
     // Without a wanted value the device follows its own plan, and only a bound that it violates matters.
-    let goal = wanted.map(|wish| &wish.value).or(reported)?;
+    let goal = wanted.map(|wish| &wish.value).or(reported.as_ref())?;
     let priority = wanted.map_or(Priority::Default, |wish| wish.priority);
     let mut bounded = bounded(attribute, goal, wishes, priority);
     for Interlock { bound, .. } in tripped.iter().filter(|it| it.bound.attribute == number) {

@@ -34,7 +34,7 @@ impl Decider<'_> {
     /// What the device reports now of the attributes that `action` sets.
     pub(super) fn undoable(&self, number: DeviceNumber, kind: &Kind, action: &str) -> message::Undoable {
         let reported = sets(kind, action).filter_map(|(_, attribute)| {
-            let value = &self.scratch.device(number)?.reported_attribute(attribute.number)?.value;
+            let value = self.scratch.device(number)?.reported_attribute(attribute.number)?.value;
             Some((attribute.number.to_message(), value.to_message()))
         });
         message::Undoable { reported: reported.collect() }

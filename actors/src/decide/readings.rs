@@ -345,7 +345,7 @@ impl Decider<'_> {
         let (valid, rule) = validate(kind, reading, self.now.0)?;
         let page = self.scratch.recent.page(number).ok_or(Rejection::UnknownDevice)?;
         let touched = self.touched.entry(reading.device).or_insert_with(|| Touched {
-            ring: *page.ring(slot),
+            ring: page.ring(slot),
             latest: Vec::new(),
             checked: Vec::new(),
             stored: 0,

@@ -2,10 +2,10 @@
 //!
 //! Registrations and patches both end in such a change, also those of imports and of services.
 
-use kvarter_control::{AttributeKey, Value};
+use kvarter_control::AttributeKey;
 
 use crate::state::wishes::{Place, Wish};
-use crate::{Attribute, Kind, TwinRef};
+use crate::{Attribute, Kind, TwinRef, TwinValue};
 
 pub(super) struct RecordChange<'a> {
     pub(super) kind: &'a Kind,
@@ -45,13 +45,13 @@ impl<'a> RecordChange<'a> {
         self.new_values().find(|wish| wish.attribute == number && wish.value.text() == Some(text))
     }
 
-    pub(super) fn before(&self, key: AttributeKey) -> Option<&'a Value> {
+    pub(super) fn before(&self, key: AttributeKey) -> Option<TwinValue<'a>> {
         stored(self.kind, self.known?, key)
     }
 
     /// Empty if it has no value.
     pub(super) fn text_before(&self, key: AttributeKey) -> &'a str {
-        self.before(key).and_then(Value::text).unwrap_or_default()
+        self.before(key).and_then(TwinValue::text).unwrap_or_default()
     }
 
     /// The text in force after the change; empty if there is none.
@@ -66,6 +66,6 @@ impl<'a> RecordChange<'a> {
 }
 
 /// The value in force, or else the derived one.
-pub(super) fn stored<'a>(kind: &Kind, record: TwinRef<'a>, key: AttributeKey) -> Option<&'a Value> {
+pub(super) fn stored<'a>(kind: &Kind, record: TwinRef<'a>, key: AttributeKey) -> Option<TwinValue<'a>> {
     record.value(kind.attribute_named(key.name)?)
 }

@@ -4,7 +4,7 @@
 //! registration, a patch, a derived value and a retirement are all the ways to change them.
 
 use kvarter_control::kinds::{Ideas, ballot_box, idea, idea_round};
-use kvarter_control::{AttributeKey, Kind as _, Value};
+use kvarter_control::{AttributeKey, Kind as _, ValueRef};
 use kvarter_conventions::citizens::CANCELLED_ROUND_KEPT_S;
 
 use crate::authorization::forbidden;
@@ -13,7 +13,7 @@ use crate::decide::record_change::{RecordChange, stored};
 use crate::message::{self, Failure};
 use crate::request::HAND_BACK_VERSION;
 use crate::state::wishes::{Bound, Place, Wish};
-use crate::{Kind, Priority, TwinRef};
+use crate::{Kind, Priority, TwinRef, TwinValue};
 
 /// Attributes that tell these kinds from those that a town has given the same names before.
 const ROUND: AttributeKey = idea_round::BALLOT_KEY.key;
@@ -157,9 +157,9 @@ impl Decider<'_> {
     fn can_be_counted(&self, round: &str) -> bool {
         let Some(round) = self.scratch.device_named(round) else { return false };
         let Some(kind) = self.catalog.kind(round.kind()).filter(|kind| kind.has(ROUND)) else { return false };
-        match (text(kind, round, STATUS), stored(kind, round, CANCELLED_AT)) {
+        match (text(kind, round, STATUS), stored(kind, round, CANCELLED_AT).map(TwinValue::as_ref)) {
             ("counted", _) => false,
-            ("cancelled", Some(Value::Integer(at_s))) => {
+            ("cancelled", Some(ValueRef::Integer(at_s))) => {
                 self.now.0 / 1_000_000 < at_s.saturating_add(CANCELLED_ROUND_KEPT_S)
             }
             _ => true,
@@ -231,5 +231,5 @@ fn or_planned(status: &str) -> &str {
 
 /// Empty if it has no value.
 fn text<'a>(kind: &Kind, record: TwinRef<'a>, key: AttributeKey) -> &'a str {
-    stored(kind, record, key).and_then(Value::text).unwrap_or_default()
+    stored(kind, record, key).and_then(TwinValue::text).unwrap_or_default()
 }

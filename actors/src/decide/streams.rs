@@ -170,7 +170,7 @@ impl Decider<'_> {
                     message::AttachedDevice { device: 0, error, is_denial: false }
                 }
                 Ok(device) => {
-                    if device.twin.session != Some(id) {
+                    if device.twin.last_session() != Some(id) {
                         opened.push(device.number());
                     }
                     message::AttachedDevice { device: device.number().0, ..Default::default() }

@@ -31,7 +31,7 @@ impl<'f> Filter<'f> {
             value.is_some_and(|value| holds(value.as_ref(), condition))
         };
         let refers = |kind: &Kind| twin.references(kind).any(|(_, target)| target == *refers_to);
-        let route = twin.description().route.as_deref();
+        let route = twin.route();
         area.as_ref().is_none_or(|area| twin.location().is_some_and(|place| is_in(place, area)))
             && labels.iter().all(|(name, value)| twin.labels().get(name) == Some(value))
             && held

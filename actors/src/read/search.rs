@@ -20,7 +20,7 @@ impl Search {
         let is_searched = |attribute: &&Attribute| attribute.property && attribute.value_type == ValueType::Text;
         let properties = kind.iter().flat_map(|kind| &kind.attributes).filter(is_searched);
         let mut texts = vec![twin.name()];
-        texts.extend(twin.description().title.as_deref());
+        texts.extend(twin.title());
         texts.extend(twin.labels().values().map(String::as_str));
         texts.extend(properties.filter_map(|attribute| twin.value(attribute)?.text()));
         let text = folded(&texts.join(" "));

@@ -21,13 +21,14 @@ pub(super) fn has_schedules(catalog: &Catalog) -> bool {
 pub(super) fn stored(record: TwinRef<'_>) -> message::ScheduleContent {
     let number = |key: AttributeKey| AttributeNumber::from_message(key.number).expect("a built-in attribute");
     let text = |value: Option<&Value>| value.and_then(Value::text).unwrap_or_default().to_owned();
+    let conditions = record.reported_attribute(number(CONDITIONS.key)).and_then(|reported| reported.value.text());
     message::ScheduleContent {
         device: record.number().0,
         version: record.version(),
         name: record.name().to_owned(),
         status: text(record.in_force(number(STATUS.key))),
         document: text(record.in_force(number(DOCUMENT.key))),
-        conditions: text(record.reported_attribute(number(CONDITIONS.key)).map(|reported| &reported.value)),
+        conditions: conditions.unwrap_or_default().to_owned(),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use jiff::tz::TimeZone;
 use kvarter_cluster::{LogIndex, ShardId, StateMachine, Timestamp};
-use kvarter_control::{Definition, Forecast, Service, Value, ValueRef};
+use kvarter_control::{Definition, Forecast, Service, ValueRef};
 
 use crate::kind::Kind;
 use crate::message::{self, ShardRequest, shard_reply::Reply, shard_request::Request};
@@ -11,7 +11,7 @@ use crate::service::ServiceContext;
 use crate::service::instance::Instance;
 use crate::service::problems::{failure_cause, failure_report};
 use crate::service::router::{InstanceId, Router};
-use crate::{Catalog, Decider, Limits, ShardState};
+use crate::{Catalog, Decider, Limits, ShardState, TwinValue};
 
 /// The twin of the service, whose kind must be `lighting`.
 pub(super) const SERVICE: &str = "a/lighting";
@@ -192,13 +192,13 @@ impl TestShard {
     }
 
     /// What the service reports about itself.
-    pub(super) fn reported(&self, name: &str) -> Option<&Value> {
+    pub(super) fn reported(&self, name: &str) -> Option<TwinValue<'_>> {
         let number = self.catalog.kind("lighting")?.attribute_named(name)?.number;
-        Some(&self.state.device_named(SERVICE)?.reported_attribute(number)?.value)
+        Some(self.state.device_named(SERVICE)?.reported_attribute(number)?.value)
     }
 
     pub(super) fn problem(&self) -> &str {
-        self.reported("problem").and_then(Value::text).unwrap_or_default()
+        self.reported("problem").and_then(TwinValue::text).unwrap_or_default()
     }
 }
 

@@ -11,7 +11,7 @@ use kvarter_trial::{KIND, Ledger, Mark, Marks, RunningTrial, Sample, TrialPlan};
 
 use crate::service::ServiceContext;
 use crate::service::district_twins::{DistrictTwins, Members};
-use crate::{Class, Priority, ShardState, TwinRef, trials};
+use crate::{Class, Priority, ShardState, TwinRef, TwinValue, trials};
 
 /// Empty while the service has no active trial.
 pub(super) struct InstanceTrial(Option<RunningTrial>);
@@ -71,7 +71,7 @@ impl InstanceTrial {
         self.0 = continued(known, period, ctx);
         let Some(trial) = &self.0 else { return Derived::new() };
         let mut values = trial.report();
-        values.retain(|(name, value)| stored(&trial.ledger.record, name, ctx) != Some(value));
+        values.retain(|(name, value)| stored(&trial.ledger.record, name, ctx) != Some(value.into()));
         if values.is_empty() { Derived::new() } else { Derived::from([(trial.ledger.record.clone(), values)]) }
     }
 }
@@ -142,7 +142,7 @@ fn marks(period: DecidedPeriod<'_>, ctx: ServiceContext<'_>) -> Marks {
     marks
 }
 
-fn stored<'a>(record: &str, attribute: &str, ctx: ServiceContext<'a>) -> Option<&'a Value> {
+fn stored<'a>(record: &str, attribute: &str, ctx: ServiceContext<'a>) -> Option<TwinValue<'a>> {
     ctx.state.device_named(record)?.value(ctx.catalog.kind(KIND)?.attribute_named(attribute)?)
 }
 

@@ -35,7 +35,12 @@ impl NameIndex {
 
     pub(crate) fn insert(&mut self, name: &str, device: DeviceNumber, index: LogIndex) {
         let (bucket, tag) = place(name);
-        self.buckets.page_mut(bucket, index).entries.push((tag, device));
+        let entries = &mut self.buckets.page_mut(bucket, index).entries;
+        if entries.len() == entries.capacity() {
+            // Doubling would leave up to half of the index unused.
+            entries.reserve_exact(entries.len() / 8 + 1);
+        }
+        entries.push((tag, device));
     }
 
     pub(crate) fn remove(&mut self, name: &str, device: DeviceNumber, index: LogIndex) {

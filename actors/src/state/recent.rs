@@ -3,42 +3,34 @@
 //!
 //! Every reading changes this table. So a page consists of a few flat columns, which can be copied with a few
 //! allocations, whatever its size. Pages are small, since a batch often changes only one device of a page.
+//! The encoded page does not depend on how [`values`] and [`rings`] save memory.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 use kvarter_cluster::{DamagedBytes, PageContent};
 
-use crate::reading::{Reading, ReadingMark};
+use crate::reading::ReadingMark;
 use crate::state::header::KindIndex;
 use crate::state::page;
+use crate::state::reported::{ReportedValue, TwinValue};
 use crate::{AttributeNumber, DeviceNumber, message};
-use kvarter_control::{Value, ValueRef};
+use kvarter_control::ValueRef;
+
+mod rings;
+#[cfg(test)]
+mod tests;
+mod values;
+
+use rings::{Kept, PageRings};
+pub(crate) use rings::{Observation, Ring};
+use values::ValueColumns;
 
 pub(crate) const PER_PAGE: u32 = 16;
 
 const SLOTS: usize = PER_PAGE as usize;
 
-/// The last known value of one attribute.
-#[derive(Clone, Debug, PartialEq)]
-pub struct ReportedValue {
-    slot: u8,
-    /// 1 good, 2 uncertain, 3 out of range. Whether the value is stale depends on the reader's clock.
-    pub quality: u8,
-    pub attribute: AttributeNumber,
-    /// For how long the value had been the same at `observed_us`, seconds. Zero unless the attribute can freeze.
-    /// Or [`WITHDRAWN_S`].
-    /// A duration, since it takes no room beside the fields above.
-    pub(crate) unchanged_s: u32,
-    pub observed_us: i64,
-    pub value: Value,
-}
-
-impl ReportedValue {
-    pub(crate) fn is_uncertain(&self) -> bool {
-        ReadingMark(self.quality.into()).is_uncertain()
-    }
-}
+/// In place of `unchanged_s`: the gateway has withdrawn the value, so nobody knows for how long it has lasted.
+pub(crate) const WITHDRAWN_S: u32 = u32::MAX;
 
 /// [`ReportedValue::unchanged_s`] after the value of `last_us` was observed again. It counts the full seconds that the clock
 /// has passed, so that fractions do not get lost.
@@ -47,61 +39,13 @@ pub(crate) fn still_unchanged_s(unchanged_s: u32, last_us: i64, observed_us: i64
     u32::try_from(total_s.max(0)).unwrap_or(u32::MAX)
 }
 
-/// Identifies an observation of a device. Packed, since each twin has eight.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[repr(Rust, packed(2))]
-pub(crate) struct Observation {
-    pub(crate) observed_us: i64,
-    pub(crate) fingerprint: u64,
-    pub(crate) attribute: AttributeNumber,
-}
-
-/// The last accepted observations of a device, to recognise duplicates.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Ring {
-    observations: [Observation; Self::LENGTH as usize],
-    /// Number of observations.
-    length: u8,
-    /// Index of the next one; if the ring is full, also of the oldest.
-    next: u8,
-}
-
-impl Ring {
-    const LENGTH: u8 = 8;
-
-    pub(crate) fn push(&mut self, observation: Observation) {
-        self.observations[usize::from(self.next)] = observation;
-        self.next = (self.next + 1) % Self::LENGTH;
-        self.length = (self.length + 1).min(Self::LENGTH);
-    }
-
-    pub(crate) fn contains(&self, observation: &Observation) -> bool {
-        self.observations[..usize::from(self.length)].contains(observation)
-    }
-
-    /// Oldest first.
-    fn iter(&self) -> impl Iterator<Item = &Observation> {
-        let oldest = if self.length == Self::LENGTH { self.next } else { 0 };
-        (0..self.length).map(move |age| &self.observations[usize::from((oldest + age) % Self::LENGTH)])
-    }
-}
-
-#[derive(Clone, Copy, Default)]
-struct Slot {
-    /// Index of the kind plus one; 0: no device here, or a retired one.
-    kind: u16,
-    version: u64,
-    ring: Ring,
-}
-
 #[derive(Clone, Default)]
 pub(crate) struct RecentPage {
-    /// Boxed, since they fill a size class of the allocator exactly, and scans do not read them.
-    slots: Box<[Slot; SLOTS]>,
-    /// By slot and attribute.
-    reported: Vec<ReportedValue>,
-    /// Where those of each slot begin in `reported`, and where the last ones end; derived.
-    borders: [u32; SLOTS + 1],
+    /// Index of each kind plus one; 0: no device here, or a retired one.
+    kinds: [u16; SLOTS],
+    versions: [u64; SLOTS],
+    values: ValueColumns,
+    rings: PageRings,
     /// For uncertain attributes, by slot and attribute: the last number that was not uncertain.
     trusted: BTreeMap<(u8, AttributeNumber), f64>,
 }
@@ -109,19 +53,30 @@ pub(crate) struct RecentPage {
 impl RecentPage {
     /// The kind of the device in `slot`, `None` when there is none or it is retired.
     pub(crate) fn kind(&self, slot: usize) -> Option<KindIndex> {
-        self.slots[slot].kind.checked_sub(1).map(KindIndex)
+        self.kinds[slot].checked_sub(1).map(KindIndex)
     }
 
     pub(crate) fn version(&self, slot: usize) -> u64 {
-        self.slots[slot].version
+        self.versions[slot]
     }
 
-    pub(crate) fn ring(&self, slot: usize) -> &Ring {
-        &self.slots[slot].ring
+    pub(crate) fn ring(&self, slot: usize) -> Ring {
+        let mut ring = Ring::default();
+        self.observations(slot).for_each(|observation| ring.push(observation));
+        ring
     }
 
-    pub(crate) fn reported(&self, slot: usize, attribute: AttributeNumber) -> Option<&ReportedValue> {
-        self.find(slot, attribute).ok().map(|place| &self.reported[place])
+    /// Those of the ring, oldest first.
+    fn observations(&self, slot: usize) -> impl Iterator<Item = Observation> {
+        self.rings.of(slot).map(move |kept| match kept {
+            Kept::Reported(attribute) => observation_of(self.reported(slot, attribute).expect("a ring refers to it")),
+            Kept::Earlier(observation) => observation,
+        })
+    }
+
+    #[inline]
+    pub(crate) fn reported(&self, slot: usize, attribute: AttributeNumber) -> Option<ReportedValue<'_>> {
+        self.values.find(slot, attribute).ok().map(|index| self.values.at(index))
     }
 
     /// The last number of an attribute that was not uncertain.
@@ -135,37 +90,24 @@ impl RecentPage {
     }
 
     /// All reported attributes of the device in `slot`, by number.
-    pub(crate) fn all_reported(&self, slot: usize) -> &[ReportedValue] {
-        &self.reported[self.range(slot)]
-    }
-
-    fn range(&self, slot: usize) -> Range<usize> {
-        self.borders[slot] as usize..self.borders[slot + 1] as usize
-    }
-
-    fn update_borders(&mut self) {
-        self.borders.fill(0);
-        for reported in &self.reported {
-            self.borders[usize::from(reported.slot) + 1] += 1;
-        }
-        for slot in 0..SLOTS {
-            self.borders[slot + 1] += self.borders[slot];
-        }
+    #[inline]
+    pub(crate) fn all_reported(&self, slot: usize) -> impl Iterator<Item = ReportedValue<'_>> {
+        self.values.range(slot).map(|index| self.values.at(index))
     }
 
     pub(crate) fn raise_version(&mut self, slot: usize) {
-        self.slots[slot].version += 1;
+        self.versions[slot] += 1;
     }
 
     pub(crate) fn register(&mut self, slot: usize, kind: KindIndex) {
-        self.slots[slot].kind = kind.0 + 1;
+        self.kinds[slot] = kind.0 + 1;
     }
 
     /// Deletes everything except the version.
     pub(crate) fn retire(&mut self, slot: usize) {
-        self.slots[slot] = Slot { version: self.slots[slot].version, ..Slot::default() };
-        self.reported.retain(|reported| usize::from(reported.slot) != slot);
-        self.update_borders();
+        self.kinds[slot] = 0;
+        self.rings.clear(slot);
+        self.values.clear(slot);
         self.trusted.retain(|(of_slot, _), _| usize::from(*of_slot) != slot);
     }
 
@@ -178,86 +120,54 @@ impl RecentPage {
         value: ValueRef<'_>,
         mark: ReadingMark,
     ) {
-        let observation = Observation { observed_us, fingerprint: value.fingerprint(), attribute };
-        self.slots[slot].ring.push(observation);
         if mark.is_late() {
+            let observation = Observation { observed_us, fingerprint: value.fingerprint(), attribute };
+            self.rings.push(slot, Kept::Earlier(observation));
             return;
         }
-        self.slots[slot].version += 1;
-        match self.find(slot, attribute) {
-            Ok(place) => {
-                let reported = &mut self.reported[place];
-                let key = (reported.slot, attribute);
-                match (reported.is_uncertain(), mark.is_uncertain()) {
-                    (false, true) => self.trusted.extend(reported.value.as_ref().number().map(|number| (key, number))),
-                    (true, false) => drop(self.trusted.remove(&key)),
-                    (false, false) | (true, true) => {}
-                }
-                reported.unchanged_s = if mark.is_repeated() {
-                    still_unchanged_s(reported.unchanged_s, reported.observed_us, observed_us)
-                } else {
-                    first_unchanged_s(mark)
-                };
-                reported.quality = mark.quality();
-                reported.observed_us = observed_us;
-                match (&mut reported.value, value) {
-                    // An unchanged text is not allocated again.
-                    (Value::Text(old), ValueRef::Text(new)) if **old == *new => {}
-                    (old, new) => *old = new.to_value(),
-                }
+        self.raise_version(slot);
+        let mut unchanged_s = if mark.is_withdrawn() { WITHDRAWN_S } else { 0 };
+        let found = self.values.find(slot, attribute);
+        if let Ok(index) = found {
+            let old = self.values.at(index);
+            self.rings.keep_replaced(slot, observation_of(old));
+            let key = (slot_byte(slot), attribute);
+            match (old.is_uncertain(), mark.is_uncertain()) {
+                (false, true) => self.trusted.extend(old.value.as_ref().number().map(|number| (key, number))),
+                (true, false) => drop(self.trusted.remove(&key)),
+                (false, false) | (true, true) => {}
             }
-            Err(place) => {
-                let reported = ReportedValue {
-                    slot: slot_byte(slot),
-                    quality: mark.quality(),
-                    attribute,
-                    unchanged_s: first_unchanged_s(mark),
-                    observed_us,
-                    value: value.to_value(),
-                };
-                // Doubling would leave a quarter of this memory unused.
-                self.reported.reserve_exact(1);
-                self.reported.insert(place, reported);
-                self.update_borders();
+            if mark.is_repeated() {
+                unchanged_s = still_unchanged_s(old.unchanged_s, old.observed_us, observed_us);
             }
         }
-    }
-
-    fn find(&self, slot: usize, attribute: AttributeNumber) -> Result<usize, usize> {
-        let first = self.range(slot).start;
-        let found = self.all_reported(slot).binary_search_by_key(&attribute, |reported| reported.attribute);
-        found.map(|index| first + index).map_err(|index| first + index)
+        let value = TwinValue(value);
+        self.values.put(
+            slot,
+            found,
+            ReportedValue { quality: mark.quality(), attribute, unchanged_s, observed_us, value },
+        );
+        self.rings.push(slot, Kept::Reported(attribute));
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DamagedBytes> {
         let decoded = page::decode(bytes, |page: &message::RecentPage| page.format)?;
-        let mut result = Self::default();
         if decoded.kind.len() != SLOTS || decoded.version.len() != SLOTS {
             return Err(page::damaged("a page of recent readings without 16 devices"));
         }
-        for (slot, (kind, version)) in decoded.kind.iter().zip(&decoded.version).enumerate() {
-            result.slots[slot].kind =
-                u16::try_from(*kind).map_err(|error| page::damaged(format!("kind index: {error}")))?;
-            result.slots[slot].version = *version;
+        let mut result = Self { values: decode_values(&decoded)?, ..Self::default() };
+        result.versions.copy_from_slice(&decoded.version);
+        for (kind, stored) in result.kinds.iter_mut().zip(&decoded.kind) {
+            *kind = u16::try_from(*stored).map_err(|error| page::damaged(format!("kind index: {error}")))?;
         }
         let ring = decoded.ring_device.iter().zip(&decoded.ring_attribute);
         let ring = ring.zip(decoded.ring_us.iter().zip(&decoded.ring_fingerprint));
-        for ((slot, attribute), (observed_us, fingerprint)) in ring {
-            let slot = result.slots.get_mut(*slot as usize).ok_or_else(|| page::damaged("slot in a ring"))?;
-            let attribute = attribute_from(*attribute)?;
-            slot.ring.push(Observation { observed_us: *observed_us, fingerprint: *fingerprint, attribute });
-        }
-        result.reported = decoded
-            .reported
-            .unwrap_or_default()
-            .iter()
-            .zip(&decoded.quality)
-            .map(|(reading, quality)| reported_from(&reading, *quality))
-            .collect::<Result<_, _>>()?;
-        result.reported.shrink_to_fit();
-        result.update_borders();
-        for (reported, unchanged_s) in result.reported.iter_mut().zip(decoded.unchanged_s) {
-            reported.unchanged_s = unchanged_s;
+        for ((&slot, &attribute), (&observed_us, &fingerprint)) in ring {
+            let slot = slot_from(slot)?;
+            let attribute = attribute_from(attribute)?;
+            let observation = Observation { observed_us, fingerprint, attribute };
+            let is_reported = result.reported(slot, attribute).map(observation_of) == Some(observation);
+            result.rings.push(slot, if is_reported { Kept::Reported(attribute) } else { Kept::Earlier(observation) });
         }
         for trusted in decoded.trusted {
             let slot = u8::try_from(trusted.device).map_err(|error| page::damaged(format!("trusted slot: {error}")))?;
@@ -265,27 +175,84 @@ impl RecentPage {
         }
         Ok(result)
     }
-}
 
-/// In place of `unchanged_s`: the gateway has withdrawn the value, so nobody knows for how long it has lasted.
-pub(crate) const WITHDRAWN_S: u32 = u32::MAX;
-
-fn first_unchanged_s(mark: ReadingMark) -> u32 {
-    if mark.is_withdrawn() { WITHDRAWN_S } else { 0 }
-}
-
-fn reported_from(reading: &Reading<'_>, quality: u32) -> Result<ReportedValue, DamagedBytes> {
-    if reading.device.0 >= PER_PAGE {
-        return Err(page::damaged("slot of a reported attribute"));
+    fn encode_values(&self, encoded: &mut message::RecentPage) {
+        let all = || (0..self.values.len()).map(|index| self.values.at(index));
+        let base_us = all().map(|reported| reported.observed_us).max().unwrap_or(0);
+        let mut columns = message::Readings { base_us, ..Default::default() };
+        columns.reserve(self.values.len());
+        for device in 0..PER_PAGE {
+            for reported in self.all_reported(device as usize) {
+                columns.push(DeviceNumber(device), reported.attribute, reported.observed_us, reported.value.as_ref());
+            }
+        }
+        encoded.reported = Some(columns);
+        encoded.quality = all().map(|reported| u32::from(reported.quality)).collect();
+        if all().any(|reported| reported.unchanged_s > 0) {
+            encoded.unchanged_s = all().map(|reported| reported.unchanged_s).collect();
+        }
     }
-    Ok(ReportedValue {
-        slot: slot_byte(reading.device.0 as usize),
-        quality: ReadingMark(quality).quality(),
-        attribute: attribute_from(reading.attribute)?,
-        unchanged_s: 0,
-        observed_us: reading.observed_us,
-        value: reading.value.ok_or_else(|| page::damaged("value of a reported attribute"))?.to_value(),
-    })
+
+    fn encode_rings(&self, encoded: &mut message::RecentPage) {
+        let length = self.rings.len();
+        encoded.ring_device.reserve(length);
+        encoded.ring_attribute.reserve(length);
+        encoded.ring_us.reserve(length);
+        encoded.ring_fingerprint.reserve(length);
+        for device in 0..PER_PAGE {
+            for Observation { observed_us, fingerprint, attribute } in self.observations(device as usize) {
+                encoded.ring_device.push(device);
+                encoded.ring_attribute.push(attribute.to_message());
+                encoded.ring_us.push(observed_us);
+                encoded.ring_fingerprint.push(fingerprint);
+            }
+        }
+    }
+}
+
+impl PageContent for RecentPage {
+    fn encode(&self, buffer: &mut Vec<u8>) {
+        let mut encoded = message::RecentPage {
+            format: page::FORMAT,
+            kind: self.kinds.map(u32::from).into(),
+            version: self.versions.into(),
+            ..Default::default()
+        };
+        self.encode_values(&mut encoded);
+        self.encode_rings(&mut encoded);
+        for (&(slot, attribute), &number) in &self.trusted {
+            let attribute = attribute.to_message();
+            encoded.trusted.push(message::TrustedNumber { device: slot.into(), attribute, number });
+        }
+        page::append(&encoded, buffer);
+    }
+}
+
+#[inline]
+fn observation_of(reported: ReportedValue<'_>) -> Observation {
+    let ReportedValue { attribute, observed_us, value, .. } = reported;
+    Observation { observed_us, fingerprint: value.as_ref().fingerprint(), attribute }
+}
+
+fn decode_values(decoded: &message::RecentPage) -> Result<ValueColumns, DamagedBytes> {
+    let mut values = ValueColumns::with_capacity(decoded.quality.len());
+    let readings = decoded.reported.iter().flat_map(message::Readings::iter);
+    for (index, (reading, quality)) in readings.zip(&decoded.quality).enumerate() {
+        let slot = slot_from(reading.device.0)?;
+        let reported = ReportedValue {
+            quality: ReadingMark(*quality).quality(),
+            attribute: attribute_from(reading.attribute)?,
+            unchanged_s: decoded.unchanged_s.get(index).copied().unwrap_or(0),
+            observed_us: reading.observed_us,
+            value: TwinValue(reading.value.ok_or_else(|| page::damaged("value of a reported attribute"))?),
+        };
+        values.put(slot, values.find(slot, reported.attribute), reported);
+    }
+    Ok(values)
+}
+
+fn slot_from(device: u32) -> Result<usize, DamagedBytes> {
+    if device < PER_PAGE { Ok(device as usize) } else { Err(page::damaged(format!("reading in slot {device}"))) }
 }
 
 fn attribute_from(number: u32) -> Result<AttributeNumber, DamagedBytes> {
@@ -294,39 +261,4 @@ fn attribute_from(number: u32) -> Result<AttributeNumber, DamagedBytes> {
 
 fn slot_byte(slot: usize) -> u8 {
     u8::try_from(slot).expect("a page has 16 slots")
-}
-
-impl PageContent for RecentPage {
-    fn encode(&self, buffer: &mut Vec<u8>) {
-        let mut encoded = message::RecentPage {
-            format: page::FORMAT,
-            kind: self.slots.iter().map(|slot| u32::from(slot.kind)).collect(),
-            version: self.slots.iter().map(|slot| slot.version).collect(),
-            quality: self.reported.iter().map(|reported| u32::from(reported.quality)).collect(),
-            ..Default::default()
-        };
-        let base_us = self.reported.iter().map(|reported| reported.observed_us).max().unwrap_or(0);
-        let mut columns = message::Readings { base_us, ..Default::default() };
-        for reported in &self.reported {
-            let device = DeviceNumber(u32::from(reported.slot));
-            columns.push(device, reported.attribute, reported.observed_us, reported.value.as_ref());
-        }
-        encoded.reported = Some(columns);
-        if self.reported.iter().any(|reported| reported.unchanged_s > 0) {
-            encoded.unchanged_s = self.reported.iter().map(|reported| reported.unchanged_s).collect();
-        }
-        for (&(slot, attribute), &number) in &self.trusted {
-            let attribute = attribute.to_message();
-            encoded.trusted.push(message::TrustedNumber { device: slot.into(), attribute, number });
-        }
-        for (device, slot) in (0u32..).zip(&*self.slots) {
-            for observation in slot.ring.iter() {
-                encoded.ring_device.push(device);
-                encoded.ring_attribute.push(observation.attribute.to_message());
-                encoded.ring_us.push(observation.observed_us);
-                encoded.ring_fingerprint.push(observation.fingerprint);
-            }
-        }
-        page::append(&encoded, buffer);
-    }
 }

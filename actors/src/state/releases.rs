@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use crate::message::Release;
 
-/// At most one for each attribute, the oldest first. Cheap to clone.
+/// At most one for each attribute, the oldest first. Cheap to clone, and one pointer in each twin.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Releases(Option<Arc<[Release]>>);
+pub(crate) struct Releases(Option<Arc<Vec<Release>>>);
 
 impl Releases {
     pub(crate) fn all(&self) -> &[Release] {

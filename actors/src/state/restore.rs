@@ -58,17 +58,12 @@ impl ShardState {
     }
 
     fn derive_from_twins(&mut self) {
-        let devices: Vec<_> = self
-            .devices(DeviceNumber(0))
-            .map(|device| {
-                (device.number(), Arc::clone(&device.twin.identity), device.twin.sessions().collect::<Vec<_>>())
-            })
-            .collect();
-        for (number, identity, sessions) in devices {
-            self.names.insert(&identity.name, number, RESTORED);
-            let group = names::group(&identity.name, self.kind_name(identity.kind));
-            self.groups.insert(&group, number, RESTORED);
-            for session in sessions {
+        let restored = self.clone();
+        for device in restored.devices(DeviceNumber(0)) {
+            let number = device.number();
+            self.names.insert(device.name(), number, RESTORED);
+            self.groups.insert(&names::group(device.name(), device.kind()), number, RESTORED);
+            for session in device.twin.sessions() {
                 self.set_attached(session, number, true, RESTORED);
             }
         }

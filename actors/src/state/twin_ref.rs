@@ -7,7 +7,7 @@ use kvarter_conventions::Point;
 
 use crate::message::HandBack;
 use crate::state::wishes::Wish;
-use crate::state::{ShardState, Stream, commands, page, recent, twins};
+use crate::state::{ShardState, Stream, TwinValue, commands, page, recent, twins};
 use crate::{Attribute, AttributeNumber, Class, Description, DeviceNumber, Kind, ReportedValue, StreamId, message};
 use kvarter_control::{Identity, Time, Value, resolve};
 
@@ -33,16 +33,25 @@ impl<'a> TwinRef<'a> {
         self.state.kind_name(self.twin.identity.kind)
     }
 
-    pub fn description(self) -> &'a Description {
-        &self.twin.identity.description
+    /// A copy. The next four read its parts in place.
+    pub fn description(self) -> Description {
+        self.twin.identity.description()
     }
 
     pub fn location(self) -> Option<Point> {
-        self.description().location.map(Into::into)
+        self.twin.identity.location.map(Into::into)
     }
 
     pub fn labels(self) -> &'a BTreeMap<String, String> {
-        &self.description().labels
+        self.twin.identity.labels()
+    }
+
+    pub fn title(self) -> Option<&'a str> {
+        self.twin.identity.title()
+    }
+
+    pub fn route(self) -> Option<&'a message::Route> {
+        self.twin.identity.route()
     }
 
     /// What decides who may see and change it.
@@ -70,8 +79,8 @@ impl<'a> TwinRef<'a> {
     /// The stream for deliveries to the device: the open one to which it was attached last, otherwise the one that was
     /// closed last.
     pub fn session(self) -> Option<StreamId> {
-        if self.twin.earlier_sessions.is_empty() {
-            return self.twin.session;
+        if self.twin.sessions().len() <= 1 {
+            return self.twin.last_session();
         }
         let closed_us = |id: &StreamId| self.state.stream(*id).map(|stream| stream.state_us);
         self.open_sessions().next().map(|(id, _)| id).or_else(|| self.twin.sessions().max_by_key(closed_us))
@@ -97,18 +106,19 @@ impl<'a> TwinRef<'a> {
     }
 
     /// Reported attributes by number.
-    pub fn reported(self) -> impl Iterator<Item = &'a ReportedValue> {
+    pub fn reported(self) -> impl Iterator<Item = ReportedValue<'a>> {
         let (number, slot) = page::place(self.number.0, recent::PER_PAGE);
-        self.state.recent.page(number).map_or(&[][..], |page| page.all_reported(slot)).iter()
+        self.state.recent.page(number).into_iter().flat_map(move |page| page.all_reported(slot))
     }
 
-    pub fn reported_attribute(self, attribute: AttributeNumber) -> Option<&'a ReportedValue> {
-        self.reported().find(|reported| reported.attribute == attribute)
+    pub fn reported_attribute(self, attribute: AttributeNumber) -> Option<ReportedValue<'a>> {
+        let (number, slot) = page::place(self.number.0, recent::PER_PAGE);
+        self.state.recent.page(number)?.reported(slot, attribute)
     }
 
     /// When a device last observed something itself, or a service took its last step. `None`: never.
     pub(crate) fn last_sign_of_life_us(self, kind: &Kind) -> Option<i64> {
-        let is_sign = |reported: &&ReportedValue| {
+        let is_sign = |reported: &ReportedValue<'_>| {
             kind.attribute(reported.attribute).is_some_and(|attribute| kind.is_sign_of_life(attribute))
         };
         let observed_us = self.reported().filter(is_sign).map(|reported| reported.observed_us).max();
@@ -126,10 +136,10 @@ impl<'a> TwinRef<'a> {
     }
 
     /// The current value of an attribute. For a property, a person's value wins over the reported one.
-    pub fn value(self, attribute: &Attribute) -> Option<&'a Value> {
+    pub fn value(self, attribute: &Attribute) -> Option<TwinValue<'a>> {
         let is_stated = attribute.property || self.twin.identity.class == Class::Record;
         let stated = if is_stated { self.in_force(attribute.number) } else { None };
-        stated.or_else(|| Some(&self.reported_attribute(attribute.number)?.value))
+        stated.map(TwinValue::from).or_else(|| Some(self.reported_attribute(attribute.number)?.value))
     }
 
     /// The desired value in force, or else the property.

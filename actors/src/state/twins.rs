@@ -1,4 +1,7 @@
 //! Twins without what readings and commands change: identity, desired values, sessions. 64 devices per page.
+//!
+//! Neighbours are mostly alike. So the twins of a page share equal labels, properties and lists of streams, and copying
+//! a page copies none of these.
 
 use std::sync::Arc;
 
@@ -6,6 +9,7 @@ use kvarter_cluster::{DamagedBytes, PageContent};
 
 use crate::kind::Class;
 use crate::state::header::KindIndex;
+use crate::state::identity::{Identity, PackedName};
 use crate::state::page;
 use crate::state::releases::Releases;
 use crate::state::wishes::{Wish, Wishes};
@@ -13,26 +17,13 @@ use crate::{Description, StreamId, message};
 
 pub(crate) const PER_PAGE: u32 = 64;
 
-/// The identity of a device, kept as long as facts about it may exist.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Identity {
-    pub(crate) name: Box<str>,
-    pub(crate) kind: KindIndex,
-    pub(crate) description: Description,
-    pub(crate) registered_us: i64,
-    pub(crate) is_retired: bool,
-    pub(crate) class: Class,
-}
-
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Twin {
-    pub(crate) identity: Arc<Identity>,
+    pub(crate) identity: Identity,
     pub(crate) wishes: Wishes,
     pub(crate) releases: Releases,
-    /// The last stream to which the device was attached.
-    pub(crate) session: Option<StreamId>,
-    /// Earlier streams that it is still attached to, in order.
-    pub(crate) earlier_sessions: Box<[StreamId]>,
+    /// As in [`Twin::sessions`]; `None` if there is none.
+    streams: Option<Arc<Vec<StreamId>>>,
     /// When the session was opened or lost; 0: never had one.
     pub(crate) session_us: i64,
     /// When it will be retired, or if it is, when its name is deleted.
@@ -40,9 +31,25 @@ pub(crate) struct Twin {
 }
 
 impl Twin {
+    fn new(identity: Identity) -> Self {
+        Self {
+            identity,
+            wishes: Wishes::default(),
+            releases: Releases::default(),
+            streams: None,
+            session_us: 0,
+            until_us: None,
+        }
+    }
+
     /// All streams to which the device is attached, the last one last.
-    pub(crate) fn sessions(&self) -> impl DoubleEndedIterator<Item = StreamId> {
-        self.earlier_sessions.iter().copied().chain(self.session)
+    pub(crate) fn sessions(&self) -> impl DoubleEndedIterator<Item = StreamId> + ExactSizeIterator {
+        self.streams.as_deref().map_or(&[][..], Vec::as_slice).iter().copied()
+    }
+
+    /// The last stream to which the device was attached.
+    pub(crate) fn last_session(&self) -> Option<StreamId> {
+        self.sessions().next_back()
     }
 
     /// When the sweep next has to end something, microseconds since 1970.
@@ -73,7 +80,7 @@ impl TwinsPage {
         self.find(slot).ok().map(|position| &self.twins[position])
     }
 
-    pub(crate) fn twin_mut(&mut self, slot: usize) -> Option<&mut Twin> {
+    fn twin_mut(&mut self, slot: usize) -> Option<&mut Twin> {
         self.find(slot).ok().map(|position| &mut self.twins[position])
     }
 
@@ -101,7 +108,7 @@ impl TwinsPage {
         if let Ok(position) = self.find(slot) {
             self.occupied &= !(1 << slot);
             self.twins.remove(position);
-            self.twins.shrink_to_fit();
+            self.pack();
         }
         self.update_due();
     }
@@ -115,17 +122,64 @@ impl TwinsPage {
         self.due_us = self.twins.iter().filter_map(Twin::due_us).min();
     }
 
-    pub(crate) fn insert(&mut self, slot: usize, mut twin: Twin) {
-        let mut known_labels = self.twins.iter().rev().map(|known| &known.identity.description.labels);
-        if let Some(same) = known_labels.find(|known| **known == twin.identity.description.labels) {
-            Arc::make_mut(&mut twin.identity).description.labels = Arc::clone(same);
+    /// Adds a twin that has nothing but its identity.
+    pub(crate) fn insert(&mut self, slot: usize, identity: Identity) {
+        self.put(slot, Twin::new(identity));
+        // Numbers are given in ascending order, so no other twin follows.
+        if slot + 1 == PER_PAGE as usize {
+            self.pack();
         }
+    }
+
+    fn put(&mut self, slot: usize, twin: Twin) {
         self.kinds |= kind_bit(twin.identity.kind);
         match self.find(slot) {
             Ok(position) => self.twins[position] = twin,
             Err(position) => self.twins.insert(position, twin),
         }
         self.occupied |= 1 << slot;
+    }
+
+    /// Frees spare memory, and the names of forgotten twins.
+    fn pack(&mut self) {
+        self.twins.shrink_to_fit();
+        PackedName::pack(self.twins.iter_mut().map(|twin| &mut twin.identity.name).collect());
+    }
+
+    pub(crate) fn describe(&mut self, slot: usize, mut description: Description) {
+        let mut known = self.twins.iter().rev().filter_map(|twin| twin.identity.shared_labels());
+        if !description.labels.is_empty()
+            && let Some(equal) = known.find(|labels| **labels == description.labels)
+        {
+            description.labels = Arc::clone(equal);
+        }
+        if let Some(twin) = self.twin_mut(slot) {
+            twin.identity.describe(description);
+        }
+    }
+
+    /// Sets [`Twin::sessions`] and [`Twin::session_us`].
+    pub(crate) fn set_sessions(&mut self, slot: usize, streams: Vec<StreamId>, session_us: i64) {
+        let shared = (!streams.is_empty()).then(|| {
+            let mut known = self.twins.iter().filter_map(|twin| twin.streams.as_ref());
+            known.find(|known| ***known == streams).cloned().unwrap_or_else(|| Arc::new(streams))
+        });
+        if let Some(twin) = self.twin_mut(slot) {
+            twin.streams = shared;
+            twin.session_us = session_us;
+        }
+    }
+
+    /// Lets a twin that has properties and no other desired values share them with a neighbour that has the same.
+    pub(crate) fn share_properties(&mut self, slot: usize) {
+        let Ok(position) = self.find(slot) else { return };
+        let (before, rest) = self.twins.split_at_mut(position);
+        let wishes = &mut rest[0].wishes;
+        if wishes.has_only_properties()
+            && let Some(neighbour) = before.iter().rev().find(|twin| twin.wishes.is_identical(wishes))
+        {
+            *wishes = neighbour.wishes.clone();
+        }
     }
 
     pub(crate) fn may_have(&self, kind: KindIndex) -> bool {
@@ -147,10 +201,25 @@ impl TwinsPage {
             if record.slot >= PER_PAGE {
                 return Err(page::damaged(format!("twin in slot {}", record.slot)));
             }
-            result.insert(record.slot as usize, from_record(record)?);
+            result.restore(record)?;
         }
+        result.pack();
         result.update_due();
         Ok(result)
+    }
+
+    fn restore(&mut self, record: message::TwinRecord) -> Result<(), DamagedBytes> {
+        let slot = record.slot as usize;
+        let description = record.description();
+        let last = Some(&record.session).filter(|id| !id.is_empty());
+        let streams = record.earlier_sessions.iter().chain(last).map(|id| StreamId::from_message(id));
+        let streams = streams.collect::<Option<_>>().ok_or_else(|| page::damaged("stream id without 16 bytes"))?;
+        let session_us = record.session_us;
+        self.put(slot, from_record(record)?);
+        self.describe(slot, description);
+        self.set_sessions(slot, streams, session_us);
+        self.share_properties(slot);
+        Ok(())
     }
 }
 
@@ -162,6 +231,7 @@ impl PageContent for TwinsPage {
 }
 
 fn to_record(slot: u32, twin: &Twin) -> message::TwinRecord {
+    let earlier = twin.sessions().len().saturating_sub(1);
     message::TwinRecord {
         slot,
         name: twin.identity.name.to_string(),
@@ -170,39 +240,30 @@ fn to_record(slot: u32, twin: &Twin) -> message::TwinRecord {
         retired: twin.identity.is_retired,
         desired: twin.wishes.all().iter().map(Wish::to_message).collect(),
         releases: twin.releases.all().to_vec(),
-        session: twin.session.map(StreamId::to_message).unwrap_or_default(),
+        session: twin.last_session().map(StreamId::to_message).unwrap_or_default(),
         session_us: twin.session_us,
         class: twin.identity.class.to_message(),
         until_us: twin.until_us.unwrap_or_default(),
-        earlier_sessions: twin.earlier_sessions.iter().copied().map(StreamId::to_message).collect(),
-        ..twin.identity.description.clone().into()
+        earlier_sessions: twin.sessions().take(earlier).map(StreamId::to_message).collect(),
+        ..twin.identity.description().into()
     }
 }
 
+/// Without what twins share: description and sessions.
 fn from_record(record: message::TwinRecord) -> Result<Twin, DamagedBytes> {
     let kind = u16::try_from(record.kind).map_err(|error| page::damaged(format!("kind index: {error}")))?;
-    let stream = |id: &[u8]| StreamId::from_message(id).ok_or_else(|| page::damaged("stream id without 16 bytes"));
-    let session = if record.session.is_empty() { None } else { Some(stream(&record.session)?) };
-    let earlier_sessions = record.earlier_sessions.iter().map(|id| stream(id)).collect::<Result<_, _>>()?;
+    let class = Class::from_message(record.class).ok_or_else(|| page::damaged(format!("class {}", record.class)))?;
     let mut wishes = Wishes::default();
     for desired in &record.desired {
         let wish = Wish::from_message(desired);
         wishes.put(wish.ok_or_else(|| page::damaged(format!("desired attribute of `{}`", record.name)))?);
     }
+    let mut identity = Identity::new(record.name, KindIndex(kind), class, record.registered_us);
+    identity.is_retired = record.retired;
     Ok(Twin {
-        identity: Arc::new(Identity {
-            description: record.description(),
-            name: record.name.into(),
-            kind: KindIndex(kind),
-            registered_us: record.registered_us,
-            is_retired: record.retired,
-            class: Class::from_message(record.class).ok_or_else(|| page::damaged(format!("class {}", record.class)))?,
-        }),
         wishes,
         releases: record.releases.into_iter().collect(),
-        session,
-        earlier_sessions,
-        session_us: record.session_us,
         until_us: (record.until_us != 0).then_some(record.until_us),
+        ..Twin::new(identity)
     })
 }

@@ -6,6 +6,8 @@
 
 use std::sync::Arc;
 
+use prost::Message as _;
+
 use crate::{AttributeNumber, Priority, message};
 use kvarter_control::{Value, ValueRef};
 
@@ -171,9 +173,9 @@ impl Place {
     }
 }
 
-/// A device's desired values in the order of their places. Cheap to clone.
+/// A device's desired values in the order of their places. Cheap to clone, and one pointer in each twin.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Wishes(Option<Arc<[Wish]>>);
+pub(crate) struct Wishes(Option<Arc<Vec<Wish>>>);
 
 impl Wishes {
     pub(crate) fn all(&self) -> &[Wish] {
@@ -197,6 +199,17 @@ impl Wishes {
         exact.filter(|wish| wish.priority != Priority::Limit && !wish.is_property)
     }
 
+    /// Whether there are properties, and nothing else.
+    pub(super) fn has_only_properties(&self) -> bool {
+        self.0.is_some() && self.all().iter().all(|wish| wish.is_property)
+    }
+
+    /// Whether both are encoded alike. Equality is not enough, since 0 equals −0.
+    pub(super) fn is_identical(&self, other: &Self) -> bool {
+        let bytes = |wish: &Wish| wish.to_message().encode_to_vec();
+        self == other && self.all().iter().map(bytes).eq(other.all().iter().map(bytes))
+    }
+
     /// Earliest end of any, microseconds since 1970.
     pub(crate) fn due_us(&self) -> Option<i64> {
         self.all().iter().filter_map(|wish| wish.until_us).min()
@@ -204,11 +217,13 @@ impl Wishes {
 
     /// Adds a desired value, or replaces the one in its place.
     pub(crate) fn put(&mut self, wish: Wish) {
-        match (self.find(&wish.place()), &mut self.0) {
-            (Ok(index), Some(wishes)) => Arc::make_mut(wishes)[index] = wish,
-            (Ok(index) | Err(index), _) => {
-                let (before, after) = self.all().split_at(index);
-                self.0 = Some(before.iter().cloned().chain([wish]).chain(after.iter().cloned()).collect());
+        let found = self.find(&wish.place());
+        let wishes = Arc::make_mut(self.0.get_or_insert_default());
+        match found {
+            Ok(index) => wishes[index] = wish,
+            Err(index) => {
+                wishes.reserve_exact(1);
+                wishes.insert(index, wish);
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use super::commands::taken;
 use super::*;
-use crate::{Kind, external_inputs};
+use crate::{Kind, TwinValue, external_inputs};
 
 const DRAINING: &str = "
 name: draining
@@ -49,7 +49,7 @@ fn is_steered(shard: &Shard) -> bool {
 
 fn text<'a>(shard: &'a Shard, attribute: &str) -> &'a str {
     let attribute = shard.catalog.kind("draining").unwrap().attribute_named(attribute).unwrap();
-    shard.state.device_named("a/draining").unwrap().value(attribute).and_then(Value::text).unwrap_or_default()
+    shard.state.device_named("a/draining").unwrap().value(attribute).and_then(TwinValue::text).unwrap_or_default()
 }
 
 /// Each twin with the number of its trusted values, and whether it is released.

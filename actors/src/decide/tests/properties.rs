@@ -13,7 +13,7 @@ fn outcome(shard: &mut Shard, device: message::DeviceRegistration) -> Result<u32
 
 fn value(shard: &Shard, name: &str, attribute: &str) -> Option<Value> {
     let twin = shard.state.device_named(name)?;
-    twin.value(shard.catalog.kind(twin.kind())?.attribute_named(attribute)?).cloned()
+    twin.value(shard.catalog.kind(twin.kind())?.attribute_named(attribute)?).map(crate::TwinValue::to_value)
 }
 
 fn set(name: &str, attribute: &str, value: f64, priority: Priority, for_ms: u64) -> Request {

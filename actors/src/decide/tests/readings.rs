@@ -13,7 +13,7 @@ fn level(number: f64) -> ValueRef<'static> {
 fn value_of(shard: &Shard, attribute: u16) -> (crate::Value, i64, u8) {
     let twin = shard.state.device(DeviceNumber(0)).unwrap();
     let reported = twin.reported_attribute(AttributeNumber(attribute)).unwrap();
-    (reported.value.clone(), reported.observed_us - NOW_US, reported.quality)
+    (reported.value.to_value(), reported.observed_us - NOW_US, reported.quality)
 }
 
 #[test]

@@ -18,8 +18,8 @@ fn quiet(cursor: u64) -> message::StepService {
 /// The refused requests that the service's twin reports.
 fn refused(shard: &Shard) -> Option<String> {
     let twin = shard.state.device_named("a/lighting")?;
-    match &twin.reported_attribute(AttributeNumber(4))?.value {
-        Value::Text(text) => Some(text.to_string()),
+    match twin.reported_attribute(AttributeNumber(4))?.value.as_ref() {
+        ValueRef::Text(text) => Some(text.to_owned()),
         other => panic!("{other:?}"),
     }
 }

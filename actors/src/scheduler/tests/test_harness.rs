@@ -204,7 +204,7 @@ impl Town {
     /// What the scheduler has reported in a record.
     pub(super) fn reported(&self, record: &str, attribute: &str) -> Option<Value> {
         let number = self.catalog.kind("schedule")?.attribute_named(attribute)?.number;
-        Some(self.twin(record).reported_attribute(number)?.value.clone())
+        Some(self.twin(record).reported_attribute(number)?.value.to_value())
     }
 }
 

@@ -92,12 +92,12 @@ fn a_new_service_advises_and_steers_only_when_it_is_automatic() {
     let mut shard = lamp(TestShard::new::<Echo>());
     shard.report("lamp", "temperature", 40.0, minute(1));
     assert_eq!(shard.ordered("lamp", "dimmingLevel"), None);
-    assert_eq!(shard.reported("advice"), Some(&Value::Text("lamp dimmingLevel=40".into())));
-    assert_eq!(shard.reported("mode"), Some(&Value::Text("advise".into())));
+    assert_eq!(shard.reported("advice").unwrap().text(), Some("lamp dimmingLevel=40"));
+    assert_eq!(shard.reported("mode").unwrap().text(), Some("advise"));
     set_mode(&mut shard, "automatic");
     shard.report("lamp", "temperature", 41.0, minute(2));
     assert_eq!(shard.ordered("lamp", "dimmingLevel"), Some(41.0));
-    assert_eq!(shard.reported("advice"), Some(&Value::Text("".into())));
+    assert_eq!(shard.reported("advice").unwrap().text(), Some(""));
 }
 
 #[test]

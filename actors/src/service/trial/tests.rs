@@ -110,7 +110,11 @@ impl Town {
     fn trial(&self) -> Trial {
         let record = self.shard.state.device_named(RECORD).unwrap();
         let kind = self.shard.catalog.kind("trial").unwrap();
-        Trial::read(|key: AttributeKey| record.value(kind.attribute_named(key.name)?).cloned(), &TimeZone::UTC).unwrap()
+        Trial::read(
+            |key: AttributeKey| record.value(kind.attribute_named(key.name)?).map(crate::TwinValue::to_value),
+            &TimeZone::UTC,
+        )
+        .unwrap()
     }
 
     /// Runs into the first block of the previous control.

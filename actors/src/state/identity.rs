@@ -1,0 +1,116 @@
+//! What a registration states about a twin, in the form that a page keeps: the twins of a page share one text for
+//! their names, and what most devices lack takes one pointer.
+
+use std::collections::BTreeMap;
+use std::ops::{Deref, Range};
+use std::sync::Arc;
+
+use crate::kind::Class;
+use crate::state::header::KindIndex;
+use crate::{Description, message};
+
+static NO_LABELS: BTreeMap<String, String> = BTreeMap::new();
+
+/// The identity of a device, kept as long as facts about it may exist.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Identity {
+    pub(crate) name: PackedName,
+    pub(crate) kind: KindIndex,
+    pub(crate) registered_us: i64,
+    pub(crate) is_retired: bool,
+    pub(crate) class: Class,
+    pub(super) location: Option<message::Point>,
+    /// `None` if it has none of these.
+    details: Option<Arc<Details>>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+struct Details {
+    /// `None` if it has none.
+    labels: Option<Arc<BTreeMap<String, String>>>,
+    title: Option<Box<str>>,
+    route: Option<Box<message::Route>>,
+}
+
+impl Identity {
+    /// Not retired, and without a description.
+    pub(crate) fn new(name: String, kind: KindIndex, class: Class, registered_us: i64) -> Self {
+        Self { name: name.into(), kind, registered_us, is_retired: false, class, location: None, details: None }
+    }
+
+    pub(crate) fn labels(&self) -> &BTreeMap<String, String> {
+        self.shared_labels().map_or(&NO_LABELS, |labels| labels)
+    }
+
+    pub(super) fn shared_labels(&self) -> Option<&Arc<BTreeMap<String, String>>> {
+        self.details.as_ref()?.labels.as_ref()
+    }
+
+    pub(super) fn title(&self) -> Option<&str> {
+        self.details.as_ref()?.title.as_deref()
+    }
+
+    pub(super) fn route(&self) -> Option<&message::Route> {
+        self.details.as_ref()?.route.as_deref()
+    }
+
+    pub(crate) fn description(&self) -> Description {
+        Description {
+            location: self.location,
+            labels: self.shared_labels().cloned().unwrap_or_default(),
+            title: self.title().map(str::to_owned),
+            route: self.route().cloned().map(Box::new),
+        }
+    }
+
+    pub(crate) fn describe(&mut self, description: Description) {
+        let Description { location, labels, title, route } = description;
+        let labels = (!labels.is_empty()).then_some(labels);
+        let details = Details { labels, title: title.map(String::into_boxed_str), route };
+        self.location = location;
+        self.details = (details != Details::default()).then(|| Arc::new(details));
+    }
+}
+
+/// `{district}/{device}`, as a part of a text that may hold other names too.
+#[derive(Clone, Debug)]
+pub(crate) struct PackedName {
+    text: Arc<String>,
+    range: Range<u32>,
+}
+
+impl PackedName {
+    /// Moves these names into one new text, which holds nothing else.
+    pub(super) fn pack(names: Vec<&mut Self>) {
+        let parts: Vec<&str> = names.iter().map(|name| &***name).collect();
+        let text = Arc::new(parts.concat());
+        let mut start = 0;
+        for name in names {
+            let end = start + (name.range.end - name.range.start);
+            *name = Self { text: Arc::clone(&text), range: start..end };
+            start = end;
+        }
+    }
+}
+
+impl From<String> for PackedName {
+    fn from(name: String) -> Self {
+        let end = u32::try_from(name.len()).expect("a name is shorter than its entry or page");
+        Self { text: Arc::new(name), range: 0..end }
+    }
+}
+
+impl Deref for PackedName {
+    type Target = str;
+
+    #[inline]
+    fn deref(&self) -> &str {
+        &self.text[self.range.start as usize..self.range.end as usize]
+    }
+}
+
+impl PartialEq for PackedName {
+    fn eq(&self, other: &Self) -> bool {
+        **self == **other
+    }
+}

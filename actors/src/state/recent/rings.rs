@@ -1,0 +1,133 @@
+//! The last accepted observations of each device, by which a leader recognises duplicates.
+//!
+//! Most of them are still the reported value of their attribute. A page only names that attribute, and stores an
+//! observation itself once a newer one has replaced it. [`Ring`] is the plain form of one device's observations.
+
+use super::SLOTS;
+use crate::AttributeNumber;
+
+/// Observations that are kept of a device.
+const LENGTH: usize = 8;
+
+const _: () = assert!(SLOTS * LENGTH <= u128::BITS as usize, "`PageRings::used` has a bit for each observation");
+
+/// Identifies an observation of a device.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(Rust, packed(2))]
+pub(crate) struct Observation {
+    pub(crate) observed_us: i64,
+    pub(crate) fingerprint: u64,
+    pub(crate) attribute: AttributeNumber,
+}
+
+/// The last accepted observations of a device.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Ring {
+    observations: [Observation; LENGTH],
+    /// All that were ever added.
+    pushed: usize,
+}
+
+impl Ring {
+    pub(crate) fn push(&mut self, observation: Observation) {
+        self.observations[self.pushed % LENGTH] = observation;
+        self.pushed += 1;
+    }
+
+    pub(crate) fn contains(&self, observation: &Observation) -> bool {
+        self.observations[..self.pushed.min(LENGTH)].contains(observation)
+    }
+}
+
+/// An observation in a page.
+#[derive(Clone, Copy)]
+pub(super) enum Kept {
+    /// It is the reported value of this attribute.
+    Reported(AttributeNumber),
+    /// It was replaced, or came late.
+    Earlier(Observation),
+}
+
+/// 0 for nothing, the number of a reported attribute, or [`Link::EARLIER`] plus an index in [`PageRings::earlier`].
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+struct Link(u16);
+
+impl Link {
+    const NONE: Self = Self(0);
+    const EARLIER: u16 = AttributeNumber::MAX.0 + 1;
+
+    fn earlier_index(self) -> Option<usize> {
+        self.0.checked_sub(Self::EARLIER).map(usize::from)
+    }
+}
+
+/// The rings of the devices of one page.
+#[derive(Clone, Default)]
+pub(super) struct PageRings {
+    /// For each slot, the oldest first. A ring that is not full begins with [`Link::NONE`].
+    links: [[Link; LENGTH]; SLOTS],
+    earlier: Vec<Observation>,
+    /// A bit for each of `earlier` that has a link. The others are zeroed, and are used again.
+    used: u128,
+}
+
+impl PageRings {
+    /// Observations of all devices.
+    pub(super) fn len(&self) -> usize {
+        self.links.as_flattened().iter().filter(|link| **link != Link::NONE).count()
+    }
+
+    /// Oldest first.
+    pub(super) fn of(&self, slot: usize) -> impl Iterator<Item = Kept> {
+        self.links[slot].iter().filter(|link| **link != Link::NONE).map(|link| match link.earlier_index() {
+            Some(index) => Kept::Earlier(self.earlier[index]),
+            None => Kept::Reported(AttributeNumber(link.0)),
+        })
+    }
+
+    /// Adds the newest observation. A full ring loses its oldest.
+    pub(super) fn push(&mut self, slot: usize, kept: Kept) {
+        self.release(self.links[slot][0]);
+        self.links[slot].copy_within(1.., 0);
+        self.links[slot][LENGTH - 1] = match kept {
+            Kept::Reported(attribute) => Link(attribute.0),
+            Kept::Earlier(observation) => self.store(observation),
+        };
+    }
+
+    /// Must be called with a reported value before it is replaced, since the ring may refer to it.
+    pub(super) fn keep_replaced(&mut self, slot: usize, replaced: Observation) {
+        let attribute = replaced.attribute;
+        for position in 0..LENGTH {
+            if self.links[slot][position] == Link(attribute.0) {
+                self.links[slot][position] = self.store(replaced);
+            }
+        }
+    }
+
+    pub(super) fn clear(&mut self, slot: usize) {
+        for link in std::mem::take(&mut self.links[slot]) {
+            self.release(link);
+        }
+    }
+
+    fn store(&mut self, observation: Observation) -> Link {
+        let free = u16::try_from(self.used.trailing_ones()).expect("at most 128");
+        let index = usize::from(free);
+        if index == self.earlier.len() {
+            // One more for each device, since neighbours are mostly of one kind.
+            self.earlier.reserve_exact(SLOTS);
+            self.earlier.resize(index + SLOTS, Observation::default());
+        }
+        self.earlier[index] = observation;
+        self.used |= 1 << index;
+        Link(Link::EARLIER + free)
+    }
+
+    fn release(&mut self, link: Link) {
+        if let Some(index) = link.earlier_index() {
+            self.earlier[index] = Observation::default();
+            self.used &= !(1 << index);
+        }
+    }
+}

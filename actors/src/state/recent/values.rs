@@ -1,0 +1,189 @@
+//! The reported values of the devices of one page, in 20 bytes each. Texts and rare fields have their own columns.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use kvarter_control::{ValueRef, point_bits, point_from_bits};
+
+use super::SLOTS;
+use crate::AttributeNumber;
+use crate::state::reported::{ReportedValue, TwinValue};
+
+/// Longest text that the devices of a page share, bytes. The values of enums are shorter.
+const SHARED_TEXT_BYTES: usize = 32;
+
+/// Texts that are searched for an equal one: four for each device. It bounds the time of a reading.
+const SEARCHED_TEXTS: usize = 4 * SLOTS;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Form {
+    Number,
+    Integer,
+    Boolean,
+    Text,
+    Point,
+}
+
+#[derive(Clone, Copy)]
+#[repr(Rust, packed(4))]
+struct Row {
+    observed_us: i64,
+    /// The value, or the index of its text.
+    bits: u64,
+    attribute: AttributeNumber,
+    form: Form,
+    quality: u8,
+}
+
+impl Row {
+    fn text_index(&self) -> Option<usize> {
+        (self.form == Form::Text).then(|| text_index(self.bits))
+    }
+}
+
+#[derive(Clone, Default)]
+pub(super) struct ValueColumns {
+    /// By slot and attribute.
+    rows: Vec<Row>,
+    /// Where the rows of each slot begin, and where the last ones end. A slot has at most 4,095 attributes.
+    borders: [u16; SLOTS + 1],
+    /// One for each row with a text.
+    texts: Vec<Arc<str>>,
+    /// One for each row, or none while all are 0.
+    unchanged_s: Vec<u32>,
+}
+
+impl ValueColumns {
+    pub(super) fn with_capacity(rows: usize) -> Self {
+        Self { rows: Vec::with_capacity(rows), ..Self::default() }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.rows.len()
+    }
+
+    /// The indexes of the rows of a slot.
+    #[inline]
+    pub(super) fn range(&self, slot: usize) -> Range<usize> {
+        self.borders[slot].into()..self.borders[slot + 1].into()
+    }
+
+    /// The index of an attribute's row, or else where it belongs.
+    #[inline]
+    pub(super) fn find(&self, slot: usize, attribute: AttributeNumber) -> Result<usize, usize> {
+        let range = self.range(slot);
+        let first = range.start;
+        let found = self.rows[range].binary_search_by_key(&attribute, |row| row.attribute);
+        found.map(|index| first + index).map_err(|index| first + index)
+    }
+
+    #[inline]
+    pub(super) fn at(&self, index: usize) -> ReportedValue<'_> {
+        let Row { observed_us, bits, attribute, form, quality } = self.rows[index];
+        let value = match form {
+            Form::Number => ValueRef::Number(f64::from_bits(bits)),
+            Form::Integer => ValueRef::Integer(bits.cast_signed()),
+            Form::Boolean => ValueRef::Boolean(bits == 1),
+            Form::Text => ValueRef::Text(&self.texts[text_index(bits)]),
+            Form::Point => ValueRef::Point(point_from_bits(bits)),
+        };
+        let unchanged_s = self.unchanged_s.get(index).copied().unwrap_or(0);
+        ReportedValue { quality, attribute, unchanged_s, observed_us, value: TwinValue(value) }
+    }
+
+    /// Stores a value at the result of [`Self::find`].
+    pub(super) fn put(&mut self, slot: usize, found: Result<usize, usize>, reported: ReportedValue<'_>) {
+        let ReportedValue { quality, attribute, unchanged_s, observed_us, value } = reported;
+        let old_text = found.ok().and_then(|index| self.rows[index].text_index());
+        let (form, bits) = match value.as_ref() {
+            ValueRef::Number(number) => (Form::Number, number.to_bits()),
+            ValueRef::Integer(integer) => (Form::Integer, integer.cast_unsigned()),
+            ValueRef::Boolean(boolean) => (Form::Boolean, u64::from(boolean)),
+            ValueRef::Text(text) => (Form::Text, self.put_text(old_text, text) as u64),
+            ValueRef::Point(point) => (Form::Point, point_bits(point)),
+        };
+        let row = Row { observed_us, bits, attribute, form, quality };
+        let (Ok(index) | Err(index)) = found;
+        if found.is_ok() {
+            self.rows[index] = row;
+        } else {
+            self.insert_row(slot, index, row);
+        }
+        if let Some(old_text) = old_text
+            && form != Form::Text
+        {
+            self.remove_text(old_text);
+        }
+        if unchanged_s > 0 && self.unchanged_s.is_empty() {
+            self.unchanged_s = vec![0; self.rows.len()];
+        }
+        if let Some(stored_s) = self.unchanged_s.get_mut(index) {
+            *stored_s = unchanged_s;
+        }
+    }
+
+    /// Deletes all values of a slot.
+    pub(super) fn clear(&mut self, slot: usize) {
+        let range = self.range(slot);
+        for index in range.clone() {
+            if let Some(text) = self.rows[index].text_index() {
+                self.remove_text(text);
+            }
+        }
+        if !self.unchanged_s.is_empty() {
+            self.unchanged_s.drain(range.clone());
+        }
+        self.rows.drain(range);
+        let removed = self.borders[slot + 1] - self.borders[slot];
+        self.borders[slot + 1..].iter_mut().for_each(|border| *border -= removed);
+    }
+
+    fn insert_row(&mut self, slot: usize, index: usize, row: Row) {
+        insert_exactly(&mut self.rows, index, row);
+        if !self.unchanged_s.is_empty() {
+            insert_exactly(&mut self.unchanged_s, index, 0);
+        }
+        self.borders[slot + 1..].iter_mut().for_each(|border| *border += 1);
+    }
+
+    /// Replaces the text at `old`, or adds one, and returns its index.
+    fn put_text(&mut self, old: Option<usize>, text: &str) -> usize {
+        let Some(index) = old else {
+            let index = self.texts.len();
+            let text = self.share(text);
+            insert_exactly(&mut self.texts, index, text);
+            return index;
+        };
+        if *self.texts[index] != *text {
+            self.texts[index] = self.share(text);
+        }
+        index
+    }
+
+    /// An equal text of this page, or else a copy.
+    fn share(&self, text: &str) -> Arc<str> {
+        if text.len() > SHARED_TEXT_BYTES {
+            return text.into();
+        }
+        let equal = self.texts.iter().take(SEARCHED_TEXTS).find(|known| ***known == *text);
+        equal.map_or_else(|| text.into(), Arc::clone)
+    }
+
+    fn remove_text(&mut self, index: usize) {
+        self.texts.remove(index);
+        for row in self.rows.iter_mut().filter(|row| row.text_index() > Some(index)) {
+            row.bits -= 1;
+        }
+    }
+}
+
+#[inline]
+fn text_index(bits: u64) -> usize {
+    usize::try_from(bits).expect("it was an index")
+}
+
+/// Doubling would leave a quarter of the column's memory unused.
+fn insert_exactly<T>(column: &mut Vec<T>, index: usize, item: T) {
+    column.reserve_exact(1);
+    column.insert(index, item);
+}

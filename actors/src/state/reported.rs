@@ -1,0 +1,55 @@
+//! What readers get of a twin's values. Pages keep them in a denser form, so these are views that are cheap to copy.
+
+use kvarter_control::{Value, ValueRef};
+
+use crate::reading::ReadingMark;
+use crate::{AttributeNumber, message};
+
+/// The last known value of one attribute.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct ReportedValue<'a> {
+    /// 1 good, 2 uncertain, 3 out of range. Whether the value is stale depends on the reader's clock.
+    pub quality: u8,
+    pub attribute: AttributeNumber,
+    /// For how long the value had been the same at `observed_us`, seconds. Zero unless the attribute can freeze.
+    /// Or [`crate::state::recent::WITHDRAWN_S`].
+    pub(crate) unchanged_s: u32,
+    pub observed_us: i64,
+    pub value: TwinValue<'a>,
+}
+
+impl ReportedValue<'_> {
+    pub(crate) fn is_uncertain(self) -> bool {
+        ReadingMark(self.quality.into()).is_uncertain()
+    }
+}
+
+/// A value that is borrowed from a twin. It reads like a [`Value`].
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct TwinValue<'a>(pub(super) ValueRef<'a>);
+
+impl<'a> TwinValue<'a> {
+    #[inline]
+    pub fn as_ref(self) -> ValueRef<'a> {
+        self.0
+    }
+
+    #[inline]
+    pub fn text(self) -> Option<&'a str> {
+        if let ValueRef::Text(text) = self.0 { Some(text) } else { None }
+    }
+
+    pub fn to_value(self) -> Value {
+        self.0.to_value()
+    }
+
+    pub fn to_message(self) -> message::Value {
+        self.0.to_message()
+    }
+}
+
+impl<'a> From<&'a Value> for TwinValue<'a> {
+    fn from(value: &'a Value) -> Self {
+        Self(value.as_ref())
+    }
+}
