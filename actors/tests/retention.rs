@@ -207,5 +207,5 @@ fn a_device_that_outlives_its_neighbours_keeps_a_few_kilobytes() {
     });
     let lamp_bytes = (later - earlier) / i64::from(YEAR_WEEKS);
     println!("a lamp among records: {lamp_bytes} bytes");
-    assert!(lamp_bytes < 8_000);
+    assert!(lamp_bytes < 4_000);
 }
