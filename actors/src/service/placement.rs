@@ -5,7 +5,7 @@
 
 use kvarter_cluster::ShardId;
 use kvarter_control::Kind as _;
-use kvarter_control::kinds::{Alarms, ChargingBudget, CityFigures, Fleet, Ideas, OpenData, Operations, Waste};
+use kvarter_control::kinds::{ChargingBudget, CityFigures, Fleet, Ideas, OpenData, Operations, Waste};
 
 /// Every city has this shard. It has the reader of the city's services, and all services that are not in [`MOVED`].
 pub(crate) const FIRST_SHARD: ShardId = ShardId(1);
@@ -15,16 +15,10 @@ const SPREAD_VERSION: u32 = 10;
 
 /// These take the shards after the first in turn, and begin again at the first if there are too few. The two that search
 /// for tours do most of the work, so they are apart with three shards, too. None of these processes readings.
-const MOVED: [&str; 8] = [
-    Waste::NAME,
-    Fleet::NAME,
-    CityFigures::NAME,
-    OpenData::NAME,
-    Operations::NAME,
-    Alarms::NAME,
-    ChargingBudget::NAME,
-    Ideas::NAME,
-];
+///
+/// `alarms` is not among them: it reports the failures of shards, so it must not depend on a further one.
+const MOVED: [&str; 7] =
+    [Waste::NAME, Fleet::NAME, CityFigures::NAME, OpenData::NAME, Operations::NAME, ChargingBudget::NAME, Ideas::NAME];
 
 /// `shards` are those of the cluster, in order.
 pub(crate) fn shard_of_service(kind: &str, version: u32, shards: impl Iterator<Item = ShardId> + Clone) -> ShardId {
@@ -40,7 +34,7 @@ mod tests {
     use super::*;
 
     fn placed(version: u32, shards: u32) -> [u32; 8] {
-        let kinds = ["waste", "fleet", "city_figures", "open_data", "operations", "alarms", "charging_budget", "ideas"];
+        let kinds = ["waste", "fleet", "city_figures", "open_data", "operations", "charging_budget", "ideas", "alarms"];
         kinds.map(|kind| shard_of_service(kind, version, (1..=shards).map(ShardId)).0)
     }
 
@@ -48,8 +42,8 @@ mod tests {
     fn each_cluster_version_keeps_its_places() {
         assert_eq!(placed(9, 27), [1; 8]);
         assert_eq!(placed(10, 1), [1; 8]);
-        assert_eq!(placed(10, 3), [2, 3, 1, 2, 3, 1, 2, 3]);
-        assert_eq!(placed(10, 27), [2, 3, 4, 5, 6, 7, 8, 9]);
+        assert_eq!(placed(10, 3), [2, 3, 1, 2, 3, 1, 2, 1]);
+        assert_eq!(placed(10, 27), [2, 3, 4, 5, 6, 7, 8, 1]);
     }
 
     #[test]
