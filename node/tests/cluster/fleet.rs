@@ -254,8 +254,8 @@ impl Fleet {
         self.eventually(&format!("a leader of {name}"), leader).await
     }
 
-    /// Kills the node that runs a service of the city, such as `city/waste`.
-    pub(crate) async fn kill_node_of_service(&mut self, service: &str) {
+    /// Kills the node that runs a service of the city, such as `city/waste`, and returns it.
+    pub(crate) async fn kill_node_of_service(&mut self, service: &str) -> u64 {
         let find = async || {
             for node in self.processes.keys() {
                 let shards = self.only(*node).local_actors().await.ok()?.shards;
@@ -267,6 +267,7 @@ impl Fleet {
         };
         let node = self.eventually(&format!("a node that runs {service}"), find).await;
         self.kill(node).await;
+        node
     }
 
     /// Repeats `look` until it returns a value, or fails with the ends of the nodes' logs.

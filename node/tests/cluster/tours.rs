@@ -1,5 +1,5 @@
-//! Trucks and vans of a simulated town cross districts and shards. In the middle of their tours, the node that plans them
-//! is killed.
+//! Trucks and vans of a simulated town cross districts and shards. In the middle of their tours, the nodes that plan them
+//! are killed in turn.
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -59,7 +59,10 @@ async fn no_stop_is_lost_or_served_twice_when_the_leader_is_killed() {
     play.go_on(at("07:42")).await.unwrap();
     assert!((1..bins.len()).contains(&ahead(play.world(), true).len()));
     assert!(play.world().jobs().iter().any(|job| job.carrier.is_some()));
-    fleet.kill_node_of_service("city/waste").await;
+    let killed = fleet.kill_node_of_service("city/waste").await;
+    // The two services may run on different nodes, and only one of three may be down.
+    fleet.bring_back(&[killed]).await;
+    fleet.kill_node_of_service("city/fleet").await;
     for time in ["07:43", "08:00", "08:30", "09:00", "10:00"] {
         play.go_on(at(time)).await.unwrap();
         agree(&fleet, &mut play).await;
