@@ -22,6 +22,8 @@ use super::ticket::StreamTicket;
 
 /// Readings that may await their acknowledgement. Beyond this no batch is read; the last one read may exceed it.
 pub(crate) const READINGS_IN_FLIGHT_MAX: usize = 65_536;
+/// With this many in flight, no reading waits for a tick: the client would soon have to stop sending.
+const TICK_READINGS_MAX: usize = READINGS_IN_FLIGHT_MAX / 2;
 /// Readings in one batch.
 pub(crate) const BATCH_READINGS_MAX: usize = 4_096;
 /// Devices in one `AttachDevices`. When as many wait to be attached, no further request is read.
@@ -211,6 +213,9 @@ impl Stream {
             }
         }
         self.ctx.readings_in_flight += readings_count - unattached.len();
+        if self.ctx.readings_in_flight >= TICK_READINGS_MAX {
+            self.sessions.iter_mut().for_each(|session| session.stop_waiting(Departure::AtOnce));
+        }
         if !unattached.is_empty() {
             let acknowledged = shard_batch::unattached(batch.sequence, unattached);
             self.ctx.effects.push_back(Effect::Send(Message::Acknowledged(acknowledged)));

@@ -123,6 +123,16 @@ mod tests {
     }
 
     #[test]
+    fn a_client_that_fills_half_of_its_window_does_not_wait_for_the_tick() {
+        let mut chain = waiting_chain();
+        for sequence in 3..=10 {
+            chain.stream.readings(&batch(sequence, &[0, 1].repeat(2_048))).unwrap();
+        }
+        chain.run_effects();
+        assert_eq!(submitted(&chain), [(10, false); 2]);
+    }
+
+    #[test]
     fn readings_do_not_wait_behind_the_acknowledgement_of_a_command() {
         let mut chain = waiting_chain();
         let outcome = CommandOutcome::Succeeded.into();
