@@ -252,6 +252,10 @@ impl<'a> Decider<'a> {
         self.facts.is_empty()
     }
 
+    pub(crate) fn fact_count(&self) -> usize {
+        self.facts.len()
+    }
+
     /// Approximate length of the entry, bytes.
     pub fn payload_bytes(&self) -> usize {
         self.payload_bytes

@@ -289,6 +289,7 @@ impl<T> WritePath<T> {
             if std::mem::take(&mut self.is_sweep_due) {
                 batch.searches = self.has_found;
                 self.has_sweep_failed = !batch.sweep(&mut decider, ctx, self.has_sweep_failed, &mut self.actions);
+                batch.is_search_unfinished = batch.searches && decider.fact_count() >= SWEEP_FACTS_MAX;
             }
             self.decide_queue(&mut decider, &mut batch, ctx);
         }
@@ -326,6 +327,8 @@ impl<T> WritePath<T> {
         let expects_tick = self.pace.expects_tick(ctx.at);
         let waiting = self.queue.iter().map(|submission| submission.work.urgency(expects_tick)).max();
         self.pace.on_commit(batch.pause(waiting), ctx.at);
+        let sweeps_again = batch.is_search_unfinished;
+        self.is_sweep_due |= sweeps_again;
         match outcome {
             Ok(index) => {
                 if let Some(epoch) = batch.begins {
@@ -354,6 +357,9 @@ impl<T> WritePath<T> {
         } else if let (Phase::Idle, Some(urgency)) = (self.phase, waiting)
             && !self.linger(urgency, ctx)
         {
+            self.close(ctx);
+        }
+        if sweeps_again && self.phase == Phase::Idle {
             self.close(ctx);
         }
     }

@@ -29,6 +29,8 @@ pub(super) struct Batch<T> {
     sweeps: bool,
     /// Its sweep also searches for abandoned values, and for personal ones without an end.
     pub(super) searches: bool,
+    /// That sweep was full, so more may be left.
+    pub(super) is_search_unfinished: bool,
     swept: Vec<Effect>,
     pub(super) begins: Option<Epoch>,
     /// It has the readings of a tick, and nothing urgent.
@@ -103,7 +105,15 @@ fn defective(work: &Work, verdict: &Verdict) -> impl Iterator<Item = DeviceNumbe
 
 impl<T> Default for Batch<T> {
     fn default() -> Self {
-        Self { decided: Vec::new(), sweeps: false, searches: false, swept: Vec::new(), begins: None, is_on_tick: false }
+        Self {
+            decided: Vec::new(),
+            sweeps: false,
+            searches: false,
+            is_search_unfinished: false,
+            swept: Vec::new(),
+            begins: None,
+            is_on_tick: false,
+        }
     }
 }
 

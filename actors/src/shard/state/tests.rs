@@ -6,9 +6,9 @@ use kvarter_cluster::{ShardId, StateMachine};
 use proptest::prelude::*;
 
 use super::*;
-use crate::ValueRef;
 use crate::message::{FailureReason, shard_request::Request};
 use crate::request::samples::{self, NOW_US, device, dimming};
+use crate::{Priority, ValueRef};
 
 mod defects;
 mod ticks;
@@ -333,6 +333,47 @@ fn a_sweep_expires_what_is_due() {
     shard.step(Event::Sweep);
     shard.commit();
     assert!(shard.effects.contains(&Effect::CommandEnded { device: DeviceNumber(0), id: "c".to_owned() }));
+}
+
+#[test]
+fn a_full_sweep_of_abandoned_values_is_followed_by_the_next_at_once() {
+    let lamps: Vec<_> = (0..=SWEEP_FACTS_MAX as u64).map(lamp).collect();
+    let hold = |name: &String| samples::desiring(name, "dimmingLevel", ValueRef::Number(30.0), Priority::Service);
+    let step = |expected: u64, wishes: Vec<message::PatchDesired>| {
+        Request::StepService(Box::new(message::StepService {
+            name: "a/lighting".into(),
+            kind: "lighting".into(),
+            expected: Some(message::LogPosition { index: expected, ordinal: 0 }),
+            cursor: Some(message::LogPosition { index: expected + 1, ordinal: 0 }),
+            wishes,
+            ..Default::default()
+        }))
+    };
+    let registration = |names: &[String]| samples::register(names.iter().map(|name| device(name, "luminaire")));
+    let mut requests: Vec<_> = lamps.chunks(500).map(registration).collect();
+    requests.push(step(0, Vec::new()));
+    requests.push(samples::patch("a/lighting", "mode", ValueRef::Text("automatic"), 0));
+    requests.push(step(1, lamps.iter().map(hold).collect()));
+    let mut shard = Shard::leading();
+    for (id, request) in (1..).zip(requests) {
+        shard.submit(id, request);
+        shard.gather();
+        shard.linger();
+        shard.commit();
+    }
+    let held = |shard: &Shard| {
+        let twins = lamps.iter().map(|name| shard.state.device_named(name).unwrap());
+        twins.filter(|twin| twin.wishes().iter().any(|wish| wish.priority == Priority::Service)).count()
+    };
+    assert_eq!(held(&shard), lamps.len());
+
+    shard.now.0 += 24 * 3_600 * 1_000_000;
+    shard.step(Event::Sweep);
+    shard.commit();
+    assert_eq!(held(&shard), 1);
+    shard.commit();
+    assert_eq!(held(&shard), 0);
+    assert!(shard.proposed.is_none());
 }
 
 #[test]
