@@ -33,7 +33,7 @@ const SHARE: u32 = 10;
 const LARGE_MAP_ROWS: f64 = 1_000_000.0;
 /// Without changes, an empty message comes after this time.
 const QUIET_MAX: Duration = Duration::from_secs(5);
-/// A shard that has not answered for this long is out of contact, with all its devices.
+/// A shard that has not answered for this long, and for two reads in a row, is out of contact with all its devices.
 const SILENT: Duration = Duration::from_secs(5);
 const STALENESS_MAX_MS: u32 = 2_000;
 /// Devices in one message.
@@ -187,6 +187,8 @@ struct Shard {
     /// The lowest device that had no row when it was last shown. New labels can bring an old device into a scope.
     undescribed: Option<u32>,
     answered: Instant,
+    /// A read has failed since then.
+    has_failed: bool,
 }
 
 impl Shard {
@@ -262,8 +264,10 @@ impl Table {
             memos: BTreeMap::new(),
             undescribed: None,
             answered: Instant::now(),
+            has_failed: false,
         });
         shard.answered = Instant::now();
+        shard.has_failed = false;
         let described_from = shard.described_from();
         let page = from..read.next.unwrap_or(u32::MAX).max(from);
         shard.undescribed.take_if(|number| page.contains(number));
@@ -340,7 +344,13 @@ impl Table {
 
     /// Nothing is known of a shard's devices any more once it has been silent for long.
     fn lose(&mut self, id: ShardId, changed: &mut Vec<u32>) {
-        let Some(shard) = self.shards.get_mut(&id).filter(|shard| shard.answered.elapsed() > SILENT) else { return };
+        let Some(shard) = self.shards.get_mut(&id) else { return };
+        // The pause before the first failure may be as long as `SILENT`.
+        let is_silent = shard.has_failed && shard.answered.elapsed() > SILENT;
+        shard.has_failed = true;
+        if !is_silent {
+            return;
+        }
         shard.memos.clear();
         for (_, number) in &shard.rows {
             let row = &mut self.rows[*number as usize];
@@ -478,7 +488,22 @@ mod tests {
         assert_eq!(take(0, 0, &["a/0"], None), [0], "one page has replaced both");
         tokio::time::advance(SILENT * 2).await;
         table.lose(ShardId(1), &mut changed);
+        table.lose(ShardId(1), &mut changed);
         assert!(table.shards[&ShardId(1)].memos.is_empty());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn one_failed_read_after_a_long_pause_does_not_put_a_shard_out_of_contact() {
+        let (mut table, mut changed) = (Table::default(), Vec::new());
+        for new in [&["a/0"][..], &[]] {
+            table.take(ShardId(1), 0, &read(&[(0, MapState::Normal)], new, None), &mut changed);
+            tokio::time::advance(QUIET_MAX + INTERVAL).await;
+            table.lose(ShardId(1), &mut changed);
+            assert_eq!(table.rows[0].state, MapState::Normal);
+        }
+        tokio::time::advance(QUIET_MAX).await;
+        table.lose(ShardId(1), &mut changed);
+        assert_eq!(table.rows[0].state, MapState::NoContact);
     }
 
     #[test]
