@@ -1,7 +1,7 @@
 //! Checkpoints: the pages of every replica's state in one database (`sled`), with the last index that they include.
 //!
 //! `checkpoint/parts.rs` has the keys and values. Changes go to a journal first (`checkpoint/journal.rs`), which every
-//! other use of the database merges before it begins.
+//! other change of the database merges before it begins. Reading merges nothing, so it needs no room on the disk.
 
 mod directories;
 mod journal;
@@ -19,7 +19,7 @@ use prost::Message as _;
 
 use crate::raft::{self, LogId, StoredMembership};
 use crate::{Batch, Database, DatabaseError, LogIndex, Page, PageId, ShardId, Storage, wire};
-use journal::{Journal, Merged};
+use journal::Journal;
 use parts::{PART_PREFIX, Parts};
 
 const HEADER_KEY: &[u8] = b"header";
@@ -86,9 +86,15 @@ pub(crate) struct Written {
 }
 
 impl CheckpointStore {
+    /// Frees the room of a checkpoint that the last process has not finished. The node's directory must be locked.
+    pub(crate) fn drop_unfinished(storage: &dyn Storage, directory: &Path) -> io::Result<()> {
+        journal::drop_unfinished(storage, directory)
+    }
+
     /// Opens or creates the database that belongs to `directory`. A damaged one is renamed, and the replicas are rebuilt.
     pub(crate) fn open(storage: Arc<dyn Storage>, directory: &Path) -> Result<Self, CheckpointError> {
-        let database = directories::open(&*storage, directory).map_err(|error| CheckpointError::Storage {
+        let database = journal::recover(&*storage, directory).and_then(|()| directories::open(&*storage, directory));
+        let database = database.map_err(|error| CheckpointError::Storage {
             path: directory.display().to_string(),
             reason: error.to_string(),
         })?;
@@ -183,8 +189,20 @@ impl CheckpointStore {
 
     /// Deletes the stored state of `shard`, if there is one. Durable on return. Blocks.
     pub(crate) fn forget(&self, shard: ShardId) -> Result<(), CheckpointError> {
+        // A start calls this for the shards of other nodes, and may have no room for a merge.
+        if self.is_absent(shard).map_err(|error| self.failed(&error))? {
+            return Ok(());
+        }
         self.delete_all(shard).map_err(|error| self.failed(&error))?;
         self.merge()
+    }
+
+    fn is_absent(&self, shard: ShardId) -> Result<bool, DatabaseError> {
+        let opened = self.opened.lock();
+        let name = tree_name(shard);
+        let tree = opened.database.tree(&name)?;
+        let is_empty = tree.scan(&[]).next().is_none();
+        Ok(is_empty && !journal::may_change(&*self.storage, &self.directory, &name)?)
     }
 
     fn delete_all(&self, shard: ShardId) -> Result<(), DatabaseError> {
@@ -208,17 +226,20 @@ impl CheckpointStore {
             DatabaseError::Damaged(reason) => damaged(reason),
             error @ DatabaseError::Io(_) => self.failed(&error),
         };
-        let mut opened = self.lock_merged().map_err(|error| self.failed(&error))?;
+        let mut opened = self.opened.lock();
         opened.parts.remove(&shard);
+        let mut changes = journal::changes(&*self.storage, &self.directory, &tree_name(shard))
+            .map_err(|error| self.failed(&error))?;
         let tree = opened.database.tree(&tree_name(shard)).map_err(|error| self.failed(&error))?;
-        let Some(header) = tree.get(HEADER_KEY).map_err(failed)? else { return Ok(None) };
+        let header = changes.remove(HEADER_KEY).map_or_else(|| tree.get(HEADER_KEY), Ok);
+        let Some(header) = header.map_err(failed)? else { return Ok(None) };
         let header = wire::CheckpointHeader::decode(header.as_ref()).map_err(|error| damaged(error.to_string()))?;
         if header.format != FORMAT {
             return Err(damaged(format!("format {} is not known", header.format)));
         }
         let mut pages: Vec<(PageId, Vec<u8>)> = Vec::new();
         let mut parts = Parts::default();
-        for item in tree.scan(&[PART_PREFIX]) {
+        for item in journal::overlay(tree.scan(&[PART_PREFIX]), changes) {
             let (key, value) = item.map_err(failed)?;
             let (id, part) = parts.note(&key, &value).ok_or_else(|| damaged("a key is malformed".to_owned()))?;
             let Some(content) = parts::content(&value) else {
@@ -248,11 +269,8 @@ impl CheckpointStore {
 
     /// The database, with all changes of the journal.
     fn lock_merged(&self) -> Result<MutexGuard<'_, Opened>, DatabaseError> {
-        let mut opened = self.opened.lock();
-        if journal::merge(&*self.storage, &self.directory, &*opened.database)? == Merged::UpToDamage {
-            tracing::error!(directory = ?self.directory, "the journal of the checkpoints is damaged: its checkpoint is lost");
-            opened.parts.clear();
-        }
+        let opened = self.opened.lock();
+        journal::merge(&*self.storage, &self.directory, &*opened.database)?;
         Ok(opened)
     }
 

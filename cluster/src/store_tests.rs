@@ -76,6 +76,7 @@ where
         let (storage, path, directory) = self.0();
         let log = LogStore::open(Arc::clone(&storage), &path.join("log"), 1 << 30).unwrap();
         let checkpoints = CheckpointStore::open(storage, &path.join("state")).unwrap();
+        checkpoints.set_version(u32::MAX);
         let group = log.group(SHARD).unwrap();
         let replica = Replica::open::<Payloads>(SHARD, checkpoints).unwrap();
         Ok(((log, directory), group, ReplicaStore(replica)))
@@ -347,6 +348,33 @@ fn a_checkpoint_deletes_removed_pages_also_when_as_many_are_new() {
     state.apply(LogIndex(4), &Bytes::from_static(b"new"));
     state.apply(LogIndex(10), &Bytes::from_static(b"again"));
     assert_eq!(stored(SHARD, &state, Some(LogIndex(3))), stored(ShardId(9), &state, None));
+}
+
+#[test]
+fn checkpoints_through_the_journal_are_read_from_the_real_database_before_and_after_their_merge() {
+    let directory = tempfile::tempdir().unwrap();
+    let journal = directory.path().join("state.journal");
+    let store = CheckpointStore::open(disk(), &directory.path().join("state")).unwrap();
+    store.set_version(u32::MAX);
+    let stored = || {
+        let restored = Payloads::restore(&mut store.read(SHARD).unwrap().unwrap().pages.into_iter()).unwrap();
+        crate::state::state_hash(&restored.pages())
+    };
+    let mut state = Payloads::default();
+    for index in 1..=3u8 {
+        // Each entry replaces 150 pages, which fill two batches, and removes one.
+        state.0.remove(u32::from(index) - 1);
+        for number in 0..150 {
+            state.0.page_mut(number + u32::from(index), LogIndex(index.into())).0 = vec![index; 100];
+        }
+        let since = Some(LogIndex(u64::from(index) - 1));
+        store.write(SHARD, None, &crate::raft::StoredMembership::default(), &state.pages(), since).unwrap();
+        assert_eq!((stored(), journal.exists()), (crate::state::state_hash(&state.pages()), true));
+        store.merge().unwrap();
+        assert_eq!((stored(), journal.exists()), (crate::state::state_hash(&state.pages()), false));
+    }
+    store.forget(SHARD).unwrap();
+    assert!(store.read(SHARD).unwrap().is_none());
 }
 
 /// The state after `entries` entries of 40 kB.

@@ -3,6 +3,7 @@
 //! The changes count once the file has its name. [`merge`] then applies them, and starts again after a crash. The file is
 //! a sequence of batches, each after its length and its checksum. `docs/decisions/journal.md` has the reasons.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -66,43 +67,108 @@ impl<'a> Journal<'a> {
     }
 }
 
-/// How a merge has ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Merged {
-    /// Also if there was no journal.
-    Whole,
-    /// The database has only the batches before the damage.
-    UpToDamage,
+/// The last change of each key.
+pub(super) type Changes = BTreeMap<Bytes, Option<Bytes>>;
+type Item = Result<(Bytes, Bytes), DatabaseError>;
+
+/// Deletes a journal that was not finished.
+pub(super) fn drop_unfinished(storage: &dyn Storage, directory: &Path) -> io::Result<()> {
+    remove(storage, &directory.with_extension(UNFINISHED))
 }
 
-/// Applies the journal to `database`, and deletes it, and also an unfinished one. Durable on return.
-pub(super) fn merge(storage: &dyn Storage, directory: &Path, database: &dyn Database) -> Result<Merged, DatabaseError> {
+/// For a start: deletes a damaged journal, and makes a whole one durable, since the log is purged in reliance on it.
+pub(super) fn recover(storage: &dyn Storage, directory: &Path) -> Result<(), DatabaseError> {
     let finished = directory.with_extension(FINISHED);
-    let unfinished = directory.with_extension(UNFINISHED);
-    let merged = if storage.exists(&finished)? {
-        apply(&*storage.open(&finished)?, database)?
-    } else if storage.exists(&unfinished)? {
-        Merged::Whole
-    } else {
-        return Ok(Merged::Whole);
-    };
-    remove(storage, &finished)?;
-    remove(storage, &unfinished)?;
-    sync_names(storage, directory)?;
-    Ok(merged)
+    if !storage.exists(&finished)? {
+        return Ok(());
+    }
+    match visit(storage, &finished, |_| Ok(())) {
+        Err(DatabaseError::Damaged(_)) => {
+            tracing::error!(?directory, "the journal of the checkpoints is damaged: its checkpoint is lost");
+            storage.remove(&finished)?;
+        }
+        checked => checked?,
+    }
+    Ok(sync_names(storage, directory)?)
 }
 
-fn apply(file: &dyn StoredFile, database: &dyn Database) -> Result<Merged, DatabaseError> {
+/// Applies the journal to `database`, and deletes it, and also an unfinished one. Durable on return. A damaged journal
+/// stays, so every merge fails until the next start.
+pub(super) fn merge(storage: &dyn Storage, directory: &Path, database: &dyn Database) -> Result<(), DatabaseError> {
+    let finished = directory.with_extension(FINISHED);
+    if storage.exists(&finished)? {
+        visit(storage, &finished, |batch| {
+            let changes = batch.changes.into_iter().map(|change| (change.key.into(), change.value.map(Vec::from)));
+            database.tree(&batch.tree)?.apply(changes.collect())?;
+            database.flush()
+        })?;
+        storage.remove(&finished)?;
+    } else if !storage.exists(&directory.with_extension(UNFINISHED))? {
+        return Ok(());
+    }
+    drop_unfinished(storage, directory)?;
+    Ok(sync_names(storage, directory)?)
+}
+
+/// Whether there is a journal, and it is not known to belong to another tree.
+pub(super) fn may_change(storage: &dyn Storage, directory: &Path, tree: &str) -> io::Result<bool> {
+    let finished = directory.with_extension(FINISHED);
+    if !storage.exists(&finished)? {
+        return Ok(false);
+    }
+    let file = storage.open(&finished)?;
+    Ok(read_batch(&*file, 0, file.length()?)?.is_none_or(|(batch, _)| batch.tree == tree))
+}
+
+/// What a merge would change in `tree`.
+pub(super) fn changes(storage: &dyn Storage, directory: &Path, tree: &str) -> Result<Changes, DatabaseError> {
+    let mut changes = Changes::new();
+    if may_change(storage, directory, tree)? {
+        visit(storage, &directory.with_extension(FINISHED), |batch| {
+            changes.extend(batch.changes.into_iter().map(|change| (change.key, change.value)));
+            Ok(())
+        })?;
+    }
+    Ok(changes)
+}
+
+/// The `stored` items as they would be after `changes`, in the order of their keys.
+pub(super) fn overlay(stored: impl Iterator<Item = Item>, changes: Changes) -> impl Iterator<Item = Item> {
+    let mut stored = stored.peekable();
+    let mut changes = changes.into_iter().peekable();
+    std::iter::from_fn(move || {
+        loop {
+            let change = match stored.peek() {
+                Some(Ok((next, _))) => changes.next_if(|(key, _)| key <= next),
+                Some(Err(_)) => None,
+                None => changes.next(),
+            };
+            let Some((key, value)) = change else { return stored.next() };
+            stored.next_if(|item| item.as_ref().is_ok_and(|(next, _)| *next == key));
+            if let Some(value) = value {
+                return Some(Ok((key, value)));
+            }
+        }
+    })
+}
+
+/// Passes the batches of the journal at `path` to `take`, and fails at a damaged one.
+fn visit(
+    storage: &dyn Storage,
+    path: &Path,
+    mut take: impl FnMut(wire::JournalBatch) -> Result<(), DatabaseError>,
+) -> Result<(), DatabaseError> {
+    let file = storage.open(path)?;
     let end = file.length()?;
     let mut offset = 0;
     while offset < end {
-        let Some((batch, next)) = read_batch(file, offset, end)? else { return Ok(Merged::UpToDamage) };
-        let changes = batch.changes.into_iter().map(|change| (change.key.into(), change.value.map(Vec::from)));
-        database.tree(&batch.tree)?.apply(changes.collect())?;
-        database.flush()?;
+        let Some((batch, next)) = read_batch(&*file, offset, end)? else {
+            return Err(DatabaseError::Damaged(format!("the journal cannot be read at byte {offset}")));
+        };
+        take(batch)?;
         offset = next;
     }
-    Ok(Merged::Whole)
+    Ok(())
 }
 
 /// The batch at `offset` and the offset of the next one, unless it is damaged.

@@ -91,8 +91,14 @@ fn a_crash_at_any_step_leaves_the_old_checkpoint_or_the_new_one_and_no_journal()
     for (disks, possible) in [(writing, [&old, &new]), (merging, [&new, &new])] {
         for (step, disk) in (0..).zip(disks) {
             for after in [disk.copy(), disk.crash(step), disk.crash(!step)] {
-                let first = found(&open(&after));
+                let store = open(&after);
+                let first = found(&store);
                 assert!(possible.contains(&&first), "step {step}");
+                assert!(
+                    found(&open(&after.copy().crash(step))) == first,
+                    "step {step}, and a power cut before the merge"
+                );
+                store.merge().unwrap();
                 assert!(!has_journal(&after), "step {step}");
                 assert!(found(&open(&after.crash(step))) == first, "step {step}, and another power cut");
             }
@@ -130,7 +136,7 @@ fn checkpoints_of_changes_equal_the_state_across_restarts_and_versions() {
 }
 
 #[test]
-fn a_damaged_journal_leaves_the_old_checkpoint_or_none_and_the_next_one_is_whole() {
+fn a_damaged_journal_fails_every_use_and_a_start_finds_the_old_checkpoint_or_none() {
     for is_first_batch in [true, false] {
         let storage = MemoryStorage::new();
         let store = open(&storage);
@@ -138,11 +144,41 @@ fn a_damaged_journal_leaves_the_old_checkpoint_or_none_and_the_next_one_is_whole
         write(&store, 2, &table(2));
         let file = storage.open(Path::new(JOURNAL)).unwrap();
         file.write_at(&[0xff], if is_first_batch { 7 } else { file.length().unwrap() - 30 }).unwrap();
-        let left = if is_first_batch { expected(1, &table(1)) } else { None };
-        assert_eq!(found(&open(&storage.copy())), left);
+        assert_eq!(found(&open(&storage.copy())), expected(1, &table(1)));
+        assert!(store.rewrite().is_err());
+        assert!(store.merge().is_err(), "also if another use has met the damage first");
+        assert!(store.read(SHARD).is_err());
+        let store = open(&storage);
+        assert_eq!(found(&store), if is_first_batch { expected(1, &table(1)) } else { None });
         write(&store, 3, &table(2));
         assert_eq!(found(&store), expected(3, &table(2)));
     }
+}
+
+#[test]
+fn a_checkpoint_is_read_at_any_step_of_its_merge_without_taking_room() {
+    let storage = MemoryStorage::new();
+    let store = open(&storage);
+    write(&store, 1, &table(1));
+    write(&store, 2, &table(2));
+    for disk in moments(&storage, || store.merge().unwrap()) {
+        let before = (disk.used(), has_journal(&disk));
+        let store = open(&disk);
+        assert_eq!(found(&store), expected(2, &table(2)));
+        assert!(store.read(ShardId(2)).unwrap().is_none());
+        store.forget(ShardId(2)).unwrap();
+        assert_eq!((disk.used(), has_journal(&disk)), before);
+    }
+}
+
+#[test]
+fn an_unfinished_journal_is_dropped_before_the_store_opens() {
+    let storage = MemoryStorage::new();
+    storage.create_directory(Path::new("/node")).unwrap();
+    Journal::create(&storage, Path::new(DIRECTORY), "t".to_owned()).unwrap();
+    assert!(has_journal(&storage));
+    CheckpointStore::drop_unfinished(&storage, Path::new(DIRECTORY)).unwrap();
+    assert!(!has_journal(&storage));
 }
 
 #[test]

@@ -72,6 +72,9 @@ impl Core {
             LogStore::open(Arc::clone(&ports.storage), &config.data_dir.join("log"), config.retention_bytes)
                 .map(Arc::new)
         })?;
+        let state_directory = config.data_dir.join("state");
+        in_place(&*ports.storage, || CheckpointStore::drop_unfinished(&*ports.storage, &state_directory))
+            .map_err(|source| StartError::Disk { path: config.data_dir.clone(), source })?;
         log.purge_files(disk.is_full)?;
         if identity.cluster.is_some() && !log.has_vote(ShardId::META) {
             return Err(LogError::Gone { path: config.data_dir.join("log").display().to_string() }.into());
@@ -80,9 +83,12 @@ impl Core {
         // disk is free.
         identity.starts += 1;
         identity::write(&*ports.storage, &config.data_dir, &identity)?;
-        let checkpoints = in_place(&*ports.storage, || {
-            CheckpointStore::open(Arc::clone(&ports.storage), &config.data_dir.join("state"))
-        })?;
+        let checkpoints =
+            in_place(&*ports.storage, || CheckpointStore::open(Arc::clone(&ports.storage), &state_directory))?;
+        // A merge may need more room than the ballast has freed. On a full disk the log is purged first.
+        if !disk.is_full {
+            in_place(&*ports.storage, || checkpoints.merge())?;
+        }
         if identity.is_left {
             naming::drop_what_is_left(&log, &checkpoints).await?;
             identity.is_left = false;
