@@ -2,6 +2,7 @@
 //! start and stop.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -83,12 +84,7 @@ impl Core {
         // disk is free.
         identity.starts += 1;
         identity::write(&*ports.storage, &config.data_dir, &identity)?;
-        let checkpoints =
-            in_place(&*ports.storage, || CheckpointStore::open(Arc::clone(&ports.storage), &state_directory))?;
-        // A merge may need more room than the ballast has freed. On a full disk the log is purged first.
-        if !disk.is_full {
-            in_place(&*ports.storage, || checkpoints.merge())?;
-        }
+        let checkpoints = open_checkpoints(&ports, &state_directory, disk.is_full)?;
         if identity.is_left {
             naming::drop_what_is_left(&log, &checkpoints).await?;
             identity.is_left = false;
@@ -257,4 +253,13 @@ fn raft_config(config: &ClusterConfig) -> Result<openraft::Config, StartError> {
     }
     .validate()
     .map_err(|error| StartError::Raft { reason: error.to_string() })
+}
+
+/// A merge may need more room than the ballast has freed. So it waits on a full disk, until the log is purged.
+fn open_checkpoints(ports: &Ports, directory: &Path, is_disk_full: bool) -> Result<CheckpointStore, StartError> {
+    let checkpoints = in_place(&*ports.storage, || CheckpointStore::open(Arc::clone(&ports.storage), directory))?;
+    if !is_disk_full {
+        in_place(&*ports.storage, || checkpoints.merge())?;
+    }
+    Ok(checkpoints)
 }
