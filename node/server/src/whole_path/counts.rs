@@ -24,15 +24,15 @@ use super::{HOUR_END_US, TestGateway};
 /// All but the last are for 1,000 readings. The test prints these lines; when you raise a count, give the reason in the
 /// commit.
 const STORED: [(&str, f64); 9] = [
-    ("single readings: entries", 298.3),
-    ("single readings: syncs", 896.4),
-    ("single readings: messages", 2_444.4),
-    ("single readings: allocations", 123_920.0),
+    ("single readings: entries", 158.7),
+    ("single readings: syncs", 169.7),
+    ("single readings: messages", 1_380.9),
+    ("single readings: allocations", 72_274.8),
     ("batches: entries", 7.8),
-    ("batches: syncs", 23.4),
-    ("batches: messages", 80.1),
-    ("batches: allocations", 4_540.0),
-    ("bytes of a filled twin", 1_088.7),
+    ("batches: syncs", 21.2),
+    ("batches: messages", 76.0),
+    ("batches: allocations", 4_217.8),
+    ("bytes of a filled twin", 603.5),
 ];
 const TOLERANCE_PERCENT: f64 = 3.0;
 
