@@ -29,7 +29,7 @@ shown apart, and are in no total. Nodes keep the sums of each day for ten years.
 pub(super) struct ReportArguments {
     #[command(flatten)]
     connection: ConnectionArguments,
-    /// Print the figures as JSON
+    /// Print the figures as JSON; the page and the CSV files are still written
     #[arg(long)]
     json: bool,
     /// The month in the city's time zone, e.g. 2026-12 [default: the last complete one]

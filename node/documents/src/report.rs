@@ -22,6 +22,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::bail;
+use jiff::civil::Date;
 use kvarter_api::v1::{Device, DistrictStatus, KindClass, ListGainsRequest};
 use kvarter_api::{Client, DeviceName, SERVICES_MAX};
 use kvarter_kit::progress::Progress;
@@ -55,7 +56,8 @@ pub async fn read(
     report.trials = measured::read(client, &report.period).await?;
     let has_indicators = report.indicators.iter().any(|indicator| indicator.value.is_some());
     if report.days_with_data() == 0 && !has_indicators && report.trials.is_empty() {
-        bail!(without_data(&report));
+        let other = last_month_with_data(client, &report).await?;
+        bail!(without_data(&report, other));
     }
     for service in &mut report.services {
         let name = service.name();
@@ -129,8 +131,43 @@ fn absent(report: &Report, districts: &[DistrictStatus], running: &[(usize, Stri
     names
 }
 
-/// Why there is no report for the period.
-fn without_data(report: &Report) -> String {
+/// The first day of the last month outside the period in which a service has counted something, of the first services
+/// that have one. The begin of history does not tell: other devices may have reported long before the services.
+async fn last_month_with_data(client: &Client, report: &Report) -> anyhow::Result<Option<Date>> {
+    let period = &report.period;
+    let Some(begin) = report.extent.begin else { return Ok(None) };
+    let months = period.months_since(begin);
+    if months.is_empty() {
+        return Ok(None);
+    }
+    let mut border_times = Vec::new();
+    for day in months.iter().copied().chain([period.now.date().tomorrow()?]) {
+        border_times.push(time::to_message(day.to_zoned(period.now.time_zone().clone())?.timestamp()));
+    }
+    let request = ListGainsRequest { border_times, ..ListGainsRequest::default() };
+    let mut all = Vec::new();
+    for service in &report.services {
+        let name = service.name();
+        all.extend(service.districts.iter().map(|district| format!("districts/{}/devices/{name}", district.name)));
+    }
+    let mut done = 0;
+    let mut last: Option<Date> = None;
+    while last.is_none() && done < all.len() {
+        let names = all[done..].iter().take(SERVICES_MAX / 12).cloned().collect();
+        for gains in client.gains(ListGainsRequest { names, ..request.clone() }).await? {
+            for (month, counted) in months.iter().zip(&gains.periods) {
+                if counted.has_data && !(period.first..=period.last).contains(month) {
+                    last = last.max(Some(*month));
+                }
+            }
+            done += 1;
+        }
+    }
+    Ok(last)
+}
+
+/// Why there is no report for the period. `other` is a day of another period that has data.
+fn without_data(report: &Report, other: Option<Date>) -> String {
     let Report { period, extent, .. } = report;
     if report.services.iter().all(|service| service.districts.is_empty()) {
         return "no service that counts a gain runs in a district that you may read: see `kvarter service list`"
@@ -140,15 +177,15 @@ fn without_data(report: &Report) -> String {
     let Some(begin) = extent.begin.map(|begin| period.date_of(begin)) else {
         return format!("no service has reported anything in {period} or later: choose another {noun} with --{noun}");
     };
-    if begin < period.first {
-        let first = period.name_at(begin);
-        return format!("no service has data for {period}; history begins on {begin}: try --{noun} {first}");
-    }
+    let advice = match other {
+        Some(day) => format!("try --{noun} {}", period.name_at(day)),
+        None => format!("no other {noun} has gains, see `kvarter service list`"),
+    };
     if begin <= period.last {
-        return format!("no service has data for {period}: choose another {noun} with --{noun}");
+        return format!("no service has data for {period}: {advice}");
     }
     format!(
-        "{period} is not in history, which begins on {begin}: choose a later {noun} with --{noun}\n  \
+        "{period} is not in history, which begins on {begin}: {advice}\n  \
          nodes keep sums by day for ten years; what had expired before they kept sums is gone"
     )
 }

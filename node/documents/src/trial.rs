@@ -91,7 +91,7 @@ pub(crate) fn end_of(trial: &Trial) -> Option<jiff::Timestamp> {
     end.map(kvarter_kit::time::from_message)
 }
 
-/// The verdict, and a tile for each gain.
+/// The verdict, and a tile for each gain. A measure without a difference has only its interval.
 fn outcome(finding: Finding<'_>) -> Markup {
     let language = finding.language;
     let caveats = [finding.doubts(), finding.omissions()].concat().join(" ");
@@ -103,15 +103,17 @@ fn outcome(finding: Finding<'_>) -> Markup {
         @if !finding.gains().is_empty() {
             dl.totals {
                 @for gain in finding.gains() {
-                    @let range = finding.range(gain);
+                    @let range = unbroken(&finding.range(gain));
                     div {
                         dt { (finding.gain_title(gain.measure())) }
                         dd {
-                            strong class=[(gain.per_day < 0.0).then_some("negative")] { (finding.gain(gain)) } " "
-                            small {
-                                (text!(language, "trial-interval", range = range))
-                                @if !shows_difference(gain) { br; " " (text!(language, "trial-not-shown")) }
+                            @if shows_difference(gain) {
+                                strong class=[(gain.per_day < 0.0).then_some("negative")] { (finding.gain(gain)) }
+                            } @else {
+                                strong.undecided { (text!(language, "trial-not-shown")) }
                             }
+                            " "
+                            small { (text!(language, "trial-interval", range = range)) }
                         }
                     }
                 }
@@ -119,6 +121,11 @@ fn outcome(finding: Finding<'_>) -> Markup {
         }
         @if !caveats.is_empty() { p.method { (caveats) } }
     }
+}
+
+/// With no-break spaces, so that a unit stays on the line of its numbers.
+fn unbroken(range: &str) -> String {
+    range.replace(' ', "\u{a0}")
 }
 
 fn side_effects(finding: Finding<'_>) -> Markup {

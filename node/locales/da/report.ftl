@@ -66,8 +66,8 @@ report-plot-gaps = Grå: ingen data
 report-no-data = ingen data
 report-other-districts = { $count } andre distrikter
 report-days-at-least = mindst { $days }
-report-method = Sådan er det skønnet: { $description }
-report-method-in-english = Sådan er det skønnet (på engelsk):
+report-method = Metode: { $description }
+report-method-in-english = Metode (på engelsk):
 
 report-currency = { $code ->
     [DKK] kr.

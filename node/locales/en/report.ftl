@@ -79,9 +79,9 @@ report-no-data = no data
 # There are at least two.
 report-other-districts = { $count } other districts
 report-days-at-least = at least { $days }
-report-method = How it is estimated: { $description }
+report-method = Method: { $description }
 # Before a description that has no translation.
-report-method-in-english = How it is estimated:
+report-method-in-english = Method:
 
 ## Units
 

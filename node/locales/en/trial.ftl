@@ -19,9 +19,9 @@ trial-lost = Compared with { $baseline }, the service needed { $amount } more a 
 trial-undecided = Compared with { $baseline }, the saving may be anything from { $range } a day.
 trial-share = That is { $percent } % of what the previous control needed.
 trial-whole = At that rate, { $days } days with the service would save { $amount }.
-trial-whole-money = At that rate, { $days } days with the service would save { $amount } and { $money }.
+trial-whole-money = At that rate, { $days } days with the service would save { $amount } and { $money } (95 % interval: { $range }).
 trial-whole-loss = At that rate, { $days } days with the service would lose { $amount }.
-trial-whole-loss-money = At that rate, { $days } days with the service would lose { $amount } and { $money }.
+trial-whole-loss-money = At that rate, { $days } days with the service would lose { $amount } and { $money } (95 % interval: { $range }).
 trial-without-money = Money is missing, since too few pairs had prices.
 trial-without-co2 = CO₂ is missing, since too few pairs had figures for it.
 trial-not-shown = No difference shown
@@ -98,7 +98,7 @@ trial-mark-interrupted = { $count ->
     [one] In { $count } block, the service did not run for hours.
    *[other] In { $count } blocks, the service did not run for hours.
 }
-# Follows one of the last four.
+# Follows all of the last four that apply, and counts each pair once.
 trial-pairs-left-out = { $count ->
     [one] That leaves out { $count } pair.
    *[other] That leaves out { $count } pairs.

@@ -163,14 +163,13 @@ fn progress(trial: &Trial, plan: &TrialPlan) -> Vec<String> {
     rows.push(row("progress", &ended));
     for (mark, words) in MARKS {
         let marked = trial.blocks.iter().filter(|block| block.marks().any(|own| own == mark)).count();
-        if marked == 0 {
-            continue;
+        if marked > 0 {
+            rows.push(row("marked", &format!("{} {words}", counted(marked, "block"))));
         }
-        let fate = match pairs_left_out(trial, mark) {
-            0 => String::new(),
-            pairs => format!("; that leaves out {}", counted(pairs, "pair")),
-        };
-        rows.push(row("marked", &format!("{} {words}{fate}", counted(marked, "block"))));
+    }
+    let pairs = pairs_left_out(trial);
+    if pairs > 0 {
+        rows.push(row("", &format!("that leaves out {}", counted(pairs, "pair"))));
     }
     rows
 }

@@ -8,6 +8,9 @@ use jiff::{Timestamp, Zoned};
 use kvarter_kit::time;
 use kvarter_languages::Language;
 
+/// Nodes keep the sums of each day for ten years.
+const MONTHS_MAX: usize = 120;
+
 pub struct Period {
     pub first: Date,
     pub(super) last: Date,
@@ -57,6 +60,15 @@ impl Period {
     /// The month or the year that has this day, as its option takes it.
     pub(super) fn name_at(&self, day: Date) -> String {
         day.strftime(if self.is_year() { "%Y" } else { "%Y-%m" }).to_string()
+    }
+
+    /// The first days of the months from that of `begin` to the present one, rising.
+    pub(super) fn months_since(&self, begin: Timestamp) -> Vec<Date> {
+        let first = self.date_of(begin).first_of_month();
+        let backwards = self.now.date().first_of_month().series(jiff::Span::new().months(-1));
+        let mut months: Vec<Date> = backwards.take(MONTHS_MAX).take_while(|month| *month >= first).collect();
+        months.reverse();
+        months
     }
 
     pub(super) fn borders(&self) -> &[Timestamp] {

@@ -56,7 +56,7 @@ fn a_year_has_the_sums_of_its_days_and_a_bar_for_each_month() {
     assert!(csv_lines(&report, "en", false)[3].starts_with("2024-12-31,"));
 
     report.extent.begin = Some("2022-10-02T23:00:00Z".parse().unwrap());
-    assert!(without_data(&report).ends_with("try --year 2022"));
+    assert!(without_data(&report, Some(jiff::civil::date(2023, 5, 1))).ends_with("try --year 2023"));
     let running = year(2027).unwrap();
     assert_eq!((running.day_count(), running.is_complete()), (1, false));
     assert!(year(2028).is_err());
@@ -148,6 +148,7 @@ fn a_measured_gain_has_its_own_section_and_is_in_no_total() {
     let page = page::html(&report, language("en"), None);
     let (_, rest) = page.split_once(r#"<section class="measured">"#).unwrap();
     let (section, _) = rest.split_once("</section>").unwrap();
+    let section = section.replace('\u{a0}', " ");
     assert!(section.contains("40.00 to 60.00 SEK") && section.contains(r#"class="range""#), "{section}");
 }
 
@@ -188,13 +189,16 @@ fn a_month_that_has_expired_is_named_as_gone() {
     report.period = month(Some("2026-08")).unwrap();
     add(&mut report, 0, "quay", &[]);
     report.extent.begin = Some("2026-10-02T23:00:00Z".parse().unwrap());
-    let text = without_data(&report);
+    let text = without_data(&report, None);
     assert!(text.starts_with("2026-08 is not in history, which begins on 2026-10-03") && text.contains("ten years"));
     report.period = month(Some("2026-10")).unwrap();
     let cautions = english(&report).cautions();
     assert!(cautions[0].contains("History begins on 3 October 2026"), "{cautions:?}");
     report.period = month(Some("2026-11")).unwrap();
-    assert!(without_data(&report).ends_with("try --month 2026-10"));
+    let months = report.period.months_since(report.extent.begin.unwrap());
+    assert_eq!(months.iter().map(|month| month.month()).collect::<Vec<_>>(), [10, 11, 12, 1]);
+    assert!(without_data(&report, Some(months[2])).ends_with("try --month 2026-12"));
+    assert!(!without_data(&report, None).contains("--month"));
 }
 
 #[test]

@@ -99,7 +99,8 @@ impl<'a> Finding<'a> {
         let rate = match money.filter(|money| shows_difference(money) && money.per_day * gain.per_day > 0.0) {
             Some(money) => {
                 let id = if is_loss { "trial-whole-loss-money" } else { "trial-whole-money" };
-                text!(language, id, days = days, amount = whole(gain), money = whole(money))
+                let range = self.whole_range(money, days);
+                text!(language, id, days = days, amount = whole(gain), money = whole(money), range = range)
             }
             None => {
                 let id = if is_loss { "trial-whole-loss" } else { "trial-whole" };
@@ -198,13 +199,16 @@ impl<'a> Finding<'a> {
         let language = self.language;
         let Some(result) = self.result() else { return Vec::new() };
         let mut remarks = Vec::new();
-        for marked in &result.marks {
+        // The reasons for leaving out pairs come last, before the number of those pairs.
+        let mut marks: Vec<_> = result.marks.iter().collect();
+        marks.sort_by_key(|marked| leaves_out(marked.mark()));
+        for marked in marks {
             let Some(id) = mark_id(marked.mark()) else { continue };
             remarks.push(text!(language, id, count = marked.count));
-            let pairs = pairs_left_out(self.trial, marked.mark());
-            if pairs > 0 {
-                remarks.push(text!(language, "trial-pairs-left-out", count = pairs));
-            }
+        }
+        let pairs = pairs_left_out(self.trial);
+        if pairs > 0 {
+            remarks.push(text!(language, "trial-pairs-left-out", count = pairs));
         }
         if !result.marks.iter().any(|marked| disturbs(marked.mark())) {
             remarks.insert(0, text!(language, "trial-no-marks"));
@@ -252,6 +256,18 @@ impl<'a> Finding<'a> {
         text!(self.language, "trial-range", low = low, high = high, unit = unit)
     }
 
+    /// The range of a saving or a loss in `days` days, without signs. The interval must exclude zero.
+    fn whole_range(self, gain: &TrialGain, days: u32) -> String {
+        let [one, other] = [gain.low_per_day, gain.high_per_day].map(|end| end.abs() * f64::from(days));
+        let whole = TrialGain {
+            measure: gain.measure,
+            low_per_day: one.min(other),
+            high_per_day: one.max(other),
+            ..TrialGain::default()
+        };
+        self.range(&whole)
+    }
+
     /// Money is converted from euros.
     pub fn converted(self, measure: TrialMeasure, amount: f64) -> f64 {
         if measure == TrialMeasure::Money { amount * self.currency.per_eur } else { amount }
@@ -293,13 +309,14 @@ impl<'a> Finding<'a> {
     }
 }
 
-/// How many pairs are left out for this mark. Both blocks of a pair may have it, and a pair may have several marks.
-pub fn pairs_left_out(trial: &Trial, mark: TrialMark) -> usize {
-    if matches!(mark, TrialMark::Operator | TrialMark::Incident | TrialMark::Released | TrialMark::FewerMeters) {
-        return 0;
-    }
-    let has_mark = |block: &TrialBlock| block.marks().any(|own| own == mark);
-    trial.blocks.chunks(2).filter(|pair| pair.iter().any(has_mark)).count()
+/// How many pairs are left out for their marks. A pair with several marks counts once.
+pub fn pairs_left_out(trial: &Trial) -> usize {
+    let has_reason = |block: &TrialBlock| block.marks().any(leaves_out);
+    trial.blocks.chunks(2).filter(|pair| pair.iter().any(has_reason)).count()
+}
+
+fn leaves_out(mark: TrialMark) -> bool {
+    !matches!(mark, TrialMark::Operator | TrialMark::Incident | TrialMark::Released | TrialMark::FewerMeters)
 }
 
 /// Whether its interval excludes zero.

@@ -1,6 +1,6 @@
 //! The council's page of given trials.
 
-use kvarter_api::v1::{Attribute, Kind, Trial, TrialMark, TrialState, TrialVerdict};
+use kvarter_api::v1::{Attribute, Kind, Trial, TrialMark, TrialMarkCount, TrialState, TrialVerdict};
 use kvarter_languages::test_harness::{language, untranslated};
 
 use super::test_harness::finished;
@@ -14,7 +14,7 @@ fn page(trial: &Trial, tag: &str) -> String {
     let currency = Currency::new("DKK", Some(7.5)).unwrap();
     let title = [("en".to_owned(), "Lighting cabinet".to_owned()), ("da".to_owned(), "Tændskab".to_owned())].into();
     let meter = Kind { name: "cabinet".to_owned(), title, ..Kind::default() };
-    visible_text(&super::html(trial, &kind, &[meter], language(tag), &currency, None))
+    visible_text(&super::html(trial, &kind, &[meter], language(tag), &currency, None)).replace('\u{a0}', " ")
 }
 
 fn assert_has(page: &str, parts: &[&str]) {
@@ -28,7 +28,7 @@ fn the_page_says_what_was_saved_against_what_how_sure_that_is_and_what_else_chan
     let english = [
         "Compared with a timer, the service saved 25.0 kWh a day.",
         "25.0 %",
-        "At that rate, 8 days with the service would save 200 kWh and 300 DKK",
+        "At that rate, 8 days with the service would save 200 kWh and 300 DKK (95 % interval: 240 to 360 DKK).",
         "20.0 to 30.0 kWh",
         "37.50 DKK",
         "30.00 to 45.00 DKK",
@@ -53,7 +53,7 @@ fn an_interval_that_includes_zero_claims_no_saving() {
     result.gains[0].low_per_day = -10.0;
     let text = page(&trial, "en");
     assert_has(&text, &["No difference was shown.", "−10.0 to 30.0 kWh", "includes zero", "No difference shown"]);
-    assert!(!text.contains("the service saved"), "{text}");
+    assert!(!text.contains("the service saved") && !text.contains("25.0 kWh"), "{text}");
 }
 
 #[test]
@@ -108,6 +108,17 @@ fn blocks_without_usable_data_are_counted_in_pairs_and_the_legend_has_only_the_s
     assert_eq!(text.matches('×').count(), 4, "{text}");
     assert!(!text.contains("Disturbed"), "{text}");
     assert_has(&page(&finished(), "en"), &["* Disturbed"]);
+}
+
+#[test]
+fn a_pair_with_two_marks_is_left_out_once() {
+    let mut trial = finished();
+    let marks = [TrialMark::Interrupted, TrialMark::NoData];
+    trial.blocks[4].marks = marks.map(i32::from).to_vec();
+    trial.result.as_mut().unwrap().marks.extend(marks.map(|mark| TrialMarkCount { mark: mark.into(), count: 1 }));
+    let text = page(&trial, "en");
+    assert_has(&text, &["did not run for hours", "missing or faulty. That leaves out 1 pair."]);
+    assert_eq!(text.matches("That leaves out").count(), 1, "{text}");
 }
 
 #[test]

@@ -48,8 +48,8 @@ page-trials-mark-baseline-changed = Den hidtidige styring havde andre indstillin
 page-trials-mark-interrupted = Tjenesten kørte ikke i flere timer
 page-trials-left-out = Parret er udeladt
 page-trials-pairs-left-out = { $count ->
-    [one] { $count } par er udeladt
-   *[other] { $count } par er udeladt
+    [one] Derfor er { $count } par udeladt.
+   *[other] Derfor er { $count } par udeladt.
 }
 page-trials-no-usable-data = Ingen brugbare data
 page-trials-disturbed = Forstyrret

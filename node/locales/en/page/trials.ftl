@@ -50,8 +50,8 @@ page-trials-mark-baseline-changed = The previous control had other settings
 page-trials-mark-interrupted = The service did not run for hours
 page-trials-left-out = Its pair is left out
 page-trials-pairs-left-out = { $count ->
-    [one] { $count } pair is left out
-   *[other] { $count } pairs are left out
+    [one] That leaves out { $count } pair.
+   *[other] That leaves out { $count } pairs.
 }
 page-trials-no-usable-data = No usable data
 page-trials-disturbed = Disturbed

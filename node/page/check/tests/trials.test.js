@@ -67,10 +67,11 @@ test("a finished trial has its gain with the interval in the town's currency, an
   await page.getByRole("link", { name: "Trials" }).click();
   await page.waitForSelector(".trial-blocks .previous");
   const text = await page.locator(".trial").innerText();
-  for (const part of ["showed a saving", "20.1 to 29.9 kWh", "30 to 45 kr", "25 %", "Compared with a timer", "the highest bar is 101 kWh", "missing or faulty: 1 block; 1 pair is left out", "× No usable data", "For CO₂, no difference was shown"]) {
+  for (const part of ["showed a saving", "20.1 to 29.9 kWh", "30 to 45 kr", "25 %", "Compared with a timer", "the highest bar is 101 kWh", "missing or faulty: 1 block", "That leaves out 1 pair.", "No difference shown", "× No usable data", "For CO₂, no difference was shown"]) {
     assert.ok(text.includes(part), `${part}: ${text}`);
   }
   assert.ok(!text.includes("Disturbed"), text);
+  assert.equal(await page.locator(".trial .results .figure strong").count(), 2);
   assert.equal(await page.locator(".trial-blocks .bars-plot span").count(), 7);
   assert.deepEqual(await violations(page, { runOnly: WCAG_AA }, ".panel"), []);
 });

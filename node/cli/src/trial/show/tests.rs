@@ -18,7 +18,8 @@ fn a_trial_that_has_not_finished_is_called_no_result() {
         let shown = with_state(&trial(state, None), &Kind::default(), true);
         assert!(shown.lines().next().unwrap().contains(": no result"), "{shown}");
         assert!(
-            shown.contains("1 block with long gaps, or missing or faulty readings; that leaves out 1 pair")
+            shown.contains("1 block with long gaps, or missing or faulty readings\n")
+                && shown.contains("that leaves out 1 pair")
                 && !shown.contains("GAIN"),
             "{shown}"
         );

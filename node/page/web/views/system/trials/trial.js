@@ -83,8 +83,8 @@ function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedF
   const figure = (/** @type {Gain} */ gain) => {
     const { measure, perDay = 0, lowPerDay = 0, highPerDay = 0 } = gain;
     const { sign, value, text } = writerOf(measure, currency);
-    const note = html`${optionalText(`trials-measure-${codeOf(measure)}`)}<br />${t("trials-interval", { low: value(lowPerDay), high: text(highPerDay) })}
-      ${!showsDifference(gain) && html`<br />${t("trials-not-shown")}`}`;
+    const note = html`${optionalText(`trials-measure-${codeOf(measure)}`)}<br />${t("trials-interval", { low: value(lowPerDay), high: text(highPerDay) })}`;
+    if (!showsDifference(gain)) return html`<div class="figure"><p>${t("trials-not-shown")}</p><p class="small quiet">${note}</p></div>`;
     return html`<${Figure} value=${value(perDay)} unit=${sign} note=${note} />`;
   };
   const lacks = (/** @type {string} */ wanted) => !gains.some(({ measure }) => measure === wanted);
@@ -108,14 +108,17 @@ function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedF
     <${SideEffects} kind=${plan.kind} effects=${sideEffects} />`;
 }
 
-/** How many blocks have each mark, and how many pairs that leaves out. @param {{blocks: Block[]}} props */
+/** How many blocks have each mark, and how many pairs that leaves out in all. @param {{blocks: Block[]}} props */
 function Marks({ blocks }) {
-  return [...new Set(blocks.flatMap(({ marks = [] }) => marks))].map((mark) => {
-    const indexes = blocks.flatMap(({ marks = [] }, index) => (marks.includes(mark) ? [index] : []));
-    const pairs = new Set(indexes.map((index) => Math.floor(index / 2)));
-    const fate = KEPT_MARKS.includes(mark) ? "" : `; ${t("trials-pairs-left-out", { count: pairs.size })}`;
-    return html`<p class="small quiet">${t("trials-marked", { mark: markTitle(mark), count: indexes.length })}${fate}</p>`;
-  });
+  const leavesOut = (/** @type {string} */ mark) => !KEPT_MARKS.includes(mark);
+  const line = (/** @type {string} */ mark) => {
+    const count = blocks.filter(({ marks = [] }) => marks.includes(mark)).length;
+    return html`<p class="small quiet">${t("trials-marked", { mark: markTitle(mark), count })}</p>`;
+  };
+  const all = [...new Set(blocks.flatMap(({ marks = [] }) => marks))];
+  const pairs = new Set(blocks.flatMap(({ marks = [] }, index) => (marks.some(leavesOut) ? [Math.floor(index / 2)] : [])));
+  return html`${all.filter((mark) => !leavesOut(mark)).map(line)}${all.filter(leavesOut).map(line)}
+    ${pairs.size > 0 && html`<p class="small quiet">${t("trials-pairs-left-out", { count: pairs.size })}</p>`}`;
 }
 
 /** @param {{trial: Trial, currency: Currency}} props */
