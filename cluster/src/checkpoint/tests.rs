@@ -150,8 +150,8 @@ fn a_damaged_journal_fails_every_use_and_a_start_finds_the_old_checkpoint_or_non
         assert!(store.read(SHARD).is_err());
         let store = open(&storage);
         assert_eq!(found(&store), if is_first_batch { expected(1, &table(1)) } else { None });
-        write(&store, 3, &table(2));
-        assert_eq!(found(&store), expected(3, &table(2)));
+        write(&store, 3, &table(3));
+        assert_eq!(found(&store), expected(3, &table(3)));
     }
 }
 
