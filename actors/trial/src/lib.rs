@@ -26,7 +26,7 @@ mod sum;
 pub mod test_harness;
 
 pub use analysis::{Covariate, MeasuredGain, SideEffect, TrialResult, Verdict};
-pub use announcement::{Announcement, announce};
+pub use announcement::{AnnounceError, Announcement, announce};
 pub use block::{Arm, Block, Consumption, Mark, Marks, Quantity};
 pub use history::{CounterHistory, MeterHistory};
 pub use ledger::Ledger;

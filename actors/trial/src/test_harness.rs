@@ -177,7 +177,7 @@ impl<'a> Case<'a> {
 
         let mut history = self.history(|used| used);
         history.counters[0].readings.retain(|reading| reading.time <= self.blocks[0].begin);
-        let announcement = announce(plan, &history, &self.recording.zone);
+        let announcement = announce(plan, &history, &self.recording.zone).ok();
         let verdict_with =
             |per_day: f64| analyse(plan, self.ledger(|used| used + per_day / 24.0).closed()).verdict(plan.main);
         Findings {

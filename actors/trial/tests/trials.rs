@@ -4,8 +4,8 @@ use jiff::tz::TimeZone;
 use kvarter_control::{HOUR_S, Time, Value};
 use kvarter_trial::test_harness::{Draws, Recording, Variant, plan};
 use kvarter_trial::{
-    Arm, Carrier, CounterHistory, Mark, MeterHistory, Quantity, Sample, Trial, TrialState, Verdict, announce,
-    service_of,
+    AnnounceError, Arm, Carrier, CounterHistory, Mark, MeterHistory, Quantity, Sample, Trial, TrialState, Verdict,
+    announce, service_of,
 };
 
 /// 2026-01-01 UTC.
@@ -66,8 +66,8 @@ fn a_short_history_announces_nothing_and_a_longer_trial_a_smaller_gain() {
         let counters = vec![CounterHistory { carrier: Carrier::Electricity, readings }];
         announce(&plan(0, 1, pairs), &MeterHistory { counters, ..MeterHistory::default() }, &TimeZone::UTC)
     };
-    assert_eq!(announced(6, 28), None);
-    assert!(announced(*plan(0, 1, 28).history_days().start(), 28).is_some());
+    assert_eq!(announced(4, 28), Err(AnnounceError::ShortHistory { days: 3, days_min: 4 }));
+    assert_eq!(announced(5, 28).unwrap().history_days, 4);
     assert!(announced(30, 28).unwrap().per_day < 0.6 * announced(30, 7).unwrap().per_day);
 }
 

@@ -37,25 +37,23 @@ pub(super) async fn of(
     let used = meters.counters.iter().zip(&history.counters).filter(|(counter, _)| counter.carrier != Carrier::Export);
     let usages: Vec<_> = used.map(|(counter, past)| Usage::of(&counter.twin, &past.readings)).collect();
     warnings.extend(usage::warnings(&usages));
-    let days_min = *plan.history_days().start();
     let plan = plan.clone();
     let zone = caller.time_zone().clone();
     let announced = spawn_blocking(move || announce(&plan, &history, &zone)).await;
     let announced = announced.map_err(|error| status::broken_contract(error.to_string()))?;
-    if announced.is_none() && !usages.iter().all(Usage::stands_still) {
-        warnings.push(format!(
-            "it may be too short to show a gain. To know that, all meters need hourly readings of the last {days_min} days, \
-             with few gaps: wait for them, or use `kvarter import readings`. If they often have gaps, choose more weeks"
-        ));
+    if let Err(cause) = announced
+        && !usages.iter().all(Usage::stands_still)
+    {
+        warnings.push(format!("it is not known how small a gain the trial could show: {cause}"));
     }
-    Ok((announced, usages.into_iter().map(Usage::into_public).collect()))
+    Ok((announced.ok(), usages.into_iter().map(Usage::into_public).collect()))
 }
 
 /// `None`: half of the caller's time was not enough.
 async fn read(caller: &Caller, plan: &TrialPlan, meters: &Meters) -> Result<Option<MeterHistory>, Status> {
     let enough = Instant::now() + caller.deadline() / 2;
     // The blocks are laid out from each day of a block, and begin at noon.
-    let days = plan.history_days().end() + plan.block_days() + 1;
+    let days = plan.history_days_max() + plan.block_days() + 1;
     let end = meters.latest_reading().plus_seconds(1.0);
     let search = Search { caller, span: end.plus_seconds(-f64::from(days) * DAY_S)..end, hours: 24 * days };
     let mut reads = Vec::new();
