@@ -34,7 +34,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 pub use bulk::RefusedDevice;
-pub use services::{headline, headline_text};
+pub use services::{headline, headline_text, shown_decimals};
 pub use subscription::Subscription;
 pub use twins::{TwinPages, TwinSelection};
 pub use watch::CommandWatch;

@@ -51,6 +51,7 @@ mod warning;
 
 pub use client::{
     Client, CommandWatch, CommandWaves, RefusedDevice, Subscription, TwinPages, TwinSelection, headline, headline_text,
+    shown_decimals,
 };
 pub use command_ledger::{Admission, CommandLedger, Refusal};
 pub use config::{ClientConfig, TlsIdentity};

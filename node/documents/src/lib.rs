@@ -3,6 +3,7 @@
 //!
 //! Each is read through the public API, and returned as HTML or CSV. Their commands are in `node/cli`.
 
+pub mod district_titles;
 pub mod dossier;
 pub mod report;
 pub mod trial;

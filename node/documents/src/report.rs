@@ -28,17 +28,18 @@ use kvarter_api::{Client, DeviceName, SERVICES_MAX};
 use kvarter_kit::progress::Progress;
 use kvarter_kit::time;
 
+use crate::district_titles::DistrictTitles;
 pub use baselines::{Baseline, Comparison, ComparisonRow};
 pub use currency::Currency;
 pub use gains::{Absence, Account, District, Gain, Report, Service};
 pub use indicators::Indicator;
-pub(crate) use page::STYLE;
 pub use page::html;
+pub(crate) use page::{STYLE, render};
 pub use period::Period;
 pub(crate) use plot::Scale;
 pub use sheet::{csv, indicators_csv, rounded};
 pub use words::Words;
-pub(crate) use words::{NOT_COUNTED, symbol};
+pub(crate) use words::{NOT_COUNTED, figure, quantity, symbol};
 
 /// `prices` are by the name of a service's kind. Fails for a period without data, with the reason.
 pub async fn read(
@@ -53,6 +54,8 @@ pub async fn read(
         report.set_price(service, *price)?;
     }
     let later = add_services(client, &mut report).await?;
+    let district_titles = DistrictTitles::read(client, &report.district_names()).await?;
+    report.district_titles = district_titles;
     report.trials = measured::read(client, &report.period).await?;
     let has_indicators = report.indicators.iter().any(|indicator| indicator.value.is_some());
     if report.days_with_data() == 0 && !has_indicators && report.trials.is_empty() {

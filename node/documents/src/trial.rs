@@ -12,20 +12,23 @@ use kvarter_api::v1::{Kind, Trial, TrialPlan, TrialState};
 use kvarter_languages::{Language, text};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use crate::report::{Currency, NOT_COUNTED, STYLE, symbol};
-pub use finding::{Finding, pairs_left_out, shows_difference};
+use crate::district_titles::DistrictTitles;
+use crate::report::{Currency, NOT_COUNTED, STYLE, quantity, render};
+pub use finding::{Finding, pairs_left_out, shows_difference, unit_of};
 
 /// `trial` has its blocks, and `kind` is that of its service. `kinds` has those of its meters.
 pub fn html(
     trial: &Trial,
     kind: &Kind,
     kinds: &[Kind],
+    district_titles: &DistrictTitles,
     language: Language,
     currency: &Currency,
     town: Option<&str>,
 ) -> String {
     let no_plan = TrialPlan::default();
-    let finding = Finding { trial, plan: trial.plan.as_ref().unwrap_or(&no_plan), kind, language, currency };
+    let plan = trial.plan.as_ref().unwrap_or(&no_plan);
+    let finding = Finding { trial, plan, kind, language, currency, district_titles };
     let conversion = currency.conversion(language).filter(|_| finding.shows_money());
     let kicker = if finding.result().is_some() { "trial-kicker" } else { "trial-kicker-unfinished" };
     let page = html! {
@@ -65,7 +68,7 @@ pub fn html(
             }
         }
     };
-    page.into_string()
+    render(page)
 }
 
 pub(crate) fn article(finding: Finding<'_>) -> Markup {
@@ -138,7 +141,7 @@ fn side_effects(finding: Finding<'_>) -> Markup {
         let unit = attribute.map_or("", |attribute| attribute.unit.as_str());
         let rate = if unit == finding::EUR { currency.per_eur } else { 1.0 };
         let shown = |mean: Option<f64>| match mean.map(|mean| mean * rate) {
-            Some(mean) => format!("{} {}", finding.number(mean, mean), symbol(unit, language, currency)),
+            Some(mean) => quantity(mean, unit, language, currency),
             None => NOT_COUNTED.to_owned(),
         };
         rows.push((title.unwrap_or(&effect.attribute), shown(effect.with_baseline), shown(effect.with_service)));

@@ -58,6 +58,20 @@ report-plot = { $gain } pr. dag
 report-plot-with-unit = { $gain } pr. dag ({ $unit })
 report-plot-months = { $gain } pr. måned
 report-plot-months-with-unit = { $gain } pr. måned ({ $unit })
+report-plot-month = { $month ->
+    [1] jan.
+    [2] feb.
+    [3] mar.
+    [4] apr.
+    [5] maj
+    [6] jun.
+    [7] jul.
+    [8] aug.
+    [9] sep.
+    [10] okt.
+    [11] nov.
+   *[12] dec.
+}
 report-plot-days = { $total ->
     [one] Data for { $days } af { $total } dag
    *[other] Data for { $days } af { $total } dage

@@ -93,6 +93,11 @@ trial-mark-interrupted = { $count ->
     [one] I { $count } blok kørte tjenesten ikke i flere timer.
    *[other] I { $count } blokke kørte tjenesten ikke i flere timer.
 }
+trial-same-blocks = { $count ->
+    [one] Disse forstyrrelser lå i samme blok.
+   *[other] Disse forstyrrelser lå i de samme { $count } blokke.
+}
+trial-shared-blocks = Nogle af disse forstyrrelser lå i de samme blokke, så { $count } blokke var forstyrret i alt.
 trial-pairs-left-out = { $count ->
     [one] Derfor er { $count } par udeladt.
    *[other] Derfor er { $count } par udeladt.

@@ -70,6 +70,21 @@ report-plot = { $gain } by day
 report-plot-with-unit = { $gain } by day ({ $unit })
 report-plot-months = { $gain } by month
 report-plot-months-with-unit = { $gain } by month ({ $unit })
+# Below a bar, with room for about five letters.
+report-plot-month = { $month ->
+    [1] Jan
+    [2] Feb
+    [3] Mar
+    [4] Apr
+    [5] May
+    [6] Jun
+    [7] Jul
+    [8] Aug
+    [9] Sep
+    [10] Oct
+    [11] Nov
+   *[12] Dec
+}
 report-plot-days = { $total ->
     [one] Data on { $days } of { $total } day
    *[other] Data on { $days } of { $total } days

@@ -98,7 +98,14 @@ trial-mark-interrupted = { $count ->
     [one] In { $count } block, the service did not run for hours.
    *[other] In { $count } blocks, the service did not run for hours.
 }
-# Follows all of the last four that apply, and counts each pair once.
+# One of these two follows the sentences above if a block has several marks.
+trial-same-blocks = { $count ->
+    [one] These disturbances were in the same block.
+   *[other] These disturbances were in the same { $count } blocks.
+}
+# There are at least two.
+trial-shared-blocks = Some of these disturbances were in the same blocks, so { $count } blocks were disturbed in all.
+# Follows the last four marks, and counts each pair once.
 trial-pairs-left-out = { $count ->
     [one] That leaves out { $count } pair.
    *[other] That leaves out { $count } pairs.

@@ -61,9 +61,9 @@ async fn check_the_report(fleet: &Fleet) {
     fleet.eventually("the report has 10 EUR in kroner", has_kroner).await;
     let page = std::fs::read_to_string(out).unwrap();
     for part in [
-        "<strong>75 DKK</strong>",
-        "<td>works</td><td>20 December 2025</td><td>a timer at 70 %</td>",
-        "a timer at 50 %",
+        "<strong>74.60 DKK</strong>",
+        "<td>Works</td><td>20 December 2025</td><td>a timer at 70\u{a0}%</td>",
+        "a timer at 50\u{a0}%",
     ] {
         assert!(page.contains(part), "{part}: {page}");
     }

@@ -23,7 +23,7 @@ pub fn headline(service: &Kind) -> Option<&Attribute> {
 /// A service's headline with a value of its [`headline`] attribute: `suspects 1 leak`. Empty if it has no such attribute.
 pub fn headline_text(service: &Kind, value: f64) -> String {
     let Some(attribute) = headline(service) else { return String::new() };
-    let decimals = if value.fract() == 0.0 || value.abs() >= 100.0 { 0 } else { 2 };
+    let decimals = shown_decimals(value, &attribute.unit);
     let amount = format!("{value:.decimals$} {}", unit_symbol(&attribute.unit));
     let amount = amount.trim_end();
     if service.headline.is_empty() {
@@ -31,6 +31,17 @@ pub fn headline_text(service: &Kind, value: f64) -> String {
     }
     let text = service.headline.replace(&format!("{{{}}}", attribute.name), amount);
     text.replace("(s)", if value == 1.0 { "" } else { "s" })
+}
+
+/// The decimals with which commands and documents write a gain, or another figure of a service. They give three digits,
+/// but are at most three, and none for a whole number. `unit` is a code; `EUR` stands for any money, which has cents
+/// below 100.
+pub fn shown_decimals(amount: f64, unit: &str) -> usize {
+    if amount.fract() == 0.0 {
+        return 0;
+    }
+    let decimals = [100.0, 10.0, 1.0].into_iter().filter(|bound| amount.abs() < *bound).count();
+    if unit == "EUR" && decimals > 0 { 2 } else { decimals }
 }
 
 impl Client {
@@ -89,6 +100,13 @@ mod tests {
     }
 
     #[test]
+    fn a_figure_has_three_digits_and_money_has_cents() {
+        let amounts = [123.4, -46.62, 3.325, 0.4931, 0.000_04, 12.0];
+        assert_eq!(amounts.map(|amount| shown_decimals(amount, "KWH")), [0, 1, 2, 3, 3, 0]);
+        assert_eq!(amounts.map(|amount| shown_decimals(amount, "EUR")), [0, 2, 2, 2, 2, 0]);
+    }
+
+    #[test]
     fn a_headline_has_the_unit_and_the_plural_of_its_value() {
         let text = |headline: &str, unit: &str, value| {
             let attribute = Attribute { number: 10, name: "it".into(), unit: unit.into(), ..Attribute::default() };
@@ -96,7 +114,7 @@ mod tests {
         };
         assert_eq!(
             [text("", "KWH", 15.444), text("saved {it}", "KWH", 1_234.500_1)],
-            ["it 15.44 kWh", "saved 1235 kWh"]
+            ["it 15.4 kWh", "saved 1235 kWh"]
         );
         assert_eq!([0.0, 1.0, 2.0].map(|count| text("{it} leak(s)", "C62", count)), ["0 leaks", "1 leak", "2 leaks"]);
     }

@@ -1,9 +1,12 @@
 //! `kvarter trial report`: writes the page of `node/documents` for one trial to a file.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use anyhow::ensure;
 use kvarter_api::Client;
+use kvarter_conventions::district_of_short;
+use kvarter_documents::district_titles::DistrictTitles;
 use kvarter_kit::output::Output;
 use kvarter_languages::Source;
 use serde_json::json;
@@ -55,7 +58,10 @@ impl ReportArguments {
         );
         check_path(&path)?;
         let kinds = client.kinds().await?;
-        write(&path, kvarter_documents::trial::html(&trial, &kind, &kinds, language, &currency, title).as_bytes())?;
+        let districts = BTreeSet::from([district_of_short(&trial.name)]);
+        let district_titles = DistrictTitles::read(client, &districts).await?;
+        let page = kvarter_documents::trial::html(&trial, &kind, &kinds, &district_titles, language, &currency, title);
+        write(&path, page.as_bytes())?;
         let json = json!({ "name": trial.name, "page": path.display().to_string() });
         Ok(output.say(&json, format!("{}\nwrote {}", show::headline(&trial), path.display()))?)
     }

@@ -4,12 +4,13 @@
 mod tests;
 
 use jiff::tz::TimeZone;
+use kvarter_api::shown_decimals;
 use kvarter_api::v1::{
     Kind, Trial, TrialBlock, TrialControl, TrialCovariate, TrialGain, TrialMark, TrialMeasure, TrialMeterUse,
     TrialPlan, TrialResult, TrialState, TrialVerdict,
 };
 use kvarter_conventions::unit_symbol;
-use kvarter_documents::trial::{pairs_left_out, shows_difference};
+use kvarter_documents::trial::{pairs_left_out, shows_difference, unit_of};
 use kvarter_kit::time;
 use kvarter_records::translation::ENGLISH;
 use prost_types::Timestamp;
@@ -63,7 +64,7 @@ pub(super) fn plan(trial: &Trial) -> Vec<String> {
     let mut rows = vec![
         row("service", &plan.service),
         row("against", baseline),
-        row("measure", &format!("{} at {}", measure(plan.main_measure()).0, meters(&plan.meters))),
+        row("measure", &format!("{} at {}", measure(plan.main_measure()), meters(&plan.meters))),
         row("blocks", &design),
         row("can show", &announced(plan)),
     ];
@@ -81,8 +82,9 @@ pub(super) fn uses(uses: &[TrialMeterUse]) -> Vec<String> {
     if uses.is_empty() {
         return Vec::new();
     }
-    let shown =
-        |kwh: Option<f64>| kwh.map_or_else(|| "not known yet".to_owned(), |kwh| format!("{} kWh a day", amount(kwh)));
+    let shown = |kwh: Option<f64>| {
+        kwh.map_or_else(|| "not known yet".to_owned(), |kwh| format!("{} a day", quantity(kwh, "KWH")))
+    };
     let sum = uses.iter().filter_map(|used| used.kwh_per_day).reduce(|sum, kwh| sum + kwh);
     let mut rows = vec![row("use now", &shown(sum))];
     let mut sorted: Vec<_> = uses.iter().collect();
@@ -98,9 +100,9 @@ pub(super) fn uses(uses: &[TrialMeterUse]) -> Vec<String> {
 
 fn announced(plan: &TrialPlan) -> String {
     let Some(announcement) = plan.announcement else {
-        return "not known, since the meters had too little usable history".to_owned();
+        return "not known, since the meters' history was too short or had too many gaps".to_owned();
     };
-    let mut gain = format!("{} {} a day", amount(announcement.gain_per_day), measure(announcement.measure()).1);
+    let mut gain = format!("{} a day", quantity(announcement.gain_per_day, unit_of(announcement.measure())));
     if announcement.gain_percent > 0.0 {
         gain += &format!(" ({:.1} % of the meters' recent use)", announcement.gain_percent);
     }
@@ -143,7 +145,7 @@ fn outcome(trial: &Trial) -> String {
     };
     let main = trial.plan.as_ref().map(TrialPlan::main_measure);
     match result.gains.iter().find(|gain| Some(gain.measure()) == main) {
-        Some(gain) => format!("{verdict} ({} {} a day)", interval(gain), measure(gain.measure()).1),
+        Some(gain) => format!("{verdict} ({} a day)", interval(gain)),
         None => verdict.to_owned(),
     }
 }
@@ -198,8 +200,8 @@ fn findings(result: &TrialResult, plan: &TrialPlan, kind: &Kind) -> Vec<String> 
         lines.extend(result.gains.iter().filter(|gain| !shows_difference(gain)).map(doubt));
     }
     if let Some(estimate) = result.estimate_per_day {
-        let unit = measure(plan.main_measure()).1;
-        lines.push(format!("The service's own estimate, which is not measured: {} {unit} a day.", amount(estimate)));
+        let estimate = quantity(estimate, unit_of(plan.main_measure()));
+        lines.push(format!("The service's own estimate, which is not measured: {estimate} a day."));
     }
     if !result.side_effects.is_empty() {
         lines.extend([String::new(), side_effects(result, kind).to_string()]);
@@ -215,22 +217,28 @@ fn doubt(gain: &TrialGain) -> String {
         TrialMeasure::Co2 => " It also depends on how the electricity was made, which varies.",
         TrialMeasure::Unspecified => "",
     };
-    format!("For {}, no difference was shown: its interval includes zero.{cause}", measure(gain.measure()).0)
+    format!("For {}, no difference was shown: its interval includes zero.{cause}", measure(gain.measure()))
 }
 
+/// A measure without a difference has only its interval.
 fn gains(result: &TrialResult, plan: &TrialPlan) -> Table {
     let days = 2 * plan.pairs * (plan.settling_days + plan.measured_days);
     let whole = format!("AT THAT RATE IN {days} DAYS");
     let mut table = Table::new(&["MEASURED GAIN", "A DAY", "95 % INTERVAL", "OF PREVIOUS USE", &whole]);
     for gain in &result.gains {
-        let (name, unit) = measure(gain.measure());
-        let per_day = format!("{} {unit}", amount(gain.per_day));
+        let name = measure(gain.measure());
+        if !shows_difference(gain) {
+            table.row([&name, &"no difference shown", &interval(gain), &"-", &"-"]);
+            continue;
+        }
+        let unit = unit_of(gain.measure());
+        let per_day = quantity(gain.per_day, unit);
         let share = if gain.baseline_per_day > 0.0 {
             format!("{:.1} %", 100.0 * gain.per_day / gain.baseline_per_day)
         } else {
             "-".to_owned()
         };
-        let total = format!("{} {unit}", amount(gain.per_day * f64::from(days)));
+        let total = quantity(gain.per_day * f64::from(days), unit);
         table.row([&name, &per_day, &interval(gain), &share, &total]);
     }
     table
@@ -241,10 +249,8 @@ fn side_effects(result: &TrialResult, kind: &Kind) -> Table {
     for effect in &result.side_effects {
         let attribute = kind.attributes.iter().find(|attribute| attribute.name == effect.attribute);
         let title = attribute.and_then(|attribute| attribute.title.get(ENGLISH)).unwrap_or(&effect.attribute);
-        let unit = attribute.map_or("", |attribute| unit_symbol(&attribute.unit));
-        let shown = |mean: Option<f64>| {
-            mean.map_or_else(|| "-".to_owned(), |mean| format!("{} {unit}", amount(mean)).trim_end().to_owned())
-        };
+        let unit = attribute.map_or("", |attribute| attribute.unit.as_str());
+        let shown = |mean: Option<f64>| mean.map_or_else(|| "-".to_owned(), |mean| quantity(mean, unit));
         table.row([title, &shown(effect.with_service), &shown(effect.with_baseline)]);
     }
     table
@@ -252,15 +258,16 @@ fn side_effects(result: &TrialResult, kind: &Kind) -> Table {
 
 fn blocks(trial: &Trial) -> Table {
     let mut table = Table::new(&["PAIR", "FROM NOON OF", "STEERED BY", "KWH", "EUR", "KG CO2", "REMARKS"]);
-    let shown = |counted: Option<f64>| counted.map_or_else(|| "-".to_owned(), amount);
+    let shown =
+        |counted: Option<f64>, unit: &str| counted.map_or_else(|| "-".to_owned(), |amount| figure(amount, unit));
     for (index, block) in trial.blocks.iter().enumerate() {
         table.row([
             &(index / 2 + 1),
             &date(block.begin_time, trial),
             &control(block.control()),
-            &shown(block.energy_kwh),
-            &shown(block.money_eur),
-            &shown(block.co2_kg),
+            &shown(block.energy_kwh, "KWH"),
+            &shown(block.money_eur, "EUR"),
+            &shown(block.co2_kg, "KGM"),
             &remarks(block),
         ]);
     }
@@ -281,13 +288,12 @@ fn meters(meters: &[String]) -> String {
     }
 }
 
-/// Its name and its unit.
-fn measure(measure: TrialMeasure) -> (&'static str, &'static str) {
+fn measure(measure: TrialMeasure) -> &'static str {
     match measure {
-        TrialMeasure::Energy => ("energy", "kWh"),
-        TrialMeasure::Money => ("cost of energy", "EUR"),
-        TrialMeasure::Co2 => ("CO2", "kg"),
-        TrialMeasure::Unspecified => ("an unknown measure", ""),
+        TrialMeasure::Energy => "energy",
+        TrialMeasure::Money => "cost of energy",
+        TrialMeasure::Co2 => "CO2",
+        TrialMeasure::Unspecified => "an unknown measure",
     }
 }
 
@@ -311,13 +317,18 @@ fn covariate(covariate: TrialCovariate) -> &'static str {
 }
 
 fn interval(gain: &TrialGain) -> String {
-    format!("{} to {}", amount(gain.low_per_day), amount(gain.high_per_day))
+    let unit = unit_of(gain.measure());
+    format!("{} to {}", figure(gain.low_per_day, unit), quantity(gain.high_per_day, unit))
 }
 
-/// Three digits, and at most three decimals.
-fn amount(number: f64) -> String {
-    let decimals = [100.0, 10.0, 1.0].into_iter().filter(|bound| number.abs() < *bound).count();
-    format!("{number:.decimals$}")
+/// An amount with the symbol of its unit, which is a code.
+fn quantity(amount: f64, unit: &str) -> String {
+    format!("{} {}", figure(amount, unit), unit_symbol(unit)).trim_end().to_owned()
+}
+
+fn figure(amount: f64, unit: &str) -> String {
+    let decimals = shown_decimals(amount, unit);
+    format!("{amount:.decimals$}")
 }
 
 fn counted(count: usize, thing: &str) -> String {

@@ -93,7 +93,7 @@ impl Words<'_> {
             return Comparison { sentence, rows: Vec::new() };
         }
         let row = |baseline: Baseline| {
-            let names: Vec<&str> = baseline.districts.iter().map(String::as_str).collect();
+            let names: Vec<String> = baseline.districts.iter().map(|name| self.district(name)).collect();
             let districts = if names.len() > DISTRICTS_NAMED_MAX {
                 text!(language, "report-district-count", count = names.len())
             } else {

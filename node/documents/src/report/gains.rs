@@ -14,6 +14,7 @@ use kvarter_kit::time;
 use super::currency::{Currency, EUR};
 use super::indicators::Indicator;
 use super::period::Period;
+use crate::district_titles::DistrictTitles;
 
 /// Below this share of a gain, a part without money is not mentioned: a day's money may have been rounded to 0.
 const UNPRICED_SHARE_MIN: f64 = 0.005;
@@ -28,6 +29,7 @@ pub struct Report {
     /// Why values may be missing.
     pub warnings: BTreeSet<String>,
     pub(super) extent: Extent,
+    pub(super) district_titles: DistrictTitles,
 }
 
 /// How much history there is.
@@ -95,6 +97,7 @@ impl Report {
             trials: Vec::new(),
             warnings: BTreeSet::new(),
             extent: Extent::default(),
+            district_titles: DistrictTitles::default(),
         }
     }
 
@@ -115,6 +118,10 @@ impl Report {
         self.services[index].districts.push(District { name, days: gains.periods, baselines: gains.baselines });
         self.extent.begin = self.extent.begin.into_iter().chain(gains.first_time.map(time::from_message)).min();
         self.warnings.extend(gains.warnings);
+    }
+
+    pub(super) fn district_names(&self) -> BTreeSet<&str> {
+        self.services.iter().flat_map(|service| &service.districts).map(|district| district.name.as_str()).collect()
     }
 
     /// The services that have a gain, the most money first.

@@ -41,7 +41,14 @@ impl<'a> Words<'a> {
         let finding = |trial: &'a Trial| {
             let plan = trial.plan.as_ref()?;
             let service = report.services.iter().find(|service| service.kind.name == plan.kind)?;
-            Some(Finding { trial, plan, kind: &service.kind, language, currency: &report.currency })
+            Some(Finding {
+                trial,
+                plan,
+                kind: &service.kind,
+                language,
+                currency: &report.currency,
+                district_titles: &report.district_titles,
+            })
         };
         report.trials.iter().filter_map(finding).collect()
     }

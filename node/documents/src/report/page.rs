@@ -1,7 +1,5 @@
 //! A report as one HTML page without scripts or other files, for the screen and for A4. Pure.
 
-use std::collections::BTreeSet;
-
 use kvarter_languages::{Language, text};
 use kvarter_model::CITY;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
@@ -11,7 +9,7 @@ use super::gains::{Account, Gain, Report, Service};
 use super::indicators::Indicator;
 use super::measured;
 use super::plot::{self, Bar, Scale};
-use super::words::{MINUS, NOT_COUNTED, Words};
+use super::words::{MINUS, NOT_COUNTED, Words, figure};
 
 pub(crate) const STYLE: &str = include_str!("page.css");
 
@@ -43,7 +41,12 @@ pub fn html(report: &Report, language: Language, town: Option<&str>) -> String {
             }
         }
     };
-    page.into_string()
+    render(page)
+}
+
+/// With a no-break space before each percent sign, since many are inside the texts of catalogues and kinds.
+pub(crate) fn render(page: Markup) -> String {
+    page.into_string().replace(" %", "\u{a0}%")
 }
 
 fn totals(words: Words<'_>) -> Markup {
@@ -86,9 +89,9 @@ fn totals(words: Words<'_>) -> Markup {
 
 /// The caller's role may cover only a part of the town.
 fn scope(words: Words<'_>) -> Option<String> {
-    let districts = words.report.services.iter().flat_map(|service| &service.districts);
-    let names: BTreeSet<&str> = districts.map(|district| district.name.as_str()).filter(|name| *name != CITY).collect();
-    Some(text!(words.language, "report-scope", count = names.len(), name = *names.first()?))
+    let mut names = words.report.district_names();
+    names.remove(CITY);
+    Some(text!(words.language, "report-scope", count = names.len(), name = words.district(names.first()?)))
 }
 
 fn accounts(words: Words<'_>) -> Markup {
@@ -218,8 +221,9 @@ fn over_time(words: Words<'_>, service: &Service, account: Account) -> Markup {
     };
     let caption = text!(language, id, gain = words.gain_title(service), unit = &unit);
     let listed = bars.iter().map(|bar| {
-        let value = bar.value.map_or_else(|| text!(language, "report-no-data"), |value| words.number(value));
-        format!("{}: {value}", period.bar_of(bar.first))
+        let value = bar.value.map(|value| figure(value, service.unit(), language));
+        let value = value.unwrap_or_else(|| text!(language, "report-no-data"));
+        format!("{}: {value}", words.bar_label(period.bar_of(bar.first)))
     });
     let label = format!("{caption}. {}", listed.collect::<Vec<_>>().join("; "));
     html! {
@@ -231,7 +235,7 @@ fn over_time(words: Words<'_>, service: &Service, account: Account) -> Markup {
                     @if bars.iter().any(|bar| bar.value.is_none()) { ". " (text!(language, "report-plot-gaps")) }
                 }
             }
-            (plot::over_time(words, &bars, &unit, &label))
+            (plot::over_time(words, &bars, service.unit(), &label))
         }
     }
 }
@@ -263,7 +267,7 @@ fn districts(words: Words<'_>, service: &Service, total: Gain, account: Account)
             (head(&text!(language, "report-district"), &shown(headings)))
             tbody {
                 @for (name, gain, days) in &rows {
-                    (row(*name, &cells(*gain, days.to_string()), Some(plot::in_row(gain.amount, scale))))
+                    (row(&words.district(name), &cells(*gain, days.to_string()), Some(plot::in_row(gain.amount, scale))))
                 }
                 @if let Some(least) = others.iter().map(|(.., days)| *days).min() {
                     @let name = text!(language, "report-other-districts", count = others.len());
@@ -321,8 +325,8 @@ fn indicator(words: Words<'_>, indicator: &Indicator) -> Markup {
         (language.translated(&attribute.title).unwrap_or(&attribute.name)) ", " (words.summary(attribute)) " "
         small { (formula) " " span lang="en" { (attribute.standard) } }
     };
-    let value = words.quantity(indicator.value_in(&words.report.currency), &words.symbol(&attribute.unit));
-    row(&name, &[value, words.quantity(Some(indicator.completeness), "%")], None)
+    let value = words.quantity(indicator.value_in(&words.report.currency), &attribute.unit);
+    row(&name, &[value, words.quantity(Some(indicator.completeness), "P1")], None)
 }
 
 fn absences(words: Words<'_>) -> Markup {

@@ -63,7 +63,7 @@ pub(super) struct Bar {
     pub(super) value: Option<f64>,
 }
 
-/// `bars` are those that have begun.
+/// `bars` are those that have begun, and `unit` is a code.
 pub(super) fn over_time(words: Words<'_>, bars: &[Bar], unit: &str, label: &str) -> Markup {
     let Words { report, language } = words;
     let period = &report.period;
@@ -98,7 +98,8 @@ pub(super) fn over_time(words: Words<'_>, bars: &[Bar], unit: &str, label: &str)
         );
     }
     for number in 1..=count {
-        svg += &format!(r#"<text x="{:.1}" y="{}">{number}</text>"#, left(number) + width / 2.0, HEIGHT - 5.0);
+        let name = escaped(&words.bar_label(number));
+        svg += &format!(r#"<text x="{:.1}" y="{}">{name}</text>"#, left(number) + width / 2.0, HEIGHT - 5.0);
     }
     PreEscaped(svg + &format!(r#"<path class="zero" d="M{LEFT} {:.1}H{WIDTH}"/></svg>"#, y(0.0)))
 }

@@ -52,7 +52,9 @@ fn a_year_has_the_sums_of_its_days_and_a_bar_for_each_month() {
         assert!(page.contains(part), "{part}: {page}");
     }
     assert_eq!(page.matches(r#"class="gap""#).count(), 10);
-    assert!(page::html(&report, language("da"), None).contains("Årsrapport"));
+    assert!(page.contains(">Jan</text>") && page.contains("Dec: 70") && !page.contains(">12</text>"), "{page}");
+    let danish = page::html(&report, language("da"), None);
+    assert!(danish.contains("Årsrapport") && danish.contains(">okt.</text>"), "{danish}");
     assert!(csv_lines(&report, "en", false)[3].starts_with("2024-12-31,"));
 
     report.extent.begin = Some("2022-10-02T23:00:00Z".parse().unwrap());
@@ -111,14 +113,14 @@ fn each_baseline_is_named_with_its_districts_and_days() {
         vec![baseline("full light", vec![0, 1]), baseline("a clock", vec![1, 2])];
     add(&mut report, 0, "hill", &[("gain", 4, 1.0)]);
     let expected = [
-        "quay | 1 December 2026 to 2 December 2026 | full light",
-        "quay | 2 December 2026 to 3 December 2026 | a clock",
-        "hill | 5 December 2026 | timers",
+        "Quay | 1 December 2026 to 2 December 2026 | full light",
+        "Quay | 2 December 2026 to 3 December 2026 | a clock",
+        "Hill | 5 December 2026 | timers",
     ];
     assert_eq!(comparisons(&report), expected);
     assert!(csv_lines(&report, "en", false)[2].contains(",full light / a clock,"));
     let page = page::html(&report, language("da"), None);
-    assert!(page.contains("<tr><td>hill</td><td>5. december 2026</td><td>timers</td></tr>"), "{page}");
+    assert!(page.contains("<tr><td>Hill</td><td>5. december 2026</td><td>timers</td></tr>"), "{page}");
 }
 
 #[test]
@@ -131,10 +133,10 @@ fn districts_share_a_baseline_only_if_they_had_it_on_the_same_days() {
     report.services[0].districts[2].baselines =
         vec![GainBaseline { sentences, periods: vec![1], ..GainBaseline::default() }];
     let expected = [
-        "quay | 1 December 2026 | timers",
-        "hill, park | 1 December 2026 to 3 December 2026 | timers",
-        "quay | 2 December 2026 | a clock",
-        "quay | 3 December 2026 | timers",
+        "Quay | 1 December 2026 | timers",
+        "Hill, Park | 1 December 2026 to 3 December 2026 | timers",
+        "Quay | 2 December 2026 | a clock",
+        "Quay | 3 December 2026 | timers",
     ];
     assert_eq!(comparisons(&report), expected);
 }
@@ -149,7 +151,7 @@ fn a_measured_gain_has_its_own_section_and_is_in_no_total() {
     let (_, rest) = page.split_once(r#"<section class="measured">"#).unwrap();
     let (section, _) = rest.split_once("</section>").unwrap();
     let section = section.replace('\u{a0}', " ");
-    assert!(section.contains("40.00 to 60.00 SEK") && section.contains(r#"class="range""#), "{section}");
+    assert!(section.contains("40 to 60 SEK") && section.contains(r#"class="range""#), "{section}");
 }
 
 #[test]
@@ -229,19 +231,29 @@ fn many_districts_share_the_last_row_of_their_table() {
     let mut report = report(vec![service("lamps", "KWH")]);
     (1..=20).for_each(|number| add(&mut report, 0, &format!("d{number}"), &[("gain", 0, f64::from(number))]));
     let page = page::html(&report, language("en"), None);
-    assert!(page.contains("d10</th><td>1</td><td>10 kWh"), "{page}");
+    assert!(page.contains("D10</th><td>1</td><td>10 kWh"), "{page}");
     assert!(page.contains("9 other districts</th><td>at least 1</td><td>45 kWh"), "{page}");
     assert_eq!(csv_lines(&report, "en", false).len(), 21);
 }
 
 #[test]
 fn numbers_are_written_as_each_language_does() {
-    let report = report(Vec::new());
-    let both = |number| ["en", "da"].map(|tag| Words { report: &report, language: language(tag) }.number(number));
+    let both = |number| ["en", "da"].map(|tag| figure(number, "KWH", language(tag)));
     assert_eq!(both(1_234_567.8), ["1,234,568", "1.234.568"]);
     assert_eq!(both(-123.0), ["−123", "−123"]);
     assert_eq!(both(4.5), ["4.50", "4,50"]);
-    assert_eq!(both(-0.001), ["0.00", "0,00"]);
+    assert_eq!(both(-0.0001), ["0.000", "0,000"]);
+}
+
+#[test]
+fn a_gain_is_the_same_figure_as_in_the_headline_of_its_service() {
+    let mut lamps = service("lamps", "KWH");
+    lamps.kind.headline = "{gain}".to_owned();
+    let report = report(vec![lamps]);
+    let lamps = &report.services[0];
+    for amount in [0.183, 3.325, 46.62, 121.4] {
+        assert_eq!(english(&report).amount(lamps, amount), kvarter_api::headline_text(&lamps.kind, amount));
+    }
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! The numbers, titles and sentences that the page, the CSV and the summary share, as plain text. Pure.
 
+use kvarter_api::shown_decimals;
 use kvarter_api::v1::Attribute;
 use kvarter_conventions::unit_symbol;
 use kvarter_languages::{Language, text};
@@ -42,9 +43,17 @@ impl Words<'_> {
         if is_total(attribute) { text!(self.language, "report-total") } else { text!(self.language, "report-mean") }
     }
 
-    /// Estimates have decimals only while they are small.
-    pub(super) fn number(self, number: f64) -> String {
-        self.language.number(number, if number.abs() >= 10.0 || number.fract() == 0.0 { 0 } else { 2 })
+    pub(super) fn district(self, district: &str) -> String {
+        self.report.district_titles.of(district, self.language)
+    }
+
+    /// `number` is as in [`super::Period::bar_of`].
+    pub(super) fn bar_label(self, number: i8) -> String {
+        if self.report.period.is_year() {
+            text!(self.language, "report-plot-month", month = number)
+        } else {
+            number.to_string()
+        }
     }
 
     pub(super) fn unit(self, service: &Service) -> String {
@@ -55,21 +64,22 @@ impl Words<'_> {
         symbol(unit, self.language, &self.report.currency)
     }
 
+    /// `unit` is a code.
     pub(super) fn quantity(self, number: Option<f64>, unit: &str) -> String {
-        let shown = |number| format!("{} {unit}", self.number(number)).trim_end().to_owned();
+        let shown = |number| quantity(number, unit, self.language, &self.report.currency);
         number.map_or_else(|| NOT_COUNTED.to_owned(), shown)
     }
 
     pub fn amount(self, service: &Service, amount: f64) -> String {
-        self.quantity(Some(amount), &self.unit(service))
+        self.quantity(Some(amount), service.unit())
     }
 
     pub fn money(self, gain: Gain) -> String {
-        self.quantity(gain.money, &self.symbol(EUR))
+        self.quantity(gain.money, EUR)
     }
 
     pub fn co2(self, gain: Gain) -> String {
-        self.quantity(gain.co2_kg, "kg")
+        self.quantity(gain.co2_kg, "KGM")
     }
 
     /// `26 of 31`
@@ -139,6 +149,16 @@ impl Currency {
         let rate = given(self.per_eur, language);
         (self.code != EUR).then(|| text!(language, id, rate = rate, code = &self.code))
     }
+}
+
+/// An amount without its unit, which is a code.
+pub(crate) fn figure(amount: f64, unit: &str, language: Language) -> String {
+    language.number(amount, shown_decimals(amount, unit))
+}
+
+/// An amount with the symbol of its unit, which is a code. Money must be in `currency`.
+pub(crate) fn quantity(amount: f64, unit: &str, language: Language, currency: &Currency) -> String {
+    format!("{} {}", figure(amount, unit, language), symbol(unit, language, currency)).trim_end().to_owned()
 }
 
 /// Of a unit's code. Euros have the sign of `currency`.

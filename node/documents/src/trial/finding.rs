@@ -10,7 +10,8 @@ use kvarter_conventions::{district_of_short, last_part};
 use kvarter_kit::time;
 use kvarter_languages::{Language, text};
 
-use crate::report::{Currency, symbol};
+use crate::district_titles::DistrictTitles;
+use crate::report::{Currency, figure, quantity, symbol};
 
 pub(super) const EUR: &str = "EUR";
 
@@ -24,6 +25,7 @@ pub struct Finding<'a> {
     pub(crate) kind: &'a Kind,
     pub(crate) language: Language,
     pub(crate) currency: &'a Currency,
+    pub(crate) district_titles: &'a DistrictTitles,
 }
 
 impl<'a> Finding<'a> {
@@ -46,7 +48,8 @@ impl<'a> Finding<'a> {
 
     pub(super) fn title(self) -> String {
         let service = self.language.translated(&self.kind.title).unwrap_or(&self.plan.kind);
-        text!(self.language, "trial-title", service = service, district = district_of_short(&self.plan.service))
+        let district = self.district_titles.of(district_of_short(&self.plan.service), self.language);
+        text!(self.language, "trial-title", service = service, district = district)
     }
 
     pub fn baseline(self) -> &'a str {
@@ -86,7 +89,7 @@ impl<'a> Finding<'a> {
             _ => return text!(language, "trial-undecided", baseline = baseline, range = self.range(gain)),
         };
         let amount = gain.per_day.abs();
-        let mut statement = text!(language, id, baseline = baseline, amount = self.like_range(gain, amount));
+        let mut statement = text!(language, id, baseline = baseline, amount = self.amount(gain.measure(), amount));
         // With negative prices, the previous control may have cost nothing.
         if gain.baseline_per_day > 0.0 {
             let percent = language.number(100.0 * amount / gain.baseline_per_day, 1);
@@ -201,11 +204,12 @@ impl<'a> Finding<'a> {
         let mut remarks = Vec::new();
         // The reasons for leaving out pairs come last, before the number of those pairs.
         let mut marks: Vec<_> = result.marks.iter().collect();
-        marks.sort_by_key(|marked| leaves_out(marked.mark()));
+        marks.sort_by_key(|marked| (disturbs(marked.mark()), leaves_out(marked.mark())));
         for marked in marks {
             let Some(id) = mark_id(marked.mark()) else { continue };
             remarks.push(text!(language, id, count = marked.count));
         }
+        remarks.extend(self.overlap(result));
         let pairs = pairs_left_out(self.trial);
         if pairs > 0 {
             remarks.push(text!(language, "trial-pairs-left-out", count = pairs));
@@ -223,6 +227,18 @@ impl<'a> Finding<'a> {
         remarks
     }
 
+    /// `None`: no block has several disturbances.
+    fn overlap(self, result: &TrialResult) -> Option<String> {
+        let counts = self.trial.blocks.iter().map(|block| block.marks().filter(|mark| disturbs(*mark)).count());
+        let counts: Vec<usize> = counts.filter(|count| *count > 0).collect();
+        if counts.iter().all(|count| *count == 1) {
+            return None;
+        }
+        let all = result.marks.iter().filter(|marked| disturbs(marked.mark())).count();
+        let id = if counts.iter().all(|count| *count == all) { "trial-same-blocks" } else { "trial-shared-blocks" };
+        Some(text!(self.language, id, count = counts.len()))
+    }
+
     pub(super) fn gain_title(self, measure: TrialMeasure) -> String {
         match measure {
             TrialMeasure::Energy => text!(self.language, "trial-energy"),
@@ -233,27 +249,15 @@ impl<'a> Finding<'a> {
     }
 
     pub(super) fn gain(self, gain: &TrialGain) -> String {
-        self.like_range(gain, gain.per_day)
-    }
-
-    /// An amount with the unit and the decimals of the range of `gain`.
-    fn like_range(self, gain: &TrialGain, amount: f64) -> String {
-        let measure = gain.measure();
-        format!("{} {}", self.figure(measure, self.converted(measure, amount), self.size(gain)), self.unit(measure))
-    }
-
-    /// The end of the range that is further from zero. It decides the decimals.
-    fn size(self, gain: &TrialGain) -> f64 {
-        self.converted(gain.measure(), gain.low_per_day.abs().max(gain.high_per_day.abs()))
+        self.amount(gain.measure(), gain.per_day)
     }
 
     /// `10.1 to 14.5 kWh`
     pub(super) fn range(self, gain: &TrialGain) -> String {
-        let [low, high] = [gain.low_per_day, gain.high_per_day].map(|end| self.converted(gain.measure(), end));
-        let size = self.size(gain);
-        let unit = self.unit(gain.measure());
-        let [low, high] = [low, high].map(|end| self.figure(gain.measure(), end, size));
-        text!(self.language, "trial-range", low = low, high = high, unit = unit)
+        let measure = gain.measure();
+        let shown = |end: f64| figure(self.converted(measure, end), unit_of(measure), self.language);
+        let [low, high] = [gain.low_per_day, gain.high_per_day].map(shown);
+        text!(self.language, "trial-range", low = low, high = high, unit = self.unit(measure))
     }
 
     /// The range of a saving or a loss in `days` days, without signs. The interval must exclude zero.
@@ -274,33 +278,11 @@ impl<'a> Finding<'a> {
     }
 
     fn amount(self, measure: TrialMeasure, amount: f64) -> String {
-        let amount = self.converted(measure, amount);
-        format!("{} {}", self.figure(measure, amount, amount), self.unit(measure))
-    }
-
-    /// Money has two decimals, or none from a `size` of 100.
-    fn figure(self, measure: TrialMeasure, number: f64, size: f64) -> String {
-        if measure == TrialMeasure::Money && size.abs() < 100.0 {
-            self.language.number(number, 2)
-        } else {
-            self.number(number, size)
-        }
-    }
-
-    /// With the decimals that give three digits of `size`, and at most three.
-    pub(super) fn number(self, number: f64, size: f64) -> String {
-        let decimals = [100.0, 10.0, 1.0].into_iter().filter(|bound| size.abs() < *bound).count();
-        self.language.number(number, if size == 0.0 { 0 } else { decimals })
+        quantity(self.converted(measure, amount), unit_of(measure), self.language, self.currency)
     }
 
     pub(super) fn unit(self, measure: TrialMeasure) -> String {
-        let code = match measure {
-            TrialMeasure::Energy => "KWH",
-            TrialMeasure::Money => EUR,
-            TrialMeasure::Co2 => "KGM",
-            TrialMeasure::Unspecified => "",
-        };
-        symbol(code, self.language, self.currency)
+        symbol(unit_of(measure), self.language, self.currency)
     }
 
     pub(super) fn date(self, time: Timestamp) -> String {
@@ -317,6 +299,16 @@ pub fn pairs_left_out(trial: &Trial) -> usize {
 
 fn leaves_out(mark: TrialMark) -> bool {
     !matches!(mark, TrialMark::Operator | TrialMark::Incident | TrialMark::Released | TrialMark::FewerMeters)
+}
+
+/// The code of a measure's unit.
+pub fn unit_of(measure: TrialMeasure) -> &'static str {
+    match measure {
+        TrialMeasure::Energy => "KWH",
+        TrialMeasure::Money => EUR,
+        TrialMeasure::Co2 => "KGM",
+        TrialMeasure::Unspecified => "",
+    }
 }
 
 /// Whether its interval excludes zero.

@@ -1,20 +1,25 @@
 //! The council's page of given trials.
 
-use kvarter_api::v1::{Attribute, Kind, Trial, TrialMark, TrialMarkCount, TrialState, TrialVerdict};
+use kvarter_api::v1::{Attribute, Device, Kind, Trial, TrialMark, TrialMarkCount, TrialState, TrialVerdict, Twin};
 use kvarter_languages::test_harness::{language, untranslated};
 
 use super::test_harness::finished;
+use crate::district_titles::DistrictTitles;
 use crate::report::Currency;
 use crate::report::tests::visible_text;
 
-fn page(trial: &Trial, tag: &str) -> String {
+fn html(trial: &Trial, district_titles: &DistrictTitles, tag: &str) -> String {
     let title = [("en".to_owned(), "Ø".to_owned())].into();
     let level = Attribute { name: "level".to_owned(), unit: "P1".to_owned(), title, ..Attribute::default() };
     let kind = Kind { attributes: vec![level], ..Kind::default() };
     let currency = Currency::new("DKK", Some(7.5)).unwrap();
     let title = [("en".to_owned(), "Lighting cabinet".to_owned()), ("da".to_owned(), "Tændskab".to_owned())].into();
     let meter = Kind { name: "cabinet".to_owned(), title, ..Kind::default() };
-    visible_text(&super::html(trial, &kind, &[meter], language(tag), &currency, None)).replace('\u{a0}', " ")
+    super::html(trial, &kind, &[meter], district_titles, language(tag), &currency, None)
+}
+
+fn page(trial: &Trial, tag: &str) -> String {
+    visible_text(&html(trial, &DistrictTitles::default(), tag)).replace('\u{a0}', " ")
 }
 
 fn assert_has(page: &str, parts: &[&str]) {
@@ -26,23 +31,23 @@ fn assert_has(page: &str, parts: &[&str]) {
 #[test]
 fn the_page_says_what_was_saved_against_what_how_sure_that_is_and_what_else_changed() {
     let english = [
-        "Compared with a timer, the service saved 25.0 kWh a day.",
+        "Compared with a timer, the service saved 25 kWh a day.",
         "25.0 %",
         "At that rate, 8 days with the service would save 200 kWh and 300 DKK (95 % interval: 240 to 360 DKK).",
-        "20.0 to 30.0 kWh",
+        "20 to 30 kWh",
         "37.50 DKK",
-        "30.00 to 45.00 DKK",
+        "30 to 45 DKK",
         "1 December 2026 to 9 December 2026",
         "the length of the night",
         "The meters: cabinet.",
         "the season of the trial",
-        "80.0 %",
-        "61.0 %",
+        "80 %",
+        "61 %",
         "In 1 block, an operator",
-        "own estimate for its blocks was 26.0 kWh",
+        "own estimate for its blocks was 26 kWh",
     ];
     assert_has(&page(&finished(), "en"), &english);
-    assert_has(&page(&finished(), "da"), &["Sammenlignet med et ur sparede tjenesten 25,0 kWh", "30,00 til 45,00 kr."]);
+    assert_has(&page(&finished(), "da"), &["Sammenlignet med et ur sparede tjenesten 25 kWh", "30 til 45 kr."]);
 }
 
 #[test]
@@ -52,8 +57,8 @@ fn an_interval_that_includes_zero_claims_no_saving() {
     result.verdict = TrialVerdict::NoDifference.into();
     result.gains[0].low_per_day = -10.0;
     let text = page(&trial, "en");
-    assert_has(&text, &["No difference was shown.", "−10.0 to 30.0 kWh", "includes zero", "No difference shown"]);
-    assert!(!text.contains("the service saved") && !text.contains("25.0 kWh"), "{text}");
+    assert_has(&text, &["No difference was shown.", "−10 to 30 kWh", "includes zero", "No difference shown"]);
+    assert!(!text.contains("the service saved") && !text.contains("25 kWh"), "{text}");
 }
 
 #[test]
@@ -74,7 +79,7 @@ fn a_trial_that_has_not_finished_shows_its_progress_and_no_gain() {
         trial.blocks.truncate(3);
         let text = page(&trial, "en");
         assert_has(&text, &["An unfinished trial", "no result", "3 of 8 blocks", "Single blocks prove nothing"]);
-        assert!(!text.contains("25.0") && !text.contains("95 %"), "{text}");
+        assert!(!text.contains("25 kWh") && !text.contains("95 %"), "{text}");
     }
 }
 
@@ -117,8 +122,38 @@ fn a_pair_with_two_marks_is_left_out_once() {
     trial.blocks[4].marks = marks.map(i32::from).to_vec();
     trial.result.as_mut().unwrap().marks.extend(marks.map(|mark| TrialMarkCount { mark: mark.into(), count: 1 }));
     let text = page(&trial, "en");
-    assert_has(&text, &["did not run for hours", "missing or faulty. That leaves out 1 pair."]);
+    assert_has(&text, &["did not run for hours", "so 2 blocks were disturbed in all. That leaves out 1 pair."]);
     assert_eq!(text.matches("That leaves out").count(), 1, "{text}");
+}
+
+#[test]
+fn marks_of_the_same_blocks_are_said_to_be_so() {
+    let mut trial = finished();
+    assert!(!page(&trial, "en").contains("the same block"));
+    let marks = [TrialMark::Interrupted, TrialMark::NoData];
+    for block in &mut trial.blocks[2..4] {
+        block.marks = marks.map(i32::from).to_vec();
+    }
+    trial.result.as_mut().unwrap().marks = marks.map(|mark| TrialMarkCount { mark: mark.into(), count: 2 }).to_vec();
+    assert_has(&page(&trial, "en"), &["faulty. These disturbances were in the same 2 blocks. That leaves out 1 pair."]);
+    assert_has(&page(&trial, "da"), &["i de samme 2 blokke"]);
+}
+
+#[test]
+fn a_percent_sign_stays_on_the_line_of_its_number() {
+    for tag in ["en", "da"] {
+        let page = html(&finished(), &DistrictTitles::default(), tag);
+        assert!(page.contains("95\u{a0}%") && !page.contains(" %"), "{page}");
+    }
+}
+
+#[test]
+fn a_district_has_the_title_of_its_record_or_else_its_name_in_words() {
+    let name = "districts/quay/devices/district".to_owned();
+    let device = Device { name, title: Some("Nordhavn".to_owned()), ..Device::default() };
+    let titles = DistrictTitles::new(vec![Twin { device: Some(device), ..Twin::default() }]);
+    assert_has(&html(&finished(), &titles, "en"), &["<h1>lamps in Nordhavn</h1>"]);
+    assert_has(&page(&finished(), "da"), &["lamps i Quay"]);
 }
 
 #[test]
@@ -151,13 +186,13 @@ fn released_devices_disturb_no_block() {
 }
 
 #[test]
-fn a_gain_has_the_decimals_of_its_range() {
+fn a_gain_and_the_ends_of_its_range_have_three_digits() {
     let mut trial = finished();
     let gain = &mut trial.result.as_mut().unwrap().gains[0];
     gain.per_day = 0.961;
     gain.low_per_day = 0.51;
     gain.high_per_day = 1.42;
-    assert_has(&page(&trial, "en"), &["saved 0.96 kWh", "0.51 to 1.42 kWh"]);
+    assert_has(&page(&trial, "en"), &["saved 0.961 kWh", "0.510 to 1.42 kWh"]);
 }
 
 #[test]

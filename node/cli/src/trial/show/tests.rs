@@ -27,7 +27,7 @@ fn a_trial_that_has_not_finished_is_called_no_result() {
 }
 
 #[test]
-fn a_result_without_a_difference_has_its_interval_beside_the_verdict() {
+fn a_result_without_a_difference_has_its_interval_and_no_amount() {
     let gain = TrialGain {
         measure: TrialMeasure::Energy.into(),
         per_day: 2.0,
@@ -41,7 +41,7 @@ fn a_result_without_a_difference_has_its_interval_beside_the_verdict() {
     assert_eq!(outcome(&ended), "no difference was shown (-0.500 to 4.50 kWh a day)");
     let shown = with_state(&ended, &Kind::default(), false);
     assert!(shown.contains("money, since too few pairs had prices"), "{shown}");
-    assert!(shown.ends_with("energy         2.00 kWh  -0.500 to 4.50  2.5 %            112 kWh"), "{shown}");
+    assert!(shown.ends_with("energy         no difference shown  -0.500 to 4.50 kWh  -                -"), "{shown}");
 }
 
 #[test]
@@ -49,7 +49,7 @@ fn a_start_lists_the_meters_with_the_largest_use_first() {
     let used = |meter: &str, kwh: f64| TrialMeterUse { meter: meter.to_owned(), kwh_per_day: Some(kwh) };
     let rows = uses(&[used("a/small", 19.0), used("a/large", 19_000.0)]);
     let rows: Vec<&str> = rows.iter().map(|line| line.trim()).collect();
-    assert_eq!(rows, ["use now   19019 kWh a day", "a/large: 19000 kWh a day", "a/small: 19.0 kWh a day"]);
+    assert_eq!(rows, ["use now   19019 kWh a day", "a/large: 19000 kWh a day", "a/small: 19 kWh a day"]);
 }
 
 #[test]
@@ -59,6 +59,17 @@ fn money_without_a_difference_beside_a_gain_of_energy_is_explained() {
     ended.result.as_mut().unwrap().gains[1].low_per_day = -1.0;
     let shown = with_state(&ended, &Kind::default(), false);
     assert!(shown.contains("For cost of energy, no difference was shown"), "{shown}");
+    assert!(shown.contains("25 kWh") && !shown.contains("5 EUR") && !shown.contains("40 EUR"), "{shown}");
+}
+
+#[test]
+fn a_gain_has_three_digits_and_money_has_cents() {
+    let mut ended = finished();
+    let gains = &mut ended.result.as_mut().unwrap().gains;
+    gains[0].per_day = 26.64;
+    gains[1].per_day = 0.493;
+    let shown = with_state(&ended, &Kind::default(), false);
+    assert!(shown.contains("26.6 kWh") && shown.contains("0.49 EUR"), "{shown}");
 }
 
 #[test]
