@@ -176,6 +176,11 @@ test("the first drag moves the map and sets no pin, and a pin gets its street fr
   }
 });
 
+test("the legend names the marks of alarms", async () => {
+  await show(page, "/systems/lighting", ".system .map-legend");
+  assert.deepEqual(await page.locator(".map-legend > span").allInnerTexts(), ["No contact", "Alarm", "Serious alarm"]);
+});
+
 test("a click opens a twin beside the map", async () => {
   await show(page, `/systems/lighting?${at(onBoegevej(10.201))}`, ".system canvas.city");
   await shows(LIT, 3);

@@ -43,5 +43,7 @@ export function Legend({ system }) {
       ${entriesOf(kind, !system).map(([symbol, title]) => html`<span><${Swatch} symbol=${symbol} />${title}</span>`)}
     </button>`)}
     ${system && html`<span><${Swatch} symbol=${["hollow", 4]} />${t("state-noContact")}</span>`}
+    <span><${Swatch} symbol=${["warning"]} /><${Swatch} symbol=${["badge", iconOf("alarm"), "yellow"]} />${t("map-legend-alarm")}</span>
+    <span><${Swatch} symbol=${["alarm", ""]} />${t("map-legend-serious-alarm")}</span>
   </div>`;
 }
