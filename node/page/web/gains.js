@@ -6,6 +6,7 @@ import { timeZone } from "./clock.js";
 import { bordersOf, periodOf } from "./gains/calendar.js";
 import { Detail, ReadStatus, attributeOf, kinds, usePolled } from "./parts.js";
 import { sum } from "./rules.js";
+import { servicesOf } from "./services.js";
 import { districtOf, readCurrency } from "./town.js";
 import { html, signal } from "./vendor/preact.js";
 import { money, quantity, t, translated } from "./words.js";
@@ -37,16 +38,21 @@ const CURRENCY_EVERY_MS = 60_000;
 const PAUSE_PER_TWIN_MS = { hour: 1000, day: 5000, month: 20_000 };
 const PAUSE_MIN_MS = 4000;
 /** No call lists retired twins, and each name that one may have had takes a search of history. More are searched only on request. */
-const ABSENT_MAX = 100;
+const ABSENT_MAX = 300;
 /** The search also begins anew when a twin appears or vanishes. */
 const RETIRED_EVERY_MS = 600_000;
 
 const isAskedFor = signal(false);
 const areRetiredAskedFor = signal(false);
 
+/** @param {string} kind */
+export function countsGain(kind) {
+  return kinds.value.get(kind)?.baseline !== undefined && attributeOf(kind, "gain") !== undefined;
+}
+
 /** @param {Service} service */
 export function hasBaseline({ kind }) {
-  return kind.baseline !== undefined && attributeOf(kind.name, "gain") !== undefined;
+  return countsGain(kind.name);
 }
 
 /** @param {Service[]} services */
@@ -56,26 +62,23 @@ export function gainersFirst(services) {
 
 /**
  * Also has the gains of the twins that were retired since the span began.
- * @param {Service[] | null} running @param {Span} span @param {string[]} kindNames @param {string} [district] The last two as for `useServices`.
+ * @param {Service[] | null} running @param {Span} span @param {string[]} kindNames Also those without a twin. @param {string} [district] Empty: anywhere.
  * @returns {Reading}
  */
 export function useGains(running, span, kindNames, district = "") {
   const names = running?.filter(hasBaseline).flatMap(({ twins }) => twins.map(({ device }) => device.name)) ?? [];
   const unasked = names.length > TWINS_MAX && !isAskedFor.value ? names.length : 0;
-  const all = kindNames.flatMap((name) => {
-    const kind = kinds.value.get(name);
-    return kind ? [{ kind, twins: running?.find((service) => service.kind.name === name)?.twins ?? [] }] : [];
-  });
-  const gainers = all.filter(hasBaseline).map(({ kind }) => kind.name);
-  const search = { span, kindNames: gainers, district, running: names, isAsked: areRetiredAskedFor.value };
+  const search = { span, kindNames: kindNames.filter(countsGain), district, running: names, isAsked: areRetiredAskedFor.value };
   const retired = usePolled(findRetired, running && !unasked ? search : null, RETIRED_EVERY_MS);
   /** @type {(kind: Kind) => string[]} */
   const retiredOf = (kind) => retired.data?.byKind?.[kind.name] ?? [];
-  const services = running && all.filter(({ kind, twins }) => twins.length > 0 || retiredOf(kind).length > 0);
+  const services = running && servicesOf(kindNames, running).filter(({ kind, twins }) => twins.length > 0 || retiredOf(kind).length > 0);
   const counted = services?.filter(hasBaseline).map(({ kind, twins }) => ({ kind: kind.name, names: [...twins.map(({ device }) => device.name), ...retiredOf(kind)] })) ?? [];
   const count = counted.flatMap((service) => service.names).length;
   const currency = usePolled((_, stop) => readCurrency(stop), {}, CURRENCY_EVERY_MS);
-  const request = currency.data && count > 0 && !unasked ? { span, currency: currency.data, services: counted } : null;
+  // Until the search has ended, a total may be too low.
+  const isSearched = retired.data !== null || retired.error !== null;
+  const request = currency.data && count > 0 && isSearched ? { span, currency: currency.data, services: counted } : null;
   const { data, error } = usePolled(readGains, request, Math.max(PAUSE_MIN_MS, count * PAUSE_PER_TWIN_MS[span.unit]));
   return { services, gains: error ? null : data, error: error ?? currency.error ?? retired.error, unasked, lacksRetired: retired.data?.byKind === null };
 }
@@ -120,6 +123,7 @@ async function readGains({ span, currency, services }, stop) {
   const borders = bordersOf(span, timeZone.value, deviceNow());
   const request = { borderTimes: borders.map((ms) => new Date(ms).toISOString()), exchangeRate: currency.perEuro };
   const all = await listGains(request, services.flatMap(({ names }) => names), stop);
+  all.sort((one, other) => one.name.localeCompare(other.name, "en", { numeric: true }));
   const begins = all.flatMap(({ firstTime }) => (firstTime ? [Date.parse(firstTime)] : []));
   return {
     borders,

@@ -79,6 +79,14 @@ export function useServices(kindNames, district = "") {
   return { services, error };
 }
 
+/** A service of each kind. One that is not among `running` has no twins. @param {string[]} kindNames @param {Service[]} running @returns {Service[]} */
+export function servicesOf(kindNames, running) {
+  return kindNames.flatMap((name) => {
+    const kind = kinds.value.get(name);
+    return kind ? [running.find((service) => service.kind.name === name) ?? { kind, twins: [] }] : [];
+  });
+}
+
 /** The district that the address chooses; empty for the whole city. */
 export function chosenDistrict() {
   return place.value.query.get("district") ?? "";

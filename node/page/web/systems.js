@@ -4,7 +4,10 @@ import { isService, kindName, kinds } from "./parts.js";
 import { computed } from "./vendor/preact.js";
 import { inAllLanguages, t } from "./words.js";
 
-/** @typedef {{id: string, icon: string, title: string, services: string[], kinds: string[]}} System Only the services and kinds that the city has. */
+/**
+ * @typedef {{id: string, icon: string, title: string, services: string[], allServices: string[], kinds: string[]}} System
+ *   Only the services and kinds that the city has. `allServices` also has those without a twin, which may have been retired.
+ */
 
 /**
  * Services and kinds, each with its icon. `uses`: kinds of other systems that this one shows too.
@@ -115,6 +118,7 @@ export const systems = computed(() => {
     icon: row.icon,
     title: t(`system-title-${row.id}`),
     services: existing(Object.keys(row.services)),
+    allServices: Object.keys(row.services),
     kinds: existing([...Object.keys(row.kinds), ...(row.uses ?? [])]),
   }));
   const unlisted = present.filter((kind) => !ICONS.has(kind));
@@ -124,17 +128,21 @@ export const systems = computed(() => {
     icon: iconOf(service),
     title: kindName(service),
     services: [service],
+    allServices: [service],
     kinds: existing(kinds.value.get(service)?.inputs?.map((input) => input.kind) ?? []),
   }));
   const rest = unlisted.filter((kind) => !isService(kind) && !added.some((system) => system.kinds.includes(kind)));
-  const other = { id: "other", icon: "shapes", title: t("system-title-other"), services: [], kinds: rest };
+  const other = { id: "other", icon: "shapes", title: t("system-title-other"), services: [], allServices: [], kinds: rest };
   return [...listed, ...added, ...(rest.length > 0 ? [other] : [])];
 });
+
+/** All kinds of services, also those without a twin. Those of the menu's systems come first, in its order. */
+export const allServices = computed(() => [...new Set([...systems.value.flatMap((system) => system.allServices), ...kinds.value.keys()])].filter(isService));
 
 /** The system that a kind or a service belongs to. @param {string} kind */
 export function systemOf(kind) {
   const id = TABLE.find((row) => Object.hasOwn(row.kinds, kind))?.id;
-  return systems.value.find((system) => (id ? system.id === id : system.services.includes(kind) || system.kinds.includes(kind)));
+  return systems.value.find((system) => (id ? system.id === id : system.allServices.includes(kind) || system.kinds.includes(kind)));
 }
 
 /** In all languages. @param {System} system */

@@ -36,7 +36,7 @@ page-gains-too-many = { $count ->
    *[other] Gevinsterne ligger i historikken for { $count } tjenester, og det tager flere minutter at læse den.
 }
 page-gains-add-up = Læg dem sammen
-page-gains-without-retired = Gevinster fra nedlagte tjenester er ikke medregnet.
+page-gains-without-retired = Hvis en tjeneste er nedlagt, er dens gevinster ikke medregnet.
 page-gains-find-retired = Søg efter dem i historikken
 page-gains-total = I alt
 page-gains-all-estimates = Disse gevinster er skøn: Hver tjeneste beregner, hvad dens reference ville have gjort. Et tab er negativt.

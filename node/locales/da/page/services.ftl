@@ -1,5 +1,6 @@
 page-services-service = Tjeneste
 page-services-stopped = Kører ikke
+page-services-retired = Nedlagt
 page-services-leaves-alone = { $service } hverken bruger eller styrer denne enhed nu.
 page-services-no-services = Her kører ingen tjeneste.
 page-services-mode = Driftsform

@@ -20,6 +20,7 @@ page-trials-measure-energy = Sparet energi pr. dag
 page-trials-measure-money = Sparede penge pr. dag
 page-trials-measure-co2 = Sparet CO₂ pr. dag
 page-trials-interval = 95 %-interval: { $low } til { $high }
+page-trials-interval-plot = { $title }, med 95 %-interval. Den lodrette streg er nul.
 page-trials-not-shown = Ingen forskel påvist
 page-trials-doubt-energy = For energi blev der ikke påvist nogen forskel: Intervallet omfatter nul. At flytte forbrug til billigere timer kan ændre udgiften uden at ændre energiforbruget.
 page-trials-doubt-money = For penge blev der ikke påvist nogen forskel: Intervallet omfatter nul. Beløbet afhænger også af priserne, som svinger, så det kræver et længere forsøg end energi.

@@ -40,7 +40,7 @@ page-gains-too-many = { $count ->
    *[other] The gains are in the history of { $count } services, which takes minutes to read.
 }
 page-gains-add-up = Add them up
-page-gains-without-retired = The gains of retired services are not included.
+page-gains-without-retired = If a service was retired, its gains are not included.
 page-gains-find-retired = Search history for them
 page-gains-total = Total
 page-gains-all-estimates = These gains are estimates: each service computes what its baseline would have done. A loss is negative.

@@ -2,6 +2,7 @@
 
 page-services-service = Service
 page-services-stopped = Not running
+page-services-retired = Retired
 page-services-leaves-alone = { $service } does not use or control this device now.
 page-services-no-services = No service runs here.
 page-services-mode = Mode

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { bordersOf } from "../../web/gains/calendar.js";
-import { NOON_ZONE, PATIENCE_MS, fullName, until } from "./cluster.js";
+import { NOON_ZONE, PATIENCE_MS, fullName, twin, until } from "./cluster.js";
 import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
 import { openPage, show } from "./page.js";
 
@@ -275,4 +275,25 @@ test("the results keep the gains of a retired service", async () => {
   await cluster.run("twin", "retire", "d2/saver");
   await show(page, `${SYSTEM}/results?by=hour`, ".service");
   await shows(".service .gain-table tr", /Havnen \((retired|nedlagt)\)\s*12/);
+});
+
+test("the totals keep the gains of a service that is retired in every district", async () => {
+  await cluster.run("twin", "retire", "d1/saver");
+  await show(page, "/services", ".all-services");
+  await shows(".all-services tr", /(Retired|Nedlagt).*43 kWh/);
+  await shows(".total", /75 kr/);
+  await show(page, "/", ".tiles");
+  await shows(".tile", /75 kr/);
+});
+
+test("with many districts, the gains of retired services are searched only on request", async () => {
+  await cluster.register(Array.from({ length: 30 }, (_, index) => twin(`suburb-${index}/district`, "district")));
+  const other = await openPage(browser, cluster, "/services", { problems });
+  const notice = other.getByText("If a service was retired, its gains are not included.");
+  await notice.waitFor();
+  assert.equal(await other.getByText("Fountain control").count(), 0);
+  await other.getByRole("button", { name: "Search history for them" }).click();
+  await other.locator(".total").getByText("75 kr").waitFor();
+  assert.equal(await notice.count(), 0);
+  await other.close();
 });

@@ -46,6 +46,16 @@ before(async () => {
 after(stop);
 afterEach(assertNoProblems);
 
+/** @param {object} trial A prepared answer. */
+async function openTrial(trial) {
+  const page = await openPage(browser, cluster, "/systems/lighting/results", { problems });
+  await page.route("**/*.TrialService/ListTrials*", (route) => route.fulfill({ json: { trials: [trial] } }));
+  await page.route("**/*.TrialService/GetTrial*", (route) => route.fulfill({ json: trial }));
+  await page.getByRole("link", { name: "Trials" }).click();
+  await page.waitForSelector(".trial-blocks .previous");
+  return page;
+}
+
 test("a trial is announced before it starts, and has no result while it runs or once it is stopped", async () => {
   const page = await openPage(browser, cluster, TAB, { problems });
   await page.getByText("New trial").click();
@@ -61,17 +71,33 @@ test("a trial is announced before it starts, and has no result while it runs or 
 });
 
 test("a finished trial has its gain with the interval in the town's currency, and its blocks", async () => {
-  const page = await openPage(browser, cluster, "/systems/lighting/results", { problems });
-  await page.route("**/*.TrialService/ListTrials*", (route) => route.fulfill({ json: { trials: [FINISHED] } }));
-  await page.route("**/*.TrialService/GetTrial*", (route) => route.fulfill({ json: FINISHED }));
-  await page.getByRole("link", { name: "Trials" }).click();
-  await page.waitForSelector(".trial-blocks .previous");
+  const page = await openTrial(FINISHED);
   const text = await page.locator(".trial").innerText();
-  for (const part of ["showed a saving", "20.1 to 29.9 kWh", "30 to 45 kr", "25 %", "Compared with a timer", "the highest bar is 101 kWh", "missing or faulty: 1 block", "That leaves out 1 pair.", "No difference shown", "× No usable data", "For CO₂, no difference was shown"]) {
+  for (const part of ["showed a saving", "20.1 to 29.9 kWh", "30.00 to 45.00 kr", "25.0 %", "Compared with a timer", "the highest bar is 101 kWh", "missing or faulty: 1 block", "That leaves out 1 pair.", "No difference shown", "× No usable data", "For CO₂, no difference was shown"]) {
     assert.ok(text.includes(part), `${part}: ${text}`);
   }
   assert.ok(!text.includes("Disturbed"), text);
   assert.equal(await page.locator(".trial .results .figure strong").count(), 2);
   assert.equal(await page.locator(".trial-blocks .bars-plot span").count(), 7);
   assert.deepEqual(await violations(page, { runOnly: WCAG_AA }, ".panel"), []);
+  await page.close();
+});
+
+test("a trial that showed no difference has its interval, but no amount and no share", async () => {
+  const gains = [{ measure: "TRIAL_MEASURE_ENERGY", perDay: 5, lowPerDay: -2.54, highPerDay: 12.54, baselinePerDay: 100 }];
+  const page = await openTrial({ ...FINISHED, result: { verdict: "TRIAL_VERDICT_NO_DIFFERENCE", pairsUsed: 3, gains } });
+  const text = await page.locator(".trial").innerText();
+  assert.match(text, /No difference was shown.*-2\.5 to 12\.5 kWh/s);
+  assert.doesNotMatch(text, /The difference is/);
+  assert.equal(await page.locator(".trial .figure strong").count(), 0);
+  await page.close();
+});
+
+test("a service that is retired in every district keeps its trials, and the choice of a month", async () => {
+  await cluster.run("twin", "retire", "quay/lamp");
+  await until("the service is retired", () => cluster.twin("quay/lighting").then(() => false, () => true));
+  const page = await openPage(browser, cluster, TAB, { problems });
+  await page.locator(".service").filter({ hasText: /Retired.*Stopped early/ }).waitFor();
+  await page.getByRole("link", { name: "Results" }).click();
+  await page.getByRole("button", { name: "Previous month" }).waitFor();
 });

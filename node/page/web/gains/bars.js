@@ -13,7 +13,7 @@ const LABELS = {
   month: { long: { month: "long", year: "numeric" }, short: { month: "short" }, every: 2 },
 };
 
-/** @param {import("../gains.js").Gains} gains @param {number} period @param {Intl.DateTimeFormatOptions} options */
+/** @param {{borders: number[]}} periods @param {number} period @param {Intl.DateTimeFormatOptions} options */
 export function periodTitle({ borders }, period, options) {
   return formatTime(borders[period], locale(), options);
 }

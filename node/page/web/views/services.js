@@ -4,7 +4,7 @@ import { Heading, ReadStatus, kindName } from "../parts.js";
 import { Empty } from "../parts/layout.js";
 import { sum } from "../rules.js";
 import { useServices } from "../services.js";
-import { systemAddress, systemOf, systems } from "../systems.js";
+import { allServices, systemAddress, systemOf } from "../systems.js";
 import { html } from "../vendor/preact.js";
 import { t } from "../words.js";
 import { CITY_FIGURES, IndicatorsLink } from "./indicators.js";
@@ -26,7 +26,7 @@ function ServiceRow({ service, gains, unit }) {
   const amount = (/** @type {import("../gains.js").Gain} */ gain) => inLine(amountFigure(name, gain.amount, gains?.currency ?? "EUR"));
   return html`<tr>
     <th scope="row"><a href=${system && `${systemAddress(system, "results")}?by=${unit}`}>${kindName(name)}</a>
-      <div class="small quiet"><${ServiceState} twins=${service.twins} /></div></th>
+      <div class="small quiet">${service.twins.length > 0 ? html`<${ServiceState} twins=${service.twins} />` : t("services-retired")}</div></th>
     <td class="gain">${hasBaseline(service) && html`${gainTitle(name)}: <strong>${own ? amount(own.achieved.total) : "…"}</strong>`}
       <div class="small quiet">${hasBaseline(service) ? baselineNote(name, own?.baselines) : t("gains-no-baseline")}</div>
       ${own && isCounted(own.possible.total) && html`<div class="small quiet">${t("gains-possibly", { gain: amount(own.possible.total) })}</div>`}</td>
@@ -35,18 +35,17 @@ function ServiceRow({ service, gains, unit }) {
 }
 
 export function ServicesView() {
-  const kindNames = systems.value.flatMap((system) => system.services);
-  const { services: running, error } = useServices(kindNames);
+  const { services: running, error } = useServices(allServices.value);
   const span = chosenSpan("hour");
-  const reading = useGains(running, span, kindNames);
+  const reading = useGains(running, span, allServices.value);
   const { services, gains } = reading;
   const ordered = gainersFirst(services ?? []);
   return html`<section class="page">
     <${Heading}>${t("view-services")}<//>
     ${ordered.some(({ kind }) => kind.name === CITY_FIGURES) && html`<${IndicatorsLink} />`}
     <${ReadStatus} error=${error} />
+    ${services && html`<p class="quiet">${t("gains-all-estimates")}</p><${SpanChoice} span=${span} gains=${gains} /><${GainsNotice} reading=${reading} />`}
     ${services?.length === 0 && html`<${Empty} icon="workflow" title=${t("services-no-services")} />`}
-    ${services?.some(hasBaseline) && html`<p class="quiet">${t("gains-all-estimates")}</p><${SpanChoice} span=${span} gains=${gains} /><${GainsNotice} reading=${reading} />`}
     ${ordered.length > 0 && html`<div class="card flush all-services" aria-busy=${!gains && ordered.some(hasBaseline)}><table>
       <thead><tr><th>${t("services-service")}</th><th class="gain">${t("gains-gain")}</th><th class="number">${t("gains-saved-money")}</th><th class="number">${t("gains-saved-co2")}</th></tr></thead>
       <tbody>

@@ -1,5 +1,6 @@
 // One system of the city: its map, and beside it the mode, the main figures and the tabs. A twin that is selected takes their place.
 import { present } from "../city.js";
+import { countsGain } from "../gains.js";
 import { CityMap } from "../map.js";
 import { useTours } from "../map/tours.js";
 import { ReadStatus, kinds } from "../parts.js";
@@ -21,12 +22,18 @@ import { Trials, hasTrials } from "./system/trials.js";
 
 const TABS = { now: Now, results: Results, trials: Trials, inputs: Inputs, settings: Settings };
 
+/** Gains and trials outlast their service. @param {import("../systems.js").System} system */
+function tabsOf({ services, allServices }) {
+  const hasService = services.length > 0;
+  const isOffered = { now: true, results: hasService || allServices.some(countsGain), trials: allServices.some(hasTrials), inputs: hasService, settings: hasService };
+  return /** @type {(keyof typeof TABS)[]} */ (Object.keys(TABS)).filter((id) => isOffered[id]);
+}
+
 /** @param {{system: import("../systems.js").System, tab: string, tours: import("../map/tours.js").Tours}} props */
 function SystemPanel({ system, tab, tours }) {
   const { services, error } = useServices(system.services, chosenDistrict());
   const problemCount = services?.flatMap(({ twins }) => twins).filter(hasProblem).length;
-  const offered = Object.keys(TABS).filter((id) => id !== "trials" || system.services.some(hasTrials));
-  const ids = /** @type {(keyof typeof TABS)[]} */ (system.services.length > 0 ? offered : ["now"]);
+  const ids = tabsOf(system);
   const chosen = ids.find((id) => id === tab) ?? "now";
   const search = String(place.value.query);
   const choices = ids.map((id) => ({
@@ -38,8 +45,8 @@ function SystemPanel({ system, tab, tours }) {
   }));
   return html`<${Panel} isMain title=${system.title} subtitle=${html`<${DistrictChoice} system=${system} />`} aside=${html`<${ModeSwitch} system=${system} />`}>
     ${chosen === "now" && html`<${ReadStatus} error=${error} isPadded />`}
-    ${system.services.length > 0 && html`<div class="system-figures"><${Headline} system=${system} /></div>
-      <${Tabs} label=${system.title} choices=${choices} chosen=${chosen} />`}
+    ${system.services.length > 0 && html`<div class="system-figures"><${Headline} system=${system} /></div>`}
+    ${ids.length > 1 && html`<${Tabs} label=${system.title} choices=${choices} chosen=${chosen} />`}
     <${TABS[chosen]} system=${system} tours=${tours} />
   <//>`;
 }

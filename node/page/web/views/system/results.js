@@ -1,6 +1,9 @@
 // The tab Results, and the two figures above the tabs: what a system's services gained against their baselines.
-import { GainsNotice, amountFigure, baselineNote, co2Figure, gainersFirst, hasBaseline, inLine, isCounted, isMoney, isRough, moneyFigure, summable, useGains } from "../../gains.js";
+import { deviceNow } from "../../city.js";
+import { timeZone } from "../../clock.js";
+import { GainsNotice, amountFigure, baselineNote, co2Figure, countsGain, gainersFirst, hasBaseline, inLine, isCounted, isMoney, isRough, moneyFigure, summable, useGains } from "../../gains.js";
 import { Bars, GainTable, PeriodTable, periodName, periodTitle } from "../../gains/bars.js";
+import { bordersOf } from "../../gains/calendar.js";
 import { attributeOf } from "../../parts.js";
 import { Segmented } from "../../parts/choices.js";
 import { Figure } from "../../parts/figures.js";
@@ -27,7 +30,7 @@ export function gainTitle(kind) {
 /** @param {{system: import("../../systems.js").System}} props */
 export function Headline({ system }) {
   const { services } = useServices(system.services, chosenDistrict());
-  const { gains } = useGains(services, { unit: "hour" }, system.services, chosenDistrict());
+  const { gains } = useGains(services, { unit: "hour" }, system.allServices, chosenDistrict());
   const figures = [];
   const gainer = gains?.services.find(({ achieved }) => isCounted(achieved.total)) ?? gains?.services[0];
   const first = gainer?.kind ?? services?.find(hasBaseline)?.kind.name;
@@ -61,7 +64,8 @@ export function chosenSpan(usual) {
 }
 
 /** @param {{span: Span, gains: Gains | null}} props */
-export function SpanChoice({ span: { unit, monthsAgo = 0 }, gains }) {
+export function SpanChoice({ span, gains }) {
+  const { unit, monthsAgo = 0 } = span;
   const choices = titled("gains-span", ["hour", "day", "month"]);
   const move = (/** @type {number} */ months, /** @type {string} */ icon, /** @type {string} */ label) => html`
     <button type="button" class="bare" aria-label=${label} disabled=${months < 0} onClick=${() => refine({ ago: months > 0 ? String(months) : "" })}><${Icon} name=${icon} /></button>`;
@@ -69,7 +73,7 @@ export function SpanChoice({ span: { unit, monthsAgo = 0 }, gains }) {
     <${Segmented} label=${t("gains-period")} choices=${choices} chosen=${unit} onChoose=${(/** @type {string} */ by) => refine({ by, ago: "" })} />
     ${unit === "day" && html`<span class="small">
       ${move(monthsAgo + 1, "chevron-left", t("gains-earlier"))}
-      <span aria-live="polite">${gains ? periodTitle(gains, 0, { month: "short", year: "numeric" }) : "…"}</span>
+      <span aria-live="polite">${periodTitle({ borders: bordersOf(span, timeZone.value, deviceNow()) }, 0, { month: "short", year: "numeric" })}</span>
       ${move(monthsAgo - 1, "chevron-right", t("gains-later"))}
     </span>`}
     ${gains && gains.firstMs > gains.borders[0] && unit !== "hour" && html`<p class="small quiet">${t("gains-history-begins", { day: day(gains.firstMs) })}</p>`}
@@ -140,7 +144,7 @@ function Metrics({ service: { kind, twins } }) {
 export function Results({ system }) {
   const { services: running, error } = useServices(system.services, chosenDistrict());
   const span = chosenSpan("day");
-  const reading = useGains(running, span, system.services, chosenDistrict());
+  const reading = useGains(running, span, system.allServices, chosenDistrict());
   const { services } = reading;
   const content = (/** @type {Service} */ service) => {
     if (service.kind.name === CITY_FIGURES) return html`<${IndicatorsLink} />`;
@@ -149,6 +153,7 @@ export function Results({ system }) {
     return html`<${Gain} service=${service} gains=${reading.gains} unit=${span.unit} />
       ${service.twins.length > 0 && html`<details><summary>${t("gains-metrics")}</summary><${Metrics} service=${service} /></details>`}`;
   };
-  return html`${services?.some(hasBaseline) && html`<div class="padded"><${SpanChoice} span=${span} gains=${reading.gains} /><${GainsNotice} reading=${reading} /></div>`}
+  // A service that runs nowhere may have gains in another span.
+  return html`${system.allServices.some(countsGain) && html`<div class="padded"><${SpanChoice} span=${span} gains=${reading.gains} /><${GainsNotice} reading=${reading} /></div>`}
     <${ServiceSections} services=${services && gainersFirst(services)} error=${error} content=${content} />`;
 }

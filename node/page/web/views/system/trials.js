@@ -1,6 +1,6 @@
 // The tab Trials: what a system's services saved by the meters, and the trials that run. `trials/trial.js` shows one, and `trials/start.js` starts one.
 import { ReadStatus, readPages, usePolled } from "../../parts.js";
-import { chosenDistrict, useServices } from "../../services.js";
+import { chosenDistrict, servicesOf, useServices } from "../../services.js";
 import { readCurrency } from "../../town.js";
 import { html } from "../../vendor/preact.js";
 import { short, t } from "../../words.js";
@@ -29,21 +29,26 @@ export function hasTrials(kind) {
   return Object.hasOwn(METER_KINDS, kind);
 }
 
-/** The newest first. @param {{parent: string}} request @param {AbortSignal} signal @returns {Promise<Trial[]>} */
+/** The newest first, and those of the same age by district. @param {{parent: string}} request @param {AbortSignal} signal @returns {Promise<Trial[]>} */
 async function listTrials(request, signal) {
   const { items } = await readPages("TrialService/ListTrials", "trials", request, { signal });
   const beginMs = (/** @type {Trial} */ { beginTime }) => (beginTime ? Date.parse(beginTime) : Number.MAX_SAFE_INTEGER);
-  return items.reverse().sort((one, other) => Number(isOpen(other)) - Number(isOpen(one)) || beginMs(other) - beginMs(one));
+  /** @type {(one: Trial, other: Trial) => number} */
+  const byService = (one, other) => one.plan.service.localeCompare(other.plan.service, "en", { numeric: true });
+  return items.reverse().sort((one, other) => Number(isOpen(other)) - Number(isOpen(one)) || beginMs(other) - beginMs(one) || byService(one, other));
 }
 
 /** @param {{system: import("../../systems.js").System}} props */
 export function Trials({ system }) {
-  const { services, error } = useServices(system.services, chosenDistrict());
+  const { services: running, error } = useServices(system.services, chosenDistrict());
   const list = usePolled(listTrials, { parent: `districts/${chosenDistrict() || "-"}` }, LIST_EVERY_MS);
   const currency = usePolled((_, stop) => readCurrency(stop), {}, CURRENCY_EVERY_MS);
+  /** @type {(kind: Kind) => Trial[]} */
+  const trialsOf = (kind) => /** @type {Trial[]} */ (list.data ?? []).filter(({ plan }) => plan.kind === kind.name);
+  const services = running && servicesOf(system.allServices.filter(hasTrials), running).filter(({ kind, twins }) => twins.length > 0 || trialsOf(kind).length > 0);
   const content = (/** @type {import("../../services.js").Service} */ { kind, twins }) => {
     if (!list.data || !currency.data) return html`<${ReadStatus} error=${list.error ?? currency.error} isLoading />`;
-    const trials = /** @type {Trial[]} */ (list.data).filter(({ plan }) => plan.kind === kind.name);
+    const trials = trialsOf(kind);
     const free = twins.filter(({ device }) => !trials.some((trial) => isOpen(trial) && trial.plan.service === short(device.name)));
     const latest = trials.find(({ state }) => state === "TRIAL_STATE_FINISHED") ?? trials[0];
     const unfolded = [latest, ...trials.slice(0, UNFOLDED_MAX).filter(({ state }) => state !== "TRIAL_STATE_STOPPED")];
@@ -53,5 +58,5 @@ export function Trials({ system }) {
       ${trials.map((trial) => html`<${TrialCard} key=${trial.name} listed=${trial} currency=${currency.data} isUnfolded=${unfolded.includes(trial)} onStop=${list.again} />`)}`;
   };
   return html`<p class="padded small quiet">${t("trials-lead")}</p>
-    <${ServiceSections} services=${services?.filter(({ kind }) => hasTrials(kind.name)) ?? null} error=${error} content=${content} />`;
+    <${ServiceSections} services=${services} error=${error} content=${content} />`;
 }

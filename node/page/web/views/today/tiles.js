@@ -2,7 +2,7 @@
 import { GainsNotice, amountFigure, baselineNote, co2Figure, hasBaseline, inLine, isCounted, isRough, moneyFigure, summable, useGains } from "../../gains.js";
 import { Tile } from "../../parts/figures.js";
 import { sum } from "../../rules.js";
-import { systemAddress, systemOf, systems } from "../../systems.js";
+import { allServices, systemAddress, systemOf } from "../../systems.js";
 import { html } from "../../vendor/preact.js";
 import { t } from "../../words.js";
 import { gainTitle } from "../system/results.js";
@@ -52,7 +52,7 @@ function TotalTile({ measure, gains }) {
 
 /** The first service in the order of the menu, the totals, and the other service that gained most money. @param {{services: import("../../services.js").Service[] | null}} props */
 export function GainTiles({ services: running }) {
-  const reading = useGains(running, { unit: "hour" }, systems.value.flatMap((system) => system.services));
+  const reading = useGains(running, { unit: "hour" }, allServices.value);
   const { services, gains } = reading;
   const [first, ...others] = services?.filter(hasBaseline).map(({ kind }) => kind.name) ?? [];
   if (!first) return null;

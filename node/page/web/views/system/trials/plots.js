@@ -7,12 +7,13 @@ import { t } from "../../../words.js";
 /** More bars have no room for gaps. */
 const SPACED_MAX = 60;
 
-/** On an axis that includes 0. @param {{gain: import("./trial.js").Gain, text: Text}} props */
-export function Interval({ gain: { perDay = 0, lowPerDay = 0, highPerDay = 0 }, text }) {
+/** On an axis that includes 0. @param {{gain: import("./trial.js").Gain, title: string, text: Text}} props */
+export function Interval({ gain: { perDay = 0, lowPerDay = 0, highPerDay = 0 }, title, text }) {
   const low = Math.min(0, lowPerDay);
   const high = Math.max(0, highPerDay);
   const x = (/** @type {number} */ amount) => `${(100 * (amount - low)) / (high - low || 1)}%`;
   return html`<div class="trial-interval" role="img" aria-label=${t("trials-interval", { low: text(lowPerDay), high: text(highPerDay) })}>
+    <p>${t("trials-interval-plot", { title })}</p>
     <svg>
       <line x1="0" x2="100%" y1="10" y2="10" />
       <line class="zero" x1=${x(0)} x2=${x(0)} y1="0" y2="20" />

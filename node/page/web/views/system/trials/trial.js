@@ -5,7 +5,7 @@ import { ReadStatus, attributeOf, useRead } from "../../../parts.js";
 import { Confirmed } from "../../../parts/confirm.js";
 import { Bar, Figure } from "../../../parts/figures.js";
 import { html, useState } from "../../../vendor/preact.js";
-import { day, districtTitle, full, locale, money, number, optionalText, shownBriefly, t, titleOf, translated, unit } from "../../../words.js";
+import { day, districtTitle, full, locale, money, optionalText, shownBriefly, t, titleOf, translated, unit } from "../../../words.js";
 import { BlockBars, Interval } from "./plots.js";
 
 /**
@@ -48,22 +48,31 @@ export function isOpen({ state }) {
   return state === "TRIAL_STATE_WAITING" || state === "TRIAL_STATE_RUNNING";
 }
 
-/** Rounds as the command and the report do: by the exact binary value, and a tie to even. @param {number} amount @param {number} decimals */
-function rounded(amount, decimals) {
+/** Keeps trailing zeros, and rounds as the report does: by the exact binary value, and a tie to even. @param {number} amount @param {number} decimals */
+function withDecimals(amount, decimals) {
   const isTie = Math.abs(amount * 2 ** (decimals + 1)) % 2 === 1;
-  return isTie ? (2 * Math.round((amount * 10 ** decimals) / 2)) / 10 ** decimals : Number(amount.toFixed(decimals));
+  const rounded = isTie ? (2 * Math.round((amount * 10 ** decimals) / 2)) / 10 ** decimals : Number(amount.toFixed(decimals));
+  return rounded.toLocaleString(locale(), { minimumFractionDigits: decimals, signDisplay: "negative" });
 }
 
-/** Writes amounts of a measure with three digits, and money in the town's currency with cents below 100. @param {string} measure @param {Currency} currency */
-export function writerOf(measure, { code, perEuro }) {
+/**
+ * Writes amounts of a measure with three digits, and money in the town's currency with cents below 100.
+ * @param {string} measure @param {Currency} currency @param {number} [size] All amounts get the decimals of this one.
+ */
+export function writerOf(measure, { code, perEuro }, size) {
   const sign = measure === MONEY ? money(1, code).unit : unit(measure === "TRIAL_MEASURE_CO2" ? "KGM" : "KWH");
+  const rate = measure === MONEY ? perEuro : 1;
   const value = (/** @type {number} */ amount) => {
-    const converted = measure === MONEY ? amount * perEuro : amount;
-    const digits = [100, 10, 1].filter((bound) => Math.abs(converted) < bound).length;
+    const digits = [100, 10, 1].filter((bound) => Math.abs((size ?? amount) * rate) < bound).length;
     const decimals = measure === MONEY && digits > 0 ? 2 : digits;
-    return number(rounded(converted, decimals), decimals);
+    return withDecimals(amount * rate, decimals);
   };
   return { sign, value, text: (/** @type {number} */ amount) => `${value(amount)} ${sign}` };
+}
+
+/** As in the report, the end of the interval that is further from zero decides the decimals. @param {Gain} gain @param {Currency} currency */
+function writerOfGain({ measure, lowPerDay = 0, highPerDay = 0 }, currency) {
+  return writerOf(measure, currency, Math.max(Math.abs(lowPerDay), Math.abs(highPerDay)));
 }
 
 /** @param {{kind: string, effects: NonNullable<Result["sideEffects"]>}} props */
@@ -82,7 +91,7 @@ function SideEffects({ kind, effects }) {
 function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedFor = [], sideEffects = [], estimatePerDay }, currency }) {
   const figure = (/** @type {Gain} */ gain) => {
     const { measure, perDay = 0, lowPerDay = 0, highPerDay = 0 } = gain;
-    const { sign, value, text } = writerOf(measure, currency);
+    const { sign, value, text } = writerOfGain(gain, currency);
     const note = html`${optionalText(`trials-measure-${codeOf(measure)}`)}<br />${t("trials-interval", { low: value(lowPerDay), high: text(highPerDay) })}`;
     if (!showsDifference(gain)) return html`<div class="figure"><p>${t("trials-not-shown")}</p><p class="small quiet">${note}</p></div>`;
     return html`<${Figure} value=${value(perDay)} unit=${sign} note=${note} />`;
@@ -91,16 +100,17 @@ function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedF
   const main = gains.find(({ measure }) => measure === plan.mainMeasure);
   const { text } = writerOf(plan.mainMeasure, currency);
   const { perDay = 0, baselinePerDay = 0 } = main ?? {};
-  const doubted = main && showsDifference(main) ? gains.filter((gain) => !showsDifference(gain)) : [];
+  const isDecided = main !== undefined && showsDifference(main);
+  const doubted = isDecided ? gains.filter((gain) => !showsDifference(gain)) : [];
   const covariates = adjustedFor.flatMap((one) => optionalText(`trials-covariate-${codeOf(one)}`) ?? []);
   return html`<p><strong>${optionalText(`trials-verdict-${codeOf(verdict)}`)}</strong></p>
     ${gains.length > 0 && html`<div class="figures results">${gains.map(figure)}</div>`}
+    ${main && html`<${Interval} gain=${main} title=${optionalText(`trials-measure-${codeOf(main.measure)}`)} text=${writerOfGain(main, currency).text} />`}
     ${doubted.map(({ measure }) => html`<p class="small quiet">${optionalText(`trials-doubt-${codeOf(measure)}`)}</p>`)}
     ${gains.length > 0 && lacks(MONEY) && html`<p class="small quiet">${t("trials-without-money")}</p>`}
     ${gains.length > 0 && lacks("TRIAL_MEASURE_CO2") && html`<p class="small quiet">${t("trials-without-co2")}</p>`}
-    ${main && html`<${Interval} gain=${main} text=${text} />`}
     <p class="small quiet">
-      ${baselinePerDay > 0 && t("trials-share", { percent: number((100 * perDay) / baselinePerDay, 1) })}
+      ${isDecided && baselinePerDay > 0 && t("trials-share", { percent: withDecimals((100 * Math.abs(perDay)) / baselinePerDay, 1) })}
       ${" "}${t("trials-pairs", { used: pairsUsed, all: plan.pairs })}
       ${" "}${covariates.length > 0 && t("trials-adjusted", { covariates: new Intl.ListFormat(locale()).format(covariates) })}
       ${" "}${estimatePerDay !== undefined && t("trials-own-estimate", { amount: text(estimatePerDay) })}
