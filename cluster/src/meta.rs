@@ -12,6 +12,7 @@ mod encoding;
 mod tests;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use prost::Message as _;
@@ -270,19 +271,13 @@ impl MetaView {
 /// The meta group's state machine: one page.
 #[derive(Clone, Default)]
 pub(crate) struct MetaState {
-    page: PageTable<MetaView>,
+    page: PageTable<Arc<MetaView>>,
 }
 
 impl ShardHandle {
     /// The state in this replica, which must belong to the meta group.
-    pub(crate) fn meta(&self) -> MetaView {
-        self.view::<MetaState>().state.view()
-    }
-}
-
-impl MetaState {
-    fn view(&self) -> MetaView {
-        self.page.page(0).cloned().unwrap_or_default()
+    pub(crate) fn meta(&self) -> Arc<MetaView> {
+        self.view::<MetaState>().state.page.page(0).cloned().unwrap_or_default()
     }
 }
 
@@ -302,7 +297,7 @@ impl StateMachine for MetaState {
     }
 
     fn apply(&mut self, index: LogIndex, change: &wire::MetaChange) {
-        self.page.page_mut(0, index).apply(change);
+        Arc::make_mut(self.page.page_mut(0, index)).apply(change);
     }
 
     fn pages(&self) -> Vec<Page> {
@@ -312,7 +307,7 @@ impl StateMachine for MetaState {
     fn restore(pages: &mut dyn Iterator<Item = (PageId, Bytes)>) -> Result<Self, DamagedBytes> {
         let mut state = Self::default();
         for (id, bytes) in pages {
-            *state.page.page_mut(id.number, LogIndex(0)) = MetaView::decode(bytes)?;
+            *state.page.page_mut(id.number, LogIndex(0)) = Arc::new(MetaView::decode(bytes)?);
         }
         Ok(state)
     }

@@ -143,7 +143,7 @@ impl Core {
             log,
             checkpoints,
             open,
-            meta_view: watch::Sender::new(Arc::new(meta.meta())),
+            meta_view: watch::Sender::new(meta.meta()),
             meta,
             meta_door,
             shards: watch::Sender::new(BTreeMap::new()),

@@ -76,9 +76,9 @@ async fn publish_meta(core: Arc<Core>) {
         }
         core.peers.forget(view.removed.keys().copied());
         core.meta_view.send_if_modified(|known| {
-            let changed = **known != view;
+            let changed = *known != view;
             if changed {
-                *known = Arc::new(view);
+                *known = view;
             }
             changed
         });

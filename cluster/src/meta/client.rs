@@ -40,7 +40,7 @@ impl MetaClient {
     }
 
     /// The state as this node has applied it.
-    pub(crate) fn view(&self) -> MetaView {
+    pub(crate) fn view(&self) -> Arc<MetaView> {
         self.group.get().map(|group| group.meta()).unwrap_or_default()
     }
 
@@ -121,7 +121,7 @@ impl MetaClient {
     }
 
     /// The state, including everything that was committed before the call.
-    pub(crate) async fn read(&self) -> Result<MetaView, MetaError> {
+    pub(crate) async fn read(&self) -> Result<Arc<MetaView>, MetaError> {
         let ask = |leader: NodeId| async move {
             if leader == self.peers.own.node() {
                 return self.read_here().await;

@@ -1,5 +1,7 @@
 //! The meta group's records on the wire and on disk.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use prost::Message as _;
 
@@ -97,7 +99,7 @@ pub(super) fn check(change: &Change) -> Result<(), DamagedBytes> {
     }
 }
 
-impl PageContent for MetaView {
+impl PageContent for Arc<MetaView> {
     fn encode(&self, buffer: &mut Vec<u8>) {
         let districts = self.districts.iter();
         let documents = self.documents.iter();

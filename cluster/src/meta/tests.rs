@@ -162,7 +162,7 @@ proptest! {
             let shard = &view.shards[&ShardId(1)];
             prop_assert!(!shard.replicas.is_empty() && shard.replicas.iter().chain(&shard.leaving).all(|node| view.nodes.contains_key(node)));
             let mut bytes = Vec::new();
-            view.encode(&mut bytes);
+            Arc::new(view.clone()).encode(&mut bytes);
             prop_assert_eq!(MetaView::decode(bytes.into()).unwrap(), view.clone());
         }
     }
@@ -212,7 +212,7 @@ fn the_version_rises_once_every_member_knows_the_higher_one() {
     assert_eq!(change(&mut view, raised(2, &[1, 2, 3])), Ok(true));
     assert_eq!(change(&mut view, raised(2, &[1, 2, 3])), Ok(false));
     let mut bytes = Vec::new();
-    view.encode(&mut bytes);
+    Arc::new(view.clone()).encode(&mut bytes);
     assert_eq!(MetaView::decode(bytes.into()).unwrap().version(), 2);
 }
 
@@ -254,7 +254,7 @@ fn who_has_a_name_is_given_an_id_and_takes_the_place_of_what_is_lost() {
     assert_eq!(change(&mut view, named("blue", 12, false)), Ok(true));
     assert!(view.nodes[&NodeId(5)].is_leaving && view.nodes[&NodeId(6)].name == "blue");
     let mut bytes = Vec::new();
-    view.encode(&mut bytes);
+    Arc::new(view.clone()).encode(&mut bytes);
     assert_eq!(MetaView::decode(bytes.into()).unwrap(), view);
 }
 
