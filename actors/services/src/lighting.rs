@@ -1,14 +1,16 @@
 //! Adaptive lighting: dims each lamp of a district according to daylight, the road users near it and a safe minimum,
 //! and counts the energy that this saves.
 //!
-//! `twilight` says when it is dark, and `traffic` and `presence` what the sensors near a lamp see. `timer` is for lamps
-//! without any. `power` says what a lamp draws, `cabinet` does so for lamps that share a meter, and `energy` adds it up.
+//! `twilight` says when it is dark under the measured `sky`, and `traffic` and `presence` what the sensors near a lamp see.
+//! `timer` is for lamps without any. `power` says what a lamp draws, `cabinet` does so for lamps that share a meter, and
+//! `energy` adds it up.
 
 mod cabinet;
 mod energy;
 mod nearby;
 mod power;
 mod presence;
+mod sky;
 mod timer;
 mod traffic;
 mod twilight;

@@ -315,6 +315,28 @@ fn a_clear_sky_switches_a_lamp_on_later_but_never_off_again() {
 }
 
 #[test]
+fn one_reading_that_is_too_bright_does_not_delay_a_lamp() {
+    let with_headlights = |sun_deg| clear_sky_lux(sun_deg) * if sun_deg < -1.2 { 1.8 } else { 1.0 };
+    assert!(on_at_deg(0, with_headlights) >= on_at_deg(0, clear_sky_lux));
+}
+
+#[test]
+fn at_dawn_a_lamp_goes_off_soon_after_40_lux_also_under_the_clearest_sky() {
+    let mut street = street();
+    street.register::<Weather>("sky", Some(at(0.0)));
+    street.advance(Duration::from_hours(7));
+    for minute in 0..120 {
+        let lux = 1.8 * clear_sky_lux(Sun::at(street.now.0).elevation_deg(at(0.0)));
+        if minute % 10 == 0 {
+            street.report("sky", weather::ILLUMINANCE, lux);
+        }
+        let is_on = level_after(&mut street, 0, 0) > Some(0.0);
+        assert!(if is_on { lux < 46.0 } else { lux > 43.0 }, "{lux} lux");
+        street.advance(Duration::from_mins(1));
+    }
+}
+
+#[test]
 fn the_sun_switches_a_lamp_on_if_the_light_sensor_is_covered_or_stuck() {
     for lux in [0.0, 5_000.0] {
         assert!((-1.7..-1.5).contains(&on_at_deg(0, |_| lux)), "{lux}");
@@ -340,7 +362,7 @@ fn the_previous_control_uses_as_much_energy_at_dusk_as_a_photocell_under_a_clear
             street.report("sky", weather::ILLUMINANCE, lux);
             let level = level_after(&mut street, 0, 0).unwrap();
             assert!(lux > 40.0 || level >= 30.0, "{level} % at {lux} lux");
-            surplus_minutes += level / at_night - f64::from(u8::from(lux < 30.0));
+            surplus_minutes += level / at_night - f64::from(u8::from(lux < 35.0));
         }
         assert!(surplus_minutes.abs() < 1.5, "{surplus_minutes} minutes");
     }

@@ -10,6 +10,7 @@ use prost::Message;
 use super::nearby::Nearby;
 use super::power::Curve;
 use super::presence::Detections;
+use super::sky::Sky;
 use super::{BUSY_MAX, Lighting};
 
 /// Half-life of the peak without traffic that reaches it, hours, since traffic changes with the seasons.
@@ -70,6 +71,9 @@ pub(crate) struct Traffic {
     /// A lamp or a cabinet has only this.
     #[prost(message, optional, tag = "8")]
     pub(super) curve: Option<Curve>,
+    /// A weather station has only this.
+    #[prost(message, optional, tag = "9")]
+    pub(super) sky: Option<Sky>,
 }
 
 #[derive(Clone, Copy)]
@@ -142,6 +146,10 @@ fn trusted_traffic<'a>(
 impl Traffic {
     pub(super) fn of_meter(curve: Curve) -> Self {
         Self { curve: Some(curve), ..Self::default() }
+    }
+
+    pub(super) fn of_station(sky: Sky) -> Self {
+        Self { sky: Some(sky), ..Self::default() }
     }
 
     /// Processes a flow; negative and absurd ones are clamped.
