@@ -18,12 +18,16 @@ use calendar::LocalTime;
 use price::price;
 use sun::sun_height;
 use traffic::{Hours, at_hour, flow_multiplier, speed_share};
-use weather::Weather;
+use weather::{Weather, light};
 
 /// Lamps are on while the sine of the sun's elevation is below this, and earlier under clouds. Sensors of street lights
 /// switch at 35 to 70 lux, which civil twilight reaches at about 3.5 degrees below the horizon.
 const DARK_BELOW: f64 = -0.06;
 const DARK_EARLIER_UNDER_CLOUD: f64 = 0.03;
+
+/// The photocell that defines darkness switches at this, and measures up to the second value, lux. Assumed.
+const PHOTOCELL_DARK_LUX: f64 = 40.0;
+const PHOTOCELL_MAX_LUX: f64 = 10_000.0;
 
 /// People outdoors and in public places, by local hour; the mean over a week is about one. Assumed, without data.
 const PEOPLE_ON_WORKDAYS: Hours = [
@@ -52,6 +56,11 @@ impl Sky {
         let sun = sun_height(moment, centre);
         let weather = Weather::at(seed, moment, &local, sun);
         Self { local, sun, weather, price: price(seed, moment, &local, &weather) }
+    }
+
+    /// Whether it would be dark if the sky were overcast.
+    pub(crate) fn may_be_dark(&self) -> bool {
+        self.sun < DARK_BELOW + DARK_EARLIER_UNDER_CLOUD
     }
 }
 
@@ -114,6 +123,12 @@ impl Causes {
             is_dark: sky.sun < dark_below(&weather),
             has_power: effect.has_power,
         }
+    }
+
+    /// What the photocell measures that switches when it gets dark.
+    pub(crate) fn photocell_lux(&self) -> f64 {
+        let lux = PHOTOCELL_DARK_LUX * light(self.sun) / light(dark_below(&self.weather));
+        lux.min(PHOTOCELL_MAX_LUX)
     }
 }
 

@@ -14,7 +14,6 @@ pub(crate) mod faults;
 pub(crate) mod fleet;
 pub(crate) mod light;
 mod live;
-mod photocells;
 pub(crate) mod plan;
 pub(crate) mod preset;
 pub(crate) mod registers;
@@ -45,7 +44,6 @@ use dials::{Dials, Obedience, is_on_radio};
 use faults::Faults;
 use fleet::Fleet;
 use light::{LightAccount, LightFigures};
-use photocells::Photocells;
 use plan::{District, Ordinal, Plan};
 use registers::Registers;
 use reports::{Delayed, Introductions, Restarting};
@@ -81,7 +79,8 @@ pub(crate) struct SimulatedCity {
     pub(crate) utilities: Utilities,
     /// How bins fill, if not as the seed says.
     pub(crate) recorded_bins: Option<RecordedBins>,
-    pub(crate) photocells: Option<Photocells>,
+    /// Weather stations report the illuminance at the photocell that defines darkness, instead of their own.
+    pub(crate) reports_photocell: bool,
     skies: [Option<(i64, Sky)>; SKIES],
     /// Number of commands so far.
     orders: i64,
@@ -127,7 +126,7 @@ impl SimulatedCity {
             },
             utilities: Utilities::new(&plan, signals, start),
             recorded_bins: None,
-            photocells: None,
+            reports_photocell: false,
             skies: [None; SKIES],
             orders: 0,
             played: None,
@@ -177,8 +176,7 @@ impl SimulatedCity {
     pub(crate) fn next_due(&self) -> Option<Timestamp> {
         let beats = self.beats.iter().map(Beat::due);
         let restarts = self.restarting.iter().filter_map(Restarting::due);
-        let photocells = self.photocells.map(|photocells| photocells.due);
-        beats.chain(restarts).chain(self.delayed.due()).chain(self.introductions.due()).chain(photocells).min()
+        beats.chain(restarts).chain(self.delayed.due()).chain(self.introductions.due()).min()
     }
 
     /// Produces the next due report, or delivers the next delayed reading.
@@ -190,8 +188,6 @@ impl SimulatedCity {
         self.run_utilities(due);
         if self.delayed.due() == Some(due) {
             readings.extend(self.delayed.take());
-        } else if self.photocells.is_some_and(|photocells| photocells.due == due) {
-            self.poll_photocells(due, readings);
         } else if self.introductions.due() == Some(due) {
             let segment = self.introductions.take();
             self.introduce(segment, due, readings);

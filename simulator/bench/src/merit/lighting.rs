@@ -1,23 +1,25 @@
 //! Measures what the lighting service saves: plays a day of the same city without the service and with it, and
-//! compares both with the best `timer`.
+//! compares both with the best `timer`: one with an exact photocell, and one with an astronomical clock.
 //!
 //! Both plays have the same seed, so they differ only in the service's commands. Each uses its own districts in the
 //! cluster, because the cluster keeps earlier settings.
 mod timer;
 
 use anyhow::bail;
-use clap::Args;
+use clap::{Args, ValueEnum};
 use jiff::civil::{Date, date};
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_simulator::{CityOptions, LightFigures, Preset, SimulatedKind, WatchedPart, World, midnight, wall_clock};
 
 use super::{Figure, Merit, MeritError, Scene, Turn, city, number_of, service_of, settled, step};
-use timer::Timer;
+use timer::{Switch, Timer};
 
 const SERVICE: &str = "lighting";
-const KINDS: [SimulatedKind; 4] =
-    [SimulatedKind::Luminaire, SimulatedKind::Cabinet, SimulatedKind::TrafficFlowSensor, SimulatedKind::Weather];
+const KINDS: &[SimulatedKind] =
+    &[SimulatedKind::Luminaire, SimulatedKind::Cabinet, SimulatedKind::TrafficFlowSensor, SimulatedKind::Weather];
+const KINDS_WITHOUT_WEATHER: &[SimulatedKind] =
+    &[SimulatedKind::Luminaire, SimulatedKind::Cabinet, SimulatedKind::TrafficFlowSensor];
 /// The service needs the previous day's rush hour to know each road's usual peak.
 const BEFORE_DAY: SignedDuration = SignedDuration::from_hours(12);
 
@@ -40,9 +42,19 @@ pub struct LightingPlan {
     /// Longest simulated time between an event and the execution of the commands that follow from it
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = step)]
     pub step: SignedDuration,
-    /// Simulate lamps without a photocell, which the service must also switch on and off
-    #[arg(long)]
-    pub no_photocells: bool,
+    /// What reports the daylight to the service in each district, every 10 minutes
+    #[arg(long, value_enum, default_value = "photocell")]
+    pub light_sensor: LightSensor,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum LightSensor {
+    /// The photocell that switches the timer
+    Photocell,
+    /// A weather station, whose readings scatter by 10 %
+    Station,
+    /// Nothing, as for the timer with an astronomical clock
+    None,
 }
 
 impl LightingPlan {
@@ -52,7 +64,7 @@ impl LightingPlan {
         if let Some(day) = self.days.iter().find(|day| end(**day) > now) {
             bail!(MeritError::DayNotOver { day: *day });
         }
-        let mut merit = Merit::new(SERVICE, String::new(), &["without", "with", "timer"], Vec::new());
+        let mut merit = Merit::new(SERVICE, String::new(), &["without", "with", "timer", "clock timer"], Vec::new());
         let mut timers = Vec::new();
         for (number, day) in self.days.iter().enumerate() {
             let name = format!("{}-{}-{number}", self.preset, now.as_second());
@@ -65,9 +77,11 @@ impl LightingPlan {
             let gain_kwh = settled(async || counted_gain_kwh(client, &districts).await).await?;
             tell(&format!("{day}: tuning a dimming timer"));
             let Scene { world, from, until, .. } = self.scene(*day, &name);
-            let timer = Timer::tuned(&world, from..until, sum(&plays[1].0).drivers.mean_percent());
+            let light_percent = sum(&plays[1].0).drivers.mean_percent();
+            let timer = Timer::tuned(&world, from..until, Switch::Photocell, light_percent);
             timers.push(format!("{timer} on {day}"));
             plays.push((timer.light, 0));
+            plays.push((Timer::tuned(&world, from..until, Switch::Clock, light_percent).light, 0));
             let figures = self.figures(*day, &plays, gain_kwh);
             tell(&format!("{day}: {:.1} % saved", figures[1].values[1]));
             merit.figures.extend(figures);
@@ -85,13 +99,13 @@ impl LightingPlan {
     fn scene(&self, day: Date, name: &str) -> Scene {
         let (watched_from, watched_to) = (midnight(day), end(day));
         let (name, districts) = (name.to_owned(), self.districts);
-        let part = WatchedPart { name, kinds: &KINDS, districts, watched_from, watched_to };
-        let world = World::part(&self.city(), &part, watched_from - BEFORE_DAY);
-        let (world, switching) =
-            if self.no_photocells { (world, "service") } else { (world.with_photocells(), "photocell") };
+        let kinds = if self.light_sensor == LightSensor::None { KINDS_WITHOUT_WEATHER } else { KINDS };
+        let part = WatchedPart { name, kinds, districts, watched_from, watched_to };
+        let world = World::part_with_stations(&self.city(), &part, watched_from - BEFORE_DAY);
+        let world = if self.light_sensor == LightSensor::Photocell { world.reporting_photocell() } else { world };
         Scene {
             service: SERVICE,
-            settings: vec![("switching", switching.into())],
+            settings: Vec::new(),
             districts: world.district_names(),
             world,
             from: watched_from,
@@ -142,7 +156,7 @@ impl LightingPlan {
             Figure {
                 name: format!("{day} gain that the service counts"),
                 unit: "kWh",
-                values: vec![0.0, gain_kwh, 0.0],
+                values: vec![0.0, gain_kwh, 0.0, 0.0],
             },
         ]
     }
@@ -200,8 +214,8 @@ mod tests {
     fn the_difference_of_two_plays_is_the_figure_of_merit() {
         let day = date(2025, 12, 21);
         let step = SignedDuration::from_mins(1);
-        let plan =
-            LightingPlan { preset: Preset::Aarhus, seed: 1, days: vec![day], districts: 2, step, no_photocells: false };
+        let light_sensor = LightSensor::Photocell;
+        let plan = LightingPlan { preset: Preset::Aarhus, seed: 1, days: vec![day], districts: 2, step, light_sensor };
         let light = |kwh: [f64; 2], unsafe_street_minutes| {
             let dark_street_minutes = 4_000;
             let district = |energy_kwh| LightFigures {

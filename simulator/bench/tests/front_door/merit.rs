@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use jiff::SignedDuration;
 use jiff::civil::date;
 use kvarter_bench::merit::MeritError;
-use kvarter_bench::merit::lighting::LightingPlan;
+use kvarter_bench::merit::lighting::{LightSensor, LightingPlan};
 use kvarter_simulator::Preset;
 
 use crate::city::StubCity;
@@ -16,7 +16,7 @@ fn plan() -> LightingPlan {
         days: vec![date(2025, 12, 21)],
         districts: 2,
         step: SignedDuration::from_hours(2),
-        no_photocells: false,
+        light_sensor: LightSensor::Photocell,
     }
 }
 
@@ -29,12 +29,14 @@ async fn a_service_that_orders_nothing_saves_nothing_and_both_plays_have_one_tra
     assert_eq!(merit.value("2025-12-21 saved", "with"), Some(0.0));
     assert_eq!(merit.value("2025-12-21 dark streets with too little light", "with"), Some(0.0));
     assert!(merit.value("2025-12-21 energy", "without").unwrap() > 50.0, "{merit}");
+    let energy_kwh = |way| merit.value("2025-12-21 energy", way).unwrap();
+    assert!(energy_kwh("clock timer") > energy_kwh("timer"), "{merit}");
+    assert_eq!(merit.value("2025-12-21 dark streets with too little light", "clock timer"), Some(0.0));
     assert!(merit.played.contains(": 2 of "), "{merit}");
 
     let state = city.state();
     let modes: Vec<&str> = state.modes.iter().map(|(_, mode)| mode.as_str()).collect();
-    assert_eq!(modes[..8], ["photocell", "advise"].repeat(4));
-    assert_eq!(modes[8..], ["automatic", "automatic"]);
+    assert_eq!(modes, ["advise", "advise", "advise", "advise", "automatic", "automatic"]);
     assert!(state.modes[0].0.contains("-without-") && state.modes[4].0.contains("-with-"), "{:?}", state.modes);
     let trace = |turn: &str| -> BTreeMap<_, _> {
         let own = state.readings.iter().filter(|((device, _), _)| device.contains(turn));

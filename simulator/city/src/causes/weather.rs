@@ -101,7 +101,7 @@ fn rain(seed: u64, second: i64, front: f64, local: &LocalTime) -> f64 {
 
 /// The light of the sky as a share of that with the sun overhead. Dusk continues below the horizon, where each degree
 /// removes two thirds of the light: from 400 lux at sunset under a clear sky to 3 at the end of civil twilight.
-fn light(sun: f64) -> f64 {
+pub(super) fn light(sun: f64) -> f64 {
     let at_horizon = 0.0036;
     if sun > 0.0 { sun + at_horizon } else { at_horizon * (47.0 * sun).exp() }
 }

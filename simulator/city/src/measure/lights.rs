@@ -112,7 +112,6 @@ pub(super) fn energy_kwh(site: &Site<'_>) -> f64 {
     let light_w = rating_w(site) - STANDBY_W;
     let light = match site.wanted_number(Signal::LuminaireDimmingLevel) {
         Some(_) if was_defective(site, account.at) => 0.0,
-        Some(_) if site.city.photocells.is_some_and(|photocells| !photocells.is_dark) => 0.0,
         Some(level) => light_w * level / 100.0 * hours,
         None => light_w * site.sum_since(Sum::Dark, account.at),
     };
@@ -120,11 +119,8 @@ pub(super) fn energy_kwh(site: &Site<'_>) -> f64 {
     account.amount + (standby + light).max(0.0) * fed / 1_000.0
 }
 
-/// The commanded level, unless a photocell keeps it off; without a command, full light while it is dark.
+/// The commanded level; without a command, full light while it is dark.
 fn level_percent(site: &Site<'_>) -> f64 {
-    if site.city.photocells.is_some() && !site.causes.is_dark {
-        return 0.0;
-    }
     let own = if site.causes.is_dark { 100.0 } else { 0.0 };
     site.wanted_number(Signal::LuminaireDimmingLevel).unwrap_or(own)
 }

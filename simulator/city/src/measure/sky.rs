@@ -23,6 +23,7 @@ pub(super) fn weather_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
                 (0..24).map(|quarter| site.later(SignedDuration::from_mins(15 * quarter)).weather.rain / 4.0);
             rounded(quarters.sum::<f64>() * noise.around_one(0.5))
         }
+        Signal::WeatherIlluminance if site.city.reports_photocell => rounded(site.causes.photocell_lux()),
         Signal::WeatherIlluminance => rounded((weather.illuminance * noise.around_one(0.1)).min(200_000.0)),
         Signal::WeatherSolarRadiation => rounded(weather.radiation * noise.around_one(0.05)),
         Signal::WeatherSnowHeight => {

@@ -41,6 +41,12 @@ impl World {
         Self::part_of(plan, options, part, start)
     }
 
+    /// The same for the preset's city with a weather station in each district.
+    pub fn part_with_stations(options: &CityOptions, part: &WatchedPart, start: Timestamp) -> Self {
+        let counts = options.preset.counts().with(SimulatedKind::Weather, options.district_count());
+        Self::part_of(Plan::new(&part.name, options.seed, options.preset.centre(), counts), options, part, start)
+    }
+
     fn part_of(plan: Plan, options: &CityOptions, part: &WatchedPart, start: Timestamp) -> Self {
         let signals: Vec<Signal> =
             Signal::ALL.into_iter().filter(|signal| part.kinds.contains(&signal.kind())).collect();
@@ -150,6 +156,22 @@ mod tests {
                 let districts: BTreeSet<_> = devices.map(|it| it.name.split('/').nth(1).map(str::to_owned)).collect();
                 assert_eq!(districts.len(), 4, "seed {seed}, {kind:?}");
             }
+        }
+    }
+
+    #[test]
+    fn each_district_reports_a_photocell_that_is_below_40_lux_exactly_in_the_dark() {
+        let kinds = &[SimulatedKind::Weather];
+        let part = WatchedPart { name: "a".to_owned(), kinds, districts: 3, watched_from: at(0), watched_to: at(0) };
+        let options = CityOptions { preset: Preset::Odense, ..CityOptions::default() };
+        let mut town = World::part_with_stations(&options, &part, at(0)).reporting_photocell();
+        let stations = town.devices_of(SimulatedKind::Weather);
+        assert_eq!(stations.len(), 3);
+        for minute in 0..24 * 60 {
+            let now = at(0) + SignedDuration::from_mins(minute);
+            let lux = town.true_value(stations[0], Signal::WeatherIlluminance, now).unwrap().number().unwrap();
+            assert_eq!(lux < 40.0, town.is_dark(now), "{lux} lux at {now}");
+            assert!(town.may_be_dark(now) || !town.is_dark(now), "{now}");
         }
     }
 

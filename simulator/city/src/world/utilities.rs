@@ -2,6 +2,7 @@
 use jiff::Timestamp;
 
 use super::World;
+use crate::causes::Causes;
 use crate::causes::calendar::LocalTime;
 use crate::city::utilities::UtilityFigures;
 use crate::device::DeviceIndex;
@@ -17,13 +18,18 @@ impl World {
     }
 
     pub fn is_dark(&mut self, at: Timestamp) -> bool {
-        self.city.is_dark(at)
+        Causes::of(&self.city.sky(at), &self.city.course.effect(at, 0.0)).is_dark
     }
 
-    /// The same world, in which a photocell keeps each lamp off until it is dark, whatever level is commanded.
+    /// Whether it would be dark under the darkest sky.
+    pub fn may_be_dark(&mut self, at: Timestamp) -> bool {
+        self.city.sky(at).may_be_dark()
+    }
+
+    /// The same world, whose weather stations report the illuminance at the photocell that defines [`Self::is_dark`].
     #[must_use]
-    pub fn with_photocells(mut self) -> Self {
-        self.city.fit_photocells(self.start);
+    pub fn reporting_photocell(mut self) -> Self {
+        self.city.reports_photocell = true;
         self
     }
 

@@ -34,7 +34,7 @@ pub(crate) struct State {
     pub(crate) commands: Vec<String>,
     /// The connection and alias of each device.
     attached: BTreeMap<String, (mpsc::Sender<Result<v1::ConnectResponse, Status>>, u32)>,
-    /// Modes and other text settings of the districts' lighting services, in the order in which they were set.
+    /// Modes of the districts' lighting services, in the order in which they were set.
     pub(crate) modes: Vec<(String, String)>,
     totals: BTreeMap<(String, u32), v1::ReadingTotals>,
     newest: BTreeMap<(String, u32), i64>,

@@ -1,7 +1,7 @@
 //! The dimming timer that uses least energy while drivers meet a given mean level of light. It is tuned on the judged day.
 //!
-//! A photocell switches its lamps. Between two times it dims each lamp to its minimum: energy and light are both linear
-//! in the level, so dimming less and for longer into busier hours would use more.
+//! A [`Switch`] turns its lamps on and off. Between two times it dims each lamp to its minimum: energy and light are both
+//! linear in the level, so dimming less and for longer into busier hours would use more.
 use std::fmt;
 use std::ops::Range;
 
@@ -12,6 +12,14 @@ use super::sum;
 
 /// The timer can switch at the beginning of each slot. With longer ones, it would give more light than it has to.
 const SLOT: SignedDuration = SignedDuration::from_mins(1);
+
+#[derive(Clone, Copy)]
+pub(super) enum Switch {
+    /// Lamps are on exactly while it is dark.
+    Photocell,
+    /// An astronomical clock with the smallest margin that keeps streets lit under the darkest sky.
+    Clock,
+}
 
 pub(super) struct Timer {
     /// Local hours; `None` if it never dims.
@@ -29,9 +37,9 @@ struct Dimming {
 }
 
 impl Timer {
-    pub(super) fn tuned(world: &World, day: Range<Timestamp>, light_percent: f64) -> Self {
-        let mut full = play(world.clone(), &day, |_| false);
-        let dimmed = play(world.clone(), &day, |_| true);
+    pub(super) fn tuned(world: &World, day: Range<Timestamp>, switch: Switch, light_percent: f64) -> Self {
+        let mut full = play(world.clone(), &day, switch, |_| false);
+        let dimmed = play(world.clone(), &day, switch, |_| true);
         let slots = dimming_by_slot(&full, &dimmed);
         let count = slots.len();
         let window = best_window(&slots, 100.0 - light_percent);
@@ -39,7 +47,7 @@ impl Timer {
             return Self { dims: None, light: full.pop().unwrap_or_default() };
         }
         let is_dimmed = |slot: usize| window.contains(&slot) || window.contains(&(slot + count));
-        let light = play(world.clone(), &day, is_dimmed).pop().unwrap_or_default();
+        let light = play(world.clone(), &day, switch, is_dimmed).pop().unwrap_or_default();
         let hour = |slot: usize| {
             let slot = i32::try_from(slot % count).expect("a day has few slots");
             LocalTime::of(day.start + SLOT * slot).hour
@@ -59,7 +67,12 @@ impl fmt::Display for Timer {
 }
 
 /// The totals by district: at the beginning, and after each slot.
-fn play(mut world: World, day: &Range<Timestamp>, is_dimmed: impl Fn(usize) -> bool) -> Vec<Vec<LightFigures>> {
+fn play(
+    mut world: World,
+    day: &Range<Timestamp>,
+    switch: Switch,
+    is_dimmed: impl Fn(usize) -> bool,
+) -> Vec<Vec<LightFigures>> {
     let mut lamps = Vec::new();
     for lamp in world.devices_of(SimulatedKind::Luminaire) {
         let minimum = world.true_value(lamp, Signal::LuminaireMinimumLevel, day.start).and_then(|it| it.number());
@@ -67,15 +80,18 @@ fn play(mut world: World, day: &Range<Timestamp>, is_dimmed: impl Fn(usize) -> b
     }
     let mut totals = vec![world.figures(day.start).0];
     let mut at = day.start;
-    let mut switches = None;
+    let mut state = None;
     while at < day.end {
         let dims = is_dimmed(totals.len() - 1);
-        let is_dark = world.is_dark(at);
-        if switches != Some((is_dark, dims)) {
-            switches = Some((is_dark, dims));
+        let is_on = match switch {
+            Switch::Photocell => world.is_dark(at),
+            Switch::Clock => world.may_be_dark(at),
+        };
+        if state != Some((is_on, dims)) {
+            state = Some((is_on, dims));
             for &(lamp, minimum) in &lamps {
                 let dark_level = if dims { minimum } else { 100.0 };
-                world.set(lamp, Signal::LuminaireDimmingLevel, if is_dark { dark_level } else { 0.0 });
+                world.set(lamp, Signal::LuminaireDimmingLevel, if is_on { dark_level } else { 0.0 });
             }
         }
         at += SLOT;
