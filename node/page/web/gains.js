@@ -9,7 +9,7 @@ import { sum } from "./rules.js";
 import { servicesOf } from "./services.js";
 import { districtOf, readCurrency } from "./town.js";
 import { html, signal } from "./vendor/preact.js";
-import { money, quantity, t, translated } from "./words.js";
+import { currencySign, locale, t, translated, unit } from "./words.js";
 
 /**
  * @typedef {import("./services.js").Service} Service
@@ -203,19 +203,37 @@ export function isCounted({ amount, money: worth, co2 }) {
   return amount !== 0 || worth !== null || co2 !== null;
 }
 
-/** A gain in the service's own unit. @param {string} kind @param {number} amount @param {string} currency */
-export function amountFigure(kind, amount, currency) {
-  return isMoney(kind) ? moneyFigure(amount, currency) : quantity(amount, attributeOf(kind, "gain")?.unit);
+/** Keeps trailing zeros, and rounds as the report does: by the exact binary value, and a tie to even. @param {number} amount @param {number} decimals */
+export function withDecimals(amount, decimals) {
+  const isTie = Math.abs(amount * 2 ** (decimals + 1)) % 2 === 1;
+  const rounded = isTie ? (2 * Math.round((amount * 10 ** decimals) / 2)) / 10 ** decimals : Number(amount.toFixed(decimals));
+  return rounded.toLocaleString(locale(), { minimumFractionDigits: decimals, signDisplay: "negative" });
 }
 
-/** @param {number | null} amount @param {string} currency */
+/** As `shown_decimals` in `node/api`: three digits, at most three decimals, and none for a whole number. @param {number} amount */
+function decimalsOf(amount) {
+  return Number.isInteger(amount) ? 0 : [100, 10, 1].filter((bound) => Math.abs(amount) < bound).length;
+}
+
+/** @param {number} amount @param {string} [code] UN/CEFACT */
+export function gainFigure(amount, code) {
+  return { value: withDecimals(amount, decimalsOf(amount)), unit: unit(code) };
+}
+
+/** A gain in the service's own unit. @param {string} kind @param {number} amount @param {string} currency */
+export function amountFigure(kind, amount, currency) {
+  return isMoney(kind) ? moneyFigure(amount, currency) : gainFigure(amount, attributeOf(kind, "gain")?.unit);
+}
+
+/** With cents below 100. @param {number | null} amount @param {string} currency */
 export function moneyFigure(amount, currency) {
-  return amount === null ? { value: "–", unit: "" } : money(amount, currency);
+  if (amount === null) return { value: "–", unit: "" };
+  return { value: withDecimals(amount, decimalsOf(amount) > 0 ? 2 : 0), unit: currencySign(currency) };
 }
 
 /** @param {number | null} kilograms */
 export function co2Figure(kilograms) {
-  return kilograms === null ? { value: "–", unit: "" } : quantity(kilograms, "KGM");
+  return kilograms === null ? { value: "–", unit: "" } : gainFigure(kilograms, "KGM");
 }
 
 /** @param {{value: string, unit: string}} figure */

@@ -17,12 +17,10 @@ export function number(value, digits = 2) {
   return value.toLocaleString(locale(), { maximumFractionDigits: digits, signDisplay: "negative" });
 }
 
-/** An amount, and the sign of its currency apart; from 10 on without decimals. @param {number} amount @param {string} [currency] ISO 4217 */
-export function money(amount, currency = "EUR") {
-  const maximumFractionDigits = Math.abs(amount) >= 10 ? 0 : 2;
-  const parts = new Intl.NumberFormat(locale(), { style: "currency", currency, currencyDisplay: "narrowSymbol", maximumFractionDigits, signDisplay: "negative" }).formatToParts(amount);
-  const digits = parts.filter(({ type }) => type !== "currency" && type !== "literal");
-  return { value: digits.map(({ value }) => value).join(""), unit: parts.find(({ type }) => type === "currency")?.value ?? currency };
+/** @param {string} currency ISO 4217 */
+export function currencySign(currency) {
+  const parts = new Intl.NumberFormat(locale(), { style: "currency", currency, currencyDisplay: "narrowSymbol" }).formatToParts(1);
+  return parts.find(({ type }) => type === "currency")?.value ?? currency;
 }
 
 /** @param {number} amount */

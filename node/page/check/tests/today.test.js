@@ -102,7 +102,7 @@ test("a day is that of the city, also when summer time begins", () => {
 test("the first screen says what the town saved today, without a click, and keeps possible gains apart", async () => {
   await shows(".tile", /Electricity saved today42 kWh.*Estimate, against fountains that always run$/);
   await shows(".tile", /Money saved today60 kr.*Estimate for 1 service$/);
-  await shows(".tile", /CO₂ saved today4\.5 kg/);
+  await shows(".tile", /CO₂ saved today4\.50 kg/);
   await step("d1", { gain: 131, gainMoney: 28, gainCo2: 13.5 });
   await shows(".tile", /Money saved today75 kr/);
   await page.getByRole("link", { name: "Money saved today" }).click();

@@ -80,13 +80,14 @@ test("a duration is read in both languages, and an unclear one is refused", asyn
 
 test("a town's language has its own plurals, numbers and units, and English stands in for missing and faulty texts", async () => {
   const found = await page.evaluate(async () => {
-    const [{ parseDuration }, { parseValue }, { exactDuration, money, speak, t }] = await Promise.all([import("/parts/duration.js"), import("/parse.js"), import("/words.js")]);
+    const [{ parseDuration }, { parseValue }, { exactDuration, speak, t }] = await Promise.all([import("/parts/duration.js"), import("/parse.js"), import("/words.js")]);
+    const { moneyFigure } = await import("/gains.js");
     speak("pl");
     const seen = {
       texts: [t("row-count", { count: 22 }), t("row-count", { count: 25 }), t("more", { count: 12_000 }), t("view-work"), t("close")],
       durations: ["1,5 godz.", "2 t", "2 hours"].map((typed) => exactDuration(parseDuration(typed, ""))),
       number: parseValue({ name: "level", type: "VALUE_TYPE_NUMBER" }, "1,500", ""),
-      money: money(-12_000, "PLN"),
+      money: moneyFigure(-12_000, "PLN"),
     };
     speak("en");
     return seen;

@@ -1,11 +1,12 @@
 // One trial: its progress and blocks, and once it has finished, its result. Before that, nothing here may look like a gain.
 import { may } from "../../../access.js";
 import { change } from "../../../api.js";
+import { gainFigure, inLine, moneyFigure, withDecimals } from "../../../gains.js";
 import { ReadStatus, attributeOf, useRead } from "../../../parts.js";
 import { Confirmed } from "../../../parts/confirm.js";
 import { Bar, Figure } from "../../../parts/figures.js";
 import { html, useState } from "../../../vendor/preact.js";
-import { day, districtTitle, full, locale, money, optionalText, shownBriefly, t, titleOf, translated, unit } from "../../../words.js";
+import { day, districtTitle, full, locale, optionalText, shownBriefly, t, titleOf, translated } from "../../../words.js";
 import { BlockBars, Interval } from "./plots.js";
 
 /**
@@ -48,31 +49,10 @@ export function isOpen({ state }) {
   return state === "TRIAL_STATE_WAITING" || state === "TRIAL_STATE_RUNNING";
 }
 
-/** Keeps trailing zeros, and rounds as the report does: by the exact binary value, and a tie to even. @param {number} amount @param {number} decimals */
-function withDecimals(amount, decimals) {
-  const isTie = Math.abs(amount * 2 ** (decimals + 1)) % 2 === 1;
-  const rounded = isTie ? (2 * Math.round((amount * 10 ** decimals) / 2)) / 10 ** decimals : Number(amount.toFixed(decimals));
-  return rounded.toLocaleString(locale(), { minimumFractionDigits: decimals, signDisplay: "negative" });
-}
-
-/**
- * Writes amounts of a measure with three digits, and money in the town's currency with cents below 100.
- * @param {string} measure @param {Currency} currency @param {number} [size] All amounts get the decimals of this one.
- */
-export function writerOf(measure, { code, perEuro }, size) {
-  const sign = measure === MONEY ? money(1, code).unit : unit(measure === "TRIAL_MEASURE_CO2" ? "KGM" : "KWH");
-  const rate = measure === MONEY ? perEuro : 1;
-  const value = (/** @type {number} */ amount) => {
-    const digits = [100, 10, 1].filter((bound) => Math.abs((size ?? amount) * rate) < bound).length;
-    const decimals = measure === MONEY && digits > 0 ? 2 : digits;
-    return withDecimals(amount * rate, decimals);
-  };
-  return { sign, value, text: (/** @type {number} */ amount) => `${value(amount)} ${sign}` };
-}
-
-/** As in the report, the end of the interval that is further from zero decides the decimals. @param {Gain} gain @param {Currency} currency */
-function writerOfGain({ measure, lowPerDay = 0, highPerDay = 0 }, currency) {
-  return writerOf(measure, currency, Math.max(Math.abs(lowPerDay), Math.abs(highPerDay)));
+/** Writes amounts of a measure, and money in the town's currency. @param {string} measure @param {Currency} currency */
+export function writerOf(measure, { code, perEuro }) {
+  const figure = (/** @type {number} */ amount) => (measure === MONEY ? moneyFigure(amount * perEuro, code) : gainFigure(amount, measure === "TRIAL_MEASURE_CO2" ? "KGM" : "KWH"));
+  return { figure, text: (/** @type {number} */ amount) => inLine(figure(amount)) };
 }
 
 /** @param {{kind: string, effects: NonNullable<Result["sideEffects"]>}} props */
@@ -91,10 +71,10 @@ function SideEffects({ kind, effects }) {
 function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedFor = [], sideEffects = [], estimatePerDay }, currency }) {
   const figure = (/** @type {Gain} */ gain) => {
     const { measure, perDay = 0, lowPerDay = 0, highPerDay = 0 } = gain;
-    const { sign, value, text } = writerOfGain(gain, currency);
-    const note = html`${optionalText(`trials-measure-${codeOf(measure)}`)}<br />${t("trials-interval", { low: value(lowPerDay), high: text(highPerDay) })}`;
+    const { figure: figureOf, text } = writerOf(measure, currency);
+    const note = html`${optionalText(`trials-measure-${codeOf(measure)}`)}<br />${t("trials-interval", { low: figureOf(lowPerDay).value, high: text(highPerDay) })}`;
     if (!showsDifference(gain)) return html`<div class="figure"><p>${t("trials-not-shown")}</p><p class="small quiet">${note}</p></div>`;
-    return html`<${Figure} value=${value(perDay)} unit=${sign} note=${note} />`;
+    return html`<${Figure} ...${figureOf(perDay)} note=${note} />`;
   };
   const lacks = (/** @type {string} */ wanted) => !gains.some(({ measure }) => measure === wanted);
   const main = gains.find(({ measure }) => measure === plan.mainMeasure);
@@ -105,7 +85,7 @@ function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedF
   const covariates = adjustedFor.flatMap((one) => optionalText(`trials-covariate-${codeOf(one)}`) ?? []);
   return html`<p><strong>${optionalText(`trials-verdict-${codeOf(verdict)}`)}</strong></p>
     ${gains.length > 0 && html`<div class="figures results">${gains.map(figure)}</div>`}
-    ${main && html`<${Interval} gain=${main} title=${optionalText(`trials-measure-${codeOf(main.measure)}`)} text=${writerOfGain(main, currency).text} />`}
+    ${main && html`<${Interval} gain=${main} title=${optionalText(`trials-measure-${codeOf(main.measure)}`)} text=${text} />`}
     ${doubted.map(({ measure }) => html`<p class="small quiet">${optionalText(`trials-doubt-${codeOf(measure)}`)}</p>`)}
     ${gains.length > 0 && lacks(MONEY) && html`<p class="small quiet">${t("trials-without-money")}</p>`}
     ${gains.length > 0 && lacks("TRIAL_MEASURE_CO2") && html`<p class="small quiet">${t("trials-without-co2")}</p>`}
