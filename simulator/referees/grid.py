@@ -2,12 +2,15 @@
 
 The data are those of the CityLearn Challenge 2022 (MIT). Scores are percent of what the homes have without batteries.
 CityLearn has hours, within which the load is constant. All ways see a new hour's load after one minute, in which the
-batteries go on as before. They stop at 10 and 90 % of charge. `own sun` stores what a home has left and gives what it
-lacks. The `saved` figures are those of `own sun` minus the own ones: the energy in each day's busiest hour, which is
-CityLearn's daily peak, the bill, and the CO2. The `estimated` figures are the same as the service counts them.
-`total_kwh` and `total_eur` are the controller's own sums.
+batteries go on as before. `own sun` stores what a home has left and gives what it lacks, between 10 and 90 % of charge.
+It ignores losses and that minute, so it passes these limits. `within limits` is the same rule with batteries that stop
+there, as those of `kvarter` do.
 
-With `--trial`, the cluster switches between the service and `own sun`, and measures the homes' meters.
+The `total` figures are the energy drawn above the mean load, the bill, and the CO2. The mean load is that of the whole
+run without batteries, in either direction. The `saved` figures are the totals of `within limits` minus the own ones.
+The `estimated` figures are the same as the service counts them.
+
+With `--trial`, the cluster switches between the service and `within limits`, and measures the homes' meters.
 """
 
 import asyncio
@@ -15,6 +18,7 @@ import json
 import sys
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
+from statistics import mean
 from unittest.mock import MagicMock
 
 import referee
@@ -49,6 +53,7 @@ class Score:
     total_eur: float
     saved_eur: float
     estimated_eur: float
+    total_kg: float
     saved_kg: float
     estimated_kg: float
 
@@ -81,20 +86,32 @@ class Homes:
         self.bought_kwh = [0.0] * len(homes)
 
     def step(self, hour: int, wanted_kw: list[float]) -> None:
-        actions = []
+        means_kw = [(before + 59 * wanted) / 60 for before, wanted in zip(self._ordered_kw, wanted_kw, strict=True)]
+        self._ordered_kw = wanted_kw
+        self._give(hour, means_kw)
+
+    def step_within_limits(self, hour: int, wanted_kw: list[float]) -> None:
+        """Each battery stops at 10 and 90 % of charge, as the service would stop it within the hour."""
+        means_kw = []
         for home, battery in enumerate(self.batteries):
             low_kw = min(battery.soc[hour - 1] - 0.9, 0) * battery.capacity / EFFICIENCY
             high_kw = max(battery.soc[hour - 1] - 0.1, 0) * battery.capacity * EFFICIENCY
             ordered_kw = min(max(wanted_kw[home], low_kw), high_kw)
             mean_kw = (self._ordered_kw[home] + 59 * ordered_kw) / 60
-            actions.append([-min(max(mean_kw, low_kw), high_kw) / battery.capacity])
+            means_kw.append(min(max(mean_kw, low_kw), high_kw))
             self._ordered_kw[home] = ordered_kw
-        self._env.step(actions)
+        self._give(hour, means_kw)
+
+    def _give(self, hour: int, means_kw: list[float]) -> None:
+        self._env.step([[-kw / battery.capacity] for kw, battery in zip(means_kw, self.batteries, strict=True)])
         self.given_kw = [-float(battery.energy_balance[hour]) for battery in self.batteries]
         for number, building in enumerate(self._env.buildings):
             self.bought_kwh[number] += max(float(building.net_electricity_consumption[hour]), 0)
 
     def readings(self, hour: int) -> dict[str, Values]:
+        """After the last hour, its load and price go on."""
+        charges = [100 * battery.soc[hour - 1] for battery in self.batteries]
+        hour = min(hour, self.hours[-1])
         seen: dict[str, Values] = {}
         drawn_kw = [loads[hour] - given for loads, given in zip(self.loads_kw, self.given_kw, strict=True)]
         for home, battery in enumerate(self.batteries):
@@ -104,7 +121,7 @@ class Homes:
             }
             seen[f"battery-{home}"] = {
                 "activePower": self.given_kw[home],
-                "stateOfCharge": 100 * battery.soc[hour - 1],
+                "stateOfCharge": charges[home],
                 "capacity": battery.capacity,
                 "powerRating": battery.nominal_power,
             }
@@ -121,8 +138,9 @@ class Homes:
         """Exports save no CO2."""
         homes = self._env.buildings
         drawn_kwh = [float(sum(it)) for it in zip(*(home.net_electricity_consumption for home in homes), strict=True)]
+        mean_kw = mean(abs(float(sum(it))) for it in zip(*self.loads_kw, strict=True))
         return Totals(
-            peak_kwh=sum(max(0, *drawn_kwh[first : first + 24]) for first in range(0, len(drawn_kwh), 24)),
+            peak_kwh=sum(max(kwh - mean_kw, 0) for kwh in drawn_kwh),
             eur=sum(self.bills().values()),
             co2_kg=sum(max(float(kg), 0) for home in homes for kg in home.net_electricity_consumption_emission),
         )
@@ -143,6 +161,7 @@ class Homes:
             total_eur=own.eur,
             saved_eur=baseline.eur - own.eur,
             estimated_eur=estimated.eur,
+            total_kg=own.co2_kg,
             saved_kg=baseline.co2_kg - own.co2_kg,
             estimated_kg=estimated.co2_kg,
         )
@@ -150,7 +169,14 @@ class Homes:
 
 def own_sun(homes: Homes) -> None:
     for hour in homes.hours:
-        homes.step(hour, [loads[hour] for loads in homes.loads_kw])
+        bands = [[(it.soc[hour - 1] - bound) * it.capacity for bound in (0.9, 0.1)] for it in homes.batteries]
+        wanted = [min(max(loads[hour], low), high) for loads, (low, high) in zip(homes.loads_kw, bands, strict=True)]
+        homes.step(hour, wanted)
+
+
+def own_sun_within_limits(homes: Homes) -> None:
+    for hour in homes.hours:
+        homes.step_within_limits(hour, [loads[hour] for loads in homes.loads_kw])
 
 
 async def kvarter(homes: Homes, *, kills: bool, trial_weeks: int) -> tuple[Totals, trial_pb2.Trial | None]:
@@ -167,7 +193,8 @@ async def kvarter(homes: Homes, *, kills: bool, trial_weeks: int) -> tuple[Total
             wishes = await district.wishes()
             if trial_weeks and hour == homes.hours[1]:
                 await district.start_trial(trial_weeks)
-            homes.step(hour, [referee.number(wishes[battery]["powerSetpoint"]) for battery in labels])
+            homes.step_within_limits(hour, [referee.number(wishes[battery]["powerSetpoint"]) for battery in labels])
+        await district.report(START + homes.hours.stop * HOUR, homes.readings(homes.hours.stop))
         service = await district.twin("grid")
         estimated = Totals(*(referee.number(service[metric]) for metric in ("gain", "gainMoney", "gainCo2")))
         return estimated, await district.trial() if trial_weeks else None
@@ -184,14 +211,19 @@ def main() -> None:
         options.days = trials.days(options.trial)
     if options.first_day + options.days > 365:
         parser.error("the data end after 365 days: lower --first-day or --days")
-    steered, baseline = (Homes(options.phase, options.first_day, options.days) for _ in range(2))
+    steered, limited, unlimited = (Homes(options.phase, options.first_day, options.days) for _ in range(3))
     estimated, trial = asyncio.run(kvarter(steered, kills=options.kill, trial_weeks=options.trial))
-    own_sun(baseline)
+    own_sun_within_limits(limited)
     if trial:
-        trials.show(trial, steered.bills(), baseline.bills(), as_json=options.json)
+        trials.show(trial, steered.bills(), limited.bills(), as_json=options.json)
         return
-    totals = baseline.totals()
-    scores = {"own sun": [baseline.score(totals, Totals())], "kvarter": [steered.score(totals, estimated)]}
+    own_sun(unlimited)
+    totals = limited.totals()
+    scores = {
+        "own sun": [unlimited.score(totals, Totals())],
+        "within limits": [limited.score(totals, Totals())],
+        "kvarter": [steered.score(totals, estimated)],
+    }
     referee.show(scores, as_json=options.json)
 
 
