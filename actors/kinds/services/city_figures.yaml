@@ -105,7 +105,7 @@ attributes:
     unit: KWH
     summary: balance
     group: technical
-    description: Energy in each day's busiest hour of each transformer without the service − the same with it, estimated.
+    description: Energy above each transformer's mean load without the service − the same with it, estimated.
   - number: 22
     name: badHeatInstallations
     title: {en: Heat installations with poor cooling}

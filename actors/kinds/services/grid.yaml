@@ -52,7 +52,7 @@ attributes:
     title: {en: Peak load avoided}
     type: number
     unit: KWH
-    description: How much less each transformer has carried in each day's busiest hour than with simulated batteries that store surplus power.
+    description: Less energy drawn above the mean load of each transformer than with simulated batteries that store surplus power.
   - number: 190
     name: completeness
     title: {en: Transformers with sound data}

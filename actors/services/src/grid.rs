@@ -5,7 +5,7 @@
 //! expected `load`. Each minute, each `battery` makes up for what differs from the plan, `guard` shares what the
 //! transformer can carry, and `curtailment` limits what is fed back. `area` says which devices are behind a transformer,
 //! and `response` leaves out those whose power does not follow their orders. `purpose` and `gain` only report;
-//! the gain is each day's avoided `peak`, and uses each battery's learnt `efficiency`.
+//! the gain is the avoided `peak` load, and uses each battery's learnt `efficiency`.
 //!
 //! While a trial runs the baseline, batteries follow their site's load instead of the plan. All else goes on.
 
@@ -201,6 +201,7 @@ impl Station {
         }
         self.guard.share(scope, area, load_kw, &mut batteries);
         batteries.iter().for_each(|battery| battery.order(scope, area));
+        self.comparison.note_orders(&batteries);
         gain
     }
 }

@@ -1,11 +1,12 @@
 //! Compares the batteries behind a transformer with simulated ones that store their site's surplus, and give what it
-//! lacks. They have the efficiency of the real ones.
+//! lacks. They have the efficiency of the real ones, and answer the same order with the same power.
 //!
 //! While the service advises, its own batteries are simulated too. Curtailment and the limits of heat pumps and cars are
 //! not counted, and neither is a battery that an operator has set. Nothing is counted while a battery's power contradicts
 //! its charge, since the transformer's load without batteries is then unknown.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use kvarter_control::kinds::battery::POWER_SETPOINT;
 use kvarter_control::kinds::grid::text;
@@ -16,10 +17,16 @@ use super::Grid;
 use super::battery::{Battery, stored_kw};
 use super::efficiency::Efficiency;
 use super::outlook::Terms;
-use super::peak::Peaks;
+use super::peak::{AvoidedPeak, Drawn};
 
 /// A load is assumed to last until the next one is known, but not for longer, hours.
 const SPAN_MAX_H: f64 = 1.0;
+
+/// Orders are given in whole watts, kW.
+const ORDER_STEP_KW: f64 = 0.001;
+
+/// Outside these levels, a battery may have missed its order because it is empty or full.
+const FREE_LEVELS: Range<f64> = 0.02..0.98;
 
 /// The situation at the last decision.
 #[derive(Clone, PartialEq, Message)]
@@ -31,12 +38,15 @@ pub(super) struct Comparison {
     /// The transformer's load without its batteries.
     #[prost(double, tag = "3")]
     load_kw: f64,
-    // The tags 4 and 6 were mean loads.
+    // The tags 4, 6 and 7 were mean and peak loads.
     /// By the name of the real battery.
     #[prost(btree_map = "string, message", tag = "5")]
     pub(super) batteries: BTreeMap<String, Simulated>,
-    #[prost(message, optional, tag = "7")]
-    peaks: Option<Peaks>,
+    #[prost(message, optional, tag = "8")]
+    achieved: Option<AvoidedPeak>,
+    /// While the service advises. It is kept apart, so that its corrections do not reach `gain`.
+    #[prost(message, optional, tag = "9")]
+    possible: Option<AvoidedPeak>,
 }
 
 /// Levels are as [`Battery::level`].
@@ -57,19 +67,22 @@ pub(super) struct Simulated {
     level: Option<f64>,
     #[prost(message, optional, tag = "6")]
     efficiency: Option<Efficiency>,
+    /// The real battery is to follow its site's load, as the baseline's is.
+    #[prost(bool, tag = "7")]
+    has_same_order: bool,
 }
 
 impl Comparison {
     /// Moves the simulated batteries on to now, and returns the gain since the last call.
     pub(super) fn advance(&mut self, scope: &mut Scope<'_, Grid>, load_kw: f64, batteries: &[Battery<'_>]) -> Gain {
-        let begin = Time(self.time_us);
-        let span_h = scope.now.since(begin).as_secs_f64() / HOUR_S;
+        let span_h = scope.now.since(Time(self.time_us)).as_secs_f64() / HOUR_S;
         let is_observed = span_h > 0.0 && span_h <= SPAN_MAX_H;
+        let is_automatic = scope.mode() == Mode::Automatic;
         let mut is_load_known = is_observed;
         let mut previous = std::mem::take(&mut self.batteries);
         let mut gain = Gain::of(0.0);
-        let mut baseline_load_kw = self.load_kw;
-        let mut steered_load_kw = self.load_kw;
+        let mut drawn =
+            Drawn { without_batteries_kw: self.load_kw, baseline_kw: self.load_kw, steered_kw: self.load_kw };
         for battery in batteries {
             let name = battery.twin.name();
             let level = battery.level.clamp(0.0, 1.0);
@@ -88,16 +101,18 @@ impl Comparison {
             {
                 simulated = known;
                 let run = |level: &mut f64, wanted_kw| discharge(battery, efficiency, level, wanted_kw, span_h);
-                baseline_kw = run(&mut simulated.baseline_level, known.load_kw);
-                if scope.mode() == Mode::Automatic {
+                let shows_baseline = is_automatic && known.has_same_order && FREE_LEVELS.contains(&level);
+                let wanted_kw = if shows_baseline { battery.power_kw } else { known.load_kw };
+                baseline_kw = run(&mut simulated.baseline_level, wanted_kw);
+                if is_automatic {
                     simulated.advised_level = level;
                 } else {
                     steered_kw = run(&mut simulated.advised_level, known.advised_kw);
                 }
                 gain += self.saved(span_h * (known.load_kw - baseline_kw), span_h * (known.load_kw - steered_kw));
             }
-            baseline_load_kw -= baseline_kw;
-            steered_load_kw -= steered_kw;
+            drawn.baseline_kw -= baseline_kw;
+            drawn.steered_kw -= steered_kw;
             simulated.load_kw = battery.load_kw;
             simulated.level = Some(battery.level);
             simulated.efficiency = Some(efficiency);
@@ -105,11 +120,20 @@ impl Comparison {
         }
         self.time_us = scope.now.0;
         self.load_kw = load_kw;
-        if !is_load_known {
+        if !is_load_known || scope.runs_baseline() {
             return Gain::of(0.0);
         }
-        let peaks = self.peaks.get_or_insert_default();
-        Gain { amount: peaks.add(scope.local_hour(begin), span_h, baseline_load_kw, steered_load_kw), ..gain }
+        let peak = if is_automatic { &mut self.achieved } else { &mut self.possible };
+        Gain { amount: peak.get_or_insert_default().add(span_h, drawn), ..gain }
+    }
+
+    /// Takes the orders that hold until the next call of [`Self::advance`].
+    pub(super) fn note_orders(&mut self, batteries: &[Battery<'_>]) {
+        for battery in batteries {
+            if let Some(simulated) = self.batteries.get_mut(battery.twin.name()) {
+                simulated.has_same_order = (battery.desired_kw - battery.load_kw).abs() < ORDER_STEP_KW;
+            }
+        }
     }
 
     /// The money and CO2 that a site saves by drawing `steered_kwh` instead of `baseline_kwh`. Exports are negative.

@@ -1,71 +1,106 @@
-//! Compares the energy of each day's busiest hour under the baseline and under the service. Pure.
+//! Counts how much less energy a transformer has drawn above its mean load than under the baseline. Pure.
+//!
+//! The mean of a period is only known at its end. So the gain is summed for many thresholds, and the count is corrected to
+//! the gain at the mean so far.
 
 use prost::Message;
 
-#[derive(Clone, Copy, PartialEq, Message)]
-pub(super) struct Peaks {
-    /// The local hour that is being summed, counted from 1970.
-    #[prost(int64, tag = "1")]
-    hour: i64,
-    /// How much of it was observed. Above 1 if the clock repeats it, or if a span reaches into the next hour.
-    #[prost(double, tag = "2")]
-    observed_h: f64,
-    #[prost(message, required, tag = "3")]
-    baseline: Drawn,
-    #[prost(message, required, tag = "4")]
-    steered: Drawn,
-}
+/// A new mean begins after this much counted time, so that it has all seasons and still follows a growing load, hours.
+const PERIOD_H: f64 = 365.0 * 24.0;
 
-#[derive(Clone, Copy, PartialEq, Message)]
-struct Drawn {
+/// Each threshold is about this many times the one below. A load of 400 kW needs 123 of them.
+const THRESHOLD_RATIO: f64 = 1.05;
+
+/// Sums of the current period.
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct AvoidedPeak {
     #[prost(double, tag = "1")]
-    hour_kwh: f64,
-    /// In the busiest of the day's earlier hours. Exports are no peak.
+    observed_h: f64,
+    /// What the transformer would have carried without batteries, in either direction.
     #[prost(double, tag = "2")]
-    peak_kwh: f64,
+    carried_kwh: f64,
+    /// The gain above each of [`thresholds_kw`]. It is 0 above the later ones.
+    #[prost(double, repeated, tag = "3")]
+    gains_kwh: Vec<f64>,
 }
 
-impl Peaks {
-    /// Adds the transformer's loads in a span that begins in `hour`, and returns the gain of the hour that has ended, kWh.
-    /// A later hour of the day may take that gain back.
-    pub(super) fn add(&mut self, hour: i64, span_h: f64, baseline_kw: f64, steered_kw: f64) -> f64 {
-        let mut gain_kwh = 0.0;
-        if hour != self.hour {
-            gain_kwh = self.baseline.end_hour(self.observed_h) - self.steered.end_hour(self.observed_h);
-            if hour.div_euclid(24) != self.hour.div_euclid(24) {
-                *self = Self::default();
-            }
-            self.hour = hour;
-            self.observed_h = 0.0;
+/// The loads of a transformer in one span of time. Exports are negative.
+#[derive(Clone, Copy)]
+pub(super) struct Drawn {
+    pub(super) without_batteries_kw: f64,
+    pub(super) baseline_kw: f64,
+    pub(super) steered_kw: f64,
+}
+
+impl AvoidedPeak {
+    /// Returns by how much the span changes the gain, kWh. That includes the correction of earlier spans for the new mean.
+    pub(super) fn add(&mut self, span_h: f64, drawn: Drawn) -> f64 {
+        if self.observed_h >= PERIOD_H {
+            *self = Self::default();
         }
+        let before_kwh = self.gain_kwh();
         self.observed_h += span_h;
-        self.baseline.hour_kwh += span_h * baseline_kw;
-        self.steered.hour_kwh += span_h * steered_kw;
-        gain_kwh
+        self.carried_kwh += span_h * drawn.without_batteries_kw.abs();
+        if drawn.baseline_kw != drawn.steered_kw {
+            let highest_kw = drawn.baseline_kw.max(drawn.steered_kw);
+            let exceeded = thresholds_kw().take_while(|threshold_kw| *threshold_kw < highest_kw).count();
+            self.gains_kwh.resize(exceeded.max(self.gains_kwh.len()), 0.0);
+            for (gain_kwh, threshold_kw) in self.gains_kwh.iter_mut().zip(thresholds_kw()) {
+                *gain_kwh += span_h * (drawn.baseline_kw.max(threshold_kw) - drawn.steered_kw.max(threshold_kw));
+            }
+        }
+        self.gain_kwh() - before_kwh
+    }
+
+    /// Interpolates between the thresholds on both sides of the mean load.
+    fn gain_kwh(&self) -> f64 {
+        let mean_kw = self.carried_kwh / self.observed_h;
+        let intervals = thresholds_kw().zip(thresholds_kw().skip(1));
+        for (index, (low_kw, high_kw)) in intervals.take(self.gains_kwh.len()).enumerate() {
+            if mean_kw < high_kw {
+                let low_kwh = self.gains_kwh[index];
+                let high_kwh = self.gains_kwh.get(index + 1).copied().unwrap_or(0.0);
+                return low_kwh + (high_kwh - low_kwh) * (mean_kw - low_kw) / (high_kw - low_kw);
+            }
+        }
+        0.0
     }
 }
 
-impl Drawn {
-    /// Returns by how much the hour has raised the day's peak.
-    fn end_hour(&mut self, observed_h: f64) -> f64 {
-        let hour_kwh = std::mem::take(&mut self.hour_kwh) / observed_h.max(1.0);
-        let rise_kwh = (hour_kwh - self.peak_kwh).max(0.0);
-        self.peak_kwh += rise_kwh;
-        rise_kwh
-    }
+/// Rises from 0 without end. Stored gains depend on these values.
+fn thresholds_kw() -> impl Iterator<Item = f64> {
+    std::iter::successors(Some(1.0), |power| Some(power * THRESHOLD_RATIO)).map(|power: f64| power - 1.0)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    /// The baseline's batteries rest, and the service's give `given_kw`.
+    fn drawn(load_kw: f64, given_kw: f64) -> Drawn {
+        Drawn { without_batteries_kw: load_kw, baseline_kw: load_kw, steered_kw: load_kw - given_kw }
+    }
+
     #[test]
-    fn each_day_counts_the_difference_between_the_busiest_hours() {
-        let mut peaks = Peaks::default();
-        let hours = [(8, 30.0, 10.0), (18, 50.0, 20.0), (22, 5.0, 40.0), (30, -20.0, 4.0), (31, 0.0, 0.0)];
-        let gains_kwh = hours.map(|(hour, baseline_kw, steered_kw)| {
-            peaks.add(hour, 0.5, baseline_kw, steered_kw) + peaks.add(hour, 0.5, baseline_kw, steered_kw)
+    fn the_gain_is_counted_above_the_mean_of_all_hours_in_whatever_order_they_come() {
+        // The mean is 50 kW, and the export counts for it as a load.
+        let mut hours = [drawn(10.0, -20.0), drawn(-30.0, -10.0), drawn(60.0, 30.0), drawn(100.0, 15.0)];
+        for _ in 0..hours.len() {
+            hours.rotate_left(1);
+            let mut peak = AvoidedPeak::default();
+            let gain_kwh: f64 = hours.iter().map(|hour| peak.add(1.0, *hour)).sum();
+            assert!((gain_kwh - 25.0).abs() < 1e-9, "{gain_kwh}");
+        }
+    }
+
+    #[test]
+    fn a_higher_load_corrects_the_gain_of_its_own_year_only() {
+        let corrections_kwh = [100.0, PERIOD_H].map(|period_h| {
+            let mut peak = AvoidedPeak::default();
+            peak.add(period_h - 1.0, drawn(10.0, 0.0));
+            assert!((peak.add(1.0, drawn(50.0, 20.0)) - 20.0).abs() < 1e-9);
+            peak.add(period_h, drawn(200.0, 0.0)).round()
         });
-        assert_eq!(gains_kwh, [0.0, 20.0, 10.0, -20.0, -4.0]);
+        assert_eq!(corrections_kwh, [-20.0, 0.0]);
     }
 }

@@ -29,6 +29,11 @@ fn follow(city: &mut Harness, mut charge: f64, loads_kw: impl IntoIterator<Item 
     charge
 }
 
+/// Hourly loads with a peak in each evening, and a mean of 35 kW.
+fn two_days_kw() -> impl Iterator<Item = f64> {
+    (0..48).map(|hour| if (17..21).contains(&(hour % 24)) { 85.0 } else { 25.0 })
+}
+
 #[test]
 fn a_battery_charges_before_the_evening_tariff_and_says_so() {
     let mut city = priced_city();
@@ -152,15 +157,47 @@ fn what_an_operator_makes_a_battery_do_is_no_gain() {
 }
 
 #[test]
-fn the_gain_is_what_the_busiest_hour_of_a_day_is_relieved_by() {
+fn the_gain_is_the_energy_that_is_no_longer_drawn_above_the_mean_load() {
     let mut city = priced_city();
     city.advance(MINUTE);
-    let day = || (0..24).map(|hour| if hour == 18 { 110.0 } else { 60.0 });
-    let charge = follow(&mut city, 10.0, day());
-    assert!(city.gain().amount.abs() < 0.1, "the first peak is unexpected: {:?}", city.gain());
-    follow(&mut city, charge, day());
-    // Without sun the baseline rests. The guard alone keeps 90 kW, and the other hours have 60.
-    assert!((20.0..50.0).contains(&city.gain().amount), "{:?}", city.gain());
+    let mean_kw: f64 = 35.0;
+    let mut charge = 10.0;
+    let mut avoided_kwh = 0.0;
+    for load_kw in two_days_kw() {
+        charge = follow(&mut city, charge, [load_kw]);
+        let steered_kw = load_kw - city.in_force("store", POWER_SETPOINT).unwrap();
+        // Without sun the baseline rests.
+        avoided_kwh += load_kw.max(mean_kw) - steered_kw.max(mean_kw);
+    }
+    follow(&mut city, charge, [25.0]);
+    assert!(avoided_kwh > 30.0, "{avoided_kwh}");
+    assert!((city.gain().amount / avoided_kwh - 1.0).abs() < 0.05, "{:?} of {avoided_kwh}", city.gain());
+}
+
+#[test]
+fn a_new_mean_load_does_not_move_what_was_advised_into_the_gain() {
+    let mut city = priced_city();
+    city.advance(MINUTE);
+    city.set_mode("grid", Mode::Advise);
+    follow(&mut city, 10.0, two_days_kw());
+    assert!(city.possible_gain().amount > 30.0, "{:?}", city.possible_gain());
+    city.set_mode("grid", Mode::Automatic);
+    city.set("store", POWER_SETPOINT, 0.0);
+    follow(&mut city, 10.0, [85.0; 24]);
+    assert_eq!(city.gain().amount, 0.0);
+}
+
+#[test]
+fn a_battery_that_falls_short_of_the_order_that_the_baseline_would_give_counts_no_loss() {
+    let mut city = priced_city();
+    city.forecast.tariffs = Tariffs::decode("[0,800, 1,0]");
+    assert_eq!(minute(&mut city, 30.0, 80.0), Some(30.0));
+    city.advance(MINUTE);
+    city.report("station", transformer::ACTIVE_POWER, 10.0);
+    city.report("store", battery::ACTIVE_POWER, 20.0);
+    city.report("store", battery::STATE_OF_CHARGE, 79.6);
+    city.run();
+    assert_eq!((city.gain().amount, city.gain().eur), (0.0, Some(0.0)));
 }
 
 #[test]
