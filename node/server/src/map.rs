@@ -5,6 +5,7 @@
 //! changed, and what has changed goes to all watchers. That costs less than to follow the feed, which has every reading.
 
 mod clocks;
+mod names;
 mod pace;
 mod table;
 
@@ -18,7 +19,7 @@ use tokio::sync::{Mutex, broadcast, mpsc};
 use tokio::time::{Instant, sleep};
 use tonic::Status;
 
-use self::pace::{INTERVAL, is_heartbeat_due, pause_after};
+use self::pace::Pace;
 use self::table::{PART, Table};
 use crate::api::{Lifetime, status};
 
@@ -99,8 +100,8 @@ impl Map {
     /// Looks for changes until nobody watches, or too many twins are gone.
     async fn keep(self: Arc<Self>, changes: broadcast::Sender<MapUpdate>) {
         let gone_max = self.table.lock().await.gone() + GONE_MAX;
-        let (mut pause, mut told) = (INTERVAL, Instant::now());
-        while self.lifetime.drain.run_until_cancelled(sleep(pause)).await.is_some() {
+        let mut pace = Pace::new();
+        while self.lifetime.drain.run_until_cancelled(sleep(pace.pause)).await.is_some() {
             let mut table = self.table.lock().await;
             if changes.receiver_count() == 0 || table.gone() > gone_max {
                 *table = Table::default();
@@ -109,13 +110,11 @@ impl Map {
             let began = Instant::now();
             let known = table.row_count();
             let changed = table.look(&self).await;
-            pause = pause_after(began.elapsed(), table.row_count());
-            if !changed.is_empty() || is_heartbeat_due(told.elapsed(), pause) {
+            if pace.on_read(began.elapsed(), table.row_count(), !changed.is_empty()) {
                 for part in changed.chunks(PART).chain(changed.is_empty().then_some(&[][..])) {
                     // An error only says that the last watcher has just left.
                     drop(changes.send(table.update(part, known)));
                 }
-                told = Instant::now();
             }
         }
     }

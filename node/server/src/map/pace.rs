@@ -2,25 +2,41 @@
 
 use std::time::Duration;
 
-pub(super) const INTERVAL: Duration = Duration::from_secs(1);
-/// The pause after a look is so many times as long as the look, up to [`QUIET_MAX`].
-const SHARE: u32 = 10;
-/// A map of this many devices always pauses for [`QUIET_MAX`], since each look costs the nodes and all watchers more.
+const PAUSE_MIN: Duration = Duration::from_secs(1);
+/// A page takes a longer silence for a dead node.
+const PAUSE_MAX: Duration = Duration::from_secs(5);
+/// A pause is at least this many times as long as the read before it.
+const PAUSE_PER_READ: u32 = 10;
+/// A map with this many rows has the longest pause, since each read costs the nodes and all watchers more. The pause
+/// grows with the square of the rows, so half as many get 1.25 s.
 const LARGE_MAP_ROWS: f64 = 1_000_000.0;
-/// Without changes, an empty message comes after this time.
-pub(super) const QUIET_MAX: Duration = Duration::from_secs(5);
+/// An empty message is sent before watchers would have had no message for this long.
+const QUIET_MAX: Duration = PAUSE_MAX.saturating_add(PAUSE_MIN);
 
-/// The pause after a look at `rows` devices. It grows with their square, so that half a million still get 1.25 s.
-pub(super) fn pause_after(look: Duration, rows: usize) -> Duration {
-    let size = rows as f64 / LARGE_MAP_ROWS;
-    let pause = QUIET_MAX.mul_f64(size * size).max(look * SHARE);
-    // A look also takes long while it waits for a shard, and pages take a longer silence for a dead node.
-    pause.clamp(INTERVAL, QUIET_MAX)
+pub(super) struct Pace {
+    /// The time until the next read.
+    pub(super) pause: Duration,
+    /// The time since the last message.
+    quiet: Duration,
 }
 
-/// Whether an empty message would be more than an [`INTERVAL`] late after the next `pause`.
-pub(super) fn is_heartbeat_due(quiet: Duration, pause: Duration) -> bool {
-    quiet + pause >= QUIET_MAX + INTERVAL
+impl Pace {
+    pub(super) fn new() -> Self {
+        Self { pause: PAUSE_MIN, quiet: Duration::ZERO }
+    }
+
+    /// Sets the pause after a read of the shards that took `read`. Returns whether watchers get a message now.
+    pub(super) fn on_read(&mut self, read: Duration, rows: usize, has_changes: bool) -> bool {
+        self.quiet += self.pause + read;
+        let size = rows as f64 / LARGE_MAP_ROWS;
+        let for_size = PAUSE_MAX.mul_f64(size * size);
+        self.pause = for_size.max(read * PAUSE_PER_READ).clamp(PAUSE_MIN, PAUSE_MAX);
+        let is_message_due = has_changes || self.quiet + self.pause >= QUIET_MAX;
+        if is_message_due {
+            self.quiet = Duration::ZERO;
+        }
+        is_message_due
+    }
 }
 
 #[cfg(test)]
@@ -28,18 +44,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_large_map_is_refreshed_less_often_although_its_looks_are_short() {
-        let pauses_ms = [1_000, 400_000, 500_000, 1_000_000, 3_000_000]
-            .map(|rows| pause_after(Duration::from_millis(10), rows).as_millis());
+    fn a_large_or_slow_map_is_refreshed_less_often() {
+        let pause_ms = |read_ms, rows| {
+            let mut pace = Pace::new();
+            pace.on_read(Duration::from_millis(read_ms), rows, true);
+            pace.pause.as_millis()
+        };
+        let pauses_ms = [1_000, 400_000, 500_000, 1_000_000, 3_000_000].map(|rows| pause_ms(10, rows));
         assert_eq!(pauses_ms, [1_000, 1_000, 1_250, 5_000, 5_000]);
-        assert_eq!(pause_after(Duration::from_millis(300), 1_000), Duration::from_secs(3));
+        assert_eq!(pause_ms(300, 1_000), 3_000);
     }
 
     #[test]
-    fn a_quiet_map_does_not_wait_for_two_long_pauses_before_its_empty_message() {
-        let long = Duration::from_millis(4_600);
-        assert!(is_heartbeat_due(long, long));
-        assert!(is_heartbeat_due(QUIET_MAX, INTERVAL));
-        assert!(!is_heartbeat_due(long, INTERVAL));
+    fn a_quiet_map_sends_an_empty_message_about_every_five_seconds_at_any_pace() {
+        let reads_with_message = |read_ms| {
+            let mut pace = Pace::new();
+            (1..=10).filter(|_| pace.on_read(Duration::from_millis(read_ms), 1_000, false)).collect::<Vec<_>>()
+        };
+        assert_eq!(reads_with_message(10), [5, 10]);
+        assert_eq!(reads_with_message(460), Vec::from_iter(1..=10));
     }
 }

@@ -15,10 +15,11 @@ use tokio::time::Instant;
 
 use super::Map;
 use super::clocks::Clocks;
+use super::names::Names;
 use crate::api::{ask, route};
 
-/// A shard that has not answered for this long, and for two reads in a row, is out of contact with all its devices.
-const SILENT: Duration = Duration::from_secs(5);
+/// A shard whose reads have failed for this long is out of contact with all its devices. An election takes less.
+const FAILING_MAX: Duration = Duration::from_secs(4);
 const STALENESS_MAX_MS: u32 = 2_000;
 /// Devices in one message.
 pub(super) const PART: usize = 50_000;
@@ -43,15 +44,14 @@ pub(super) struct Table {
     is_complete: bool,
     shards: BTreeMap<ShardId, Shard>,
     rows: Vec<Row>,
-    /// Of each row, as a place in `kind_names`.
+    /// The kind of each row, as an index in `kind_names`.
     kinds: Vec<u16>,
     kind_names: Vec<String>,
-    /// The names of all rows, each followed by a newline, and where they end.
-    names: String,
-    name_ends: Vec<u32>,
+    names: Names,
     clocks: Clocks,
 }
 
+#[derive(Default)]
 struct Shard {
     /// Each device's number in the shard, in ascending order, and the number of its row.
     rows: Vec<(u32, u32)>,
@@ -59,9 +59,8 @@ struct Shard {
     memos: BTreeMap<u32, Bytes>,
     /// The lowest device that had no row when it was last shown. New labels can bring an old device into a scope.
     undescribed: Option<u32>,
-    answered: Instant,
-    /// A read has failed since then.
-    has_failed: bool,
+    /// When the first read after the last answer has failed.
+    failing_since: Option<Instant>,
 }
 
 impl Shard {
@@ -132,15 +131,8 @@ impl Table {
 
     /// Takes over a page of a shard's devices, from the number `from` on.
     fn take(&mut self, id: ShardId, from: u32, read: &MapRead, changed: &mut Vec<u32>) {
-        let mut shard = self.shards.remove(&id).unwrap_or_else(|| Shard {
-            rows: Vec::new(),
-            memos: BTreeMap::new(),
-            undescribed: None,
-            answered: Instant::now(),
-            has_failed: false,
-        });
-        shard.answered = Instant::now();
-        shard.has_failed = false;
+        let mut shard = self.shards.remove(&id).unwrap_or_default();
+        shard.failing_since = None;
         let described_from = shard.described_from();
         let page = from..read.next.unwrap_or(u32::MAX).max(from);
         shard.undescribed.take_if(|number| page.contains(number));
@@ -197,9 +189,7 @@ impl Table {
         });
         self.rows.push(row);
         self.kinds.push(u16::try_from(kind).unwrap_or(u16::MAX));
-        self.names.push_str(name);
-        self.names.push('\n');
-        self.name_ends.push(u32::try_from(self.names.len()).unwrap_or(u32::MAX));
+        self.names.push(name);
         u32::try_from(self.rows.len() - 1).unwrap_or(u32::MAX)
     }
 
@@ -219,13 +209,10 @@ impl Table {
         }
     }
 
-    /// Nothing is known of a shard's devices any more once it has been silent for long.
+    /// Nothing is known of a shard's devices any more once its reads have failed for long.
     fn lose(&mut self, id: ShardId, changed: &mut Vec<u32>) {
         let Some(shard) = self.shards.get_mut(&id) else { return };
-        // The pause before the first failure may be as long as `SILENT`.
-        let is_silent = shard.has_failed && shard.answered.elapsed() > SILENT;
-        shard.has_failed = true;
-        if !is_silent {
+        if shard.failing_since.get_or_insert_with(Instant::now).elapsed() < FAILING_MAX {
             return;
         }
         shard.memos.clear();
@@ -250,7 +237,6 @@ impl Table {
         let rows = || numbers.iter().map(|number| &self.rows[*number as usize]);
         let new_until = numbers.last().map_or(0, |last| *last as usize + 1);
         let new_from = numbers.first().map_or(0, |first| known.clamp(*first as usize, new_until));
-        let name_end = |row: usize| row.checked_sub(1).map_or(0, |last| self.name_ends[last] as usize);
         let lag = |lag_us: i64| (lag_us > 0).then_some(prost_types::Duration { seconds: lag_us / 1_000_000, nanos: 0 });
         MapUpdate {
             devices: numbers.to_vec(),
@@ -259,7 +245,7 @@ impl Table {
             states: rows().map(|row| row.state.into()).collect(),
             levels: rows().map(|row| row.level.into()).collect(),
             recorded: rows().map(|row| row.is_recorded).collect(),
-            names: self.names[name_end(new_from)..name_end(new_until)].to_owned(),
+            names: self.names.lines(new_from..new_until),
             new_from: u32::try_from(new_from).unwrap_or(u32::MAX),
             kinds: self.kinds[new_from..new_until].iter().map(|kind| (*kind).into()).collect(),
             kind_names: if new_from < new_until { self.kind_names.clone() } else { Vec::new() },

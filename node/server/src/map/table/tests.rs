@@ -3,7 +3,6 @@
 use kvarter_actors::message::DeviceIdentity;
 
 use super::*;
-use crate::map::pace::{INTERVAL, QUIET_MAX};
 
 fn read(devices: &[(u32, MapState)], new: &[&str], next: Option<u32>) -> MapRead {
     MapRead {
@@ -76,8 +75,8 @@ async fn a_memo_is_kept_only_while_the_rows_are_as_its_answer_left_them() {
     assert_eq!(take(5, 5, &["a/5"], None), [0, 5]);
     assert_eq!(take(0, 0, &[], Some(5)), [5], "a device has no row yet");
     assert_eq!(take(0, 0, &["a/0"], None), [0], "one page has replaced both");
-    tokio::time::advance(SILENT * 2).await;
     table.lose(ShardId(1), &mut changed);
+    tokio::time::advance(FAILING_MAX).await;
     table.lose(ShardId(1), &mut changed);
     assert!(table.shards[&ShardId(1)].memos.is_empty());
 }
@@ -87,11 +86,11 @@ async fn one_failed_read_after_a_long_pause_does_not_put_a_shard_out_of_contact(
     let (mut table, mut changed) = (Table::default(), Vec::new());
     for new in [&["a/0"][..], &[]] {
         table.take(ShardId(1), 0, &read(&[(0, MapState::Normal)], new, None), &mut changed);
-        tokio::time::advance(QUIET_MAX + INTERVAL).await;
+        tokio::time::advance(FAILING_MAX * 2).await;
         table.lose(ShardId(1), &mut changed);
         assert_eq!(table.rows[0].state, MapState::Normal);
     }
-    tokio::time::advance(QUIET_MAX).await;
+    tokio::time::advance(FAILING_MAX).await;
     table.lose(ShardId(1), &mut changed);
     assert_eq!(table.rows[0].state, MapState::NoContact);
 }
