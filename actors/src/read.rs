@@ -207,7 +207,7 @@ impl Reader<'_> {
         let matches = |twin: TwinRef<'_>| {
             is_in_district(twin.name(), &request.district)
                 && (request.class == 0 || class_of(twin.kind()) == Some(request.class))
-                && !(request.skips_closed && twin.twin.until_us.is_some())
+                && !is_skipped(twin, request.skips_closed)
                 && self.may_read(twin)
                 && filter.as_ref().is_none_or(|filter| filter.matches(twin, |attribute| self.may_see(twin, attribute)))
         };
@@ -232,9 +232,7 @@ impl Reader<'_> {
     fn candidates<'a>(&'a self, request: &'a message::ListTwins) -> Box<dyn Iterator<Item = TwinRef<'a>> + 'a> {
         let from = DeviceNumber(request.from_device);
         if !request.kind.is_empty() {
-            let is_listed = |twin: &TwinRef<'_>| {
-                twin.twin.identity.class != Class::Service || self.state.service(twin.name()).is_some()
-            };
+            let is_listed = |twin: &TwinRef<'_>| !lacks_record(*twin);
             return match request.district.as_str() {
                 "" => Box::new(self.state.of_kind(&request.kind, from).filter(is_listed)),
                 district => Box::new(self.state.of_kind_in(&request.kind, district, from).filter(is_listed)),
@@ -264,6 +262,19 @@ impl Reader<'_> {
     fn age_ms(&self) -> u32 {
         u32::try_from(self.age.as_millis()).unwrap_or(u32::MAX)
     }
+}
+
+/// Whether the list of a twin's kind has it, for a caller who may read everything.
+pub(crate) fn is_listed_by_kind(twin: TwinRef<'_>, skips_closed: bool) -> bool {
+    !lacks_record(twin) && !is_skipped(twin, skips_closed)
+}
+
+fn lacks_record(twin: TwinRef<'_>) -> bool {
+    twin.twin.identity.class == Class::Service && twin.state.service(twin.name()).is_none()
+}
+
+fn is_skipped(twin: TwinRef<'_>, skips_closed: bool) -> bool {
+    skips_closed && twin.twin.until_us.is_some()
 }
 
 /// Whether `{district}/…` is in `district`; an empty one includes everything.

@@ -172,6 +172,12 @@ impl ShardHandle {
         *self.replica.applied().borrow()
     }
 
+    /// Waits until the entry `index` is applied here. That never happens on a replica that has left the node, so set a
+    /// deadline.
+    pub async fn wait_until_applied(&self, index: LogIndex) {
+        self.replica.applied().wait_for(|applied| *applied >= index).await.expect("this handle keeps the sender");
+    }
+
     /// Upper bound for the age of this replica's state: the time since a moment at which it had everything that was
     /// committed by then. On leaders and followers such a moment is one at which a quorum confirmed the leader. So the
     /// age also grows on a leader that is cut off from the others, and on a follower that only reaches such a leader.

@@ -82,7 +82,7 @@ pub(crate) struct Running {
     skips_readings: bool,
     /// As of the last run.
     sources: BTreeMap<ShardId, Arc<Sources>>,
-    /// Of its settings in the last run.
+    /// The hash of its settings in the last run.
     settings_hash: u64,
 }
 
@@ -245,7 +245,7 @@ impl Running {
         if let Some(home) = self.home() {
             let kept: Vec<&str> =
                 self.service.keeps.iter().copied().filter(|kind| !catalog.shadows_built_in(kind)).collect();
-            let found = ShardTwins::current(city, home, &kept, self.service.kind).await?;
+            let found = ShardTwins::current(city, home, &kept).await?;
             // Work orders may be those of another service.
             is_needed |= found.read(&catalog, |twins| twins.iter().any(|twin| twin.kind() != WorkOrder::NAME));
             twins.shards.push(found);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::join_all;
-use kvarter_cluster::ShardId;
+use kvarter_cluster::{LogIndex, ShardId};
 use kvarter_control::Lookups;
 use kvarter_conventions::district_of_short;
 
@@ -42,6 +42,16 @@ pub(super) async fn list(
     twins: &mut Vec<message::Twin>,
 ) -> Result<u64, Failure> {
     list_pages(city, shard, list_request(kind, listing), twins).await
+}
+
+/// An index that includes every change that a shard has acknowledged before the call.
+pub(super) async fn confirmed_index(city: &Inner, shard: ShardId) -> Result<LogIndex, Failure> {
+    // No twin has this number, so the leader confirms its state and reads nothing.
+    let request = message::ListTwins { from_device: u32::MAX, ..Default::default() };
+    match call(city, shard, Request::ListTwins(request)).await? {
+        Reply::TwinsListed(listed) => Ok(LogIndex(listed.applied)),
+        _ => Err(unexpected(shard)),
+    }
 }
 
 fn list_request(kind: &str, listing: Listing) -> message::ListTwins {

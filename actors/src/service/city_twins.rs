@@ -10,19 +10,17 @@ use std::time::Duration;
 
 use kvarter_cluster::{ShardHandle, ShardId, View};
 use kvarter_control::Lookups;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use crate::city::Inner;
 use crate::message::{self, Failure};
-use crate::service::city_calls::{Listing, STALENESS_MAX_MS, list, look_up};
+use crate::read::is_listed_by_kind;
+use crate::service::city_calls::{Listing, STALENESS_MAX_MS, confirmed_index, list, look_up};
 use crate::service::listed_twins::{ListedTwin, ListedTwins};
-use crate::{Catalog, Class, DeviceNumber, ShardState, TwinRef};
+use crate::{Catalog, DeviceNumber, ShardState, TwinRef};
 
 /// A local replica may take this long to apply what its leader has, which is several commits. Then twins are copied.
 const CATCH_UP_MAX: Duration = Duration::from_millis(100);
-
-/// Between two checks whether it has done so.
-const CATCH_UP_PAUSE: Duration = Duration::from_millis(2);
 
 /// The twins of some kinds in one shard, by kind and then by number.
 pub(super) struct ShardTwins {
@@ -51,17 +49,12 @@ impl ShardTwins {
         Self::find(city, shard, city.cluster.shard(shard).filter(is_fresh), kinds, Listing::Followed).await
     }
 
-    /// All, with every change that was acknowledged before the call. `few` is a kind with few twins in the shard.
-    pub(super) async fn current(city: &Inner, shard: ShardId, kinds: &[&str], few: &str) -> Result<Self, Failure> {
+    /// All, with every change that was acknowledged before the call.
+    pub(super) async fn current(city: &Inner, shard: ShardId, kinds: &[&str]) -> Result<Self, Failure> {
         let mut replica = city.cluster.shard(shard).filter(|_| !kinds.is_empty());
         if let Some(local) = &replica {
-            let confirmed = list(city, shard, few, Listing::Own, &mut Vec::new()).await?;
-            let catch_up = async {
-                while local.applied().0 < confirmed {
-                    sleep(CATCH_UP_PAUSE).await;
-                }
-            };
-            if timeout(CATCH_UP_MAX, catch_up).await.is_err() {
+            let confirmed = confirmed_index(city, shard).await?;
+            if timeout(CATCH_UP_MAX, local.wait_until_applied(confirmed)).await.is_err() {
                 replica = None;
             }
         }
@@ -97,15 +90,11 @@ impl ShardTwins {
         self.replica.as_ref().map(ShardHandle::view)
     }
 
-    /// `state` is that of its replica. The rules are those of a list.
+    /// `state` is that of its replica.
     fn twins<'a>(&'a self, state: Option<&'a ShardState>, catalog: &Catalog) -> Vec<ListedTwin<'a>> {
         let skips_closed = self.listing == Listing::Followed;
-        let is_listed = |twin: &TwinRef<'_>| {
-            let lacks_record = twin.twin.identity.class == Class::Service && twin.state.service(twin.name()).is_none();
-            let is_skipped = skips_closed && twin.twin.until_us.is_some();
-            !lacks_record && !is_skipped
-        };
-        let in_place = self.numbers.iter().filter_map(|number| state?.device(*number)).filter(is_listed);
+        let in_place = self.numbers.iter().filter_map(|number| state?.device(*number));
+        let in_place = in_place.filter(|twin| is_listed_by_kind(*twin, skips_closed));
         let mut twins: Vec<_> =
             in_place.map(ListedTwin::InPlace).chain(self.copies.iter().map(ListedTwin::Copied)).collect();
         if skips_closed {
