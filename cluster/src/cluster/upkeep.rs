@@ -43,11 +43,14 @@ pub(super) fn handles(core: &Core) -> Vec<ShardHandle> {
     core.shards.borrow().values().cloned().collect()
 }
 
-/// Writes checkpoints, one shard at a time.
+/// Writes checkpoints, one shard at a time. On a full disk, [`retain`] does that.
 async fn checkpoint(core: Arc<Core>) {
     loop {
         tokio::time::sleep(CHECKPOINT_INTERVAL).await;
         core.checkpoints.set_version(core.meta_view.borrow().version());
+        if core.disk.borrow().is_full {
+            continue;
+        }
         checkpoint_group(&core.meta).await;
         for shard in handles(&core) {
             checkpoint_group(&shard).await;
@@ -150,8 +153,15 @@ async fn retain_group(group: &ShardHandle, limits: &mut Limits) {
     if samples.add(limits.now, applied, limits.age.saturating_mul(READERS_WAIT)) {
         group.log.note_samples(samples.encode());
     }
-    // A quiet group gets no checkpoint otherwise, and would keep its entries and its old state for ever.
-    if samples.older_than(limits.now, limits.age) > group.replica.checkpoint() && !limits.is_disk_full {
+    let checkpoint = group.replica.checkpoint();
+    if limits.is_disk_full {
+        // A checkpoint needs room for its journal. So it waits until the log has freed all that it can without one.
+        let is_purged = checkpoint.0 == 0 || group.first_index() > checkpoint;
+        if is_purged {
+            checkpoint_group(group).await;
+        }
+    } else if samples.older_than(limits.now, limits.age) > checkpoint {
+        // A quiet group gets no checkpoint otherwise, and would keep its entries and its old state for ever.
         write_checkpoint(group).await;
     }
     let old = |times: u32| {
