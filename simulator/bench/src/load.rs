@@ -23,7 +23,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_api::{ApiError, Client};
-use kvarter_simulator::{EnrollError, register, wall_clock};
+use kvarter_simulator::{EnrollError, register_each, wall_clock};
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
@@ -72,7 +72,7 @@ impl Load {
     pub async fn prepare(client: &Client, plan: LoadPlan) -> Result<Self, LoadError> {
         plan.check()?;
         let attribute = load_attribute(client).await?;
-        register(client, plan.registrations().collect()).await?;
+        register_each(client, plan.registrations()).await?;
         let first_observed_us = wall_clock().as_microsecond();
         let mut opening = JoinSet::new();
         for number in 0..plan.gateways {

@@ -2,7 +2,12 @@
 use kvarter_api::{ApiError, Client, GatewayEvents, GatewayOptions, GatewayStream, RefusedDevice, SendError, v1};
 
 /// Registrations that are in memory at the same time.
-const DEVICES_HELD_MAX: usize = 50_000;
+const PART_DEVICES_MAX: usize = 50_000;
+/// A part of this size is one call, so a smaller one would not relieve the cluster.
+const PART_DEVICES_MIN: usize = 500;
+/// A part that has failed is repeated in this many smaller ones. The client sends only about a quarter of the largest
+/// part at once.
+const PART_DIVISOR: usize = 8;
 
 #[derive(Debug, thiserror::Error)]
 pub enum EnrollError {
@@ -23,13 +28,30 @@ pub async fn register(client: &Client, devices: Vec<v1::Device>) -> Result<(), E
 }
 
 /// Like [`register`], for devices that are generated one by one and are too many to hold in memory.
+///
+/// The concurrent calls of a part wait for each other, so on a slow cluster all of them miss their deadlines. The parts
+/// then become smaller, down to one call.
 pub async fn register_each(client: &Client, mut devices: impl Iterator<Item = v1::Device>) -> Result<(), EnrollError> {
+    let mut part_devices = PART_DEVICES_MAX;
+    let mut waiting: Vec<v1::Device> = Vec::new();
     loop {
-        let part: Vec<v1::Device> = devices.by_ref().take(DEVICES_HELD_MAX).collect();
-        if part.is_empty() {
+        let room = part_devices.saturating_sub(waiting.len());
+        waiting.extend(devices.by_ref().take(room));
+        let count = waiting.len().min(part_devices);
+        if count == 0 {
             return Ok(());
         }
-        register(client, part).await?;
+        let part = waiting[..count].to_vec();
+        match register(client, part).await {
+            Ok(()) => drop(waiting.drain(..count)),
+            Err(EnrollError::NotRegistered(error @ (ApiError::NotApplied { .. } | ApiError::Unknown { .. })))
+                if count > PART_DEVICES_MIN =>
+            {
+                part_devices = (count / PART_DIVISOR).max(PART_DEVICES_MIN);
+                tracing::warn!(%error, part_devices, "the registration continues with fewer devices at a time");
+            }
+            Err(error) => return Err(error),
+        }
     }
 }
 

@@ -1,11 +1,14 @@
 //! Writes the town's records to the cluster, without holding up the play.
-use kvarter_api::Client;
+use kvarter_api::{ApiError, Client};
 use tokio::task::JoinSet;
 
 use super::{PlayError, register_world};
 use crate::enroll::register;
 use crate::record::{Record, setting};
 use crate::world::World;
+
+/// Attempts to write a record whose outcome stays unknown. Each lasts until the deadline of a call.
+const ATTEMPTS_MAX: u32 = 5;
 
 #[derive(Debug)]
 pub struct RecordPublisher {
@@ -54,7 +57,18 @@ impl RecordPublisher {
 pub(super) async fn publish(client: &Client, records: &[Record]) -> Result<(), PlayError> {
     register(client, records.iter().map(Record::registration).collect()).await?;
     for record in records {
-        client.patch_desired(setting(&record.name, record.content.clone())).await?;
+        write_content(client, record).await?;
     }
     Ok(())
+}
+
+/// The client does not repeat a write that was perhaps applied. This one has the same result when it is repeated.
+async fn write_content(client: &Client, record: &Record) -> Result<(), ApiError> {
+    let mut attempts = 1;
+    loop {
+        match client.patch_desired(setting(&record.name, record.content.clone())).await {
+            Err(ApiError::Unknown { .. }) if attempts < ATTEMPTS_MAX => attempts += 1,
+            written => return written.map(drop),
+        }
+    }
 }
