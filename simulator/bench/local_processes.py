@@ -20,11 +20,13 @@ def exit_on_signals() -> None:
         signal.signal(number, lambda _number, _frame: sys.exit("interrupted"))
 
 
-def wait_for(what: str, is_reached: Callable[[], object], pause_s: float = POLL_PAUSE_S) -> None:
-    give_up = time.monotonic() + WAIT_MAX_S
+def wait_for(
+    what: str, is_reached: Callable[[], object], pause_s: float = POLL_PAUSE_S, wait_max_s: int = WAIT_MAX_S
+) -> None:
+    give_up = time.monotonic() + wait_max_s
     while not is_reached():
         if time.monotonic() > give_up:
-            raise SystemExit(f"not within {WAIT_MAX_S} s: {what}")
+            raise SystemExit(f"not within {wait_max_s} s: {what}")
         time.sleep(pause_s)
 
 

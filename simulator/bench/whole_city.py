@@ -8,6 +8,7 @@ would take the processors from the nodes. The connector gets ten messages a seco
 
 import argparse
 import json
+import math
 import os
 import re
 import shutil
@@ -17,7 +18,7 @@ import subprocess
 import tempfile
 import time
 from collections import Counter
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 from threading import Event
@@ -32,6 +33,10 @@ BINS = 100
 MESSAGE_PAUSE_S = 0.1
 SERVICES_START_S = 40
 """By then, the services of the city have their twins."""
+PREPARED_DEVICES_PER_S_MIN = 500
+"""A cluster that registers and fills devices more slowly than this counts as stuck."""
+STREAM_DEVICES_MAX = 1_000_000
+"""A gateway stream has 1,048,576 aliases. The rest is for road segments, which `--devices` does not count."""
 LAG_MAX_S = 1
 """A node that is no further behind has caught up."""
 READINGS_PER_SECOND_MAX = 100_000_000
@@ -183,6 +188,24 @@ def kill(launcher: Launcher, city: Process, pid: int, address: str, survivor_add
     print(f"the gateways have caught up after {time.monotonic() - killed_s:.0f} s")
 
 
+def wait_until_prepared(city: Process, devices: int) -> None:
+    began_s = time.monotonic()
+    wait_max_s = WAIT_MAX_S + devices // PREPARED_DEVICES_PER_S_MIN
+    wait_for("the registration and the first values", lambda: city.has_logged("acknowledged"), 1, wait_max_s)
+    print(f"the registration and the first values took {time.monotonic() - began_s:.0f} s", flush=True)
+
+
+def finish_warm_up(warm_s: float, clients: list[Future[None]]) -> None:
+    """Fails if a client has, since the load would then be too small."""
+    spare_s = warm_s - time.monotonic()
+    if spare_s < 0:
+        print(f"the latencies include {-spare_s:.0f} s of switching services on: give a longer --warm-up", flush=True)
+    time.sleep(max(spare_s, 0))
+    for client in clients:
+        if client.done():
+            client.result()
+
+
 def play(launcher: Launcher, options: argparse.Namespace) -> None:
     nodes = json.loads((launcher.directory / "cluster/fleet.json").read_text())
     pids = [node["pid"] for node in nodes]
@@ -197,7 +220,7 @@ def play(launcher: Launcher, options: argparse.Namespace) -> None:
     simulate += [
         "--speed",
         "1",
-        f"--streams={options.nodes}",
+        f"--streams={max(options.nodes, math.ceil(options.devices / STREAM_DEVICES_MAX))}",
         f"--warm-up={options.warm_up}s",
         f"--for={options.warm_up + options.seconds + WAIT_MAX_S}s",
     ]
@@ -209,7 +232,7 @@ def play(launcher: Launcher, options: argparse.Namespace) -> None:
         launcher.running("connector", connect),
         ThreadPoolExecutor() as pool,
     ):
-        wait_for("the registration and the first values", lambda: city.has_logged("acknowledged"), 1)
+        wait_until_prepared(city, options.devices)
         warm_s = time.monotonic() + options.warm_up
         link = json.loads(launcher.ask("page", "open", "--json"))["address"]
         clients = [pool.submit(watch_map, link, stop), pool.submit(post_levels, port, stop)]
@@ -217,10 +240,7 @@ def play(launcher: Launcher, options: argparse.Namespace) -> None:
             start_other_systems(launcher)
             time.sleep(SERVICES_START_S)
             switch_on(launcher)
-            spare_s = warm_s - time.monotonic()
-            if spare_s < 0:
-                raise SystemExit(f"the services were switched on {-spare_s:.0f} s too late: give a longer --warm-up")
-            time.sleep(spare_s)
+            finish_warm_up(warm_s, clients)
             before = [read_metrics(node["pid"], node["admin_address"]) for node in nodes]
             measure(pids, options.seconds)
             print(city.log.read_text().splitlines()[-1], flush=True)
@@ -242,7 +262,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("program", help="path of kvarter, with kvarter-sim beside it")
     parser.add_argument("--devices", type=int, default=1_000_000, help="of the city")
-    parser.add_argument("--nodes", type=int, default=3, help="of the cluster; the city has as many gateway streams")
+    parser.add_argument("--nodes", type=int, default=3, help="of the cluster; each gets a gateway stream, or more")
     parser.add_argument("--shards", type=int, default=3, help="of the cluster; each has three replicas")
     parser.add_argument("--warm-up", type=int, default=300, help="seconds after the first values that are left out")
     parser.add_argument("--seconds", type=int, default=900, help="of the measurement; meters report every 900")
