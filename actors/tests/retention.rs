@@ -21,7 +21,7 @@ const YEARLY_LAMPS: u32 = LAMPS / 10;
 const WEEKLY_RECORDS: u32 = 64;
 const RECORD_KINDS: [&str; 5] = ["alarm", "bulk_order", "work_order", "report", "job"];
 
-/// Of 6,400 devices, about as in the simulator's Copenhagen. Meters stand for all other kinds.
+/// The kinds of 6,400 devices, about as in the simulator's Copenhagen. Meters stand for all other kinds.
 const CITY: [(&str, u32); 3] = [("electricity_meter", 5_568), ("parking_bay", 640), ("luminaire", 192)];
 const QUARTER_US: i64 = 15 * 60 * 1_000_000;
 /// Lamps with equal labels.

@@ -47,7 +47,7 @@ pub(crate) struct CheckpointStore {
 
 struct Opened {
     database: Arc<dyn Database>,
-    /// Of the checkpoints that this process has read or written.
+    /// The parts of the checkpoints that this process has read or written.
     parts: BTreeMap<ShardId, Parts>,
 }
 

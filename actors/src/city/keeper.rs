@@ -38,7 +38,7 @@ const RESTART_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), ma
 pub(crate) struct LedShard {
     pub(crate) inbox: Inbox,
     pub(crate) confirmations: Confirmations,
-    /// Of the last scan for conditions. A scan takes them out, so one that panics leaves none.
+    /// The notes of the last scan for conditions. A scan takes them out, so one that panics leaves none.
     pub(crate) notes: Arc<Mutex<Notes>>,
     actor: ActorRef<ShardMessage>,
 }

@@ -115,7 +115,7 @@ impl<'a> ListedTwins<'a> {
         Self::of(copies.iter().map(ListedTwin::Copied), catalog, service)
     }
 
-    /// Of two twins with one name, the later one is found.
+    /// If two twins have one name, the later one is found.
     pub(super) fn of(twins: impl IntoIterator<Item = ListedTwin<'a>>, catalog: &'a Catalog, service: &'a str) -> Self {
         let with_kind = |twin: ListedTwin<'a>| (twin, catalog.kind(twin.kind()).map(|kind| &**kind));
         let twins: Vec<_> = twins.into_iter().map(with_kind).collect();

@@ -28,7 +28,7 @@ const EIO: i32 = 5;
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
     pub age: Duration,
-    /// Of all files of the shard, without its sums.
+    /// The size of all files of the shard, without its sums.
     pub bytes: u64,
 }
 
@@ -79,7 +79,7 @@ pub struct Gap {
 pub(crate) struct Segment {
     pub(crate) path: Arc<Path>,
     pub(crate) times: Times,
-    /// Of its oldest row that is dated.
+    /// The time of its oldest row that is dated.
     first_dated_us: Option<i64>,
     entries: Entries,
     bytes: u64,
@@ -96,7 +96,7 @@ pub struct Shelf {
     dir: Arc<Path>,
     /// In the order of the log.
     pub(crate) segments: Arc<Vec<Segment>>,
-    /// Of damaged files that were not replaced yet.
+    /// The entries of damaged files that were not replaced yet.
     damaged: Vec<Entries>,
     is_incomplete: bool,
 }

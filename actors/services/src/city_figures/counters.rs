@@ -18,7 +18,7 @@ pub(super) struct Counters {
     sums: BTreeMap<String, Sum>,
 }
 
-/// Of one metric over the twins of one kind, at the last decision.
+/// The sum of one metric over the twins of one kind, at the last decision.
 #[derive(Clone, Copy, PartialEq, Message)]
 struct Sum {
     #[prost(uint64, tag = "1")]
