@@ -3,7 +3,7 @@
 //! A [`Decider`] takes the requests of one batch in order and collects their facts. Each is decided on the applied
 //! state plus the facts already decided, so that one batch of n requests equals n batches of one. For this, facts are
 //! applied at once to a clone of the state (cheap with copy-on-write pages), which is discarded with the decider. Only
-//! readings are not, since they are too many: [`readings`] keeps their changes.
+//! readings are not, since they are too many: [`touched`] keeps their changes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -48,6 +48,7 @@ mod schedules;
 mod services;
 mod streams;
 mod sweep;
+mod touched;
 mod trials;
 mod vendors;
 
@@ -151,7 +152,7 @@ pub struct Decider<'a> {
     /// Kinds by their index in the state, cached for readings.
     kinds: Vec<Option<Arc<Kind>>>,
     /// Changes by this batch's readings, by device.
-    touched: FnvHashMap<DeviceNumber, readings::Touched>,
+    touched: FnvHashMap<DeviceNumber, touched::Touched>,
     facts: Vec<message::Fact>,
     /// Ordinal of the next fact.
     ordinal: u32,
