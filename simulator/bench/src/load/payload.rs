@@ -22,6 +22,7 @@ pub(crate) enum Payload {
     Number,
 }
 
+/// A multiple of 8, since one random number gives 8 characters.
 const TEXT_BYTES: usize = 200;
 /// The characters of base64: each has six random bits, and needs no escaping.
 const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
@@ -86,10 +87,12 @@ fn random_text(turns: &Turns, serial: Serial) -> String {
     turns.devices()[turns.turn(serial)].hash(&mut hasher);
     turns.observed_us(serial).hash(&mut hasher);
     let seed = hasher.finish();
-    let bytes = (0..).flat_map(|word: u64| mixed(seed.wrapping_add(word)).to_le_bytes());
-    let mut text = String::with_capacity(TEXT_BYTES);
-    text.extend(bytes.take(TEXT_BYTES).map(|byte| char::from(ALPHABET[usize::from(byte) % ALPHABET.len()])));
-    text
+    // Appending to a string character by character was measurable.
+    let mut text = vec![0; TEXT_BYTES];
+    for (word, bytes) in (0..).zip(text.as_chunks_mut::<8>().0) {
+        *bytes = mixed(seed.wrapping_add(word)).to_le_bytes().map(|byte| ALPHABET[usize::from(byte) % ALPHABET.len()]);
+    }
+    String::from_utf8(text).expect("the alphabet is ASCII")
 }
 
 #[cfg(test)]
