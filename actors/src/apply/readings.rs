@@ -4,25 +4,32 @@ use kvarter_cluster::LogIndex;
 
 use crate::reading::ReadingMark;
 use crate::state::commands::Moment;
-use crate::state::{page, recent};
+use crate::state::page;
+use crate::state::recent::{self, RecentPage};
 use crate::{AttributeNumber, ShardState, StreamId, message};
 
 impl ShardState {
     pub(super) fn apply_readings_reported(&mut self, index: LogIndex, fact: &message::ReadingsReported) {
         let Some(readings) = &fact.readings else { return };
-        let marked = readings.iter().zip(fact.mark.iter().copied().map(ReadingMark));
-        let mut rows = marked.filter(|(_, mark)| !mark.is_imported()).peekable();
-        while let Some((first, _)) = rows.peek() {
-            let (number, slot) = page::place(first.device.0, recent::PER_PAGE);
-            if self.recent.page(number).is_none_or(|page| page.kind(slot).is_none()) {
-                rows.next();
+        // The slot and the mark of a row, if it changes a twin of its page.
+        let change = |page: &RecentPage, row: usize| {
+            let (_, slot) = page::place(readings.device[row], recent::PER_PAGE);
+            let mark = ReadingMark(*fact.mark.get(row)?);
+            (page.kind(slot).is_some() && !mark.is_imported()).then_some((slot, mark))
+        };
+        let mut end = 0;
+        // Taking a page for a change costs more than a reading, so successive readings of a page do it once.
+        for devices in readings.device.chunk_by(|one, next| one / recent::PER_PAGE == next / recent::PER_PAGE) {
+            let rows = end..end + devices.len();
+            end = rows.end;
+            let (number, _) = page::place(devices[0], recent::PER_PAGE);
+            if self.recent.page(number).is_none_or(|page| rows.clone().all(|row| change(page, row).is_none())) {
                 continue;
             }
-            // Taking a page for a change costs more than a reading, so successive readings of a page do it once.
             let page = self.recent.page_mut(number, index);
-            while let Some((reading, mark)) = rows.next_if(|(next, _)| next.device.0 / recent::PER_PAGE == number) {
-                let (_, slot) = page::place(reading.device.0, recent::PER_PAGE);
-                if page.kind(slot).is_some()
+            for row in rows {
+                if let Some((slot, mark)) = change(page, row)
+                    && let Some(reading) = readings.reading(row)
                     && let Some(attribute) = AttributeNumber::from_message(reading.attribute)
                     && let Some(value) = reading.value
                 {
