@@ -8,7 +8,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use fnv::FnvHashMap;
 use kvarter_access::Rights;
 use kvarter_cluster::{LogIndex, NodeId, Timestamp};
 use kvarter_model::DISTRICT_DEVICES_DEFAULT;
@@ -152,7 +151,7 @@ pub struct Decider<'a> {
     /// Kinds by their index in the state, cached for readings.
     kinds: Vec<Option<Arc<Kind>>>,
     /// Changes by this batch's readings, by device.
-    touched: FnvHashMap<DeviceNumber, touched::Touched>,
+    touched: touched::TouchedDevices,
     facts: Vec<message::Fact>,
     /// Ordinal of the next fact.
     ordinal: u32,
@@ -175,7 +174,7 @@ impl<'a> Decider<'a> {
             now,
             scratch,
             kinds: Vec::new(),
-            touched: FnvHashMap::default(),
+            touched: touched::TouchedDevices::default(),
             facts: Vec::new(),
             ordinal: 0,
             payload_bytes: 0,

@@ -7,7 +7,7 @@ use kvarter_access::{Permission, Rights};
 use crate::decide::plausibility::{Candidate, Checked};
 use crate::decide::services::Said;
 use crate::decide::streams::{stream_id, stream_unknown};
-use crate::decide::touched::{Latest, Touched};
+use crate::decide::touched::Latest;
 use crate::decide::{Decider, PanicIsolation, THIS_ENTRY};
 use crate::kind::{Kind, ValueError, ValueType};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
@@ -258,12 +258,7 @@ impl Decider<'_> {
         let kind = self.kinds[usize::from(index.0)].as_deref();
         let (valid, rule) = validate(kind, reading, self.now.0)?;
         let page = self.scratch.recent.page(number).ok_or(Rejection::UnknownDevice)?;
-        let touched = self.touched.entry(reading.device).or_insert_with(|| Touched {
-            ring: page.ring(slot),
-            latest: Vec::new(),
-            checked: Vec::new(),
-            stored: 0,
-        });
+        let touched = self.touched.touch(reading.device);
         let fingerprint = valid.value.fingerprint();
         let observation = Observation { observed_us: reading.observed_us, fingerprint, attribute: valid.attribute };
         let outcome = touched.observe(page, slot, observation, self.facts.len(), self.now.0);
@@ -293,9 +288,9 @@ impl Decider<'_> {
         if outcome == Outcome::Stored
             && mark.is_uncertain()
             && let Some(number) = valid.value.number()
-            && let Some(touched) = self.touched.get_mut(&reading.device)
-            && let Some(observation) = touched.latest(attribute).map(|latest| latest.observation)
         {
+            let touched = self.touched.touch(reading.device);
+            let observation = touched.latest(attribute).expect("it was stored").observation;
             Checked::doubt(&mut touched.checked, observation, number, mark, trusted);
         }
         Ok((outcome, valid, mark))
@@ -314,9 +309,9 @@ impl Decider<'_> {
         PanicIsolation::EachReading.guarded(|| self.judge(reading)).unwrap_or_else(|_panic| {
             self.kinds.truncate(kinds);
             match touched {
-                Some(touched) => self.touched.insert(reading.device, touched),
+                Some(touched) => *self.touched.touch(reading.device) = touched,
                 None => self.touched.remove(&reading.device),
-            };
+            }
             Err(Rejection::Defect)
         })
     }

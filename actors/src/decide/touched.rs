@@ -1,20 +1,51 @@
 //! What the readings of a batch have changed. They are too many to be applied to the decider's scratch state.
 
+use fnv::FnvHashMap;
+use smallvec::SmallVec;
+
 use crate::decide::plausibility::Checked;
 use crate::decide::readings::Outcome;
 use crate::reading::Reading;
 use crate::state::recent::{Observation, RecentPage, Ring};
-use crate::{AttributeNumber, Wish};
+use crate::{AttributeNumber, DeviceNumber, Wish};
+
+/// The devices that a batch has readings of.
+#[derive(Default)]
+pub(super) struct TouchedDevices {
+    /// In `devices`. Nearly every reading adds an entry, and a map of large entries is slow to grow.
+    indexes: FnvHashMap<DeviceNumber, usize>,
+    devices: Vec<Touched>,
+}
+
+impl TouchedDevices {
+    pub(super) fn get(&self, device: &DeviceNumber) -> Option<&Touched> {
+        self.indexes.get(device).map(|index| &self.devices[*index])
+    }
+
+    /// Adds the device, without changes, if it is new.
+    pub(super) fn touch(&mut self, device: DeviceNumber) -> &mut Touched {
+        let index = *self.indexes.entry(device).or_insert_with(|| {
+            self.devices.push(Touched::default());
+            self.devices.len() - 1
+        });
+        &mut self.devices[index]
+    }
+
+    pub(super) fn remove(&mut self, device: &DeviceNumber) {
+        self.indexes.remove(device);
+    }
+}
 
 /// The changes of a device by this batch's readings, on top of its page.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct Touched {
-    pub(super) ring: Ring,
-    /// One for each attribute that this batch stored.
-    pub(super) latest: Vec<Latest>,
+    /// Only the observations of this batch.
+    ring: Ring,
+    /// One for each attribute that this batch stored. Mostly there is only one, which needs no allocation.
+    latest: SmallVec<[Latest; 1]>,
     /// One for each of those that has a rule of plausibility, or that its gateway has called uncertain.
     pub(super) checked: Vec<Checked>,
-    pub(super) stored: u64,
+    stored: u64,
 }
 
 /// The latest observation of an attribute, and the value before its request.
@@ -70,7 +101,8 @@ impl Touched {
                 .reported(slot, observation.attribute)
                 .map(|reported| (reported.observed_us, reported.value.as_ref().fingerprint())),
         };
-        if before == Some((observation.observed_us, observation.fingerprint)) || self.ring.contains(&observation) {
+        let is_current = before == Some((observation.observed_us, observation.fingerprint));
+        if is_current || page.is_recent(slot, &self.ring, observation) {
             return Outcome::Duplicate;
         }
         self.ring.push(observation);

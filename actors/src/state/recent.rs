@@ -60,15 +60,22 @@ impl RecentPage {
         self.versions[slot]
     }
 
-    pub(crate) fn ring(&self, slot: usize) -> Ring {
-        let mut ring = Ring::default();
-        self.observations(slot).for_each(|observation| ring.push(observation));
-        ring
+    /// Whether `observation` would be in the ring of `slot` after those of `added`, which the page does not have yet.
+    pub(crate) fn is_recent(&self, slot: usize, added: &Ring, observation: Observation) -> bool {
+        let is_same = |kept| match kept {
+            Kept::Earlier(earlier) => earlier == observation,
+            // The time comes first, since the fingerprint of a text is a hash.
+            Kept::Reported(attribute) if attribute == observation.attribute => self
+                .reported(slot, attribute)
+                .is_some_and(|it| it.observed_us == observation.observed_us && observation_of(it) == observation),
+            Kept::Reported(_) => false,
+        };
+        added.contains(&observation) || self.rings.remaining(slot, added.len()).any(is_same)
     }
 
     /// Those of the ring, oldest first.
     fn observations(&self, slot: usize) -> impl Iterator<Item = Observation> {
-        self.rings.of(slot).map(move |kept| match kept {
+        self.rings.remaining(slot, 0).map(move |kept| match kept {
             Kept::Reported(attribute) => observation_of(self.reported(slot, attribute).expect("a ring refers to it")),
             Kept::Earlier(observation) => observation,
         })

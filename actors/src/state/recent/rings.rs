@@ -1,7 +1,8 @@
 //! The last accepted observations of each device, by which a leader recognises duplicates.
 //!
 //! Most of them are still the reported value of their attribute. A page only names that attribute, and stores an
-//! observation itself once a newer one has replaced it. [`Ring`] is the plain form of one device's observations.
+//! observation itself once a newer one has replaced it. [`Ring`] is the plain form, for those that a leader has
+//! accepted but not applied yet.
 
 use super::SLOTS;
 use crate::AttributeNumber;
@@ -34,8 +35,12 @@ impl Ring {
         self.pushed += 1;
     }
 
-    pub(crate) fn contains(&self, observation: &Observation) -> bool {
-        self.observations[..self.pushed.min(LENGTH)].contains(observation)
+    pub(super) fn contains(&self, observation: &Observation) -> bool {
+        self.observations[..self.len()].contains(observation)
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.pushed.min(LENGTH)
     }
 }
 
@@ -77,9 +82,9 @@ impl PageRings {
         self.links.as_flattened().iter().filter(|link| **link != Link::NONE).count()
     }
 
-    /// Oldest first.
-    pub(super) fn of(&self, slot: usize) -> impl Iterator<Item = Kept> {
-        self.links[slot].iter().filter(|link| **link != Link::NONE).map(|link| match link.earlier_index() {
+    /// The observations that a ring still has after `pushes` further ones, at most [`LENGTH`]. Oldest first.
+    pub(super) fn remaining(&self, slot: usize, pushes: usize) -> impl Iterator<Item = Kept> {
+        self.links[slot][pushes..].iter().filter(|link| **link != Link::NONE).map(|link| match link.earlier_index() {
             Some(index) => Kept::Earlier(self.earlier[index]),
             None => Kept::Reported(AttributeNumber(link.0)),
         })

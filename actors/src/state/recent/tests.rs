@@ -138,9 +138,16 @@ proptest! {
         }
         prop_assert_eq!(bytes_of(&page), plain.encode());
         for (device, all) in &plain.observations {
-            let ring = page.ring(*device as usize);
-            for observation in all {
-                prop_assert_eq!(ring.contains(observation), plain.last_eight(*device).contains(observation));
+            let mut added = Ring::default();
+            let mut last = plain.last_eight(*device).to_vec();
+            for observed_us in 1..=10 {
+                for observation in all.iter().chain(&last) {
+                    let is_recent = last.iter().rev().take(8).any(|recent| recent == observation);
+                    prop_assert_eq!(page.is_recent(*device as usize, &added, *observation), is_recent);
+                }
+                let next = Observation { observed_us, ..Observation::default() };
+                added.push(next);
+                last.push(next);
             }
         }
     }
