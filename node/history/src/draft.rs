@@ -7,7 +7,8 @@ use std::borrow::Cow;
 use std::num::NonZeroU32;
 
 use fnv::FnvHashMap;
-pub(crate) use texts::{TextId, Texts};
+pub(crate) use texts::TextId;
+use texts::Texts;
 
 use crate::row::{Event, IMPORT_PREFIX, Row, Series, UNCERTAIN, Value};
 

@@ -1,26 +1,28 @@
-//! The format of one Parquet file, and how it is written. [`reader`] reads it, [`checksums`] protects it.
+//! The format of one Parquet file, and how it is written. [`text_column`] writes its texts, [`reader`] reads it, and
+//! [`checksums`] protects it.
 //!
 //! Rows are sorted by device, attribute and time, in small groups. The footer says which devices and times each group
 //! has, so a search reads only the groups of its device.
 
 mod checksums;
 mod reader;
+mod runs;
+mod text_column;
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use parquet::basic::{Compression, Encoding};
-use parquet::data_type::{ByteArray, ByteArrayType, DataType, DoubleType, Int64Type};
+use parquet::data_type::{DataType, DoubleType, Int64Type};
 use parquet::errors::ParquetError;
 use parquet::file::metadata::KeyValue;
 use parquet::file::properties::{EnabledStatistics, WriterProperties, WriterVersion};
 use parquet::file::writer::{SerializedFileWriter, SerializedRowGroupWriter};
 use parquet::schema::parser::parse_message_type;
-use parquet::schema::types::ColumnPath;
+use parquet::schema::types::{ColumnPath, SchemaDescriptor};
 pub use reader::is_sound;
 pub(crate) use reader::{Group, Reader, Times};
 
-use crate::draft::{Draft, DraftRow, DraftValue, TextId, Texts};
+use crate::draft::{Draft, DraftRow, DraftValue, TextId};
 
 const SCHEMA: &str = "message history {
   REQUIRED BYTE_ARRAY device (UTF8);
@@ -48,8 +50,8 @@ const SUMS: &str = "kvarter.sums";
 /// More rows would be read for one series, fewer would make the footer large.
 const GROUP_ROWS: usize = 10_000;
 
-/// Texts that need a larger dictionary in one group hardly repeat, and are cheaper to write without one.
-const TEXT_DICTIONARY_BYTES_MAX: usize = 64 << 10;
+/// What a row usually takes at most in a file, without its texts.
+const ROW_BYTES: usize = 16;
 
 /// The content of a file with `rows`, which are sorted rows of `draft`.
 pub(crate) fn encode(draft: &Draft, rows: &[DraftRow]) -> Result<Vec<u8>, ParquetError> {
@@ -63,18 +65,19 @@ pub(crate) fn encode(draft: &Draft, rows: &[DraftRow]) -> Result<Vec<u8>, Parque
         .set_compression(Compression::SNAPPY)
         // Others would only make the footer longer, which every search reads.
         .set_statistics_enabled(EnabledStatistics::None)
-        .set_column_statistics_enabled(ColumnPath::from("device"), EnabledStatistics::Chunk)
         .set_column_statistics_enabled(time.clone(), EnabledStatistics::Chunk)
         .set_column_dictionary_enabled(time.clone(), false)
         .set_column_encoding(time, Encoding::DELTA_BINARY_PACKED)
-        .set_column_dictionary_page_size_limit(ColumnPath::from("text"), TEXT_DICTIONARY_BYTES_MAX)
+        .set_offset_index_disabled(true)
         .set_key_value_metadata(Some(footer))
         .build();
-    let mut content = Vec::new();
+    let columns = SchemaDescriptor::new(Arc::clone(&schema));
+    // Texts may not compress, and growing would copy them again.
+    let mut content = Vec::with_capacity(draft.texts.bytes() + rows.len() * ROW_BYTES);
     let mut writer = SerializedFileWriter::new(&mut content, schema, Arc::new(properties))?;
     for rows in rows.chunks(GROUP_ROWS) {
         let mut group = writer.next_row_group()?;
-        write_group(draft, rows, &mut group)?;
+        write_group(draft, rows, &columns, &mut group)?;
         group.close()?;
     }
     let metadata = writer.close()?;
@@ -85,44 +88,37 @@ pub(crate) fn encode(draft: &Draft, rows: &[DraftRow]) -> Result<Vec<u8>, Parque
 fn write_group<W: std::io::Write + Send>(
     draft: &Draft,
     rows: &[DraftRow],
+    schema: &SchemaDescriptor,
     group: &mut SerializedRowGroupWriter<'_, W>,
 ) -> Result<(), ParquetError> {
-    let series = rows.iter().map(|row| draft.series[row.series as usize]);
-    let devices: Vec<_> = series.clone().map(|series| series.device).collect();
-    let attributes: Vec<_> = series.map(|series| series.attribute).collect();
+    let write_texts = |group: &mut SerializedRowGroupWriter<'_, W>, number, runs: Vec<_>| {
+        text_column::write(group, number, schema.column(number), &runs)
+    };
+    let series = |row: &DraftRow| draft.series[row.series as usize];
+    let text = |id: TextId| Some(&draft.texts[id]);
+    write_texts(group, DEVICE, runs_of(rows, |row| series(row).device, text))?;
+    write_texts(group, ATTRIBUTE, runs_of(rows, |row| series(row).attribute, text))?;
     let times_us: Vec<_> = rows.iter().map(|row| row.time_us).collect();
-    let events: Vec<_> = rows.iter().map(|row| Bytes::from_static(row.event.name().as_bytes()).into()).collect();
-    write_column::<ByteArrayType, _>(group, &byte_arrays(&draft.texts, &devices), None)?;
-    write_column::<ByteArrayType, _>(group, &byte_arrays(&draft.texts, &attributes), None)?;
     write_column::<Int64Type, _>(group, &times_us, None)?;
-    write_column::<ByteArrayType, _>(group, &events, None)?;
+    write_texts(group, EVENT, runs_of(rows, |row| row.event, |event| Some(event.name())))?;
 
     let number =
         |row: &DraftRow| if let DraftValue::Number(bits) = row.value { Some(f64::from_bits(bits)) } else { None };
-    let (numbers, levels) = optional(rows, number);
+    let numbers: Vec<_> = rows.iter().filter_map(number).collect();
+    let levels: Vec<_> = rows.iter().map(|row| i16::from(number(row).is_some())).collect();
     write_column::<DoubleType, _>(group, &numbers, Some(&levels))?;
-    let (texts, levels) = optional(rows, |row| if let DraftValue::Text(text) = row.value { Some(text) } else { None });
-    write_column::<ByteArrayType, _>(group, &byte_arrays(&draft.texts, &texts), Some(&levels))?;
-    let (who, levels) = optional(rows, |row| (row.who != TextId::EMPTY).then_some(row.who));
-    write_column::<ByteArrayType, _>(group, &byte_arrays(&draft.texts, &who), Some(&levels))
+    let value = |row: &DraftRow| if let DraftValue::Text(id) = row.value { Some(id) } else { None };
+    write_texts(group, TEXT, runs_of(rows, value, |id| id.and_then(text)))?;
+    write_texts(group, WHO, runs_of(rows, |row| row.who, |id| if id == TextId::EMPTY { None } else { text(id) }))
 }
 
-/// The values that are present, and for each row the definition level that says so.
-fn optional<T>(rows: &[DraftRow], value: impl Fn(&DraftRow) -> Option<T>) -> (Vec<T>, Vec<i16>) {
-    let levels = rows.iter().map(|row| i16::from(value(row).is_some())).collect();
-    (rows.iter().filter_map(value).collect(), levels)
-}
-
-/// The texts with these ids, as slices of one allocation.
-fn byte_arrays(texts: &Texts, ids: &[TextId]) -> Vec<ByteArray> {
-    let runs = ids.chunk_by(TextId::eq);
-    let distinct: Vec<&str> = runs.clone().map(|run| &texts[run[0]]).collect();
-    let mut rest = Bytes::from(distinct.concat());
-    let mut arrays = Vec::with_capacity(ids.len());
-    for (run, text) in runs.zip(distinct) {
-        arrays.extend(std::iter::repeat_n(ByteArray::from(rest.split_to(text.len())), run.len()));
-    }
-    arrays
+/// For each run of rows with the same key: the text of that key, and the number of rows.
+fn runs_of<'a, Key: PartialEq>(
+    rows: &[DraftRow],
+    key: impl Fn(&DraftRow) -> Key,
+    text: impl Fn(Key) -> Option<&'a str>,
+) -> Vec<(Option<&'a str>, usize)> {
+    rows.chunk_by(|one, next| key(one) == key(next)).map(|run| (text(key(&run[0])), run.len())).collect()
 }
 
 fn write_column<T: DataType, W: std::io::Write + Send>(
@@ -134,3 +130,6 @@ fn write_column<T: DataType, W: std::io::Write + Send>(
     column.typed::<T>().write_batch(values, levels, None)?;
     column.close()
 }
+
+#[cfg(test)]
+mod tests;

@@ -26,7 +26,7 @@ impl Default for Texts {
 }
 
 impl Texts {
-    pub(super) fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         self.buffer.len()
     }
 

@@ -1,0 +1,64 @@
+//! Reads what was written with the Parquet library, as other programs do.
+
+use bytes::Bytes;
+use proptest::prelude::*;
+
+use super::*;
+use crate::row::{Event, Row, Value};
+
+type NamedRow = (Vec<u8>, Vec<u8>, Row);
+
+fn assert_is_read_back(draft: &Draft) {
+    let rows = draft.sorted();
+    let content = Bytes::from(encode(draft, &rows).unwrap());
+    let reader = Reader::new(content.clone(), content).unwrap();
+    let read = |device: Option<&str>| {
+        let mut read: Vec<NamedRow> = Vec::new();
+        for group in reader.groups().iter().filter(|group| device.is_none_or(|device| group.may_have(device))) {
+            reader.read(group, device, |device, name, row| read.push((device.into(), name.into(), row))).unwrap();
+        }
+        read
+    };
+    let named = |row: &DraftRow| {
+        let (device, attribute) = draft.names(row.series);
+        (device.into(), attribute.into(), draft.row(*row))
+    };
+    let mut expected: Vec<NamedRow> = rows.iter().map(named).collect();
+    assert_eq!(read(None), expected);
+    expected.retain(|(device, ..)| device == b"7");
+    assert_eq!(read(Some("7")), expected);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
+    #[test]
+    fn runs_of_any_length_are_read_back(runs in prop::collection::vec((5..9u8, 0..3u8, 0..5usize, 1..20u8), 0..30)) {
+        let values = [Value::None, Value::Number(1.5), Value::Text("".into()), Value::Text("on".into()), Value::Text("æ".into())];
+        let mut draft = Draft::after(0);
+        let mut time_us = 0;
+        for (device, attribute, choice, rows) in runs {
+            let series = draft.named_series(&device.to_string(), &"a".repeat(attribute.into()));
+            for _ in 0..rows {
+                time_us += 1;
+                let event = Event::ALL[choice % Event::ALL.len()];
+                draft.push(series, event, time_us, &values[choice], ["", "anna", "bo"][usize::from(rows) % 3]);
+            }
+        }
+        assert_is_read_back(&draft);
+    }
+}
+
+#[test]
+fn many_devices_and_texts_without_a_dictionary_are_read_back_from_several_groups() {
+    let mut draft = Draft::after(0);
+    for device in 0..1_000 {
+        let series = draft.named_series(&device.to_string(), "line");
+        for time_us in 0..=device % 21 {
+            let value = if time_us == 3 { Value::None } else { Value::Text(format!("{device:120}{time_us}").into()) };
+            draft.push_reading(series, time_us, &value, false);
+        }
+    }
+    assert!(draft.sorted().len() > GROUP_ROWS);
+    assert_is_read_back(&draft);
+}
