@@ -58,9 +58,10 @@ pub(super) fn subscriber(config: &Telemetry, tracer: Option<SdkTracer>) -> impl 
     // Only our own spans: exporting those of the exporter's connection would create new ones without end.
     let ours = Targets::new().with_target("kvarter", LevelFilter::INFO);
     // An `Option` as a layer has no filter, so the registry would keep the libraries' spans that `filter` excludes.
-    let layers = match tracer {
-        Some(tracer) => lines.and_then(tracing_opentelemetry::layer().with_tracer(tracer).with_filter(ours)).boxed(),
-        None => lines,
-    };
+    // With `and_then`, the level of `ours` would also apply to the lines.
+    let mut layers = vec![lines];
+    if let Some(tracer) = tracer {
+        layers.push(tracing_opentelemetry::layer().with_tracer(tracer).with_filter(ours).boxed());
+    }
     Registry::default().with(layers)
 }
