@@ -91,6 +91,8 @@ texts:
     en: is not controlled, since its `tank` names no tank
   learnt:
     en: has learnt the demand and the first pump of {learnt} of {all} tanks
+  measures_switches:
+    en: measures the pumps' own switches of {tanks} tank(s), which takes one to four weeks
   tank_left_out:
     en: '{fault:text}, so its pumps follow their own switches'
   no_answer:
@@ -120,7 +122,9 @@ texts:
   wrong_flow:
     en: counts no gain, since it rises faster than the `flow` of its pumps explains; check that it is in m³/h
   switches_unseen:
-    en: counts no gain until its pumps' own switches have been measured; let the service advise for two days
+    en: counts no gain until its pumps' own switches have been measured; let the service advise for a week
+  switches_irregular:
+    en: counts no gain yet, since its pumps' own switches differ from day to day; let the service advise for up to four weeks
 inputs:
   - kind: water_tank
     attribute: level

@@ -43,10 +43,23 @@ pub(crate) fn coming_prices<S: Service>(scope: &Scope<'_, S>, market: Option<Mar
         Some((market, current)) => hourly(scope, market, current),
         None => filled(forecast.prices.hourly_means(scope.now.seconds()).take(24).collect(), forecast.fixed_price),
     };
+    with_tariffs(scope, prices)
+}
+
+/// The same from `comingPrices` alone, for a market whose `price` has failed. Later hours get the mean of the published ones.
+pub(crate) fn published_prices<S: Service>(scope: &Scope<'_, S>, market: Market<'_>) -> Vec<f64> {
+    let past_hours = market.observed(COMING_PRICES).map_or(0, |observed| hours_between(observed, scope.now));
+    let Some(present) = past_hours.checked_sub(1) else { return Vec::new() };
+    let cells = market.cells(COMING_PRICES);
+    let prices = filled((present..present + 24).map(|index| cells.get(index)?.as_f64()).collect(), None);
+    with_tariffs(scope, prices)
+}
+
+fn with_tariffs<S: Service>(scope: &Scope<'_, S>, prices: Vec<f64>) -> Vec<f64> {
     (0..HOURS).zip(prices).map(|(hours, price)| price + tariff(scope, scope.in_hours(hours.into()))).collect()
 }
 
-/// The same for the quarter hour of now and the following 95.
+/// What bought power costs in the quarter hour of now and the following 95, as in [`coming_prices`].
 pub(crate) fn coming_quarters<S: Service>(scope: &Scope<'_, S>, market: Option<Market<'_>>) -> Vec<f64> {
     quotes(scope, market)
         .into_iter()

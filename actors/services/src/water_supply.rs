@@ -3,13 +3,14 @@
 //! `tank` learns what the pumps lift and what customers use, and notices sensors that contradict each other. `calibration`
 //! corrects rated flows, and `meters` notices wrong units. `plan` chooses the number of pumps, and `station` the pumps.
 //! `reasons` explains the choice. `comparison` estimates what it gains, from the `readings`, with a `counterpart` of the
-//! tank or a `profile`.
+//! tank or a `profile`. `pricing` values the energy saved.
 
 mod calibration;
 mod comparison;
 mod counterpart;
 mod meters;
 mod plan;
+mod pricing;
 mod profile;
 mod readings;
 mod reasons;
@@ -96,8 +97,17 @@ impl Service for WaterSupply {
         let mut tanks = scope.all::<WaterTank>();
         tanks.retain(|tank| !pumps_of(scope, *tank).is_empty());
         let learnt = tanks.iter().filter(|tank| scope.item(**tank).is_some_and(Tank::has_learnt)).count();
-        let progress = text::learnt(learnt, tanks.len());
-        scope.report_learning(if learnt < tanks.len() { &progress } else { "" });
+        let lacks_profile = |tank: &Tank| profile::is_needed(scope, tank) && profile::lack(tank).is_some();
+        let unmeasured = tanks.iter().filter(|tank| scope.item(**tank).is_some_and(lacks_profile)).count();
+        // An automatic service does not see the switches, and says so in `fallback`.
+        let progress = if unmeasured > 0 && scope.mode() == Mode::Advise {
+            text::measures_switches(unmeasured)
+        } else if learnt < tanks.len() {
+            text::learnt(learnt, tanks.len())
+        } else {
+            String::new()
+        };
+        scope.report_learning(&progress);
     }
 }
 
@@ -164,20 +174,20 @@ fn steer(
         return None;
     }
     let station = Station::new(scope, twin, pumps, &tank.running_hours);
-    tank.observe_pumps(&station.steered);
+    tank.observe_pumps(&station.steered, steers(scope));
     calibrate(scope, twin, tank, &station.steered);
     let situation = situation(scope, twin, twin.level()?, pumps, &station)?;
     scope.explain(twin, reason::band(situation.band.minimum, situation.band.high, situation.pumps as f64));
-    let used_m3 = if profile::is_needed(scope, tank) { profile::observe(scope, twin, tank, pumps) } else { None };
+    let used_share = if profile::is_needed(scope, tank) { profile::observe(scope, twin, tank, pumps) } else { None };
     let gain = if scope.runs_baseline() {
         tank.counterpart = None;
         follow_switches(scope, &situation, tank, &station, pumps);
         None
     } else {
         follow_plan(scope, &situation, tank, &station);
-        comparison::gain(scope, twin, &situation, tank, pumps, used_m3)
+        comparison::gain(scope, twin, &situation, tank, pumps, used_share)
     };
-    tank.prices.get_or_insert_default().observe(scope, &situation, pumps);
+    tank.prices.get_or_insert_default().observe(scope, pumps);
     gain
 }
 
@@ -195,7 +205,7 @@ fn bridge_gap(
     let station = Station::new(scope, twin, pumps, &tank.running_hours);
     let situation = situation(scope, twin, counterpart.real_level?, pumps, &station)?;
     let gain = comparison::gain(scope, twin, &situation, tank, pumps, None);
-    tank.prices.get_or_insert_default().observe(scope, &situation, pumps);
+    tank.prices.get_or_insert_default().observe(scope, pumps);
     gain
 }
 
@@ -238,8 +248,11 @@ fn follow_switches(
     }
 }
 
-/// Only for a tank none of whose pumps has a flow meter.
+/// Only for a tank none of whose steered `pumps` has a flow meter. If all are released, that is unknown.
 fn calibrate(scope: &Scope<'_, WaterSupply>, twin: Twin<'_, WaterTank>, tank: &mut Tank, pumps: &[Pump<'_>]) {
+    if pumps.is_empty() {
+        return;
+    }
     let known = tank.calibration.take();
     let (Some(level), Some(capacity_m3)) = (twin.level(), twin.capacity()) else { return };
     if pumps.iter().any(|pump| pump.flow().is_some()) {

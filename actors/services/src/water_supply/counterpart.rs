@@ -108,7 +108,11 @@ impl Counterpart {
         let expected = first_level + rise_an_hour * hours;
         let level = readings.level_age_h.map_or(expected, |age_h| real.level + rise_an_hour * age_h);
         let has_unseen_pump = self.has_unseen_pump || readings.metered.len() < readings.pumps.len();
-        let unseen_m3 = if has_unseen_pump && hours > 0.0 { (level - expected) * point_m3 } else { 0.0 };
+        let pump_m3 = tank.lifts(1).pop().map_or(0.0, |lift| lift.flow_m3_h * hours);
+        let unexplained_m3 = (level - expected) * point_m3;
+        // A pump runs or rests, so what is left over by whole periods of running is unusual use.
+        let unseen_m3 =
+            if has_unseen_pump && pump_m3 > 0.0 { (unexplained_m3 / pump_m3).round() * pump_m3 } else { 0.0 };
         self.has_unseen_pump = has_unseen_pump && readings.level_age_h.is_none();
         self.gap_h = if readings.has_gap { self.gap_h + hours } else { 0.0 };
         self.real_level = Some(level);

@@ -1,25 +1,35 @@
 //! What a cubic metre has cost under the pumps' own switches: their metered power by hour of the day, and their flow.
 //!
 //! A `counterpart` cannot tell when the switches would run if flows are only rated, or if tanks without pumps fill through
-//! valves at times that depend on the control. The service must then have seen the switches.
+//! valves at times that depend on the control. The service must then have seen the switches, and the longer the more
+//! their days differ.
 
 use std::collections::BTreeMap;
 
+use kvarter_control::kinds::water_supply::text;
 use kvarter_control::kinds::{WaterPump, WaterTank, water_pump};
 use kvarter_control::{HOUR_S, Scope, Twin};
 use prost::Message;
 
 use super::counterpart::Switch;
-use super::station::{self, is_running};
+use super::station;
 use super::tank::Tank;
 use super::{Pump, WaterSupply, higher_tanks, meters, volume_m3};
-use crate::rate::DailyRates;
+use crate::rate::{DailyRates, Rate};
 
 /// A district needs profiles if tanks without pumps have more than this share of its capacity.
 const UNPUMPED_SHARE_MAX: f64 = 0.1;
 
-/// A profile is known after two days with a few gaps, hours.
-const SEEN_MIN_H: f64 = 44.0;
+/// A profile needs a week with a few gaps, since the use has a weekly pattern, hours.
+const SEEN_MIN_H: f64 = 164.0;
+
+const WEEK_H: f64 = 7.0 * 24.0;
+
+/// Its rates forget older days, so more than four weeks do not improve it, hours.
+const SEEN_MAX_H: f64 = SEEN_MIN_H + 3.0 * WEEK_H;
+
+/// Until then, its energy in expensive hours may be off by this share of all its energy.
+const ERROR_MAX: f64 = 0.01;
 
 /// It is forgotten after so many hours without the switches: a season.
 const AGE_MAX_H: f64 = 91.0 * 24.0;
@@ -40,9 +50,7 @@ pub(super) struct Profile {
     /// As metered or rated.
     #[prost(message, required, tag = "3")]
     flow_m3_h: DailyRates,
-    /// The share of the time with one running pump, with two, and so on. Rated flows are corrected with it.
-    #[prost(message, repeated, tag = "4")]
-    shares: Vec<DailyRates>,
+    // Tag 4 had the shares of the time with one running pump, with two, and so on.
     #[prost(double, tag = "5")]
     seen_h: f64,
     /// When it last learnt, seconds since 1970.
@@ -57,6 +65,19 @@ pub(super) struct Profile {
     /// Water in the tank and in those that are filled from it, at that time.
     #[prost(double, tag = "9")]
     stored_m3: f64,
+    /// The energy in expensive hours of the whole days that it has seen, and of the present one.
+    #[prost(message, required, tag = "10")]
+    expensive_kwh: Rate,
+    #[prost(double, tag = "11")]
+    expensive_today_kwh: f64,
+    /// It stays so while the profile holds.
+    #[prost(bool, tag = "12")]
+    is_known: bool,
+    /// The water used in the first week under the plan since it last learnt, and the hours of it so far.
+    #[prost(double, tag = "13")]
+    planned_m3: f64,
+    #[prost(double, tag = "14")]
+    planned_h: f64,
 }
 
 /// A profile holds only while this stays the same.
@@ -74,6 +95,15 @@ pub(super) fn is_needed(scope: &Scope<'_, WaterSupply>, tank: &Tank) -> bool {
     tank.calibration.is_some() || has_unpumped_storage(scope)
 }
 
+/// Why a tank's profile is not good enough to count against, after the tank's name.
+pub(super) fn lack(tank: &Tank) -> Option<&'static str> {
+    match &tank.profile {
+        Some(profile) if profile.is_known => None,
+        Some(profile) if profile.seen_h >= SEEN_MIN_H => Some(text::SWITCHES_IRREGULAR),
+        _ => Some(text::SWITCHES_UNSEEN),
+    }
+}
+
 fn has_unpumped_storage(scope: &Scope<'_, WaterSupply>) -> bool {
     let pumps = scope.all::<WaterPump>();
     let has_pump = |tank: &Twin<'_, WaterTank>| pumps.iter().any(|pump| pump.refers_to(water_pump::TANK, *tank));
@@ -84,7 +114,7 @@ fn has_unpumped_storage(scope: &Scope<'_, WaterSupply>) -> bool {
 }
 
 /// Learns from the time since the last decision. `pumps` are all that fill the tank. Returns the water used in that time,
-/// m³; `None` if it is unknown, or if a pump is released or overridden.
+/// as a share of the profile's day; `None` if it is unknown, or if a pump is released or overridden.
 pub(super) fn observe(
     scope: &Scope<'_, WaterSupply>,
     twin: Twin<'_, WaterTank>,
@@ -99,8 +129,9 @@ pub(super) fn observe(
     let switches = pumps.iter().copied().filter_map(Switch::of);
     let switch_levels = switches.flat_map(|switch| [switch.start, switch.stop]).collect();
     let setup = Setup { has_flow_meters: tank.calibration.is_none(), switch_levels };
-    let flow_m3_h = tank.lift_of(pumps).flow_m3_h;
+    let flow_m3_h = pumps.iter().copied().filter_map(station::flow_m3_h).sum::<f64>();
     let now_s = scope.now.seconds();
+    let is_expensive = tank.prices.as_ref().is_some_and(|prices| prices.is_expensive);
     let profile = tank.profile.get_or_insert_default();
     if setup != profile.setup || now_s - profile.seen_s > AGE_MAX_H * HOUR_S {
         *profile = Profile { setup, seen_s: now_s, ..Profile::default() };
@@ -117,36 +148,56 @@ pub(super) fn observe(
         return None;
     }
     if profile.settling_h == 0.0 {
-        profile.learn(pumps, scope.local_hour(scope.now.plus_seconds(-hours * HOUR_S)), hours);
+        profile.learn(pumps, scope.local_hour(scope.now.plus_seconds(-hours * HOUR_S)), hours, is_expensive);
         profile.seen_s = now_s;
     }
-    Some(flow_m3_h * hours - risen_m3)
+    Some(profile.share_of_day(flow_m3_h * hours - risen_m3, hours))
+}
+
+fn daily(rates: &DailyRates) -> f64 {
+    (0..24).map(|hour| rates.at(hour)).sum()
 }
 
 impl Profile {
-    fn learn(&mut self, pumps: &[Pump<'_>], local_hour: i64, hours: f64) {
+    fn learn(&mut self, pumps: &[Pump<'_>], local_hour: i64, hours: f64, is_expensive: bool) {
         for pump in pumps {
-            let powers_kw = self.powers_kw.entry(pump.name().to_owned()).or_default();
-            powers_kw.observe(local_hour, pump.active_power().unwrap_or_default(), hours);
+            let power_kw = pump.active_power().unwrap_or_default();
+            self.powers_kw.entry(pump.name().to_owned()).or_default().observe(local_hour, power_kw, hours);
+            self.expensive_today_kwh += power_kw * hours * f64::from(is_expensive);
         }
         self.flow_m3_h.observe(local_hour, pumps.iter().copied().filter_map(station::flow_m3_h).sum(), hours);
-        let running = pumps.iter().filter(|pump| is_running(**pump)).count();
-        self.shares.resize(pumps.len(), DailyRates::default());
-        for (count, shares) in (1..).zip(&mut self.shares) {
-            shares.observe(local_hour, f64::from(count == running), hours);
+        self.planned_m3 = 0.0;
+        self.planned_h = 0.0;
+        if self.seen_h % 24.0 + hours >= 24.0 {
+            self.expensive_kwh.observe(self.expensive_today_kwh, 1.0);
+            self.expensive_today_kwh = 0.0;
         }
         self.seen_h += hours;
+        self.is_known |= self.is_good_enough();
     }
 
-    pub(super) fn is_known(&self) -> bool {
-        self.seen_h >= SEEN_MIN_H && (0..24).any(|hour| self.flow_m3_h.at(hour) > 0.0)
+    /// What the switches lift too much on one day, they lift less on the next ones. So the error of the mean falls with the
+    /// number of days, and not with its root.
+    fn is_good_enough(&self) -> bool {
+        let daily_kwh: f64 = self.powers_kw.values().map(daily).sum();
+        let error_kwh = self.expensive_kwh.deviation() / (self.seen_h / 24.0);
+        let is_precise = self.seen_h >= SEEN_MIN_H && error_kwh <= ERROR_MAX * daily_kwh;
+        (is_precise || self.seen_h >= SEEN_MAX_H) && daily(&self.flow_m3_h) > 0.0
     }
 
-    /// What the switches lift in a day.
-    pub(super) fn daily_m3(&self, tank: &Tank) -> f64 {
-        let daily = |rates: &DailyRates| (0..24).map(|hour| rates.at(hour)).sum::<f64>();
-        let errors_m3 = (1..).zip(&self.shares).map(|(count, shares)| daily(shares) * tank.flow_error_m3_h(count));
-        daily(&self.flow_m3_h) + errors_m3.sum::<f64>()
+    /// Rated flows err differently under the two controls, which run other pumps together. So without flow meters, the
+    /// first week of the plan is taken to have the profile's use, and later use is compared with that week.
+    fn share_of_day(&mut self, used_m3: f64, hours: f64) -> f64 {
+        if self.setup.has_flow_meters {
+            return used_m3 / daily(&self.flow_m3_h).max(1e-3);
+        }
+        if self.planned_h < WEEK_H {
+            self.planned_m3 += used_m3;
+            self.planned_h += hours;
+            return hours / 24.0;
+        }
+        let daily_m3 = 24.0 * self.planned_m3 / self.planned_h;
+        used_m3 / daily_m3.max(1e-3)
     }
 
     /// What a pump draws under the switches in a local hour of such a day.

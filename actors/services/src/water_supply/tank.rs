@@ -10,10 +10,10 @@ use prost::Message;
 
 use super::Pump;
 use super::calibration::Calibration;
-use super::comparison::Prices;
 use super::counterpart::Counterpart;
 use super::meters::Meters;
 use super::plan::Band;
+use super::pricing::Prices;
 use super::profile::Profile;
 use super::slope::Slope;
 use super::station::{self, is_running, take_turns};
@@ -109,6 +109,9 @@ pub(crate) struct Tank {
     pub(super) meters: Option<Meters>,
     #[prost(message, optional, tag = "21")]
     pub(super) prices: Option<Prices>,
+    /// The number of pumps that ran at the last decision.
+    #[prost(uint64, tag = "22")]
+    running: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -215,7 +218,7 @@ impl Tank {
         Lift { flow_m3_h: lift.flow_m3_h + self.flow_error_m3_h(running), ..lift }
     }
 
-    pub(super) fn flow_error_m3_h(&self, pumps: usize) -> f64 {
+    fn flow_error_m3_h(&self, pumps: usize) -> f64 {
         self.calibration.as_ref().map_or(0.0, |calibration| calibration.flow_error_m3_h(pumps))
     }
 
@@ -370,11 +373,14 @@ impl Tank {
         possible_rise.abs() > UNSEEN_MAX_PERCENT
     }
 
-    /// Learns what the running ones of the steered `pumps` lift and draw.
-    pub(super) fn observe_pumps(&mut self, pumps: &[Pump<'_>]) {
+    /// Learns what the running ones of the steered `pumps` lift and draw. Unless the service `steers` them, they switch
+    /// within a period, and meters may then show its mean.
+    pub(super) fn observe_pumps(&mut self, pumps: &[Pump<'_>], steers: bool) {
         let running = pumps.iter().filter(|pump| is_running(**pump)).count();
         let Lift { flow_m3_h, power_kw } = Lift::of(pumps);
-        if running == 0 || flow_m3_h == 0.0 || self.level >= FULL_PERCENT {
+        let has_switched = !steers && self.running != running as u64;
+        self.running = running as u64;
+        if has_switched || running == 0 || flow_m3_h == 0.0 || self.level >= FULL_PERCENT {
             return;
         }
         let meters = self.meters.get_or_insert_default();

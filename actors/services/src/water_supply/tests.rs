@@ -90,6 +90,17 @@ fn a_tank_is_filled_in_cheap_hours_stays_in_its_band_and_answers_low_pressure() 
 }
 
 #[test]
+fn a_pump_is_not_learnt_from_the_period_in_which_its_switch_has_started_it() {
+    let mut works = works(&PUMPS);
+    works.set_mode("water-supply", Mode::Advise);
+    pass(&mut works, 60.0, None);
+    pass(&mut works, 59.5, Some((true, 10.0)));
+    assert_ne!(works.learning(), "");
+    pass(&mut works, 61.0, Some((true, 50.0)));
+    assert_eq!(works.learning(), "");
+}
+
+#[test]
 fn pumps_start_by_their_order_before_their_names() {
     let mut works = works(&PUMPS);
     works.set("p2", water_pump::START_ORDER, 1);

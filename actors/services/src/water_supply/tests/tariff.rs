@@ -15,8 +15,12 @@ struct Tariffed {
     /// The meters report so many times the true flow and power.
     flow_factor: f64,
     power_factor: f64,
+    /// The pump then has no flow meter.
+    rated_m3_h: Option<f64>,
     /// A device that sends nothing.
     silent: &'static str,
+    /// The price rises by so much in each quarter hour.
+    price_rise: f64,
 }
 
 impl Tariffed {
@@ -35,7 +39,9 @@ impl Tariffed {
             use_m3_h: 20.0,
             flow_factor: 1.0,
             power_factor: 1.0,
+            rated_m3_h: None,
             silent: "",
+            price_rise: 0.0,
         }
     }
 
@@ -52,14 +58,21 @@ impl Tariffed {
         for _ in 0..quarters {
             let hour = self.quarter / 4;
             let coming: Vec<f64> = (hour + 1..hour + 24).map(price).collect();
-            self.works.report("market", electricity_price::COMING_PRICES, &format!("{coming:?}"));
-            self.works.report("market", electricity_price::PRICE, price(hour));
+            if self.silent != "market" {
+                let risen = self.price_rise * f64::from(self.quarter);
+                self.works.report("market", electricity_price::COMING_PRICES, &format!("{coming:?}"));
+                self.works.report("market", electricity_price::PRICE, price(hour) + risen);
+            }
             if self.silent != "tank" {
                 self.works.report("tank", LEVEL, self.level);
             }
             if self.silent != "pump" {
                 let share = f64::from(self.is_running);
-                report_pump(&mut self.works, "pump", self.is_running, self.flow_factor * 80.0 * share);
+                self.works.report("pump", RUNNING, self.is_running);
+                match self.rated_m3_h {
+                    Some(rated_m3_h) => self.works.set("pump", water_pump::RATED_FLOW, rated_m3_h),
+                    None => self.works.report("pump", FLOW, self.flow_factor * 80.0 * share),
+                }
                 self.works.report("pump", ACTIVE_POWER, self.power_factor * 16.0 * share);
             }
             self.works.run();
@@ -104,16 +117,22 @@ fn the_gain_is_near_the_true_difference_from_level_switches_also_while_it_advise
 }
 
 #[test]
-fn the_gain_stays_near_the_true_one_when_the_tank_or_its_pump_is_silent_for_hours() {
-    let mut switched = Tariffed::new(Mode::Advise);
-    switched.operate(2 * 96);
-    for device in ["tank", "pump"] {
-        let mut town = Tariffed::new(Mode::Automatic);
+fn the_gain_stays_near_the_true_one_when_a_device_is_silent_for_hours() {
+    let play = |mode: Mode, device: &'static str, use_m3_h: f64| {
+        let mut town = Tariffed::new(mode);
         town.operate(96 + 16);
         town.silent = device;
+        town.use_m3_h = use_m3_h;
         town.operate(40);
         town.silent = "";
+        town.use_m3_h = 20.0;
         town.operate(40);
+        town
+    };
+    // The level tells an unusual use from the flow of a silent pump.
+    for (device, use_m3_h) in [("tank", 20.0), ("pump", 30.0), ("market", 20.0)] {
+        let switched = play(Mode::Advise, "", use_m3_h);
+        let town = play(Mode::Automatic, device, use_m3_h);
         let saved_eur = switched.cost_eur - town.cost_eur;
         let gain = town.works.gain();
         assert!((gain.eur.unwrap() / saved_eur - 1.0).abs() < 0.1, "{device}: {gain:?} for {saved_eur}");
@@ -151,6 +170,16 @@ fn a_price_that_changes_within_a_period_applies_from_then_on() {
 }
 
 #[test]
+fn the_error_code_of_a_logger_is_no_price() {
+    let mut town = Tariffed::new(Mode::Automatic);
+    town.works.report("market", electricity_price::PRICE, -999.0);
+    town.silent = "market";
+    town.operate(4);
+    assert!(town.works.fallback().contains("`price` is out of range"), "{}", town.works.fallback());
+    assert_eq!(town.works.gain().eur, None);
+}
+
+#[test]
 fn a_tank_that_stays_silent_stops_counting() {
     let mut town = Tariffed::new(Mode::Automatic);
     town.operate(16);
@@ -166,14 +195,17 @@ fn beside_a_large_tank_without_pumps_no_gain_is_counted_until_the_switches_were_
     let mut town = Tariffed::with_unpumped_tank(Mode::Automatic);
     town.operate(48);
     assert_eq!(town.works.gain(), Gain::default());
-    assert!(town.works.fallback().contains("let the service advise for two days"), "{}", town.works.fallback());
+    assert!(town.works.fallback().contains("let the service advise for a week"), "{}", town.works.fallback());
 }
 
 #[test]
 fn the_metered_switches_value_the_water_used_at_once_when_the_use_changes() {
     let mut town = Tariffed::with_unpumped_tank(Mode::Advise);
-    town.operate(2 * 96);
-    let eur_m3 = town.cost_eur / (48.0 * town.use_m3_h + 10.0 * (town.level - 80.0));
+    town.operate(6 * 96);
+    assert_eq!(town.works.learning(), "measures the pumps' own switches of 1 tank(s), which takes one to four weeks");
+    town.operate(96);
+    assert_eq!(town.works.learning(), "");
+    let eur_m3 = town.cost_eur / (168.0 * town.use_m3_h + 10.0 * (town.level - 80.0));
     town.works.set_mode("water-supply", Mode::Automatic);
     town.cost_eur = 0.0;
     town.use_m3_h = 25.0;
@@ -181,6 +213,52 @@ fn the_metered_switches_value_the_water_used_at_once_when_the_use_changes() {
     let saved_eur = 24.0 * town.use_m3_h * eur_m3 - town.cost_eur;
     let gain = town.works.gain();
     assert!((gain.eur.unwrap() / saved_eur - 1.0).abs() < 0.1, "{gain:?} for {saved_eur}");
+}
+
+#[test]
+fn without_a_flow_meter_the_gain_does_not_depend_on_the_rated_flow() {
+    let mut town = Tariffed::new(Mode::Advise);
+    town.rated_m3_h = Some(80.0);
+    town.operate(7 * 96);
+    let daily_eur = std::mem::take(&mut town.cost_eur) / 7.0;
+    town.works.set_mode("water-supply", Mode::Automatic);
+    town.rated_m3_h = Some(100.0);
+    town.operate(97);
+    let saved_eur = daily_eur - town.cost_eur;
+    let gain = town.works.gain();
+    assert!((gain.eur.unwrap() / saved_eur - 1.0).abs() < 0.1, "{gain:?} for {saved_eur}");
+}
+
+#[test]
+fn switches_that_differ_from_day_to_day_are_watched_for_longer_than_a_week() {
+    let mut town = Tariffed::with_unpumped_tank(Mode::Advise);
+    // The pump then starts about every 37 hours.
+    town.use_m3_h = 7.0;
+    town.operate(7 * 96);
+    town.works.set_mode("water-supply", Mode::Automatic);
+    town.operate(8);
+    assert_eq!(town.works.gain(), Gain::default());
+    assert!(town.works.fallback().contains("differ from day to day"), "{}", town.works.fallback());
+}
+
+#[test]
+fn a_price_that_rises_in_each_period_keeps_rising_unless_the_market_lists_quarter_hours() {
+    let gains = [false, true].map(|lists_quarters| {
+        let mut town = Tariffed::new(Mode::Automatic);
+        town.operate(48);
+        if lists_quarters {
+            town.works.report("market", electricity_price::QUARTER_PRICES, "[]");
+        }
+        town.price_rise = 3.0;
+        town.operate(4);
+        let before = town.works.gain();
+        town.operate(40);
+        let after = town.works.gain();
+        (after.eur.unwrap() - before.eur.unwrap(), after.amount - before.amount)
+    });
+    let [(moving_eur, moved_kwh), (listed_eur, _)] = gains;
+    let drift_eur_mwh = 1_000.0 * (moving_eur - listed_eur) / moved_kwh;
+    assert!((drift_eur_mwh - 1.0).abs() < 0.2, "{gains:?}");
 }
 
 #[test]
