@@ -14,13 +14,14 @@ minimum. If the service releases a tank, its first two pumps run while it is bel
 a cubic metre. `reserve` is the least that a tank was above its minimum, in points. `dear_kwh` is the energy a day in
 hours above the mean price. `saved_a_day` and `saved_kwh` are the true differences from the switches in `cost_a_day` and
 `dear_kwh`. `counted_a_day` and `counted_kwh` are the service's `gainMoney` and `gain`. None of these four values stored
-water. In C-Town, and without flow meters, the service counts a gain only after two days of advice.
+water. The last lines say whether the counted gain is within 10 % of the true one, or within 1 % of the switches' total.
 
 With `--noise`, the rules and the service see levels with a noise of 0.5 points, which drift by up to 2 points during
 the run. Flows and powers have a noise of 2 %.
 
-With `--advice-days`, the service first watches the switches in the mode `advise`. It sees the days that follow their
-scored ones, so it is not scored on what it has learnt from. All controllers then start from the file's levels.
+As in a town, the service begins in the mode `advise`. It watches the switches for whole days, until it no longer
+reports `learning`: one to four weeks in C-Town and without flow meters. It sees the days that follow their scored ones,
+so it is not scored on what it has learnt from. All controllers then start from the file's levels.
 """
 
 import asyncio
@@ -29,7 +30,7 @@ import sys
 import tempfile
 import warnings
 from argparse import ArgumentParser, Namespace
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from contextlib import chdir
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -107,24 +108,35 @@ async def let_take_turns(works: Works, district: District) -> None:
 
 
 def watched(works: Works, days: int, *, has_meters: bool) -> Iterator[dict[str, Values]]:
-    """The readings of each step of the last `days` under the switches."""
-    for step in works.steps[:-PAUSE_STEPS]:
-        if step >= len(works.steps) - days * DAY_STEPS:
-            yield works.readings(step, has_meters=has_meters)
+    """The readings of each step of the last `days` under the switches. The days before them are played at once."""
+
+    def play(step: int) -> dict[str, Values]:
+        readings = works.readings(step, has_meters=has_meters)
         works.step(step, {}, checks_pressure=False)
+        return readings
+
+    first = len(works.steps) - days * DAY_STEPS
+    for step in works.steps[:first]:
+        works.step(step, {}, checks_pressure=False)
+    return map(play, works.steps[first:-PAUSE_STEPS])
 
 
-async def advise(client: Client, district: District, advice: Sequence[dict[str, Values]]) -> datetime:
+async def advise(client: Client, district: District, advice: Iterable[dict[str, Values]]) -> datetime:
     """Returns the time at which the service begins to steer."""
-    if not advice:
-        return START
     service = f"{district.name}/devices/water-supply"
     await client.wish(service, mode="advise")
-    for step in referee.progress(range(len(advice))):
-        await district.report(START + timedelta(seconds=step * STEP_S), advice[step])
+    days = 0
+    for step, readings in enumerate(advice):
+        await district.report(START + timedelta(seconds=step * STEP_S), readings)
         await district.wishes()
+        if (step + 1 + PAUSE_STEPS) % DAY_STEPS == 0:
+            days += 1
+            learning = (await district.twin("water-supply")).get("learning")
+            print(f"day {days} of advice: {learning or 'has learnt enough'}", file=sys.stderr)
+            if not learning:
+                break
     await client.wish(service, mode="automatic")
-    return START + timedelta(seconds=(len(advice) + PAUSE_STEPS) * STEP_S)
+    return START + timedelta(days=days)
 
 
 async def kvarter(
@@ -132,7 +144,7 @@ async def kvarter(
     *,
     has_meters: bool,
     kills: bool,
-    advice: Sequence[dict[str, Values]] = (),
+    advice: Iterable[dict[str, Values]] | None = None,
     district_type: type[District] = District,
 ) -> Score:
     async def count(sign: int) -> None:
@@ -155,7 +167,7 @@ async def kvarter(
     ):
         if works.network.takes_turns:
             await let_take_turns(works, district)
-        start = await advise(client, district, advice)
+        start = START if advice is None else await advise(client, district, advice)
         for step in referee.progress(works.steps):
             await report(step)
             if step == DAY_STEPS:
@@ -193,17 +205,23 @@ def open_works(options: Namespace, folder: str, *, has_switches: bool = False, m
         return Works(NETWORKS[options.network], days, noise_seed=noise_seed, has_switches=has_switches)
 
 
+def check_gain(unit: str, counted: float, truth: float, baseline: float) -> str:
+    verdict = "holds" if abs(counted - truth) <= max(0.1 * abs(truth), 0.01 * abs(baseline)) else "is missed"
+    figures = f"counted {counted:.1f}, true {truth:.1f}, baseline's total {baseline:.1f}"
+    return f"Gain a day in {unit}: {figures}. The bar {verdict}."
+
+
 def main() -> None:
     parser = referee.parser(__doc__, kills="at the end of the dear hours, when the tanks are lowest")
-    parser.add_argument("--advice-days", type=int, choices=range(61), metavar="0..60", default=0, help="(0)")
+    parser.add_argument("--advice-days", type=int, choices=range(61), metavar="0..60", default=35, help="at most (35)")
     options = with_options(parser).parse_args()
     has_meters = not options.no_meters
     with tempfile.TemporaryDirectory() as folder:
         works = [open_works(options, folder, has_switches=has_switches) for has_switches in (True, False, False)]
-        advice: list[dict[str, Values]] = []
+        advice = None
         if options.advice_days:
             before = open_works(options, folder, has_switches=True, more_days=options.advice_days)
-            advice = list(watched(before, options.advice_days, has_meters=has_meters))
+            advice = watched(before, options.advice_days, has_meters=has_meters)
         own = asyncio.run(kvarter(works[2], has_meters=has_meters, kills=options.kill, advice=advice))
         rules = {"switches": switches(works[0]), "tariff": tariff(works[1], Bands())}
         scores = rules | {"tariff, tuned": tuned_tariff(works[1]), "kvarter": own}
@@ -211,6 +229,9 @@ def main() -> None:
         score.saved_a_day = scores["switches"].cost_a_day - score.cost_a_day
         score.saved_kwh = scores["switches"].dear_kwh - score.dear_kwh
     referee.show({name: [score] for name, score in scores.items()}, as_json=options.json)
+    money = check_gain("money", own.counted_a_day, own.saved_a_day, scores["switches"].cost_a_day)
+    energy = check_gain("kWh in dear hours", own.counted_kwh, own.saved_kwh, scores["switches"].dear_kwh)
+    print("", money, energy, sep="\n", file=sys.stderr if options.json else sys.stdout)
 
 
 if __name__ == "__main__":

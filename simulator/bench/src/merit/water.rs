@@ -1,17 +1,20 @@
 //! Measures the service for drinking water against the level switches of its pumps.
+use anyhow::bail;
 use clap::Args;
 use jiff::civil::date;
 use jiff::{SignedDuration, Timestamp};
-use kvarter_api::Client;
+use kvarter_api::{Client, v1};
 use kvarter_simulator::SimulatedKind::{ElectricityPrice, WaterGauge, WaterPump, WaterTank};
 use kvarter_simulator::{Preset, Signal, UtilityFigures, electricity_price, midnight};
 
 use super::lock_step::{LockStep, town};
-use super::{DAY, Figure, Merit, city, number_of, settled};
+use super::{DAY, Figure, Merit, city, mode, number_of, set, settled};
 
 const SERVICE: &str = "water_supply";
 const STEP: SignedDuration = SignedDuration::from_mins(15);
 const DAY_STEPS: i32 = 96;
+/// The service needs at most four weeks of readings, which may have gaps.
+const ADVICE_DAYS_MAX: i32 = 35;
 
 /// What to play: the options of the command line.
 #[derive(Clone, Debug, PartialEq, Args)]
@@ -19,7 +22,7 @@ pub struct WaterPlan {
     /// Seed of the town: the same seed builds the same town
     #[arg(long, default_value_t = 11)]
     pub seed: u64,
-    /// Days of winter to evaluate, after two in which the service learns
+    /// Days of winter to evaluate, after those in which the service advises and learns, and its first automatic one
     #[arg(long, value_name = "N", default_value_t = 7, value_parser = clap::value_parser!(i32).range(1..=180))]
     pub days: i32,
 }
@@ -27,12 +30,14 @@ pub struct WaterPlan {
 impl WaterPlan {
     /// Plays the days into the cluster of `client`.
     pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
-        let from = midnight(date(2025, 2, 3));
-        let start = from - DAY * 2;
+        let start = midnight(date(2025, 2, 1));
         let kinds = &[WaterTank, WaterPump, WaterGauge, ElectricityPrice];
         let mut alone = town(&city(Preset::Village, self.seed), kinds, start, [start; 2]);
-        let mut steps = LockStep::begin(client, alone.clone(), &[(SERVICE, WaterTank)], "automatic").await?;
+        let mut steps = LockStep::begin(client, alone.clone(), &[(SERVICE, WaterTank)], "advise").await?;
         steps.watch_releases(&[Signal::WaterPumpRunning]).await?;
+        let advice_days = advise(&mut steps, start, tell).await?;
+        set(client, SERVICE, &alone.district_names(), &[mode("automatic")]).await?;
+        let from = start + DAY * (advice_days + 1);
         steps.play(from, STEP, tell).await?.take_utility_figures();
         alone.drive(from);
         alone.take_utility_figures();
@@ -49,11 +54,12 @@ impl WaterPlan {
         let counted_eur = counted(&steps, "gainMoney").await? - before_eur;
         let counted_kwh = counted(&steps, "gain").await? - before_kwh;
         steps.end().await?;
-        let saved_eur = sums[1].cost_eur - sums[0].cost_eur;
-        let moved_kwh = sums[1].expensive_kwh - sums[0].expensive_kwh;
+        let [planned, switches] = sums;
+        let money = check_gain("EUR", counted_eur, planned.cost_eur, switches.cost_eur);
+        let energy = check_gain("kWh in expensive hours", counted_kwh, planned.expensive_kwh, switches.expensive_kwh);
         let played = format!(
-            "Seed {}: four tanks with two pumps each, {} days. The service counts a gain of {counted_eur:.1} EUR and \
-             {counted_kwh:.0} kWh, where the true one is {saved_eur:.1} EUR and {moved_kwh:.0} kWh.",
+            "Seed {}: four tanks with two pumps each, {} day(s) after {advice_days} of advice. The counted gain must be \
+             within 10 % of the true one, or within 1 % of the baseline's total.\n{money}\n{energy}",
             self.seed, self.days
         );
         let figures = vec![
@@ -66,6 +72,30 @@ impl WaterPlan {
         ];
         Ok(Merit::new(SERVICE, played, &["planned", "level switches"], figures))
     }
+}
+
+/// Plays whole days from `start` until no service is learning, and returns their number.
+async fn advise(steps: &mut LockStep<'_>, start: Timestamp, tell: &mut impl FnMut(&str)) -> anyhow::Result<i32> {
+    for days in 1..=ADVICE_DAYS_MAX {
+        steps.play(start + DAY * days, STEP, tell).await?;
+        if !steps.twins(SERVICE).await?.iter().any(is_learning) {
+            return Ok(days);
+        }
+    }
+    bail!("service `{SERVICE}` is still learning after {ADVICE_DAYS_MAX} days")
+}
+
+fn is_learning(service: &v1::Twin) -> bool {
+    let learning = service.reported.iter().find(|it| it.attribute == "learning");
+    learning.and_then(|it| it.value.as_ref()?.text()).is_some_and(|progress| !progress.is_empty())
+}
+
+/// A line that compares the counted gain with the true one. `planned` and `baseline` are the totals of the two controls.
+fn check_gain(unit: &str, counted: f64, planned: f64, baseline: f64) -> String {
+    let truth = baseline - planned;
+    let allowed = (0.1 * truth.abs()).max(0.01 * baseline.abs());
+    let verdict = if (counted - truth).abs() <= allowed { "holds" } else { "is missed" };
+    format!("Gain in {unit}: counted {counted:.1}, true {truth:.1}, baseline's total {baseline:.1}. The bar {verdict}.")
 }
 
 /// What the pumps and tanks have done under one control.
@@ -101,4 +131,16 @@ async fn counted(steps: &LockStep<'_>, metric: &str) -> anyhow::Result<f64> {
         services.iter().map(|service| number_of(&service.reported, SERVICE, metric)).sum::<Result<f64, _>>()
     })
     .await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_gain_may_be_off_by_a_tenth_or_by_a_hundredth_of_the_baseline() {
+        let holds = |counted, planned| check_gain("EUR", counted, planned, 1_000.0).ends_with("holds.");
+        assert!(holds(219.0, 800.0) && !holds(221.0, 800.0));
+        assert!(holds(11.0, 980.0) && !holds(9.0, 980.0));
+    }
 }
