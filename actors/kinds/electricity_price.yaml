@@ -8,8 +8,8 @@ attributes:
     name: price
     title: {en: Price}
     type: number
-    # Below the floors of markets, and above the -999 that loggers send for a failure.
-    minimum: -900
+    # Loggers send this for a failure. A minimum would exclude true prices in other currencies.
+    plausible: {never: [-999]}
     interval_s: 900
     weekly_profile: true
     description: EUR/MWh; may be below zero.

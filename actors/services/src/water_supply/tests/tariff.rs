@@ -175,7 +175,7 @@ fn the_error_code_of_a_logger_is_no_price() {
     town.works.report("market", electricity_price::PRICE, -999.0);
     town.silent = "market";
     town.operate(4);
-    assert!(town.works.fallback().contains("`price` is out of range"), "{}", town.works.fallback());
+    assert!(town.works.fallback().contains("`price` is frozen or implausible"), "{}", town.works.fallback());
     assert_eq!(town.works.gain().eur, None);
 }
 
