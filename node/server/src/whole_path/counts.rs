@@ -27,11 +27,11 @@ const STORED: [(&str, f64); 9] = [
     ("single readings: entries", 158.7),
     ("single readings: syncs", 169.7),
     ("single readings: messages", 1_380.9),
-    ("single readings: allocations", 72_274.8),
+    ("single readings: allocations", 70_909.9),
     ("batches: entries", 7.8),
     ("batches: syncs", 21.2),
     ("batches: messages", 76.0),
-    ("batches: allocations", 4_217.8),
+    ("batches: allocations", 3_219.0),
     ("bytes of a filled twin", 603.5),
 ];
 const TOLERANCE_PERCENT: f64 = 3.0;
