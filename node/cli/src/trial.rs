@@ -124,6 +124,7 @@ impl StartArguments {
         };
         let mut lines = vec![format!("{} {claim}", trial.name)];
         lines.extend(show::plan(&trial));
+        lines.extend(show::tightness(&trial));
         lines.extend(show::uses(&response.meter_uses));
         lines.extend(response.warnings.iter().map(|warning| format!("warning: {warning}")));
         let mut json = json::trial(&trial);

@@ -154,8 +154,10 @@ Examples:
   kvarter twin retire --district harbour --yes
 
 For a selection, it shows how many devices match and asks for confirmation. Without a terminal, it needs --yes. A \
-selection includes services and records only if --kind names their kind. It is safe to repeat. The exit code is 1 if \
-a device could not be retired.")]
+selection matches services and records only if --kind names their kind. It is safe to repeat. The exit code is 1 if \
+a device could not be retired.
+
+A service whose last device is retired is retired too: it leaves `kvarter service list`, and reports keep its gains.")]
     Retire(Retirement),
 }
 

@@ -20,7 +20,7 @@ report-scope = { $count ->
    *[other] Rapporten dækker { $count } distrikter.
 }
 report-incomplete = Perioden er ikke afsluttet: Tallene går til den { $date } kl. { $time }.
-report-history-begins = Historikken begynder den { $date }. Tidligere dage er ikke registreret eller er slettet.
+report-history-begins = Tallene begynder den { $date }. Tidligere dage er ikke registreret eller er slettet.
 report-history-lacks = En del af historikken kunne ikke læses, så gevinster kan mangle eller stå på en senere dag.
 
 report-measured = Det har forsøg målt

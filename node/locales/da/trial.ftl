@@ -15,10 +15,10 @@ trial-saved = Sammenlignet med { $baseline } sparede tjenesten { $amount } om da
 trial-lost = Sammenlignet med { $baseline } brugte tjenesten { $amount } mere om dagen.
 trial-undecided = Sammenlignet med { $baseline } kan besparelsen være alt fra { $range } om dagen.
 trial-share = Det er { $percent } % af, hvad den hidtidige styring brugte.
-trial-whole = I samme takt ville { $days } dage med tjenesten spare { $amount } i alt.
-trial-whole-money = I samme takt ville { $days } dage med tjenesten spare i alt { $amount } og { $money } (95 %-interval: { $range }).
-trial-whole-loss = I samme takt ville { $days } dage med tjenesten give et tab på { $amount } i alt.
-trial-whole-loss-money = I samme takt ville { $days } dage med tjenesten give et tab på i alt { $amount } og { $money } (95 %-interval: { $range }).
+trial-whole = I samme takt ville { $days } dage med tjenesten spare { $amount } i alt (95 %-interval: { $range }).
+trial-whole-money = I samme takt ville { $days } dage med tjenesten spare i alt { $amount } (95 %-interval: { $range }) og { $money } (95 %-interval: { $money_range }).
+trial-whole-loss = I samme takt ville { $days } dage med tjenesten give et tab på { $amount } i alt (95 %-interval: { $range }).
+trial-whole-loss-money = I samme takt ville { $days } dage med tjenesten give et tab på i alt { $amount } (95 %-interval: { $range }) og { $money } (95 %-interval: { $money_range }).
 trial-without-money = Beløb mangler, da for få par havde priser.
 trial-without-co2 = CO₂ mangler, da for få par havde tal for det.
 trial-not-shown = Ingen forskel påvist
@@ -60,7 +60,8 @@ trial-what-else = Hvad ændrede sig ellers?
 trial-side-effect = I gennemsnit
 trial-previous-control = Hidtidig styring
 trial-service = Tjeneste
-trial-no-marks = Ingen indstilling, hændelse eller fejl forstyrrede en blok.
+trial-no-marks = Ingen blok er markeret for en operatørs indstilling, en hændelse, målerfejl, en pause i tjenesten eller en ændring af den tidligere styring.
+trial-failures-stay = Dage og nætter med fejl på sensorer, lamper eller andet udstyr indgår i resultatet, fordi byen også vil have dem fremover.
 trial-mark-operator = { $count ->
     [one] I { $count } blok gik en operatørs indstilling forud; sådanne blokke indgår i resultatet.
    *[other] I { $count } blokke gik en operatørs indstilling forud; sådanne blokke indgår i resultatet.

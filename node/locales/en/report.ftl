@@ -26,7 +26,7 @@ report-scope = { $count ->
    *[other] The report covers { $count } districts.
 }
 report-incomplete = The period is incomplete: the figures end on { $date } at { $time }.
-report-history-begins = History begins on { $date }. Earlier days were not recorded or have expired.
+report-history-begins = The figures begin on { $date }. Earlier days were not recorded or have expired.
 report-history-lacks = A part of the history could not be read, so gains may be missing or shown on a later day.
 
 ## Trials

@@ -18,10 +18,10 @@ trial-saved = Compared with { $baseline }, the service saved { $amount } a day.
 trial-lost = Compared with { $baseline }, the service needed { $amount } more a day.
 trial-undecided = Compared with { $baseline }, the saving may be anything from { $range } a day.
 trial-share = That is { $percent } % of what the previous control needed.
-trial-whole = At that rate, { $days } days with the service would save { $amount }.
-trial-whole-money = At that rate, { $days } days with the service would save { $amount } and { $money } (95 % interval: { $range }).
-trial-whole-loss = At that rate, { $days } days with the service would lose { $amount }.
-trial-whole-loss-money = At that rate, { $days } days with the service would lose { $amount } and { $money } (95 % interval: { $range }).
+trial-whole = At that rate, { $days } days with the service would save { $amount } (95 % interval: { $range }).
+trial-whole-money = At that rate, { $days } days with the service would save { $amount } (95 % interval: { $range }) and { $money } (95 % interval: { $money_range }).
+trial-whole-loss = At that rate, { $days } days with the service would lose { $amount } (95 % interval: { $range }).
+trial-whole-loss-money = At that rate, { $days } days with the service would lose { $amount } (95 % interval: { $range }) and { $money } (95 % interval: { $money_range }).
 trial-without-money = Money is missing, since too few pairs had prices.
 trial-without-co2 = CO₂ is missing, since too few pairs had figures for it.
 trial-not-shown = No difference shown
@@ -65,7 +65,8 @@ trial-what-else = What else changed?
 trial-side-effect = On average
 trial-previous-control = Previous control
 trial-service = Service
-trial-no-marks = No setting, incident or fault disturbed a block.
+trial-no-marks = No block is marked for an operator's setting, an incident, faulty meters, a pause of the service or a changed previous control.
+trial-failures-stay = Days and nights with failed sensors, lamps or other equipment stay in the result, because the town will have them too.
 trial-mark-operator = { $count ->
     [one] In { $count } block, an operator's setting went first; such blocks stay in the result.
    *[other] In { $count } blocks, an operator's setting went first; such blocks stay in the result.

@@ -21,6 +21,10 @@ use crate::table::Table;
 const NAMED_METERS: usize = 3;
 /// Meters whose use a start lists.
 const LISTED_METERS: usize = 10;
+/// Pairs that the cluster needs for a result, as `StartTrialRequest.weeks` says.
+const PAIRS_MIN: u32 = 5;
+/// A start warns if the plan can lose no more pairs than this.
+const FEW_SPARE_PAIRS: u32 = 2;
 
 /// The marks in the order in which they are counted, each as the end of a sentence about blocks.
 const MARKS: [(TrialMark, &str); 8] = [
@@ -43,6 +47,7 @@ pub(super) fn with_state(trial: &Trial, kind: &Kind, with_blocks: bool) -> Strin
     if let Some(result) = &trial.result {
         lines.extend(findings(result, &planned, kind));
     }
+    lines.extend(shortage(trial, &planned));
     if with_blocks {
         lines.extend([String::new(), blocks(trial).to_string()]);
     }
@@ -75,6 +80,32 @@ pub(super) fn plan(trial: &Trial) -> Vec<String> {
         rows.extend([row("", &cause), row("", "the shorter the history, the more cautious it is")]);
     }
     rows
+}
+
+/// `None`: the plan has more than a few pairs to spare.
+pub(super) fn tightness(trial: &Trial) -> Option<String> {
+    let pairs = trial.plan.as_ref()?.pairs;
+    let spare = pairs.checked_sub(PAIRS_MIN).filter(|spare| *spare <= FEW_SPARE_PAIRS)?;
+    let text = format!("{spare} of {pairs} pairs, since a result needs {PAIRS_MIN}; more weeks allow for more gaps");
+    Some(row("to spare", &text))
+}
+
+/// What to do about too few pairs. `None`: enough were measured, or still can be.
+fn shortage(trial: &Trial, plan: &TrialPlan) -> Option<String> {
+    let pairs = plan.pairs;
+    let lost = u32::try_from(pairs_left_out(trial)).unwrap_or(pairs);
+    let possible = pairs.saturating_sub(lost);
+    let (count, step) = match &trial.result {
+        Some(result) if result.verdict() == TrialVerdict::TooFewPairs => {
+            (format!("{} of {pairs} pairs could be measured", result.pairs_used), "start a trial with more weeks")
+        }
+        None if trial.state() == TrialState::Running && possible < PAIRS_MIN => {
+            (format!("At most {possible} of {pairs} pairs can be measured"), "stop it and start one with more weeks")
+        }
+        _ => return None,
+    };
+    let measured = meters(&plan.meters);
+    Some(format!("{count}, and a result needs {PAIRS_MIN}.\nCheck the trial's meters ({measured}), and {step}."))
 }
 
 /// What the meters have counted lately: their sum, and then the largest ones.

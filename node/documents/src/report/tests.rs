@@ -195,7 +195,7 @@ fn a_month_that_has_expired_is_named_as_gone() {
     assert!(text.starts_with("2026-08 is not in history, which begins on 2026-10-03") && text.contains("ten years"));
     report.period = month(Some("2026-10")).unwrap();
     let cautions = english(&report).cautions();
-    assert!(cautions[0].contains("History begins on 3 October 2026"), "{cautions:?}");
+    assert!(cautions[0].contains("The figures begin on 3 October 2026"), "{cautions:?}");
     report.period = month(Some("2026-11")).unwrap();
     let months = report.period.months_since(report.extent.begin.unwrap());
     assert_eq!(months.iter().map(|month| month.month()).collect::<Vec<_>>(), [10, 11, 12, 1]);

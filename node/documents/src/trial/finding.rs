@@ -99,15 +99,24 @@ impl<'a> Finding<'a> {
         let whole = |of: &TrialGain| self.amount(of.measure(), of.per_day.abs() * f64::from(days));
         let money = self.gain_of(TrialMeasure::Money).filter(|_| gain.measure() != TrialMeasure::Money);
         let is_loss = gain.per_day < 0.0;
+        let range = self.whole_range(gain, days);
         let rate = match money.filter(|money| shows_difference(money) && money.per_day * gain.per_day > 0.0) {
             Some(money) => {
                 let id = if is_loss { "trial-whole-loss-money" } else { "trial-whole-money" };
-                let range = self.whole_range(money, days);
-                text!(language, id, days = days, amount = whole(gain), money = whole(money), range = range)
+                let money_range = self.whole_range(money, days);
+                text!(
+                    language,
+                    id,
+                    days = days,
+                    amount = whole(gain),
+                    range = range,
+                    money = whole(money),
+                    money_range = money_range
+                )
             }
             None => {
                 let id = if is_loss { "trial-whole-loss" } else { "trial-whole" };
-                text!(language, id, days = days, amount = whole(gain))
+                text!(language, id, days = days, amount = whole(gain), range = range)
             }
         };
         format!("{statement} {rate}")
@@ -216,6 +225,9 @@ impl<'a> Finding<'a> {
         }
         if !result.marks.iter().any(|marked| disturbs(marked.mark())) {
             remarks.insert(0, text!(language, "trial-no-marks"));
+        }
+        if !result.gains.is_empty() {
+            remarks.push(text!(language, "trial-failures-stay"));
         }
         if let Some(estimate) = result.estimate_per_day {
             let amount = self.amount(self.plan.main_measure(), estimate);

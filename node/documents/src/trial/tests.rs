@@ -33,7 +33,9 @@ fn the_page_says_what_was_saved_against_what_how_sure_that_is_and_what_else_chan
     let english = [
         "Compared with a timer, the service saved 25 kWh a day.",
         "25.0 %",
-        "At that rate, 8 days with the service would save 200 kWh and 300 DKK (95 % interval: 240 to 360 DKK).",
+        "At that rate, 8 days with the service would save 200 kWh (95 % interval: 160 to 240 kWh) and 300 DKK",
+        "300 DKK (95 % interval: 240 to 360 DKK).",
+        "failed sensors, lamps or other equipment stay in the result",
         "20 to 30 kWh",
         "37.50 DKK",
         "30 to 45 DKK",
@@ -172,7 +174,7 @@ fn a_loss_is_not_called_a_saving_for_the_whole_trial() {
     result.gains[0].per_day = -25.0;
     result.gains[0].low_per_day = -30.0;
     result.gains[0].high_per_day = -20.0;
-    assert_has(&page(&trial, "en"), &["8 days with the service would lose 200 kWh."]);
+    assert_has(&page(&trial, "en"), &["8 days with the service would lose 200 kWh (95 % interval: 160 to 240 kWh)."]);
 }
 
 #[test]
@@ -181,7 +183,7 @@ fn released_devices_disturb_no_block() {
     trial.blocks[2].marks = vec![TrialMark::Released.into()];
     trial.result.as_mut().unwrap().marks[0].mark = TrialMark::Released.into();
     let text = page(&trial, "en");
-    assert_has(&text, &["No setting, incident or fault disturbed a block.", "part of normal running"]);
+    assert_has(&text, &["No block is marked for an operator", "part of normal running"]);
     assert!(!text.contains("Disturbed"), "{text}");
 }
 

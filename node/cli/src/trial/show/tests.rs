@@ -80,3 +80,31 @@ fn an_announcement_says_why_it_is_cautious() {
     let shown = plan(&waiting).join("\n");
     assert!(shown.contains("cautious: it rests on 7 days of history"), "{shown}");
 }
+
+#[test]
+fn too_few_pairs_come_with_their_number_and_advice() {
+    let mut ended = finished();
+    let verdict = TrialVerdict::TooFewPairs.into();
+    ended.result = Some(TrialResult { verdict, pairs_used: 3, ..TrialResult::default() });
+    let shown = with_state(&ended, &Kind::default(), false);
+    assert!(shown.contains("3 of 4 pairs could be measured, and a result needs 5."), "{shown}");
+    assert!(shown.contains("meters (quay/cabinet), and start a trial with more weeks"), "{shown}");
+}
+
+#[test]
+fn a_running_trial_says_when_it_has_lost_too_many_pairs() {
+    for (pairs, is_lost) in [(5, true), (6, false)] {
+        let mut running = trial(TrialState::Running, None);
+        running.plan.as_mut().unwrap().pairs = pairs;
+        let shown = with_state(&running, &Kind::default(), false);
+        assert_eq!(shown.contains("At most"), is_lost, "{shown}");
+    }
+}
+
+#[test]
+fn a_start_says_when_few_pairs_are_to_spare() {
+    let mut waiting = trial(TrialState::Waiting, None);
+    assert_eq!(tightness(&waiting), None);
+    waiting.plan.as_mut().unwrap().pairs = 7;
+    assert!(tightness(&waiting).unwrap().contains("to spare  2 of 7 pairs"));
+}
