@@ -241,10 +241,14 @@ export function inLine({ value, unit }) {
   return `${value} ${unit}`.trim();
 }
 
-/** Marks a gain as an estimate, and names the baselines that were in force, or else that of the kind. @param {string} kind @param {{sentences?: Title}[]} [baselines] */
-export function baselineNote(kind, baselines = []) {
+/**
+ * Marks a gain as an estimate, and names the baselines that were in force, or else that of the kind.
+ * @param {string} kind @param {{sentences?: Title}[]} [baselines] @param {(baseline: string) => string} [shorten]
+ */
+export function baselineNote(kind, baselines = [], shorten = (baseline) => baseline) {
   const named = baselines.length > 0 ? baselines.map(({ sentences }) => sentences) : [kinds.value.get(kind)?.baseline];
-  const baseline = [...new Set(named.map((sentences) => translated(sentences) ?? ""))].join(" / ");
+  const texts = new Set(named.map((sentences) => shorten(translated(sentences) ?? "")));
+  const baseline = new Intl.ListFormat(locale(), { type: "disjunction" }).format(texts);
   return isRough(kind) ? t("gains-roughly-against", { baseline }) : t("gains-against", { baseline });
 }
 

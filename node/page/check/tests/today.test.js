@@ -95,8 +95,18 @@ async function clicksOf(job) {
 test("a day is that of the city, also when summer time begins", () => {
   const hours = bordersOf({ unit: "hour" }, "Europe/Copenhagen", Date.parse("2026-03-28T23:30Z"));
   assert.deepEqual([hours[0], hours.at(-1), hours.length - 1], [Date.parse("2026-03-28T23:00Z"), Date.parse("2026-03-29T22:00Z"), 23]);
-  const days = bordersOf({ unit: "day", monthsAgo: 1 }, "Europe/Copenhagen", Date.parse("2027-01-05T12:00Z"));
+  const days = bordersOf({ unit: "day", stepsBack: 1 }, "Europe/Copenhagen", Date.parse("2027-01-05T12:00Z"));
   assert.deepEqual([days[0], days.length - 1], [Date.parse("2026-11-30T23:00Z"), 31]);
+});
+
+test("the last 12 months step back to calendar years", () => {
+  const ends = (/** @type {number} */ stepsBack) => {
+    const months = bordersOf({ unit: "month", stepsBack }, "Europe/Copenhagen", Date.parse("2027-03-05T12:00Z"));
+    return [months[0], months.at(-1)];
+  };
+  assert.deepEqual(ends(0), ["2026-03-31T22:00Z", "2027-03-31T22:00Z"].map(Date.parse));
+  assert.deepEqual(ends(1), ["2026-12-31T23:00Z", "2027-12-31T23:00Z"].map(Date.parse));
+  assert.deepEqual(ends(2), ["2025-12-31T23:00Z", "2026-12-31T23:00Z"].map(Date.parse));
 });
 
 test("the first screen says what the town saved today, without a click, and keeps possible gains apart", async () => {
@@ -119,6 +129,15 @@ test("the results of a month are those of the report, and a district has its own
   await page.getByLabel("District", { exact: true }).selectOption({ label: "Havnen" });
   await shows(".results", /^12 kWh/);
   await show(page, "/services?by=day", `.total:has-text("${money}")`);
+});
+
+test("the arrows of 12 months lead to this calendar year", async () => {
+  const year = new Date().toLocaleDateString("sv", { timeZone: NOON_ZONE }).slice(0, 4);
+  await show(page, "/services?by=month", ".span-choice");
+  await page.getByRole("button", { name: "Previous year" }).click();
+  await shows(".span-choice [aria-live]", new RegExp(`^${year}$`));
+  await page.getByRole("button", { name: "Next year" }).click();
+  await shows(".span-choice [aria-live]", /^Until now$/);
 });
 
 test("a rough gain is shown as rough, and is in no total", async () => {
@@ -274,7 +293,7 @@ test("the results keep the gains of a retired service", async () => {
   await page.setViewportSize({ width: 1400, height: 900 });
   await cluster.run("twin", "retire", "d2/saver");
   await show(page, `${SYSTEM}/results?by=hour`, ".service");
-  await shows(".service .gain-table tr", /Havnen \((retired|nedlagt)\)\s*12/);
+  await shows(".service .gain-table tr", /Havnen \((service retired|tjenesten er nedlagt)\)\s*12/);
 });
 
 test("the totals keep the gains of a service that is retired in every district", async () => {

@@ -77,6 +77,7 @@ test("a finished trial has its gain with the interval in the town's currency, an
     assert.ok(text.includes(part), `${part}: ${text}`);
   }
   assert.ok(!text.includes("Disturbed"), text);
+  assert.equal(await page.locator(".trial .results + p").innerText(), "Compared with a timer.");
   assert.equal(await page.locator(".trial .results .figure strong").count(), 2);
   assert.equal(await page.locator(".trial-blocks .bars-plot span").count(), 7);
   assert.deepEqual(await violations(page, { runOnly: WCAG_AA }, ".panel"), []);

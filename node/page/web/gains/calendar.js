@@ -1,19 +1,25 @@
 // The borders of hours, days and months in the city's time zone. Pure.
 import { fromWall, toWall } from "../clock.js";
 
-/** @typedef {{unit: "hour" | "day" | "month", monthsAgo?: number}} Span The hours of today, the days of a month, or the last 12 months. */
+/**
+ * @typedef {{unit: "hour" | "day" | "month", stepsBack?: number}} Span The hours of today, the days of a month, or 12 months.
+ *   Days step back by months. The last 12 months step back to this calendar year, and then to earlier ones.
+ */
 
 const HOUR_MS = 3_600_000;
 const MONTHS = 12;
 
 /** Milliseconds since 1970; one more than there are periods. @param {Span} span @param {string} timeZone @param {number} now */
-export function bordersOf({ unit, monthsAgo = 0 }, timeZone, now) {
+export function bordersOf({ unit, stepsBack = 0 }, timeZone, now) {
   const today = new Date(toWall(now, timeZone));
   const year = today.getUTCFullYear();
-  const month = today.getUTCMonth() - monthsAgo;
+  const month = today.getUTCMonth() - stepsBack;
   const midnight = (/** @type {number} */ inMonth, /** @type {number} */ day) => fromWall(Date.UTC(year, inMonth, day), timeZone);
   const series = (/** @type {number} */ count, /** @type {(index: number) => number} */ border) => Array.from({ length: count + 1 }, (_, index) => border(index));
-  if (unit === "month") return series(MONTHS, (index) => midnight(month + 1 - MONTHS + index, 1));
+  if (unit === "month") {
+    const first = stepsBack === 0 ? month + 1 - MONTHS : (1 - stepsBack) * MONTHS;
+    return series(MONTHS, (index) => midnight(first + index, 1));
+  }
   if (unit === "day") return series(new Date(Date.UTC(year, month + 1, 0)).getUTCDate(), (index) => midnight(month, index + 1));
   const begin = midnight(month, today.getUTCDate());
   const end = midnight(month, today.getUTCDate() + 1);

@@ -60,21 +60,28 @@ export function Headline({ system }) {
 export function chosenSpan(usual) {
   const { query } = place.value;
   const unit = /** @type {const} */ (["hour", "day", "month"]).find((one) => one === query.get("by")) ?? usual;
-  return { unit, monthsAgo: unit === "day" ? Number(/^\d{1,3}$/.exec(query.get("ago") ?? "") ?? 0) : 0 };
+  return { unit, stepsBack: unit !== "hour" ? Number(/^\d{1,3}$/.exec(query.get("ago") ?? "") ?? 0) : 0 };
+}
+
+/** @param {Span} span */
+function spanTitle(span) {
+  const periods = { borders: bordersOf(span, timeZone.value, deviceNow()) };
+  if (span.unit === "day") return periodTitle(periods, 0, { month: "short", year: "numeric" });
+  return span.stepsBack ? periodTitle(periods, 0, { year: "numeric" }) : t("gains-until-now");
 }
 
 /** @param {{span: Span, gains: Gains | null}} props */
 export function SpanChoice({ span, gains }) {
-  const { unit, monthsAgo = 0 } = span;
+  const { unit, stepsBack = 0 } = span;
   const choices = titled("gains-span", ["hour", "day", "month"]);
-  const move = (/** @type {number} */ months, /** @type {string} */ icon, /** @type {string} */ label) => html`
-    <button type="button" class="bare" aria-label=${label} disabled=${months < 0} onClick=${() => refine({ ago: months > 0 ? String(months) : "" })}><${Icon} name=${icon} /></button>`;
+  const move = (/** @type {number} */ steps, /** @type {string} */ icon, /** @type {string} */ label) => html`
+    <button type="button" class="bare" aria-label=${label} disabled=${steps < 0} onClick=${() => refine({ ago: steps > 0 ? String(steps) : "" })}><${Icon} name=${icon} /></button>`;
   return html`<div class="span-choice">
     <${Segmented} label=${t("gains-period")} choices=${choices} chosen=${unit} onChoose=${(/** @type {string} */ by) => refine({ by, ago: "" })} />
-    ${unit === "day" && html`<span class="small">
-      ${move(monthsAgo + 1, "chevron-left", t("gains-earlier"))}
-      <span aria-live="polite">${periodTitle({ borders: bordersOf(span, timeZone.value, deviceNow()) }, 0, { month: "short", year: "numeric" })}</span>
-      ${move(monthsAgo - 1, "chevron-right", t("gains-later"))}
+    ${unit !== "hour" && html`<span class="small">
+      ${move(stepsBack + 1, "chevron-left", unit === "day" ? t("gains-earlier") : t("gains-earlier-year"))}
+      <span aria-live="polite">${spanTitle(span)}</span>
+      ${move(stepsBack - 1, "chevron-right", unit === "day" ? t("gains-later") : t("gains-later-year"))}
     </span>`}
     ${gains && gains.firstMs > gains.borders[0] && unit !== "hour" && html`<p class="small quiet">${t("gains-history-begins", { day: day(gains.firstMs) })}</p>`}
   </div>`;

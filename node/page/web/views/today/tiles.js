@@ -25,7 +25,7 @@ function ServiceTile({ kind, gains }) {
   const own = gains?.services.find((one) => one.kind === kind);
   const common = { title: t("gains-today", { title: gainTitle(kind) }), href: system && `${systemAddress(system, "results")}?by=hour` };
   // The tab Results has the baseline in full.
-  const baseline = baselineNote(kind, own?.baselines).replace(/ \(.*\)$/, "");
+  const baseline = baselineNote(kind, own?.baselines, (text) => text.replace(/ \(.*\)$/, ""));
   if (!gains || !own) return html`<${Tile} ...${common} value="–" note=${baseline} />`;
   const { achieved, possible } = own;
   const hasOnlyAdvised = !isCounted(achieved.total) && isCounted(possible.total);

@@ -67,6 +67,11 @@ function SideEffects({ kind, effects }) {
   </table>`;
 }
 
+/** @param {{plan: Plan}} props */
+function Baseline({ plan }) {
+  return html`<p>${t("trials-against", { baseline: translated(plan.baselineSentences) ?? "" })}</p>`;
+}
+
 /** @param {{plan: Plan, result: Result, currency: Currency}} props */
 function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedFor = [], sideEffects = [], estimatePerDay }, currency }) {
   const figure = (/** @type {Gain} */ gain) => {
@@ -85,6 +90,7 @@ function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedF
   const covariates = adjustedFor.flatMap((one) => optionalText(`trials-covariate-${codeOf(one)}`) ?? []);
   return html`<p><strong>${optionalText(`trials-verdict-${codeOf(verdict)}`)}</strong></p>
     ${gains.length > 0 && html`<div class="figures results">${gains.map(figure)}</div>`}
+    <${Baseline} plan=${plan} />
     ${main && html`<${Interval} gain=${main} title=${optionalText(`trials-measure-${codeOf(main.measure)}`)} text=${text} />`}
     ${doubted.map(({ measure }) => html`<p class="small quiet">${optionalText(`trials-doubt-${codeOf(measure)}`)}</p>`)}
     ${gains.length > 0 && lacks(MONEY) && html`<p class="small quiet">${t("trials-without-money")}</p>`}
@@ -142,6 +148,7 @@ function Blocks({ trial: { name, plan }, currency }) {
 /** @param {{trial: Trial}} props */
 function Progress({ trial: { plan, state, blockCount = 0, control } }) {
   return html`<p><strong>${state === "TRIAL_STATE_STOPPED" ? t("trials-no-result") : t("trials-no-result-yet")}</strong></p>
+    <${Baseline} plan=${plan} />
     <${Bar} share=${blockCount / (2 * plan.pairs)} />
     <p class="small quiet">${t("trials-progress", { done: blockCount, all: 2 * plan.pairs })} ${control && t("trials-steers", { control: controlTitle(control) })}</p>`;
 }
@@ -156,8 +163,7 @@ export function TrialCard({ listed: trial, currency, isUnfolded, onStop }) {
     <summary>${districtTitle(name.split("/")[0])} · ${optionalText(`trials-state-${codeOf(state)}`)}</summary>
     ${isShown && html`<div>
       ${result && state === "TRIAL_STATE_FINISHED" ? html`<${Outcome} plan=${plan} result=${result} currency=${currency} />` : html`<${Progress} trial=${trial} />`}
-      <p class="small quiet">${t("trials-against", { baseline: translated(plan.baselineSentences) ?? "" })}
-        ${" "}${beginTime && endTime && t("trials-span", { first: day(Date.parse(beginTime)), last: day(Date.parse(endTime)) })}</p>
+      ${beginTime && endTime && html`<p class="small quiet">${t("trials-span", { first: day(Date.parse(beginTime)), last: day(Date.parse(endTime)) })}</p>`}
       <${Blocks} key=${trial.blockCount} trial=${trial} currency=${currency} />
       ${mayStop && html`<div><${Confirmed} question=${t("trials-stop-question")} consequence=${t("trials-stop-consequence")} action=${t("trials-stop")} work=${stop} /></div>`}
     </div>`}
