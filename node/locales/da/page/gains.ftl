@@ -32,7 +32,7 @@ page-gains-until-now = Indtil nu
 page-gains-as-table = Som tabel
 page-gains-metrics = Aktuelle nøgletal
 page-gains-by-district = Pr. distrikt
-page-gains-history-begins = Historikken begynder { $day }.
+page-gains-history-begins = Tallene begynder { $day }.
 page-gains-incomplete = Historikken er ufuldstændig, så der kan mangle gevinster
 page-gains-too-many = { $count ->
     [one] Gevinsterne ligger i historikken for { $count } tjeneste, og det tager flere minutter at læse den.

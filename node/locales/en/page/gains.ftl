@@ -36,7 +36,7 @@ page-gains-until-now = Until now
 page-gains-as-table = As a table
 page-gains-metrics = Current figures
 page-gains-by-district = By district
-page-gains-history-begins = History begins on { $day }.
+page-gains-history-begins = The figures begin on { $day }.
 page-gains-incomplete = History is incomplete, so gains may be missing
 page-gains-too-many = { $count ->
     [one] The gains are in the history of { $count } service, which takes minutes to read.
