@@ -83,6 +83,35 @@ fn a_loop_that_is_stuck_at_0_dims_no_lamp_and_does_not_enter_the_mean() {
     assert_eq!(level_after(&mut street, 0, 1), Some(30.0), "until it counts again");
 }
 
+/// The levels of the lamps by the sensor, far from any, and by a quiet lane, after each of four hours in which both
+/// sensors count nothing. Before that, the sensor has counted `vehicles`.
+fn levels_without_counts(vehicles: i64) -> [[f64; 3]; 4] {
+    let mut street = street();
+    street.register::<TrafficFlowSensor>("lane", Some(at(2_000.0)));
+    add_lamp(&mut street, "far", 1_000.0);
+    add_lamp(&mut street, "quiet", 2_010.0);
+    street.report("lane", INTENSITY, 1);
+    level_after(&mut street, 0, vehicles);
+    [(); 4].map(|()| {
+        for _ in 0..12 {
+            street.advance(Duration::from_mins(5));
+            street.report("lane", INTENSITY, 0);
+            level_after(&mut street, 0, 0);
+        }
+        ["lamp", "far", "quiet"].map(|lamp| street.ordered(lamp, DIMMING_LEVEL).unwrap())
+    })
+}
+
+#[test]
+fn a_sensor_that_counts_nothing_does_not_stand_in_for_a_stuck_one_and_is_distrusted_after_three_hours() {
+    assert_eq!(levels_without_counts(50), [[30.0; 3], [100.0, 100.0, 30.0], [100.0, 100.0, 30.0], [100.0; 3]]);
+}
+
+#[test]
+fn all_roads_of_a_quiet_district_may_be_empty_for_hours() {
+    assert_eq!(levels_without_counts(1), [[30.0; 3]; 4]);
+}
+
 #[test]
 fn a_road_whose_traffic_fades_may_be_empty_all_night() {
     let mut street = street();

@@ -38,12 +38,16 @@ const STREET: &str = "street";
 const SUDDEN_ZERO_MAX: Duration = Duration::from_hours(1);
 const SUDDEN_FLOW_MIN: f64 = 5.0;
 
-/// Or for this long, while the district's other roads have this fraction of their peaks.
+/// Or for this long, while the district's other roads have this fraction of their peaks. Or while they count
+/// nothing either, and one of their sensors is stuck.
 const LONE_ZERO_MAX: Duration = Duration::from_hours(3);
 const BUSY: f64 = 0.5;
 
 /// Or for this long in any case.
 const ZERO_MAX: Duration = Duration::from_hours(24);
+
+/// Sensors that have counted nothing for this long do not stand in for one that has failed. They may have failed, too.
+const STAND_IN_ZERO_MAX: Duration = Duration::from_hours(1);
 
 /// The traffic at a sensor, vehicles in five minutes.
 #[derive(Clone, PartialEq, Message)]
@@ -87,7 +91,8 @@ pub(super) struct Road<'a> {
 /// The roads of a district that have a sensor.
 pub(super) struct Roads<'a> {
     located: Nearby<Road<'a>>,
-    /// Mean relative flow of the roads whose traffic is known, weighted by the trust in each.
+    /// Mean relative flow of the roads whose traffic is known, weighted by the trust in each. `None` if they cannot
+    /// stand in for the others.
     pub(super) mean: Option<f64>,
     pub(super) has_sensors: bool,
 }
@@ -96,16 +101,17 @@ impl<'a> Roads<'a> {
     pub(super) fn read(scope: &mut Scope<'a, Lighting>) -> Self {
         let sensors = scope.twins::<TrafficFlowSensor>();
         let reporting = sensors.iter().filter(|sensor| sensor.intensity().is_some());
-        let known = reporting.filter_map(|sensor| scope.item(*sensor));
-        let counting = known.filter(|traffic| traffic.zero_for() < LONE_ZERO_MAX);
-        let are_others_busy = mean(counting.map(Traffic::relative)).is_some_and(|traffic| traffic >= BUSY);
-        let trusted: Vec<_> = sensors.iter().map(|sensor| trusted_traffic(scope, *sensor, are_others_busy)).collect();
+        let known: Vec<_> = reporting.filter_map(|sensor| scope.item(*sensor)).collect();
+        let is_zero_suspect = is_zero_suspect(&known);
+        let trusted: Vec<_> = sensors.iter().map(|sensor| trusted_traffic(scope, *sensor, is_zero_suspect)).collect();
         let district = weighted_mean(trusted.iter().flatten().copied());
+        let has_counted = trusted.iter().flatten().any(|traffic| traffic.zero_for() < STAND_IN_ZERO_MAX);
+        let is_mean_known = has_counted || trusted.iter().all(Option::is_some);
         let located = sensors.iter().zip(trusted).filter_map(|(sensor, traffic)| {
             let traffic = traffic.zip(district).map(|(traffic, district)| traffic.estimate(district));
             Some((sensor.place()?, Road { sensor: sensor.name(), street: sensor.label(STREET), traffic }))
         });
-        Self { located: located.collect(), mean: district, has_sensors: !sensors.is_empty() }
+        Self { located: located.collect(), mean: district.filter(|_| is_mean_known), has_sensors: !sensors.is_empty() }
     }
 
     pub(super) fn nearest(&self, lamp: Twin<'_, Luminaire>) -> Option<Road<'a>> {
@@ -114,6 +120,13 @@ impl<'a> Roads<'a> {
         let near = self.located.within(lamp.place()?, NEAR_MAX_M).filter(|(_, road)| may_be_same(road));
         near.min_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, road)| road)
     }
+}
+
+/// Whether the district's roads are busy, or none counts anything while a sensor is stuck.
+fn is_zero_suspect(roads: &[&Traffic]) -> bool {
+    let counting = roads.iter().copied().filter(|traffic| traffic.zero_for() < LONE_ZERO_MAX);
+    let is_one_stuck = roads.iter().any(|traffic| traffic.is_stuck);
+    mean(counting.map(Traffic::relative)).map_or(is_one_stuck, |traffic| traffic >= BUSY)
 }
 
 fn weighted_mean<'a>(roads: impl Iterator<Item = &'a Traffic> + Clone) -> Option<f64> {
@@ -126,13 +139,13 @@ fn weighted_mean<'a>(roads: impl Iterator<Item = &'a Traffic> + Clone) -> Option
 fn trusted_traffic<'a>(
     scope: &mut Scope<'a, Lighting>,
     sensor: Twin<'_, TrafficFlowSensor>,
-    are_others_busy: bool,
+    is_zero_suspect: bool,
 ) -> Option<&'a Traffic> {
     if sensor.observed(traffic_flow_sensor::INTENSITY).is_none() {
         scope.fall_back(sensor, text::NO_TRAFFIC_YET);
     }
     let traffic = scope.item(sensor)?;
-    let is_stuck = traffic.is_stuck || traffic.seems_stuck(are_others_busy);
+    let is_stuck = traffic.is_stuck || traffic.seems_stuck(is_zero_suspect);
     if is_stuck {
         scope.fall_back(sensor, text::TRAFFIC_STUCK);
     }
@@ -174,10 +187,10 @@ impl Traffic {
         Time(self.observed_us).since(Time(self.zero_since_us.unwrap_or(self.observed_us)))
     }
 
-    fn seems_stuck(&self, are_others_busy: bool) -> bool {
+    fn seems_stuck(&self, is_zero_suspect: bool) -> bool {
         let zero_max = if self.recent >= SUDDEN_FLOW_MIN {
             SUDDEN_ZERO_MAX
-        } else if are_others_busy {
+        } else if is_zero_suspect {
             LONE_ZERO_MAX
         } else {
             ZERO_MAX
