@@ -61,6 +61,8 @@ struct Case {
     signals: &'static [Signal],
     /// Indexes among the district's devices of that kind.
     devices: Range<usize>,
+    /// It begins this long after the plant's onset. A multiple of the step.
+    delay: SignedDuration,
     /// The stated time to detect it; `None` if no reading shows the fault.
     detected_within: Option<SignedDuration>,
 }
@@ -93,6 +95,10 @@ impl Plant {
         midnight(self.onset.date()) + self.onset.time().duration_since(jiff::civil::Time::midnight())
     }
 
+    fn onset_of(&self, case: Option<&Case>) -> Timestamp {
+        self.onset() + case.map_or(SignedDuration::ZERO, |case| case.delay)
+    }
+
     fn automatic_from(&self) -> Timestamp {
         self.onset() - self.step * SOUND_STEPS
     }
@@ -121,7 +127,7 @@ impl Plant {
         for end in self.steps() {
             let at = LockStep::position(end, self.step);
             samples.take(self.scores, &mut world, at, self.step);
-            if let Some(case) = case.filter(|_| end == self.onset()) {
+            if let Some(case) = case.filter(|_| end == self.onset_of(case)) {
                 case.inject(&mut world, at)?;
             }
         }
@@ -133,6 +139,7 @@ impl Plant {
         let mut samples = Samples::default();
         let mut naming = Naming::default();
         let mut faulty = Vec::new();
+        let onset = self.onset_of(case);
         for end in self.steps() {
             let at = LockStep::position(end, self.step);
             // Scores are taken before the services react to this step.
@@ -141,9 +148,9 @@ impl Plant {
             steps.await_deliveries().await?;
             let texts: Vec<String> = services.iter().flat_map(complaints).collect();
             if case.is_none() || !faulty.is_empty() {
-                naming.observe(&texts, &faulty, end.duration_since(self.onset()));
+                naming.observe(&texts, &faulty, end.duration_since(onset));
             }
-            if let Some(case) = case.filter(|_| end == self.onset()) {
+            if let Some(case) = case.filter(|_| end == onset) {
                 faulty = case.inject(steps.world_mut(), at)?;
             }
         }
@@ -151,7 +158,7 @@ impl Plant {
         let releases = steps.releases();
         steps.end().await?;
         let detected_within = case.and_then(|case| case.detected_within);
-        let judged_from = self.onset() + detected_within.unwrap_or_default();
+        let judged_from = onset + detected_within.unwrap_or_default();
         Ok(Row {
             fault: case.map(|case| case.name),
             detected_within,

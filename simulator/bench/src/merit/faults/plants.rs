@@ -33,7 +33,7 @@ const fn case(
     devices: Range<usize>,
     detected_within: Option<SignedDuration>,
 ) -> Case {
-    Case { name, fault, signals, devices, detected_within }
+    Case { name, fault, signals, devices, delay: SignedDuration::ZERO, detected_within }
 }
 
 const LEVEL: &[Signal] = &[Signal::WaterTankLevel];
@@ -201,7 +201,11 @@ pub(crate) const LIGHTING: Plant = Plant {
         case("traffic counters are silent", Silent, TRAFFIC, ALL, within(40)),
         case("traffic counters are frozen", Frozen, TRAFFIC, ALL, within(200)),
         case("traffic counters read zero", Zero, TRAFFIC, ALL, within(200)),
-        case("a lamp ignores its level", IgnoresOrders, &[Signal::LuminaireDimmingLevel], FIRST, within(80)),
+        // From midnight, when it is dimmed. Such a lamp gives full light, as it is ordered to in the evening.
+        Case {
+            delay: hours(3),
+            ..case("a lamp ignores its level", IgnoresOrders, &[Signal::LuminaireDimmingLevel], FIRST, within(80))
+        },
     ],
 };
 
