@@ -149,6 +149,8 @@ impl Plant {
             let texts: Vec<String> = services.iter().flat_map(complaints).collect();
             if case.is_none() || !faulty.is_empty() {
                 naming.observe(&texts, &faulty, end.duration_since(onset));
+            } else {
+                naming.observe_before_fault(&texts);
             }
             if let Some(case) = case.filter(|_| end == onset) {
                 faulty = case.inject(steps.world_mut(), at)?;

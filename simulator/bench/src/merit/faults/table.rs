@@ -1,4 +1,5 @@
 //! The table of a service's faults, with a verdict for each. Pure.
+use std::collections::BTreeSet;
 use std::fmt;
 
 use jiff::SignedDuration;
@@ -40,17 +41,26 @@ pub(super) struct Row {
 pub(super) struct Naming {
     after: Option<SignedDuration>,
     text: Option<String>,
+    /// What it has said before the fault, such as that a device lacks a rating.
+    usual_clauses: BTreeSet<String>,
 }
 
 impl Naming {
+    pub(super) fn observe_before_fault(&mut self, texts: &[String]) {
+        self.usual_clauses.extend(texts.iter().flat_map(|text| text.split(", ")).map(str::to_owned));
+    }
+
     /// Without `faulty` devices, any text counts.
     pub(super) fn observe(&mut self, texts: &[String], faulty: &[String], since_onset: SignedDuration) {
         let names_one = |text: &&String| {
-            let mut words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '-');
+            let new_clauses = text.split(", ").filter(|clause| !self.usual_clauses.contains(*clause));
+            let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '-';
+            let mut words = new_clauses.flat_map(|clause| clause.split(is_separator));
             faulty.is_empty() || words.any(|word| faulty.iter().any(|name| name == word))
         };
         if let (None, Some(text)) = (self.after, texts.iter().find(names_one)) {
-            *self = Self { after: Some(since_onset), text: Some(text.clone()) };
+            self.after = Some(since_onset);
+            self.text = Some(text.clone());
         }
     }
 }
@@ -150,6 +160,18 @@ impl fmt::Display for FaultTable {
 mod tests {
     use super::*;
     use crate::merit::faults::scores::TANK_LOW;
+
+    #[test]
+    fn a_remark_from_before_the_fault_does_not_name_it() {
+        let remark = "house-1 has no rating, so it counts no gain".to_owned();
+        let complaint = format!("house-1: `co2` is frozen, {remark}");
+        let mut naming = Naming::default();
+        naming.observe_before_fault(std::slice::from_ref(&remark));
+        for (after, text) in [(20, remark), (40, complaint)] {
+            naming.observe(&[text], &["house-1".to_owned()], SignedDuration::from_mins(after));
+        }
+        assert_eq!(naming.after, Some(SignedDuration::from_mins(40)));
+    }
 
     #[test]
     fn only_a_detectable_fault_that_is_worse_than_local_control_fails() {
