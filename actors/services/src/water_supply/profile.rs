@@ -40,6 +40,9 @@ const GAP_MAX_H: f64 = 0.5;
 /// The switches take so long to settle after the plan, hours.
 const SETTLING_H: f64 = 24.0;
 
+/// Without flow meters, the use is averaged over about this time, hours. Tanks turn over within it.
+const SMOOTHING_H: f64 = 48.0;
+
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Profile {
     #[prost(message, required, tag = "1")]
@@ -78,6 +81,9 @@ pub(super) struct Profile {
     planned_m3: f64,
     #[prost(double, tag = "14")]
     planned_h: f64,
+    /// By what share the recent use exceeds that of this first week.
+    #[prost(double, tag = "15")]
+    extra_use: f64,
 }
 
 /// A profile holds only while this stays the same.
@@ -168,6 +174,7 @@ impl Profile {
         self.flow_m3_h.observe(local_hour, pumps.iter().copied().filter_map(station::flow_m3_h).sum(), hours);
         self.planned_m3 = 0.0;
         self.planned_h = 0.0;
+        self.extra_use = 0.0;
         if self.seen_h % 24.0 + hours >= 24.0 {
             self.expensive_kwh.observe(self.expensive_today_kwh, 1.0);
             self.expensive_today_kwh = 0.0;
@@ -187,6 +194,9 @@ impl Profile {
 
     /// Rated flows err differently under the two controls, which run other pumps together. So without flow meters, the
     /// first week of the plan is taken to have the profile's use, and later use is compared with that week.
+    ///
+    /// That use is smoothed. Water that only moves into a tank or out of it looks like a change of the use, since rated
+    /// flows do not match the levels, and a tank that fills through a valve is not in the balance.
     fn share_of_day(&mut self, used_m3: f64, hours: f64) -> f64 {
         if self.setup.has_flow_meters {
             return used_m3 / daily(&self.flow_m3_h).max(1e-3);
@@ -196,12 +206,37 @@ impl Profile {
             self.planned_h += hours;
             return hours / 24.0;
         }
-        let daily_m3 = 24.0 * self.planned_m3 / self.planned_h;
-        used_m3 / daily_m3.max(1e-3)
+        let usual_m3 = hours * self.planned_m3 / self.planned_h;
+        let extra_use = used_m3 / usual_m3.max(1e-3) - 1.0;
+        self.extra_use += (extra_use - self.extra_use) * hours / SMOOTHING_H;
+        (1.0 + self.extra_use) * hours / 24.0
     }
 
     /// What a pump draws under the switches in a local hour of such a day.
     pub(super) fn energy_kwh(&self, pump: Pump<'_>, hour: i64) -> f64 {
         self.powers_kw.get(pump.name()).map_or(0.0, |powers_kw| powers_kw.at(hour))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// How many of the profile's days the use of so many hours is worth.
+    fn days_of(profile: &mut Profile, use_m3_h: f64, hours: u32) -> f64 {
+        (0..4 * hours).map(|_| profile.share_of_day(use_m3_h / 4.0, 0.25)).sum()
+    }
+
+    #[test]
+    fn without_flow_meters_a_lasting_change_of_the_use_counts_but_water_in_an_unseen_tank_hardly_does() {
+        let mut profile = Profile::default();
+        days_of(&mut profile, 100.0, 7 * 24);
+        // An unseen tank supplies the customers for a quarter of a day, and then fills again.
+        let emptying = days_of(&mut profile, 0.0, 6);
+        assert!((emptying - 0.25).abs() < 0.02, "{emptying}");
+        days_of(&mut profile, 200.0, 6);
+        days_of(&mut profile, 120.0, 7 * 24);
+        let risen = days_of(&mut profile, 120.0, 24);
+        assert!((risen - 1.2).abs() < 0.01, "{risen}");
     }
 }
