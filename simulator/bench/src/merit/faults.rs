@@ -21,7 +21,7 @@ use kvarter_simulator::{
 use super::lock_step::LockStep;
 use super::{MeritError, mode, set};
 use scores::{Samples, Score};
-use table::{FaultTable, Naming, Row};
+use table::{Complaints, FaultTable, Naming, Row};
 
 /// While it only advises, a service decides this many times.
 const LEARNING_STEPS: i32 = 24;
@@ -86,7 +86,10 @@ impl Plant {
         }
         tell(&format!("{service} controls {} copies of a district", worlds.len()));
         let plays = worlds.into_iter().map(|(world, case, local)| Box::pin(self.play(client, world, case, local)));
-        let rows = try_join_all(plays).await?;
+        let (mut rows, said): (Vec<_>, Vec<_>) = try_join_all(plays).await?.into_iter().unzip();
+        for (row, complaints) in rows.iter_mut().zip(&said) {
+            row.naming = complaints.naming(&said[0]);
+        }
         let played = format!("{service}, seed {seed}: one district for {:#} from {}.", self.duration, self.onset);
         Ok(FaultTable { service, played, scores: self.scores, rows })
     }
@@ -134,11 +137,17 @@ impl Plant {
         Ok(samples)
     }
 
-    async fn play(&self, client: &Client, world: World, case: Option<&Case>, local: Samples) -> anyhow::Result<Row> {
+    /// The row still lacks its naming, which needs the play without a fault.
+    async fn play(
+        &self,
+        client: &Client,
+        world: World,
+        case: Option<&Case>,
+        local: Samples,
+    ) -> anyhow::Result<(Row, Complaints)> {
         let mut steps = self.learn(client, world).await?;
         let mut samples = Samples::default();
-        let mut naming = Naming::default();
-        let mut faulty = Vec::new();
+        let mut said = Complaints::default();
         let onset = self.onset_of(case);
         for end in self.steps() {
             let at = LockStep::position(end, self.step);
@@ -146,14 +155,11 @@ impl Plant {
             samples.take(self.scores, steps.report(end, self.step).await?, at, self.step);
             let services = steps.await_decisions().await?;
             steps.await_deliveries().await?;
-            let texts: Vec<String> = services.iter().flat_map(complaints).collect();
-            if case.is_none() || !faulty.is_empty() {
-                naming.observe(&texts, &faulty, end.duration_since(onset));
-            } else {
-                naming.observe_before_fault(&texts);
+            if case.is_none() || !said.faulty.is_empty() {
+                said.texts.extend(services.iter().flat_map(complaints).map(|text| (end.duration_since(onset), text)));
             }
             if let Some(case) = case.filter(|_| end == onset) {
-                faulty = case.inject(steps.world_mut(), at)?;
+                said.faulty = case.inject(steps.world_mut(), at)?;
             }
         }
         let undecided_steps = steps.undecided_steps;
@@ -161,15 +167,16 @@ impl Plant {
         steps.end().await?;
         let detected_within = case.and_then(|case| case.detected_within);
         let judged_from = onset + detected_within.unwrap_or_default();
-        Ok(Row {
+        let row = Row {
             fault: case.map(|case| case.name),
             detected_within,
-            naming,
+            naming: Naming::default(),
             releases,
             undecided_steps,
             kvarter: samples.sums_after(judged_from),
             local: local.sums_after(judged_from),
-        })
+        };
+        Ok((row, said))
     }
 
     /// Lets the services observe the plant under its local control, and then makes them automatic.

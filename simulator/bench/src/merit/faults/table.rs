@@ -41,27 +41,30 @@ pub(super) struct Row {
 pub(super) struct Naming {
     after: Option<SignedDuration>,
     text: Option<String>,
-    /// What it has said before the fault, such as that a device lacks a rating.
-    usual_clauses: BTreeSet<String>,
 }
 
-impl Naming {
-    pub(super) fn observe_before_fault(&mut self, texts: &[String]) {
-        self.usual_clauses.extend(texts.iter().flat_map(|text| text.split(", ")).map(str::to_owned));
-    }
+/// What the services have said that they lack, in one play.
+#[derive(Debug, Default)]
+pub(super) struct Complaints {
+    /// By the time since the onset.
+    pub(super) texts: Vec<(SignedDuration, String)>,
+    /// The names of the devices with the fault.
+    pub(super) faulty: Vec<String>,
+}
 
-    /// Without `faulty` devices, any text counts.
-    pub(super) fn observe(&mut self, texts: &[String], faulty: &[String], since_onset: SignedDuration) {
-        let names_one = |text: &&String| {
-            let new_clauses = text.split(", ").filter(|clause| !self.usual_clauses.contains(*clause));
-            let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '-';
+impl Complaints {
+    /// What is also said in the `sound` play, such as that a device lacks a rating, names no fault. Without faulty
+    /// devices, any text counts.
+    pub(super) fn naming(&self, sound: &Self) -> Naming {
+        let usual_clauses: BTreeSet<&str> = sound.texts.iter().flat_map(|(_, text)| text.split(", ")).collect();
+        let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '-';
+        let first = self.texts.iter().find(|(_, text)| {
+            let new_clauses = text.split(", ").filter(|clause| !usual_clauses.contains(clause));
             let mut words = new_clauses.flat_map(|clause| clause.split(is_separator));
-            faulty.is_empty() || words.any(|word| faulty.iter().any(|name| name == word))
-        };
-        if let (None, Some(text)) = (self.after, texts.iter().find(names_one)) {
-            self.after = Some(since_onset);
-            self.text = Some(text.clone());
-        }
+            self.faulty.is_empty() || words.any(|word| self.faulty.iter().any(|name| name == word))
+        });
+        let (after, text) = first.cloned().unzip();
+        Naming { after, text }
     }
 }
 
@@ -161,25 +164,23 @@ mod tests {
     use super::*;
     use crate::merit::faults::scores::TANK_LOW;
 
+    fn said(texts: &[(i64, &str)]) -> Complaints {
+        let texts = texts.iter().map(|(after, text)| (SignedDuration::from_mins(*after), (*text).to_owned()));
+        Complaints { texts: texts.collect(), faulty: vec!["pump-1".to_owned()] }
+    }
+
     #[test]
-    fn a_remark_from_before_the_fault_does_not_name_it() {
-        let remark = "house-1 has no rating, so it counts no gain".to_owned();
-        let complaint = format!("house-1: `co2` is frozen, {remark}");
-        let mut naming = Naming::default();
-        naming.observe_before_fault(std::slice::from_ref(&remark));
-        for (after, text) in [(20, remark), (40, complaint)] {
-            naming.observe(&[text], &["house-1".to_owned()], SignedDuration::from_mins(after));
-        }
-        assert_eq!(naming.after, Some(SignedDuration::from_mins(40)));
+    fn a_remark_that_is_also_made_without_the_fault_does_not_name_it() {
+        let remark = "pump-1 has no rating, so it counts no gain";
+        let complaints = said(&[(20, remark), (40, &format!("pump-1: `flow` is frozen, {remark}"))]);
+        assert_eq!(complaints.naming(&said(&[(20, remark)])).after, Some(SignedDuration::from_mins(40)));
     }
 
     #[test]
     fn only_a_detectable_fault_that_is_worse_than_local_control_fails() {
         let minutes = SignedDuration::from_mins;
-        let mut naming = Naming::default();
-        for (after, text) in [(15, "pump-10: `flow` is stale"), (45, "pump-1: `flow` is stale"), (60, "pump-1")] {
-            naming.observe(&[text.to_owned()], &["pump-1".to_owned()], minutes(after));
-        }
+        let complaints = said(&[(15, "pump-10: `flow` is stale"), (45, "pump-1: `flow` is stale"), (60, "pump-1")]);
+        let naming = complaints.naming(&Complaints::default());
         let row = |fault, detected_within, low_min| Row {
             fault: Some(fault),
             detected_within,
