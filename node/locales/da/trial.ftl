@@ -60,7 +60,7 @@ trial-what-else = Hvad ændrede sig ellers?
 trial-side-effect = I gennemsnit
 trial-previous-control = Hidtidig styring
 trial-service = Tjeneste
-trial-no-marks = Ingen blok er markeret for en operatørs indstilling, en hændelse, målerfejl, en pause i tjenesten eller en ændring af den tidligere styring.
+trial-no-marks = Ingen blok er markeret for en operatørs indstilling, en hændelse, målerfejl, en pause i tjenesten eller en ændring af den hidtidige styring.
 trial-failures-stay = Dage og nætter med fejl på sensorer, lamper eller andet udstyr indgår i resultatet, fordi byen også vil have dem fremover.
 trial-mark-operator = { $count ->
     [one] I { $count } blok gik en operatørs indstilling forud; sådanne blokke indgår i resultatet.

@@ -23,9 +23,9 @@ page-today-other-services = { $count ->
 }
 page-today-problem = Har et problem
 page-today-learning = Under indlæring
-page-today-without-contact = { $total ->
-    [one] systemets eneste enhed er uden kontakt
-   *[other] { $count } af systemets { $total } enheder uden kontakt
+page-today-without-contact = { $count ->
+    [one] { $count } enhed uden kontakt
+   *[other] { $count } enheder uden kontakt
 }
 page-today-lamps-off = { $lamps } slukket
 page-today-lamps-level = { $lamps } på { $level } i gennemsnit

@@ -26,10 +26,10 @@ page-today-other-services = { $count ->
 }
 page-today-problem = Has a problem
 page-today-learning = Learning
-# $total counts the system's devices of all kinds, such as lamps and cabinets.
-page-today-without-contact = { $total ->
-    [one] the system's only device is without contact
-   *[other] { $count } of the system's { $total } devices without contact
+# $count includes the system's devices of all kinds, such as lamps and cabinets.
+page-today-without-contact = { $count ->
+    [one] { $count } device without contact
+   *[other] { $count } devices without contact
 }
 # $lamps is page-today-count-lighting-lamps.
 page-today-lamps-off = { $lamps } switched off

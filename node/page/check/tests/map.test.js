@@ -154,7 +154,7 @@ test("roads are not counted as devices, and bins without contact are not said to
     render(html`<${SystemStates} services=${[{ kind: kinds.value.get("waste"), twins: [twin] }]} />`, holder);
     return String(holder.textContent);
   });
-  assert.match(cards, /2 bins to empty; \d+ of the system's \d+ devices without contact/);
+  assert.match(cards, /2 bins to empty; \d+ devices? without contact/);
 });
 
 test("the first drag moves the map and sets no pin, and a pin gets its street from a neighbour that has one, or from the map", async () => {

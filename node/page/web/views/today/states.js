@@ -60,7 +60,7 @@ function sentenceOf(system, services) {
     [system.id === "citizens" ? t("today-report-channels", { count: count("twins") }) : t("devices-count", { count: count("twins") })],
   ];
   const phrases = choices.find((some) => some.length > 0)?.slice(0, system.id === "citizens" ? 4 : 2) ?? [];
-  const sentence = [...phrases, ...(silent > 0 ? [t("today-without-contact", { count: silent, total: count("twins") })] : [])].join("; ");
+  const sentence = [...phrases, ...(silent > 0 ? [t("today-without-contact", { count: silent })] : [])].join("; ");
   return sentence.charAt(0).toUpperCase() + sentence.slice(1);
 }
 
