@@ -48,10 +48,10 @@ impl Guard {
         };
         let mut texts = Vec::new();
         if let Some(attribute) = kind.fallback_attribute() {
-            texts.push((attribute.number, inspection.fallback(&step.name, own_text(attribute)).as_str().into()));
+            texts.push((attribute.number, inspection.fallback(&step.name, own_text(attribute), &[]).as_str().into()));
         }
         if let Some(attribute) = kind.problem_attribute() {
-            let mut problems = Vec::from_iter(own_text(attribute));
+            let mut problems = Vec::from_iter(own_text(attribute), &[]);
             if mode == Mode::Automatic {
                 problems.extend(inspection.problems(&step.name, clock));
             }

@@ -277,7 +277,7 @@ impl<S: Service> Controller for Guarded<S> {
         let required: Vec<Input> = self.inputs.iter().filter(|input| input.required).cloned().collect();
         let inspection = Inspection::new(ctx.twins, &required, ctx.now);
         let mut decisions = self.run(ctx, inspection.released.clone(), |_, scope| scope.release());
-        decisions.metrics.insert(FALLBACK, inspection.fallback(ctx.service, []).as_str().into());
+        decisions.metrics.insert(FALLBACK, inspection.fallback(ctx.service, [], &[]).as_str().into());
         decisions.problems = inspection.problems(ctx.service, ctx.clock);
         decisions
     }
@@ -320,7 +320,7 @@ impl<S: Service> Controller for Guarded<S> {
 /// Says in `fallback` what the service lacks. Released devices are also a problem, if it would have steered them.
 fn report_fallback<S: Service>(ctx: &Context<'_>, inspection: &Inspection<'_>, scope: &mut Scope<'_, S>) {
     let own = scope.left_out.iter().cloned().chain(scope.fallbacks.drain(..));
-    let fallback = inspection.fallback(ctx.service, own);
+    let fallback = inspection.fallback(ctx.service, own, &scope.gain_remarks);
     scope.decisions.metrics.insert(FALLBACK, fallback.as_str().into());
     if scope.mode() != Mode::Automatic {
         return;

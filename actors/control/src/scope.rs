@@ -37,6 +37,7 @@ pub struct Scope<'a, S: Service> {
     pub(crate) decisions: Decisions,
     pub(crate) stored: Vec<(TwinId, S::Item)>,
     pub(crate) fallbacks: Vec<String>,
+    pub(crate) gain_remarks: Vec<String>,
     /// Why the service itself has released devices.
     pub(crate) left_out: Vec<String>,
 }
@@ -59,6 +60,7 @@ impl<'a, S: Service> Scope<'a, S> {
             decisions: Decisions { input_time: view.now, ..Decisions::default() },
             stored: Vec::new(),
             fallbacks: Vec::new(),
+            gain_remarks: Vec::new(),
             left_out: Vec::new(),
             explained_releases: BTreeSet::new(),
         }
@@ -415,6 +417,11 @@ impl<S: Service> Scope<'_, S> {
     /// The same for what concerns no single device, such as missing prices.
     pub fn report_fallback(&mut self, what: &str) {
         self.fallbacks.push(what.to_owned());
+    }
+
+    /// Says in `fallback` why a device counts less gain or none. That comes after all that affects the control.
+    pub fn remark_on_gain<K: Kind>(&mut self, twin: Twin<'_, K>, what: &str) {
+        self.gain_remarks.push(text::about(relative_name(twin.full_name(), self.ctx.service), what));
     }
 
     /// Reports a limit that is reached, and what is left out. It is an alarm until a run no longer reports it.

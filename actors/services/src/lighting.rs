@@ -117,7 +117,7 @@ impl Service for Lighting {
         }
         district.report_missing(scope, &lamps);
         if let Some((lamp, _)) = lamps.iter().zip(&powers).find(|(lamp, power)| power.is_none() && !has_meter(**lamp)) {
-            scope.fall_back(*lamp, text::UNKNOWN_POWER);
+            scope.remark_on_gain(*lamp, text::UNKNOWN_POWER);
         }
         self.count_energy(scope, &draw);
         scope.report_baseline(if district.had_timer { district.timer.baseline() } else { reason::baseline_full() });

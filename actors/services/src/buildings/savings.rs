@@ -85,7 +85,7 @@ pub(super) fn estimate(
     let fans_saved_kw = fans_kw(building, air.fixed).zip(fans_kw(building, air.own)).map(|(fixed, own)| fixed - own);
     if fans_saved_kw.is_none() && building.air_flow().is_some() {
         let too_high = building.fan_rating().map(|_| text::too_high(FAN_RATING.key.name));
-        scope.fall_back(building, too_high.as_deref().unwrap_or(text::NO_FAN_RATING));
+        scope.remark_on_gain(building, too_high.as_deref().unwrap_or(text::NO_FAN_RATING));
     }
     let mut gain = electricity_saved(scope, fans_saved_kw.unwrap_or(0.0) * hours);
 
@@ -101,7 +101,7 @@ pub(super) fn estimate(
                 let saved_kwh = comparison.advance(&balance, setpoints_c, air, step);
                 gain += energy.saved(scope, if has_failed(building, energy) { 0.0 } else { saved_kwh });
             }
-            None => scope.fall_back(building, &comparison.lack(building)),
+            None => scope.remark_on_gain(building, &comparison.lack(building)),
         }
     }
     model.comparison = Some(comparison);
@@ -174,7 +174,7 @@ impl Comparison {
             return Some((balance, Energy::Electricity));
         }
         let balance = simple(self.heat_pump.known()?);
-        scope.fall_back(building, text::NO_HEAT_BALANCE);
+        scope.remark_on_gain(building, text::NO_HEAT_BALANCE);
         Some((balance, Energy::Electricity))
     }
 

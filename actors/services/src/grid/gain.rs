@@ -152,11 +152,11 @@ impl Comparison {
 /// Otherwise its simulated batteries start again from its real charge.
 fn is_counted(scope: &mut Scope<'_, Grid>, battery: &Battery<'_>, efficiency: Efficiency) -> bool {
     if !efficiency.is_plausible() {
-        scope.fall_back(battery.twin, text::CONTRADICTS_CHARGE);
+        scope.remark_on_gain(battery.twin, text::CONTRADICTS_CHARGE);
         return false;
     }
     if battery.twin.power_rating().is_none() {
-        scope.fall_back(battery.twin, text::UNRATED);
+        scope.remark_on_gain(battery.twin, text::UNRATED);
         return false;
     }
     !scope.runs_baseline() && battery.twin.overridden(POWER_SETPOINT).is_none()

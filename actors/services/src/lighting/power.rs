@@ -96,7 +96,7 @@ pub(super) fn learn(
         // Its other loads have no limit, but do not follow the level.
         let swing_max_w: f64 = group.iter().map(|lamp| limit_w(*lamp, median_w)).sum();
         if !curve.rises() || curve.watts(100.0) - curve.watts(curve.dimmed_level) > swing_max_w {
-            scope.fall_back(cabinet, text::WRONG_POWER);
+            scope.remark_on_gain(cabinet, text::WRONG_POWER);
             continue;
         }
         for (index, share) in indexes.into_iter().zip(shares) {
@@ -138,7 +138,7 @@ fn own_power(scope: &mut Scope<'_, Lighting>, lamp: Twin<'_, Luminaire>, max_w: 
     let is_plausible = curve.rises() && curve.readings_w().all(|watts| watts <= max_w);
     let is_sound = is_trusted && is_plausible;
     if has_meter(lamp) && !is_sound {
-        scope.fall_back(lamp, text::WRONG_POWER);
+        scope.remark_on_gain(lamp, text::WRONG_POWER);
         return None;
     }
     let is_known = curve.full_w.is_some() || curve.dimmed_w.is_some();

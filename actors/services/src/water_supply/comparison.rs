@@ -62,7 +62,7 @@ pub(super) fn gain(
     };
     if let Some(lack) = meters::lack(tank, &readings.metered).or(lack) {
         if tank.has_learnt() {
-            scope.fall_back(twin, lack);
+            scope.remark_on_gain(twin, lack);
         }
         return None;
     }
