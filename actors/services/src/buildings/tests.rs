@@ -119,19 +119,6 @@ fn air_follows_co2_and_is_full_without_its_sensor() {
 }
 
 #[test]
-fn a_silent_counter_is_named_before_the_remarks_on_the_gain() {
-    let mut town = town();
-    air_after_an_hour(&mut town, 9, Some(600.0));
-    town.advance(2 * HOUR);
-    town.report("hall", AIR_FLOW, town.ordered("hall", AIR_FLOW).unwrap());
-    town.report("hall", TEMPERATURE, 21.1);
-    town.report("hall", CO2, 610.0);
-    town.run();
-    let places = ["`peopleOccupancy`", "`fanRating`"].map(|word| town.fallback().find(word));
-    assert!(matches!(places, [Some(fault), Some(remark)] if fault < remark), "{}", town.fallback());
-}
-
-#[test]
 fn bad_air_is_replaced_although_the_counter_sees_nobody() {
     assert_eq!(air_after_an_hour(&mut town(), 0, Some(1_020.0)), 72.0);
 }

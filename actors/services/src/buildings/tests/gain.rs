@@ -171,12 +171,29 @@ fn a_service_that_is_behind_learns_no_heat_balance_from_later_readings() {
     assert_eq!(is_learnt, [true, false]);
 }
 
+/// Without prices, `fallback` would be too full for the remarks on the gain.
+fn report_price(town: &mut Harness, _: f64, _: f64) {
+    town.report("market", electricity_price::PRICE, 40.0);
+}
+
+#[test]
+fn a_silent_counter_is_named_before_the_remarks_on_the_gain() {
+    let mut hall = Hall::new();
+    hall.town.register::<ElectricityPrice>("market", None);
+    hall.town.report("hall", PEOPLE_OCCUPANCY, 9);
+    hall.play(1, report_price);
+    let fallback = hall.town.fallback();
+    let places = ["`peopleOccupancy`", "`fanRating`"].map(|word| fallback.find(word));
+    assert!(matches!(places, [Some(fault), Some(remark)] if fault < remark), "{fallback}");
+}
+
 #[test]
 fn ratings_in_watts_or_watt_hours_gain_nothing() {
     let mut hall = Hall::new();
+    hall.town.register::<ElectricityPrice>("market", None);
     hall.town.set("hall", building::FAN_RATING, 3_000.0);
     hall.town.set("hall", building::YEARLY_HEAT, 86_400_000.0);
-    hall.play(1, |_, _, _| {});
+    hall.play(1, report_price);
     assert_eq!(hall.town.gain().amount, 0.0);
     let fallback = hall.town.fallback();
     assert!(fallback.contains("too high a `fanRating`") && fallback.contains("too high a `yearlyHeat`"), "{fallback}");
