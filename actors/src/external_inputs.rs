@@ -51,7 +51,7 @@ impl Guard {
             texts.push((attribute.number, inspection.fallback(&step.name, own_text(attribute), &[]).as_str().into()));
         }
         if let Some(attribute) = kind.problem_attribute() {
-            let mut problems = Vec::from_iter(own_text(attribute), &[]);
+            let mut problems = Vec::from_iter(own_text(attribute));
             if mode == Mode::Automatic {
                 problems.extend(inspection.problems(&step.name, clock));
             }
