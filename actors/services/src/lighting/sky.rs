@@ -36,7 +36,7 @@ const GAP_MAX: Duration = Duration::from_mins(25);
 /// The elevations at which it is dark by each of the last three readings, degrees.
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(super) struct Sky {
-    /// Of the latest reading, microseconds since 1970.
+    /// The time of the latest reading, microseconds since 1970.
     #[prost(sint64, tag = "1")]
     observed_us: i64,
     #[prost(double, tag = "2")]
