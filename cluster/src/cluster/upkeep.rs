@@ -43,15 +43,15 @@ pub(super) fn handles(core: &Core) -> Vec<ShardHandle> {
     core.shards.borrow().values().cloned().collect()
 }
 
-/// Writes checkpoints, one shard at a time. On a full disk, [`retain`] does that.
+/// Writes checkpoints, one shard at a time. On a full disk, [`retain`] writes those of the shards.
 async fn checkpoint(core: Arc<Core>) {
     loop {
         tokio::time::sleep(CHECKPOINT_INTERVAL).await;
         core.checkpoints.set_version(core.meta_view.borrow().version());
+        checkpoint_group(&core.meta).await;
         if core.disk.borrow().is_full {
             continue;
         }
-        checkpoint_group(&core.meta).await;
         for shard in handles(&core) {
             checkpoint_group(&shard).await;
         }
