@@ -54,7 +54,10 @@ class Holds:
             # Older nodes mark a release only by its time.
             if is_of_older_node and desired.HasField("until_time"):
                 desired.released = _seconds(desired.until_time) <= now_s + self._offset_s
-            self._holds.setdefault(state.alias, {})[desired.attribute] = Hold(desired)
+            hold = Hold(desired)
+            # A new leader can deliver a value before it ends it. That would take a device that is already handed back.
+            self._advance(hold, now_s)
+            self._holds.setdefault(state.alias, {})[desired.attribute] = hold
 
     def take(self, alias: int) -> list[gateway_pb2.DesiredAttribute]:
         """What the program has not taken yet of a device: one release, or else all such values."""
@@ -84,14 +87,15 @@ class Holds:
 
     def expire(self, now_s: float) -> list[int]:
         """Ends the values that the cluster has failed to end. Returns the aliases of their devices."""
-        aliases = []
-        for alias, holds in self._holds.items():
-            for hold in holds.values():
-                if not hold.desired.released and self._is_over(hold.desired, now_s):
-                    hold.desired = self._successor(hold.desired, now_s)
-                    hold.is_new = True
-                    aliases.append(alias)
-        return aliases
+        return [alias for alias, holds in self._holds.items() for hold in holds.values() if self._advance(hold, now_s)]
+
+    def _advance(self, hold: Hold, now_s: float) -> bool:
+        """Replaces a value that is over by its successor. Returns whether it was over."""
+        if hold.desired.released or not self._is_over(hold.desired, now_s):
+            return False
+        hold.desired = self._successor(hold.desired, now_s)
+        hold.is_new = True
+        return True
 
     def _is_over(self, desired: gateway_pb2.DesiredAttribute, now_s: float) -> bool:
         if desired.HasField("until_time"):

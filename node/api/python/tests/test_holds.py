@@ -32,6 +32,9 @@ class Ends(unittest.TestCase):
 
     def gets(self, at_s):
         self.holds.expire(at_s)
+        return self.takes()
+
+    def takes(self):
         return [RELEASE if it.released else it.value.number for it in self.holds.take(0)]
 
     def test_a_value_is_released_once_shortly_after_its_end_unless_it_was_renewed(self):
@@ -39,6 +42,14 @@ class Ends(unittest.TestCase):
         self.assertEqual(self.gets(12), [])
         self.deliver(value(80, PRIORITY_SERVICE, 20), at_s=12)
         self.assertEqual([self.gets(22), self.gets(23), self.gets(100)], [[80], [RELEASE], []])
+
+    def test_a_value_that_a_new_leader_delivers_after_its_end_does_not_take_the_device_again(self):
+        for below, expected in [([], RELEASE), ([value(50, PRIORITY_SERVICE, 60)], 50)]:
+            held = value(80, PRIORITY_OPERATOR, 10, following=below)
+            self.begin(held)
+            self.assertEqual(self.gets(13), [expected])
+            self.deliver(held, at_s=20)
+            self.assertEqual(self.takes(), [expected])
 
     def test_the_values_below_take_over_in_turn_and_an_operators_endless_one_stays(self):
         below = [value(30, PRIORITY_OPERATOR, 20), value(0, PRIORITY_OPERATOR), value(50, PRIORITY_SERVICE, 40)]

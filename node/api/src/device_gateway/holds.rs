@@ -58,7 +58,10 @@ impl Holds {
             let end = time_of(desired.until_time);
             // Older nodes mark a release only by its time.
             desired.released |= state.send_time.is_none() && end.is_some_and(|end| end <= self.time(now));
-            self.first_end = self.first_end.into_iter().chain(end).min();
+            // A new leader can deliver a value before it ends it. That would take a device that is already handed back.
+            let time = self.time(now);
+            advance(&mut desired, time, |value| time_of(value.until_time).is_some_and(|end| is_past(end, time)));
+            self.first_end = self.first_end.into_iter().chain(time_of(desired.until_time)).min();
             self.holds.insert((state.alias, desired.attribute), Hold { desired, is_new: true });
         }
     }
@@ -97,28 +100,20 @@ impl Holds {
     pub(super) fn expire(&mut self, now: Instant) -> Vec<u32> {
         let time = self.time(now);
         let outage = self.outage.filter(|outage| outage.resumed_at.is_none()).map(|outage| now - outage.since);
-        let is_past = |end: SystemTime| time.duration_since(end).is_ok_and(|late| late >= GRACE);
-        if outage.is_none() && !self.first_end.is_some_and(is_past) {
+        if outage.is_none() && !self.first_end.is_some_and(|end| is_past(end, time)) {
             return Vec::new();
         }
         let persons_outage_max = self.outage_max;
         let is_over = |desired: &DesiredAttribute| match time_of(desired.until_time) {
-            _ if desired.released => false,
-            Some(end) => is_past(end),
+            Some(end) => is_past(end, time),
             None => outage.zip(outage_max(desired, persons_outage_max)).is_some_and(|(outage, max)| outage >= max),
         };
         let mut aliases = Vec::new();
-        for ((alias, _), hold) in self.holds.iter_mut().filter(|(_, hold)| is_over(&hold.desired)) {
-            let mut following = std::mem::take(&mut hold.desired.following).into_iter().filter(|next| !is_over(next));
-            match following.next() {
-                Some(next) => hold.desired = DesiredAttribute { following: following.collect(), ..next },
-                None => {
-                    hold.desired.released = true;
-                    hold.desired.until_time.get_or_insert(time.into());
-                }
+        for ((alias, _), hold) in &mut self.holds {
+            if advance(&mut hold.desired, time, is_over) {
+                hold.is_new = true;
+                aliases.push(*alias);
             }
-            hold.is_new = true;
-            aliases.push(*alias);
         }
         let in_force = self.holds.values().filter(|hold| !hold.desired.released);
         self.first_end = in_force.filter_map(|hold| time_of(hold.desired.until_time)).min();
@@ -137,6 +132,26 @@ impl Holds {
         let (then, time) = self.clock;
         time + (now - then)
     }
+}
+
+fn is_past(end: SystemTime, time: SystemTime) -> bool {
+    time.duration_since(end).is_ok_and(|late| late >= GRACE)
+}
+
+/// Replaces a value that is over by the first following one that is not, or else by its release. Returns whether it was
+/// over.
+fn advance(desired: &mut DesiredAttribute, time: SystemTime, is_over: impl Fn(&DesiredAttribute) -> bool) -> bool {
+    if desired.released || !is_over(desired) {
+        return false;
+    }
+    let mut following = std::mem::take(&mut desired.following).into_iter().filter(|next| !is_over(next));
+    if let Some(next) = following.next() {
+        *desired = DesiredAttribute { following: following.collect(), ..next };
+    } else {
+        desired.released = true;
+        desired.until_time.get_or_insert(time.into());
+    }
+    true
 }
 
 /// The outage that ends a value without an end. A safe state and a default outlast any.
@@ -186,6 +201,10 @@ mod tests {
         /// What the device gets at this time: a value, or `None` for a release.
         fn gets(&mut self, seconds: u32) -> Vec<Option<f64>> {
             self.holds.expire(self.at(seconds));
+            self.takes()
+        }
+
+        fn takes(&mut self) -> Vec<Option<f64>> {
             let value = |desired: DesiredAttribute| if desired.released { None } else { desired.value?.number() };
             self.holds.take(0).into_iter().map(value).collect()
         }
@@ -208,6 +227,18 @@ mod tests {
         assert_eq!(gateway.gets(22), [Some(80.0)]);
         assert_eq!(gateway.gets(23), [None]);
         assert_eq!(gateway.gets(100), []);
+    }
+
+    #[test]
+    fn a_value_that_a_new_leader_delivers_after_its_end_does_not_take_the_device_again() {
+        let below = value(50.0, Priority::Service, Some(60));
+        for (following, expected) in [(vec![], None), (vec![below], Some(50.0))] {
+            let held = DesiredAttribute { following, ..value(80.0, Priority::Operator, Some(10)) };
+            let mut gateway = Gateway::with(held.clone(), None);
+            assert_eq!(gateway.gets(13), [expected]);
+            gateway.deliver(held, 20);
+            assert_eq!(gateway.takes(), [expected]);
+        }
     }
 
     #[test]
