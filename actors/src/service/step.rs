@@ -2,15 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kvarter_control::{Change, Decisions, DesiredChange, NewRecord, Twins, Value};
+use kvarter_control::{BASELINE, Change, Decisions, DesiredChange, NewRecord, Twins, Value};
 
 use crate::decide::accept_wish;
 use crate::message::{self, PatchDesired};
 use crate::{Catalog, Kind};
 
+/// The first cluster version in which every program adds the attribute `baseline` to the kinds that it reads. An older
+/// leader refuses a step that reports it.
+const BASELINE_VERSION: u32 = 10;
+
 /// Removes what the cluster's kinds cannot hold. While it is being upgraded, they are those of the older program.
 pub(super) fn fit_to_catalog(decisions: &mut Decisions, service: &Kind, catalog: &Catalog) {
     decisions.metrics.retain(|name, _| service.attribute_named(name).is_some());
+    if !catalog.knows(BASELINE_VERSION) {
+        decisions.metrics.remove(BASELINE);
+    }
     let unknown = decisions.records.extract_if(.., |record| catalog.current(record.kind).is_none());
     let unknown: BTreeSet<String> = unknown.map(|record| record.name).collect();
     decisions.desired.retain(|change| !unknown.contains(&change.twin));
@@ -87,6 +94,17 @@ pub(super) fn named(name: &str, value: &Value) -> message::NamedValue {
 mod tests {
     use super::*;
     use crate::service::ListedTwins;
+
+    #[test]
+    fn a_service_reports_its_baseline_only_once_every_leader_accepts_that() {
+        for (version, expected) in [(9, vec!["gain"]), (10, vec![BASELINE, "gain"])] {
+            let catalog = Catalog::built_in().at(version, 0);
+            let metrics = [(BASELINE, Value::from("fixed rounds")), ("gain", Value::Number(1.0))].into();
+            let mut decisions = Decisions { metrics, ..Decisions::default() };
+            fit_to_catalog(&mut decisions, catalog.kind("waste").expect("it is built in"), &catalog);
+            assert_eq!(decisions.metrics.into_keys().collect::<Vec<_>>(), expected);
+        }
+    }
 
     #[test]
     fn values_that_other_shards_would_refuse_are_removed_and_named() {
