@@ -123,7 +123,7 @@ def check_services(program: Path) -> None:
 
 def check_logs() -> None:
     """A leader with the older program may refuse what a service of the newer one reports."""
-    logs = [log.read_text() for log in Path(".kvarter/dev").glob("node*.log")]
+    logs = [Path(f".kvarter/dev/node{node}.log").read_text() for node in NODES]
     if failures := [line for log in logs for line in log.splitlines() if "the steps of a service fail" in line]:
         sys.exit("\n".join(failures))
 
@@ -166,6 +166,7 @@ def main() -> None:
     os.environ["KVARTER_NODE__HISTORY__FILE_ROWS"] = str(FILE_ROWS)
     directory = tempfile.mkdtemp(prefix="kvarter-upgrade-")
     os.chdir(directory)
+    signal.signal(signal.SIGTERM, lambda _number, _frame: sys.exit("interrupted"))
     print(f"data and logs are in {directory}", flush=True)
     upgrade(older, newer)
     shutil.rmtree(directory)
