@@ -87,7 +87,13 @@ class Holds:
 
     def expire(self, now_s: float) -> list[int]:
         """Ends the values that the cluster has failed to end. Returns the aliases of their devices."""
-        return [alias for alias, holds in self._holds.items() for hold in holds.values() if self._advance(hold, now_s)]
+        aliases = []
+        for alias, holds in self._holds.items():
+            for hold in holds.values():
+                was_over = self._advance(hold, now_s)
+                if was_over:
+                    aliases.append(alias)
+        return aliases
 
     def _advance(self, hold: Hold, now_s: float) -> bool:
         """Replaces a value that is over by its successor. Returns whether it was over."""

@@ -54,12 +54,12 @@ impl Holds {
         if let Some(send_time) = time_of(state.send_time) {
             self.clock = (now, send_time);
         }
+        let time = self.time(now);
         for mut desired in state.attributes {
             let end = time_of(desired.until_time);
             // Older nodes mark a release only by its time.
-            desired.released |= state.send_time.is_none() && end.is_some_and(|end| end <= self.time(now));
+            desired.released |= state.send_time.is_none() && end.is_some_and(|end| end <= time);
             // A new leader can deliver a value before it ends it. That would take a device that is already handed back.
-            let time = self.time(now);
             advance(&mut desired, time, |value| time_of(value.until_time).is_some_and(|end| is_past(end, time)));
             self.first_end = self.first_end.into_iter().chain(time_of(desired.until_time)).min();
             self.holds.insert((state.alias, desired.attribute), Hold { desired, is_new: true });
