@@ -37,6 +37,7 @@ async fn a_restored_town_has_its_state_history_and_audit_log_and_steers_once_it_
     let latest = async || Some(fleet.client().cluster_status().await.unwrap().latest_backup?.to_string());
     fleet.eventually("the backup is known", async || latest().await.filter(|latest| second["time"] == *latest)).await;
     let before = fleet.client().cluster_status().await.unwrap();
+    assert!(before.cluster_version >= 10, "{before:?}");
     let readings = history(&fleet, &sensors).await;
     assert_eq!(readings.0.as_array().map(Vec::len), Some(2));
     let chosen = timestamp(Ports::system().clock.now().0);

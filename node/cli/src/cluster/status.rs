@@ -132,6 +132,7 @@ pub(super) fn status_json(status: &ClusterStatus, parts: Option<&[ShownPart]>) -
     let districts = status.districts.iter().map(|district| fields!(district: name, shard));
     fields!(status: cluster, answered_by, removed_nodes, replication_factor, latest_backup_lacks;
         "town": status.town_id(),
+        "cluster_version": (status.cluster_version > 0).then_some(status.cluster_version),
         "restores": status.restores.iter().map(crate::json::restore).collect::<Vec<_>>(),
         "failed_backup": time(status.failed_backup.as_ref()),
         "healthy": is_healthy(status),
@@ -184,6 +185,15 @@ mod tests {
         assert_eq!(replicas_text(&shard), "1,2,4 (moving)");
         shard.moving = false;
         assert_eq!(replicas_text(&shard), "1,2,4");
+    }
+
+    #[test]
+    fn the_clusters_version_is_null_if_the_node_is_too_old_to_report_it() {
+        let version = |cluster_version| {
+            let status = ClusterStatus { cluster_version, ..ClusterStatus::default() };
+            status_json(&status, None)["cluster_version"].clone()
+        };
+        assert_eq!([version(10), version(0)], [json!(10), Json::Null]);
     }
 
     #[test]

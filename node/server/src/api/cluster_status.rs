@@ -55,6 +55,7 @@ pub(super) async fn of(city: &City, rights: &Rights) -> ClusterStatus {
             .collect(),
         answered_by: cluster.node().0,
         cluster: meta.cluster.map(|id| format!("{:032x}", id.0)).unwrap_or_default(),
+        cluster_version: meta.version(),
         removed_nodes: meta.removed.keys().map(|node| node.0).collect(),
         latest_backup: backup::latest::latest_us(&meta).map(timestamp),
         latest_backup_lacks: backup::latest::missing_parts(&meta),
