@@ -4,8 +4,10 @@ use std::io;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::Command;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use kvarter_cluster::{MemoryStorage, NodeId, StartError, Storage, StorageOperation};
+use bytes::Bytes;
+use kvarter_cluster::{LogIndex, MemoryStorage, NodeId, ShardId, StartError, Storage, StorageOperation};
 use parking_lot::{Condvar, Mutex};
 
 use crate::SHARD;
@@ -307,6 +309,38 @@ async fn the_ballast_is_given_up_for_a_start_on_a_full_disk_and_laid_again_when_
     fleet.agrees(SHARD).await;
     file.set_length(0).unwrap();
     eventually("the ballast is back", || ballast(&fleet)).await;
+    fleet.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_meta_group_gets_its_checkpoints_on_a_full_disk() {
+    let mut fleet = TestCluster::in_memory(1, 1, CAPACITY).formed().await;
+    let document = |bytes: usize| vec![("kinds/lamp".to_owned(), Some(Bytes::from(vec![b'x'; bytes])))];
+    fleet.node(1).put_documents(document(1), None).await.unwrap();
+    // The log is not purged up to this checkpoint. A shard's next checkpoint would wait for that.
+    assert!(fleet.node(1).compact(ShardId::META, LogIndex(0)).await);
+    // Another file leaves 4 % of the disk free.
+    let file = Storage::create(fleet.disk(1), &fleet.data_directory(1).join("else")).unwrap();
+    file.set_length(CAPACITY / 100 * 96 - fleet.disk(1).used()).unwrap();
+    let is_full = || fleet.node(1).disk().borrow().is_full;
+    eventually("the disk is full", is_full).await;
+
+    let is_written = Arc::new(AtomicBool::new(false));
+    let noted = Arc::clone(&is_written);
+    let meta_tree = format!("shard-{}", ShardId::META.0);
+    fleet.disk(1).set_hook(move |operation| {
+        if matches!(operation, StorageOperation::Apply { tree, .. } if *tree == meta_tree) {
+            noted.store(true, Ordering::Relaxed);
+        }
+        Ok(())
+    });
+    // A checkpoint is due after 4 MiB of entries.
+    for _entry in 0..17 {
+        fleet.node(1).put_documents(document(256 << 10), None).await.unwrap();
+    }
+    eventually("a checkpoint is written", || is_written.load(Ordering::Relaxed)).await;
+    assert!(is_full());
+    assert_eq!(fleet.disk(1).failure(), None);
     fleet.stop_all().await;
 }
 
