@@ -18,6 +18,9 @@ const HOUR_US: i64 = 3_600 * 1_000_000;
 /// Binary zeros before the hash of an index that may end a nearly empty draft.
 const RARE: usize = 16;
 
+/// Under a steady load, fixed ends are one to two times this many full files apart. Each may leave a short file.
+const FIXED_END_FILES: usize = 4;
+
 /// This much text counts as a further row, so that long texts do not take the memory of a node.
 const ROW_TEXT_BYTES: usize = 64;
 
@@ -29,6 +32,9 @@ pub struct Draft {
     /// When the last entry was committed, and the first one.
     pub(crate) last_us: i64,
     first_us: i64,
+    /// The size of the last entry, and of the one that is being added. Long values count as several rows.
+    last_entry_rows: usize,
+    next_entry_rows: usize,
     /// It is for a file that has only sums by day.
     pub(crate) is_sums: bool,
     pub(crate) series: Vec<DraftSeries>,
@@ -101,12 +107,24 @@ impl Draft {
     /// Whether the next entry, committed at `time_us`, belongs to the next file.
     ///
     /// All replicas should end files at the same entries, also those that began later, so that they can exchange them. So a
-    /// hash of the index decides: the fuller a draft is, the more indexes will do.
+    /// hash of the index decides: the fuller a draft is, the more indexes will do. That alone can keep two drafts out of
+    /// step for hundreds of files if entries are large, so files also end at fixed ends.
     pub fn is_full(&self, time_us: i64, rows_max: usize) -> bool {
         let is_other_hour = self.first_us.div_euclid(HOUR_US) != time_us.div_euclid(HOUR_US);
         let room = rows_max.saturating_sub(self.rows.len() + self.texts.bytes() / ROW_TEXT_BYTES);
         let is_rare = mixed(self.last).leading_zeros() as usize >= room * RARE / rows_max.max(1);
-        self.last >= self.first && (is_other_hour || room <= rows_max / 4 * 3 && is_rare)
+        let is_large_enough = room <= rows_max / 4 * 3;
+        self.last >= self.first && (is_other_hour || self.is_at_fixed_end(rows_max) || is_large_enough && is_rare)
+    }
+
+    /// Whether the last entry ends a file on every replica. This must not depend on where the draft began.
+    fn is_at_fixed_end(&self, rows_max: usize) -> bool {
+        if self.last_entry_rows == 0 {
+            return false;
+        }
+        // A power of two, so that entries of different sizes agree on the indexes.
+        let period_entries = (FIXED_END_FILES * rows_max).div_ceil(self.last_entry_rows).next_power_of_two();
+        self.last.is_multiple_of(period_entries as u64)
     }
 
     /// All rows of an entry were added.
@@ -115,6 +133,7 @@ impl Draft {
             self.first_us = time_us;
         }
         (self.last, self.last_us) = (index, time_us);
+        self.last_entry_rows = std::mem::take(&mut self.next_entry_rows);
     }
 
     /// The series of an attribute. The numbers of device and attribute stand for their names, which `names` gives.
@@ -152,6 +171,8 @@ impl Draft {
     }
 
     pub fn push(&mut self, series: u32, event: Event, time_us: i64, value: &Value<Cow<'_, str>>, who: &str) {
+        let text_bytes = if let Value::Text(text) = value { text.len() } else { 0 };
+        self.next_entry_rows += 1 + text_bytes / ROW_TEXT_BYTES;
         let value = match value {
             Value::Number(number) => DraftValue::Number(number.to_bits()),
             Value::Text(text) => DraftValue::Text(self.texts.push(text)),
@@ -216,16 +237,18 @@ fn mixed(number: u64) -> u64 {
 mod tests {
     use super::*;
 
-    /// The entries at which files end, with one row for each entry after `first`.
-    fn ends(first: u64) -> Vec<u64> {
+    /// The entries at which files end, with the same `values` in each entry after `first` and before `end`.
+    fn ends(first: u64, end: u64, values: &[Value<Cow<'_, str>>]) -> Vec<u64> {
         let (mut draft, mut ends) = (Draft::after(first), Vec::new());
-        for index in first + 1..20_000 {
+        for index in first + 1..end {
             if draft.is_full(0, 1_000) {
                 ends.push(draft.last());
                 draft = Draft::after(draft.last());
             }
             let series = draft.series(1, 1, || Some(("a", "b"))).unwrap();
-            draft.push(series, Event::Reported, 0, &Value::None, "");
+            for value in values {
+                draft.push(series, Event::Reported, 0, value, "");
+            }
             draft.reach(index, 0);
         }
         ends
@@ -272,11 +295,34 @@ mod tests {
 
     #[test]
     fn replicas_soon_end_files_at_the_same_entries() {
-        let whole = ends(0);
-        assert!(whole.windows(2).all(|pair| (250..=1_000).contains(&(pair[1] - pair[0]))), "{whole:?}");
+        let whole = ends(0, 20_000, &[Value::None]);
+        for pair in whole.windows(2) {
+            let rows_min = if pair[1].is_multiple_of(4_096) { 1 } else { 250 };
+            assert!((rows_min..=1_000).contains(&(pair[1] - pair[0])), "{whole:?}");
+        }
         for first in (1..5_000).step_by(37) {
-            let late = ends(first);
+            let late = ends(first, 20_000, &[Value::None]);
             assert!(late.iter().take(5).any(|end| whole.contains(end)), "{first}: {late:?}");
         }
+    }
+
+    #[test]
+    fn replicas_share_an_end_within_eight_full_files_however_large_the_entries_are() {
+        for rows in [20, 60, 120, 240, 320, 480, 700] {
+            let long_text = Value::Text("x".repeat((rows - 1) * ROW_TEXT_BYTES).into());
+            for values in [vec![Value::None; rows], vec![long_text]] {
+                let entries_max = (8 * 1_000 / rows) as u64;
+                let whole = ends(0, 12 + entries_max, &values);
+                for first in 1..10 {
+                    let late = ends(first, first + entries_max + 2, &values);
+                    assert!(late.iter().any(|end| whole.contains(end)), "{rows} rows after {first}: {late:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn entries_without_rows_end_no_file() {
+        assert_eq!(ends(0, 5_000, &[]), [0; 0]);
     }
 }
