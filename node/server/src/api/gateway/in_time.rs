@@ -1,18 +1,19 @@
-//! Checks a command's deadline just before it is written, so that a client that stops reading gets no late command when
-//! it continues. Desired values get the time at which they are written.
+//! Checks the deadline of a command and the end of a desired value just before they are written. Either can have passed if
+//! the client has stopped reading, or if a new leader delivers a value before it ends it. Desired values get the time at
+//! which they are written.
 
 use std::future::ready;
 use std::sync::Arc;
 
 use futures::StreamExt;
-use kvarter_api::v1::{ConnectResponse, connect_response::Message};
+use kvarter_api::v1::{ConnectResponse, DesiredAttribute, Priority, connect_response::Message};
 use kvarter_cluster::Clock;
 use tonic::Status;
 
 use crate::api::conversion;
 use crate::api::response_stream::ResponseStream;
 
-/// Responses for the transport, without the commands whose deadline has passed by then. The shard ends those.
+/// Responses for the transport, without the commands and desired values that have ended by then. The shard ends those.
 pub(crate) fn in_time(
     responses: ResponseStream<ConnectResponse>,
     clock: Arc<dyn Clock>,
@@ -20,19 +21,33 @@ pub(crate) fn in_time(
     let at_last_moment = move |mut response: Result<ConnectResponse, Status>| {
         let now = || conversion::timestamp(clock.now().0);
         let is_late = match response.as_mut().map(|response| &mut response.message) {
-            Ok(Some(Message::Command(command))) => {
-                let now = now();
-                command.deadline.is_some_and(|deadline| (deadline.seconds, deadline.nanos) <= (now.seconds, now.nanos))
-            }
+            Ok(Some(Message::Command(command))) => has_passed(command.deadline, now()),
             Ok(Some(Message::Desired(desired))) => {
-                desired.send_time = Some(now());
-                false
+                let now = now();
+                desired.send_time = Some(now);
+                remove_ended(&mut desired.attributes, now);
+                desired.attributes.is_empty()
             }
             _ => false,
         };
         ready((!is_late).then_some(response))
     };
     responses.filter_map(at_last_moment).boxed()
+}
+
+fn has_passed(time: Option<prost_types::Timestamp>, now: prost_types::Timestamp) -> bool {
+    time.is_some_and(|time| (time.seconds, time.nanos) <= (now.seconds, now.nanos))
+}
+
+/// Removes the values whose end has passed. They would take a device that its gateway has already handed back.
+///
+/// Nothing replaces them here, since they may have been renewed. The shard delivers the renewal, the next value or the release.
+fn remove_ended(attributes: &mut Vec<DesiredAttribute>, now: prost_types::Timestamp) {
+    for attribute in attributes.iter_mut().filter(|attribute| has_passed(attribute.until_time, now)) {
+        // A leader with an older program sends no priorities, and marks a release only by its time.
+        attribute.released |= attribute.priority() == Priority::Unspecified;
+    }
+    attributes.retain(|attribute| attribute.released || !has_passed(attribute.until_time, now));
 }
 
 #[cfg(test)]
@@ -44,6 +59,8 @@ mod tests {
     use kvarter_cluster::Timestamp;
 
     use super::*;
+
+    const NOW_US: i64 = 1_000_001;
 
     #[derive(Default)]
     struct TestClock(AtomicI64);
@@ -59,15 +76,53 @@ mod tests {
         Message::Command(CommandDelivery { id: id.to_owned(), deadline, ..CommandDelivery::default() })
     }
 
+    fn value(attribute: u32, priority: Priority, end_us: Option<i64>) -> DesiredAttribute {
+        let until_time = end_us.map(conversion::timestamp);
+        DesiredAttribute { attribute, priority: priority.into(), until_time, ..DesiredAttribute::default() }
+    }
+
+    fn release(attribute: u32, end_us: i64) -> DesiredAttribute {
+        DesiredAttribute { released: true, ..value(attribute, Priority::Unspecified, Some(end_us)) }
+    }
+
+    fn desired(attributes: Vec<DesiredAttribute>, send_us: Option<i64>) -> Message {
+        let send_time = send_us.map(conversion::timestamp);
+        Message::Desired(DesiredState { attributes, send_time, ..DesiredState::default() })
+    }
+
+    /// What a client gets that only begins to read at [`NOW_US`].
+    async fn read(sent: Vec<Message>) -> Vec<Message> {
+        let clock = Arc::new(TestClock::default());
+        let sent: Vec<_> = sent.into_iter().map(|message| Ok(ConnectResponse { message: Some(message) })).collect();
+        let responses = in_time(stream::iter(sent).boxed(), Arc::clone(&clock) as Arc<dyn Clock>);
+        clock.0.store(NOW_US, Ordering::Relaxed);
+        responses.map(|response| response.expect("no end").message.expect("a message")).collect().await
+    }
+
     #[tokio::test]
     async fn a_client_that_did_not_read_gets_no_command_past_its_deadline() {
-        let clock = Arc::new(TestClock::default());
-        let desired = |send_time| Message::Desired(DesiredState { send_time, ..DesiredState::default() });
-        let sent = [command("a", 1_000), desired(None), command("b", 1_000_001), command("c", 1_000_002)];
-        let sent = stream::iter(sent.map(|message| Ok(ConnectResponse { message: Some(message) }))).boxed();
-        let responses = in_time(sent, Arc::clone(&clock) as Arc<dyn Clock>);
-        clock.0.store(1_000_001, Ordering::Relaxed);
-        let read: Vec<_> = responses.map(|response| response.expect("no end").message).collect().await;
-        assert_eq!(read, [Some(desired(Some(conversion::timestamp(1_000_001)))), Some(command("c", 1_000_002))]);
+        let sent = vec![command("a", 1_000), command("b", NOW_US), command("c", NOW_US + 1)];
+        assert_eq!(read(sent).await, [command("c", NOW_US + 1)]);
+    }
+
+    #[tokio::test]
+    async fn a_gateway_gets_no_value_past_its_end_but_gets_the_release() {
+        let ended = value(1, Priority::Operator, Some(NOW_US));
+        let lasting = value(2, Priority::Service, Some(NOW_US + 1));
+        let endless = value(3, Priority::Default, None);
+        let sent = vec![
+            desired(vec![ended.clone()], None),
+            desired(vec![ended, lasting.clone(), endless.clone()], None),
+            desired(vec![release(1, NOW_US)], None),
+        ];
+        let expected = [desired(vec![lasting, endless], Some(NOW_US)), desired(vec![release(1, NOW_US)], Some(NOW_US))];
+        assert_eq!(read(sent).await, expected);
+    }
+
+    #[tokio::test]
+    async fn an_ended_value_from_a_leader_with_an_older_program_is_a_release() {
+        let lasting = value(2, Priority::Unspecified, Some(NOW_US + 1));
+        let sent = desired(vec![value(1, Priority::Unspecified, Some(1_000)), lasting.clone()], None);
+        assert_eq!(read(vec![sent]).await, [desired(vec![release(1, 1_000), lasting], Some(NOW_US))]);
     }
 }
