@@ -1,6 +1,7 @@
 //! A service in one district: it processes events, and decides. Pure. `stored` has its stored state, and `steps` what it
 //! commits.
 
+mod first_release;
 mod steps;
 mod stored;
 

@@ -10,7 +10,7 @@ use kvarter_conventions::{district_of_short, last_part};
 use kvarter_trial::Ledger;
 use prost::Message;
 
-use super::{Instance, Pending};
+use super::{Instance, Pending, first_release};
 use crate::message::LogPosition;
 use crate::service::district_twins::Members;
 use crate::service::event_time::EventTime;
@@ -76,11 +76,14 @@ impl Instance {
         let state = record.map_or(&[][..], |record| &*record.state);
         let mut problems = Problems::default();
         let mut stored = StoredInstance::default();
+        let is_of_first_release = !has_twin && !state.is_empty();
         if has_twin {
             stored = problems.decode_or_reset(text::STATE, state, now);
-        } else if !state.is_empty() {
-            // Without a twin, everything but its cursor is from the first release.
-            problems.add_loss(text::OLD_STATE_RESET, now);
+        } else if is_of_first_release {
+            match first_release::convert(state) {
+                Some(service) => stored.service = service,
+                None => problems.add_loss(text::OLD_STATE_RESET, now),
+            }
         }
         if stored.problems != Problems::default() {
             problems.clone_from(&stored.problems);
@@ -116,7 +119,9 @@ impl Instance {
         if has_twin {
             instance.restore_items(ctx, now);
         }
-        instance.pending.is_state_changed = cursor.is_none() || instance.problems != stored.problems;
+        // The step that creates the twin must replace the old format.
+        instance.pending.is_state_changed =
+            is_of_first_release || cursor.is_none() || instance.problems != stored.problems;
         instance
     }
 

@@ -1,0 +1,47 @@
+//! Converts the state that the first release stored for its only service, `lighting`. Pure.
+//!
+//! Only the used energy is kept. The saved energy had another definition than the gain, the mode is stored beside the
+//! state, and the rest is read from the twins or learnt again.
+
+use prost::Message;
+
+/// The only version of [`OldLighting`].
+const FORMAT: u32 = 1;
+
+#[derive(Clone, Copy, PartialEq, Message)]
+struct OldLighting {
+    #[prost(uint32, tag = "1")]
+    format: u32,
+    #[prost(double, tag = "4")]
+    used_kwh: f64,
+}
+
+/// The part of the present state of `lighting` that is filled.
+#[derive(Clone, Copy, PartialEq, Message)]
+struct NewLighting {
+    #[prost(double, tag = "1")]
+    used_kwh: f64,
+}
+
+/// The state for the service's controller. `None`: the first release has not written `state`, or it is damaged.
+pub(super) fn convert(state: &[u8]) -> Option<Vec<u8>> {
+    let old = OldLighting::decode(state).ok().filter(|old| old.format == FORMAT)?;
+    Some(NewLighting { used_kwh: old.used_kwh }.encode_to_vec())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lighting_keeps_the_energy_that_it_used_under_the_first_release() {
+        let format_and_mode: &[u8] = &[0x08, 1, 0x10, 2];
+        let used = [&[0x21][..], &7.5_f64.to_le_bytes()[..]].concat();
+        let baseline = [&[0x29][..], &9.0_f64.to_le_bytes()[..]].concat();
+        let lamps: &[u8] = &[0x52, 2, 3, 1];
+        let state = [format_and_mode, &used[..], &baseline[..], lamps].concat();
+        assert_eq!(convert(&state), Some([&[0x09][..], &7.5_f64.to_le_bytes()[..]].concat()));
+        assert_eq!(convert(&state[..state.len() - 1]), None);
+        assert_eq!(convert(&[0x08, 2]), None);
+    }
+}
