@@ -28,6 +28,8 @@ MIXED_S = 20
 """The cluster runs for this long after each change of a program."""
 FILE_ROWS = 5_000
 """So few that each program writes files of history."""
+DISTRICT = "drill-0"
+"""The witness has devices there."""
 NODE_SCRIPT = '#!/bin/sh\nnode=$1\nshift 2\nexec "./program$node" "$@"\n'
 
 
@@ -62,13 +64,26 @@ def change(node: int, kvarter: Launcher) -> None:
 def let_buildings_advise(kvarter: Launcher) -> None:
     """The town makes each service automatic, and `buildings` would override the set points of the witness."""
     kind = kvarter.ask("kind", "get", "buildings", "--yaml")
-    Path("buildings.yaml").write_text(kind.replace('"mode":"automatic"', '"mode":"advise"'))
+    advising = kind.replace('"mode":"automatic"', '"mode":"advise"')
+    if advising == kind:
+        sys.exit(f"the kind `buildings` has no automatic mode to replace:\n{kind}")
+    Path("buildings.yaml").write_text(advising)
     kvarter.ask("kind", "put", "buildings.yaml")
+
+
+def wait_for_history_file(node: int, kvarter: Launcher) -> None:
+    """Waits until the node's running program has written a file in the shard that `check_history` reads."""
+    districts = json.loads(kvarter.ask("cluster", "status", "--json"))["districts"]
+    shard = next(one["shard"] for one in districts if one["name"] == f"districts/{DISTRICT}")
+    directory = DATA / f"node{node}/history/shard-{shard:05}"
+    known = set(directory.glob("*.parquet"))
+    wait_for(f"a new file in {directory}", lambda: set(directory.glob("*.parquet")) - known, PAUSE_S)
+    print(f"node {node} has written a history file", flush=True)
 
 
 def check_history(kvarter: Launcher) -> None:
     """Each node answers from its own files. The device keeps reporting, so each answer continues the one before."""
-    export = ["twin", "history", "drill-0/d-0", "--csv", "--since", "1h", "--endpoint"]
+    export = ["twin", "history", f"{DISTRICT}/d-0", "--csv", "--since", "1h", "--endpoint"]
     known = ""
     for node in (*NODES, NODES[0]):
         answer = kvarter.ask(*export, listed(node, "api_address"))
@@ -115,6 +130,7 @@ def upgrade(older: Launcher, newer: Launcher) -> None:
         with newer.running("witness", load) as witness:
             wait_for("the witness", lambda: witness.has_logged("faults may begin"), PAUSE_S)
             change(1, newer)
+            wait_for_history_file(1, newer)
             change(1, older)
             check_history(older)
             for node in NODES:
