@@ -122,8 +122,7 @@ def upgrade(older: Launcher, newer: Launcher) -> None:
     for node in NODES:
         install(node, older)
     dev = [older.program, "dev", "--data", str(DATA), "--launcher", str(script)]
-    load = [f"{newer.program}-chaos", "witness", "--fleet", str(DATA / "fleet.json")]
-    load += ["--rate", "2000", "--devices", "200"]
+    load = [f"{newer.program}-chaos", "witness", "--rate", "2000", "--devices", "200"]
     with older.running("town", dev) as town:
         wait_for("the town", lambda: town.has_logged("see the city"), PAUSE_S)
         let_buildings_advise(older)
