@@ -7,6 +7,8 @@
 //! Nothing is buffered for an actor that does not exist: it gets all pending deliveries when it starts, so it suffices
 //! to know that the device was touched. Quarantine lasts as long as this node leads the shard.
 
+mod times;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,11 +17,15 @@ use kvarter_cluster::Timestamp;
 use kvarter_conventions::Backoff;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use self::times::DeviceTimes;
 use crate::DeviceNumber;
 use crate::supervision::ActorState;
 
 /// An actor without work is kept for this long, since work for a device often comes in pairs.
 const IDLE_MAX_US: i64 = 5_000_000;
+
+/// Waiting devices that get an actor in one tick. More would keep the node's threads from its connections for too long.
+const TICK_ACTIVATIONS_MAX: usize = 2_500;
 
 const RESTART_BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(60) };
 
@@ -33,7 +39,6 @@ enum Slot<A> {
     Active {
         actor: A,
         permit: OwnedSemaphorePermit,
-        idle_since_us: Option<i64>,
     },
     Passivating {
         _permit: OwnedSemaphorePermit,
@@ -72,8 +77,9 @@ pub(crate) struct Slots<A> {
     granted: BTreeMap<DeviceNumber, OwnedSemaphorePermit>,
     /// Devices that wait for a permit; at most all of the shard.
     waiting: BTreeSet<DeviceNumber>,
-    wakes: BTreeSet<(i64, DeviceNumber)>,
-    wake_of: BTreeMap<DeviceNumber, i64>,
+    wakes: DeviceTimes,
+    /// Since when active actors have had no work.
+    idle: DeviceTimes,
     failures: BTreeMap<DeviceNumber, Failures>,
 }
 
@@ -84,8 +90,8 @@ impl<A: Clone> Slots<A> {
             room,
             granted: BTreeMap::new(),
             waiting: BTreeSet::new(),
-            wakes: BTreeSet::new(),
-            wake_of: BTreeMap::new(),
+            wakes: DeviceTimes::default(),
+            idle: DeviceTimes::default(),
             failures: BTreeMap::new(),
         }
     }
@@ -105,8 +111,8 @@ impl<A: Clone> Slots<A> {
     /// The device has work for its actor, or may have.
     pub(crate) fn touch(&mut self, device: DeviceNumber) -> Vec<SlotAction<A>> {
         match self.slots.get_mut(&device) {
-            Some(Slot::Active { actor, idle_since_us, .. }) => {
-                *idle_since_us = None;
+            Some(Slot::Active { actor, .. }) => {
+                self.idle.set(device, None);
                 vec![SlotAction::Observe(device, actor.clone())]
             }
             Some(Slot::Passivating { is_touched, .. }) => {
@@ -146,7 +152,7 @@ impl<A: Clone> Slots<A> {
     /// The actor for [`SlotAction::Activate`] has started. Now send it its pending deliveries.
     pub(crate) fn activated(&mut self, device: DeviceNumber, actor: A) {
         if let Some(permit) = self.granted.remove(&device) {
-            self.slots.insert(device, Slot::Active { actor, permit, idle_since_us: None });
+            self.slots.insert(device, Slot::Active { actor, permit });
         }
     }
 
@@ -160,29 +166,23 @@ impl<A: Clone> Slots<A> {
 
     /// Records the actor's next wake-up, and whether it has work.
     pub(crate) fn reported(&mut self, device: DeviceNumber, wake_at: Option<Timestamp>, is_idle: bool, now: Timestamp) {
-        match self.slots.get_mut(&device) {
-            Some(Slot::Active { idle_since_us, .. }) => {
-                *idle_since_us = is_idle.then(|| idle_since_us.unwrap_or(now.0));
-            }
+        if self.actor(device).is_none() {
             // A late report of an actor that is stopping.
-            Some(Slot::Passivating { .. } | Slot::Backoff | Slot::Quarantined) | None => return,
+            return;
         }
-        self.set_wake(device, wake_at.map(|wake_at| wake_at.0));
+        let idle_since_us = is_idle.then(|| self.idle.of(device).unwrap_or(now.0));
+        self.idle.set(device, idle_since_us);
+        self.wakes.set(device, wake_at.map(|wake_at| wake_at.0));
     }
 
-    fn set_wake(&mut self, device: DeviceNumber, wake_us: Option<i64>) {
-        if let Some(before_us) = self.wake_of.remove(&device) {
-            self.wakes.remove(&(before_us, device));
-        }
-        if let Some(wake_us) = wake_us {
-            self.wake_of.insert(device, wake_us);
-            self.wakes.insert((wake_us, device));
-        }
+    fn clear_times(&mut self, device: DeviceNumber) {
+        self.wakes.set(device, None);
+        self.idle.set(device, None);
     }
 
     /// The actor has stopped as requested.
     pub(crate) fn stopped(&mut self, device: DeviceNumber) -> Vec<SlotAction<A>> {
-        self.set_wake(device, None);
+        self.clear_times(device);
         match self.slots.remove(&device) {
             Some(Slot::Passivating { is_touched: true, .. } | Slot::Active { .. }) => self.activate(device),
             Some(kept @ (Slot::Backoff | Slot::Quarantined)) => {
@@ -195,7 +195,7 @@ impl<A: Clone> Slots<A> {
 
     /// The actor panicked or returned an error.
     pub(crate) fn failed(&mut self, device: DeviceNumber, now: Timestamp, random: u64) -> Vec<SlotAction<A>> {
-        self.set_wake(device, None);
+        self.clear_times(device);
         self.granted.remove(&device);
         let before = self.failures.get(&device).filter(|failures| now.0 - failures.first_us < FAILURE_WINDOW_US);
         let mut failures = before.copied().unwrap_or(Failures { count: 0, first_us: now.0 });
@@ -207,51 +207,38 @@ impl<A: Clone> Slots<A> {
         }
         let until_us = now.0.saturating_add(RESTART_BACKOFF.delay_us(failures.count, random));
         self.slots.insert(device, Slot::Backoff);
-        self.set_wake(device, Some(until_us));
+        self.wakes.set(device, Some(until_us));
         Vec::new()
     }
 
     /// Handles what is due: wake-ups, passivation, ends of backoffs, permits for waiting devices.
     pub(crate) fn tick(&mut self, now: Timestamp) -> Vec<SlotAction<A>> {
         let mut actions = Vec::new();
-        while let Some((wake_us, device)) = self.wakes.first().copied().filter(|(wake_us, _)| *wake_us <= now.0) {
-            self.wakes.remove(&(wake_us, device));
-            self.wake_of.remove(&device);
+        while let Some(device) = self.wakes.take_first(now.0) {
             if let Some(Slot::Backoff) = self.slots.get(&device) {
                 self.slots.remove(&device);
             }
             actions.extend(self.touch(device));
         }
-        actions.extend(self.passivate_idle(now));
-        while let Some(device) = self.waiting.first().copied().filter(|_| self.room.available_permits() > 0) {
-            self.waiting.remove(&device);
+        while let Some(device) = self.idle.take_first(now.0.saturating_sub(IDLE_MAX_US)) {
+            actions.extend(self.passivate(device));
+        }
+        for _ in 0..self.room.available_permits().min(TICK_ACTIVATIONS_MAX) {
+            let Some(device) = self.waiting.pop_first() else { break };
             actions.extend(self.activate(device));
         }
         actions
     }
 
-    fn passivate_idle(&mut self, now: Timestamp) -> Vec<SlotAction<A>> {
-        let is_over = |slot: &Slot<A>| match slot {
-            Slot::Active { idle_since_us: Some(since_us), .. } => now.0 - since_us >= IDLE_MAX_US,
-            _ => false,
-        };
-        let idle: Vec<_> = self.slots.iter().filter(|(_, slot)| is_over(slot)).map(|(device, _)| *device).collect();
-        idle.into_iter().filter_map(|device| self.passivate(device)).collect()
-    }
-
     fn passivate_longest_idle(&mut self) -> Option<SlotAction<A>> {
-        let idle = self.slots.iter().filter_map(|(device, slot)| match slot {
-            Slot::Active { idle_since_us: Some(since_us), .. } => Some((*since_us, *device)),
-            _ => None,
-        });
-        let (_, device) = idle.min()?;
+        let device = self.idle.take_first(i64::MAX)?;
         self.passivate(device)
     }
 
     fn passivate(&mut self, device: DeviceNumber) -> Option<SlotAction<A>> {
         match self.slots.remove(&device)? {
-            Slot::Active { actor, permit, .. } => {
-                self.set_wake(device, None);
+            Slot::Active { actor, permit } => {
+                self.clear_times(device);
                 self.slots.insert(device, Slot::Passivating { _permit: permit, is_touched: false });
                 Some(SlotAction::Drain(actor))
             }

@@ -61,6 +61,39 @@ fn at_the_cap_the_longest_idle_makes_room() {
 }
 
 #[test]
+fn an_actor_that_has_work_again_makes_no_room() {
+    let mut slots = slots(1);
+    let actions = slots.touch(DEVICE);
+    spawn(&mut slots, &actions);
+    slots.reported(DEVICE, None, true, Timestamp(0));
+    slots.touch(DEVICE);
+    assert!(slots.touch(DeviceNumber(8)).is_empty());
+    assert!(slots.tick(Timestamp(IDLE_MAX_US)).is_empty());
+}
+
+#[test]
+fn a_further_report_without_work_does_not_keep_an_actor_longer() {
+    let mut slots = slots(1);
+    let actions = slots.touch(DEVICE);
+    spawn(&mut slots, &actions);
+    slots.reported(DEVICE, None, true, Timestamp(0));
+    slots.reported(DEVICE, None, true, Timestamp(10));
+    assert_eq!(slots.tick(Timestamp(IDLE_MAX_US)), [SlotAction::Drain(1)]);
+}
+
+#[test]
+fn many_waiting_devices_get_their_actors_in_several_ticks() {
+    let room = Arc::new(Semaphore::new(0));
+    let mut slots = Slots::<u32>::new(Arc::clone(&room));
+    for device in (0..).take(TICK_ACTIVATIONS_MAX + 1) {
+        assert!(slots.touch(DeviceNumber(device)).is_empty());
+    }
+    room.add_permits(2 * TICK_ACTIVATIONS_MAX);
+    let activations = [0, 1, 2].map(|us| slots.tick(Timestamp(us)).len());
+    assert_eq!(activations, [TICK_ACTIVATIONS_MAX, 1, 0]);
+}
+
+#[test]
 fn without_an_idle_one_a_device_waits_for_room() {
     let room = Arc::new(Semaphore::new(1));
     let (mut here, mut there) = (Slots::<u32>::new(Arc::clone(&room)), Slots::<u32>::new(room));
