@@ -52,7 +52,8 @@ pub(super) struct Assignment {
     pub(super) is_quarantined: bool,
     /// Batches that were sent and are not yet processed.
     pub(super) mailbox: Arc<AtomicUsize>,
-    /// One permit for the shard. Periods begin in all districts at once, and their decisions would take all threads.
+    /// One permit for the shard. Periods and settings change in all districts at once, and the decisions would take all
+    /// threads.
     pub(super) turn: Arc<Semaphore>,
 }
 
@@ -99,8 +100,8 @@ impl Running {
     async fn process(&mut self, batch: Batch) -> Result<(), String> {
         let Assignment { ctx, definition, name, start, is_quarantined, turn, .. } = &self.assignment;
         let shard = Arc::clone(ctx);
-        let must_wait = definition.period >= WAITING_PERIOD_MIN
-            && self.instance.as_ref().is_none_or(|instance| instance.begins_period(&batch));
+        let will_run = |instance: &Instance| with_context(&shard, |ctx| instance.will_run(&batch, ctx, shard.now()));
+        let must_wait = definition.period >= WAITING_PERIOD_MIN && self.instance.as_ref().is_none_or(will_run);
         let permit = if must_wait { timeout(TURN_WAIT_MAX, turn.acquire()).await.ok() } else { None };
         let process = |ctx: ServiceContext<'_>| {
             let began = Instant::now();

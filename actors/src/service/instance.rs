@@ -90,8 +90,14 @@ pub(super) struct Instance {
 }
 
 impl Instance {
+    /// Whether the service will decide or check its inputs with this batch. All its districts do so at about one time.
+    pub(super) fn will_run(&self, batch: &Batch, ctx: ServiceContext<'_>, now: Timestamp) -> bool {
+        let has_new_settings = || self.settings_hash.is_some_and(|known| known != self.hash_settings(ctx));
+        self.begins_period(batch) || self.is_guard_due(ctx, Time(now.0)) || has_new_settings()
+    }
+
     /// Whether the batch has an observation of a period in which the service has not decided.
-    pub(super) fn begins_period(&self, batch: &Batch) -> bool {
+    fn begins_period(&self, batch: &Batch) -> bool {
         let is_new = |observed: Time| self.time.decided < Some(observed.floor(self.definition.period));
         batch.events.iter().any(|(_, event)| matches!(event, Event::Observed { observed, .. } if is_new(*observed)))
     }
@@ -115,11 +121,19 @@ impl Instance {
         self.report_status(ctx);
     }
 
+    fn is_guard_due(&self, ctx: ServiceContext<'_>, clock: Time) -> bool {
+        self.definition.period > Duration::from_mins(1)
+            && clock.since(self.guarded_at) >= GUARD_INTERVAL
+            && self.time.live().is_some()
+            && !self.pending.is_due
+            && !self.has_failed
+            && self.mode(ctx) == Mode::Automatic
+    }
+
     /// Releases devices without waiting for the next decision, if that may be more than a minute away.
     fn guard(&mut self, ctx: ServiceContext<'_>, clock: Time) {
-        let is_due = self.definition.period > Duration::from_mins(1) && clock.since(self.guarded_at) >= GUARD_INTERVAL;
         let Some(now) = self.time.live() else { return };
-        if !is_due || self.pending.is_due || self.has_failed || self.mode(ctx) != Mode::Automatic {
+        if !self.is_guard_due(ctx, clock) {
             return;
         }
         self.guarded_at = clock;

@@ -145,6 +145,14 @@ impl TestShard {
         }
     }
 
+    /// Whether the instance will run its service even without new facts.
+    pub(super) fn will_run(&mut self) -> bool {
+        let batch = self.router.batch(self.router.instances()[0]);
+        assert!(batch.events.is_empty(), "the instance would miss these events");
+        let ctx = ServiceContext::new(&self.state, &self.catalog, &UTC, &NO_FORECAST);
+        self.instance.as_ref().expect("it runs").will_run(&batch, ctx, self.now)
+    }
+
     /// An instance from the stored state.
     pub(super) fn restored(&self, id: InstanceId) -> Instance {
         let ctx = ServiceContext::new(&self.state, &self.catalog, &UTC, &NO_FORECAST);

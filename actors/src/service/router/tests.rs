@@ -116,6 +116,17 @@ fn new_settings_take_effect_without_a_reading_and_no_period_counts_twice() {
 }
 
 #[test]
+fn an_instance_knows_beforehand_that_it_will_decide_with_new_settings() {
+    let mut shard = lamp(TestShard::new::<Echo>());
+    shard.report("lamp", "temperature", 40.0, minute(1));
+    assert!(!shard.will_run());
+    set_mode(&mut shard, "automatic");
+    assert!(shard.will_run());
+    shard.run();
+    assert!(!shard.will_run());
+}
+
+#[test]
 fn a_twin_says_when_the_service_of_its_reason_is_off_or_gone() {
     let mut shard = lamp(TestShard::automatic::<Echo>());
     shard.ask(Request::StepService(Box::new(message::StepService {
