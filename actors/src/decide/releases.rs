@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kvarter_cluster::LogIndex;
+use kvarter_conventions::district_of_short;
 
 use crate::decide::desired::accept_wish;
 use crate::decide::services::SERVICE_GONE_US;
@@ -14,7 +15,7 @@ use crate::message::{self, Failure, FailureReason};
 use crate::state::ServiceRecord;
 use crate::state::changes::devices_on;
 use crate::state::wishes::{Bound, Place, SAFE_STATE, Wish};
-use crate::{DeviceNumber, Priority, TwinRef};
+use crate::{CITY, DeviceNumber, Priority, TwinRef};
 
 /// Desired values that end with the retirement of their service. Bounds the entry.
 const RELEASED_MAX: usize = 100_000;
@@ -57,8 +58,9 @@ impl Decider<'_> {
             let kind = self.catalog.kind(twin.kind());
             kind.is_some_and(|kind| kind.class == Class::Device && wish.safe_value(kind).is_none())
         };
+        let twins = within_reach(&self.scratch, self.catalog, &service);
         // More would exceed one entry; the rest ends as abandoned.
-        let held = held_by(&self.scratch, &service).filter(has_local_control).take(RELEASED_MAX);
+        let held = held_by(twins, &service).filter(has_local_control).take(RELEASED_MAX);
         let held: Vec<_> = held.map(|(twin, wish)| (twin.number(), wish.clone())).collect();
         for (device, wish) in held {
             self.release_now(device, &wish);
@@ -108,8 +110,8 @@ impl Decider<'_> {
     /// Ends all desired values and open commands of a service that is being retired, since nothing else would. Its
     /// changes of records stay.
     pub(super) fn release_service(&mut self, service: &str) -> Result<(), Failure> {
-        let wished = held_by(&self.scratch, service).map(|(twin, wish)| (twin.number(), wish.clone()));
-        let wished: Vec<_> = wished.collect();
+        let wished = held_by(self.scratch.devices(DeviceNumber(0)), service);
+        let wished: Vec<_> = wished.map(|(twin, wish)| (twin.number(), wish.clone())).collect();
         if wished.len() > RELEASED_MAX {
             let text = format!(
                 "service `{service}` holds {} desired values, and at most {RELEASED_MAX} can end at once: \
@@ -188,11 +190,29 @@ impl Holders {
     }
 }
 
-/// The desired values of a service on devices and on other services.
-fn held_by<'a>(state: &'a crate::ShardState, service: &'a str) -> impl Iterator<Item = (TwinRef<'a>, &'a Wish)> {
-    let twins = state.devices(DeviceNumber(0)).filter(|twin| twin.twin.identity.class != Class::Record);
+/// The desired values of a service on those of the `twins` that are devices or other services.
+fn held_by<'a>(
+    twins: impl Iterator<Item = TwinRef<'a>>,
+    service: &'a str,
+) -> impl Iterator<Item = (TwinRef<'a>, &'a Wish)> {
+    let twins = twins.filter(|twin| twin.twin.identity.class != Class::Record);
     let wishes = twins.flat_map(|twin| twin.wishes().iter().map(move |wish| (twin, wish)));
     wishes.filter(move |(_, wish)| *wish.holder == *service)
+}
+
+/// The twins that a service may steer. A built-in service of a district sees no other district. People set its mode in
+/// all districts at once, so a scan of the shard for each would take quadratic time.
+fn within_reach<'a>(
+    state: &'a crate::ShardState,
+    catalog: &'a crate::Catalog,
+    service: &'a str,
+) -> Box<dyn Iterator<Item = TwinRef<'a>> + 'a> {
+    let district = district_of_short(service);
+    let is_built_in = state.device_named(service).is_some_and(|twin| catalog.runs_inside(twin.kind()));
+    if !is_built_in || district == CITY {
+        return Box::new(state.devices(DeviceNumber(0)));
+    }
+    Box::new(catalog.kinds().flat_map(move |kind| state.of_kind_in(&kind.name, district, DeviceNumber(0))))
 }
 
 fn expired_fences(state: &crate::ShardState, now_us: i64) -> impl Iterator<Item = &ServiceRecord> {
