@@ -164,7 +164,8 @@ pub(crate) struct WritePath<T> {
     /// Time of the last search for devices whose service is gone.
     looked_us: i64,
     holders: Holders,
-    /// That search has found something. Otherwise sweeps do not repeat it, since it may read all twins.
+    /// That search has found something that no sweep has ended yet. Otherwise sweeps do not repeat it, since it may read
+    /// all twins.
     has_found: bool,
     /// The last sweep panicked.
     has_sweep_failed: bool,
@@ -290,6 +291,7 @@ impl<T> WritePath<T> {
                 batch.searches = self.has_found;
                 self.has_sweep_failed = !batch.sweep(&mut decider, ctx, self.has_sweep_failed, &mut self.actions);
                 batch.is_search_unfinished = batch.searches && decider.fact_count() >= SWEEP_FACTS_MAX;
+                self.has_found = batch.is_search_unfinished;
             }
             self.decide_queue(&mut decider, &mut batch, ctx);
         }

@@ -374,6 +374,7 @@ fn a_full_sweep_of_abandoned_values_is_followed_by_the_next_at_once() {
     shard.commit();
     assert_eq!(held(&shard), 0);
     assert!(shard.proposed.is_none());
+    assert!(!shard.path.has_found, "later sweeps would read all twins again");
 }
 
 #[test]
