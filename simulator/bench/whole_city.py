@@ -15,6 +15,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 from collections import Counter
@@ -41,6 +42,8 @@ LAG_MAX_S = 1
 """A node that is no further behind has caught up."""
 READINGS_PER_SECOND_MAX = 100_000_000
 """The highest limit that a node allows for a client. With the default, filling the twins would take much longer."""
+SHOWN_LINES_MAX = 10
+"""Of each log, after a failure."""
 LATER_ATTRIBUTES = [
     ("building", 12, "energyConsumed", "type: number, unit: KWH, summary: counter, interval_s: 3600"),
     ("water_pump", 4, "energyConsumed", "type: number, unit: KWH, summary: counter, interval_s: 3600"),
@@ -56,6 +59,18 @@ FIRST_RECORDS = [
         " --contact data@example.org --interval 1h --publisher Example"
     ),
 ]
+
+
+def last_lines(lines: list[str]) -> str:
+    return "\n".join(lines[-SHOWN_LINES_MAX:])
+
+
+def show_warnings(directory: Path) -> None:
+    """The logs are deleted with the directory."""
+    for log in [*sorted(directory.glob("cluster/node*.log")), *directory.glob("city.log")]:
+        warnings = [line for line in log.read_text().splitlines() if re.search(r"\b(WARN|ERROR)\b", line)]
+        if warnings:
+            print(f"the last of {len(warnings)} warnings in {log.name}:\n{last_lines(warnings)}", file=sys.stderr)
 
 
 def watch_map(link: str, stop: Event) -> None:
@@ -107,7 +122,7 @@ def set_automatic(launcher: Launcher, service: str, instances: int) -> None:
 
         wait_for(service, lambda: is_set() or command.popen.poll() is not None)
         if not is_set():
-            raise SystemExit(command.log.read_text())
+            raise SystemExit(f"{service} was not set to automatic:\n{last_lines(command.log.read_text().splitlines())}")
 
 
 def switch_on(launcher: Launcher) -> None:
@@ -282,7 +297,11 @@ def main() -> None:
         launcher = Launcher(options.program, Path(directory))
         launcher.environment["KVARTER_NODE__ACCESS__READINGS_PER_SECOND"] = str(READINGS_PER_SECOND_MAX)
         with launcher.cluster(options.nodes, options.shards):
-            play(launcher, options)
+            try:
+                play(launcher, options)
+            except BaseException:
+                show_warnings(launcher.directory)
+                raise
         show_disk(launcher.directory / "cluster/node1")
 
 
