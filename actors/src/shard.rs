@@ -24,7 +24,7 @@ mod state;
 mod time;
 
 pub(crate) use actor::{ShardActor, ShardMessage};
-pub(crate) use admission::{Admission, Bounds as InboxBounds};
+pub(crate) use admission::{Admission, Bounds as InboxBounds, RequestOrigin};
 pub(crate) use confirm::{Confirmations, Unconfirmed};
 pub(crate) use context::{NodeCounters, ShardContext};
 pub(crate) use inbox::{Inbox, Refusal};

@@ -15,7 +15,7 @@ use crate::city::keeper::LedShard;
 use crate::conditions::Scan;
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::request::RequestKind;
-use crate::shard::{Answer, Refusal, Unconfirmed, Work};
+use crate::shard::{Answer, Refusal, RequestOrigin, Unconfirmed, Work};
 use crate::{Criticality, Reader, ShardState};
 
 /// Entries of one answer, and their approximate size, bytes.
@@ -131,7 +131,7 @@ impl Inner {
                 }
                 _ => self.read(&handle, asked, request.rights(), Duration::ZERO),
             }),
-            Ok(Err(Unconfirmed::Overloaded)) => self.overloaded(shard, criticality, "reads"),
+            Ok(Err(Unconfirmed::Overloaded)) => self.overloaded(shard, RequestOrigin::Call, criticality, "reads"),
             Ok(Err(Unconfirmed::NotLeader)) => Here::NotHere(request),
             Err(_elapsed) => {
                 failed(FailureReason::NotLeader, format!("{shard}: the leadership was not confirmed in time"))
@@ -167,9 +167,12 @@ impl Inner {
     async fn write(&self, led: &LedShard, request: Box<message::ShardRequest>, deadline: Instant) -> Here {
         let shard = ShardId(request.shard);
         let unknown = || failed(FailureReason::Unknown, format!("{shard}: whether the request was applied is unknown"));
+        let origin = RequestOrigin::of(&request);
         let answer = match led.inbox.submit(request) {
             Ok(answer) => answer,
-            Err(Refusal::Overloaded(criticality)) => return self.overloaded(shard, criticality, "requests"),
+            Err(Refusal::Overloaded(criticality)) => {
+                return self.overloaded(shard, origin, criticality, "requests");
+            }
             Err(Refusal::NotLed(request)) => return Here::NotHere(request),
         };
         match timeout_at(deadline, answer).await {
@@ -182,10 +185,11 @@ impl Inner {
         }
     }
 
-    fn overloaded(&self, shard: ShardId, criticality: Criticality, what: &str) -> Here {
+    fn overloaded(&self, shard: ShardId, origin: RequestOrigin, criticality: Criticality, what: &str) -> Here {
         let text =
             format!("{shard}: too many {what} are queued to accept a request of {} criticality", criticality.name());
-        let retry_after = self.refused.refuse(criticality, Instant::now(), self.cluster.ports().random.next_u64());
+        let random = self.cluster.ports().random.next_u64();
+        let retry_after = self.refused.refuse(origin, criticality, Instant::now(), random);
         Here::Answered(Reply::Failure(Failure::overloaded(text, retry_after)))
     }
 }

@@ -11,11 +11,34 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::Criticality;
+use crate::message::{self, shard_request::Request};
 
 /// During a flood of more critical requests, each criticality may still use this fraction of the inbox ...
 const MINIMUM_SHARE_DIVISOR: usize = 128;
 /// ... until the oldest request has waited this multiple of [`Bounds::wait_max`].
 const MINIMUM_SHARE_WAITS: u32 = 2;
+
+/// Where a request comes from. A gateway stream sends no readings until its earlier requests have succeeded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RequestOrigin {
+    Call,
+    Stream,
+}
+
+impl RequestOrigin {
+    pub(crate) fn of(request: &message::ShardRequest) -> Self {
+        match &request.request {
+            Some(
+                Request::OpenStream(_)
+                | Request::AttachDevices(_)
+                | Request::SubmitReadings(_)
+                | Request::AcknowledgeCommands(_)
+                | Request::CloseStream(_),
+            ) => Self::Stream,
+            _ => Self::Call,
+        }
+    }
+}
 
 /// Limits for the waiting requests of a shard.
 #[derive(Clone, Copy, Debug)]
@@ -116,7 +139,22 @@ impl Admission {
     }
 
     /// `None`: there is no capacity for such a request now. Does not wait.
-    pub(crate) fn admit(self: &Arc<Self>, criticality: Criticality, bytes: usize, now: Instant) -> Option<Permit> {
+    pub(crate) fn admit_from(
+        self: &Arc<Self>,
+        origin: RequestOrigin,
+        criticality: Criticality,
+        bytes: usize,
+        now: Instant,
+    ) -> Option<Permit> {
+        let permit = self.admit(criticality, bytes, now);
+        if permit.is_none() && origin == RequestOrigin::Stream && criticality == Criticality::High {
+            // The minimum share of readings is useless to a stream that cannot open again.
+            return self.admit(Criticality::Normal, bytes, now);
+        }
+        permit
+    }
+
+    fn admit(self: &Arc<Self>, criticality: Criticality, bytes: usize, now: Instant) -> Option<Permit> {
         let mut line = self.lock();
         if !self.bounds.admits(line.waiting(now), criticality, bytes) {
             return None;
@@ -213,6 +251,22 @@ mod tests {
         assert_eq!(fill(Criticality::Normal, begin + WAIT_MAX * 3).len(), 0, "its callers would time out");
         let others = [Criticality::Low, Criticality::Normal, Criticality::Vital].map(|it| fill(it, begin + WAIT_MAX));
         assert_eq!(others.map(|permits| permits.len()), [64, 64, 691]);
+    }
+
+    #[test]
+    fn a_stream_can_open_during_a_flood_of_calls() {
+        let (admission, begin) = (admission(8_192, 1_000_000), Instant::now());
+        let fill = |request: Request, now| {
+            let request = message::ShardRequest { request: Some(request), ..message::ShardRequest::default() };
+            let (origin, criticality) = (RequestOrigin::of(&request), Criticality::of(&request));
+            std::iter::from_fn(|| admission.admit_from(origin, criticality, 1, now)).collect::<Vec<_>>()
+        };
+        let flood = fill(Request::PatchDesired(message::PatchDesired::default()), begin);
+        assert_eq!(flood.len(), 7_373);
+        for now in [begin, begin + WAIT_MAX] {
+            assert_eq!(fill(Request::OpenStream(message::OpenStream::default()), now).len(), 64);
+            assert_eq!(fill(Request::AttachDevices(message::AttachDevices::default()), now).len(), 64);
+        }
     }
 
     proptest! {

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use crate::Criticality;
 use crate::message::{self, shard_request::Request};
 use crate::shard::actor::ShardMessage;
-use crate::shard::admission::{Admission, Permit};
+use crate::shard::admission::{Admission, Permit, RequestOrigin};
 use crate::shard::state::{Answer, Submission, Work};
 
 /// The receiver of an answer, and the permit that is released with it.
@@ -63,8 +63,9 @@ impl Inbox {
     /// that the actor failed, and that the request was perhaps applied.
     pub(crate) fn submit(&self, request: Box<message::ShardRequest>) -> Result<oneshot::Receiver<Answer>, Refusal> {
         let (bytes, criticality) = (weight(&request), Criticality::of(&request));
-        let permit =
-            self.admission.admit(criticality, bytes, Instant::now()).ok_or(Refusal::Overloaded(criticality))?;
+        let origin = RequestOrigin::of(&request);
+        let permit = self.admission.admit_from(origin, criticality, bytes, Instant::now());
+        let permit = permit.ok_or(Refusal::Overloaded(criticality))?;
         let (sender, receiver) = oneshot::channel();
         let reply_to = ReplyTo { sender: Some(sender), _permit: Some(permit) };
         let submission = Submission { work: Work::Request(request), bytes, reply_to };

@@ -8,8 +8,9 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::Criticality;
+use crate::shard::admission::RequestOrigin;
 
-/// Time between two retries of the same criticality. A refusal costs about a tenth of it.
+/// Time between two retries of the same origin and criticality. A refusal costs about a tenth of it.
 const INTERVAL: Duration = Duration::from_millis(1);
 
 /// Longest delay beyond the least one. When all times until then are taken, further retries get random ones in between.
@@ -19,14 +20,26 @@ const AWAY_MAX: Duration = Duration::from_secs(5);
 #[derive(Debug, Default)]
 pub(crate) struct Refusals {
     counts: [AtomicU64; Criticality::ALL.len()],
-    turns: Mutex<Turns>,
+    call_turns: Mutex<Turns>,
+    /// Behind a flood of calls, each refusal would cost a stream [`AWAY_MAX`], and its client would soon start over.
+    stream_turns: Mutex<Turns>,
 }
 
 impl Refusals {
     /// Counts a refusal, and returns the time after which the caller may retry.
-    pub(crate) fn refuse(&self, criticality: Criticality, now: Instant, random: u64) -> Duration {
+    pub(crate) fn refuse(
+        &self,
+        origin: RequestOrigin,
+        criticality: Criticality,
+        now: Instant,
+        random: u64,
+    ) -> Duration {
         self.counts[criticality as usize].fetch_add(1, Ordering::Relaxed);
-        self.turns.lock().unwrap_or_else(PoisonError::into_inner).after(criticality, now, random)
+        let turns = match origin {
+            RequestOrigin::Call => &self.call_turns,
+            RequestOrigin::Stream => &self.stream_turns,
+        };
+        turns.lock().unwrap_or_else(PoisonError::into_inner).after(criticality, now, random)
     }
 
     /// Number of refused requests of this `criticality`.
@@ -82,6 +95,17 @@ mod tests {
         assert_eq!(*waits.last().unwrap() - first, INTERVAL * 1_000);
         // All assigned times are over.
         assert_eq!(after(now + AWAY_MAX), first);
+    }
+
+    #[test]
+    fn a_refused_stream_does_not_wait_behind_refused_calls() {
+        let (refusals, now) = (Refusals::default(), Instant::now());
+        let refuse = |origin| refusals.refuse(origin, Criticality::High, now, 0);
+        let first = refuse(RequestOrigin::Call);
+        let last = (0..4_000).map(|_| refuse(RequestOrigin::Call)).max();
+        assert_eq!(last, Some(first + INTERVAL * 4_000));
+        assert_eq!(refuse(RequestOrigin::Stream), first);
+        assert_eq!(refusals.of(Criticality::High), 4_002);
     }
 
     #[test]

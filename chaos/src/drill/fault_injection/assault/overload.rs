@@ -120,6 +120,8 @@ async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<Aftermath> {
         ("found readings/s", capacity),
         ("goodput readings/s", goodput),
         ("p99 ms", flooded.latency.p99_ms),
+        ("last answer s", flooded.elapsed_s),
+        ("stream disconnects", flooded.disconnects as f64),
         ("calls served", told.served as f64),
         ("calls refused with RetryInfo", told.refused as f64),
         ("calls that failed otherwise", told.other as f64),
