@@ -31,7 +31,7 @@ pub(crate) use home::NODES_MAX;
 pub use home::{Authority, Home, HomeOptions, Map, NodeAddresses};
 use interrupt::Interrupts;
 use kvarter_cli::duration;
-use kvarter_server::StopSignals;
+use kvarter_server::{Config, StopSignals};
 use play::{Play, Scenario, Timing, generated_map};
 use session::{Ending, Session};
 
@@ -159,6 +159,10 @@ pub async fn run(arguments: DevArguments, languages: &Source) -> anyhow::Result<
     let options = HomeOptions { clean, nodes, shards, random, map };
     let home = Home::open(&arguments.data, &options)?;
     home.check_addresses()?;
+    // The nodes inherit the environment, and would report a mistake in it only in their logs.
+    for node in home.nodes() {
+        Config::load(Some(&home.fleet().node_settings(node.0)), crate::server::environment())?;
+    }
     // Real towns have tens of thousands of devices.
     let past = arguments.past.unwrap_or(if is_generated { PAST } else { Duration::ZERO });
     let live = arguments.scenario.map_or(Timing::Live { past }, Timing::Scenario);

@@ -178,3 +178,13 @@ async fn nodes_do_not_outlive_the_program_that_started_them() {
     playing.process.wait().await.unwrap();
     eventually("the nodes are gone", async || Playing::is_gone(&playing.addresses).await).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_misspelt_setting_is_named_before_a_node_starts() {
+    let dir = tempfile::tempdir().unwrap();
+    let run = dev(dir.path(), &[]).env("KVARTER_NODE__HISTORY__BYTE", "100000000").output();
+    let output = timeout(RUN_MAX, run).await.expect("it ends").unwrap();
+    let told = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && told.contains("did you mean `bytes`?"), "{told}");
+    assert!(!dir.path().join("node1.log").exists());
+}
