@@ -150,7 +150,8 @@ def summary(samples: list[Sample]) -> str:
     cores = (samples[-1].used_s - samples[0].used_s) / seconds
     largest_mb = [one.largest_mb for one in samples]
     mean_mb = sum(largest_mb) / len(largest_mb)
-    return f"over {seconds:.0f} s: {cores:.2f} cores; largest node {mean_mb:.0f} MB, at most {max(largest_mb):.0f} MB"
+    memory = f"largest node {mean_mb:.0f} MB, at most {max(largest_mb):.0f} MB"
+    return f"over {seconds:.0f} s: {cores:.2f} cores in all; {memory}"
 
 
 def measure(pids: list[int], duration_s: float) -> None:
@@ -198,7 +199,7 @@ def kill(launcher: Launcher, city: Process, pid: int, address: str, survivor_add
     os.kill(pid, signal.SIGKILL)
     killed_s = time.monotonic()
     wait_for("the node has caught up", has_caught_up)
-    print(f"a killed node, which is started again after 10 s, has caught up after {time.monotonic() - killed_s:.0f} s")
+    print(f"a node has caught up {time.monotonic() - killed_s:.0f} s after its kill, of which it was down for 10")
     wait_for("the gateways have caught up", lambda: not has_backlog(city), 1)
     print(f"the gateways have caught up after {time.monotonic() - killed_s:.0f} s")
 
@@ -258,7 +259,7 @@ def play(launcher: Launcher, options: argparse.Namespace) -> None:
             finish_warm_up(warm_s, clients)
             before = [read_metrics(node["pid"], node["admin_address"]) for node in nodes]
             measure(pids, options.seconds)
-            print(city.log.read_text().splitlines()[-1], flush=True)
+            print("the simulator's status:", city.log.read_text().splitlines()[-1], flush=True)
             show_work(before, [read_metrics(node["pid"], node["admin_address"]) for node in nodes])
         finally:
             stop.set()
@@ -268,6 +269,7 @@ def play(launcher: Launcher, options: argparse.Namespace) -> None:
             kill(launcher, city, pids[0], nodes[0]["api_address"], nodes[1]["api_address"])
         city.popen.send_signal(signal.SIGINT)
         city.popen.wait()
+        print("the whole run, with latencies from the end of the warm-up:")
         print(city.log.read_text().rsplit("\n\n", 1)[-1], end="")
         if city.popen.returncode:
             raise SystemExit("the simulator has failed")
@@ -277,16 +279,17 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("program", help="path of kvarter, with kvarter-sim beside it")
     parser.add_argument("--devices", type=int, default=1_000_000, help="of the city")
-    parser.add_argument("--nodes", type=int, default=3, help="of the cluster; each gets a gateway stream, or more")
+    parser.add_argument("--nodes", type=int, default=3, help="of the cluster, 1 to 9; each gets a gateway stream")
     parser.add_argument("--shards", type=int, default=3, help="of the cluster; each has three replicas")
-    parser.add_argument("--warm-up", type=int, default=300, help="seconds after the first values that are left out")
+    left_out = f"seconds after the first values that are left out; more than {SERVICES_START_S}"
+    parser.add_argument("--warm-up", type=int, default=300, help=left_out)
     parser.add_argument("--seconds", type=int, default=900, help="of the measurement; meters report every 900")
     parser.add_argument("--empty", action="store_true", help="begin with empty twins, as a new city does")
     parser.add_argument("--kill", action="store_true", help="then kill a node under the devices' load")
     options = parser.parse_args()
     for program in (options.program, f"{options.program}-sim"):
         if not shutil.which(program):
-            parser.error(f"there is no program {program}: build it with `cargo build --release --workspace`")
+            parser.error(f"there is no program {program}: chaos/docs/performance.md says how to build it")
     if options.warm_up <= SERVICES_START_S:
         parser.error(f"--warm-up must be above {SERVICES_START_S}, when the services are switched on")
     if options.seconds < 1:
