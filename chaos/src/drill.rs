@@ -91,8 +91,7 @@ impl Drill {
             let ctx = Context { client, fleet, health: &health, subscriber };
             self.strike(ctx, probe, acknowledged, &mut strikes, findings).await
         };
-        let held_up_max = self.fault.held_up_max(self.time);
-        let mut trial = Box::pin(try_under_load(client, &health, load, held_up_max, striking)).await?;
+        let mut trial = Box::pin(try_under_load(client, &health, load, self.time, striking)).await?;
         if self.fault.concerns_history() {
             tracing::info!("comparing the histories");
             let compared = Box::pin(compare_histories(client, &health, &trial.ledgers)).await;

@@ -89,11 +89,6 @@ pub(crate) trait Fault: Debug + Sync {
         false
     }
 
-    /// How long it may delay a message to a device, in a drill whose faults last for `time`.
-    fn held_up_max(&self, time: Duration) -> Duration {
-        time
-    }
-
     /// What must be undone on `node`.
     fn undos(&self, _round: u32, _node: &NodeProcess) -> Vec<Undo> {
         Vec::new()

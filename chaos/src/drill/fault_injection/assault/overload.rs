@@ -64,11 +64,6 @@ pub(crate) struct Overload;
 
 #[async_trait(?Send)]
 impl Fault for Overload {
-    /// The calls go on until the readings are answered, and share the processors with the nodes and the drill's devices.
-    fn held_up_max(&self, _time: Duration) -> Duration {
-        FLOOD + DRAIN_MAX
-    }
-
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
         unharmed(injection.ctx, flood(injection.ctx, factor_of_round(injection.round))).await
     }
