@@ -1,12 +1,11 @@
 //! Loads and measurements of services through the public API, against the stub from the tests of the simulated city.
 mod load;
 mod merit;
+mod play;
 
-#[path = "../../../../node/api/tests/faults/certificates.rs"]
+#[path = "../../../../node/api/tests/client/certificates.rs"]
 mod certificates;
-#[path = "../../../city/tests/front_door/city.rs"]
-#[expect(dead_code, reason = "plays alone wait for acknowledgements")]
 mod city;
 #[expect(dead_code, reason = "the client's own tests need more of it")]
-#[path = "../../../../node/api/tests/faults/node.rs"]
+#[path = "../../../../node/api/tests/client/node.rs"]
 mod node;

@@ -9,4 +9,6 @@ mod gateway;
 mod gateway_node;
 mod kinds;
 mod node;
+mod released;
 mod renewal;
+mod signatures;
