@@ -42,6 +42,7 @@ pub use waves::CommandWaves;
 
 use crate::backoff::Failures;
 use crate::config::{ClientConfig, TlsIdentity};
+use crate::endpoints::dialer::StreamSource;
 use crate::endpoints::{ConnectError, Endpoints};
 use crate::entropy::Entropy;
 use crate::routes::Routes;
@@ -68,8 +69,20 @@ impl Client {
     /// Creates a client, and returns when at least one node can be reached. Tries all endpoints repeatedly within
     /// `config.deadline`. Must be called on a tokio runtime.
     pub async fn connect(config: ClientConfig) -> Result<Self, ConnectError> {
-        let give_up = Instant::now() + config.deadline;
-        let client = Self::new(config)?;
+        Self::reach_any_node(Self::new(config, None)?).await
+    }
+
+    /// For tests in paused time: like [`Client::connect`], with a stream from `open` in place of each TCP connection.
+    #[doc(hidden)]
+    pub async fn connect_with<S: hyper::rt::Read + hyper::rt::Write + Send + Unpin + 'static>(
+        config: ClientConfig,
+        open: impl Fn(&str) -> std::io::Result<S> + Send + Sync + 'static,
+    ) -> Result<Self, ConnectError> {
+        Self::reach_any_node(Self::new(config, Some(&StreamSource::new(open)))?).await
+    }
+
+    async fn reach_any_node(client: Self) -> Result<Self, ConnectError> {
+        let give_up = Instant::now() + client.config().deadline;
         let mut failures = Failures::default();
         loop {
             let id = client.endpoints().pick();
@@ -92,7 +105,8 @@ impl Client {
     /// yet.
     pub fn only(&self, address: &str) -> Result<Self, ConnectError> {
         let (endpoints, tls) = (vec![address.to_owned()], self.endpoints().tls());
-        let only = Self::new(ClientConfig { endpoints, tls, routes_to_leaders: false, ..self.config().clone() })?;
+        let config = ClientConfig { endpoints, tls, routes_to_leaders: false, ..self.config().clone() };
+        let only = Self::new(config, self.endpoints().streams().as_ref())?;
         only.keep_to_town(&self.town());
         Ok(only)
     }
@@ -106,9 +120,9 @@ impl Client {
         self.endpoints().renew(tls, self.config())
     }
 
-    fn new(config: ClientConfig) -> Result<Self, ConnectError> {
+    fn new(config: ClientConfig, streams: Option<&StreamSource>) -> Result<Self, ConnectError> {
         let entropy = Entropy::new(config.seed);
-        let endpoints = Endpoints::new(&config, |count| entropy.below(count))?;
+        let endpoints = Endpoints::new(&config, streams, |count| entropy.below(count))?;
         Ok(Self::of(config, endpoints, entropy))
     }
 

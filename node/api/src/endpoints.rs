@@ -4,6 +4,7 @@
 //! a district, and only after a test connection succeeded.
 
 mod choice;
+pub(crate) mod dialer;
 pub(crate) mod shared;
 pub(crate) mod transport;
 
@@ -18,7 +19,8 @@ use tonic::service::Routes;
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
 
 use self::choice::Choice;
-use self::shared::{Dialing, SharedConnection, dial};
+use self::dialer::{Dialer, StreamSource};
+use self::shared::{Dialing, SharedConnection};
 use self::transport::Transport;
 use crate::config::{ClientConfig, TlsIdentity};
 
@@ -90,7 +92,7 @@ pub(crate) struct Named {
 /// A node, and how to connect to it with one TLS identity.
 struct Node {
     address: Arc<str>,
-    endpoint: Endpoint,
+    dialer: Dialer,
     transport: Transport,
     /// New streams join this connection, unless the node has failed meanwhile.
     shared: SharedConnection,
@@ -98,8 +100,12 @@ struct Node {
 
 impl Endpoints {
     /// Makes no connection yet.
-    pub(crate) fn new(config: &ClientConfig, first: impl FnOnce(usize) -> usize) -> Result<Self, ConnectError> {
-        let nodes = config.endpoints.iter().map(|address| Node::new(address, config, &config.tls));
+    pub(crate) fn new(
+        config: &ClientConfig,
+        streams: Option<&StreamSource>,
+        first: impl FnOnce(usize) -> usize,
+    ) -> Result<Self, ConnectError> {
+        let nodes = config.endpoints.iter().map(|address| Node::new(address, config, &config.tls, streams));
         let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
         if nodes.is_empty() {
             return Err(ConnectError::NoEndpoints);
@@ -113,7 +119,7 @@ impl Endpoints {
         let node = Node {
             address: "this node".into(),
             // Nothing can listen on port 0.
-            endpoint: Endpoint::from_static("http://127.0.0.1:0"),
+            dialer: Dialer { endpoint: Endpoint::from_static("http://127.0.0.1:0"), streams: None },
             transport: Transport::Within(api),
             shared: SharedConnection::default(),
         };
@@ -130,7 +136,7 @@ impl Endpoints {
     /// Uses `tls` for new connections. Changes nothing if it is invalid.
     pub(crate) fn renew(&self, tls: TlsIdentity, config: &ClientConfig) -> Result<(), ConnectError> {
         let mut known = self.known();
-        let nodes = known.nodes.iter().map(|node| Node::new(&node.address, config, &tls));
+        let nodes = known.nodes.iter().map(|node| Node::new(&node.address, config, &tls, known.streams()));
         known.nodes = nodes.collect::<Result<_, _>>()?;
         known.authorization = authorization(&tls);
         known.tls = tls;
@@ -151,6 +157,10 @@ impl Endpoints {
         self.known().tls.clone()
     }
 
+    pub(crate) fn streams(&self) -> Option<StreamSource> {
+        self.known().streams().cloned()
+    }
+
     /// The node at `address`, which a response named. `None`: the address is invalid, or the limit of learned nodes is
     /// reached.
     pub(crate) fn named(&self, address: &str, config: &ClientConfig) -> Option<Named> {
@@ -163,7 +173,7 @@ impl Endpoints {
         if id.0 >= config.endpoints.len() + LEARNED_MAX {
             return None;
         }
-        let node = Node::new(address, config, &known.tls).ok()?;
+        let node = Node::new(address, config, &known.tls, known.streams()).ok()?;
         known.nodes.push(node);
         known.choice.add_learned();
         Some(Named { id, is_to_probe: true })
@@ -210,14 +220,14 @@ impl Endpoints {
 
     /// Makes a separate connection now.
     pub(crate) async fn dial(&self, id: EndpointId) -> Result<Channel, DialError> {
-        let endpoint = self.known().nodes[id.0].endpoint.clone();
-        dial(&endpoint, self.connect_deadline).await
+        let dialer = self.known().nodes[id.0].dialer.clone();
+        dialer.dial(self.connect_deadline).await
     }
 
     /// A place for a long-lived stream on a shared connection. Keep it as long as the stream.
     pub(crate) fn join(&self, id: EndpointId) -> Arc<Dialing> {
         let node = &mut self.known().nodes[id.0];
-        node.shared.join(&node.endpoint, self.connect_deadline)
+        node.shared.join(&node.dialer, self.connect_deadline)
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
@@ -226,8 +236,20 @@ impl Endpoints {
     }
 }
 
+impl Known {
+    /// It is the same for all nodes.
+    fn streams(&self) -> Option<&StreamSource> {
+        self.nodes[0].dialer.streams.as_ref()
+    }
+}
+
 impl Node {
-    fn new(address: &str, config: &ClientConfig, identity: &TlsIdentity) -> Result<Self, ConnectError> {
+    fn new(
+        address: &str,
+        config: &ClientConfig,
+        identity: &TlsIdentity,
+        streams: Option<&StreamSource>,
+    ) -> Result<Self, ConnectError> {
         let address = address.strip_prefix("https://").unwrap_or(address);
         let endpoint = Endpoint::from_shared(format!("https://{address}"))
             .map_err(|source| ConnectError::InvalidEndpoint { endpoint: address.to_owned(), source })?
@@ -240,8 +262,9 @@ impl Node {
             .keep_alive_while_idle(true)
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
-        let transport = Transport::Connection(endpoint.connect_lazy());
-        Ok(Self { address: address.into(), endpoint, transport, shared: SharedConnection::default() })
+        let dialer = Dialer { endpoint, streams: streams.cloned() };
+        let transport = Transport::Connection(dialer.dial_lazily());
+        Ok(Self { address: address.into(), dialer, transport, shared: SharedConnection::default() })
     }
 }
 

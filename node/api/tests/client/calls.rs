@@ -13,11 +13,11 @@ use kvarter_api::v1::{
     WatchCommandRequest,
 };
 use kvarter_api::{ApiError, Client, ClientConfig, DeviceName, TwinSelection};
+use kvarter_testing::{StubNodes, client_certificate, not_served};
 use tonic::service::Routes;
 use tonic::{Code, Request, Response, Status};
 
-use crate::gateway_node::certificate;
-use crate::node::{Nodes, not_served, refusal};
+use crate::node::{config, connect, refusal};
 
 /// What the next calls are refused with, and what was asked; shared by all nodes.
 #[derive(Clone, Default)]
@@ -46,7 +46,7 @@ impl Script {
 #[tonic::async_trait]
 impl TwinService for Script {
     async fn get_twin(&self, request: Request<GetTwinRequest>) -> Result<Response<GetTwinResponse>, Status> {
-        self.callers.lock().expect("no test panicked").push(certificate(&request));
+        self.callers.lock().expect("no test panicked").push(client_certificate(&request));
         self.play(request.into_inner().name)?;
         Ok(Response::new(GetTwinResponse::default()))
     }
@@ -118,14 +118,14 @@ impl CommandService for Script {
 }
 
 /// Two nodes that refuse the first calls with `refusals`.
-async fn cluster(refusals: impl IntoIterator<Item = Status>) -> (Script, Nodes, Client) {
+async fn cluster(refusals: impl IntoIterator<Item = Status>) -> (Script, StubNodes, Client) {
     let script = Script::new(refusals);
-    let mut nodes = Nodes::new();
+    let mut nodes = StubNodes::default();
     for _ in 0..2 {
         let services = Routes::new(TwinServiceServer::new(script.clone()));
-        nodes.start(services.add_service(CommandServiceServer::new(script.clone()))).await;
+        nodes.start(services.add_service(CommandServiceServer::new(script.clone())));
     }
-    let client = nodes.client().await;
+    let client = connect(&nodes, config(&nodes)).await;
     (script, nodes, client)
 }
 
@@ -137,28 +137,28 @@ fn patch() -> PatchDesiredRequest {
     PatchDesiredRequest { name: lamp().to_string(), ..PatchDesiredRequest::default() }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_is_down_is_passed_over() {
     let script = Script::default();
-    let mut nodes = Nodes::new();
-    nodes.add_dead().await;
-    nodes.start(Routes::new(TwinServiceServer::new(script.clone()))).await;
-    nodes.add_dead().await;
+    let mut nodes = StubNodes::default();
+    nodes.add_dead();
+    nodes.start(Routes::new(TwinServiceServer::new(script.clone())));
+    nodes.add_dead();
     for seed in 0..6 {
-        let client = Client::connect(ClientConfig { seed: Some(seed), ..nodes.config() }).await.expect("a node is up");
+        let client = connect(&nodes, ClientConfig { seed: Some(seed), ..config(&nodes) }).await;
         client.twin(&lamp(), Duration::ZERO).await.expect("a node is up");
     }
     assert_eq!(script.asked().len(), 6);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_is_cut_off_from_the_leaders_is_passed_over() {
     let (cut_off, working) = (Script::new((0..50).map(|_| not_leader())), Script::default());
-    let mut nodes = Nodes::new();
+    let mut nodes = StubNodes::default();
     for script in [&cut_off, &working] {
-        nodes.start(Routes::new(TwinServiceServer::new(script.clone()))).await;
+        nodes.start(Routes::new(TwinServiceServer::new(script.clone())));
     }
-    let client = nodes.client().await;
+    let client = connect(&nodes, config(&nodes)).await;
     for _ in 0..5 {
         client.patch_desired(patch()).await.expect("the other node works");
     }
@@ -166,16 +166,16 @@ async fn a_node_that_is_cut_off_from_the_leaders_is_passed_over() {
     assert!(cut_off.asked().len() <= 1, "asked {} times", cut_off.asked().len());
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn without_any_node_connecting_fails() {
-    let mut nodes = Nodes::new();
-    nodes.add_dead().await;
-    let config = ClientConfig { deadline: Duration::from_millis(200), ..nodes.config() };
-    let error = Client::connect(config).await.expect_err("no node is up");
+    let mut nodes = StubNodes::default();
+    nodes.add_dead();
+    let config = ClientConfig { deadline: Duration::from_millis(200), ..config(&nodes) };
+    let error = Client::connect_with(config, nodes.connector()).await.expect_err("no node is up");
     assert!(matches!(error, kvarter_api::ConnectError::Unreachable { .. }), "{error:?}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_read_is_repeated_whatever_happened_to_it() {
     let lost = Status::unknown("the connection broke");
     let (script, _nodes, client) =
@@ -184,7 +184,7 @@ async fn a_read_is_repeated_whatever_happened_to_it() {
     assert_eq!(script.asked().len(), 4);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_write_that_is_perhaps_applied_is_left_to_the_caller() {
     for lost in [Status::unavailable("the connection broke"), refusal(Code::DeadlineExceeded, "OUTCOME_UNKNOWN")] {
         let (script, _nodes, client) = cluster([not_leader(), lost]).await;
@@ -194,7 +194,7 @@ async fn a_write_that_is_perhaps_applied_is_left_to_the_caller() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_command_is_repeated_under_one_id() {
     let (script, _nodes, client) = cluster([Status::unknown("the connection broke"), not_leader()]).await;
     let request = IssueCommandRequest { device: lamp().to_string(), ..IssueCommandRequest::default() };
@@ -203,7 +203,7 @@ async fn a_command_is_repeated_under_one_id() {
     assert!(asked.len() == 3 && asked.iter().all(|id| *id == asked[0] && !id.is_empty()), "{asked:?}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_was_perhaps_applied_once_stays_unknown() {
     let (_script, _nodes, client) =
         cluster([Status::unknown("the connection broke"), refusal(Code::FailedPrecondition, "LIMIT")]).await;
@@ -212,7 +212,7 @@ async fn what_was_perhaps_applied_once_stays_unknown() {
     assert!(matches!(error, ApiError::Unknown { .. }), "the first attempt may still commit: {error:?}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_refused_call_is_not_repeated() {
     let (script, _nodes, client) = cluster([refusal(Code::NotFound, "NOT_FOUND")]).await;
     let error = client.twin(&lamp(), Duration::ZERO).await.expect_err("refused");
@@ -220,16 +220,16 @@ async fn a_refused_call_is_not_repeated() {
     assert_eq!(script.asked().len(), 1);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn attempts_have_a_limit() {
     let (script, nodes, _) = cluster((0..50).map(|_| not_leader())).await;
-    let client = Client::connect(ClientConfig { attempts_max: 3, ..nodes.config() }).await.expect("a node is up");
+    let client = connect(&nodes, ClientConfig { attempts_max: 3, ..config(&nodes) }).await;
     let error = client.patch_desired(patch()).await.expect_err("no leader");
     assert!(matches!(error, ApiError::NotApplied { reason: Some(ErrorReason::NotLeader), .. }), "{error:?}");
     assert_eq!(script.asked().len(), 3);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn pages_follow_each_other() {
     let (script, _nodes, client) = cluster([not_leader()]).await;
     let twins = client.twins(TwinSelection::default()).collect().await.expect("both pages");
@@ -237,7 +237,7 @@ async fn pages_follow_each_other() {
     assert_eq!(script.asked(), ["", "", "2"]);
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_watch_goes_on_after_a_loss_and_ends_with_the_command() {
     let (_script, _nodes, client) = cluster([Status::unavailable("the connection broke")]).await;
     let name = format!("{}/commands/c-1", lamp()).parse().expect("a well-formed name");

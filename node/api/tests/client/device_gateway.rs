@@ -9,10 +9,11 @@ use kvarter_api::v1::{
     CommandDelivery, CommandOutcome, DesiredAttribute, DesiredState, ErrorReason, ReadingRejectionReason, Value,
     reading,
 };
-use kvarter_api::{AddError, Client, ClientConfig, Commit, Deliveries, Delivery, DeviceName, Gateway, ReportError};
+use kvarter_api::{AddError, ClientConfig, Commit, Deliveries, Delivery, DeviceName, Gateway, ReportError};
+use kvarter_testing::StubNodes;
 
 use crate::gateway_node::{self, BATCH_READINGS_MAX, Fate};
-use crate::node::Nodes;
+use crate::node::{config, connect};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -21,13 +22,14 @@ struct Fixture {
     gateway: Gateway,
     deliveries: Deliveries,
     cluster: gateway_node::Gateway,
-    _nodes: Nodes,
+    _nodes: StubNodes,
 }
 
 impl Fixture {
     async fn start(fates: Vec<Fate>) -> Self {
-        let (cluster, nodes) = gateway_node::Gateway::start(fates, BATCH_READINGS_MAX).await;
-        let (gateway, deliveries) = Gateway::open(&nodes.client().await).await.expect("a node opens it");
+        let (cluster, nodes) = gateway_node::Gateway::start(fates, BATCH_READINGS_MAX);
+        let (gateway, deliveries) =
+            Gateway::open(&connect(&nodes, config(&nodes)).await).await.expect("a node opens it");
         gateway.add_one(&name("a")).await.expect("it is registered");
         Self { gateway, deliveries, cluster, _nodes: nodes }
     }
@@ -64,7 +66,7 @@ fn desired(level: f64, epoch: u64) -> Message {
     Message::Desired(DesiredState { attributes, epoch, ..DesiredState::default() })
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_commit_waits_for_its_acknowledgement_across_a_lost_connection() {
     let fixture = Fixture::start(vec![Fate::LostAfter(2)]).await;
     fixture.cluster.decide(false);
@@ -79,10 +81,10 @@ async fn a_commit_waits_for_its_acknowledgement_across_a_lost_connection() {
     fixture.cluster.check();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_gated_gateway_sends_nothing_until_it_may_write_again_and_loses_nothing() {
-    let (cluster, nodes) = gateway_node::Gateway::start(Vec::new(), BATCH_READINGS_MAX).await;
-    let client = Client::connect(ClientConfig { attempts_max: 3, ..nodes.config() }).await.unwrap();
+    let (cluster, nodes) = gateway_node::Gateway::start(Vec::new(), BATCH_READINGS_MAX);
+    let client = connect(&nodes, ClientConfig { attempts_max: 3, ..config(&nodes) }).await;
     let (may_write, gate) = tokio::sync::watch::channel(true);
     client.gate_writes(gate);
     let (gateway, _deliveries) = Gateway::open(&client).await.unwrap();
@@ -100,7 +102,7 @@ async fn a_gated_gateway_sends_nothing_until_it_may_write_again_and_loses_nothin
     cluster.check();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_reclaimed_device_is_attached_again_and_goes_on_reporting() {
     let fixture = Fixture::start(Vec::new()).await;
     fixture.gateway.reclaim(&[name("a")]).await.unwrap();
@@ -109,7 +111,7 @@ async fn a_reclaimed_device_is_attached_again_and_goes_on_reporting() {
     fixture.cluster.check();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn each_report_of_a_batch_gets_its_own_rejections() {
     let fixture = Fixture::start(Vec::new()).await;
     fixture.gateway.add_one(&name("b")).await.unwrap();
@@ -128,7 +130,7 @@ async fn each_report_of_a_batch_gets_its_own_rejections() {
     assert_eq!(fixture.batch_sizes(), [5]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn long_texts_make_small_batches() {
     let fixture = Fixture::start(Vec::new()).await;
     for _ in 0..70 {
@@ -140,7 +142,7 @@ async fn long_texts_make_small_batches() {
     assert_eq!(cut, Some(reading::Value::Text("æ".repeat(8_193))), "still too long for any attribute");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn devices_are_added_while_the_gateway_runs() {
     let fixture = Fixture::start(Vec::new()).await;
     fixture.cluster.shards().refused.insert(name("retired").to_string());
@@ -157,7 +159,7 @@ async fn devices_are_added_while_the_gateway_runs() {
     fixture.cluster.check();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_device_that_was_retired_during_a_lost_connection_can_report_again() {
     let fixture = Fixture::start(vec![Fate::LostAfter(2)]).await;
     fixture.cluster.shards().refused.insert(name("a").to_string());
@@ -169,7 +171,7 @@ async fn a_device_that_was_retired_during_a_lost_connection_can_report_again() {
     assert_eq!(fixture.cluster.shards().asked_first.len(), 2, "adding it attaches it again");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_command_is_delivered_once_and_answered_each_time() {
     const IN_2100_S: i64 = 4_102_444_800;
     let Fixture { gateway, mut deliveries, cluster, _nodes } = Fixture::start(Vec::new()).await;
@@ -193,7 +195,7 @@ async fn a_command_is_delivered_once_and_answered_each_time() {
     assert_eq!(answers, [("once", CommandOutcome::Failed, "jammed"); 2]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_failure_ends_all_commits_and_later_calls_with_its_reason() {
     let mut fixture = Fixture::start(vec![Fate::LostAfter(2), Fate::Expired]).await;
     let full_window = vec![("level", 1.5.into()); BATCH_READINGS_MAX as usize];
@@ -210,7 +212,7 @@ async fn a_failure_ends_all_commits_and_later_calls_with_its_reason() {
     assert_eq!(fixture.report_level("a").await.unwrap_err(), ReportError::Ended(failure));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn closing_commits_the_reports_that_wait() {
     let mut fixture = Fixture::start(Vec::new()).await;
     let mut commits = Vec::new();
@@ -225,7 +227,7 @@ async fn closing_commits_the_reports_that_wait() {
     assert!(fixture.deliveries.next().await.is_err());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_report_that_closing_does_not_wait_for_is_perhaps_stored() {
     let fixture = Fixture::start(Vec::new()).await;
     fixture.cluster.decide(false);

@@ -2,19 +2,18 @@
 
 use std::iter;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use futures::future::FutureExt;
 use futures::stream::{self, BoxStream, StreamExt};
 use kvarter_api::v1::feed_service_server::{FeedService, FeedServiceServer};
 use kvarter_api::v1::{Fact, FeedMessage, Position, SubscribeRequest};
-use kvarter_api::{Client, ClientConfig};
+use kvarter_testing::StubNodes;
 use tokio::sync::watch;
 use tokio::task::yield_now;
 use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 
-use crate::node::Nodes;
+use crate::node::{config, connect};
 
 const SHARDS: u32 = 3;
 
@@ -56,13 +55,13 @@ impl FeedService for Feed {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_subscription_has_no_gap_and_no_repeat() {
-    let mut nodes = Nodes::new();
+    let mut nodes = StubNodes::default();
     for _ in 0..2 {
-        nodes.start(Routes::new(FeedServiceServer::new(Feed::default()))).await;
+        nodes.start(Routes::new(FeedServiceServer::new(Feed::default())));
     }
-    let client = nodes.client().await;
+    let client = connect(&nodes, config(&nodes)).await;
     let request = SubscribeRequest { from_beginning: true, ..SubscribeRequest::default() };
     let mut subscription = client.subscribe(request).await.expect("a node is up");
     let mut last = [10_u64; SHARDS as usize];
@@ -106,17 +105,13 @@ impl FeedService for Talkative {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn subscriptions_that_are_not_read_for_a_while_are_not_lost() {
     let (sent, mut all_sent) = watch::channel(0);
-    let mut nodes = Nodes::new();
+    let mut nodes = StubNodes::default();
     let senders = vec![sent; 3];
-    nodes.start(Routes::new(FeedServiceServer::new(Talkative(Mutex::new(senders))))).await;
-    // The node shares the client's thread, so its answers to calls and probes wait behind all messages.
-    let never = Duration::from_secs(3_600);
-    let config =
-        ClientConfig { deadline: never, attempt_deadline: never, keep_alive_interval: never, ..nodes.config() };
-    let client = Client::connect(config).await.expect("the node is up");
+    nodes.start(Routes::new(FeedServiceServer::new(Talkative(Mutex::new(senders)))));
+    let client = connect(&nodes, config(&nodes)).await;
     let mut subscriptions = Vec::new();
     for _ in 0..3 {
         subscriptions.push(client.subscribe(SubscribeRequest::default()).await.expect("the node is up"));

@@ -7,11 +7,11 @@ use std::task::{Context, Waker};
 use std::time::Duration;
 
 use kvarter_api::v1::{Attachment, CommandAcknowledgement, CommandOutcome, ErrorReason, Reading, reading};
-use kvarter_api::{
-    ApiError, Client, ClientConfig, GatewayEvent, GatewayEvents, GatewayOptions, GatewayStream, SendError,
-};
+use kvarter_api::{ApiError, ClientConfig, GatewayEvent, GatewayEvents, GatewayOptions, GatewayStream, SendError};
+use kvarter_testing::StubNodes;
 
 use crate::gateway_node::{BATCH_READINGS_MAX, Fate, Gateway};
+use crate::node::{config, connect};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -26,8 +26,8 @@ fn readings(count: u32) -> Vec<Reading> {
     (0..count).map(|alias| Reading { alias, attribute: 1, observed_us: 1, value: value.clone() }).collect()
 }
 
-async fn open(config: ClientConfig) -> (GatewayStream, GatewayEvents) {
-    let client = Client::connect(config).await.expect("a node is up");
+async fn open(nodes: &StubNodes, config: ClientConfig) -> (GatewayStream, GatewayEvents) {
+    let client = connect(nodes, config).await;
     GatewayStream::open(&client, GatewayOptions::default()).await.expect("a node opens it")
 }
 
@@ -47,11 +47,11 @@ async fn read_all(mut events: GatewayEvents) -> (BTreeSet<(u64, u32)>, Vec<Gatew
     (acknowledged, others)
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn readings_are_counted_once_however_often_the_connection_is_lost() {
     let fates = (0..40).map(|number| Fate::LostAfter(1 + number % 13)).collect();
-    let (gateway, nodes) = Gateway::start(fates, 400).await;
-    let (stream, events) = open(nodes.config()).await;
+    let (gateway, nodes) = Gateway::start(fates, 400);
+    let (stream, events) = open(&nodes, config(&nodes)).await;
     let batches = 60;
     let sending = async {
         stream.attach(attachments(BATCH_READINGS_MAX)).await.expect("the stream lives");
@@ -73,8 +73,8 @@ async fn readings_are_counted_once_however_often_the_connection_is_lost() {
 
 /// A stream whose first connection has this fate moves once, and loses nothing by it.
 async fn moves_once(fate: Fate) {
-    let (gateway, nodes) = Gateway::start(vec![fate], 400).await;
-    let (stream, events) = open(nodes.config()).await;
+    let (gateway, nodes) = Gateway::start(vec![fate], 400);
+    let (stream, events) = open(&nodes, config(&nodes)).await;
     let sending = async {
         stream.attach(attachments(8)).await.expect("the stream lives");
         for _ in 0..20 {
@@ -89,20 +89,21 @@ async fn moves_once(fate: Fate) {
     gateway.check();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_stream_moves_when_its_node_drains() {
     moves_once(Fate::MovedAfter(3)).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_stream_moves_to_a_node_that_leads_and_can_be_reached() {
     moves_once(Fate::LedElsewhereAfter(3)).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_acknowledges_nothing_is_left() {
-    let (gateway, nodes) = Gateway::start(vec![Fate::SilentAfter(4)], 400).await;
-    let (stream, events) = open(ClientConfig { silence_max: Duration::from_millis(200), ..nodes.config() }).await;
+    let (gateway, nodes) = Gateway::start(vec![Fate::SilentAfter(4)], 400);
+    let (stream, events) =
+        open(&nodes, ClientConfig { silence_max: Duration::from_millis(200), ..config(&nodes) }).await;
     stream.attach(attachments(8)).await.expect("the stream lives");
     stream.send(readings(8)).await.expect("the stream lives");
     let (totals, (_, others)) = tokio::join!(stream.close(PATIENCE), read_all(events));
@@ -112,11 +113,12 @@ async fn a_node_that_acknowledges_nothing_is_left() {
     gateway.check();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_cluster_that_is_slower_than_expected_is_heard_in_the_end() {
     let fates = vec![Fate::Slow(Duration::from_millis(300)); 20];
-    let (gateway, nodes) = Gateway::start(fates, 400).await;
-    let (stream, events) = open(ClientConfig { silence_max: Duration::from_millis(100), ..nodes.config() }).await;
+    let (gateway, nodes) = Gateway::start(fates, 400);
+    let (stream, events) =
+        open(&nodes, ClientConfig { silence_max: Duration::from_millis(100), ..config(&nodes) }).await;
     stream.attach(attachments(1)).await.expect("the stream lives");
     stream.send(readings(1)).await.expect("the stream lives");
     let (totals, _) = tokio::join!(stream.close(PATIENCE), read_all(events));
@@ -125,10 +127,10 @@ async fn a_cluster_that_is_slower_than_expected_is_heard_in_the_end() {
     gateway.check();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_node_is_not_left_while_it_attaches_devices() {
-    let (gateway, nodes) = Gateway::start(vec![Fate::Slow(Duration::from_millis(100))], 400).await;
-    let (stream, events) = open(ClientConfig { silence_max: Duration::from_secs(2), ..nodes.config() }).await;
+    let (gateway, nodes) = Gateway::start(vec![Fate::Slow(Duration::from_millis(100))], 400);
+    let (stream, events) = open(&nodes, ClientConfig { silence_max: Duration::from_secs(2), ..config(&nodes) }).await;
     // The reading waits for three seconds behind these.
     for device in attachments(30) {
         let answered = tokio::time::timeout(Duration::from_millis(1), stream.attach(vec![device])).await;
@@ -141,10 +143,10 @@ async fn a_node_is_not_left_while_it_attaches_devices() {
     gateway.check();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_stream_that_is_forgotten_ends_and_says_why() {
-    let (gateway, nodes) = Gateway::start(vec![Fate::LostAfter(3), Fate::Expired], 400).await;
-    let (stream, events) = open(nodes.config()).await;
+    let (gateway, nodes) = Gateway::start(vec![Fate::LostAfter(3), Fate::Expired], 400);
+    let (stream, events) = open(&nodes, config(&nodes)).await;
     stream.attach(attachments(8)).await.expect("the stream lives");
     stream.send(readings(8)).await.expect("the stream lives");
     let (_, others) = read_all(events).await;
@@ -156,10 +158,10 @@ async fn a_stream_that_is_forgotten_ends_and_says_why() {
     gateway.check();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_breaks_the_protocol_ends_the_stream() {
-    let (gateway, nodes) = Gateway::start(vec![Fate::Broken], 400).await;
-    let (stream, events) = open(nodes.config()).await;
+    let (gateway, nodes) = Gateway::start(vec![Fate::Broken], 400);
+    let (stream, events) = open(&nodes, config(&nodes)).await;
     assert_eq!(stream.attach(attachments(8)).await, Err(SendError::Ended));
     let (_, others) = read_all(events).await;
     let [GatewayEvent::Failed(error)] = &others[..] else { panic!("{others:?}") };
@@ -167,10 +169,10 @@ async fn a_node_that_breaks_the_protocol_ends_the_stream() {
     gateway.check();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_full_window_makes_send_wait() {
-    let (gateway, nodes) = Gateway::start(Vec::new(), 200).await;
-    let (stream, _events) = open(nodes.config()).await;
+    let (gateway, nodes) = Gateway::start(Vec::new(), 200);
+    let (stream, _events) = open(&nodes, config(&nodes)).await;
     stream.attach(attachments(100)).await.expect("the stream lives");
     gateway.decide(false);
     for _ in 0..2 {
@@ -184,10 +186,10 @@ async fn a_full_window_makes_send_wait() {
     gateway.check();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_devices_said_is_said_again_after_a_loss() {
-    let (gateway, nodes) = Gateway::start(vec![Fate::LostAfter(2)], 400).await;
-    let (stream, events) = open(nodes.config()).await;
+    let (gateway, nodes) = Gateway::start(vec![Fate::LostAfter(2)], 400);
+    let (stream, events) = open(&nodes, config(&nodes)).await;
     stream.attach(attachments(8)).await.expect("the stream lives");
     let said = CommandAcknowledgement {
         alias: 3,
@@ -204,10 +206,10 @@ async fn what_devices_said_is_said_again_after_a_loss() {
     gateway.check();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_can_not_be_sent_is_refused_at_once() {
-    let (gateway, nodes) = Gateway::start(Vec::new(), 400).await;
-    let (stream, _events) = open(nodes.config()).await;
+    let (gateway, nodes) = Gateway::start(Vec::new(), 400);
+    let (stream, _events) = open(&nodes, config(&nodes)).await;
     stream.attach(attachments(2)).await.expect("the stream lives");
     assert_eq!(stream.send(Vec::new()).await, Err(SendError::NoReadings));
     let too_many = SendError::TooManyReadings { readings: 101, readings_max: BATCH_READINGS_MAX };

@@ -14,6 +14,7 @@ use kvarter_api::v1::{
     LeaderElsewhere, OpenStream, ReadingBatch, ReadingOutcome, ReadingRejection, ReadingRejectionReason, ReadingTotals,
     ReadingsAcknowledged, StreamMoving, StreamOpened, reading,
 };
+use kvarter_testing::{StubNodes, client_certificate};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -23,7 +24,7 @@ use tonic::{Code, Status, Streaming};
 
 use crate::calls::Script;
 use crate::kinds::Kinds;
-use crate::node::{Nodes, refusal};
+use crate::node::refusal;
 
 pub(crate) const BATCH_READINGS_MAX: u32 = 100;
 pub(crate) const SHARDS: u32 = 4;
@@ -81,7 +82,7 @@ pub(crate) struct Gateway {
 
 impl Gateway {
     /// Starts a gateway on two nodes.
-    pub(crate) async fn start(fates: Vec<Fate>, readings_in_flight_max: u32) -> (Self, Nodes) {
+    pub(crate) fn start(fates: Vec<Fate>, readings_in_flight_max: u32) -> (Self, StubNodes) {
         let shards = Arc::new(Mutex::new(Shards { fates, ..Shards::default() }));
         let gateway = Self {
             shards,
@@ -90,14 +91,14 @@ impl Gateway {
             batches: watch::Sender::default(),
             tasks: Arc::default(),
         };
-        let mut nodes = Nodes::new();
+        let mut nodes = StubNodes::default();
         for _ in 0..2 {
             let catalog =
                 Routes::new(KindServiceServer::new(Kinds)).add_service(TwinServiceServer::new(Script::default()));
-            nodes.start(catalog.add_service(DeviceGatewayServer::new(gateway.clone()))).await;
+            nodes.start(catalog.add_service(DeviceGatewayServer::new(gateway.clone())));
         }
-        let nowhere = "127.0.0.1:1".to_owned();
-        gateway.shards().endpoints = std::iter::once(nowhere).chain(nodes.config().endpoints).collect();
+        let nowhere = "nowhere.invalid:1".to_owned();
+        gateway.shards().endpoints = std::iter::once(nowhere).chain(nodes.addresses()).collect();
         (gateway, nodes)
     }
 
@@ -145,7 +146,7 @@ impl DeviceGateway for Gateway {
             aliases: BTreeSet::new(),
             answers: 0,
             is_moving: false,
-            certificate: certificate(&request),
+            certificate: client_certificate(&request),
         };
         self.tasks.lock().expect("no test panicked").spawn(connection.run(request.into_inner()));
         Ok(tonic::Response::new(ReceiverStream::new(received)))
@@ -160,12 +161,6 @@ struct Connection {
     answers: usize,
     is_moving: bool,
     certificate: Vec<u8>,
-}
-
-/// The certificate that the client of a request showed, DER.
-pub(crate) fn certificate<T>(request: &tonic::Request<T>) -> Vec<u8> {
-    let certificates = request.peer_certs().expect("the client shows its certificate");
-    certificates.first().expect("a certificate").to_vec()
 }
 
 /// The connection is gone.

@@ -2,9 +2,8 @@
 
 use kvarter_api::v1::kind_service_server::KindService;
 use kvarter_api::v1::{Attribute, DeleteKindResponse, GetKindRequest, Kind, ListKindsResponse};
+use kvarter_testing::not_served;
 use tonic::{Request, Response, Status};
-
-use crate::node::not_served;
 
 pub(crate) struct Kinds;
 

@@ -1,8 +1,7 @@
-//! The client against nodes that misbehave: real sockets with mutual TLS, and servers of the generated traits that lose
-//! connections, answers and leaders on purpose.
+//! The client against stub nodes that lose connections, answers and leaders on purpose, in paused time. `released` and
+//! `signatures` check that released programs keep working.
 
 mod calls;
-mod certificates;
 mod device_gateway;
 mod feed;
 mod gateway;

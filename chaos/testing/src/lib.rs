@@ -1,0 +1,11 @@
+//! What the tests of several crates share: certificates, waiting for a condition, and stub nodes.
+//!
+//! It is only ever a dev-dependency. It knows no crate of the product, so that the tests of each can use it.
+
+mod certificates;
+mod stub_nodes;
+mod time;
+
+pub use certificates::{Authority, Identity, use_ring};
+pub use stub_nodes::{StubNodes, client_certificate};
+pub use time::{FrozenTime, Observation, WAIT_MAX, eventually};
