@@ -35,14 +35,14 @@ pub use cluster::{CallError, Cluster, ClusterConfig, DiskState, InitialNode, Sta
 pub use feed::{FeedEntry, FeedError, FeedReader};
 pub use id::{ClusterId, DiskId, LogIndex, NodeId, ShardId, Term};
 pub use log::LogError;
-pub use meta::{MetaError, MetaView, NodeRecord, Phase, ShardRecord};
+pub use meta::{MetaError, MetaView, NodeRecord, Phase, ShardRecord, VERSION_MAX};
 pub use opaque::Opaque;
 pub use page::{Page, PageContent, PageId, PageTable};
 pub use peer::server::PeerHandler;
 pub use peer::{PortTls, TlsIdentity, TlsRefused, is_certificate_of};
 pub use ports::{
-    Batch, ByteStream, Clock, Database, DatabaseError, Execution, Listing, MemoryStorage, Ports, Random, Space,
-    Storage, StorageOperation, StoredFile, Timestamp, Transport, Tree,
+    Batch, ByteStream, Clock, Database, DatabaseError, Execution, Listing, MemoryNetwork, MemoryStorage, Ports, Random,
+    SimulatedClock, SimulatedHost, Space, Storage, StorageOperation, StoredFile, Timestamp, Transport, Tree,
 };
 pub use shard::{Leadership, ProposeError, ReadError, ShardHandle};
 pub use state::{DamagedBytes, StateMachine, View};

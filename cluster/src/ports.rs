@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 pub use execution::Execution;
 pub(crate) use execution::RaftRuntime;
-pub use memory::{MemoryStorage, Operation as StorageOperation};
+pub use memory::{MemoryNetwork, MemoryStorage, Operation as StorageOperation, SimulatedClock, SimulatedHost};
 pub use storage::{Batch, Database, DatabaseError, Listing, Space, Storage, StoredFile, Tree};
 pub use transport::{ByteStream, Transport};
 

@@ -2,9 +2,14 @@
 //!
 //! It uses no thread and no clock. `ports/memory/disk.rs` decides what happens to unsynced data,
 //! `ports/memory/image.rs` has the stored data. A hook that is called before every operation can inject faults.
+//!
+//! [`SimulatedHost`] adds the other ports, for tests of whole clusters in tokio's paused time.
 
+mod clock;
 mod disk;
+mod host;
 mod image;
+mod network;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -15,9 +20,12 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 
 use super::storage::{Batch, Database, DatabaseError, Listing, Space, Storage, StoredFile, Tree, read_to_end};
+pub use clock::SimulatedClock;
 use disk::Disk;
+pub use host::SimulatedHost;
 use image::Node;
 pub use image::Operation;
+pub use network::MemoryNetwork;
 
 type Hook = Arc<dyn Fn(&Operation) -> io::Result<()> + Send + Sync>;
 
