@@ -179,7 +179,7 @@ mod tests {
         }
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn answers_come_as_they_are_ready_and_end_with_the_calls() {
         // An older program sends one call, and expects the end after its answer.
         for calls in [&["hurry"][..], &["wait", "hurry"]] {
@@ -192,7 +192,7 @@ mod tests {
         }
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn an_answer_that_is_too_long_harms_no_other_call() {
         let lengths = [CALL_BYTES_MAX, CALL_BYTES_MAX + 1, 5];
         let asked =

@@ -165,7 +165,7 @@ mod tests {
 
     type Answer = Result<(), Status>;
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn most_nodes_have_to_take_a_node_for_a_stranger() {
         let stranger = || Err(Refusal::Stranger.status("of another cluster".to_owned()));
         let silent = || Err(Status::unavailable("down"));
@@ -191,7 +191,7 @@ mod tests {
         }
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_node_ends_that_others_have_known_another_process_of_for_long() {
         let doubled: [(NodeId, Answer); 2] =
             [(NodeId(2), Err(Refusal::Doubled.status("it lives".to_owned()))), (NodeId(3), Ok(()))];

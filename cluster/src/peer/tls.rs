@@ -113,6 +113,7 @@ impl PortTls {
 
 fn server_config(identity: &TlsIdentity, callers: Callers) -> Result<Arc<ServerConfig>, TlsRefused> {
     let provider = CryptoProvider::get_default().cloned();
+    #[expect(deprecated, reason = "ring lacks post-quantum key exchange, but the program needs it anyway")]
     let provider = provider.unwrap_or_else(|| Arc::new(rustls::crypto::ring::default_provider()));
     let chain = certificates(&identity.certificate_pem)?;
     let key = PrivateKeyDer::from_pem_slice(&identity.key_pem)
@@ -162,7 +163,8 @@ mod tests {
     async fn seen(port: &Arc<PortTls>, identity: &TlsIdentity) -> Option<String> {
         let mut roots = RootCertStore::empty();
         certificates(&identity.ca_pem).unwrap().into_iter().for_each(|certificate| roots.add(certificate).unwrap());
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        kvarter_testing::use_ring();
+        let provider = CryptoProvider::get_default().unwrap().clone();
         let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
         let key = PrivateKeyDer::from_pem_slice(&identity.key_pem).unwrap();
         let chain = certificates(&identity.certificate_pem).unwrap();
@@ -177,7 +179,7 @@ mod tests {
         super::super::caller::common_name(connected.get_ref().1.peer_certificates()?.first()?)
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_port_shows_its_new_certificate_and_trusts_its_new_authority_at_once() {
         let (old, new) = (identity("node:1"), identity("node:1 renewed"));
         let port = Arc::new(PortTls::new(&old).unwrap());
@@ -188,7 +190,7 @@ mod tests {
         assert_eq!(seen(&port, &old).await, None);
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn material_that_does_not_fit_together_changes_nothing() {
         let (old, new) = (identity("node:1"), identity("node:1 renewed"));
         let port = Arc::new(PortTls::new(&old).unwrap());

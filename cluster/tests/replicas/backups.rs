@@ -3,9 +3,10 @@
 use bytes::Bytes;
 use futures::TryStreamExt;
 use kvarter_cluster::{FeedError, LogIndex, Phase, ShardId, backup_file, cut_backup};
+use kvarter_testing::eventually;
 
 use crate::SHARD;
-use crate::fleet::{Notebook, TestCluster, eventually};
+use crate::fleet::{Notebook, TestCluster};
 
 const SHARDS: u32 = 2;
 
@@ -16,29 +17,29 @@ async fn back_up(fleet: &TestCluster, node: u64, shard: ShardId, after: Option<L
     (parts.concat(), backup.last)
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_new_cluster_of_another_size_goes_on_from_a_backup() {
     let mut before = TestCluster::new(3, SHARDS).formed().await;
     before.propose(SHARD, "in the state").await;
     let (mut state, last) = back_up(&before, 1, SHARD, None).await;
     before.propose(SHARD, "behind it").await;
     let end = before.propose(SHARD, "too late").await;
-    eventually("another node has it, too", || before.shard(2, SHARD).applied() >= end).await;
+    eventually("another node has it, too", async || before.shard(2, SHARD).applied() >= end).await;
     let (entries, _) = back_up(&before, 2, SHARD, Some(last)).await;
     state.extend(entries);
     assert!(before.node(1).back_up(SHARD, Some(LogIndex(end.0 + 100))).await.is_none(), "it has no such entry");
 
-    let directory = tempfile::tempdir().unwrap();
-    let keep = |shard: ShardId, bytes: &[u8]| std::fs::write(directory.path().join(backup_file(shard)), bytes).unwrap();
     let whole = Bytes::from(state);
     let cut = cut_backup(&whole, |payload| payload != "too late").unwrap();
-    keep(SHARD, &whole[..cut]);
-    keep(ShardId(2), &back_up(&before, 3, ShardId(2), None).await.0);
-    keep(ShardId::META, &back_up(&before, 1, ShardId::META, None).await.0);
+    let files = [
+        (backup_file(SHARD), whole[..cut].to_vec()),
+        (backup_file(ShardId(2)), back_up(&before, 3, ShardId(2), None).await.0),
+        (backup_file(ShardId::META), back_up(&before, 1, ShardId::META, None).await.0),
+    ];
     before.stop_all().await;
 
     // It has as many shards as the backup, whatever is configured.
-    let mut after = TestCluster::new(5, SHARDS + 3).restored_from(directory.path()).formed().await;
+    let mut after = TestCluster::another(5, SHARDS + 3).restored_from(&files).formed().await;
     let meta = after.node(1).meta();
     assert_eq!((meta.nodes.len(), meta.shards.len()), (5, 2));
     let next = after.propose(SHARD, "goes on").await;
@@ -47,7 +48,7 @@ async fn a_new_cluster_of_another_size_goes_on_from_a_backup() {
     assert_eq!(after.notes(leader, SHARD), ["in the state", "behind it", "goes on"]);
     let old = after.shard(leader, SHARD).feed::<Notebook>(end).next(1).await;
     assert!(matches!(old, Err(FeedError::Gone { .. })), "an old cursor is told that there is a gap");
-    eventually("the shards are settled", || {
+    eventually("the shards are settled", async || {
         after.node(1).meta().shards.values().all(|shard| shard.phase == Phase::Settled)
     })
     .await;
@@ -59,18 +60,16 @@ async fn a_new_cluster_of_another_size_goes_on_from_a_backup() {
     after.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_cluster_does_not_begin_with_half_of_a_backup() {
     let mut before = TestCluster::new(1, 1).formed().await;
     before.propose(SHARD, "kept").await;
-    let directory = tempfile::tempdir().unwrap();
     let (meta, _) = back_up(&before, 1, ShardId::META, None).await;
-    std::fs::write(directory.path().join(backup_file(ShardId::META)), meta).unwrap();
     let (mut shard, _) = back_up(&before, 1, SHARD, None).await;
     shard.truncate(shard.len() / 2);
-    std::fs::write(directory.path().join(backup_file(SHARD)), shard).unwrap();
+    let files = [(backup_file(ShardId::META), meta), (backup_file(SHARD), shard)];
     before.stop_all().await;
-    let mut after = TestCluster::new(1, 1).restored_from(directory.path());
+    let mut after = TestCluster::another(1, 1).restored_from(&files);
     let error = after.try_start(1).await.err().unwrap().to_string();
     assert!(error.contains("shard-1 cannot start from its backup"), "{error}");
 }

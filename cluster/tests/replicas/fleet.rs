@@ -1,38 +1,25 @@
-//! A cluster whose nodes run in this process, on loopback, each with its own directory.
+//! A cluster whose nodes run in this process, each on a [`SimulatedHost`].
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
 use kvarter_cluster::{
-    Clock, Cluster, ClusterConfig, DamagedBytes, InitialNode, LogIndex, MemoryStorage, NodeId, Page, PageContent,
-    PageId, PageTable, PeerHandler, Ports, ProposeError, ShardHandle, ShardId, StartError, StateMachine, Timestamp,
-    TlsIdentity, Who,
+    Cluster, ClusterConfig, DamagedBytes, Execution, LogIndex, MemoryNetwork, MemoryStorage, NodeId, Page, PageContent,
+    PageId, PageTable, PeerHandler, Ports, ProposeError, ShardHandle, ShardId, SimulatedClock, SimulatedHost,
+    StartError, StateMachine, Storage as _, Timestamp, TlsIdentity, Who,
 };
-use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use kvarter_testing::{Authority, Identity, WAIT_MAX, eventually};
 use tempfile::TempDir;
+use tokio::time::{Instant, sleep};
 
-use crate::links::Links;
-
-/// Far longer than any wait takes; only a hang reaches it.
-pub(crate) const LIMIT: Duration = Duration::from_secs(60);
-
-pub(crate) const BALLAST_BYTES: u64 = 1 << 20;
-
-/// Waits until `holds`.
-pub(crate) async fn eventually(what: &str, holds: impl Fn() -> bool) {
-    let mut ticks = tokio::time::interval(Duration::from_millis(10));
-    let waited = async {
-        while !holds() {
-            ticks.tick().await;
-        }
-    };
-    assert!(tokio::time::timeout(LIMIT, waited).await.is_ok(), "never: {what}");
-}
+/// Of the network, one way, and of a sync.
+const LATENCY: Duration = Duration::from_millis(1);
+/// 2026-06-01 00:00 UTC.
+const BEGIN: Timestamp = Timestamp(1_780_272_000_000_000);
+const BACKUP_DIRECTORY: &str = "/backup";
 
 /// Keeps every proposed note.
 #[derive(Clone, Default)]
@@ -72,26 +59,6 @@ impl StateMachine for Notebook {
     }
 }
 
-type Authority = CertifiedIssuer<'static, KeyPair>;
-
-fn authority() -> Authority {
-    let mut params = CertificateParams::new(Vec::new()).unwrap();
-    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap()
-}
-
-/// `node` is an id, or `*` for any node with a name.
-fn tls_identity(authority: &Authority, node: impl std::fmt::Display) -> TlsIdentity {
-    let key = KeyPair::generate().unwrap();
-    let mut params = CertificateParams::new(vec!["localhost".to_owned(), "127.0.0.1".to_owned()]).unwrap();
-    params.distinguished_name.push(DnType::CommonName, format!("node:{node}"));
-    TlsIdentity {
-        ca_pem: authority.pem().into_bytes(),
-        certificate_pem: params.signed_by(&key, authority).unwrap().pem().into_bytes(),
-        key_pem: key.serialize_pem().into_bytes(),
-    }
-}
-
 /// Returns each request, with two exceptions.
 struct Echo;
 
@@ -110,92 +77,72 @@ impl PeerHandler for Echo {
 }
 
 pub(crate) struct TestCluster {
-    /// Dropped before the directories are deleted, since a node that cannot write ends the process.
+    /// Dropped before `real_disk`, since a node that cannot write ends the process.
     running: BTreeMap<u64, Arc<Cluster>>,
+    hosts: BTreeMap<u64, SimulatedHost>,
+    pub(crate) network: MemoryNetwork,
+    /// The nodes use this directory instead of their hosts' disks.
+    pub(crate) real_disk: Option<TempDir>,
+    began: Instant,
     authority: Authority,
     /// Nodes that are not initial members.
     joining: BTreeSet<u64>,
     /// The cluster assigns the ids; the test's numbers are names then.
     are_named: bool,
-    directories: BTreeMap<u64, TempDir>,
-    addresses: BTreeMap<u64, SocketAddr>,
-    tls: BTreeMap<u64, TlsIdentity>,
     shards: u32,
     restore_from: Option<PathBuf>,
     replication_factor: usize,
     retention_entries: u64,
     /// The shortest, and half of the longest.
     election_timeout: Duration,
-    links: Option<Links>,
-    /// The disks of a cluster in memory.
-    disks: BTreeMap<u64, MemoryStorage>,
-    /// How far each node's clock is ahead, microseconds; can be changed at any time.
-    clocks: BTreeMap<u64, Arc<AtomicI64>>,
-}
-
-/// The system clock with an offset.
-struct WrongClock {
-    right: Arc<dyn Clock>,
-    ahead_us: Arc<AtomicI64>,
-}
-
-impl Clock for WrongClock {
-    fn now(&self) -> Timestamp {
-        Timestamp(self.right.now().0 + self.ahead_us.load(Ordering::Relaxed))
-    }
 }
 
 impl TestCluster {
     pub(crate) fn new(nodes: u64, shards: u32) -> Self {
-        // A failing disk ends the process, and its reason must be visible although no test has failed.
-        let reasons = tracing_subscriber::fmt().with_env_filter("kvarter_cluster::ports::disk=error");
-        drop(reasons.with_writer(std::io::stderr).try_init());
-        let authority = authority();
-        // Keep all until all are chosen, so that no port occurs twice.
-        let listeners: Vec<_> = (0..nodes).map(|_| TcpListener::bind("127.0.0.1:0").unwrap()).collect();
-        let addresses = listeners.iter().map(|listener| listener.local_addr().unwrap());
-        Self {
-            directories: (1..=nodes).map(|node| (node, tempfile::tempdir().unwrap())).collect(),
-            addresses: (1..=nodes).zip(addresses).collect(),
-            tls: (1..=nodes).map(|node| (node, tls_identity(&authority, node))).collect(),
-            authority,
+        let mut fleet = Self {
+            running: BTreeMap::new(),
+            hosts: BTreeMap::new(),
+            network: MemoryNetwork::new(LATENCY),
+            real_disk: None,
+            began: Instant::now(),
+            authority: Authority::new(),
             joining: BTreeSet::new(),
             are_named: false,
-            running: BTreeMap::new(),
             shards,
             restore_from: None,
             replication_factor: 3,
             retention_entries: 1_000_000,
             election_timeout: Duration::from_millis(500),
-            links: None,
-            disks: BTreeMap::new(),
-            clocks: (1..=nodes).map(|node| (node, Arc::default())).collect(),
-        }
+        };
+        fleet.hosts = (1..=nodes).map(|node| (node, fleet.new_host(node))).collect();
+        fleet
+    }
+
+    fn new_host(&self, number: u64) -> SimulatedHost {
+        let host = SimulatedHost::new(&self.network, number, SimulatedClock::new(self.began, BEGIN));
+        host.disk.set_sync_time(LATENCY);
+        host
+    }
+
+    pub(crate) fn host(&mut self, node: u64) -> &mut SimulatedHost {
+        self.hosts.get_mut(&node).unwrap()
     }
 
     /// A cluster whose nodes have names, `place-1` and so on, and no configured ids.
     pub(crate) fn named(nodes: u64, shards: u32) -> Self {
-        let mut fleet = Self::new(nodes, shards);
-        fleet.are_named = true;
-        for tls in fleet.tls.values_mut() {
-            *tls = tls_identity(&fleet.authority, "*");
-        }
-        fleet
+        Self { are_named: true, ..Self::new(nodes, shards) }
     }
 
-    /// Gives a stopped node another address.
-    pub(crate) fn relocate(&mut self, node: u64) {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        self.addresses.insert(node, listener.local_addr().unwrap());
+    /// A test's second cluster, which draws other ids than the first.
+    pub(crate) fn another(nodes: u64, shards: u32) -> Self {
+        let mut fleet = Self::new(nodes, shards);
+        (1..=nodes).for_each(|node| fleet.host(node).set_seed(100 + node));
+        fleet
     }
 
     /// Adds a node that is to join through the others.
     pub(crate) fn add(&mut self, node: u64) {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        self.directories.insert(node, tempfile::tempdir().unwrap());
-        self.addresses.insert(node, listener.local_addr().unwrap());
-        self.tls.insert(node, tls_identity(&self.authority, node));
-        self.clocks.insert(node, Arc::default());
+        self.hosts.insert(node, self.new_host(node));
         self.joins(node);
     }
 
@@ -204,57 +151,56 @@ impl TestCluster {
         self.joining.insert(node);
     }
 
-    pub(crate) fn set_clock_ahead(&self, node: u64, ahead: i64) {
-        self.clocks[&node].store(ahead, Ordering::Relaxed);
-    }
-
-    /// A cluster whose links can be cut, with a replica of each shard on each node.
-    pub(crate) fn linked(nodes: u64, shards: u32) -> (Self, Links) {
-        let mut fleet = Self::new(nodes, shards);
-        fleet.replication_factor = usize::try_from(nodes).unwrap();
-        let links = Links::new(&fleet.addresses);
-        fleet.links = Some(links.clone());
-        (fleet, links)
-    }
-
-    /// A cluster with disks in memory; `capacity` in bytes.
-    pub(crate) fn in_memory(nodes: u64, shards: u32, capacity: u64) -> Self {
-        let mut fleet = Self::new(nodes, shards);
-        for node in 1..=nodes {
-            let disk = MemoryStorage::blocking();
-            disk.set_capacity(Some(capacity));
-            fleet.disks.insert(node, disk);
-        }
-        fleet
+    pub(crate) fn set_clock_ahead(&self, node: u64, ahead_us: i64) {
+        self.hosts[&node].clock.set_ahead_us(ahead_us);
     }
 
     pub(crate) fn disk(&self, node: u64) -> &MemoryStorage {
-        &self.disks[&node]
+        &self.hosts[&node].disk
     }
 
-    /// Cuts the power of the disks of `nodes`, and ends these nodes, which still write to the old disks.
+    /// Cuts the power of `nodes` at the same moment.
     pub(crate) async fn crash(&mut self, nodes: impl IntoIterator<Item = u64> + Clone, seed: u64) {
         for node in nodes.clone() {
-            let found = self.disks[&node].crash(seed ^ node);
-            self.disks.insert(node, found);
+            self.host(node).cut_power(seed ^ node);
         }
         for node in nodes {
             self.stop(node).await;
         }
     }
 
+    /// A node whose disk blocks has its own threads, as in production. It needs real time.
     fn ports(&self, node: u64) -> Ports {
-        let mut ports = self.links.as_ref().map_or_else(Ports::system, |links| links.ports(node));
-        if let Some(disk) = self.disks.get(&node) {
-            ports.storage = Arc::new(disk.clone());
+        let mut ports = self.hosts[&node].ports();
+        if self.real_disk.is_some() {
+            ports.storage = Ports::system().storage;
         }
-        let clock = WrongClock { right: Arc::clone(&ports.clock), ahead_us: Arc::clone(&self.clocks[&node]) };
-        Ports { clock: Arc::new(clock), ..ports }
+        if ports.storage.blocks() {
+            ports.execution = Execution::OwnRuntime;
+        }
+        ports
     }
 
-    /// It starts from the backup in `directory`.
-    pub(crate) fn restored_from(mut self, directory: &Path) -> Self {
+    /// It starts from a backup with these files, by name.
+    pub(crate) fn restored_from(mut self, files: &[(String, Vec<u8>)]) -> Self {
+        let directory = Path::new(BACKUP_DIRECTORY);
+        for host in self.hosts.values() {
+            host.disk.create_directory(directory).unwrap();
+            for (name, bytes) in files {
+                host.disk.create(&directory.join(name)).unwrap().write_at(bytes, 0).unwrap();
+            }
+        }
         self.restore_from = Some(directory.to_owned());
+        self
+    }
+
+    pub(crate) fn with_capacity(self, bytes: u64) -> Self {
+        self.hosts.values().for_each(|host| host.disk.set_capacity(Some(bytes)));
+        self
+    }
+
+    pub(crate) fn with_replication_factor(mut self, replicas: usize) -> Self {
+        self.replication_factor = replicas;
         self
     }
 
@@ -268,10 +214,6 @@ impl TestCluster {
         self
     }
 
-    pub(crate) fn address(&self, node: u64) -> SocketAddr {
-        self.addresses[&node]
-    }
-
     /// The start of `node`, to be awaited together with something else, and then passed to `started`.
     pub(crate) fn starting(&self, node: u64) -> impl Future<Output = Result<Arc<Cluster>, StartError>> + use<> {
         Cluster::start::<Notebook>(self.config(node), self.ports(node), Arc::new(Echo))
@@ -281,46 +223,34 @@ impl TestCluster {
         self.running.insert(node, cluster);
     }
 
-    fn firsts(&self) -> impl Iterator<Item = (&u64, &SocketAddr)> {
-        self.addresses.iter().filter(|(node, _)| !self.joining.contains(node))
-    }
-
-    fn config(&self, node: u64) -> ClusterConfig {
-        let address = self.addresses[&node];
-        ClusterConfig {
-            who: if self.are_named { Who::Name(format!("place-{node}")) } else { Who::Id(NodeId(node)) },
-            zone: format!("zone-{node}"),
+    pub(crate) fn config(&self, node: u64) -> ClusterConfig {
+        let subject = if self.are_named { "node:*".to_owned() } else { format!("node:{node}") };
+        let Identity { ca_pem, certificate_pem, key_pem } = self.authority.issue(&subject, &["localhost"]);
+        let founders = self.hosts.iter().filter(|(node, _)| !self.joining.contains(node));
+        let initial = founders.map(|(_, host)| host.initial_node()).collect();
+        let mut config = ClusterConfig {
             data_dir: self.data_directory(node),
-            peer_listen: address,
-            peer_address: address.to_string(),
-            api_address: format!("localhost:{node}"),
-            initial: self
-                .firsts()
-                .filter(|_| !self.are_named)
-                .map(|(id, address)| InitialNode { id: NodeId(*id), peer_address: address.to_string() })
-                .collect(),
-            join: self.firsts().map(|(_, address)| address.to_string()).collect(),
             restore_from: self.restore_from.clone(),
-            replace_silent_after: None,
-            shards: self.shards,
             replication_factor: self.replication_factor,
-            tls: self.tls[&node].clone(),
-            heartbeat: Duration::from_millis(150),
             election_timeout_min: self.election_timeout,
             election_timeout_max: self.election_timeout * 2,
-            retention_bytes: 1 << 30,
             retention_entries: self.retention_entries,
-            retention_age: Duration::from_secs(3600),
-            // On a real disk, its free space must not affect the test.
-            disk_free_min_percent: if self.disks.is_empty() { 0 } else { 5 },
-            ballast_bytes: BALLAST_BYTES,
-            // A real disk may be busy for long, and a longer sync would end the process with all tests.
-            sync_timeout: Duration::from_secs(if self.disks.is_empty() { 60 } else { 3 }),
+            ..self.hosts[&node].config(initial, self.shards, TlsIdentity { ca_pem, certificate_pem, key_pem })
+        };
+        if self.are_named {
+            config.who = Who::Name(format!("place-{node}"));
+            config.initial.clear();
         }
+        // A real disk may be nearly full, or busy for long. A sync that timed out would end the process with all tests.
+        if self.real_disk.is_some() {
+            config.disk_free_min_percent = 0;
+            config.sync_timeout = WAIT_MAX;
+        }
+        config
     }
 
     pub(crate) async fn try_start(&mut self, node: u64) -> Result<(), StartError> {
-        let started = self.starting(node).await?;
+        let started = self.starting(node).await.inspect_err(|_| self.host(node).exit())?;
         self.running.insert(node, started);
         Ok(())
     }
@@ -334,7 +264,7 @@ impl TestCluster {
     }
 
     pub(crate) async fn expelled(&self, node: u64) -> StartError {
-        tokio::time::timeout(LIMIT, self.node(node).expelled()).await.expect("it hears of it")
+        tokio::time::timeout(WAIT_MAX, self.node(node).expelled()).await.expect("it hears of it")
     }
 
     pub(crate) async fn start(&mut self, node: u64) {
@@ -343,8 +273,8 @@ impl TestCluster {
 
     /// Starts all nodes at once, since forming waits for all of them.
     pub(crate) async fn start_all(&mut self) {
-        let started = futures::future::try_join_all(self.directories.keys().map(|node| self.starting(*node))).await;
-        self.running.extend(self.directories.keys().copied().zip(started.unwrap()));
+        let started = futures::future::try_join_all(self.hosts.keys().map(|node| self.starting(*node))).await;
+        self.running.extend(self.hosts.keys().copied().zip(started.unwrap()));
     }
 
     /// Starts all nodes of a new cluster.
@@ -353,36 +283,32 @@ impl TestCluster {
         self
     }
 
-    /// Starts a second process of `node`, on `disk` and at a separate address.
+    /// Starts a second process of `node`, on another host with `disk`.
     pub(crate) async fn start_second(&self, node: u64, disk: MemoryStorage) -> Result<Arc<Cluster>, StartError> {
-        let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-        let config = ClusterConfig { peer_listen: address, peer_address: address.to_string(), ..self.config(node) };
-        let ports = Ports { storage: Arc::new(disk), ..self.ports(node) };
-        Cluster::start::<Notebook>(config, ports, Arc::new(Echo)).await
+        let mut host = self.new_host(100 + node);
+        host.disk = disk;
+        let mut config = self.config(node);
+        config.peer_listen.set_port(host.port);
+        config.peer_address = host.peer_address();
+        Cluster::start::<Notebook>(config, host.ports(), Arc::new(Echo)).await
     }
 
-    /// Starts `node`, and drops the start once the node was admitted; `false`: it was not.
-    pub(crate) async fn is_given_up_at_once(&self, node: u64) -> bool {
-        let start = self.starting(node);
-        let is_known = || self.running.values().any(|member| member.meta().nodes.contains_key(&NodeId(node)));
-        tokio::select! {
+    /// Starts `node`, and kills it as soon as node 1 knows of its admission.
+    pub(crate) async fn kill_on_admission(&mut self, node: u64) {
+        let mut meta = self.node(1).meta_changes();
+        let is_admitted = tokio::select! {
             biased;
-            () = eventually("it is admitted", is_known) => true,
-            _ = start => is_known(),
-        }
+            known = meta.wait_for(|meta| meta.nodes.contains_key(&NodeId(node))) => known.is_ok(),
+            _ = self.starting(node) => false,
+        };
+        assert!(is_admitted, "its start has ended first");
+        self.host(node).kill();
     }
 
-    /// Aborts `node`, as a crash would.
-    pub(crate) fn kill(&mut self, node: u64) {
-        drop(self.running.remove(&node).unwrap());
-    }
-
-    /// Starts `node` once its killed or dropped predecessor has ended.
-    pub(crate) async fn start_again(&mut self, node: u64) {
-        while let Err(error) = self.try_start(node).await {
-            let error = error.to_string();
-            assert!(error.contains("lock") || error.contains("cannot listen on"), "{error}");
-        }
+    /// Ends the process of `node` without notice.
+    pub(crate) async fn kill(&mut self, node: u64) {
+        self.host(node).kill();
+        self.stop(node).await;
     }
 
     pub(crate) fn running(&self) -> impl Iterator<Item = u64> {
@@ -391,6 +317,7 @@ impl TestCluster {
 
     pub(crate) async fn stop(&mut self, node: u64) {
         self.running.remove(&node).unwrap().shutdown().await;
+        self.host(node).exit();
     }
 
     pub(crate) async fn stop_all(&mut self) {
@@ -399,62 +326,49 @@ impl TestCluster {
         }
     }
 
-    pub(crate) fn swap_directories(&mut self, one: u64, other: u64) {
-        let directory = self.directories.remove(&one).unwrap();
-        let replaced = self.directories.insert(other, directory).unwrap();
-        self.directories.insert(one, replaced);
-    }
-
+    /// Gives a stopped node an empty disk.
     pub(crate) fn wipe(&mut self, node: u64) {
-        self.directories.insert(node, tempfile::tempdir().unwrap());
+        self.swap_disk(node, self.new_host(node).disk);
     }
 
     /// The identity file on the disk of a stopped node.
     pub(crate) fn identity(&self, node: u64) -> String {
-        std::fs::read_to_string(self.data_directory(node).join("identity.json")).unwrap()
-    }
-
-    /// Gives a stopped node a disk from another cluster, which no longer exists.
-    pub(crate) fn take_disk_of(&mut self, node: u64, mut other: Self) {
-        self.directories.insert(node, other.directories.remove(&node).unwrap());
+        let file = self.disk(node).open(&self.data_directory(node).join("identity.json")).unwrap();
+        let mut bytes = vec![0; usize::try_from(file.length().unwrap()).unwrap()];
+        file.read_at(&mut bytes, 0).unwrap();
+        String::from_utf8(bytes).unwrap()
     }
 
     /// Deletes the log of a stopped node, but not its identity and its checkpoints.
     pub(crate) fn remove_log(&self, node: u64) {
-        let data = self.data_directory(node);
-        std::fs::remove_dir_all(data.join("log")).unwrap();
-        std::fs::remove_file(data.join("log.round")).unwrap();
+        let disk = self.disk(node);
+        let log = self.data_directory(node).join("log");
+        let listing = disk.listing(&log).unwrap();
+        for file in std::fs::read_dir(&listing.directory).unwrap() {
+            disk.remove(&log.join(file.unwrap().file_name())).unwrap();
+        }
+        disk.remove(&log).unwrap();
+        disk.remove(&log.with_extension("round")).unwrap();
     }
 
     /// Gives a stopped node another disk.
     pub(crate) fn swap_disk(&mut self, node: u64, disk: MemoryStorage) {
-        self.disks.insert(node, disk);
+        self.host(node).disk = disk;
     }
 
     pub(crate) fn data_directory(&self, node: u64) -> PathBuf {
-        self.directories[&node].path().join("data")
+        self.real_disk.as_ref().map_or_else(|| "/data".into(), |root| root.path().join(node.to_string()))
     }
 
     /// Damages one byte of a stored page of a stopped node.
     pub(crate) fn flip_checkpoint_byte(&self, node: u64, shard: ShardId) {
-        let directory = self.data_directory(node).join("state");
-        let database = sled::Config::new().path(directory).segment_size(8 << 20).open().unwrap();
-        let tree = database.open_tree(format!("shard-{}", shard.0)).unwrap();
-        let (key, value) = tree.scan_prefix(b"p").next().unwrap().unwrap();
+        let database = self.disk(node).open_database(&self.data_directory(node).join("state")).unwrap();
+        let tree = database.tree(&format!("shard-{}", shard.0)).unwrap();
+        let (key, value) = tree.scan(b"p").next().unwrap().unwrap();
         let mut value = value.to_vec();
         *value.last_mut().unwrap() ^= 1;
-        tree.insert(key, value).unwrap();
+        tree.apply(vec![(key.to_vec(), Some(value))]).unwrap();
         database.flush().unwrap();
-    }
-
-    /// Overwrites every file of the checkpoints of a stopped node.
-    pub(crate) fn garble_checkpoints(&self, node: u64) {
-        for file in std::fs::read_dir(self.data_directory(node).join("state")).unwrap().map(Result::unwrap) {
-            if file.file_type().unwrap().is_file() {
-                let length = usize::try_from(file.metadata().unwrap().len()).unwrap();
-                std::fs::write(file.path(), vec![0xa5; length]).unwrap();
-            }
-        }
     }
 
     pub(crate) fn node(&self, node: u64) -> &Arc<Cluster> {
@@ -481,21 +395,21 @@ impl TestCluster {
 
     /// The leader among `nodes`; a node that is cut off may also believe that it leads.
     async fn leader_among(&self, nodes: &[u64], shard: ShardId) -> u64 {
-        let leader = || nodes.iter().copied().find(|node| self.leads(*node, shard));
-        loop {
-            eventually("a leader", || leader().is_some()).await;
-            if let Some(leader) = leader() {
-                return leader;
-            }
-        }
+        eventually("a leader", async || nodes.iter().copied().find(|node| self.leads(*node, shard))).await
     }
 
-    /// Waits until all replicas have the same state at the same index.
+    /// Waits for the preferred leader of `shard`, which alone keeps its leadership for good.
+    pub(crate) async fn preferred_leader(&self, shard: ShardId) -> u64 {
+        let preferred = self.node(1).meta().shards[&shard].replicas[0].0;
+        self.leader_among(&[preferred], shard).await
+    }
+
+    /// Waits until all replicas are open, and have the same state at the same index.
     pub(crate) async fn agrees(&self, shard: ShardId) {
-        eventually("equal hashes at the same index", || {
-            let mut hashes = self.running.keys().map(|node| self.shard(*node, shard).state_hash());
-            let first = hashes.next();
-            hashes.all(|hash| Some(hash) == first)
+        eventually("equal hashes at the same index", async || {
+            let mut hashes = self.running.values().map(|node| node.shard(shard).map(|replica| replica.state_hash()));
+            let first = hashes.next().flatten();
+            first.is_some() && hashes.all(|hash| hash == first)
         })
         .await;
     }
@@ -513,7 +427,7 @@ impl TestCluster {
         }
         // A purge ends at the last checkpoint, which may lack the newest 2,047 entries.
         let has_purged = |node| self.shard(node, shard).first_index() > LogIndex(2_500);
-        eventually("old entries are purged", || self.running().all(has_purged)).await;
+        eventually("old entries are purged", async || self.running().all(has_purged)).await;
     }
 
     /// Commits `note` through the leader; retries while it was certainly not applied.
@@ -537,7 +451,7 @@ impl TestCluster {
             let Some(leader) = self.node(self.leader_among(nodes, shard).await).shard(shard) else { continue };
             let term = leader.leadership().borrow().term;
             match leader.propose(term, Bytes::from(note.to_owned())).await {
-                Err(ProposeError::NotLeader { .. }) => tokio::task::yield_now().await,
+                Err(ProposeError::NotLeader { .. }) => sleep(LATENCY).await,
                 outcome => return outcome,
             }
         }

@@ -1,26 +1,28 @@
-//! Clusters in one process, through the public interface: real Raft, real disk, real sockets, real TLS.
+//! Clusters in one process, through the public interface: real Raft and TLS, with simulated time, disks and network.
+//!
+//! Tests that need threads or a real disk are in `../real_time.rs`.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod backups;
 mod disks;
 mod fleet;
-mod links;
 mod members;
 mod names;
+mod outages;
 mod partitions;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use fleet::{Notebook, PANIC, SILENCE, TestCluster, eventually};
-use futures::FutureExt as _;
+use fleet::{Notebook, PANIC, SILENCE, TestCluster};
 use kvarter_cluster::{CallError, LogIndex, NodeId, ProposeError, ShardId, Term};
+use kvarter_testing::{WAIT_MAX, eventually};
 use tokio::task::JoinSet;
 
 const SHARD: ShardId = ShardId(1);
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_single_node_serves_and_remembers_after_a_restart() {
     let mut fleet = TestCluster::new(1, 2).formed().await;
     fleet.propose(SHARD, "one").await;
@@ -31,7 +33,7 @@ async fn a_single_node_serves_and_remembers_after_a_restart() {
     assert_eq!(fleet.notes(1, SHARD), ["one", "two", "three"]);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn three_nodes_spread_their_leaders_and_agree() {
     let mut fleet = TestCluster::new(3, 6).formed().await;
     for shard in 1..=6 {
@@ -39,7 +41,7 @@ async fn three_nodes_spread_their_leaders_and_agree() {
             fleet.propose(ShardId(shard), &format!("{shard}-{round}")).await;
         }
     }
-    eventually("two leaders a node", || {
+    eventually("two leaders a node", async || {
         (1..=3).all(|node| (1..=6).filter(|shard| fleet.leads(node, ShardId(*shard))).count() == 2)
     })
     .await;
@@ -49,7 +51,7 @@ async fn three_nodes_spread_their_leaders_and_agree() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn writes_go_on_without_one_node_and_it_catches_up() {
     let mut fleet = TestCluster::new(3, 2).formed().await;
     fleet.propose(SHARD, "before").await;
@@ -57,14 +59,14 @@ async fn writes_go_on_without_one_node_and_it_catches_up() {
     fleet.stop(leader).await;
     fleet.propose(SHARD, "without it").await;
     fleet.start(leader).await;
-    eventually("the node that was away has all", || fleet.notes(leader, SHARD) == ["before", "without it"]).await;
+    eventually("the node that was away has all", async || fleet.notes(leader, SHARD) == ["before", "without it"]).await;
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_whose_process_is_gone_is_replaced_without_waiting_for_it() {
     // Waiting for this time-out would exceed the limit of any test.
-    let mut fleet = TestCluster::new(3, 3).with_election_timeout(10 * fleet::LIMIT).formed().await;
+    let mut fleet = TestCluster::new(3, 3).with_election_timeout(10 * WAIT_MAX).formed().await;
     let shards = [1, 2, 3].map(ShardId);
     for shard in shards {
         fleet.propose(shard, "before").await;
@@ -72,7 +74,7 @@ async fn a_leader_whose_process_is_gone_is_replaced_without_waiting_for_it() {
         fleet.agrees(shard).await;
     }
     let leader = fleet.leader(SHARD).await;
-    fleet.kill(leader);
+    fleet.kill(leader).await;
     for shard in shards {
         fleet.propose(shard, "without it").await;
         fleet.agrees(shard).await;
@@ -80,7 +82,7 @@ async fn a_leader_whose_process_is_gone_is_replaced_without_waiting_for_it() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_feed_has_every_entry_in_order_from_any_cursor() {
     let fleet = TestCluster::new(1, 1).formed().await;
     let mut indexes = Vec::new();
@@ -97,7 +99,7 @@ async fn a_feed_has_every_entry_in_order_from_any_cursor() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_feed_that_is_read_while_it_is_written_has_every_entry_once() {
     let fleet = TestCluster::new(1, 1).formed().await;
     let mut reader = fleet.shard(1, SHARD).feed::<Notebook>(LogIndex(0));
@@ -115,7 +117,7 @@ async fn a_feed_that_is_read_while_it_is_written_has_every_entry_once() {
     assert_eq!(reading.join_next().await.unwrap().unwrap(), fleet.notes(1, SHARD));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_proposal_in_another_leadership_is_certainly_not_applied() {
     let fleet = TestCluster::new(1, 1).formed().await;
     fleet.propose(SHARD, "led").await;
@@ -127,7 +129,7 @@ async fn a_proposal_in_another_leadership_is_certainly_not_applied() {
     assert_eq!(fleet.notes(1, SHARD), ["led", "led still"]);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_meta_group_is_changed_from_any_node() {
     let mut fleet = TestCluster::new(3, 4).formed().await;
     let mut shards = Vec::new();
@@ -144,7 +146,7 @@ async fn the_meta_group_is_changed_from_any_node() {
     assert!(fleet.node(2).put_documents(document(b"lost"), Some(0)).await.is_err());
     fleet.node(2).put_documents(document(b"second"), Some(version)).await.unwrap();
     for node in 1..=3 {
-        eventually("the document is everywhere", || {
+        eventually("the document is everywhere", async || {
             fleet.node(node).meta().documents.get("kinds/lamp").is_some_and(|bytes| bytes.as_ref() == b"second")
         })
         .await;
@@ -152,7 +154,7 @@ async fn the_meta_group_is_changed_from_any_node() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn peers_answer_calls_and_leaders_leave_a_draining_node() {
     let mut fleet = TestCluster::new(3, 3).formed().await;
     for shard in 1..=3 {
@@ -162,8 +164,10 @@ async fn peers_answer_calls_and_leaders_leave_a_draining_node() {
     assert_eq!(answer.await.unwrap().as_ref(), b"node-1 said ping");
     fleet.node(1).transfer_leaders(Duration::from_secs(10)).await;
     assert!((1..=3).all(|shard| !fleet.leads(1, ShardId(shard))));
-    eventually("nobody will hand a leadership back", || (2..=3).all(|node| fleet.node(node).is_drained(NodeId(1))))
-        .await;
+    eventually("nobody will hand a leadership back", async || {
+        (2..=3).all(|node| fleet.node(node).is_drained(NodeId(1)))
+    })
+    .await;
     fleet.node(1).set_drained(false);
     assert!(fleet.node(1).is_drained(NodeId(1)), "a node that is about to end takes none back");
     for shard in 1..=3 {
@@ -172,12 +176,12 @@ async fn peers_answer_calls_and_leaders_leave_a_draining_node() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_call_waits_for_no_other_and_fails_alone() {
     let mut fleet = TestCluster::new(2, 1).formed().await;
     let node = Arc::clone(fleet.node(1));
-    let call = |said: &'static [u8]| node.call(NodeId(2), Bytes::from_static(said), fleet::LIMIT);
-    eventually("the other has told that it takes many calls", || node.round_trip(NodeId(2)).is_some()).await;
+    let call = |said: &'static [u8]| node.call(NodeId(2), Bytes::from_static(said), WAIT_MAX);
+    eventually("the other has told that it takes many calls", async || node.round_trip(NodeId(2)).is_some()).await;
     let mut unanswered = call(SILENCE);
     for _ in 0..3 {
         let others = futures::future::join_all((0..100).map(|_| call(b"ping")));
@@ -188,23 +192,23 @@ async fn a_call_waits_for_no_other_and_fails_alone() {
         }
         assert!(matches!(call(PANIC).await, Err(CallError::Unknown { node: NodeId(2) })));
     }
-    fleet.kill(2);
+    fleet.kill(2).await;
     assert!(matches!(unanswered.await, Err(CallError::Unknown { .. })), "it may have been heard");
-    let refused = async { while !matches!(call(b"ping").await, Err(CallError::Unreachable { .. })) {} };
-    assert!(tokio::time::timeout(fleet::LIMIT, refused).await.is_ok(), "nobody listens there");
+    eventually("nobody listens there", async || matches!(call(b"ping").await, Err(CallError::Unreachable { .. })))
+        .await;
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_node_with_anothers_directory_does_not_start() {
     let mut fleet = TestCluster::new(2, 1).formed().await;
     fleet.stop_all().await;
-    fleet.swap_directories(1, 2);
+    fleet.swap_disk(1, fleet.disk(2).copy());
     let error = fleet.try_start(1).await.err().unwrap().to_string();
     assert!(error.contains("belongs to node-2, not to node-1"), "{error}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_was_away_too_long_comes_back_by_snapshot_and_its_feed_says_so() {
     let mut fleet = TestCluster::new(3, 1).with_retention_entries(100).formed().await;
     fleet.propose(SHARD, "before").await;
@@ -213,18 +217,18 @@ async fn a_node_that_was_away_too_long_comes_back_by_snapshot_and_its_feed_says_
     fleet.fill_and_purge(SHARD).await;
     let leader = fleet.leader(SHARD).await;
     fleet.start(away).await;
-    eventually("the node that was away has all", || fleet.notes(away, SHARD).len() == 5_001).await;
+    eventually("the node that was away has all", async || fleet.notes(away, SHARD).len() == 5_001).await;
     assert_eq!(fleet.notes(away, SHARD), fleet.notes(leader, SHARD));
     let gone = fleet.shard(away, SHARD).feed::<Notebook>(LogIndex(1)).next(10).await;
     assert!(matches!(gone, Err(kvarter_cluster::FeedError::Gone { .. })));
     fleet.propose(SHARD, "after").await;
     fleet.stop(away).await;
     fleet.start(away).await;
-    eventually("its checkpoint and log agree", || fleet.notes(away, SHARD).len() == 5_002).await;
+    eventually("its checkpoint and log agree", async || fleet.notes(away, SHARD).len() == 5_002).await;
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_wiped_disk_under_an_old_id_is_refused_and_gets_nothing() {
     let mut fleet = TestCluster::new(3, 1).formed().await;
     fleet.propose(SHARD, "before").await;
@@ -236,7 +240,7 @@ async fn a_wiped_disk_under_an_old_id_is_refused_and_gets_nothing() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_lost_its_log_under_an_intact_identity_does_not_start() {
     let mut fleet = TestCluster::new(3, 1).formed().await;
     fleet.propose(SHARD, "before").await;
@@ -250,48 +254,18 @@ async fn a_node_that_lost_its_log_under_an_intact_identity_does_not_start() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_start_that_fails_or_is_given_up_leaves_the_directory_to_the_next() {
-    let mut fleet = TestCluster::new(1, 1);
-    let occupied = std::net::TcpListener::bind(fleet.address(1)).unwrap();
-    let error = fleet.try_start(1).await.err().unwrap().to_string();
-    assert!(error.contains("cannot listen on"), "{error}");
-    drop(occupied);
-    assert!(fleet.try_start(1).now_or_never().is_none());
-    // The dropped start ends by itself, soon.
-    fleet.start_again(1).await;
-    fleet.propose(SHARD, "served").await;
-    fleet.stop_all().await;
-}
-
-/// A cluster whose log is purged on every node, and a follower in it.
-async fn purged_fleet() -> (TestCluster, u64) {
-    let fleet = TestCluster::new(3, 1).with_retention_entries(100).formed().await;
-    fleet.fill_and_purge(SHARD).await;
-    let follower = (1..=3).find(|node| !fleet.leads(*node, SHARD)).unwrap();
-    (fleet, follower)
-}
-
-/// Waits until the replica on `node` is open and equals the leader's.
-async fn agrees_with_the_leader(fleet: &TestCluster, node: u64) {
-    let leader = fleet.leader(SHARD).await;
-    eventually("the states are equal", || {
-        let replica = fleet.node(node).shard(SHARD);
-        replica.is_some_and(|replica| replica.state_hash() == fleet.shard(leader, SHARD).state_hash())
-    })
-    .await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_replica_with_a_damaged_checkpoint_fetches_the_state_of_a_peer() {
-    let (mut fleet, node) = purged_fleet().await;
+    let mut fleet = TestCluster::new(3, 1).with_retention_entries(100).formed().await;
+    fleet.fill_and_purge(SHARD).await;
+    let node = (1..=3).find(|node| !fleet.leads(*node, SHARD)).unwrap();
     fleet.stop(node).await;
     fleet.flip_checkpoint_byte(node, SHARD);
     fleet.start(node).await;
-    agrees_with_the_leader(&fleet, node).await;
+    fleet.agrees(SHARD).await;
     assert_eq!(fleet.notes(node, SHARD).len(), 5_000);
     fleet.propose(SHARD, "after").await;
-    agrees_with_the_leader(&fleet, node).await;
+    fleet.agrees(SHARD).await;
     // The fetched state is now its checkpoint.
     fleet.stop_all().await;
     fleet.start(node).await;
@@ -299,31 +273,7 @@ async fn a_replica_with_a_damaged_checkpoint_fetches_the_state_of_a_peer() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_whose_checkpoints_are_garbage_waits_for_a_peer_and_loses_nothing() {
-    let (mut fleet, node) = purged_fleet().await;
-    fleet.stop(node).await;
-    fleet.propose(SHARD, "while it is away").await;
-    fleet.stop_all().await;
-    fleet.garble_checkpoints(node);
-    fleet.start(node).await;
-    assert!(fleet.data_directory(node).join("state.damaged-1").exists());
-    assert!(fleet.node(node).meta().cluster.is_some(), "the meta group's log is whole");
-    assert!(fleet.node(node).shard(SHARD).is_none(), "nobody can give it the state");
-    fleet.stop(node).await;
-    fleet.start(node).await;
-    for other in (1..=3).filter(|other| *other != node) {
-        fleet.start(other).await;
-    }
-    fleet.propose(SHARD, "after").await;
-    agrees_with_the_leader(&fleet, node).await;
-    let notes = fleet.notes(node, SHARD);
-    assert_eq!(notes.len(), 5_002);
-    assert_eq!(notes[5_000..], ["while it is away", "after"]);
-    fleet.stop_all().await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_node_whose_clock_is_wrong_leads_nothing_until_it_is_set_right() {
     let mut fleet = TestCluster::new(3, 6).formed().await;
     let leads = |node: u64| {
@@ -331,23 +281,23 @@ async fn a_node_whose_clock_is_wrong_leads_nothing_until_it_is_set_right() {
         let shards = shards.borrow();
         shards.values().filter(|shard| shard.leadership().borrow().is_ready).count()
     };
-    eventually("each node leads its share", || (1..=3).all(|node| leads(node) == 2)).await;
+    eventually("each node leads its share", async || (1..=3).all(|node| leads(node) == 2)).await;
     for ahead in [600_000_000, -600_000_000] {
         fleet.set_clock_ahead(1, ahead);
-        eventually("the others lead", || leads(1) == 0 && leads(2) + leads(3) == 6).await;
+        eventually("the others lead", async || leads(1) == 0 && leads(2) + leads(3) == 6).await;
         fleet.set_clock_ahead(1, 0);
-        eventually("it leads again", || leads(1) == 2).await;
+        eventually("it leads again", async || leads(1) == 2).await;
     }
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn no_leadership_is_handed_to_a_node_whose_clock_is_wrong_nor_begins_there() {
     let mut fleet = TestCluster::new(3, 6).formed().await;
     let leads = |fleet: &TestCluster, node: u64| (1..=6).filter(|shard| fleet.leads(node, ShardId(*shard))).count();
-    eventually("each node leads its share", || (1..=3).all(|node| leads(&fleet, node) == 2)).await;
+    eventually("each node leads its share", async || (1..=3).all(|node| leads(&fleet, node) == 2)).await;
     fleet.set_clock_ahead(1, 600_000_000);
-    eventually("the others lead", || leads(&fleet, 2) + leads(&fleet, 3) == 6).await;
+    eventually("the others lead", async || leads(&fleet, 2) + leads(&fleet, 3) == 6).await;
     let mut began = JoinSet::new();
     for shard in 1..=6 {
         let mut leadership = fleet.shard(1, ShardId(shard)).leadership();
@@ -355,16 +305,16 @@ async fn no_leadership_is_handed_to_a_node_whose_clock_is_wrong_nor_begins_there
     }
 
     fleet.node(3).transfer_leaders(Duration::from_secs(10)).await;
-    eventually("all are handed to the right one", || leads(&fleet, 2) == 6).await;
+    eventually("all are handed to the right one", async || leads(&fleet, 2) == 6).await;
     fleet.stop(3).await;
     fleet.start(3).await;
-    eventually("it leads its share again", || leads(&fleet, 3) == 2).await;
+    eventually("it leads its share again", async || leads(&fleet, 3) == 2).await;
     // From now on there are only two clocks, and elections.
     fleet.stop(2).await;
-    eventually("the right one leads", || leads(&fleet, 3) == 6).await;
+    eventually("the right one leads", async || leads(&fleet, 3) == 6).await;
     assert!(began.try_join_next().is_none(), "the wrong one led for a moment");
     fleet.set_clock_ahead(1, 0);
     fleet.node(3).transfer_leaders(Duration::from_secs(10)).await;
-    eventually("it leads again", || leads(&fleet, 1) == 6).await;
+    eventually("it leads again", async || leads(&fleet, 1) == 6).await;
     fleet.stop_all().await;
 }

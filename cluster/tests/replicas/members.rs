@@ -2,10 +2,12 @@
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use kvarter_cluster::{LogIndex, MetaError, NodeId, Phase, ShardId, StartError};
+use kvarter_testing::{WAIT_MAX, eventually};
 
-use crate::fleet::{Notebook, TestCluster, eventually};
+use crate::fleet::{Notebook, TestCluster};
 
 pub(crate) const SHARDS: u32 = 4;
 
@@ -20,7 +22,7 @@ fn placed(fleet: &TestCluster, node: u64, shard: ShardId) -> BTreeSet<u64> {
 
 /// Waits until no shard is moving, according to `node`, and every shard has its replicas open.
 async fn at_rest(fleet: &TestCluster, node: u64) {
-    eventually("no shard moves", || {
+    eventually("no shard moves", async || {
         let meta = fleet.node(node).meta();
         meta.shards.values().all(|shard| shard.phase == Phase::Settled) && !meta.shards.is_empty()
     })
@@ -29,7 +31,7 @@ async fn at_rest(fleet: &TestCluster, node: u64) {
 
 /// Waits until `node` has as many replicas as the others, within one.
 async fn is_loaded(fleet: &TestCluster, node: u64) {
-    eventually("it has its share of the replicas", || {
+    eventually("it has its share of the replicas", async || {
         let meta = fleet.node(node).meta();
         let loads: Vec<_> = meta.nodes.keys().map(|node| meta.replicas_on(*node)).collect();
         let spread = loads.iter().max().unwrap() - loads.iter().min().unwrap();
@@ -44,7 +46,9 @@ async fn is_loaded(fleet: &TestCluster, node: u64) {
 /// Writes to every shard in turn until `done`, and returns the acknowledged notes.
 async fn write_until(fleet: &TestCluster, nodes: &[u64], done: &AtomicBool) -> Vec<(ShardId, String)> {
     let mut acknowledged = Vec::new();
+    let mut rounds = tokio::time::interval(Duration::from_millis(50));
     for number in 0.. {
+        rounds.tick().await;
         for shard in shards() {
             if done.load(Ordering::Relaxed) {
                 return acknowledged;
@@ -63,10 +67,10 @@ async fn check(fleet: &TestCluster, nodes: &[u64], acknowledged: &[(ShardId, Str
     for shard in shards() {
         fleet.propose_among(nodes, shard, "last").await;
         let agrees = |node: &u64| placed(fleet, *node, shard) == placed(fleet, nodes[0], shard);
-        eventually("all know the same placement", || nodes.iter().all(agrees)).await;
+        eventually("all know the same placement", async || nodes.iter().all(agrees)).await;
         let on: Vec<u64> = placed(fleet, nodes[0], shard).into_iter().filter(|node| nodes.contains(node)).collect();
         assert_eq!(on.len(), 3, "{shard} is on {on:?}");
-        eventually("equal replicas", || {
+        eventually("equal replicas", async || {
             let mut hashes = on.iter().map(|node| fleet.node(*node).shard(shard).map(|replica| replica.state_hash()));
             let first = hashes.next().flatten();
             first.is_some() && hashes.all(|hash| hash == first)
@@ -94,7 +98,7 @@ async fn three() -> TestCluster {
     fleet
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_fourth_node_joins_gets_its_share_and_serves() {
     let mut fleet = three().await;
     fleet.add(4);
@@ -105,13 +109,13 @@ async fn a_fourth_node_joins_gets_its_share_and_serves() {
     assert_eq!(here, 3, "twelve replicas on four nodes");
     check(&fleet, &[1, 2, 3, 4], &[]).await;
     for shard in shards() {
-        eventually("who has no replica knows the leader as well", || {
+        eventually("who has no replica knows the leader as well", async || {
             (1..=4).all(|node| fleet.node(node).leader(shard).is_some())
         })
         .await;
         let on = placed(&fleet, 4, shard);
         let off = (1..=4).find(|node| !on.contains(node)).unwrap();
-        eventually("the replica that left is closed", || fleet.node(off).shard(shard).is_none()).await;
+        eventually("the replica that left is closed", async || fleet.node(off).shard(shard).is_none()).await;
     }
     // It rejoins by itself after a restart, and so do nodes that lost replicas.
     fleet.stop_all().await;
@@ -120,20 +124,20 @@ async fn a_fourth_node_joins_gets_its_share_and_serves() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_join_that_was_cut_off_goes_on() {
     let mut fleet = three().await;
     fleet.add(4);
     // It is admitted, and stopped before it has any data.
-    assert!(fleet.is_given_up_at_once(4).await);
-    fleet.start_again(4).await;
+    fleet.kill_on_admission(4).await;
+    fleet.start(4).await;
     assert_eq!(fleet.node(1).meta().nodes.len(), 4);
     is_loaded(&fleet, 4).await;
     check(&fleet, &[1, 2, 3, 4], &[]).await;
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_lost_its_disk_is_replaced_under_a_new_id_while_writes_go_on() {
     let mut fleet = three().await;
     fleet.stop(2).await;
@@ -146,7 +150,7 @@ async fn a_node_that_lost_its_disk_is_replaced_under_a_new_id_while_writes_go_on
     let done = AtomicBool::new(false);
     let replace = async {
         fleet.node(1).remove_node(NodeId(2)).await.unwrap();
-        eventually("the old one is gone", || fleet.node(1).meta().removed.contains_key(&NodeId(2))).await;
+        eventually("the old one is gone", async || fleet.node(1).meta().removed.contains_key(&NodeId(2))).await;
         at_rest(&fleet, 1).await;
         done.store(true, Ordering::Relaxed);
     };
@@ -167,7 +171,7 @@ async fn a_node_that_lost_its_disk_is_replaced_under_a_new_id_while_writes_go_on
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_running_node_is_removed_and_hears_of_it() {
     let mut fleet = three().await;
     let refused = fleet.node(1).remove_node(NodeId(3)).await;
@@ -181,7 +185,7 @@ async fn a_running_node_is_removed_and_hears_of_it() {
     let others: Vec<u64> = (1..=4).filter(|node| *node != leader.0).collect();
     fleet.node(others[0]).remove_node(leader).await.unwrap();
     fleet.expelled(leader.0).await;
-    eventually("it is gone", || fleet.node(others[0]).meta().removed.contains_key(&leader)).await;
+    eventually("it is gone", async || fleet.node(others[0]).meta().removed.contains_key(&leader)).await;
     fleet.stop(leader.0).await;
     for shard in shards() {
         assert_eq!(placed(&fleet, others[0], shard), others.iter().copied().collect());
@@ -193,7 +197,7 @@ async fn a_running_node_is_removed_and_hears_of_it() {
         Err(error) => matches!(error, StartError::Removed { .. }),
         // Its own log may lack the end of its membership. The other nodes report it.
         Ok(()) => {
-            let told = tokio::time::timeout(crate::fleet::LIMIT, fleet.node(leader.0).expelled()).await;
+            let told = tokio::time::timeout(WAIT_MAX, fleet.node(leader.0).expelled()).await;
             fleet.stop(leader.0).await;
             told.is_ok()
         }
@@ -202,7 +206,7 @@ async fn a_running_node_is_removed_and_hears_of_it() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn moves_go_on_when_whoever_drives_them_is_killed() {
     let mut fleet = three().await;
     for shard in shards() {
@@ -216,7 +220,7 @@ async fn moves_go_on_when_whoever_drives_them_is_killed() {
     // The meta group's leader plans, and each shard's leader changes its members. Each of them is killed once during a
     // move.
     for _ in 0..2 {
-        eventually("a shard is on its way", || {
+        eventually("a shard is on its way", async || {
             let meta = fleet.node(4).meta();
             meta.removed.contains_key(&NodeId(2)) || meta.shards.values().any(|shard| shard.phase == Phase::Moving)
         })
@@ -228,19 +232,19 @@ async fn moves_go_on_when_whoever_drives_them_is_killed() {
         let drivers = [fleet.node(4).leader(ShardId::META), moving.and_then(|shard| fleet.node(4).leader(shard))];
         let victim = drivers.into_iter().flatten().map(|(node, _)| node.0).find(|node| [1, 3].contains(node));
         let Some(victim) = victim else { continue };
-        fleet.kill(victim);
+        fleet.kill(victim).await;
         for shard in shards() {
             fleet.propose(shard, &format!("without-{victim}")).await;
         }
-        fleet.start_again(victim).await;
+        fleet.start(victim).await;
     }
-    eventually("the node is gone", || fleet.node(4).meta().removed.contains_key(&NodeId(2))).await;
+    eventually("the node is gone", async || fleet.node(4).meta().removed.contains_key(&NodeId(2))).await;
     is_loaded(&fleet, 4).await;
     check(&fleet, &[1, 3, 4, 5], &[]).await;
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_replica_that_comes_by_snapshot_serves_the_feed_that_it_has() {
     let mut fleet = TestCluster::new(3, 1).with_retention_entries(100).formed().await;
     let shard = ShardId(1);
@@ -249,10 +253,11 @@ async fn a_replica_that_comes_by_snapshot_serves_the_feed_that_it_has() {
     fleet.add(4);
     fleet.start(4).await;
     fleet.node(1).remove_node(NodeId(2)).await.unwrap();
-    eventually("it is full", || fleet.node(4).shard(shard).is_some() && fleet.notes(4, shard).len() == 5_000).await;
+    eventually("it is full", async || fleet.node(4).shard(shard).is_some() && fleet.notes(4, shard).len() == 5_000)
+        .await;
     // Readers of a replica that leaves get an error instead of waiting for ever.
     let end = async { while reader.next(100).await.is_ok() {} };
-    tokio::time::timeout(crate::fleet::LIMIT, end).await.expect("it ends");
+    tokio::time::timeout(WAIT_MAX, end).await.expect("it ends");
     let gone = fleet.shard(4, shard).feed::<Notebook>(LogIndex(1)).next(10).await;
     assert!(matches!(gone, Err(kvarter_cluster::FeedError::Gone { .. })));
     fleet.stop_all().await;

@@ -1,32 +1,31 @@
 //! Replicas whose links are cut, one way or both: what may be written, what is reported, and what is left after
 //! healing.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
-use kvarter_cluster::ProposeError;
+use kvarter_cluster::{MemoryNetwork, ProposeError};
+use kvarter_testing::{WAIT_MAX, eventually};
+use tokio::time::Instant;
 
 use crate::SHARD;
-use crate::fleet::{LIMIT, TestCluster, eventually};
-use crate::links::Links;
+use crate::fleet::TestCluster;
+use crate::outages::{others, settled};
 
 /// Three nodes with one shard, its leader, and the two others.
-async fn three() -> (TestCluster, Links, u64, Vec<u64>) {
-    let (mut fleet, links) = TestCluster::linked(3, 1);
-    fleet.start_all().await;
-    fleet.propose(SHARD, "before").await;
-    // Only the preferred leader keeps its leadership for good.
-    eventually("the preferred leader leads", || fleet.leads(2, SHARD)).await;
-    (fleet, links, 2, vec![1, 3])
+async fn three() -> (TestCluster, MemoryNetwork, u64, Vec<u64>) {
+    let (fleet, leader) = settled(TestCluster::new(3, 1)).await;
+    let links = fleet.network.clone();
+    (fleet, links, leader, others(leader))
 }
 
-fn cut_off(links: &Links, node: u64, others: &[u64]) {
+fn cut_off(links: &MemoryNetwork, node: u64, others: &[u64]) {
     for other in others {
         links.cut(node, *other);
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_cut_off_leader_acknowledges_nothing_and_nothing_acknowledged_is_lost() {
     let (fleet, links, leader, others) = three().await;
     let deposed = fleet.shard(leader, SHARD);
@@ -39,7 +38,7 @@ async fn a_cut_off_leader_acknowledges_nothing_and_nothing_acknowledged_is_lost(
             fleet.propose_among(&others, SHARD, &format!("acknowledged-{round}")).await;
         }
     };
-    let (open, ()) = tokio::join!(tokio::time::timeout(LIMIT, open), elsewhere);
+    let (open, ()) = tokio::join!(tokio::time::timeout(WAIT_MAX, open), elsewhere);
     let open = open.expect("it ends although the cut lasts");
     assert!(matches!(open, Err(ProposeError::Unknown { .. } | ProposeError::NotLeader { .. })), "{open:?}");
     let late = deposed.propose(term, Bytes::from_static(b"late")).await;
@@ -57,7 +56,7 @@ async fn a_cut_off_leader_acknowledges_nothing_and_nothing_acknowledged_is_lost(
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_proposal_whose_quorum_comes_back_late_is_unknown_and_applied_once() {
     let (fleet, links, leader, others) = three().await;
     let handle = fleet.shard(leader, SHARD);
@@ -65,7 +64,7 @@ async fn a_proposal_whose_quorum_comes_back_late_is_unknown_and_applied_once() {
     // No other can be elected either: the entry waits, and commits once the three are connected again.
     cut_off(&links, leader, &others);
     links.cut(others[0], others[1]);
-    let waiting = tokio::time::timeout(LIMIT, handle.propose(term, Bytes::from_static(b"waiting"))).await;
+    let waiting = tokio::time::timeout(WAIT_MAX, handle.propose(term, Bytes::from_static(b"waiting"))).await;
     let waiting = waiting.expect("it ends although the cut lasts");
     assert!(matches!(waiting, Err(ProposeError::Unknown { .. } | ProposeError::NotLeader { .. })), "{waiting:?}");
     assert_eq!(fleet.notes(leader, SHARD), ["before"]);
@@ -83,7 +82,7 @@ async fn a_proposal_whose_quorum_comes_back_late_is_unknown_and_applied_once() {
     assert_eq!(notes, expected);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_one_way_cut_stops_a_shard_for_a_while_at_most() {
     let (fleet, links, leader, others) = three().await;
     // The leader cannot send; then it cannot receive; then one follower gets nothing from it, or gets it late.
@@ -92,7 +91,7 @@ async fn a_one_way_cut_stops_a_shard_for_a_while_at_most() {
     }
     fleet.propose_among(&others, SHARD, "not heard").await;
     links.heal();
-    eventually("the preferred leader is back", || fleet.leads(leader, SHARD)).await;
+    eventually("the preferred leader is back", async || fleet.leads(leader, SHARD)).await;
     fleet.propose(SHARD, "healed").await;
 
     for other in &others {
@@ -100,7 +99,7 @@ async fn a_one_way_cut_stops_a_shard_for_a_while_at_most() {
     }
     fleet.propose_among(&others, SHARD, "hears nobody").await;
     links.heal();
-    eventually("the preferred leader is back", || fleet.leads(leader, SHARD)).await;
+    eventually("the preferred leader is back", async || fleet.leads(leader, SHARD)).await;
     fleet.propose(SHARD, "healed again").await;
 
     links.cut_one_way(leader, others[0]);
@@ -120,7 +119,7 @@ async fn a_one_way_cut_stops_a_shard_for_a_while_at_most() {
 /// time since then.
 async fn tells_its_age(fleet: &TestCluster, node: u64, has: &[String], age: Duration) {
     let committed = Instant::now();
-    eventually("the age is told", || {
+    eventually("the age is told", async || {
         let since_committed = committed.elapsed();
         let told = fleet.shard(node, SHARD).staleness().unwrap();
         assert_eq!(fleet.notes(node, SHARD), has, "nothing reaches it");
@@ -137,34 +136,31 @@ fn is_fresh(fleet: &TestCluster, node: u64) -> bool {
 /// Waits until `node` is fresh and has more notes than `had`.
 async fn catches_up(fleet: &TestCluster, node: u64, had: &[String]) {
     let has_more = || is_fresh(fleet, node) && fleet.notes(node, SHARD).len() > had.len();
-    eventually("it is fresh and has the note", has_more).await;
+    eventually("it is fresh and has the note", async || has_more()).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_replica_that_lacks_a_write_tells_an_age_above_the_writes() {
     let (fleet, links, leader, _) = three().await;
     // First the leader is cut off, then a follower.
     for lonely in [leader, 1] {
-        eventually("the preferred leader leads", || fleet.leads(leader, SHARD)).await;
+        eventually("the preferred leader leads", async || fleet.leads(leader, SHARD)).await;
         fleet.agrees(SHARD).await;
         let others: Vec<_> = (1..=3).filter(|node| *node != lonely).collect();
         let has = fleet.notes(lonely, SHARD);
         cut_off(&links, lonely, &others);
         fleet.propose_among(&others, SHARD, "elsewhere").await;
         tells_its_age(&fleet, lonely, &has, Duration::from_secs(3)).await;
-        eventually("the majority is fresh", || others.iter().all(|node| is_fresh(&fleet, *node))).await;
+        eventually("the majority is fresh", async || others.iter().all(|node| is_fresh(&fleet, *node))).await;
         links.heal();
         catches_up(&fleet, lonely, &has).await;
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_replica_that_hears_a_leader_without_a_quorum_tells_an_age_above_the_writes() {
-    let (mut fleet, links) = TestCluster::linked(5, 1);
-    fleet.start_all().await;
-    fleet.propose(SHARD, "before").await;
-    let preferred = fleet.node(1).meta().shards[&SHARD].replicas[0].0;
-    eventually("the preferred leader leads", || fleet.leads(preferred, SHARD)).await;
+    let (fleet, preferred) = settled(TestCluster::new(5, 1).with_replication_factor(5)).await;
+    let links = fleet.network.clone();
     fleet.agrees(SHARD).await;
     let companion = (1..=5).find(|node| *node != preferred).unwrap();
     let others: Vec<_> = (1..=5).filter(|node| ![preferred, companion].contains(node)).collect();
@@ -180,12 +176,12 @@ async fn a_replica_that_hears_a_leader_without_a_quorum_tells_an_age_above_the_w
     catches_up(&fleet, companion, &has).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leaders_word_that_arrives_late_makes_no_replica_fresh() {
     let (fleet, links, leader, _) = three().await;
     let follower = 1;
     fleet.agrees(SHARD).await;
-    eventually("it knows its age", || fleet.shard(follower, SHARD).staleness().is_some()).await;
+    eventually("it knows its age", async || fleet.shard(follower, SHARD).staleness().is_some()).await;
     let has = fleet.notes(follower, SHARD);
     // The leader's messages are delayed until it gives up the connection. No new connection can be established, so
     // later writes are not among them.
@@ -200,15 +196,15 @@ async fn a_leaders_word_that_arrives_late_makes_no_replica_fresh() {
     catches_up(&fleet, follower, &has).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_replica_that_heard_nobody_since_its_start_claims_no_age() {
     let mut fleet = TestCluster::new(3, 1).formed().await;
     fleet.propose(SHARD, "before").await;
     fleet.agrees(SHARD).await;
     fleet.stop_all().await;
     fleet.start(1).await;
-    eventually("its notes are back", || fleet.notes(1, SHARD) == ["before"]).await;
+    eventually("its notes are back", async || fleet.notes(1, SHARD) == ["before"]).await;
     assert_eq!(fleet.shard(1, SHARD).staleness(), None);
     fleet.start(2).await;
-    eventually("it is told", || fleet.shard(1, SHARD).staleness().is_some()).await;
+    eventually("it is told", async || fleet.shard(1, SHARD).staleness().is_some()).await;
 }

@@ -1,0 +1,213 @@
+//! Clusters whose nodes have their own threads, as in production, and real or blocking disks. Their timers follow the wall
+//! clock. The network is in memory; `node/tests` has clusters on sockets.
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+#[expect(dead_code, reason = "the tests in simulated time use the rest")]
+#[path = "replicas/fleet.rs"]
+mod fleet;
+#[path = "replicas/outages.rs"]
+mod outages;
+
+use std::os::unix::process::ExitStatusExt as _;
+use std::path::Path;
+use std::process::Command;
+use std::sync::Arc;
+
+use futures::FutureExt as _;
+use kvarter_cluster::{Cluster, MemoryStorage, ShardId, Storage, StorageOperation};
+use kvarter_testing::eventually;
+use parking_lot::{Condvar, Mutex};
+
+use fleet::TestCluster;
+use outages::{is_log_sync, must_end, others, settled};
+
+const SHARD: ShardId = ShardId(1);
+
+fn on_real_disk(nodes: u64, shards: u32) -> TestCluster {
+    // A failing disk ends the process, and its reason must be visible although no test has failed.
+    let reasons = tracing_subscriber::fmt().with_env_filter("kvarter_cluster::ports::disk=error");
+    drop(reasons.with_writer(std::io::stderr).try_init());
+    let mut fleet = TestCluster::new(nodes, shards);
+    fleet.real_disk = Some(tempfile::tempdir().unwrap());
+    fleet
+}
+
+fn on_blocking_disks(nodes: u64, shards: u32) -> TestCluster {
+    let mut fleet = TestCluster::new(nodes, shards);
+    (1..=nodes).for_each(|node| fleet.swap_disk(node, MemoryStorage::blocking()));
+    fleet
+}
+
+/// Starts `node` once its dropped predecessor has given up the directory and the port.
+async fn start_again(fleet: &TestCluster, node: u64) -> Arc<Cluster> {
+    eventually("it starts", async || {
+        let started = fleet.starting(node).await.map_err(|error| error.to_string());
+        started
+            .inspect_err(|error| assert!(error.contains("lock") || error.contains("cannot listen on"), "{error}"))
+            .ok()
+    })
+    .await
+}
+
+/// Overwrites every file in `directory`.
+fn garble(directory: &Path) {
+    for file in std::fs::read_dir(directory).unwrap().map(Result::unwrap) {
+        if file.file_type().unwrap().is_file() {
+            let length = usize::try_from(file.metadata().unwrap().len()).unwrap();
+            std::fs::write(file.path(), vec![0xa5; length]).unwrap();
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_threads_have_acknowledged_survives_a_power_cut() {
+    outages::cut_the_power_of_all(on_blocking_disks(3, 1)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_must_end_when_its_thread_fails_to_sync_or_write() {
+    outages::fail_syncs_and_writes(on_blocking_disks(3, 1)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_start_that_fails_or_is_given_up_leaves_the_directory_to_the_next() {
+    let mut fleet = on_real_disk(1, 1);
+    let transport = fleet.host(1).ports().transport;
+    let occupied = transport.listen(fleet.config(1).peer_listen).await.unwrap();
+    let error = fleet.try_start(1).await.err().unwrap().to_string();
+    assert!(error.contains("cannot listen on"), "{error}");
+    drop(occupied);
+    assert!(fleet.try_start(1).now_or_never().is_none());
+    // The dropped start ends by itself, soon.
+    let started = start_again(&fleet, 1).await;
+    fleet.started(1, started);
+    fleet.propose(SHARD, "served").await;
+    fleet.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_whose_checkpoints_are_garbage_waits_for_a_peer_and_loses_nothing() {
+    let mut fleet = on_real_disk(3, 1).with_retention_entries(100).formed().await;
+    fleet.fill_and_purge(SHARD).await;
+    let node = (1..=3).find(|node| !fleet.leads(*node, SHARD)).unwrap();
+    fleet.stop(node).await;
+    fleet.propose(SHARD, "while it is away").await;
+    fleet.stop_all().await;
+    garble(&fleet.data_directory(node).join("state"));
+    fleet.start(node).await;
+    assert!(fleet.data_directory(node).join("state.damaged-1").exists());
+    assert!(fleet.node(node).meta().cluster.is_some(), "the meta group's log is whole");
+    assert!(fleet.node(node).shard(SHARD).is_none(), "nobody can give it the state");
+    fleet.stop(node).await;
+    fleet.start(node).await;
+    for other in (1..=3).filter(|other| *other != node) {
+        fleet.start(other).await;
+    }
+    fleet.propose(SHARD, "after").await;
+    fleet.agrees(SHARD).await;
+    let notes = fleet.notes(node, SHARD);
+    assert_eq!(notes.len(), 5_002);
+    assert_eq!(notes[5_000..], ["while it is away", "after"]);
+    fleet.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_is_let_go_of_does_not_end_the_process() {
+    let mut fleet = on_blocking_disks(1, 8);
+    let mut disks = Vec::new();
+    for _round in 0..30 {
+        drop(start_again(&fleet, 1).await);
+        let found = fleet.disk(1).copy();
+        disks.push(fleet.disk(1).clone());
+        fleet.swap_disk(1, found);
+    }
+    assert_eq!(disks.iter().find_map(MemoryStorage::failure), None);
+}
+
+/// A disk whose syncs wait until the gate is opened.
+#[derive(Default)]
+struct Gate {
+    is_shut: Mutex<bool>,
+    changed: Condvar,
+}
+
+impl Gate {
+    fn pass(&self) {
+        let mut is_shut = self.is_shut.lock();
+        while *is_shut {
+            self.changed.wait(&mut is_shut);
+        }
+    }
+
+    fn set_shut(&self, is_shut: bool) {
+        *self.is_shut.lock() = is_shut;
+        self.changed.notify_all();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_whose_disk_hangs_leads_nothing_and_ends_when_it_hangs_too_long() {
+    let (mut fleet, leader) = settled(on_blocking_disks(3, 1)).await;
+    let gate = Arc::new(Gate::default());
+    let before = Arc::clone(&gate);
+    let makes_ballast = |operation: &StorageOperation| matches!(operation, StorageOperation::CreateFile { path } if path.ends_with("ballast.new"));
+    fleet.disk(leader).set_hook(move |operation| {
+        if is_log_sync(operation) || makes_ballast(operation) {
+            before.pass();
+        }
+        Ok(())
+    });
+    gate.set_shut(true);
+    // So that the check of the free space hangs as well.
+    Storage::remove(fleet.disk(leader), &fleet.data_directory(leader).join("ballast")).unwrap();
+    let handle = fleet.shard(leader, SHARD);
+    let term = handle.leadership().borrow().term;
+    let (sent, ()) = tokio::join!(handle.propose(term, "hangs here".into()), async {
+        eventually("the others lead", async || others(leader).iter().any(|node| fleet.leads(*node, SHARD))).await;
+        fleet.propose_among(&others(leader), SHARD, "elsewhere").await;
+    });
+    drop(sent);
+    gate.set_shut(false);
+    eventually("it leads again", async || fleet.leads(leader, SHARD)).await;
+    assert_eq!(fleet.disk(leader).failure(), None);
+
+    gate.set_shut(true);
+    fleet.node(leader).shard(SHARD).unwrap().propose(term, "of an old term".into()).await.unwrap_err();
+    must_end(&fleet, leader, "a sync of the log has not returned").await;
+    gate.set_shut(false);
+    fleet.crash([leader], 1).await;
+    fleet.propose(SHARD, "without it").await;
+    fleet.start(leader).await;
+    fleet.agrees(SHARD).await;
+    fleet.stop_all().await;
+}
+
+/// Set for the process that is to be aborted.
+const DOOMED: &str = "KVARTER_TEST_DOOMED";
+/// More than a node needs to start, less than a file of its log, KiB.
+const FILE_KIB_MAX: u32 = 40 << 10;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_write_that_fails_on_a_real_disk_aborts_the_process() {
+    if std::env::var_os(DOOMED).is_some() {
+        let fleet = on_real_disk(1, 1).formed().await;
+        let note = "x".repeat(512 << 10);
+        for _note in 0..2 * FILE_KIB_MAX / 512 {
+            fleet.propose(SHARD, &note).await;
+        }
+        return;
+    }
+    let directory = tempfile::tempdir().unwrap();
+    // Writing beyond the limit returns an error if the signal for it is ignored.
+    let limited = format!("trap '' XFSZ; ulimit -f {FILE_KIB_MAX}; exec \"$0\" \"$@\"");
+    let child = Command::new("bash")
+        .args(["-c", &limited])
+        .arg(std::env::current_exe().unwrap())
+        .args(["--exact", "a_write_that_fails_on_a_real_disk_aborts_the_process"])
+        .env(DOOMED, "1")
+        .env("TMPDIR", directory.path())
+        .output()
+        .unwrap();
+    let told = String::from_utf8_lossy(&child.stdout);
+    assert_eq!(child.status.signal(), Some(6), "{}: {told}", child.status);
+}
