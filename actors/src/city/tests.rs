@@ -20,7 +20,7 @@ const NEIGHBOUR: (&str, &str) = ("a/neighbour", "luminaire");
 const LEVEL: u16 = 1;
 const MIDNIGHT_US: i64 = 1_419_120_000_000_000;
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_shard_outlives_what_its_own_code_panics_on() {
     let mut fleet = TestCity::new(1);
     let (city, shard) = fleet.begin().await;

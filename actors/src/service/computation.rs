@@ -4,6 +4,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::{Duration, Instant};
 
 use kvarter_control::Controller;
+use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::oneshot;
 
 /// Time for a service's computations between two decisions.
@@ -15,6 +16,11 @@ pub(super) async fn compute(mut controller: Box<dyn Controller>) -> std::io::Res
     let began = Instant::now();
     // Most services have nothing to compute, and need no thread.
     if !controller.compute() {
+        return Ok((controller, began.elapsed()));
+    }
+    // A simulation has one thread. Its time would race ahead while it waited for another.
+    if Handle::current().runtime_flavor() == RuntimeFlavor::CurrentThread {
+        while controller.compute() {}
         return Ok((controller, began.elapsed()));
     }
     let (tx, rx) = oneshot::channel();
@@ -71,7 +77,7 @@ mod tests {
         }
     }
 
-    #[tokio::test]
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
     async fn a_long_computation_lowers_the_priority_of_its_own_thread_alone() {
         let normal = rustix::process::nice(0).unwrap();
         let (mut controller, _) = compute(Definition::of::<Search>().create()).await.unwrap();

@@ -1,13 +1,14 @@
 //! Feeds and services after logs were purged or damaged.
 
-use std::sync::Arc;
+use std::path::Path;
 use std::time::Duration;
 
 use kvarter_actors::City;
 use kvarter_actors::message::{self, FailureReason};
-use kvarter_cluster::{LogIndex, MemoryStorage, ShardId};
+use kvarter_cluster::{LogIndex, ShardId};
+use kvarter_testing::eventually;
 
-use crate::fleet::{TestCity, eventually};
+use crate::fleet::TestCity;
 use crate::gateway::Gateway;
 use crate::{LAMP, LEVEL, MIDNIGHT_US, SENSOR, flow_of, let_loose};
 
@@ -16,15 +17,12 @@ use crate::{LAMP, LEVEL, MIDNIGHT_US, SENSOR, flow_of, let_loose};
 async fn commit_padding(fleet: &TestCity, shard: ShardId, needle: &str, bytes: usize) -> LogIndex {
     let traceparents = vec![needle.to_owned(), "x".repeat(bytes)];
     let facts = message::Facts { format: 1, traceparents, ..message::Facts::default() };
-    let mut index = None;
     eventually("the padding is committed", async || {
         let handle = fleet.city(fleet.leader(shard).await).cluster().shard(shard).unwrap();
         let term = handle.leadership().borrow().term;
-        index = handle.propose(term, prost::Message::encode_to_vec(&facts).into()).await.ok();
-        index.is_some()
+        handle.propose(term, prost::Message::encode_to_vec(&facts).into()).await.ok()
     })
-    .await;
-    index.unwrap()
+    .await
 }
 
 /// Purges the log up to `last`; repeats that while the leader still sends some of it to a follower.
@@ -37,7 +35,7 @@ async fn drop_log(city: &City, shard: ShardId, last: LogIndex) {
     .await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_replica_that_came_by_snapshot_leads_with_services_and_readers_attached() {
     let mut fleet = TestCity::new(3);
     let (city, shard) = fleet.begin().await;
@@ -81,11 +79,9 @@ async fn a_replica_that_came_by_snapshot_leads_with_services_and_readers_attache
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_feed_whose_local_log_is_damaged_is_served_by_another_replica() {
     let mut fleet = TestCity::new(3);
-    let disk = MemoryStorage::blocking();
-    fleet.storage = Arc::new(disk.clone());
     fleet.start_all().await;
     let shard = ShardId(1);
     let leader = fleet.leader(shard).await;
@@ -98,7 +94,7 @@ async fn a_feed_whose_local_log_is_damaged_is_served_by_another_replica() {
     // A leader that reads the damage for a follower ends.
     let has_all = |node: u64| fleet.city(node).view(shard).is_some_and(|view| Some(&view.applied) >= indexes.last());
     eventually("every replica has all", async || (1..=3).all(has_all)).await;
-    assert!(disk.damage(&fleet.log_directory(leader), b"needle-3-").unwrap() > 0);
+    assert!(fleet.hosts[&leader].disk.damage(Path::new("/data/log"), b"needle-3-").unwrap() > 0);
 
     let mut feed = city.feed(shard, indexes[2]);
     let mut read = Vec::new();
@@ -110,7 +106,7 @@ async fn a_feed_whose_local_log_is_damaged_is_served_by_another_replica() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_feed_whose_entries_are_gone_says_so_although_a_replica_does_not_answer() {
     let mut fleet = TestCity::new(3);
     fleet.start_all().await;

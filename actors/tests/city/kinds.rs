@@ -1,20 +1,20 @@
 //! Adding, using and removing kinds.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use kvarter_actors::message::{Failure, FailureReason, ShardRequest, shard_reply::Reply};
 use kvarter_actors::{CallContext, City, Kind, ValueRef};
 use kvarter_cluster::ShardId;
+use kvarter_testing::eventually;
 
-use crate::fleet::{TestCity, call, eventually};
+use crate::fleet::{TestCity, call};
 use crate::samples;
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_kind_can_be_corrected_until_a_device_is_of_it_and_then_only_extended() {
     let mut fleet = TestCity::new(3);
-    let city = start_with_all_kinds(&mut fleet, 1..=3).await;
+    let city = start(&mut fleet).await;
     let kind = |name: &str, attribute: &str| {
         let attributes = format!("[{{number: 1, name: {attribute}, type: number, unit: °C}}]");
         Kind::from_yaml(&format!("name: {name}\ndescription: d\nsource: s\nattributes: {attributes}")).unwrap()
@@ -43,10 +43,10 @@ async fn a_kind_can_be_corrected_until_a_device_is_of_it_and_then_only_extended(
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_leader_with_an_older_catalog_than_the_asked_node_refuses_nothing_by_it() {
     let mut fleet = TestCity::new(3);
-    let city = start_with_all_kinds(&mut fleet, 1..=3).await;
+    let city = start(&mut fleet).await;
     let shard = city.assign_district("a").await.unwrap();
     let asked = fleet.city(fleet.follower(shard).await).clone();
     let air = "{number: 1, name: temperature, type: number, unit: °C}";
@@ -75,16 +75,8 @@ async fn a_leader_with_an_older_catalog_than_the_asked_node_refuses_nothing_by_i
     fleet.stop_all().await;
 }
 
-/// Built-in kinds are added in steps, as the cluster's version rises. Until the last, they can interfere with a
-/// removal.
-async fn start_with_all_kinds(fleet: &mut TestCity, nodes: RangeInclusive<u64>) -> City {
+async fn start(fleet: &mut TestCity) -> City {
     fleet.start_all().await;
-    let has_all = |node: u64| {
-        let meta = fleet.city(node).cluster().meta();
-        let seen = fleet.city(node).catalog().borrow().documents_version();
-        meta.documents.contains_key("built-in-kinds") && seen == meta.documents_version
-    };
-    eventually("all built-in kinds", async || nodes.clone().all(has_all)).await;
     fleet.city(1).clone()
 }
 
@@ -102,11 +94,11 @@ async fn register(city: &City, shard: ShardId, name: &str, kind: &str) -> String
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_kind_that_devices_are_of_can_not_be_removed_and_one_without_can_be_until_it_is_put_again() {
     const GONE: &str = "kind `bench` is not in the catalog";
     let mut fleet = TestCity::new(3);
-    let city = start_with_all_kinds(&mut fleet, 1..=3).await;
+    let city = start(&mut fleet).await;
     let bench = Kind { name: "bench".to_owned(), ..Kind::clone(city.catalog().borrow().kind("luminaire").unwrap()) };
     city.put_kind(bench.clone()).await.unwrap();
     // Two districts, which are in two shards.
@@ -149,10 +141,10 @@ async fn a_kind_that_devices_are_of_can_not_be_removed_and_one_without_can_be_un
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_kind_whose_devices_can_not_be_counted_is_not_removed() {
     let mut fleet = TestCity::new(5);
-    let city = start_with_all_kinds(&mut fleet, 1..=1).await;
+    let city = start(&mut fleet).await;
     // Two of a shard's three replicas are gone, and three of the meta group's five are left.
     let replicas = city.cluster().meta().shards[&ShardId(1)].replicas.clone();
     let gone: Vec<u64> = replicas.iter().map(|node| node.0).filter(|node| *node != 1).take(2).collect();
@@ -170,10 +162,10 @@ async fn a_kind_whose_devices_can_not_be_counted_is_not_removed() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_newer_program_extends_the_kinds_that_a_released_one_stored() {
     let mut fleet = TestCity::new(1);
-    let city = start_with_all_kinds(&mut fleet, 1..=1).await;
+    let city = start(&mut fleet).await;
     let lamp = |city: &City| Kind::clone(city.catalog().borrow().kind("luminaire").unwrap());
     let today = lamp(&city);
     // As stored by the last released program, and then changed by an operator.

@@ -1,26 +1,29 @@
-//! The city through its public interface, on a real cluster.
+//! The city through its public interface: on clusters in simulated time, its stored formats, and the size of its state.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
 mod feeds;
 mod fleet;
+mod format;
 mod gateway;
 mod kinds;
+mod retention;
 #[expect(dead_code, reason = "the tests within the crate use the rest")]
 #[path = "../../src/request/samples.rs"]
 mod samples;
 mod schedules;
+mod upgrade;
 mod whole_city;
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_actors::message::{self, FailureReason, shard_reply::Reply, shard_request::Request};
 use kvarter_actors::{
     AttributeNumber, City, CommandState, Criticality, DeviceNumber, Priority, StreamId, Value, ValueRef,
 };
-use kvarter_cluster::{LogIndex, MemoryStorage, NodeId, ShardId};
+use kvarter_cluster::{LogIndex, NodeId, ShardId};
+use kvarter_testing::eventually;
 
-use fleet::{TestCity, call, call_as, call_until_known, call_within, eventually};
+use fleet::{TestCity, call, call_as, call_until_known, call_within};
 use gateway::{Gateway, set_level};
 
 const LAMP: (&str, &str) = ("a/lamp", "luminaire");
@@ -83,7 +86,7 @@ async fn let_loose(city: &City, shard: ShardId) {
     eventually("the service runs", async || call(city, shard, mode.clone()).await.is_ok()).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_command_is_delivered_acknowledged_and_survives_a_restart() {
     let mut fleet = TestCity::new(1);
     let (city, shard) = fleet.begin().await;
@@ -118,7 +121,7 @@ async fn a_command_is_delivered_acknowledged_and_survives_a_restart() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn who_is_short_of_memory_takes_no_more_devices_and_serves_those_that_it_has() {
     let mut fleet = TestCity::new(1);
     let (city, shard) = fleet.begin().await;
@@ -134,7 +137,7 @@ async fn who_is_short_of_memory_takes_no_more_devices_and_serves_those_that_it_h
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_desired_attribute_is_delivered_until_it_is_reported() {
     let mut fleet = TestCity::new(1);
     let (city, shard) = fleet.begin().await;
@@ -149,7 +152,7 @@ async fn a_desired_attribute_is_delivered_until_it_is_reported() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_device_returns_to_its_gateway_when_the_node_of_a_newer_one_is_gone() {
     let mut fleet = TestCity::new(3);
     let (_, shard) = fleet.begin().await;
@@ -157,7 +160,6 @@ async fn a_device_returns_to_its_gateway_when_the_node_of_a_newer_one_is_gone() 
     let city = fleet.city(leader).clone();
     let mut first = Gateway::open(&city, shard, 7, &[LAMP]).await;
     drop(Gateway::connect(fleet.city(other), shard, 8, &[LAMP.0]).await);
-    // The cluster's version rises some time after the start.
     eventually("it is attached to both", async || {
         for stream in [7, 8] {
             call_until_known(&city, shard, samples::attach(stream, &[LAMP.0])).await.unwrap();
@@ -173,7 +175,7 @@ async fn a_device_returns_to_its_gateway_when_the_node_of_a_newer_one_is_gone() 
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_is_cut_off_says_soon_that_nothing_was_applied() {
     let mut fleet = TestCity::new(3);
     let (city, shard) = fleet.begin().await;
@@ -206,7 +208,7 @@ async fn a_node_that_is_cut_off_says_soon_that_nothing_was_applied() {
 /// The poison value of the drill, to which no lamp is ever dimmed.
 const POISON: f64 = 66.75;
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_poisoned_device_is_quarantined_alone() {
     let mut fleet = TestCity::new(1);
     fleet.config.poison = Some(POISON);
@@ -219,7 +221,9 @@ async fn a_poisoned_device_is_quarantined_alone() {
 
     call(&city, shard, set_level(LAMP.0, "poisoned", 40.0)).await.unwrap();
     let mut answered = 0;
+    let mut turns = tokio::time::interval(Duration::from_millis(20));
     while city.quarantined(shard).is_empty() {
+        turns.tick().await;
         let id = format!("sound-{answered}");
         call(&city, shard, set_level(neighbour.0, &id, 40.0)).await.unwrap();
         let (device, _) = gateway.command_with_id(&id).await;
@@ -244,7 +248,7 @@ async fn a_poisoned_device_is_quarantined_alone() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn lighting_dims_a_lamp_and_its_figures_survive_a_restart() {
     let mut fleet = TestCity::new(1);
     let (city, shard) = fleet.begin().await;
@@ -273,7 +277,7 @@ async fn lighting_dims_a_lamp_and_its_figures_survive_a_restart() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn any_node_answers_and_delivers_and_outlives_the_leader() {
     let mut fleet = TestCity::new(3);
     let (_, shard) = fleet.begin().await;
@@ -315,7 +319,7 @@ async fn any_node_answers_and_delivers_and_outlives_the_leader() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_shard_serves_while_the_meta_group_has_no_quorum() {
     let mut fleet = TestCity::new(5);
     // Each node has three replicas then, so none moves. A replica that is moving in has no vote yet.
@@ -351,7 +355,7 @@ async fn a_shard_serves_while_the_meta_group_has_no_quorum() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_full_inbox_refuses_at_once_and_what_it_took_is_answered() {
     let mut fleet = TestCity::new(1);
     fleet.config.inbox_requests_max = 4;
@@ -368,12 +372,11 @@ async fn a_full_inbox_refuses_at_once_and_what_it_took_is_answered() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_full_disk_takes_nothing_in_and_says_so_until_there_is_room() {
-    let disk = MemoryStorage::new();
-    disk.set_capacity(Some(256 << 20));
     let mut fleet = TestCity::new(1);
-    (fleet.storage, fleet.disk_free_min_percent) = (Arc::new(disk.clone()), 5);
+    let disk = fleet.hosts[&1].disk.clone();
+    disk.set_capacity(Some(256 << 20));
     let (city, shard) = fleet.begin().await;
     Gateway::open(&city, shard, 7, &[LAMP]).await;
     let is_full = || city.cluster().disk().borrow().is_full;
@@ -396,7 +399,7 @@ async fn a_full_disk_takes_nothing_in_and_says_so_until_there_is_room() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_nobody_knows_is_not_found() {
     let mut fleet = TestCity::new(1);
     fleet.start_all().await;
@@ -410,7 +413,7 @@ async fn what_nobody_knows_is_not_found() {
 }
 
 /// With one thread the shard answers nothing before all requests are sent.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_full_inbox_refuses_readings_of_low_criticality_and_takes_an_operators_command() {
     let mut fleet = TestCity::new(1);
     fleet.config.inbox_requests_max = 8;
@@ -452,7 +455,7 @@ async fn a_full_inbox_refuses_readings_of_low_criticality_and_takes_an_operators
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_callers_trace_is_in_the_entries_from_its_command_to_the_devices_acknowledgement() {
     let mut fleet = TestCity::new(1);
     let (city, shard) = fleet.begin().await;

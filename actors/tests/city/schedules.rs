@@ -4,27 +4,16 @@ use std::sync::Arc;
 
 use kvarter_actors::message::{self, shard_reply::Reply};
 use kvarter_actors::{City, Priority, ValueRef};
-use kvarter_cluster::{Clock, ShardId, Timestamp};
+use kvarter_cluster::{Clock as _, ShardId, SimulatedClock, Timestamp};
 use kvarter_schedule::test_harness::ExpectedYear;
+use kvarter_testing::eventually;
 use tokio::time::Instant;
 
-use super::fleet::{TestCity, call, call_until_known, eventually};
+use super::fleet::{TestCity, call, call_until_known};
 use super::samples;
 
 /// The cluster starts this long before each switching.
 const LEAD_US: i64 = 3_000_000;
-
-/// Runs at the normal rate, from a time that the test sets.
-struct SetClock {
-    start: Instant,
-    start_us: i64,
-}
-
-impl Clock for SetClock {
-    fn now(&self) -> Timestamp {
-        Timestamp(self.start_us + i64::try_from(self.start.elapsed().as_micros()).unwrap())
-    }
-}
 
 /// The speed that the schedule holds.
 async fn speed(city: &City, shard: ShardId) -> Option<f64> {
@@ -33,7 +22,7 @@ async fn speed(city: &City, shard: ShardId) -> Option<f64> {
     ValueRef::from_message(desired.value.as_ref()?)?.number()
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_schedule_of_the_city_switches_in_both_nights_that_change_the_clock_although_a_leader_stops() {
     let expected = ExpectedYear::all().into_iter().find(|year| year.name == "half-past-two").unwrap();
     let changes = |switching: &&kvarter_schedule::Switching| {
@@ -48,10 +37,10 @@ async fn a_schedule_of_the_city_switches_in_both_nights_that_change_the_clock_al
 
     for (turn, switching) in switchings.into_iter().enumerate() {
         // A running node believes a jump of its clock only after ten seconds.
-        fleet.clock = Arc::new(SetClock { start: Instant::now(), start_us: switching.time.0 - LEAD_US });
+        let clock = Arc::new(SimulatedClock::new(Instant::now(), Timestamp(switching.time.0 - LEAD_US)));
+        fleet.hosts.values_mut().for_each(|host| host.clock = Arc::clone(&clock));
         let (city, shard) = fleet.begin().await;
         let home = city.assign_district("city").await.unwrap();
-        eventually("the kind", async || city.catalog().borrow().kind("schedule").is_some()).await;
         let document = expected.document.encode();
         let values = [("status", "active"), ("document", document.as_str())];
         let properties = values.map(|(name, text)| (name.to_owned(), ValueRef::Text(text).to_message())).into();
@@ -66,7 +55,7 @@ async fn a_schedule_of_the_city_switches_in_both_nights_that_change_the_clock_al
         let survivor = fleet.city(leader % 3 + 1);
         let wanted = if switching.is_on { 100.0 } else { 0.0 };
         eventually("the switching", async || speed(survivor, shard).await == Some(wanted)).await;
-        assert!(fleet.clock.now().0 >= switching.time.0, "{switching:?} is too early");
+        assert!(clock.now().0 >= switching.time.0, "{switching:?} is too early");
         fleet.stop_all().await;
     }
 }

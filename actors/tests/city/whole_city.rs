@@ -8,7 +8,7 @@ use super::*;
 const PROBLEM: u16 = 5;
 const BUDGET: u16 = 21;
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_service_of_the_city_steers_services_of_its_districts() {
     let mut fleet = TestCity::new(1);
     let (city, _) = fleet.begin().await;
@@ -71,7 +71,7 @@ impl Service for Crashing {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn desired_values_of_a_city_service_arrive_after_a_crash_between_step_and_delivery() {
     let mut fleet = TestCity::new(1);
     fleet.config.services = vec![Definition::of::<Crashing>()];
@@ -87,7 +87,7 @@ async fn desired_values_of_a_city_service_arrive_after_a_crash_between_step_and_
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_service_of_the_city_gets_the_readings_of_all_shards_from_the_reader() {
     let mut fleet = TestCity::new(1);
     let (city, _) = fleet.begin().await;
@@ -115,7 +115,7 @@ async fn a_service_of_the_city_gets_the_readings_of_all_shards_from_the_reader()
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_service_of_the_city_runs_on_its_own_shard_and_also_steers_where_its_node_has_no_replica() {
     let mut fleet = TestCity::new(4);
     fleet.shards = 4;
@@ -188,7 +188,7 @@ async fn set_minimum(city: &City, (kind, attribute): (&str, &str), minimum: f64)
     city.put_kind(kind).await.unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn failing_steps_and_a_reset_state_raise_alarms_that_name_the_cause() {
     let mut fleet = TestCity::new(1);
     let (city, shard) = fleet.begin().await;
@@ -240,7 +240,7 @@ async fn failing_steps_and_a_reset_state_raise_alarms_that_name_the_cause() {
     fleet.stop_all().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_service_of_a_district_reads_the_citys_forecast_from_another_shard() {
     const ADVICE: u16 = 2;
     let mut fleet = TestCity::new(1);

@@ -1,17 +1,10 @@
 //! The size of a shard's state: for each twin, and over simulated years. `--nocapture` prints the figures.
-//!
-//! It is a program of its own, since `allocation_counter` replaces the allocator.
-
-#![cfg(test)]
-
-#[expect(dead_code, reason = "the tests within the crate use the rest")]
-#[path = "../src/request/samples.rs"]
-mod samples;
 
 use kvarter_actors::message::{self, shard_reply::Reply, shard_request::Request};
 use kvarter_actors::{Catalog, Decider, Limits, ShardState, ValueRef};
 use kvarter_cluster::{LogIndex, ShardId, StateMachine, Timestamp};
-use samples::{NOW_US, Row, attach, device, dimming, opening, patch, register, retire, submit};
+
+use crate::samples::{NOW_US, Row, attach, device, dimming, opening, patch, register, retire, submit};
 
 const WEEK_US: i64 = 7 * 24 * 3_600 * 1_000_000;
 const YEAR_WEEKS: u32 = 52;

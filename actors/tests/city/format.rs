@@ -432,7 +432,7 @@ fn rules_for_uncertain_readings_and_inputs_have_the_bytes_that_they_always_had()
         attribute: power, required: true, age_max_s: 60, releases: [lamp], follows_within_s: 90, without: Off.}]}";
     let mut service = Kind::from_yaml(service).expect("a kind");
     // Releases stored Danish, too, in the titles of the attributes that every service has.
-    let released = Kind::from_document("kinds/s", &unhex(include_str!("fixtures/inputs-kind.hex"))).expect("a kind");
+    let released = Kind::from_document("kinds/s", &unhex(include_str!("../fixtures/inputs-kind.hex"))).expect("a kind");
     for (attribute, released) in service.attributes.iter_mut().zip(released.attributes) {
         assert_eq!(attribute.title["en"], released.title["en"]);
         attribute.title = released.title;

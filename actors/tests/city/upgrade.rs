@@ -1,0 +1,51 @@
+//! The version and the kinds of a new cluster, and the hold of an upgrade.
+
+use std::time::Duration;
+
+use kvarter_actors::{Catalog, Kind};
+use kvarter_cluster::{NodeId, VERSION_MAX};
+use kvarter_conventions::upgrade::HOLD_KIND;
+use kvarter_testing::eventually;
+
+use crate::fleet::TestCity;
+
+#[tokio::test(start_paused = true)]
+async fn every_node_of_a_new_cluster_starts_with_the_highest_version_and_all_kinds() {
+    for nodes in [1, 3] {
+        let mut fleet = TestCity::new(nodes);
+        fleet.start_all().await;
+        for node in 1..=nodes {
+            let catalog = fleet.city(node).catalog().borrow().clone();
+            assert!(catalog.knows(VERSION_MAX));
+            assert_eq!(catalog.kinds().count(), Catalog::built_in().kinds().count());
+            assert_eq!(catalog.documents_version(), 1, "no node can have seen only some kinds");
+        }
+        fleet.stop_all().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_hold_survives_a_restart_of_all_nodes_and_any_node_ends_it() {
+    let mut fleet = TestCity::new(3);
+    fleet.start_all().await;
+    for node in [2, 3] {
+        fleet.city(node).hold_upgrade().await.unwrap();
+        assert!(fleet.city(node).cluster().meta().is_version_held());
+    }
+    let catalog = fleet.city(2).catalog().borrow().clone();
+    assert!(catalog.current(HOLD_KIND).is_none(), "no list shows it");
+    assert!(catalog.refusal("teleports", VERSION_MAX + 1).contains("kvarter cluster upgrade finish"));
+    fleet.stop_all().await;
+
+    fleet.start_all().await;
+    let city = fleet.city(1);
+    eventually("the hold", async || city.cluster().meta().is_version_held()).await;
+    eventually("a peer's release", async || city.cluster().release(NodeId(2)) == env!("CARGO_PKG_VERSION")).await;
+    for _ in 0..2 {
+        city.finish_upgrade(Duration::from_secs(5)).await.unwrap();
+        assert!(!city.cluster().meta().is_version_held());
+    }
+    let by_an_engineer = city.put_kind(Kind::clone(catalog.kind(HOLD_KIND).unwrap())).await;
+    assert!(by_an_engineer.unwrap_err().message.contains("reserved"));
+    fleet.stop_all().await;
+}
