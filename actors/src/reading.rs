@@ -12,13 +12,14 @@ pub const PART_BYTES_MAX: usize = 4_200 * 1024;
 /// Approximate size of a reading in an entry, bytes, without its text.
 pub const READING_BYTES: usize = 22;
 
-/// A gateway adds this to the number of an attribute to say that a reading is uncertain. Older programs then reject
-/// the reading, whereas they would ignore a new field and store it as good.
+/// Added to the number of an attribute in `SubmitReadings` to mark the reading as uncertain. Older leaders then reject
+/// the reading, whereas they would ignore a new column and store it as good.
 pub const UNCERTAIN_OFFSET: u32 = 1_000_000_000;
 
 /// A device's clock is wrong if it is further ahead of the shard's time.
 const CLOCK_AHEAD_MAX_US: i64 = 10 * 1_000_000;
 
+const NO_VALUE: u32 = 0;
 const NUMBER: u32 = 1;
 const INTEGER: u32 = 2;
 const BOOLEAN: u32 = 3;
@@ -216,6 +217,11 @@ impl message::Readings {
     pub fn push_text(&mut self, device: DeviceNumber, attribute: AttributeNumber, observed_us: i64, text: Bytes) {
         self.push_row(device, attribute, observed_us, TEXT, self.texts.len() as u64);
         self.texts.push(text);
+    }
+
+    /// Appends a reading that has no value, so that the shard rejects and counts it.
+    pub fn push_without_value(&mut self, device: DeviceNumber, attribute: AttributeNumber, observed_us: i64) {
+        self.push_row(device, attribute, observed_us, NO_VALUE, 0);
     }
 
     fn push_row(

@@ -35,7 +35,12 @@ fn main() -> Result<(), Box<dyn Error>> {
     compiler.include_imports(true).include_source_info(true).open_files(PROTOS)?;
     let out_dir = PathBuf::from(env::var("OUT_DIR")?);
     fs::write(out_dir.join("kvarter.v1.fds"), compiler.encode_file_descriptor_set())?;
-    // Ordered maps: their order reaches tables, JSON and tests.
-    tonic_prost_build::configure().btree_map(".").bytes(".").compile_fds(compiler.file_descriptor_set())?;
+    tonic_prost_build::configure()
+        // Ordered maps: their order reaches tables, JSON and tests.
+        .btree_map(".")
+        .bytes(".")
+        // Rarely set. Unboxed, it would make every reading larger.
+        .boxed("kvarter.v1.Reading.value.uncertain")
+        .compile_fds(compiler.file_descriptor_set())?;
     Ok(())
 }

@@ -10,45 +10,21 @@ use crate::decide::streams::{stream_id, stream_unknown};
 use crate::decide::touched::Latest;
 use crate::decide::{Decider, PanicIsolation, THIS_ENTRY};
 use crate::kind::{Kind, ValueError, ValueType};
-use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
+use crate::message::{
+    self, Failure, FailureReason, ReadingOutcome as Outcome, ReadingRejection as Rejection, fact, shard_reply::Reply,
+};
 use crate::reading::{PART_BYTES_MAX, Reading, ReadingMark, UNCERTAIN_OFFSET};
-use crate::request::GUARDS_VERSION;
 use crate::state::page;
 use crate::state::recent::{self, Observation};
+use crate::version::{GUARDS_VERSION, WITHDRAWALS_VERSION};
 use crate::{AttributeNumber, DeviceNumber, StreamId};
 use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, Plausibility, Value, ValueRef};
 
 /// 2000-01-01 UTC; no correct clock of a device or a node was ever earlier.
 pub(super) const CLOCK_MIN_US: i64 = 946_684_800 * 1_000_000;
 
-/// The first cluster version in which a gateway can say that a reading is uncertain.
-const WITHDRAWALS_VERSION: u32 = 10;
-
 /// How far a device's clock may be ahead of the shard's.
 const AHEAD_MAX_US: i64 = 10 * 60 * 1_000_000;
-
-/// `ReadingsSubmitted.outcomes`
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Outcome {
-    Stored = 1,
-    Late = 2,
-    Duplicate = 3,
-    Rejected = 4,
-}
-
-/// `ReadingsSubmitted.rejections`
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Rejection {
-    UnknownDevice = 1,
-    UnknownAttribute = 2,
-    WrongType = 3,
-    NotANumber = 4,
-    AbsurdTime = 5,
-    UnknownValue = 6,
-    /// The check panicked.
-    Defect = 7,
-    Forbidden = 8,
-}
 
 impl From<ValueError> for Rejection {
     fn from(error: ValueError) -> Self {
@@ -115,12 +91,12 @@ impl Decider<'_> {
                     outcome
                 }
                 Err(rejection) => {
-                    rejections.push(rejection as u32);
+                    rejections.push(rejection as i32);
                     Outcome::Rejected
                 }
             };
             counts[outcome as usize] += 1;
-            outcomes.push(outcome as u32);
+            outcomes.push(outcome as i32);
         }
         self.append_readings(accepted, marks);
         self.push(fact::Fact::ReadingsAccepted(message::ReadingsAccepted {
@@ -323,9 +299,9 @@ pub(crate) fn defective_devices(
     submitted: &message::ReadingsSubmitted,
 ) -> impl Iterator<Item = DeviceNumber> {
     let devices = request.readings.iter().flat_map(|readings| &readings.device);
-    let rejected = devices.zip(&submitted.outcomes).filter(|(_, outcome)| **outcome == Outcome::Rejected as u32);
+    let rejected = devices.zip(&submitted.outcomes).filter(|(_, outcome)| **outcome == Outcome::Rejected as i32);
     let reasons = rejected.zip(&submitted.rejections);
-    reasons.filter(|(_, reason)| **reason == Rejection::Defect as u32).map(|((device, _), _)| DeviceNumber(*device))
+    reasons.filter(|(_, reason)| **reason == Rejection::Defect as i32).map(|((device, _), _)| DeviceNumber(*device))
 }
 
 /// Also returns the attribute's rule of plausibility.

@@ -4,7 +4,7 @@ use fnv::FnvHashMap;
 use smallvec::SmallVec;
 
 use crate::decide::plausibility::Checked;
-use crate::decide::readings::Outcome;
+use crate::message::ReadingOutcome as Outcome;
 use crate::reading::Reading;
 use crate::state::recent::{Observation, RecentPage, Ring};
 use crate::{AttributeNumber, DeviceNumber, Wish};

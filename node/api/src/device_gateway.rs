@@ -40,7 +40,8 @@ const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 const CLOCK_BOUND: Duration = Duration::from_secs(60);
 /// `CommandAcknowledgement.detail`
 const DETAIL_BYTES_MAX: usize = 256;
-/// See `Reading.attribute`.
+/// See `Reading.attribute`. It is sent instead of `Reading.uncertain`, since a stream may resume on a node before
+/// release 0.2.0, which understands only this form.
 const UNCERTAIN_OFFSET: u32 = 1_000_000_000;
 
 /// Connects devices to the cluster. All methods can be called from several tasks.

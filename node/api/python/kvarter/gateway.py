@@ -48,6 +48,7 @@ CLOCK_ERROR_MAX_S = 60.0
 """Maximum difference to the cluster's clock: commands are remembered for this long after their deadline."""
 DETAIL_BYTES_MAX = 256
 UNCERTAIN_OFFSET = 1_000_000_000
+"""Sent instead of `Reading.uncertain`: a stream may resume on a node before release 0.2.0, which knows only this."""
 NAMED_MAX = 5
 """Devices that one message names; it counts the others."""
 

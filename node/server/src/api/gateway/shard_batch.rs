@@ -11,14 +11,14 @@ use kvarter_actors::{
 };
 use kvarter_api::REQUEST_BYTES_MAX;
 use kvarter_api::v1::{
-    Reading, ReadingBatch, ReadingOutcome, ReadingRejection, ReadingRejectionReason, ReadingTotals,
-    ReadingsAcknowledged, reading,
+    Point, Reading, ReadingBatch, ReadingOutcome, ReadingRejection, ReadingRejectionReason, ReadingTotals,
+    ReadingsAcknowledged, reading, value::Kind,
 };
 use kvarter_cluster::ShardId;
 
 use super::aliases::{Aliases, DEVICE_NONE};
 use super::stream::{BATCH_READINGS_MAX, Ended};
-use crate::api::conversion::{named, value};
+use crate::api::conversion::value;
 
 /// A shard batch takes no further batch beyond this size, so that it packs well into log entries. The batch that
 /// crosses the bound is still added whole, unless the shard batch might exceed [`JOINED_BYTES_MAX`].
@@ -38,8 +38,6 @@ const BASE_US: RangeInclusive<i64> = 0..=1 << 60;
 
 /// Texts are copied into buffers of at most this size, since a shard may get only a small part of a batch.
 const TEXT_BUFFER_BYTES_MAX: usize = 32 * 1024;
-
-const NOT_A_NUMBER: ValueRef<'static> = ValueRef::Number(f64::NAN);
 
 /// Readings for one shard. All readings of one batch for a shard are in one shard batch, so that the batch's sequence
 /// alone tells the shard whether it has them.
@@ -71,8 +69,8 @@ pub(crate) struct BatchSize {
 
 impl BatchSize {
     pub(crate) fn of(batch: &ReadingBatch) -> Self {
-        let text_bytes = |reading: &Reading| match &reading.value {
-            Some(reading::Value::Text(text)) => text.len(),
+        let text_bytes = |reading: &Reading| match value_of(reading) {
+            Some(ValueRef::Text(text)) => text.len(),
             _ => 0,
         };
         Self { readings: batch.readings.len(), text_bytes: batch.readings.iter().map(text_bytes).sum() }
@@ -104,29 +102,22 @@ impl ShardBatch {
         }
         self.indexes.push(index);
         self.bytes += READING_BYTES;
-        let value = match &reading.value {
-            Some(reading::Value::Number(number)) => ValueRef::Number(*number),
-            Some(reading::Value::Integer(integer)) => ValueRef::Integer(*integer),
-            Some(reading::Value::Boolean(boolean)) => ValueRef::Boolean(*boolean),
-            Some(reading::Value::Text(text)) => ValueRef::Text(text),
-            // What is missing or not on Earth is sent as not a number, which the shard rejects.
-            Some(reading::Value::Point(point)) => value::point_from_public(point).map_or(NOT_A_NUMBER, ValueRef::Point),
-            None => NOT_A_NUMBER,
-        };
         // Numbers that no attribute can have become 0, which is unknown too.
         let attribute = AttributeNumber::from_message(reading.attribute).unwrap_or_default();
         let alias = DeviceNumber(reading.alias);
-        if let ValueRef::Text(text) = value {
-            self.bytes += text.len();
-            self.text_buffer.extend_from_slice(text.as_bytes());
-            self.readings.push_text(alias, attribute, reading.observed_us, self.text_buffer.split().freeze());
-        } else {
-            self.readings.push(alias, attribute, reading.observed_us, value);
+        match value_of(reading) {
+            Some(ValueRef::Text(text)) => {
+                self.bytes += text.len();
+                self.text_buffer.extend_from_slice(text.as_bytes());
+                self.readings.push_text(alias, attribute, reading.observed_us, self.text_buffer.split().freeze());
+            }
+            Some(value) => self.readings.push(alias, attribute, reading.observed_us, value),
+            None => self.readings.push_without_value(alias, attribute, reading.observed_us),
         }
-        if reading.attribute >= UNCERTAIN_OFFSET
+        if let Some(marked) = uncertain_attribute(reading)
             && let Some(attribute) = self.readings.attribute.last_mut()
         {
-            *attribute = reading.attribute;
+            *attribute = marked;
         }
     }
 
@@ -181,14 +172,14 @@ impl ShardBatch {
             return Err(Ended::OutcomesMismatch { shard, outcomes, readings });
         }
         let totals = answer.totals.as_ref().map(totals_to_public);
-        let outcomes = answer.outcomes.iter().map(|outcome| named::<ReadingOutcome>(*outcome));
+        let outcomes = answer.outcomes.iter().map(|outcome| outcome_to_public(*outcome));
         let mut readings = self.indexes.into_iter().zip(outcomes);
         let mut reasons = answer.rejections.iter();
         let acknowledgements = self.shares.iter().map(|share| {
             let (indexes, outcomes): (Vec<_>, Vec<_>) = readings.by_ref().take(share.readings).unzip();
             let rejected = indexes.iter().zip(&outcomes).filter(|(_, outcome)| **outcome == ReadingOutcome::Rejected);
             let rejections = rejected.map(|(index, _)| {
-                let reason = named::<ReadingRejectionReason>(reasons.next().copied().unwrap_or_default()).into();
+                let reason = rejection_to_public(reasons.next().copied().unwrap_or_default()).into();
                 ReadingRejection { index: *index, reason }
             });
             let rejections = rejections.collect();
@@ -241,6 +232,61 @@ pub(crate) fn unattached(sequence: u64, indexes: Vec<u32>) -> ReadingsAcknowledg
     let reason = ReadingRejectionReason::UnknownDevice.into();
     let rejections = indexes.iter().map(|index| ReadingRejection { index: *index, reason }).collect();
     ReadingsAcknowledged { sequence, shard: None, indexes, outcomes, rejections, totals: None }
+}
+
+fn value_of(reading: &Reading) -> Option<ValueRef<'_>> {
+    Some(match reading.value.as_ref()? {
+        reading::Value::Number(number) => ValueRef::Number(*number),
+        reading::Value::Integer(integer) => ValueRef::Integer(*integer),
+        reading::Value::Boolean(boolean) => ValueRef::Boolean(*boolean),
+        reading::Value::Text(text) => ValueRef::Text(text),
+        reading::Value::Point(point) => point_value(point),
+        reading::Value::Uncertain(value) => match value.kind.as_ref()? {
+            Kind::Number(number) => ValueRef::Number(*number),
+            Kind::Integer(integer) => ValueRef::Integer(*integer),
+            Kind::Boolean(boolean) => ValueRef::Boolean(*boolean),
+            Kind::Text(text) => ValueRef::Text(text),
+            Kind::Point(point) => point_value(point),
+        },
+    })
+}
+
+/// A point that cannot be represented becomes NaN, which the shard rejects.
+fn point_value(point: &Point) -> ValueRef<'static> {
+    value::point_from_public(point).map_or(ValueRef::Number(f64::NAN), ValueRef::Point)
+}
+
+/// The attribute's number with [`UNCERTAIN_OFFSET`], if the gateway has marked the reading in either way.
+fn uncertain_attribute(reading: &Reading) -> Option<u32> {
+    match reading.value {
+        _ if reading.attribute >= UNCERTAIN_OFFSET => Some(reading.attribute),
+        Some(reading::Value::Uncertain(_)) => Some(reading.attribute + UNCERTAIN_OFFSET),
+        _ => None,
+    }
+}
+
+fn outcome_to_public(outcome: i32) -> ReadingOutcome {
+    match message::ReadingOutcome::try_from(outcome).unwrap_or_default() {
+        message::ReadingOutcome::Unspecified => ReadingOutcome::Unspecified,
+        message::ReadingOutcome::Stored => ReadingOutcome::Stored,
+        message::ReadingOutcome::Late => ReadingOutcome::Late,
+        message::ReadingOutcome::Duplicate => ReadingOutcome::Duplicate,
+        message::ReadingOutcome::Rejected => ReadingOutcome::Rejected,
+    }
+}
+
+fn rejection_to_public(rejection: i32) -> ReadingRejectionReason {
+    match message::ReadingRejection::try_from(rejection).unwrap_or_default() {
+        message::ReadingRejection::Unspecified => ReadingRejectionReason::Unspecified,
+        message::ReadingRejection::UnknownDevice => ReadingRejectionReason::UnknownDevice,
+        message::ReadingRejection::UnknownAttribute => ReadingRejectionReason::UnknownAttribute,
+        message::ReadingRejection::WrongType => ReadingRejectionReason::WrongType,
+        message::ReadingRejection::NotANumber => ReadingRejectionReason::NotANumber,
+        message::ReadingRejection::AbsurdTime => ReadingRejectionReason::AbsurdTime,
+        message::ReadingRejection::UnknownValue => ReadingRejectionReason::UnknownValue,
+        message::ReadingRejection::Defect => ReadingRejectionReason::Defect,
+        message::ReadingRejection::Forbidden => ReadingRejectionReason::Forbidden,
+    }
 }
 
 fn totals_to_public(totals: &message::StreamTotals) -> ReadingTotals {

@@ -1,7 +1,9 @@
 //! Shard batches: readings in columns.
 
 use kvarter_actors::{ValueRef, message};
-use kvarter_api::v1::{self, Reading, ReadingBatch, ReadingOutcome, ReadingRejectionReason, reading::Value};
+use kvarter_api::v1::{
+    self, Reading, ReadingBatch, ReadingOutcome, ReadingRejectionReason, reading::Value, value::Kind,
+};
 use kvarter_cluster::ShardId;
 use kvarter_conventions::Point;
 
@@ -77,12 +79,41 @@ fn what_no_twin_takes_stays_so() {
     let mut shard_batch = ShardBatch::default();
     shard_batch.push(1, 0, &reading(0, NOON_US, point(f64::NAN, 0.0)));
     shard_batch.push(1, 1, &reading(0, NOON_US, point(95.0, 0.0)));
-    shard_batch.push(1, 2, &Reading { value: None, ..reading(0, NOON_US, Value::Boolean(true)) });
     let readings = resolved(&shard_batch);
     let values: Vec<_> = readings.iter().map(|read| read.value.expect("a value")).collect();
     assert!(matches!(values[0], ValueRef::Number(number) if number.is_nan()));
     assert!(matches!(values[1], ValueRef::Point(place) if !place.is_on_earth()));
-    assert!(matches!(values[2], ValueRef::Number(number) if number.is_nan()));
+}
+
+#[test]
+fn a_reading_without_a_value_reaches_the_shard_without_one() {
+    let mut shard_batch = ShardBatch::default();
+    shard_batch.push(1, 0, &Reading { value: None, ..reading(0, NOON_US, Value::Boolean(true)) });
+    shard_batch.push(1, 1, &reading(0, NOON_US, Value::Uncertain(Box::default())));
+    let readings = resolved(&shard_batch);
+    assert_eq!(readings.iter().map(|read| read.value).collect::<Vec<_>>(), [None, None]);
+}
+
+#[test]
+fn the_field_for_uncertain_values_equals_the_released_offset() {
+    let sent = |attribute, value| {
+        let mut shard_batch = ShardBatch::default();
+        shard_batch.push(1, 0, &Reading { attribute, ..reading(0, NOON_US, value) });
+        resolved(&shard_batch)
+    };
+    for (kind, plain) in [
+        (Kind::Number(1.5), Value::Number(1.5)),
+        (Kind::Integer(-3), Value::Integer(-3)),
+        (Kind::Boolean(true), Value::Boolean(true)),
+        (Kind::Text("open".to_owned()), Value::Text("open".to_owned())),
+        (Kind::Point(v1::Point { latitude: 56.0, longitude: 10.0 }), point(56.0, 10.0)),
+    ] {
+        let uncertain = Value::Uncertain(Box::new(v1::Value { kind: Some(kind) }));
+        let released = sent(1_000_000_007, plain);
+        assert_eq!(released.attribute, [1_000_000_007]);
+        assert_eq!(sent(7, uncertain.clone()), released);
+        assert_eq!(sent(1_000_000_007, uncertain), released);
+    }
 }
 
 #[test]

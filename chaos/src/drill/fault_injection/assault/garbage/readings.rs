@@ -31,7 +31,7 @@ pub(super) async fn send(client: &Client, address: &str) -> anyhow::Result<Vec<A
         ("not a number", TEMPERATURE, now_us, number(f64::NAN), Some(NotANumber)),
         ("an infinite number", TEMPERATURE, now_us, number(f64::INFINITY), Some(NotANumber)),
         ("a text for a number", TEMPERATURE, now_us, text("warm"), Some(WrongType)),
-        ("no value", TEMPERATURE, now_us, None, Some(NotANumber)),
+        ("no value", TEMPERATURE, now_us, None, Some(WrongType)),
         ("an attribute that there is not", 9_999, now_us, number(1.0), Some(UnknownAttribute)),
         ("an enum value that there is not", VENTILATION, now_us, text("storm\u{0}"), Some(UnknownValue)),
     ];
