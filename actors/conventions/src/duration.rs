@@ -1,4 +1,6 @@
-//! Durations as people type them: `500ms`, `30s`, `5m`, `24h`, `2d`.
+//! Durations in schedules and settings: `500ms`, `30s`, `5m`, `24h`, `2d`.
+//!
+//! Older programs read these too, so the grammar must not grow. Command lines use the wider one of `kvarter-kit`.
 
 use std::time::Duration;
 

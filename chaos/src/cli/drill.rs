@@ -7,7 +7,7 @@ use anyhow::Context;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use kvarter_api::Client;
-use kvarter_bench::parse_duration;
+use kvarter_kit::parse_duration;
 use kvarter_local::Fleet;
 
 use super::load::LoadArgs;

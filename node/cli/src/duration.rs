@@ -1,10 +1,10 @@
-//! Durations as typed by users: `500ms`, `30s`, `5m`, `24h`, `2d`, and `forever` for held values.
+//! Durations as typed by users: `500ms`, `30s`, `5m`, `1h30m`, `2d`, and `forever` for held values.
 
 use std::fmt;
 use std::time::Duration;
 
 use kvarter_conventions::duration_text;
-pub use kvarter_conventions::parse_duration as parse;
+pub use kvarter_kit::parse_duration as parse;
 
 /// How long a value is held.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,13 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_have_units() {
-        assert_eq!(parse("500ms"), Ok(Duration::from_millis(500)));
-        assert_eq!(parse("5m"), Ok(Duration::from_secs(300)));
-        assert_eq!(parse("2d"), parse("48h"));
-        for text in ["", "5", "s", "-1s", "1.5s", "1w", "99999999999999999999h", "9999999999999999999h"] {
-            assert!(parse(text).is_err(), "{text}");
-        }
+    fn a_hold_lasts_for_a_positive_time_or_forever() {
         assert_eq!(parse_hold("2h"), Ok(HoldTime::For(Duration::from_secs(7_200))));
         assert_eq!(parse_hold("forever"), Ok(HoldTime::Forever));
         assert!(parse_hold("0s").is_err() && parse_hold("ever").is_err());

@@ -154,9 +154,9 @@ async fn grant(mut binding: RoleBinding, until: Option<&str>, client: &Client, o
     let status = client.cluster_status().await?;
     let zone = time::city_zone(client).await?;
     if let Some(until) = until {
-        let end = match duration::parse(until) {
-            Ok(duration) => time::now().checked_add(duration)?,
-            Err(_) => time::parse(until, &zone)
+        let end = match kvarter_kit::parse_relative_time(until) {
+            Some(duration) => time::now().checked_add(duration)?,
+            None => time::parse(until, &zone)
                 .map_err(|error| anyhow::anyhow!("--until: {error}, or a duration such as 8h"))?,
         };
         binding.until_time = Some(time::to_message(end));

@@ -6,6 +6,7 @@
 pub mod arguments;
 mod connection;
 pub mod data_model;
+mod duration;
 pub mod failure;
 pub mod file;
 pub mod gtfs_realtime;
@@ -29,6 +30,7 @@ pub mod unit;
 mod value_json;
 
 pub use connection::ConnectionArguments;
+pub use duration::{parse_duration, parse_relative_time};
 pub use log::{counted, label_log, log, printable};
 pub use retry::{OUTAGE_MAX, or_empty, random, through_outages};
 pub use rights::{has_scope, holds_everywhere, warn_of_admin};

@@ -5,10 +5,10 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use kvarter_conventions::parse_duration;
 use kvarter_edge::enrol::{EnrolStep, Enrolment};
 use kvarter_edge::plan::PlanSource;
 use kvarter_kit::output::Output;
+use kvarter_kit::parse_duration;
 use kvarter_kit::{ConnectionArguments, counted};
 use serde_json::json;
 

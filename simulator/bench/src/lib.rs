@@ -5,7 +5,6 @@
 //! The played city comes from `kvarter-simulator`. Nothing here knows the inside of a node.
 pub mod cli;
 mod compare;
-mod duration;
 mod fidelity;
 mod load;
 mod memory;
@@ -19,7 +18,6 @@ mod scale;
 mod schedules;
 mod towns;
 
-pub use duration::parse_duration;
 pub use load::{
     Bits, Ledger, Load, LoadError, LoadOutcome, LoadPlan, LoadProgress, LoadReport, PlanError, Serial, Turns,
 };

@@ -10,6 +10,7 @@ use clap::Args;
 use futures::StreamExt as _;
 use kvarter_api::Client;
 use kvarter_api::v1::{Twin, Value};
+use kvarter_kit::parse_duration;
 use kvarter_local::{Fleet, start_logged};
 use kvarter_records::modbus;
 use kvarter_simulator::{Latencies, LatencySummary, register, wall_clock};
@@ -18,7 +19,6 @@ use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep};
 
 use self::stations::{POLL_INTERVAL, Stations};
-use crate::duration::parse_duration;
 use crate::resources::Usage;
 
 /// Between two looks at the twins. It does not divide the interval of the polls, so that all ages are seen.

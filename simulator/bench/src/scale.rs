@@ -12,6 +12,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::Args;
+use kvarter_kit::parse_duration;
 use serde::Serialize;
 use tokio::time::Instant;
 
@@ -20,7 +21,6 @@ use crate::compare::plan::beside_this_program;
 use crate::compare::system::{Clients, System};
 use crate::compare::turn::measure;
 use crate::compare::{PhaseFigures, RequestShape};
-use crate::duration::parse_duration;
 use crate::load::Payload;
 use crate::load::course::Pace;
 use little::LittleFigures;

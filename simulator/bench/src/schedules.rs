@@ -14,13 +14,13 @@ use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_api::v1::{Schedule, Value};
+use kvarter_kit::parse_duration;
 use kvarter_local::Fleet;
 use kvarter_simulator::{LatencySummary, wall_clock};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
 use self::switches::{GROUP, KIND, LEVEL, Switches};
-use crate::duration::parse_duration;
 use crate::resources::Usage;
 
 const DISTRICT_DEVICES: u32 = 5_000;

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use kvarter_api::DistrictName;
 use kvarter_api::v1::FeedFilter;
-use kvarter_conventions::parse_duration;
 use kvarter_kit::arguments::{label, labels, parse_kind_name};
+use kvarter_kit::parse_duration;
 
 #[derive(Debug, clap::Args)]
 pub struct ArchiveArguments {

@@ -3,7 +3,7 @@
 use anyhow::{anyhow, ensure};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp, Zoned};
-use kvarter_conventions::parse_duration;
+use kvarter_kit::parse_relative_time;
 use kvarter_kit::time;
 
 /// The cluster accepts readings of a clock that is ahead by so much.
@@ -87,11 +87,11 @@ impl Span {
 }
 
 pub fn read_time(text: &str, now: &Zoned) -> anyhow::Result<Timestamp> {
-    Ok(match (text, parse_duration(text)) {
+    Ok(match (text, parse_relative_time(text)) {
         ("today", _) => now.start_of_day()?.timestamp(),
         ("yesterday", _) => now.yesterday()?.start_of_day()?.timestamp(),
-        (_, Ok(age)) => now.timestamp().saturating_sub(age)?,
-        (_, Err(_)) => time::parse(text, now.time_zone()).map_err(|error| anyhow!("{error}, or 6h or yesterday"))?,
+        (_, Some(age)) => now.timestamp().saturating_sub(age)?,
+        (_, None) => time::parse(text, now.time_zone()).map_err(|error| anyhow!("{error}, or 6h or yesterday"))?,
     })
 }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use kvarter_api::Client;
+use kvarter_kit::parse_duration;
 use kvarter_local::Fleet;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -13,7 +14,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::measurement::write_file;
 use super::{ConnectionArgs, stop_token};
-use crate::duration::parse_duration;
 use crate::load::{Load, LoadPhase, LoadPlan, LoadProgress, LoadReport, LoadStudy, RateSearch, SearchResult};
 use crate::resources::UsageWatch;
 

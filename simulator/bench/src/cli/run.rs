@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use jiff::Timestamp;
+use kvarter_kit::parse_duration;
 use kvarter_simulator::{
     CityOptions, Dials, PlayOptions, PlayReport, PlayStatus, Player, Preset, Scenario, Speed, World, WorldClock,
     town_start, wall_clock,
@@ -15,7 +16,6 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, interval, interval_at};
 
 use super::{ConnectionArgs, SpanArgs, stop_token};
-use crate::duration::parse_duration;
 use crate::mqtt_town::{MqttCounts, MqttStatus, MqttTown, TOPIC_PATTERN};
 
 /// Simulate a city, or replay recorded readings with `--replay`

@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use kvarter_kit::parse_duration;
 use serde::Serialize;
 
 use super::kvarter::ClusterSize;
-use crate::duration::parse_duration;
 use crate::load::Payload;
 
 pub(super) const NODES: u32 = 3;
