@@ -3,16 +3,27 @@
 //! Exit codes: 0 done, 1 failed, 2 wrong usage, and 3 for a node that was removed from its cluster. `doctor` has
 //! those of monitoring plugins.
 
+mod groups;
+
 use std::io::Write;
 use std::process::ExitCode;
+use std::sync::LazyLock;
 
 use anyhow::Context;
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use kvarter_languages::Source;
 
 use crate::{backup, certs, dev, doctor, edge, kubernetes, languages, packaging, restore, server, setup};
+pub use groups::COMMAND_GROUPS;
 
 pub(crate) const LOCALES: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/files.rs"));
+
+const HELP_COLUMNS: usize = 120;
+
+/// For `--version`. Scripts rely on one line whose second word is the release; `-V` ends there.
+static LONG_VERSION: LazyLock<String> = LazyLock::new(|| {
+    format!("{} (highest cluster version {})", env!("CARGO_PKG_VERSION"), kvarter_cluster::VERSION_MAX)
+});
 
 const EXAMPLES: &str = "\
 Examples:
@@ -29,7 +40,8 @@ for another.";
 
 /// Runs the devices and services of a city on a fault-tolerant cluster.
 #[derive(Debug, Parser)]
-#[command(name = "kvarter", version, after_help = EXAMPLES, max_term_width = 120, propagate_version = true)]
+#[command(name = "kvarter", after_help = EXAMPLES, max_term_width = HELP_COLUMNS)]
+#[command(version, long_version = LONG_VERSION.as_str(), propagate_version = true)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
     subject: Subject,
@@ -78,11 +90,14 @@ enum Subject {
 
 /// All commands with their options and help.
 pub fn command() -> clap::Command {
-    Arguments::command()
+    let program = Arguments::command();
+    let template = groups::help_template(&program);
+    program.help_template(template)
 }
 
 pub fn run() -> ExitCode {
-    let arguments = match Arguments::try_parse() {
+    let parsed = command().try_get_matches().and_then(|mut matches| Arguments::from_arg_matches_mut(&mut matches));
+    let arguments = match parsed {
         Ok(arguments) => arguments,
         Err(error) => {
             let code = if error.use_stderr() { ExitCode::from(2) } else { ExitCode::SUCCESS };
@@ -100,6 +115,7 @@ pub fn run() -> ExitCode {
     }
 }
 
+#[expect(deprecated, reason = "ring lacks post-quantum key exchange, but the program needs it anyway")]
 fn dispatch(subject: Subject) -> anyhow::Result<ExitCode> {
     rustls::crypto::ring::default_provider()
         .install_default()

@@ -16,4 +16,4 @@ mod restore;
 mod server;
 mod setup;
 
-pub use arguments::{command, run};
+pub use arguments::{COMMAND_GROUPS, command, run};

@@ -81,6 +81,23 @@ fn every_command_has_help() {
     check(&Arguments::command());
 }
 
+#[test]
+fn every_command_is_in_one_group_of_the_help() {
+    let program = command();
+    let visible = program.get_subcommands().filter(|command| !command.is_hide_set());
+    let mut visible: Vec<_> = visible.map(clap::Command::get_name).collect();
+    let mut grouped: Vec<_> = COMMAND_GROUPS.iter().flat_map(|(_, names)| names.iter().copied()).collect();
+    visible.sort_unstable();
+    grouped.sort_unstable();
+    assert_eq!(grouped, visible);
+
+    let help = command().render_long_help().to_string();
+    for (heading, names) in COMMAND_GROUPS {
+        let section = help.split("\n\n").find(|section| section.starts_with(heading)).expect(heading);
+        assert!(names.iter().all(|name| section.contains(&format!("\n  {name} "))), "{section}");
+    }
+}
+
 /// The examples in the help of `command` and its subcommands.
 fn examples(command: &clap::Command) -> Vec<String> {
     let help = command.get_after_help().map(ToString::to_string).unwrap_or_default();

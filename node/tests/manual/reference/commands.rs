@@ -29,7 +29,11 @@ pub(super) fn page() -> String {
         let about = command.get_about().map(ToString::to_string).unwrap_or_default();
         [link("", name(command)), about, links.collect::<Vec<_>>().join(", ")]
     };
-    page += &table(["command", "purpose", "subcommands"], subcommands(&program).map(summary));
+    for (task, names) in kvarter_node::COMMAND_GROUPS {
+        let commands = names.iter().map(|name| program.find_subcommand(name).unwrap());
+        page += &paragraph(&format!("**{task}**"));
+        page += &table(["command", "purpose", "subcommands"], commands.map(summary));
+    }
     page.extend(subcommands(&program).map(|command| section(command, 2)));
     page
 }
