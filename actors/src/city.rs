@@ -25,6 +25,7 @@ use crate::message::{self, Failure, FailureReason};
 use crate::shard::{NodeCounters, ProposalEnd, Proposals, Refusals, tick_period};
 use crate::steady_clock::SteadyClock;
 use crate::supervision::ActorStatus;
+use crate::version::CONNECTIONS_VERSION;
 use crate::{Catalog, ConnectionNumber, Criticality, DeviceNumber, Kind, Limits, ShardCounters, ShardState, StreamId};
 use kvarter_control::{Definition, Forecast, Reach};
 
@@ -37,6 +38,7 @@ mod keeper;
 mod kinds;
 mod mailbox;
 mod peer_service;
+mod upgrade;
 
 pub use feed::{CityFeed, FeedBounds, FeedEntry};
 pub use forwarding::Forwarding;
@@ -46,10 +48,6 @@ pub use peer_service::PeerService;
 
 use keeper::LedShards;
 pub(crate) use kinds::failure_of;
-
-/// The first cluster version in which every program stores the number of a stream's connection: with others, states
-/// would differ.
-const CONNECTIONS_VERSION: u32 = 3;
 
 /// Properties of a call.
 #[derive(Clone, Debug, Default)]

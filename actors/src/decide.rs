@@ -17,9 +17,9 @@ use crate::apply::{FACTS_FORMAT, ordinals};
 use crate::authorization::Authorization;
 use crate::kind::Kind;
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply, shard_request::Request};
-use crate::request::CALLER_VERSION;
 use crate::state::commands::Moment;
 use crate::state::header::KindIndex;
+use crate::version::CALLER_VERSION;
 use crate::{Catalog, DeviceNumber, ShardState, TwinRef};
 
 mod alarms;

@@ -61,14 +61,13 @@ pub use kvarter_model::kind::READINGS_HEARD;
 pub use kvarter_model::{
     Attribute, AttributeNumber, CITY, Catalog, CheckedValue, CommandKind, DocumentError, INACTIVE, Kind, KindError,
     LABEL_KEY_BYTES_MAX, LABEL_VALUE_BYTES_MAX, LABELS_MAX, REPLACED, Summary, TEXTS_BYTES_MAX, TITLE_BYTES_MAX, Title,
-    ValueError, ValueType, YamlError, check_labels,
+    ValueError, ValueType, YamlError, check_labels, version,
 };
 use kvarter_model::{catalog, kind};
 pub use operations::check_may_schedule;
 pub use priority::Priority;
 pub use read::Reader;
 pub use reading::{PART_BYTES_MAX, READING_BYTES, Reading, ReadingMark, UNCERTAIN_OFFSET};
-pub use request::{ACCESS_VERSION, ORDERS_VERSION, PARTS_VERSION, VENDORS_VERSION};
 pub use scheduler::sensor_of;
 pub use shard::{ProposalEnd, ProposalOutcome};
 pub use state::{

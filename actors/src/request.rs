@@ -10,66 +10,12 @@ use kvarter_cluster::ShardId;
 use kvarter_model::part;
 
 use crate::message::{self, Consistency, shard_request::Request};
+use crate::version::{
+    ACCESS_VERSION, ALARMS_VERSION, DELIVERIES_VERSION, GUARDS_VERSION, HAND_BACK_VERSION, HOLD_TIMES_VERSION,
+    IMPORT_UNDO_VERSION, IMPORTS_VERSION, LIMITS_VERSION, MAP_VERSION, ORDERS_VERSION, PROPERTIES_VERSION,
+    RECORDS_VERSION, RETIREMENT_VERSION, SCHEDULES_VERSION, WISHES_VERSION,
+};
 use crate::{Criticality, DeviceNumber, Priority, StreamId};
-
-pub(crate) use kvarter_model::version::{GUARDS_VERSION, RECORDS_VERSION, SCHEDULES_VERSION};
-
-/// The first cluster version in which every program refuses devices of a retired kind, and counts devices. Older
-/// programs ignore the retirement.
-pub(crate) const RETIREMENT_VERSION: u32 = 4;
-
-/// The first cluster version with priority arrays.
-pub(crate) const WISHES_VERSION: u32 = 5;
-
-/// The first cluster version with properties and titles of twins, and in which lists can be searched.
-pub(crate) const PROPERTIES_VERSION: u32 = 9;
-
-/// The first cluster version in which a device may have several sessions.
-pub(crate) const SESSIONS_VERSION: u32 = 8;
-
-/// The first cluster version in which commands have a hold time, and lists can be filtered by desired values and
-/// labels.
-pub(crate) const HOLD_TIMES_VERSION: u32 = 8;
-
-/// The first cluster version in which the times of services' steps are stored, their twins report refused requests, and
-/// weekly profiles use the city's time zone.
-pub(crate) const SERVICE_TIMES_VERSION: u32 = 8;
-/// The first cluster version in which the twins of services report problems.
-pub(crate) const PROBLEMS_VERSION: u32 = 9;
-/// The same for deliveries of the desired values of city-wide services.
-pub(crate) const DELIVERIES_VERSION: u32 = 9;
-/// Cluster version from which facts name the client that caused them.
-pub(crate) const CALLER_VERSION: u32 = 8;
-/// The first cluster version with alarms.
-pub(crate) const ALARMS_VERSION: u32 = 8;
-/// The first cluster version in which shards tell what a map shows.
-pub(crate) const MAP_VERSION: u32 = 8;
-/// Limits for changes of desired values, and bounds.
-pub(crate) const LIMITS_VERSION: u32 = 8;
-
-/// The first cluster version in which shards check the rights of callers.
-pub const ACCESS_VERSION: u32 = 9;
-
-/// The first cluster version with the role `vendor`.
-pub const VENDORS_VERSION: u32 = 10;
-
-/// The first cluster version with the role `part`.
-pub const PARTS_VERSION: u32 = 10;
-
-/// The first cluster version with orders, whose commands can be undone.
-pub const ORDERS_VERSION: u32 = 9;
-
-/// The first cluster version in which pages without twins are deleted.
-pub(crate) const FREED_PAGES_VERSION: u32 = 9;
-
-/// Twins keep releases until they are confirmed, and streams say what their gateways do with them.
-pub(crate) const HAND_BACK_VERSION: u32 = 10;
-
-/// The first cluster version with imported readings.
-const IMPORTS_VERSION: u32 = 9;
-
-/// The first cluster version in which imports can be undone.
-const IMPORT_UNDO_VERSION: u32 = 10;
 
 /// How a request is answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -36,9 +36,9 @@ mod warnings;
 use jiff::tz::TimeZone;
 use kvarter_control::{Forecast, Quality, Role};
 
-use crate::request::SERVICE_TIMES_VERSION;
 use crate::shard::ShardContext;
 use crate::state::wishes::Wish;
+use crate::version::SERVICE_TIMES_VERSION;
 use crate::{Attribute, Catalog, Priority, ShardState};
 
 pub(crate) use city_actor::CityActor;

@@ -51,8 +51,6 @@ const QUIET_MAX: Duration = Duration::from_secs(30);
 const READING_MAX: Duration = Duration::from_secs(10);
 /// For writing the last files of history, and filling gaps.
 const RECORDING_MAX: Duration = Duration::from_secs(10);
-/// For one in this many seeds, faults begin before the cluster's version has risen, and so meet the first formats too.
-const EARLY_SEEDS: u64 = 4;
 /// A multiple of the number of lists in which tokio keeps tasks.
 const TASK_IDS: u64 = 64;
 /// Ticks between two expensive checks.
@@ -112,7 +110,7 @@ fn simulate_on(seed: u64, disk: Disk) -> Outcome {
     align_task_ids();
     let ctx = Context::new(seed, disk);
     let mut nemesis = Nemesis::new(ctx.random(1));
-    let played = Play::new(&ctx, seed).play(&mut nemesis, seed.is_multiple_of(EARLY_SEEDS));
+    let played = Play::new(&ctx, seed).play(&mut nemesis);
     let mut violations = match &played {
         Ok(replicas) => judge(&ctx.history.lock(), replicas),
         Err(reason) => broken_off(&ctx, reason),
@@ -224,10 +222,9 @@ impl<'a> Play<'a> {
         Ok(())
     }
 
-    fn play(&mut self, nemesis: &mut Nemesis, is_early: bool) -> Result<Replicas, String> {
+    fn play(&mut self, nemesis: &mut Nemesis) -> Result<Replicas, String> {
         let are_connected = |ctx: &Context| ctx.gateways.lock().iter().all(|gateway| gateway.is_connected);
         self.until(FORMING_MAX, "the cluster is not formed", are_connected)?;
-        self.until(FORMING_MAX, "the cluster's version has not risen", |ctx| is_early || has_version_risen(ctx))?;
         self.ctx.enter(Phase::Load);
         let end = self.elapsed + LOAD_TIME;
         while self.elapsed < end {
@@ -274,11 +271,6 @@ impl<'a> Play<'a> {
         drop(history);
         Ok(replicas)
     }
-}
-
-/// A new cluster begins with version 1, and then rises to the program's version at once.
-fn has_version_risen(ctx: &Context) -> bool {
-    ctx.nodes.lock().values().all(|node| node.city.as_ref().is_some_and(|city| city.cluster().meta().version() > 1))
 }
 
 /// Whether clients have finished, commands have ended, and all replicas of each shard are at the same index.

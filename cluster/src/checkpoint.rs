@@ -17,6 +17,7 @@ use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 use prost::Message as _;
 
+use crate::meta::JOURNAL_VERSION;
 use crate::raft::{self, LogId, StoredMembership};
 use crate::{Batch, Database, DatabaseError, LogIndex, Page, PageId, ShardId, Storage, wire};
 use journal::Journal;
@@ -24,8 +25,6 @@ use parts::{PART_PREFIX, Parts};
 
 const HEADER_KEY: &[u8] = b"header";
 const FORMAT: u32 = 1;
-/// The first cluster version in which all programs merge a journal.
-const JOURNAL_VERSION: u32 = 10;
 
 /// Why a checkpoint cannot be used.
 #[derive(Debug, thiserror::Error)]

@@ -245,6 +245,16 @@ impl Cluster {
         Arc::clone(&self.core.meta_view.borrow())
     }
 
+    /// Whether the version is about to rise: it is not held, and all members answer and support a higher one.
+    pub fn is_version_rising(&self, meta: &MetaView) -> bool {
+        meta.next_version(|node| self.core.peers.version(node)).is_some()
+    }
+
+    /// The release number of the program of `node`, as last reported. Empty: it has not answered, or is older than 0.2.0.
+    pub fn release(&self, node: NodeId) -> String {
+        self.core.peers.release(node)
+    }
+
     /// Follows the meta group's state.
     pub fn meta_changes(&self) -> watch::Receiver<Arc<MetaView>> {
         self.core.meta_view.subscribe()

@@ -29,9 +29,17 @@ pub(crate) use encoding::{node_from_wire, node_to_wire};
 /// The highest cluster version that this program supports. Increase it for data that earlier programs cannot read, and
 /// write such data only if [`MetaView::version`] allows it: the cluster's version rises once every member supports the
 /// new one.
-pub(crate) const VERSION_MAX: u32 = 10;
+pub const VERSION_MAX: u32 = 10;
 /// From this version on nodes may have names, and their records may change.
 pub(crate) const VERSION_NAMES: u32 = 7;
+/// From this version on nodes scrub their files.
+pub(crate) const SCRUB_VERSION: u32 = 9;
+/// From this version on checkpoints are written through a journal.
+pub(crate) const JOURNAL_VERSION: u32 = 10;
+
+/// The version does not rise while this document exists. Programs that know no hold can store it under this key:
+/// `node/docs/decisions/upgrade-hold.md`.
+const HOLD_DOCUMENT: &str = "kinds/upgrade_hold";
 
 /// For fields that `apply` decodes.
 const CHECKED: &str = "it was checked when it was decoded";
@@ -152,11 +160,21 @@ impl MetaView {
         self.version.max(1)
     }
 
-    /// The version to which the cluster can be raised, given what each member supports; `None` if a member has not
-    /// reported that, or supports no higher one.
+    /// Whether an operator holds the version, so that nodes can return to an older program.
+    pub fn is_version_held(&self) -> bool {
+        self.documents.contains_key(HOLD_DOCUMENT)
+    }
+
+    /// False only between the first two entries of a cluster, which form it and give it its founders' version.
+    pub(crate) fn has_version(&self) -> bool {
+        self.version > 0
+    }
+
+    /// The version to which the cluster can be raised, given what each member supports; `None` if it is held, or a member
+    /// has not reported that, or supports no higher one.
     pub(crate) fn next_version(&self, known: impl Fn(NodeId) -> Option<u32>) -> Option<u32> {
         let lowest = self.nodes.keys().map(|node| known(*node).unwrap_or(0)).min()?;
-        (lowest > self.version()).then_some(lowest)
+        (lowest > self.version() && !self.is_version_held()).then_some(lowest)
     }
 
     /// Number of shards of which `node` may have a replica.

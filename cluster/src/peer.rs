@@ -56,9 +56,9 @@ const PING_TIMEOUT: Duration = Duration::from_secs(2);
 /// Longer than the meta group may take to admit a node.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(7);
 /// How long a connection remembers a cancelled call, so that its late answer disturbs no other call. In effect as long
-/// as the connection lasts, since HTTP/2 uses the machine's clock, which no simulation controls. It remembers 50 calls
-/// at most.
+/// as the connection lasts, since HTTP/2 uses the machine's clock, which no simulation controls.
 const GIVEN_UP_KEPT: Duration = Duration::from_secs(24 * 3600);
+const GIVEN_UP_CALLS_MAX: usize = 50;
 /// A node that answered within this time counts as reachable.
 pub(crate) const REACHABLE_WITHIN: Duration = Duration::from_secs(2);
 /// Largest message: an append of several entries of about 1 MiB each.
@@ -138,7 +138,10 @@ impl Peers {
             cluster: RwLock::new(cluster),
             known: RwLock::default(),
             incarnations: Incarnations::default(),
-            own_report: RwLock::default(),
+            own_report: RwLock::new(wire::Identity {
+                release: env!("CARGO_PKG_VERSION").to_owned(),
+                ..wire::Identity::default()
+            }),
             removed: RwLock::default(),
             standing: Standing::default(),
             suspects: Mutex::default(),
@@ -186,6 +189,7 @@ impl Peers {
             .initial_stream_window_size(4 << 20)
             .initial_connection_window_size(16 << 20)
             .http2_reset_stream_duration(GIVEN_UP_KEPT)
+            .http2_max_concurrent_reset_streams(GIVEN_UP_CALLS_MAX)
             .connect_with_connector_lazy(self.connector.clone()))
     }
 

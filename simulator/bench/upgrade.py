@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Upgrades three nodes one by one under load, and checks that every promise holds.
 
-The older program runs its simulated town, and `kvarter-chaos witness` adds a load of its own. The first node is
-upgraded, returns to the older program, and must then read the history that the newer one wrote. Then all are upgraded.
+The older program runs its simulated town, and `kvarter-chaos witness` adds a load of its own. The upgrade is
+held. All nodes are upgraded, write history and a backup, and return to the older program, which must read both. Then
+they are upgraded again, and the upgrade is finished.
 Starts its own cluster on loopback, and ends it. A run that fails keeps its directory.
 """
 
@@ -17,12 +18,14 @@ import tempfile
 import time
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import Any
 
 from local_processes import Launcher, wait_for
 
 NODES = (1, 2, 3)
 DATA = Path("cluster")
 """Where `Launcher` expects the cluster."""
+BACKUPS = "backups"
 PAUSE_S = 0.5
 MIXED_S = 20
 """The cluster runs for this long after each change of a program."""
@@ -115,25 +118,67 @@ def check_logs() -> None:
         sys.exit("\n".join(failures))
 
 
-def upgrade(older: Launcher, newer: Launcher) -> None:
+def status(kvarter: Launcher, node: int) -> Any:
+    return json.loads(kvarter.ask("cluster", "status", "--json", "--endpoint", listed(node, "api_address")))
+
+
+def check_held(kvarter: Launcher, version: int) -> None:
+    for node in NODES:
+        seen = status(kvarter, node)
+        if not seen["upgrade_held"] or seen["cluster_version"] != version:
+            sys.exit(f"node {node} does not hold version {version}: {seen}")
+        if not all(one["release"] for one in seen["nodes"]):
+            sys.exit(f"node {node} does not know the release of every node: {seen}")
+    print(f"all nodes are upgraded, and hold version {version}", flush=True)
+
+
+def back_up(kvarter: Launcher) -> None:
+    """Both programs continue the same series of backups."""
+    kvarter.ask("backup", BACKUPS)
+    kvarter.ask("check-backup", BACKUPS)
+    print(f"{kvarter.program} has taken and checked a backup", flush=True)
+
+
+def try_and_roll_back(older: Launcher, newer: Launcher) -> int:
+    """Returns the version that is held."""
+    print(newer.ask("cluster", "upgrade", "hold"), end="", flush=True)
+    change(1, newer)
+    version = int(status(newer, 1)["cluster_version"])
+    for node in NODES[1:]:
+        change(node, newer)
+    check_held(newer, version)
+    wait_for_history_file(1, newer)
+    back_up(newer)
+    for node in NODES:
+        change(node, older)
+    older.ask("check-backup", BACKUPS)
+    back_up(older)
+    check_history(older)
+    return version
+
+
+def upgrade(older: Launcher, newer: Launcher, has_past: bool) -> None:
     script = Path("launcher").absolute()
     script.write_text(NODE_SCRIPT)
     script.chmod(0o755)
     for node in NODES:
         install(node, older)
     dev = [older.program, "dev", "--data", str(DATA), "--launcher", str(script)]
+    if not has_past:
+        dev += ["--past", "0s"]
     load = [f"{newer.program}-chaos", "witness", "--rate", "2000", "--devices", "200"]
     with older.running("town", dev) as town:
         wait_for("the town", lambda: town.has_logged("see the city"), PAUSE_S)
         let_buildings_advise(older)
         with newer.running("witness", load) as witness:
             wait_for("the witness", lambda: witness.has_logged("faults may begin"), PAUSE_S)
-            change(1, newer)
-            wait_for_history_file(1, newer)
-            change(1, older)
-            check_history(older)
+            held_version = try_and_roll_back(older, newer)
             for node in NODES:
                 change(node, newer)
+            check_held(newer, held_version)
+            print(newer.ask("cluster", "upgrade", "finish"), end="", flush=True)
+            wait_for("the end of the hold", lambda: not status(newer, 1)["upgrade_held"], PAUSE_S)
+            back_up(newer)
             check_history(newer)
             check_services(newer)
     print(witness.log.read_text(), end="")
@@ -146,6 +191,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("older", type=Path, help="path of a released kvarter")
     parser.add_argument("newer", type=Path, help="path of kvarter, with kvarter-chaos beside it")
+    parser.add_argument("--no-past", action="store_true", help="start sooner, with services that have learnt nothing")
     options = parser.parse_args()
     older, newer = options.older.absolute(), options.newer.absolute()
     for program in (older, newer, f"{newer}-chaos"):
@@ -155,7 +201,7 @@ def main() -> None:
     directory = Path(tempfile.mkdtemp(prefix="kvarter-upgrade-"))
     os.chdir(directory)
     print(f"data and logs are in {directory}", flush=True)
-    upgrade(Launcher(str(older), directory), Launcher(str(newer), directory))
+    upgrade(Launcher(str(older), directory), Launcher(str(newer), directory), has_past=not options.no_past)
     shutil.rmtree(directory)
     print("passed")
 

@@ -15,6 +15,7 @@ mod place;
 pub mod portal_store;
 mod sun;
 mod unit;
+pub mod upgrade;
 
 pub use backoff::{Backoff, jittered};
 pub use daylight::{Crossing, Horizon, SolarDay};

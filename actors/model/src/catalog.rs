@@ -10,6 +10,7 @@ use std::sync::{Arc, LazyLock};
 
 use bytes::Bytes;
 use kvarter_control::kinds::DOCUMENTS;
+use kvarter_conventions::upgrade;
 
 use crate::kind::{Class, DocumentError, Kind};
 use crate::modbus;
@@ -72,6 +73,11 @@ impl Catalog {
     /// Whether every program of the cluster supports the features of cluster version `needed`.
     pub fn knows(&self, needed: u32) -> bool {
         self.cluster_version.is_none_or(|version| version >= needed)
+    }
+
+    /// The error for a `feature` whose version the cluster does not have yet.
+    pub fn refusal(&self, feature: &str, needed: u32) -> String {
+        upgrade::refusal(feature, needed, self.kinds.contains_key(upgrade::HOLD_KIND))
     }
 
     pub fn documents_version(&self) -> u64 {

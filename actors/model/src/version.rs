@@ -1,14 +1,52 @@
-//! The cluster versions on which the form of a kind depends. The others are in `request.rs` of `actors`.
+//! The cluster version that each feature needs. Those of the cluster's own stores are in `cluster/src/meta.rs`.
 
-/// The first cluster version with records, lists and geometries, and in which names of retired twins are deleted.
-pub const RECORDS_VERSION: u32 = 6;
-/// The first cluster version in which every program translates kinds itself, needs no stored Danish, and reads tags such as `pt-BR`.
-pub(crate) const TRANSLATIONS_VERSION: u32 = 10;
-/// The first cluster version in which alarm rules may have `clear_after`.
-pub(crate) const CLEAR_DELAY_VERSION: u32 = 9;
-/// Readings can be uncertain, alarm rules can name that, and the inputs of external services are guarded.
-pub const GUARDS_VERSION: u32 = 9;
-/// The first cluster version in which every program checks the content of schedules, and the rights of their authors.
-pub const SCHEDULES_VERSION: u32 = 10;
-/// The first cluster version in which every program runs trials, and protects their records.
-pub const TRIALS_VERSION: u32 = 10;
+/// Declares the constants, and tests that `compatibility.md` lists each feature under its version.
+macro_rules! versions {
+    ($($name:ident = $version:literal: $feature:literal,)*) => {
+        $(#[doc = concat!("The first cluster version with ", $feature, ".")]
+        pub const $name: u32 = $version;)*
+
+        #[test]
+        fn the_manual_lists_each_feature_under_its_version() {
+            let page = include_str!("../../../node/docs/compatibility.md");
+            for (version, feature) in [$(($name, $feature)),*] {
+                let row = page.lines().find_map(|line| line.strip_prefix(&format!("| {version} |"))).unwrap();
+                assert!(row.split('|').next().unwrap().contains(feature), "version {version} lacks: {feature}");
+            }
+        }
+    };
+}
+
+versions! {
+    CONNECTIONS_VERSION = 3: "numbered connections",
+    RETIREMENT_VERSION = 4: "removing and correcting kinds",
+    WISHES_VERSION = 5: "priority arrays",
+    RECORDS_VERSION = 6: "records",
+    ALARMS_VERSION = 8: "alarms",
+    MAP_VERSION = 8: "the map",
+    HOLD_TIMES_VERSION = 8: "hold times of commands",
+    LIMITS_VERSION = 8: "bounds, rate limits and interlocks",
+    SESSIONS_VERSION = 8: "several streams for a device",
+    CALLER_VERSION = 8: "the caller in facts",
+    SERVICE_TIMES_VERSION = 8: "times of services' steps",
+    PROPERTIES_VERSION = 9: "properties",
+    IMPORTS_VERSION = 9: "imported readings",
+    GUARDS_VERSION = 9: "uncertain readings",
+    CLEAR_DELAY_VERSION = 9: "`clear_after` in alarm rules",
+    PROBLEMS_VERSION = 9: "problems of services",
+    DELIVERIES_VERSION = 9: "ordered deliveries",
+    ACCESS_VERSION = 9: "roles and tokens",
+    ORDERS_VERSION = 9: "orders",
+    FREED_PAGES_VERSION = 9: "deleting the pages of retired twins",
+    TRANSLATIONS_VERSION = 10: "no stored Danish",
+    HAND_BACK_VERSION = 10: "pending releases",
+    IMPORT_UNDO_VERSION = 10: "imports that can be undone",
+    VENDORS_VERSION = 10: "the role `vendor`",
+    PARTS_VERSION = 10: "the role `part`",
+    SCHEDULES_VERSION = 10: "schedules",
+    TRIALS_VERSION = 10: "trials",
+    WITHDRAWALS_VERSION = 10: "readings that a gateway calls uncertain",
+    SPREAD_VERSION = 10: "services of the city on several nodes",
+    BASELINE_VERSION = 10: "the attribute `baseline` of services",
+    SUMS_VERSION = 10: "sums of history",
+}

@@ -89,10 +89,8 @@ impl Inner {
         deadline: Instant,
         forwarding: &Forwarding,
     ) -> Attempt {
-        let needed = request.version();
-        let version = self.cluster.meta().version();
-        if version < needed {
-            return Attempt::Again(request, needs_upgrade(version, needed));
+        if let Err(failure) = self.require_version(request.version()) {
+            return Attempt::Again(request, failure);
         }
         let mut request = match self.answer_here(request, deadline).await {
             Here::Answered(reply) => return Attempt::Done(outcome_of(reply)),
@@ -333,12 +331,6 @@ impl Inner {
         let is_gone_at_most = lacking > replicas / 2;
         Err(Unserved { failure: if is_known { gone } else { failure }, is_gone_at_most })
     }
-}
-
-/// The failure of a request that needs the cluster version `needed`.
-pub(super) fn needs_upgrade(version: u32, needed: u32) -> Failure {
-    let text = format!("the cluster has version {version} until every node is upgraded; this needs {needed}");
-    Failure::new(FailureReason::NotLeader, text)
 }
 
 /// Never completes without a local replica, or after the node has stopped.

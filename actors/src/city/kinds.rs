@@ -7,15 +7,15 @@ use std::time::Duration;
 use futures::future::try_join_all;
 use kvarter_cluster::{Cluster, MetaError, MetaView};
 use kvarter_conventions::Backoff;
+use kvarter_conventions::upgrade::HOLD_KIND;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::catalog::Renewal;
-use crate::city::call::needs_upgrade;
 use crate::city::{CallContext, Inner};
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
-use crate::request::{ACCESS_VERSION, GUARDS_VERSION, RETIREMENT_VERSION, WISHES_VERSION};
+use crate::version::{ACCESS_VERSION, GUARDS_VERSION, RETIREMENT_VERSION, WISHES_VERSION};
 use crate::{Catalog, DocumentError, Kind, KindError, recovery};
 
 const RETRY_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(5) };
@@ -112,7 +112,7 @@ pub(crate) async fn follow(
 }
 
 /// Replaces the kind `name` by `changed`, which gets the old one. Returns the version of the documents with it.
-async fn change(
+pub(super) async fn change(
     cluster: &Cluster,
     name: &str,
     mut changed: impl FnMut(Option<Kind>) -> Result<Kind, Failure>,
@@ -143,6 +143,9 @@ impl Inner {
     /// Adds `kind`, or extends or corrects the existing one, retired or not. Returns when this node's catalog includes
     /// it.
     pub(super) async fn put_kind(&self, mut kind: Kind) -> Result<Kind, Failure> {
+        if kind.name == HOLD_KIND {
+            return Err(Failure::invalid("kind", "this name is reserved: run `kvarter cluster upgrade hold`"));
+        }
         let invalid = |error: KindError| Failure::invalid("kind", error.to_string());
         let known = Arc::clone(&self.catalog.borrow());
         match known.kind(&kind.name) {
@@ -151,14 +154,11 @@ impl Inner {
             None => {}
         }
         let kind = Kind { is_retired: false, ..kind.check().map_err(invalid)? };
-        let version = self.cluster.meta().version();
         // Older programs read a kind with inputs, but would not guard them.
         let needed = if kind.inputs.is_empty() { kind.since() } else { kind.since().max(GUARDS_VERSION) };
         // Nor would they hide personal data.
         let needed = if kind.has_personal() { needed.max(ACCESS_VERSION) } else { needed };
-        if version < needed {
-            return Err(needs_upgrade(version, needed));
-        }
+        self.require_version(needed)?;
         kind.check_inputs(&known).map_err(invalid)?;
         let mut difference = None;
         let extended = change(&self.cluster, &kind.name, |old| {
@@ -225,10 +225,7 @@ impl Inner {
     /// devices of the kind until it sees it. After a crash in between, a kind stays retired that may have devices; the
     /// next removal of it continues.
     pub(super) async fn delete_kind(&self, name: &str, context: CallContext) -> Result<(), Failure> {
-        let version = self.cluster.meta().version();
-        if version < RETIREMENT_VERSION {
-            return Err(needs_upgrade(version, RETIREMENT_VERSION));
-        }
+        self.require_version(RETIREMENT_VERSION)?;
         let began = Instant::now();
         let not_found = || Failure::new(FailureReason::NotFound, format!("there is no kind `{name}`"));
         let mut found = None;

@@ -9,8 +9,8 @@ use crate::decide::{Decider, Effect, links};
 use crate::kind::Class;
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::operations::RecordWrite;
-use crate::request::{ACCESS_VERSION, RECORDS_VERSION, SESSIONS_VERSION};
 use crate::state::CommandState;
+use crate::version::{ACCESS_VERSION, RECORDS_VERSION, SESSIONS_VERSION};
 use crate::{DeviceNumber, setting};
 
 /// Devices in one request.

@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 use crate::decide::Decider;
 use crate::kind::{Attribute, Interlock, Kind};
-use crate::request::LIMITS_VERSION;
 use crate::state::wishes::{Bound, Place, Wish, Wishes};
+use crate::version::LIMITS_VERSION;
 use crate::{AttributeNumber, DeviceNumber, Priority, TwinRef};
 use kvarter_control::{Value, ValueRef};
 

@@ -3,8 +3,8 @@
 use crate::decide::Decider;
 use crate::kind::{Attribute, Class, Kind};
 use crate::message;
-use crate::request::PROPERTIES_VERSION;
 use crate::state::wishes::{Place, Wish};
+use crate::version::PROPERTIES_VERSION;
 use crate::{Priority, TwinRef};
 use kvarter_control::Value;
 

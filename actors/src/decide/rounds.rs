@@ -11,8 +11,8 @@ use crate::authorization::forbidden;
 use crate::decide::Decider;
 use crate::decide::record_change::{RecordChange, stored};
 use crate::message::{self, Failure};
-use crate::request::HAND_BACK_VERSION;
 use crate::state::wishes::{Bound, Place, Wish};
+use crate::version::HAND_BACK_VERSION;
 use crate::{Kind, Priority, TwinRef, TwinValue};
 
 /// Attributes that tell these kinds from those that a town has given the same names before.

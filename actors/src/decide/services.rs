@@ -12,11 +12,11 @@ use crate::decide::{Decider, links, trials};
 use crate::external_inputs::Guard;
 use crate::kind::{ADVICE_NUMBER, Attribute, Class, Kind, Mode};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
-use crate::request::{GUARDS_VERSION, PROBLEMS_VERSION, SERVICE_TIMES_VERSION};
 use crate::state::items::SERVICE_ITEM_BYTES_MAX;
 use crate::state::services::OLD_MODE_ACTIVE;
 use crate::state::wishes::Wish;
 use crate::state::{SERVICE_STATE_BYTES_MAX, ServiceRecord};
+use crate::version::{GUARDS_VERSION, PROBLEMS_VERSION, SERVICE_TIMES_VERSION};
 use crate::{AttributeNumber, DeviceNumber, Priority, setting};
 use kvarter_control::{STATE_BYTES_MAX, Value, listed};
 

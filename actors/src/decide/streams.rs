@@ -8,8 +8,8 @@ use kvarter_access::{Permission, Rights};
 use crate::decide::readings::CLOCK_MIN_US;
 use crate::decide::{Decider, Effect};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
-use crate::request::{HAND_BACK_VERSION, SESSIONS_VERSION};
 use crate::state::Stream;
+use crate::version::{HAND_BACK_VERSION, SESSIONS_VERSION};
 use crate::{ConnectionNumber, DeviceNumber, StreamId, TwinRef};
 
 /// Devices in one request.

@@ -2,9 +2,9 @@
 
 use crate::decide::{Decider, Effect};
 use crate::message::{self, fact};
-use crate::request::FREED_PAGES_VERSION;
 use crate::state::CommandState;
 use crate::state::commands::RECEIPT_AGE_US;
+use crate::version::FREED_PAGES_VERSION;
 
 impl Decider<'_> {
     /// Expires commands and streams, ends desired values and records, and deletes old receipts and names. Creates about

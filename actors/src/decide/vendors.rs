@@ -13,9 +13,9 @@ use crate::decide::commands::{holder_of, priority_of, sets};
 use crate::decide::{Decider, check_hold};
 use crate::kind::{Attribute, Kind};
 use crate::message::{self, Failure, FailureReason, shard_request::Request};
-use crate::request::VENDORS_VERSION;
 use crate::state::CommandState;
 use crate::state::wishes::{Place, SAFE_STATE, Wish};
+use crate::version::VENDORS_VERSION;
 use crate::{DeviceNumber, Priority, TwinRef};
 
 const ONLY_OWN: &str = "the role `vendor` ends or replaces only what you have set, so ask an operator of the town";
@@ -48,7 +48,7 @@ impl Decider<'_> {
         let twin = self.scratch.required(name)?;
         let Some(hold_max) = rights.hold_max(twin.access_target()) else { return Ok(()) };
         if !self.catalog.knows(VENDORS_VERSION) {
-            let text = format!("the role `vendor` needs cluster version {VENDORS_VERSION}: upgrade every node");
+            let text = self.catalog.refusal("the role `vendor`", VENDORS_VERSION);
             return Err(Failure::new(FailureReason::Limit, text));
         }
         let kind = self.kind_of(twin)?;

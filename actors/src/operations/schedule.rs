@@ -8,12 +8,12 @@ use kvarter_schedule::condition::Condition;
 use kvarter_schedule::{Document, Schedule};
 
 use super::RecordWrite;
-use crate::request::SCHEDULES_VERSION;
+use crate::version::SCHEDULES_VERSION;
 use crate::{CITY, Catalog, Priority, ShardState};
 
 pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), String> {
     if !catalog.knows(SCHEDULES_VERSION) {
-        return Err(format!("schedules need cluster version {SCHEDULES_VERSION}: upgrade every node"));
+        return Err(catalog.refusal("schedules", SCHEDULES_VERSION));
     }
     // A second priority could hide a document from the check of rights.
     if write.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message() || patch.for_ms > 0) {

@@ -4,15 +4,15 @@ use kvarter_access::{Permission, Rights, Target};
 use kvarter_control::kinds::trial::{PLAN, STATUS, Status};
 use kvarter_control::{Mode, Value};
 use kvarter_conventions::last_part;
-use kvarter_model::version::TRIALS_VERSION;
 use kvarter_trial::{Counter, METERS_MAX, TrialPlan, record_name, service_of};
 
 use super::RecordWrite;
+use crate::version::TRIALS_VERSION;
 use crate::{Catalog, Priority, ShardState, setting, trials};
 
 pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog, state: &ShardState) -> Result<(), String> {
     if !catalog.knows(TRIALS_VERSION) {
-        return Err(format!("trials need cluster version {TRIALS_VERSION}: upgrade every node"));
+        return Err(catalog.refusal("trials", TRIALS_VERSION));
     }
     // Another priority or an end would leave a value that comes into force later.
     if write.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message() || patch.for_ms > 0) {

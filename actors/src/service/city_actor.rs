@@ -24,7 +24,6 @@ use crate::blocking::blocking;
 use crate::city::Inner;
 use crate::conditions::{begin_survey, survey};
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
-use crate::request::{DELIVERIES_VERSION, PROBLEMS_VERSION, RECORDS_VERSION};
 use crate::service::city_calls::{Listing, call, deliver, list, read_stored, unexpected};
 use crate::service::city_memory::CityMemory;
 use crate::service::city_router::{Sources, sources};
@@ -36,6 +35,7 @@ use crate::service::warnings::{Topic, Warnings};
 use crate::service::{ListedTwins, SendBatch, settings_hash, step};
 use crate::shard::ShardContext;
 use crate::state::wishes::Wish;
+use crate::version::{DELIVERIES_VERSION, PROBLEMS_VERSION, RECORDS_VERSION};
 use crate::{CITY, Catalog};
 
 /// The first run is earlier, so that a new cluster soon shows results.

@@ -11,7 +11,7 @@ use kvarter_conventions::district_of_short;
 use crate::city::{CallContext, Inner};
 use crate::decide::STEP_PARTS_MAX;
 use crate::message::{self, Failure, FailureReason, LogPosition, shard_reply::Reply, shard_request::Request};
-use crate::request::DELIVERIES_VERSION;
+use crate::version::DELIVERIES_VERSION;
 use crate::{Criticality, Priority};
 
 /// The twins may be this old, so that any replica can answer.

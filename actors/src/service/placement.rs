@@ -6,12 +6,10 @@
 use kvarter_cluster::ShardId;
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::{ChargingBudget, CityFigures, Fleet, Ideas, OpenData, Operations, Waste};
+use kvarter_model::version::SPREAD_VERSION;
 
 /// Every city has this shard. It has the reader of the city's services, and all services that are not in [`MOVED`].
 pub(crate) const FIRST_SHARD: ShardId = ShardId(1);
-
-/// The first cluster version in which services of the city run on other shards than the first.
-const SPREAD_VERSION: u32 = 10;
 
 /// These take the shards after the first in turn, and begin again at the first if there are too few. The two that search
 /// for tours do most of the work, so they are apart with three shards, too. None of these processes readings.

@@ -6,11 +6,8 @@ use kvarter_control::{BASELINE, Change, Decisions, DesiredChange, NewRecord, Twi
 
 use crate::decide::accept_wish;
 use crate::message::{self, PatchDesired};
+use crate::version::BASELINE_VERSION;
 use crate::{Catalog, Kind};
-
-/// The first cluster version in which every program adds the attribute `baseline` to the kinds that it reads. An older
-/// leader refuses a step that reports it.
-const BASELINE_VERSION: u32 = 10;
 
 /// Removes what the cluster's kinds cannot hold. While it is being upgraded, they are those of the older program.
 pub(super) fn fit_to_catalog(decisions: &mut Decisions, service: &Kind, catalog: &Catalog) {

@@ -9,11 +9,11 @@ use ractor::{ActorCell, ActorId, ActorRef, ActorRuntime, SpawnErr};
 use tokio::sync::{oneshot, watch};
 
 use crate::CITY;
-use crate::request::WISHES_VERSION;
 use crate::scheduler::SchedulerActor;
 use crate::service::{CityActor, CityReader, FIRST_SHARD, ReaderActor, ReaderMessage, SendBatch, shard_of_service};
 use crate::shard::{ShardContext, ShardMessage};
 use crate::supervision::{ActorStatus, Restarts};
+use crate::version::WISHES_VERSION;
 
 /// Tells the services of the city where their reader is.
 type ReaderAddress = watch::Sender<Option<ActorRef<SendBatch>>>;

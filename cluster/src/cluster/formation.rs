@@ -10,7 +10,7 @@ use openraft::errors::{InitializeError, RaftError};
 use prost::Message as _;
 
 use super::joining::Told;
-use super::{Core, StartError, identity, local_replicas};
+use super::{Core, StartError, identity, local_replicas, moves};
 use crate::meta::{MetaView, VERSION_MAX};
 use crate::peer::{Own, is_final};
 use crate::shard::Raft;
@@ -22,13 +22,25 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 const INITIALIZE_STAGGER: Duration = Duration::from_secs(5);
 const RESTORE_PAUSE: Duration = Duration::from_secs(5);
 
-/// Returns once the meta group's state is known here and this node's shards are open.
+/// Returns once the meta group's state is known here, the cluster has its version, and this node's shards are open.
 pub(super) async fn join_or_form(core: &Arc<Core>) -> Result<(), StartError> {
     core.spawn(form(Arc::clone(core)));
     core.spawn(publish_meta(Arc::clone(core)));
+    let formed = wait_for(core, |view| view.cluster.is_some()).await?;
+    adopt(core, &formed)?;
+    let view = wait_for(core, MetaView::has_version).await?;
+    let (shards, configured) = (view.shards.len(), core.config.shards as usize);
+    if shards != configured {
+        tracing::warn!(shards, configured, "`cluster.shards` is ignored: a cluster keeps its first number of shards");
+    }
+    local_replicas::settle(core, &view).await
+}
+
+/// The first state of the meta group that `is_awaited`. Fails if this node cannot be a member.
+async fn wait_for(core: &Core, is_awaited: fn(&MetaView) -> bool) -> Result<Arc<MetaView>, StartError> {
     let mut views = core.meta_view.subscribe();
     let view = tokio::select! {
-        formed = views.wait_for(|view| view.cluster.is_some()) => {
+        formed = views.wait_for(|view| is_awaited(view)) => {
             formed.map_err(|closed| StartError::Runtime { reason: closed.to_string() })?.clone()
         }
         reason = refusal(core) => return Err(match core.peers.standing.expulsion() {
@@ -42,12 +54,7 @@ pub(super) async fn join_or_form(core: &Arc<Core>) -> Result<(), StartError> {
     if view.version() > VERSION_MAX {
         return Err(StartError::TooOld { cluster: view.version() });
     }
-    adopt(core, &view)?;
-    let (shards, configured) = (view.shards.len(), core.config.shards as usize);
-    if shards != configured {
-        tracing::warn!(shards, configured, "`cluster.shards` is ignored: a cluster keeps its first number of shards");
-    }
-    local_replicas::settle(core, &view).await
+    Ok(view)
 }
 
 /// Waits until a peer refuses this node, and returns the reason.
@@ -113,7 +120,7 @@ pub(super) async fn initialize(raft: Raft, shard: ShardId, members: Vec<NodeId>,
     let members: BTreeSet<u64> = members.iter().map(|node| node.0).collect();
     match raft.initialize(members).await {
         Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_)) | RaftError::Fatal(_)) => {}
-        Err(RaftError::APIError(InitializeError::NotInMembers(error))) => {
+        Err(RaftError::APIError(error)) => {
             tracing::error!(%shard, %error, "the group cannot be initialized");
         }
     }
@@ -134,11 +141,13 @@ async fn form(core: Arc<Core>) {
     name_cluster(&core, core.meta.clone()).await;
 }
 
-/// Commits the record that forms the cluster, once this node leads the meta group.
+/// Commits the record that forms the cluster, and then its version, once this node leads the meta group. These are two
+/// entries, since an older program would ignore a version in the first.
 async fn name_cluster(core: &Core, meta: ShardHandle) {
     let mut leadership = meta.leadership();
-    while core.meta_view.borrow().cluster.is_none() {
-        if leadership.borrow_and_update().is_ready {
+    while !meta.meta().has_version() {
+        let is_leader = leadership.borrow_and_update().is_ready;
+        if is_leader && meta.meta().cluster.is_none() {
             let nodes = identities(core).await;
             let restored = match restored(core, &nodes).await {
                 Ok(restored) => restored,
@@ -153,6 +162,9 @@ async fn name_cluster(core: &Core, meta: ShardHandle) {
             if let Err(error) = core.meta_door.change(Change::Formed(formed)).await {
                 tracing::warn!(%error, "the cluster could not be formed; retrying");
             }
+        }
+        if is_leader {
+            moves::raise_version(core, &meta.meta()).await;
         }
         tokio::select! {
             changed = leadership.changed() => if changed.is_err() { return },

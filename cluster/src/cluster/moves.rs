@@ -83,7 +83,7 @@ async fn look(core: &Core, handle: &ShardHandle) -> Option<Seen> {
     let group = Group {
         leader: own,
         voters: voters.collect(),
-        learners: membership.learner_ids().map(NodeId).collect(),
+        learners: membership.non_write_voter_ids().map(NodeId).collect(),
         heirs: caught_up.iter().copied().filter(|node| may_lead(*node)).collect(),
         caught_up,
     };
@@ -142,10 +142,7 @@ async fn move_meta(core: &Core) {
         Step::Settled => {}
         step => take(&core.meta, seen, step).await,
     }
-    if let Some(version) = view.next_version(|node| core.peers.version(node)) {
-        let nodes = view.nodes.keys().map(|node| node.0).collect();
-        tell(core, Change::VersionRaised(wire::VersionRaised { version, nodes })).await;
-    }
+    raise_version(core, &view).await;
     if let Some(node) = empty {
         tell(core, Change::Removed(wire::NodeRemoved { node: node.0 })).await;
         tracing::info!(%node, "the node is removed from the cluster");
@@ -155,6 +152,14 @@ async fn move_meta(core: &Core) {
         tracing::info!(%shard, ?replicas, "the shard has a new placement");
         let replicas = replicas.into_iter().map(|node| node.0).collect();
         tell(core, Change::Placed(wire::ReplicasPlaced { shard: shard.0, replicas, replaces })).await;
+    }
+}
+
+/// Raises the cluster's version to the highest one that all members support, unless it is held.
+pub(super) async fn raise_version(core: &Core, view: &MetaView) {
+    if let Some(version) = view.next_version(|node| core.peers.version(node)) {
+        let nodes = view.nodes.keys().map(|node| node.0).collect();
+        tell(core, Change::VersionRaised(wire::VersionRaised { version, nodes })).await;
     }
 }
 

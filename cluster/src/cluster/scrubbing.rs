@@ -9,6 +9,7 @@ use std::time::Duration;
 use super::retention::later;
 use super::{Core, disk, upkeep};
 use crate::log::Scrub;
+use crate::meta::SCRUB_VERSION;
 use crate::ports::storage::{in_no_hurry, off_threads};
 use crate::{NodeId, Timestamp};
 
@@ -16,8 +17,6 @@ use crate::{NodeId, Timestamp};
 /// one for the delays of both.
 pub(super) const RETENTIONS_MAX: u32 = 4;
 
-/// The first cluster version in which all programs find the checkpoints in either of their directories.
-const SCRUB_VERSION: u32 = 9;
 /// Free space that a scrub needs, in sizes of the checkpoints: the database's files are larger than their content.
 const ROOM_FACTOR: u64 = 3;
 /// A scrub that failed is repeated this many times in each retention period.

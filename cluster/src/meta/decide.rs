@@ -43,6 +43,9 @@ pub(super) fn decide(view: &MetaView, change: Change) -> Result<Decision, Status
             Admission::New(admitted) => Decision::Commit(Change::Admitted(*admitted)),
             Admission::Member(node) => Decision::Answer(wire::MetaChanged { node: node.0, ..answer }),
         },
+        Change::Lost(_) | Change::Described(_) if view.version() < VERSION_NAMES && view.is_version_held() => {
+            return Err(Status::failed_precondition("the upgrade is held: run `kvarter cluster upgrade finish`"));
+        }
         Change::Lost(_) | Change::Described(_) if view.version() < VERSION_NAMES => {
             return Err(Status::failed_precondition("some node's program is too old for this: upgrade it"));
         }
@@ -69,6 +72,7 @@ pub(super) fn decide(view: &MetaView, change: Change) -> Result<Decision, Status
         Change::Settled(settled) if is_unsettled(view, &settled) => Decision::Commit(Change::Settled(settled)),
         Change::VersionRaised(raised)
             if raised.version > view.version()
+                && !view.is_version_held()
                 && view.nodes.keys().map(|node| node.0).eq(raised.nodes.iter().copied()) =>
         {
             Decision::Commit(Change::VersionRaised(raised))

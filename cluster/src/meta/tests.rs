@@ -217,6 +217,31 @@ fn the_version_rises_once_every_member_knows_the_higher_one() {
 }
 
 #[test]
+fn a_held_version_rises_only_after_the_hold_is_removed() {
+    let hold = |content| {
+        let documents = vec![wire::Document { key: HOLD_DOCUMENT.to_owned(), content }];
+        Change::Documents(wire::DocumentsPut { documents, expected_version: None })
+    };
+    let mut view = formed();
+    change(&mut view, raised(9, &[1, 2, 3])).unwrap();
+    change(&mut view, hold(Some(Bytes::new()))).unwrap();
+    assert_eq!(view.next_version(|_| Some(10)), None);
+    assert_eq!(change(&mut view, raised(10, &[1, 2, 3])), Ok(false), "it was planned before the hold");
+    change(&mut view, hold(None)).unwrap();
+    assert_eq!(view.next_version(|_| Some(10)), Some(10));
+}
+
+#[test]
+fn the_manual_lists_the_versions_of_this_crate() {
+    let page = include_str!("../../../node/docs/compatibility.md");
+    let row = |version: u32| page.lines().find(|line| line.starts_with(&format!("| {version} |")));
+    assert!(row(VERSION_MAX).is_some() && row(VERSION_MAX + 1).is_none());
+    for (version, feature) in [(VERSION_NAMES, "names"), (SCRUB_VERSION, "scrubbing"), (JOURNAL_VERSION, "journal")] {
+        assert!(row(version).unwrap().contains(feature), "{feature}");
+    }
+}
+
+#[test]
 fn a_newcomer_that_could_not_read_what_is_written_is_refused() {
     let mut view = formed();
     assert_eq!(change(&mut view, raised(2, &[1, 2, 3])), Ok(true));

@@ -155,6 +155,11 @@ impl Peers {
         self.reported(node, |report| report.complaints.clone())
     }
 
+    /// The release number of `node`, according to its last report.
+    pub(crate) fn release(&self, node: NodeId) -> String {
+        self.reported(node, |report| report.release.clone())
+    }
+
     /// The last notice of `node`; empty if there is none.
     pub(crate) fn notice(&self, node: NodeId) -> Bytes {
         self.reported(node, |report| report.notice.clone())

@@ -5,6 +5,7 @@ mod nodes;
 pub(crate) mod parts;
 mod status;
 mod trouble;
+mod upgrade;
 
 use kvarter_api::Client;
 use kvarter_kit::output::Output;
@@ -14,6 +15,7 @@ use self::nodes::{NodeWord, scale};
 use self::status::{is_healthy, replicas_table, status_json};
 pub(super) use self::status::{replicas_json, status_text};
 pub(super) use self::trouble::troubles;
+use self::upgrade::UpgradeCommand;
 use super::call::{Call, succeed_if};
 
 #[derive(Debug, clap::Subcommand)]
@@ -70,6 +72,9 @@ The node keeps its replicas. It can lead again after --undo, or after a restart.
     /// Remove a node, or replace one whose disk is lost
     #[command(subcommand)]
     Node(NodeCommand),
+    /// Hold the cluster's version so that an upgrade can be rolled back, or finish the upgrade
+    #[command(subcommand)]
+    Upgrade(UpgradeCommand),
     /// Scale down a cluster of named nodes: remove the last nodes, so that you can stop them
     #[command(after_help = "\
 Examples:
@@ -141,6 +146,7 @@ impl Call for ClusterCommand {
                 };
                 Ok(output.say(&json!({ "node": id, "drained": !undo }), text)?)
             }
+            ClusterCommand::Upgrade(command) => command.run(client, output).await,
             ClusterCommand::Scale { nodes } => scale(client, output, nodes).await,
             ClusterCommand::Node(NodeCommand::Lost { node }) => {
                 let id = node.id(client).await?;

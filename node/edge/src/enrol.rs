@@ -28,7 +28,7 @@ use crate::plan::{PlanSource, Right};
 use crate::record::records;
 use crate::twin::twin_name;
 
-/// A new cluster needs some seconds to elect its leaders, to raise its version, and to store its kinds.
+/// The nodes may be starting or being upgraded at the same time.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 

@@ -22,8 +22,6 @@ pub enum Missing {
     Shards { node: u64 },
     #[error("node-{node} sees {shards} shards without a leader")]
     Leaders { node: u64, shards: usize },
-    #[error("the built-in kinds are not in the catalog")]
-    Kinds,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -83,19 +81,6 @@ impl Nodes {
                 _ => sleep(LOOK_PAUSE).await,
             }
         }
-    }
-
-    /// Returns when the nodes of a new cluster have all built-in kinds. Those with lists and records come last, when the
-    /// cluster's version has risen.
-    pub async fn have_kinds(&self, within: Duration) -> Result<(), NotFormed> {
-        let give_up = Instant::now() + within;
-        while self.ask(async |node| node.kind("alarm").await).await.len() < self.clients.len() {
-            if Instant::now() >= give_up {
-                return Err(NotFormed { waited: within, missing: Missing::Kinds });
-            }
-            sleep(LOOK_PAUSE).await;
-        }
-        Ok(())
     }
 }
 

@@ -10,8 +10,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use kvarter_access::{Binding, ChangeError, Identity, Policy, Role};
-use kvarter_actors::{ACCESS_VERSION, PARTS_VERSION, VENDORS_VERSION};
+use kvarter_actors::version::{ACCESS_VERSION, PARTS_VERSION, VENDORS_VERSION};
 use kvarter_cluster::{Cluster, MetaError, MetaView, NodeId};
+use kvarter_conventions::upgrade;
 use kvarter_page::Neighbour;
 use prost::{DecodeError, Message as _};
 use tokio::sync::watch;
@@ -32,8 +33,8 @@ pub(crate) enum AccessError {
     Refused(#[from] ChangeError),
     #[error(transparent)]
     Meta(#[from] MetaError),
-    #[error("roles and tokens need cluster version {ACCESS_VERSION}: upgrade every node")]
-    NeedsUpgrade,
+    #[error("{}", upgrade::refusal("roles and tokens", ACCESS_VERSION, *.is_held))]
+    NeedsUpgrade { is_held: bool },
 }
 
 /// Clones share it.
@@ -133,7 +134,7 @@ impl Access {
         let page_key = self.page_key(self.cluster.node()).unwrap_or_default();
         let changed = self.change_document(DOCUMENT, |meta| {
             if meta.version() < ACCESS_VERSION {
-                return Err(AccessError::NeedsUpgrade);
+                return Err(AccessError::NeedsUpgrade { is_held: meta.is_version_held() });
             }
             let (mut policy, now_us) = (read(meta, &self.configured), self.now_us());
             let result = change(&mut policy, now_us)?;
@@ -141,12 +142,12 @@ impl Access {
             let stored = policy.without_configured();
             // An older program would drop the longest hold when it writes the policy.
             if meta.version() < VENDORS_VERSION && stored.bindings.iter().any(|binding| binding.hold_max().is_some()) {
-                let problem = format!("the role `vendor` needs cluster version {VENDORS_VERSION}: upgrade every node");
+                let problem = upgrade::refusal("the role `vendor`", VENDORS_VERSION, meta.is_version_held());
                 return Err(ChangeError::Limit { problem }.into());
             }
             // A node with an older program would deny the renewals of leases.
             if meta.version() < PARTS_VERSION && stored.bindings.iter().any(|binding| binding.role == Role::PART) {
-                let problem = format!("the role `part` needs cluster version {PARTS_VERSION}: upgrade every node");
+                let problem = upgrade::refusal("the role `part`", PARTS_VERSION, meta.is_version_held());
                 return Err(ChangeError::Limit { problem }.into());
             }
             Ok((stored.encode_to_vec(), result))

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use kvarter_actors::ACCESS_VERSION;
+use kvarter_actors::version::ACCESS_VERSION;
 use kvarter_cluster::{Cluster, NodeId};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;

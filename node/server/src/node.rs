@@ -145,10 +145,8 @@ impl Node {
             config.disk.free_min_percent,
         ));
 
-        // A newly formed cluster is about to receive the built-in kinds. No client should see an empty catalog.
-        let mut catalog = city.catalog();
         tokio::select! {
-            known = catalog.wait_for(|catalog| catalog.kinds().next().is_some()) => drop(known),
+            () = city.ready() => {}
             reason = cluster.expelled() => return Err(reason.into()),
         }
         // Only once the city is ready: a client whose connection is refused tries another node at once.

@@ -1,7 +1,7 @@
 //! A node for tests in simulated time: those parts of [`crate::Node`] that a reading passes, on the caller's ports.
 //!
 //! `whole_path` and the simulation in `chaos` use it. Clients call the API's router directly, and history writes real
-//! files. Deliberately not here: sockets, the page, and the tasks that keep the audit log and follow the policy.
+//! files. Deliberately not here: sockets, the page, and the task that keeps the audit log.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -57,15 +57,17 @@ impl TestNode {
         let cluster = Cluster::start::<ShardState>(settings, ports, Arc::new(door)).await?;
         let city = City::start(cluster.clone(), &peers, config.for_city());
         metrics::observe(&telemetry.meter(), &city, watch::channel(Readiness::Starting).1, watch::channel(0).1);
-        city.catalog().wait_for(|catalog| catalog.kinds().next().is_some()).await.expect("the city has the sender");
+        city.ready().await;
 
         let lifetime = Lifetime::default();
         let mut tasks = JoinSet::new();
         tasks.spawn(history.clone().keep(city.clone(), lifetime.stop.clone()));
+        let access = Access::new(cluster.clone(), config.access.bindings().expect("the grants are valid"), uses);
+        tasks.spawn(access.clone().follow());
         let parts = Parts {
             city: city.clone(),
             history: history.clone(),
-            access: Access::new(cluster.clone(), config.access.bindings().expect("the grants are valid"), uses),
+            access,
             audit: Audit::new(audit, cluster),
             leader_changes: LeaderChanges::default(),
             reporter: Reporter { settings: config, metrics: telemetry.page() },

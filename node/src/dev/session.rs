@@ -133,10 +133,7 @@ impl Session {
         let Some(client) = connected else { return Ok(None) };
         let client = client.with_context(|| format!("no node answers; their logs are in {dir}"))?;
         let observer = Observer::new(&client, &self.home)?;
-        let formation = async {
-            observer.nodes.formed(FORMATION_MAX).await?;
-            observer.nodes.have_kinds(FORMATION_MAX).await
-        };
+        let formation = observer.nodes.formed(FORMATION_MAX);
         let Some(formed) = self.drive_until_stop(Box::pin(formation)).await? else { return Ok(None) };
         formed.with_context(|| format!("the cluster did not form; the nodes' logs are in {dir}"))?;
 

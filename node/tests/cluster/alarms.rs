@@ -44,7 +44,6 @@ async fn says(boiler: &mut ChildStdin, reading: &str) {
 async fn each_change_of_an_alarm_is_told_once() {
     let fleet = Fleet::start().await;
     let files = tempfile::tempdir().unwrap();
-    // A new cluster still completes its catalog, and each node learns of a kind in its own time.
     fleet.succeed(&["kind", "put", &fleet.file("boiler.yaml", BOILER)]).await;
     fleet.succeed(&["twin", "register", "yard/boiler", "--kind", "boiler"]).await;
     let mut boiler = fleet.device("yard/boiler");

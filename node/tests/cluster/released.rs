@@ -5,6 +5,8 @@
 
 mod ac5f61d;
 mod b6e6a86c;
+mod hold;
+mod schedules_and_trials;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -12,13 +14,13 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use futures::future::join_all;
-use kvarter_actors::Catalog;
 use kvarter_api::v1::service_control_client::ServiceControlClient;
 use kvarter_api::v1::{ListServicesRequest, Position, ServiceMode, SubscribeRequest, fact};
 use kvarter_api::{Client, ClientConfig, DeviceName, Profile, ServiceName, TwinSelection};
 use kvarter_cluster::Ports;
 use kvarter_local::{Signal, connected, signal};
 use kvarter_records::conversion::timestamp;
+use kvarter_testing::eventually;
 use prost_types::Timestamp;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -26,8 +28,7 @@ use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStderr, Command};
 use tokio::time::timeout;
 
-use crate::dev::eventually;
-use crate::fleet::{PATIENCE, kvarter, use_ring};
+use crate::fleet::{PATIENCE, kvarter};
 use crate::trace::channel;
 
 /// Commands to run with `--json`.
@@ -78,7 +79,7 @@ impl Reopened {
     }
 
     async fn start_in(dir: TempDir, options: &[&str]) -> Self {
-        use_ring();
+        kvarter_testing::use_ring();
         let profile = dir.path().join(Profile::DEFAULT_FILE);
         let opened = timestamp(Ports::system().clock.now().0);
         let mut dev = kvarter();
@@ -91,13 +92,6 @@ impl Reopened {
         timeout(PATIENCE, formed).await.expect("a cluster");
         let config = Profile::load(&profile).unwrap().client_config().unwrap();
         let client = connected(config.clone(), PATIENCE).await.unwrap();
-        // The kinds that the release lacks are added after the cluster has raised its version.
-        let built_in = Catalog::built_in();
-        eventually("the cluster has all built-in kinds", async || {
-            let kinds = client.kinds().await.unwrap();
-            built_in.kinds().all(|wanted| kinds.iter().any(|kind| kind.name == wanted.name))
-        })
-        .await;
         Self { dir, opened, dev, _errors: errors, config, client }
     }
 
@@ -111,10 +105,15 @@ impl Reopened {
 
     /// Returns the objects that `kvarter dev` has printed.
     async fn stop(self) -> Vec<Value> {
+        self.stop_and_keep().await.0
+    }
+
+    /// Also returns the directory, for another start.
+    async fn stop_and_keep(self) -> (Vec<Value>, TempDir) {
         signal(self.dev.id().expect("it runs"), Signal::INT).unwrap();
         let output = timeout(PATIENCE, self.dev.wait_with_output()).await.expect("it ends").unwrap();
         assert!(output.status.success(), "{}", output.status);
-        objects(&output.stdout)
+        (objects(&output.stdout), self.dir)
     }
 }
 

@@ -7,9 +7,10 @@ use super::*;
 use crate::conditions::Scan;
 use crate::decide::STEP_PARTS_MAX;
 use crate::message::shard_reply::Reply;
-use crate::request::{PROBLEMS_VERSION, samples};
+use crate::request::samples;
 use crate::service::city_memory::CityMemory;
 use crate::service::test_harness::{SERVICE as NAME, TestShard};
+use crate::version::PROBLEMS_VERSION;
 
 /// A field that announces more bytes than follow.
 const DAMAGED: &[u8] = &[0x12, 0x7f];

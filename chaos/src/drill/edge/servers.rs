@@ -85,7 +85,6 @@ impl Servers {
         let client = until(RECOVERY_MAX, async || site.connect().await).await?;
         let nodes = Nodes::new(&client, &client.config().endpoints)?;
         nodes.formed(RECOVERY_MAX).await?;
-        nodes.have_kinds(RECOVERY_MAX).await?;
         Ok(client)
     }
 

@@ -24,8 +24,6 @@ class OnCluster(unittest.TestCase):
         command = [KVARTER, "dev", "--idle", "--nodes", str(self.nodes), "--data", str(self.data)]
         self.start(command, stdout=subprocess.DEVNULL)
         self.eventually(self.is_whole)
-        # A new cluster gets its newer kinds after its shards have leaders.
-        self.eventually(lambda: self.agree_on_kind("alarm"))
 
     def agree_on_kind(self, name: str) -> bool:
         """All nodes have the kind, in the same form."""

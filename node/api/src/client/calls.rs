@@ -134,6 +134,8 @@ calls! {
         confirm_restore(ConfirmRestoreRequest) -> v1::Restore: IdempotentWrite,
         note_backup(NoteBackupRequest) -> v1::NoteBackupResponse: IdempotentWrite,
         remove_node(RemoveNodeRequest) -> v1::RemoveNodeResponse: IdempotentWrite,
+        hold_upgrade(HoldUpgradeRequest) -> v1::HoldUpgradeResponse: IdempotentWrite,
+        finish_upgrade(FinishUpgradeRequest) -> v1::FinishUpgradeResponse: IdempotentWrite,
         declare_node_lost(DeclareNodeLostRequest) -> v1::DeclareNodeLostResponse: IdempotentWrite,
         drain_node(DrainNodeRequest) -> v1::DrainNodeResponse: IdempotentWrite,
     }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kvarter_conventions::upgrade::HOLD_KIND;
 use prost_types::Timestamp;
 use tonic::Streaming;
 
@@ -9,10 +10,11 @@ use super::Client;
 use crate::error::ApiError;
 use crate::v1::{
     BackUpShardRequest, BackUpShardResponse, ClusterStatus, ConfirmRestoreRequest, CreatePersonalLinkRequest,
-    DeclareNodeLostRequest, DrainNodeRequest, GetClusterStatusRequest, GetNodeReportRequest, ListBackupFilesRequest,
-    ListBackupFilesResponse, ListLocalActorsRequest, ListLocalActorsResponse, ListLocalReplicasRequest,
-    ListLocalReplicasResponse, LogOutRequest, MapUpdate, NodeReport, NoteBackupRequest, OpenPageRequest, PersonalLink,
-    ReadBackupFileRequest, ReadBackupFileResponse, RemoveNodeRequest, Restore, WatchMapRequest,
+    DeclareNodeLostRequest, DrainNodeRequest, FinishUpgradeRequest, FinishUpgradeResponse, GetClusterStatusRequest,
+    GetNodeReportRequest, HoldUpgradeRequest, Kind, ListBackupFilesRequest, ListBackupFilesResponse,
+    ListLocalActorsRequest, ListLocalActorsResponse, ListLocalReplicasRequest, ListLocalReplicasResponse,
+    LogOutRequest, MapUpdate, NodeReport, NoteBackupRequest, OpenPageRequest, PersonalLink, ReadBackupFileRequest,
+    ReadBackupFileResponse, RemoveNodeRequest, Restore, WatchMapRequest,
 };
 
 impl ClusterStatus {
@@ -47,6 +49,24 @@ impl Client {
     /// Declares the disk of a node with a name lost: the next node that joins under this name replaces it.
     pub async fn declare_node_lost(&self, node: u64) -> Result<(), ApiError> {
         self.call(None, DeclareNodeLostRequest { node }).await.map(|_declared| ())
+    }
+
+    /// Holds the cluster's version until [`Client::finish_upgrade`], so that nodes can return to their present program.
+    ///
+    /// With nodes from before 0.2.0, this needs the right to change kinds: they store the hold as a retired kind.
+    pub async fn hold_upgrade(&self) -> Result<(), ApiError> {
+        match self.call(None, HoldUpgradeRequest {}).await {
+            Err(error) if error.is_unknown_call() => {
+                self.put_kind(Kind { name: HOLD_KIND.to_owned(), ..Kind::default() }).await?;
+                self.delete_kind(HOLD_KIND).await
+            }
+            answer => answer.map(|_held| ()),
+        }
+    }
+
+    /// Ends the hold, so that the version rises once all nodes support a higher one. That cannot be undone.
+    pub async fn finish_upgrade(&self) -> Result<FinishUpgradeResponse, ApiError> {
+        self.call(None, FinishUpgradeRequest {}).await
     }
 
     /// Drains a node, so that it leads no shards, or undoes that. Returns when the node has received it.

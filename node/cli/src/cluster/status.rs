@@ -34,11 +34,12 @@ pub(crate) fn status_text(status: &ClusterStatus, parts: &[ShownPart]) -> String
         status.districts.len(),
         status.answered_by
     );
-    let mut nodes = Table::new(&["NODE", "NAME", "ZONE", "API", "PEER", "STATE", "REPLICAS", "LEADS"]);
+    let mut nodes = Table::new(&["NODE", "NAME", "ZONE", "API", "PEER", "STATE", "REPLICAS", "LEADS", "RELEASE"]);
     for node in &status.nodes {
         let name = if node.name.is_empty() { "-" } else { &node.name };
         let (api, peer, state) = (&node.api_address, &node.peer_address, state_text(node));
-        nodes.row([&node.id, &name, &node.zone, api, peer, &state, &node.replicas, &node.shards_led]);
+        let release = if node.release.is_empty() { "-" } else { &node.release };
+        nodes.row([&node.id, &name, &node.zone, api, peer, &state, &node.replicas, &node.shards_led, &release]);
     }
     let troubles = troubles(status);
     let mut shards = Table::new(&["SHARD", "LEADER", "REPLICAS", "TERM", "APPLIED", "DISTRICTS"]);
@@ -60,9 +61,19 @@ pub(crate) fn status_text(status: &ClusterStatus, parts: &[ShownPart]) -> String
         let zone = TimeZone::get(&status.time_zone).unwrap_or(TimeZone::UTC);
         paragraphs.push(parts::table(parts, now(), &zone).to_string());
     }
+    paragraphs.extend(version_text(status));
     paragraphs.push(recovery_text(status));
     paragraphs.extend(status.open_to_certificates.then(|| OPEN_TO_CERTIFICATES.to_owned()));
     paragraphs.join("\n\n")
+}
+
+fn version_text(status: &ClusterStatus) -> Option<String> {
+    let hold = match status.upgrade_held {
+        Some(true) => ", HELD until `kvarter cluster upgrade finish`",
+        Some(false) => "",
+        None => " (this node is too old to report a hold or releases)",
+    };
+    (status.cluster_version > 0).then(|| format!("cluster version: {}{hold}", status.cluster_version))
 }
 
 fn recovery_text(status: &ClusterStatus) -> String {
@@ -119,6 +130,7 @@ pub(super) fn status_json(status: &ClusterStatus, parts: Option<&[ShownPart]>) -
     let parts = parts.map(|all| all.iter().map(|part| parts::json(part, now())).collect::<Vec<_>>());
     let nodes = status.nodes.iter().map(|node| {
         fields!(node: id, name, zone, api_address, peer_address, reachable, drained, complaints, replicas, shards_led;
+            "release": (!node.release.is_empty()).then_some(&node.release),
             "leaving": node.state() == State::Leaving,
             "lost": node.state() == State::Lost,
             "silent_since": time(node.silent_since.as_ref()),
@@ -130,7 +142,7 @@ pub(super) fn status_json(status: &ClusterStatus, parts: Option<&[ShownPart]>) -
             "stopped_since": time(shard.stopped_since.as_ref()))
     });
     let districts = status.districts.iter().map(|district| fields!(district: name, shard));
-    fields!(status: cluster, answered_by, removed_nodes, replication_factor, latest_backup_lacks;
+    fields!(status: cluster, answered_by, removed_nodes, replication_factor, latest_backup_lacks, upgrade_held;
         "town": status.town_id(),
         "cluster_version": (status.cluster_version > 0).then_some(status.cluster_version),
         "restores": status.restores.iter().map(crate::json::restore).collect::<Vec<_>>(),

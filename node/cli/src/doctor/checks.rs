@@ -1,6 +1,6 @@
 //! The checks of `kvarter doctor`. Pure. A new one is a function and a row in `CHECKS`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{CredentialState, CredentialType, NodeStatus};
@@ -35,7 +35,7 @@ pub(super) type Checked<'a> = Result<Vec<Finding>, &'a Finding>;
 type Check = fn(&Facts) -> Checked<'_>;
 
 /// The name of each check, and what holds if it finds nothing.
-const CHECKS: [(&str, Check, &str); 14] = [
+const CHECKS: [(&str, Check, &str); 15] = [
     ("nodes", nodes, "all answer, and none reports a problem"),
     ("replicas", replicas, "the town goes on when a node fails"),
     ("roles", roles, "a certificate alone gives no admin's rights"),
@@ -54,6 +54,7 @@ const CHECKS: [(&str, Check, &str); 14] = [
     ("credentials", credentials, "none of the clients' ends within 14 days"),
     ("hand-back", hand_back, "all devices of automatic services can be handed back"),
     ("history", history, "no node deletes it early"),
+    ("upgrade", upgrade, "none is known to be held or incomplete"),
 ];
 
 pub(super) fn all(facts: &Facts) -> Vec<(&'static str, Finding)> {
@@ -111,6 +112,22 @@ fn node_certificates(facts: &Facts) -> Checked<'_> {
 
 fn history(facts: &Facts) -> Checked<'_> {
     complaints(facts, is_about_history)
+}
+
+fn upgrade(facts: &Facts) -> Checked<'_> {
+    let status = &facts.status;
+    let mut findings = Vec::new();
+    let releases: BTreeSet<_> = status.nodes.iter().filter(|node| node.reachable).map(|node| &node.release).collect();
+    if releases.len() > 1 {
+        findings.push(Warning.of("the nodes run different releases\n  see RELEASE in `kvarter cluster status`"));
+    }
+    if status.upgrade_held() {
+        findings.push(Warning.of(format!(
+            "the cluster's version is held at {}\n  once you no longer need to roll back: kvarter cluster upgrade finish",
+            status.cluster_version
+        )));
+    }
+    Ok(findings)
 }
 
 fn replicas(facts: &Facts) -> Checked<'_> {

@@ -96,7 +96,7 @@ fn faults(change: impl FnOnce(&mut Facts)) -> Vec<String> {
 fn a_sound_town_is_told_what_was_checked() {
     let diagnosis = diagnosis(|_| {});
     assert_eq!(diagnosis.level().exit_code(), 0);
-    assert!(diagnosis.text().starts_with("OK: 14 ok\n\nok        nodes: "), "{}", diagnosis.text());
+    assert!(diagnosis.text().starts_with("OK: 15 ok\n\nok        nodes: "), "{}", diagnosis.text());
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn the_worst_finding_comes_first_and_decides_the_exit_code() {
         facts.status.latest_rehearsal = None;
         facts.status.latest_backup = None;
     });
-    assert_eq!(diagnosis.summary(), "CRITICAL: 1 critical (backup), 1 warning (rehearsal), 12 ok");
+    assert_eq!(diagnosis.summary(), "CRITICAL: 1 critical (backup), 1 warning (rehearsal), 13 ok");
     assert_eq!(diagnosis.level().exit_code(), 2);
     assert_eq!(diagnosis.json()["findings"][0]["check"], "backup");
 }
@@ -236,7 +236,7 @@ fn a_copy_that_differs_from_what_runs_is_named_and_nothing_is_to_be_pruned() {
             facts.parts = Ok(vec![sample("bins", NOW, vec![set(part::SETTINGS_DIGEST, "other")])]);
             facts.plan = Ok(Some(file));
         });
-        assert_eq!(found.summary(), "WARNING: 1 warning (parts), 13 ok");
+        assert_eq!(found.summary(), "WARNING: 1 warning (parts), 14 ok");
         assert!(found.text().contains(difference), "{}", found.text());
     }
 }
@@ -267,4 +267,13 @@ fn remedies_name_the_servers_the_place_and_the_key_of_the_file() {
     {
         assert!(found.text().contains(remedy), "{}", found.text());
     }
+}
+
+#[test]
+fn a_held_or_incomplete_upgrade_is_a_warning() {
+    let hold = |facts: &mut Facts| facts.status.upgrade_held = Some(true);
+    assert_eq!(faults(hold), ["warning upgrade"]);
+    assert!(diagnosis(hold).text().contains("kvarter cluster upgrade finish"));
+    let newer = NodeStatus { id: 2, reachable: true, release: "0.2.0".to_owned(), ..NodeStatus::default() };
+    assert_eq!(faults(|facts| facts.status.nodes.push(newer)), ["warning upgrade"]);
 }

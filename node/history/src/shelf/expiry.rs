@@ -31,8 +31,7 @@ impl Shelf {
     /// Replaces the oldest files beyond the bounds with their sums, and deletes sums that are too old. Returns how many
     /// files ended only for lack of room.
     pub fn prune(&mut self, bounds: Bounds, sums: Sums<'_>) -> Result<usize, HistoryError> {
-        let newest_us = self.segments.last().map_or(0, |segment| segment.committed_us);
-        let oldest_us = before(newest_us, bounds.age);
+        let oldest_us = self.oldest_kept_us(bounds);
         let mut ended_early = 0;
         // The newest file stays: it says where to continue.
         while let Some(index) = self.first_detailed()
@@ -48,13 +47,36 @@ impl Shelf {
             && oldest.is_sums
             && oldest.committed_us < oldest_sums_us
         {
-            let (_, pruned) = oldest.entries;
-            self.delete(0)?;
-            self.delete_damaged(|(_, last)| last <= pruned)?;
-            // Older files of other replicas would be too old as well.
-            self.set_incomplete(false)?;
+            self.delete_oldest()?;
         }
         Ok(ended_early)
+    }
+
+    /// Deletes the oldest files beyond the bounds without keeping their sums, as programs before cluster version 10 do.
+    /// Returns the same as [`Shelf::prune`]. The shelf must have no sums.
+    pub fn prune_without_sums(&mut self, bounds: Bounds) -> Result<usize, HistoryError> {
+        let oldest_us = self.oldest_kept_us(bounds);
+        let mut ended_early = 0;
+        while let [oldest, _, ..] = &self.segments[..]
+            && (self.bytes() > bounds.bytes || oldest.committed_us < oldest_us)
+        {
+            ended_early += usize::from(oldest.committed_us >= oldest_us);
+            self.delete_oldest()?;
+        }
+        Ok(ended_early)
+    }
+
+    fn oldest_kept_us(&self, bounds: Bounds) -> i64 {
+        let newest_us = self.segments.last().map_or(0, |segment| segment.committed_us);
+        before(newest_us, bounds.age)
+    }
+
+    fn delete_oldest(&mut self) -> Result<(), HistoryError> {
+        let (_, pruned) = self.segments[0].entries;
+        self.delete(0)?;
+        self.delete_damaged(|(_, last)| last <= pruned)?;
+        // Older files of other replicas would be too old as well.
+        self.set_incomplete(false)
     }
 
     /// The times of the oldest and the newest row of sums.

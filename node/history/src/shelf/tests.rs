@@ -301,6 +301,16 @@ fn history_does_not_begin_with_the_rows_of_a_service_that_has_no_time_yet() {
 }
 
 #[test]
+fn files_can_expire_without_leaving_sums() {
+    let (dir, mut shelf) = shelf_with(0..5, 1);
+    let bounds = Bounds { age: Duration::from_hours(2), bytes: u64::MAX };
+    assert_eq!(shelf.prune_without_sums(bounds).unwrap(), 0);
+    assert_eq!((shelf.begins_us(), shelf.expired_us()), (Some(2 * HOUR_US), None));
+    assert_eq!(shelf.prune_without_sums(Bounds { bytes: 1, ..bounds }).unwrap(), 2);
+    assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 1, "the newest stays");
+}
+
+#[test]
 fn the_oldest_files_are_deleted_beyond_the_bounds() {
     let (dir, mut shelf) = shelf_with(0..5, 1);
     let oldest = shelf.names().remove(0);

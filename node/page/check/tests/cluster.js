@@ -100,8 +100,6 @@ export class Cluster {
       const isLed = shards.every((/** @type {{leader?: string}} */ shard) => shard.leader);
       return isLed && nodes.every((/** @type {{reachable?: boolean}} */ node) => node.reachable);
     });
-    // The last kinds of a new cluster.
-    await this.everywhere("KindService/GetKind", { name: "alarm" }, Boolean);
   }
 
   /** Waits at each node for an expected answer. @param {string} method @param {object} message @param {(answer: any) => boolean} isExpected */

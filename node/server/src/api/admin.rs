@@ -11,13 +11,13 @@ use kvarter_actors::{ActorState, City, ShardState};
 use kvarter_api::v1::cluster_admin_server::ClusterAdmin;
 use kvarter_api::v1::{
     ActorStatus, BackUpShardRequest, BackUpShardResponse, ClusterStatus, ConfirmRestoreRequest, DeclareNodeLostRequest,
-    DeclareNodeLostResponse, DrainNodeRequest, DrainNodeResponse, GetClusterStatusRequest, GetNodeReportRequest,
-    ListBackupFilesRequest, ListBackupFilesResponse, ListLocalActorsRequest, ListLocalActorsResponse,
-    ListLocalReplicasRequest, ListLocalReplicasResponse, NodeReport, NoteBackupRequest, NoteBackupResponse,
-    ReadBackupFileRequest, ReadBackupFileResponse, RemoveNodeRequest, RemoveNodeResponse, ReplicaStatus, Restore,
-    actor_status,
+    DeclareNodeLostResponse, DrainNodeRequest, DrainNodeResponse, FinishUpgradeRequest, FinishUpgradeResponse,
+    GetClusterStatusRequest, GetNodeReportRequest, HoldUpgradeRequest, HoldUpgradeResponse, ListBackupFilesRequest,
+    ListBackupFilesResponse, ListLocalActorsRequest, ListLocalActorsResponse, ListLocalReplicasRequest,
+    ListLocalReplicasResponse, NodeReport, NoteBackupRequest, NoteBackupResponse, ReadBackupFileRequest,
+    ReadBackupFileResponse, RemoveNodeRequest, RemoveNodeResponse, ReplicaStatus, Restore, actor_status,
 };
-use kvarter_cluster::{Backup, Cluster, LogIndex, NodeId, ShardHandle, ShardId};
+use kvarter_cluster::{Backup, Cluster, LogIndex, NodeId, ShardHandle, ShardId, VERSION_MAX};
 use kvarter_conventions::DeviceName;
 use tonic::{Request, Response, Status};
 
@@ -87,6 +87,27 @@ impl ClusterAdmin for Admin {
         city.cluster().declare_lost(node).await.map_err(|error| status::of_meta_error(&error))?;
         tracing::info!(%node, "the node's disk is declared lost: the next node of the same name replaces it");
         Ok(Response::new(DeclareNodeLostResponse {}))
+    }
+
+    async fn hold_upgrade(
+        &self,
+        request: Request<HoldUpgradeRequest>,
+    ) -> Result<Response<HoldUpgradeResponse>, Status> {
+        let (caller, _) = Caller::of(request)?;
+        let city = caller.whole_city(&[ManageNodes])?;
+        city.hold_upgrade().await.map_err(|failure| status::of_failure(&failure))?;
+        Ok(Response::new(HoldUpgradeResponse {}))
+    }
+
+    async fn finish_upgrade(
+        &self,
+        request: Request<FinishUpgradeRequest>,
+    ) -> Result<Response<FinishUpgradeResponse>, Status> {
+        let (caller, _) = Caller::of(request)?;
+        let city = caller.whole_city(&[ManageNodes])?;
+        city.finish_upgrade(caller.deadline()).await.map_err(|failure| status::of_failure(&failure))?;
+        let cluster_version = city.cluster().meta().version();
+        Ok(Response::new(FinishUpgradeResponse { cluster_version, cluster_version_max: VERSION_MAX }))
     }
 
     async fn drain_node(&self, request: Request<DrainNodeRequest>) -> Result<Response<DrainNodeResponse>, Status> {

@@ -43,6 +43,7 @@ pub(super) async fn of(city: &City, rights: &Rights) -> ClusterStatus {
             drained: cluster.is_drained(node.id),
             complaints: if sees_all { cluster.complaints(node.id) } else { Vec::new() },
             name: node.name.clone(),
+            release: cluster.release(node.id),
             silent_since: (!reachable).then(|| ago(cluster, cluster.silence(node.id))),
         }
     });
@@ -56,6 +57,7 @@ pub(super) async fn of(city: &City, rights: &Rights) -> ClusterStatus {
         answered_by: cluster.node().0,
         cluster: meta.cluster.map(|id| format!("{:032x}", id.0)).unwrap_or_default(),
         cluster_version: meta.version(),
+        upgrade_held: Some(meta.is_version_held()),
         removed_nodes: meta.removed.keys().map(|node| node.0).collect(),
         latest_backup: backup::latest::latest_us(&meta).map(timestamp),
         latest_backup_lacks: backup::latest::missing_parts(&meta),

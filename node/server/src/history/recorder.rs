@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_actors::message::FailureReason;
+use kvarter_actors::version::SUMS_VERSION;
 use kvarter_actors::{City, FeedEntry};
 use kvarter_cluster::{LogIndex, ShardId};
 use kvarter_history::{Bounds, Draft, Series, Shelf, Sums};
@@ -141,7 +142,15 @@ fn prune(shelf: &mut Shelf, city: &City, shard: ShardId, bounds: Bounds) {
     let catalog = city.catalog().borrow().clone();
     let lasting = |series: Series<'_>| sums::lasting(&catalog, series);
     let day_of = |time_us: i64| sums::day_of(city.time_zone(), time_us);
-    match shelf.prune(bounds, Sums { lasting: &lasting, day_of: &day_of }) {
+    let meta = city.cluster().meta();
+    // An older program would read sums as readings, and delete them. Sums that exist already are continued.
+    let is_held_before_sums = meta.is_version_held() && meta.version() < SUMS_VERSION;
+    let pruned = if is_held_before_sums && shelf.expired_us().is_none() {
+        shelf.prune_without_sums(bounds)
+    } else {
+        shelf.prune(bounds, Sums { lasting: &lasting, day_of: &day_of })
+    };
+    match pruned {
         Ok(0) => {}
         Ok(files) => {
             tracing::warn!(%shard, files, "history is deleted early: raise `history.bytes`, or enlarge the disk");

@@ -90,6 +90,8 @@ fn rules_of_the_cluster() -> Vec<Rule> {
         rule("ClusterAdmin/ConfirmRestore", "admin maintainer", "{}")
             .for_whole_city()
             .answers(Code::NotFound, "not restored"),
+        rule("ClusterAdmin/HoldUpgrade", "admin maintainer", "{}").for_whole_city(),
+        rule("ClusterAdmin/FinishUpgrade", "admin maintainer", "{}").for_whole_city(),
         no_node("ClusterAdmin/DrainNode"),
         no_node("ClusterAdmin/RemoveNode"),
         no_node("ClusterAdmin/DeclareNodeLost"),

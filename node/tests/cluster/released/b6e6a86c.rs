@@ -4,7 +4,6 @@
 use serde_json::json;
 
 use super::{Reopened, releases, unpack};
-use crate::dev::eventually;
 use crate::fleet::kvarter;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -20,8 +19,7 @@ async fn released_roles_properties_and_imports_are_kept_and_a_held_pump_can_be_h
     let vendor = roles.iter().find(|binding| binding["subject"] == "client:lamp-vendor").expect("its binding");
     assert_eq!((&vendor["role"], &vendor["districts"]), (&json!("operator"), &json!(["districts/village-1"])));
 
-    eventually("pumps have no safe state", async || city.client.kind("pump").await.unwrap().safe_state.is_empty())
-        .await;
+    assert!(city.client.kind("pump").await.unwrap().safe_state.is_empty());
     assert_eq!(city.run("twin get w/pump").await[0]["desired"]["speed"], 80.0);
     city.run("twin release w/pump speed").await;
     assert_eq!(city.run("twin get w/pump").await[0]["releases"][0]["value"], 80.0);

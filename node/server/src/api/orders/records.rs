@@ -6,7 +6,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use kvarter_access::{ORDER_KIND, Target};
 use kvarter_actors::message::{self, FailureReason};
-use kvarter_actors::{CITY, City, ORDERS_VERSION, Priority, ValueRef};
+use kvarter_actors::version::ORDERS_VERSION;
+use kvarter_actors::{CITY, City, Priority, ValueRef};
 use kvarter_cluster::ShardId;
 use kvarter_conventions::DeviceName;
 use prost::Message as _;
@@ -88,7 +89,7 @@ impl Records {
         checkpoint: &Checkpoint,
     ) -> Result<Record, Status> {
         if self.0.cluster().meta().version() < ORDERS_VERSION {
-            return Err(status::limit(format!("orders need cluster version {ORDERS_VERSION}: upgrade every node")));
+            return Err(status::limit(self.0.catalog().borrow().refusal("orders", ORDERS_VERSION)));
         }
         let shard = self.shard().await?;
         let record = message::DeviceRegistration {

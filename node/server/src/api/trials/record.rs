@@ -1,5 +1,6 @@
 //! The record of a trial. Its shard checks each write again, with the rights of the caller.
 
+use kvarter_actors::version::TRIALS_VERSION;
 use kvarter_actors::{TimeZone, message};
 use kvarter_api::v1::RegistrationOutcome;
 use kvarter_control::kinds::trial::{PLAN, STATUS, Status as RecordStatus};
@@ -84,7 +85,7 @@ pub(super) fn kind(caller: &Caller) -> Result<String, Status> {
     match caller.catalog().kind(KIND) {
         Some(kind) if kind.is_trial() => Ok(kind.name.clone()),
         Some(_) => Err(status::limit("the town has a kind `trial` of its own, which hides the built-in one")),
-        None => Err(status::limit("some nodes run a version without trials: upgrade every node")),
+        None => Err(status::limit(caller.catalog().refusal("trials", TRIALS_VERSION))),
     }
 }
 
