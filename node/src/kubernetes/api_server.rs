@@ -7,22 +7,16 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::trust::Trust;
 use anyhow::{Context, bail};
-use bytes::Bytes;
-use http::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
-use http::{Method, Request, StatusCode};
-use http_body_util::{BodyExt as _, Full};
-use hyper::client::conn::http1;
-use hyper_util::rt::TokioIo;
+use reqwest::header::CONTENT_TYPE;
+use reqwest::redirect::Policy;
+use reqwest::{Method, StatusCode};
 use rustls::ClientConfig;
-use rustls::pki_types::ServerName;
 use rustls::pki_types::pem::PemObject as _;
 use rustls_pki_types::CertificateDer;
 use serde_json::Value as Json;
-use tokio::net::TcpStream;
-use tokio::task::JoinSet;
-use tokio_rustls::TlsConnector;
+
+use super::trust::Trust;
 
 /// The pod's service account is mounted here.
 const ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
@@ -31,8 +25,7 @@ const CALL_MAX: Duration = Duration::from_secs(10);
 /// The API server, called with the pod's service account.
 pub(crate) struct Kubernetes {
     address: String,
-    host: ServerName<'static>,
-    tls: TlsConnector,
+    client: reqwest::Client,
     token: String,
     pub(crate) namespace: String,
 }
@@ -42,18 +35,28 @@ impl Kubernetes {
     pub(crate) fn of_this_pod() -> anyhow::Result<Self> {
         let variable = |name| std::env::var(name).with_context(|| format!("{name} is not set: this runs in pods only"));
         let (host, port) = (variable("KUBERNETES_SERVICE_HOST")?, variable("KUBERNETES_SERVICE_PORT")?);
+        Self::new(&host, &port, Path::new(ACCOUNT))
+    }
+
+    fn new(host: &str, port: &str, account: &Path) -> anyhow::Result<Self> {
         let read = |name| {
-            let file = Path::new(ACCOUNT).join(name);
+            let file = account.join(name);
             std::fs::read_to_string(&file).with_context(|| format!("{} cannot be read", file.display()))
         };
         let trusted = CertificateDer::pem_slice_iter(read("ca.crt")?.as_bytes()).collect::<Result<_, _>>()?;
         let trust = Arc::new(Trust::new(trusted)?);
-        let config = ClientConfig::builder().dangerous().with_custom_certificate_verifier(trust).with_no_client_auth();
+        let config =
+            ClientConfig::builder_with_provider(kvarter_kit::tls::provider()).with_safe_default_protocol_versions()?;
+        let config = config.dangerous().with_custom_certificate_verifier(trust).with_no_client_auth();
         let address = if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
         Ok(Self {
             address,
-            host: ServerName::try_from(host)?,
-            tls: TlsConnector::from(Arc::new(config)),
+            client: reqwest::Client::builder()
+                .tls_backend_preconfigured(config)
+                .no_proxy()
+                .redirect(Policy::none())
+                .timeout(CALL_MAX)
+                .build()?,
             token: read("token")?.trim().to_owned(),
             namespace: read("namespace")?.trim().to_owned(),
         })
@@ -81,29 +84,13 @@ impl Kubernetes {
     }
 
     async fn call(&self, method: Method, path: &str, body: Option<&Json>) -> anyhow::Result<(StatusCode, Json)> {
-        let answered = tokio::time::timeout(CALL_MAX, self.put(method, path, body)).await;
-        answered.map_err(anyhow::Error::from).flatten().with_context(|| format!("{path} of {}", self.address))
-    }
-
-    async fn put(&self, method: Method, path: &str, body: Option<&Json>) -> anyhow::Result<(StatusCode, Json)> {
-        let stream = TcpStream::connect(&self.address).await?;
-        let stream = self.tls.connect(self.host.clone(), stream).await?;
-        let (mut requests, connection) = http1::handshake(TokioIo::new(stream)).await?;
-        // The connection ends with this call.
-        let mut connections = JoinSet::new();
-        connections.spawn(connection);
-        let body = body.map(Json::to_string).unwrap_or_default();
-        let request = Request::builder()
-            .method(method)
-            .uri(path)
-            .header(HOST, &self.address)
-            .header(AUTHORIZATION, format!("Bearer {}", self.token))
-            .header(CONTENT_TYPE, "application/json")
-            .body(Full::new(Bytes::from(body)))?;
-        let answer = requests.send_request(request).await?;
+        let url = format!("https://{}{path}", self.address);
+        let request =
+            self.client.request(method, &url).bearer_auth(&self.token).header(CONTENT_TYPE, "application/json");
+        let answer = request.body(body.map(Json::to_string).unwrap_or_default()).send().await?;
         let status = answer.status();
-        let answer = answer.into_body().collect().await?.to_bytes();
-        Ok((status, serde_json::from_slice(&answer)?))
+        let answer = serde_json::from_slice(&answer.bytes().await?).context(url)?;
+        Ok((status, answer))
     }
 }
 
@@ -112,4 +99,51 @@ fn told(status: StatusCode, answer: Json, path: &str) -> anyhow::Result<Json> {
         bail!("{path}: {status}, {}", answer["message"].as_str().unwrap_or("without a reason"));
     }
     Ok(answer)
+}
+
+#[cfg(test)]
+mod tests {
+    use rustls_pki_types::PrivatePkcs8KeyDer;
+    use serde_json::json;
+    use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+    use tokio::net::TcpListener;
+    use tokio_rustls::TlsAcceptor;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_call_trusts_the_accounts_certificate_and_sends_its_token() {
+        kvarter_testing::use_ring();
+        let _frozen = kvarter_testing::FrozenTime::begin();
+        let identity = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+        let account = tempfile::tempdir().unwrap();
+        for (name, text) in [("ca.crt", &*identity.cert.pem()), ("token", "t0ken\n"), ("namespace", "city")] {
+            std::fs::write(account.path().join(name), text).unwrap();
+        }
+        let key = PrivatePkcs8KeyDer::from(identity.signing_key.serialize_der());
+        let tls = rustls::ServerConfig::builder_with_provider(kvarter_kit::tls::provider())
+            .with_safe_default_protocol_versions()
+            .unwrap()
+            .with_no_client_auth();
+        let tls = tls.with_single_cert(vec![identity.cert.der().clone()], key.into()).unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let port = listener.local_addr().unwrap().port().to_string();
+        let serve = async {
+            let (stream, _) = listener.accept().await.unwrap();
+            let mut stream = BufReader::new(TlsAcceptor::from(Arc::new(tls)).accept(stream).await.unwrap());
+            let mut request = Vec::new();
+            stream.read_until(b'}', &mut request).await.unwrap();
+            stream.write_all(b"HTTP/1.1 409 Conflict\r\n\r\n{\"message\": \"it exists\"}").await.unwrap();
+            stream.shutdown().await.unwrap();
+            String::from_utf8(request).unwrap()
+        };
+
+        let kubernetes = Kubernetes::new("127.0.0.1", &port, account.path()).unwrap();
+        let secret = json!({"kind": "Secret"});
+        let (written, request) = tokio::join!(kubernetes.write("/secrets", &secret), serve);
+        assert_eq!(written.unwrap_err().to_string(), "/secrets: 409 Conflict, it exists");
+        for part in ["POST /secrets HTTP/1.1\r\n", "authorization: Bearer t0ken\r\n", r#"{"kind":"Secret"}"#] {
+            assert!(request.contains(part), "{part}: {request}");
+        }
+    }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use kvarter_kit::file::replace_file;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -37,8 +38,6 @@ impl Cache {
 
     pub(super) fn save<K: Serialize>(&self, memory: &Memory<K>) -> io::Result<()> {
         std::fs::create_dir_all(self.file.parent().expect("it was joined to a directory"))?;
-        let unfinished = self.file.with_extension("new");
-        std::fs::write(&unfinished, serde_json::to_vec(memory)?)?;
-        std::fs::rename(unfinished, &self.file)
+        replace_file(&self.file, &serde_json::to_vec(memory)?)
     }
 }

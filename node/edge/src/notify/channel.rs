@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
+use kvarter_conventions::Backoff;
 use kvarter_kit::time::now;
 use kvarter_model::CITY;
 use kvarter_records::link::is_same_crew;
@@ -22,8 +23,7 @@ use super::watcher::{Snapshot, View};
 use super::webhook::Refused;
 use crate::record::Alarm;
 
-const PAUSE_MIN: Duration = Duration::from_secs(2);
-const PAUSE_MAX: Duration = Duration::from_secs(60);
+const PAUSES: Backoff = Backoff { first: Duration::from_secs(2), max: Duration::from_secs(60) };
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(600);
 /// A failure becomes an alarm when it delays a delivery by this much.
 const DELAY_MAX: Duration = Duration::from_secs(10);
@@ -88,10 +88,11 @@ impl<'a> Channel<'a> {
         loop {
             views.changed().await?;
             let began = Instant::now();
-            let mut backoff = PAUSE_MIN;
+            let mut failures = 0;
             while let Err(error) = self.catch_up(&views).await {
+                failures += 1;
                 let asked = error.downcast_ref().and_then(|refused: &Refused| refused.retry_after);
-                let pause = backoff.max(asked.unwrap_or_default().min(RETRY_AFTER_MAX));
+                let pause = PAUSES.longest(failures).max(asked.unwrap_or_default().min(RETRY_AFTER_MAX));
                 let error = format!("{error:#}");
                 let text = format!("{}: failed, next attempt in {pause:?}: {error}", self.receiver);
                 self.log.say(&self.receiver.log_entry("error", &*error), text)?;
@@ -103,7 +104,6 @@ impl<'a> Channel<'a> {
                 if views.borrow_and_update().outage.is_some() {
                     views.changed().await?;
                 }
-                backoff = (backoff * 2).min(PAUSE_MAX);
             }
         }
     }
