@@ -5,7 +5,8 @@ use crate::page::Page;
 use crate::repository;
 
 const INDEX: &str = "node/docs/README.md";
-const README_LINES_MAX: usize = 120;
+const CHANGELOG: &str = "node/docs/changelog.md";
+const README_WORDS_MAX: usize = 700;
 
 /// A name with one of these endings is a file of the repository. Users have files with other endings, too.
 const SOURCE_ENDINGS: [&str; 4] = [".rs", ".proto", ".md", ".js"];
@@ -117,6 +118,28 @@ fn every_page_is_reachable_from_the_index() {
 
 #[test]
 fn the_readme_is_short() {
-    let lines = repository::read("README.md").lines().count();
-    assert!(lines <= README_LINES_MAX, "README.md has {lines} lines, at most {README_LINES_MAX} are allowed");
+    let words = repository::read("README.md").split_whitespace().count();
+    assert!(words <= README_WORDS_MAX, "README.md has {words} words, at most {README_WORDS_MAX} are allowed");
+}
+
+/// Whether a text in backticks looks like the short or the full hash of a commit.
+fn is_commit(code: &str) -> bool {
+    let is_hex = code.chars().all(|letter| matches!(letter, '0'..='9' | 'a'..='f'));
+    matches!(code.len(), 7..=12 | 40) && is_hex && code.contains(char::is_alphabetic) && code.contains(char::is_numeric)
+}
+
+#[test]
+fn only_the_changelog_names_commits() {
+    let changelog = repository::read(CHANGELOG);
+    let released: Vec<_> = changelog.split('`').filter(|code| is_commit(code)).map(|commit| &commit[..7]).collect();
+    assert_eq!(released.len(), 5, "only the releases before 0.2.0 are known by their commits");
+    let mut found = Vec::new();
+    for page in Page::all().iter().filter(|page| page.path != CHANGELOG) {
+        for line in page.prose.iter().chain(page.blocks.iter().flat_map(|block| &block.lines)) {
+            if line.code().any(is_commit) || released.iter().any(|commit| line.text.contains(commit)) {
+                found.push(format!("{}:{}", page.path, line.number));
+            }
+        }
+    }
+    assert!(found.is_empty(), "name a release of {CHANGELOG} instead of a commit:\n{}", found.join("\n"));
 }

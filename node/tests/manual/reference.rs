@@ -1,4 +1,4 @@
-//! Generates `node/docs/reference`, the block of each service's page, and the tables of results.
+//! Generates `node/docs/reference`, the block of each service's page, the tables of results, and release numbers.
 //!
 //! A test fails if one of its pages is out of date. With the variable `KVARTER_REWRITE`, it writes the pages instead.
 mod api;
@@ -11,6 +11,7 @@ mod markdown;
 mod metrics;
 mod protos;
 mod quantity;
+mod release;
 mod services;
 mod settings;
 
@@ -46,8 +47,10 @@ fn the_pages_of_the_reference_are_up_to_date() {
     check_page("settings", "Settings of a node", "node/server/src/config/sample.toml", &settings::page());
 }
 
+/// This is one test, because both steps may write README.
 #[test]
-fn the_pages_of_services_and_the_tables_of_their_results_are_up_to_date() {
+fn the_pages_of_services_their_results_and_the_copies_of_the_release_number_are_up_to_date() {
+    release::check_copies();
     for (path, text) in services::pages() {
         check_file(&path, &text);
     }
