@@ -6,7 +6,7 @@ import sys
 import unittest
 from pathlib import Path
 
-from cluster import WAIT_MAX_S, OnCluster
+from cluster import ROOT, WAIT_MAX_S, OnCluster
 
 EXAMPLES = Path(__file__).resolve().parent.parent / "examples"
 LAMP = "harbour/lamp-9"
@@ -29,6 +29,15 @@ class Outside(OnCluster):
         )
         self.assertEqual(ran.returncode, 0, ran.stderr)
         self.assertIn(f"{LAMP} has {{'dimmingLevel': 40.0", ran.stdout.splitlines()[-1])
+
+    def test_the_call_in_the_readme_holds_its_lamp(self) -> None:
+        lamp = "village-0/luminaire-1"
+        self.assertIsNotNone(self.ask("twin", "register", lamp, "--kind", "luminaire"))
+        program = (ROOT / "README.md").read_text().split("```python\n")[1].split("```")[0]
+        command = [sys.executable, "-I", "-c", program]
+        printed = subprocess.check_output(command, env=self.environment, timeout=WAIT_MAX_S, text=True)
+        self.assertIn("number: 93", printed)
+        self.assertIn("dimmingLevel is held at 93", self.ask("twin", "get", lamp) or "")
 
 
 if __name__ == "__main__":

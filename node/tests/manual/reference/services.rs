@@ -14,6 +14,7 @@ const INPUTS: &str = "<!-- generated: inputs and settings -->\n";
 const RESULTS: &str = "<!-- generated: results -->\n";
 const END: &str = "<!-- end of generated -->\n";
 const KINDS_PAGE: &str = "../reference/kinds.md";
+const IN_README: [&str; 5] = ["buildings", "fleet", "leaks", "maintenance", "waste"];
 const DIRECTORY: &str = "node/docs/services";
 
 /// The path of each page that has a generated block, and its text with a current block.
@@ -33,7 +34,9 @@ pub(super) fn pages() -> Vec<(String, String)> {
         let title = part("# ", "  ");
         let purpose = part(&format!("  `{name}` "), ". ");
         let headline = part("## Result **", "**");
-        readme_rows.push([format!("[{title}]({path})"), headline.clone()]);
+        if IN_README.contains(&name.as_str()) {
+            readme_rows.push([format!("[{title}]({path})"), headline.clone()]);
+        }
         index_rows.push([format!("[`{name}`]({name}.md)"), purpose, headline]);
         let definition = definitions.iter().find(|definition| definition.kind == *name);
         pages.push(with_block(&path, INPUTS, "actors/kinds/services", &block(kind, definition)));
