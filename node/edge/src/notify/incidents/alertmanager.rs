@@ -79,6 +79,10 @@ impl Route {
                     alerts.iter().copied().filter(|it| !notified.contains(it) || !firing.contains(it)).collect();
                 messages.push(Message { at_s: now_s, alerts, changed });
             }
+            // Flushes send nothing until the next alert is raised or cleared, so skip them.
+            let raised_s = arrivals.peek().map_or(END_S, |next| alarms[*next].raised_s);
+            let change_s = firing.iter().map(|index| alarms[*index].cleared_s).fold(raised_s, i64::min);
+            now_s += (change_s - now_s - 1).max(0) / self.interval_s * self.interval_s;
             notified = firing;
         }
     }
