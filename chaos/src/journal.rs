@@ -157,11 +157,13 @@ mod tests {
     async fn what_can_not_be_undone_stays_noted_and_leaves_nothing_else_undone() {
         let data = tempfile::tempdir().unwrap();
         let journal = Journal::of(data.path());
-        let lost = Undo::Plug { cable: "no-such-cable".to_owned() };
+        // A directory in its place keeps the file from being written.
+        std::fs::create_dir(data.path().join("node2.clock")).unwrap();
+        let lost = Undo::SetClock { node: 2 };
         journal.note([Undo::SetClock { node: 1 }, lost.clone()]).unwrap();
         Clocks::of(data.path()).set(1, AHEAD).unwrap();
         let told = journal.heal().await.unwrap_err().to_string();
-        assert!(told.starts_with("cannot reconnect no-such-cable: "), "{told}");
+        assert!(told.starts_with("cannot correct the clock of node 2: "), "{told}");
         assert_eq!(std::fs::read_to_string(data.path().join("node1.clock")).unwrap(), "+0\n");
         assert_eq!(journal.open().unwrap(), [lost]);
     }

@@ -26,8 +26,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_tool_that_fails_says_why() {
-        let failed = run(Command::new("mount").arg("/nowhere/at-all")).await.unwrap_err().to_string();
-        assert!(failed.starts_with("mount /nowhere/at-all: "), "{failed}");
-        assert!(!is_installed("no-such-tool") && is_installed("mount"));
+        let failed = run(Command::new("sh").args(["-c", "echo busy >&2; exit 3"])).await.unwrap_err().to_string();
+        assert_eq!(failed, "sh -c echo busy >&2; exit 3: exit status: 3; busy");
+        assert!(!is_installed("no-such-tool") && is_installed("sh"));
     }
 }

@@ -218,13 +218,15 @@ mod tests {
         let failed = || anyhow!("disk full").context("node 2 was not struck");
         let alone = heal_after::<()>(Err(failed()), &journal).await.unwrap_err();
         assert_eq!(format!("{alone:#}"), "node 2 was not struck: disk full");
-        journal.note([Undo::Plug { cable: "no-such-cable".to_owned() }]).unwrap();
+        // A directory in its place keeps the file from being written.
+        std::fs::create_dir(data.path().join("node2.clock")).unwrap();
+        journal.note([Undo::SetClock { node: 2 }]).unwrap();
         let both = heal_after::<()>(Err(failed()), &journal).await.unwrap_err().to_string();
         assert!(
-            both.starts_with("node 2 was not struck: disk full; and then: cannot reconnect no-such-cable"),
+            both.starts_with("node 2 was not struck: disk full; and then: cannot correct the clock of node 2"),
             "{both}"
         );
         let undoing = heal_after(Ok(()), &journal).await.unwrap_err().to_string();
-        assert!(undoing.starts_with("cannot reconnect no-such-cable"), "{undoing}");
+        assert!(undoing.starts_with("cannot correct the clock of node 2"), "{undoing}");
     }
 }

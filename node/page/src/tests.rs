@@ -43,7 +43,7 @@ async fn a_used_link_stays_used_at_a_node_that_restarts_alone() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_link_stays_unused_while_its_use_cannot_be_stored() {
     let nodes = Arc::new(Two::default());
     let one = links("one", &nodes);
@@ -69,7 +69,7 @@ fn the_notice_of_an_older_program_is_understood() {
     assert_eq!((told.used, told.used_until), (vec!["id".to_owned()], vec![]));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn scanners_and_previews_do_not_use_up_a_link() {
     let nodes = Arc::new(Two::default());
     let links = links("one", &nodes);
@@ -95,7 +95,7 @@ async fn scanners_and_previews_do_not_use_up_a_link() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_browser_without_a_session_gets_a_notice_in_its_language_and_the_texts_once() {
     let page = page(links("one", &Arc::default()), &Arc::default(), None);
     let get = |path: &str, header: &str, value: &str| {
@@ -189,7 +189,7 @@ fn every_file_of_the_page_is_in_the_program() {
     assert_eq!(found, files::names().map(str::to_owned).collect());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_directory_serves_new_files_and_none_outside_of_it() {
     let root = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(root.path().join("web/views")).unwrap();

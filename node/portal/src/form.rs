@@ -191,7 +191,7 @@ mod tests {
         parts(vec![body.into_bytes()], "b".to_owned(), language("en")).await.map(|(_, files)| files.len())
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn the_names_and_texts_of_a_form_share_one_limit() {
         let half = FORM_BYTES_MAX / 2;
         assert_eq!(count_files("name=a", half - 1).await, Ok(0));

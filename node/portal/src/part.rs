@@ -204,7 +204,7 @@ mod tests {
         assert_eq!(wrong_keys("listen = '127.0.0.1:80'\nphotos = 'p'\nstop_with_stdin = true"), ["stop_with_stdin"]);
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn reading_and_probing_leave_the_store_as_it_is() {
         let dir = tempfile::tempdir().unwrap();
         for store in [dir.path().to_owned(), dir.path().join("later")] {

@@ -196,7 +196,7 @@ pub(crate) mod tests {
         store
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn without_a_claim_a_store_shows_only_who_owns_it() {
         let directory = tempfile::tempdir().unwrap();
         let store = claimed(&directory);

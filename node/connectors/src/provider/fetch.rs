@@ -214,6 +214,7 @@ mod tests {
 
     use flate2::Compression;
     use flate2::write::GzEncoder;
+    use kvarter_testing::FrozenTime;
     use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
     use tokio::net::TcpListener;
 
@@ -223,7 +224,8 @@ mod tests {
 
     /// Calls a local server that gives this answer. Also returns the head of the request.
     async fn exchange(head: &str, body: &[u8]) -> (Result<Answer, Failure>, String) {
-        drop(rustls::crypto::ring::default_provider().install_default());
+        kvarter_testing::use_ring();
+        let _frozen = FrozenTime::begin();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let base: Url = format!("http://{}/mirror/", listener.local_addr().unwrap()).parse().unwrap();
         let request = Request::new(&base, "api", &[("key", "s3cret"), ("sort", "a b")]);
@@ -247,7 +249,7 @@ mod tests {
         encoder.finish().unwrap()
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_call_names_its_contact_and_asks_only_for_changes() {
         let (answer, asked) = exchange("304 Not Modified\r\nexpires: Thu, 01 Jan 1970 01:00:00 GMT", b"").await;
         assert!(asked.starts_with("GET /mirror/api?key=s3cret&sort=a%20b "), "{asked}");
@@ -257,7 +259,7 @@ mod tests {
         assert_eq!((answer.body, answer.expires_s), (None, Some(3_600)));
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn retry_after_is_read_as_a_pause_or_a_time() {
         for (value, expected_s) in [("90", Some(1_090)), (MODIFIED, Some(60)), ("soon", None)] {
             let (answer, _) = exchange(&format!("429 Too Many Requests\r\nretry-after: {value}"), b"").await;
@@ -265,7 +267,7 @@ mod tests {
         }
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_token_that_the_server_repeats_is_removed() {
         let (answer, _) = exchange("401 Unauthorized", b"<a><text>s3cret is unknown</text></a>").await;
         let expected = "the server answered 401 Unauthorized (TOKEN is unknown): check --token-file";
@@ -274,7 +276,7 @@ mod tests {
         assert_eq!(answer.unwrap().body.unwrap(), "no data for TOKEN");
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn an_answer_beyond_the_limit_fails_also_if_it_is_compressed() {
         let large = vec![b' '; ANSWER_BYTES_MAX + 1];
         for (head, body) in [("200 OK\r\ncontent-encoding: gzip", gzip(&large)), ("200 OK", large)] {

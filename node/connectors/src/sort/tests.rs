@@ -1,13 +1,14 @@
 //! What the tables of connectors need, and which key a fault names.
 
 use kvarter_kit::part::{Needs, Placement};
+use kvarter_testing::FrozenTime;
 use tokio::net::TcpListener;
 
 use super::*;
 
 /// Of keys that are separated by `; `.
 fn read_table(keys: &str) -> Read {
-    drop(rustls::crypto::ring::default_provider().install_default());
+    kvarter_testing::use_ring();
     let table = keys.replace("; ", "\n").parse().unwrap();
     read(Settings { name: "bins".to_owned(), table, state_dir: "state".into(), server: Some("kv1".to_owned()) })
 }
@@ -111,13 +112,14 @@ fn a_mapping_is_a_file_of_its_part_and_its_fault_has_its_line() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_probe_logs_in_with_another_id_and_a_clean_session() {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
     const NOT_AUTHORIZED: [u8; 4] = [0x20, 2, 0, 5];
     const FLAGS_INDEX: usize = 7;
     const CLEAN_SESSION: u8 = 0b10;
+    let _frozen = FrozenTime::begin();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let keys =

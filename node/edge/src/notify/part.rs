@@ -110,17 +110,17 @@ impl Part for Notifier {
 mod tests {
     use kvarter_kit::ConnectionArguments;
     use kvarter_languages::test_harness::languages;
+    use kvarter_testing::FrozenTime;
     use tokio::io::AsyncReadExt as _;
     use tokio::net::TcpListener;
     use tokio::sync::watch;
     use tokio_util::sync::CancellationToken;
 
     use super::super::store::Store;
-    use super::super::test_harness::use_ring;
     use super::*;
 
     fn notifier(table: &str, dir: &Path) -> Box<dyn Part> {
-        use_ring();
+        kvarter_testing::use_ring();
         let settings =
             Settings { name: TABLE.to_owned(), table: table.parse().unwrap(), state_dir: dir.to_owned(), server: None };
         (sort(languages()).read)(settings).unwrap()
@@ -135,9 +135,10 @@ mod tests {
         assert_eq!(own("[[receiver]]\nname = 'a'"), None);
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_probe_connects_to_a_webhook_and_sends_nothing() {
         let dir = tempfile::tempdir().unwrap();
+        let _frozen = FrozenTime::begin();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let table = format!("[[receiver]]\nname = 'a'\nwebhook = 'http://{}/s3cret'", listener.local_addr().unwrap());
         assert_eq!(notifier(&table, dir.path()).probe(None).await, Vec::new());

@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex};
 
 use kvarter_languages::test_harness::languages;
+use kvarter_testing::FrozenTime;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
@@ -12,13 +13,8 @@ use super::config::Config;
 use super::notice::{Change, Event, Notice};
 use crate::record::{Alarm, Severity};
 
-pub(super) fn use_ring() {
-    // Fails if another test of this process did it first.
-    drop(rustls::crypto::ring::default_provider().install_default());
-}
-
 pub(super) fn config(text: &str) -> Config {
-    use_ring();
+    kvarter_testing::use_ring();
     Config::parse(text, languages()).unwrap()
 }
 
@@ -30,10 +26,12 @@ pub(super) fn raised(alarms: impl IntoIterator<Item = Alarm>) -> Notice {
     Notice::new(alarms.into_iter().map(|alarm| Change { event: Event::Raised, alarm }).collect())
 }
 
+/// Paused time stands still while it runs, so no request times out.
 pub(super) struct HttpServer {
     pub(super) url: String,
     bodies: Arc<Mutex<Vec<Value>>>,
     _task: JoinSet<()>,
+    _frozen: FrozenTime,
 }
 
 impl HttpServer {
@@ -54,7 +52,7 @@ impl HttpServer {
                 stream.write_all(response.as_bytes()).await.unwrap();
             }
         });
-        Self { url, bodies, _task: task }
+        Self { url, bodies, _task: task, _frozen: FrozenTime::begin() }
     }
 
     pub(super) fn bodies(&self) -> Vec<Value> {

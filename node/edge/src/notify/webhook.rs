@@ -134,16 +134,16 @@ fn origin(url: &Url) -> String {
 mod tests {
     use serde_json::json;
 
-    use super::super::test_harness::{HttpServer, use_ring};
+    use super::super::test_harness::HttpServer;
     use super::*;
 
     async fn post_to(server: &HttpServer) -> anyhow::Error {
-        use_ring();
+        kvarter_testing::use_ring();
         let webhook = Webhook::new(&format!("{}/secret?key=s3cret", server.url), &BTreeMap::new()).unwrap();
         webhook.post(&json!({}), "1").await.unwrap_err()
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_redirect_is_a_failure_that_names_the_new_address_without_secrets() {
         let cases = [
             ("301 Moved", "/", "/;"),
@@ -163,7 +163,7 @@ mod tests {
         }
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn other_failures_name_only_the_host() {
         let server = HttpServer::start(&["429 Too Many Requests\r\nRetry-After: 90", "no status"]).await;
         let refused: Refused = post_to(&server).await.downcast().unwrap();

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kvarter_testing::FrozenTime;
 use rustls_pki_types::PrivatePkcs8KeyDer;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncWrite, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpListener;
@@ -9,17 +10,17 @@ use tokio_rustls::TlsAcceptor;
 
 use super::*;
 
-fn use_ring() {
-    drop(rustls::crypto::ring::default_provider().install_default());
-}
-
 #[derive(Default)]
 struct SmtpServer {
     /// The beginning of the line that it never answers. The greeting answers `CONNECT`.
     stalls_at: Option<&'static str>,
+    /// Its reply to a whole mail, if not the usual one.
+    acceptance: Option<String>,
     tls: Option<TlsAcceptor>,
     /// All that it has received.
     lines: Vec<String>,
+    /// Until it stalls.
+    frozen: Option<FrozenTime>,
 }
 
 impl SmtpServer {
@@ -40,7 +41,8 @@ impl SmtpServer {
         settings: &str,
         call: impl AsyncFnOnce(&MailServer) -> anyhow::Result<()>,
     ) -> Result<(), String> {
-        use_ring();
+        kvarter_testing::use_ring();
+        self.frozen = Some(FrozenTime::begin());
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let settings =
             format!("from = 'city@example.org'\nserver = 'smtp://{}{settings}", listener.local_addr().unwrap());
@@ -64,10 +66,11 @@ impl SmtpServer {
     async fn converse(&mut self, stream: impl AsyncRead + AsyncWrite + Unpin) -> bool {
         let mut lines = BufReader::new(stream).lines();
         let mut is_in_mail = false;
+        let acceptance = self.acceptance.clone();
         while let Ok(Some(line)) = lines.next_line().await {
             self.lines.push(line.clone());
             let answer = match line.split(' ').next().unwrap() {
-                "." => "250 accepted",
+                "." => acceptance.as_deref().unwrap_or("250 accepted"),
                 _ if is_in_mail => continue,
                 "EHLO" if self.tls.is_some() => "250-test\r\n250-STARTTLS\r\n250 AUTH PLAIN",
                 "EHLO" => "250-test\r\n250 AUTH PLAIN",
@@ -86,10 +89,10 @@ impl SmtpServer {
         false
     }
 
-    async fn answer(&self, stream: &mut (impl AsyncWrite + Unpin), line: &str, answer: &str) {
+    async fn answer(&mut self, stream: &mut (impl AsyncWrite + Unpin), line: &str, answer: &str) {
         if self.stalls_at.is_some_and(|stall| line.starts_with(stall)) {
             // Time jumps to the client's deadline.
-            tokio::time::pause();
+            self.frozen = None;
             std::future::pending::<()>().await;
         }
         stream.write_all(format!("{answer}\r\n").as_bytes()).await.unwrap();
@@ -101,7 +104,7 @@ impl SmtpServer {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_mail_arrives_with_its_headers_and_text() {
     let mut server = SmtpServer::default();
     server.receive("'\nhello_name = 'kv1.example.org'", "duty@example.org").await.unwrap();
@@ -112,6 +115,7 @@ async fn a_mail_arrives_with_its_headers_and_text() {
     for part in [
         "To: duty@example.org",
         id,
+        "MIME-Version: 1.0",
         "Subject: A pump is blocked",
         "List-Unsubscribe: <https://town.example/stop>",
         "See to it.",
@@ -120,14 +124,22 @@ async fn a_mail_arrives_with_its_headers_and_text() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
+async fn a_bare_or_very_long_acceptance_counts_as_delivery() {
+    for acceptance in ["250".to_owned(), format!("250 2.0.0 {}", "x".repeat(1_100))] {
+        let mut server = SmtpServer { acceptance: Some(acceptance), ..SmtpServer::default() };
+        assert_eq!(server.receive("'", "duty@example.org").await, Ok(()), "{:?}", server.acceptance);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_probe_sends_no_mail() {
     let mut server = SmtpServer::default();
     Box::pin(server.serve("'", async |client| client.probe().await)).await.unwrap();
     assert_eq!([server.position("EHLO"), server.position("MAIL")], [Some(0), None]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_unknown_address_fails_with_the_servers_reason() {
     let mut server = SmtpServer::default();
     let error = server.receive("'", "unknown@example.org").await.unwrap_err();
@@ -135,11 +147,10 @@ async fn an_unknown_address_fails_with_the_servers_reason() {
     assert!(server.lines[0].contains('.') && !server.lines[0].contains('['), "the default of {}", server.lines[0]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn no_step_waits_without_end() {
     for stall in ["CONNECT", "EHLO", "MAIL", "RCPT", "DATA", ".", "QUIT"] {
         let result = SmtpServer { stalls_at: Some(stall), ..SmtpServer::default() }.receive("'", "a@example.org").await;
-        tokio::time::resume();
         match result {
             Ok(()) => assert_eq!(stall, "QUIT"),
             Err(error) => assert!(stall != "QUIT" && error.ends_with("no answer within 30s"), "{stall}: {error}"),
@@ -147,15 +158,18 @@ async fn no_step_waits_without_end() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_password_is_sent_only_after_starttls() {
-    use_ring();
+    kvarter_testing::use_ring();
     let dir = tempfile::tempdir().unwrap();
     let identity = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
     std::fs::write(dir.path().join("ca"), identity.cert.pem()).unwrap();
     std::fs::write(dir.path().join("password"), "s3cret\n").unwrap();
     let key = PrivatePkcs8KeyDer::from(identity.signing_key.serialize_der());
-    let tls = rustls::ServerConfig::builder().with_no_client_auth();
+    let tls = rustls::ServerConfig::builder_with_provider(crate::tls::provider())
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_no_client_auth();
     let tls = tls.with_single_cert(vec![identity.cert.der().clone()], key.into()).unwrap();
     let settings = format!(
         "?tls=opportunistic'\nuser = 'me'\npassword_file = '{0}/password'\nca_file = '{0}/ca'",

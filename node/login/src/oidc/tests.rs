@@ -1,5 +1,6 @@
 //! Tokens as Entra ID and Keycloak document them, bad tokens, and the provider's keys over time.
 
+use kvarter_testing::FrozenTime;
 use serde_json::json;
 
 use super::test_harness::{TestProvider, config, ec_key, encoded, rsa_key, token};
@@ -147,8 +148,9 @@ async fn log_in(server: &TestProvider, client: &Provider, now_s: i64) -> Result<
     client.account(&code, &attempt, now_s).await.map(|account| account.name)
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_new_key_is_fetched_at_once_and_unknown_ones_once_a_minute() {
+    let _frozen = FrozenTime::begin();
     let server = TestProvider::start().await;
     let client = server.client();
     let steps = [
@@ -167,8 +169,9 @@ async fn a_new_key_is_fetched_at_once_and_unknown_ones_once_a_minute() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn known_keys_are_kept_while_discovery_fails() {
+    let _frozen = FrozenTime::begin();
     let server = TestProvider::start().await;
     let client = server.client();
     server.state.lock().is_discovery_down = true;
@@ -183,8 +186,9 @@ async fn known_keys_are_kept_while_discovery_fails() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_provider_with_another_name_is_not_used() {
+    let _frozen = FrozenTime::begin();
     let server = TestProvider::start().await;
     let client = Provider { config: config(&format!("{}/", server.issuer)), ..server.client() };
     let refused = log_in(&server, &client, 0).await.unwrap_err().to_string();
@@ -200,8 +204,9 @@ fn entra_ids_address_needs_a_verified_domain_only_if_it_is_the_name() {
     assert_eq!([&claims, &verified].map(|claims| is_admitted(config(ENTRA), claims)), [false, true]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_secret_is_sent_in_the_form_if_the_provider_offers_that() {
+    let _frozen = FrozenTime::begin();
     let server = TestProvider::start().await;
     let secret = tempfile::NamedTempFile::new().unwrap();
     for (methods, is_in_form) in [(vec![], false), (vec!["client_secret_basic", "client_secret_post"], true)] {

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 
 use http::header::COOKIE;
 use kvarter_login::test_harness::TestProvider;
+use kvarter_testing::FrozenTime;
 use serde_json::json;
 
 use super::*;
@@ -19,6 +20,7 @@ struct City {
     admission: Arc<Everybody>,
     provider: TestProvider,
     pages: [Page; 2],
+    _frozen: FrozenTime,
 }
 
 struct Answer {
@@ -36,7 +38,7 @@ impl City {
         let pages = ["one", "two"].map(|name| page(links(name, &nodes), &admission, Some(provider.client())));
         // The tests use links at one node, which then waits for no other.
         nodes.told.lock().values_mut().for_each(|node| node.is_reachable = false);
-        Self { nodes, admission, provider, pages }
+        Self { nodes, admission, provider, pages, _frozen: FrozenTime::begin() }
     }
 
     async fn send(&self, node: usize, request: Request<Body>) -> Answer {
@@ -69,7 +71,7 @@ impl City {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_login_ends_at_another_node_and_leads_to_the_view_that_was_asked_for() {
     let city = City::new().await;
     let refused = city.get(0, "/devices?kind=pump", "").await;
@@ -81,7 +83,7 @@ async fn a_login_ends_at_another_node_and_leads_to_the_view_that_was_asked_for()
     assert!(city.get(1, &callback, &cookie).await.body.contains("invalid_grant"), "a code works once");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_link_leads_to_the_view_that_was_refused_and_to_no_other_site() {
     let city = City::new().await;
     let refused = city.get(0, "/alarms/hot-quay-pump-1", "").await.cookie;
@@ -92,7 +94,7 @@ async fn a_link_leads_to_the_view_that_was_refused_and_to_no_other_site() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_callback_counts_only_in_the_browser_that_began_it_and_in_time() {
     let city = City::new().await;
     let (callback, cookie) = city.begin("/login").await;
@@ -106,7 +108,7 @@ async fn a_callback_counts_only_in_the_browser_that_began_it_and_in_time() {
     assert!(city.admission.begun.lock().is_empty());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_providers_refusal_is_shown_as_text() {
     let city = City::new().await;
     let (callback, cookie) = city.begin("/login").await;
@@ -123,7 +125,7 @@ fn a_login_leads_only_to_views_of_this_page() {
     assert_eq!(foreign.map(own_view), ["/"; 9]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_code_becomes_a_session_once_and_only_with_the_token_of_its_command_line() {
     let city = City::new().await;
     let (callback, cookie) = city.begin(&format!("/login?port=4711&challenge={}", challenge_of(TOKEN))).await;
@@ -141,7 +143,7 @@ async fn a_code_becomes_a_session_once_and_only_with_the_token_of_its_command_li
     assert!(matches!(city.admission.begun.lock()[..], [Evidence::Code(_, 0)]));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_command_line_can_use_a_personal_link_once_and_no_other_link() {
     let city = City::new().await;
     let (personal, other) = (city.link(true), city.link(false));
@@ -151,7 +153,7 @@ async fn a_command_line_can_use_a_personal_link_once_and_no_other_link() {
     assert_eq!([city.get(0, &personal, "").await.status, city.get(0, &other, "").await.status], [401, 200]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_personal_session_lasts_for_thirty_days_after_each_use() {
     let city = City::new().await;
     let first = city.get(0, &city.link(true), "").await.cookie;
@@ -161,7 +163,7 @@ async fn a_personal_session_lasts_for_thirty_days_after_each_use() {
     assert_eq!([city.get(0, "/", &first).await.status, city.get(0, "/", &renewed).await.status], [401, 200]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_session_that_no_longer_counts_gets_nothing_and_is_not_renewed() {
     let city = City::new().await;
     let cookie = city.get(0, &city.link(true), "").await.cookie;
@@ -183,7 +185,7 @@ async fn a_session_that_no_longer_counts_gets_nothing_and_is_not_renewed() {
     assert_eq!(city.get(0, &unused, "").await.status, 200, "a refusal does not use up a link");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_login_of_a_command_line_always_asks_the_person() {
     let city = City::new().await;
     let of_command_line = city.get(0, &format!("/login?port=4711&challenge={}", challenge_of(TOKEN)), "").await;
@@ -191,7 +193,7 @@ async fn the_login_of_a_command_line_always_asks_the_person() {
     assert_eq!([of_command_line, of_browser].map(|begun| begun.location.contains("prompt=login")), [true, false]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_link_stays_unused_while_the_session_of_a_command_line_cannot_be_stored() {
     let city = City::new().await;
     let link = city.link(true);
@@ -201,7 +203,7 @@ async fn a_link_stays_unused_while_the_session_of_a_command_line_cannot_be_store
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_link_replaces_a_personal_session_only_by_one_of_the_same_person() {
     let city = City::new().await;
     let personal = city.get(0, &city.link(true), "").await.cookie;

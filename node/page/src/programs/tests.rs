@@ -72,7 +72,7 @@ async fn json_of(response: Response) -> Json {
     serde_json::from_slice(&to_bytes(response.into_body(), usize::MAX).await.unwrap()).unwrap()
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_token_gets_zeros_and_lacks_only_what_has_no_value() {
     let page = page_with(|_| {});
     let history = json_of(send(&page, post(READ, TOKEN), "\u{feff}{}").await).await;
@@ -87,7 +87,7 @@ async fn a_token_gets_zeros_and_lacks_only_what_has_no_value() {
     assert_eq!(history["points"][0], json!({ "value": { "number": 0.0 } }));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_token_as_a_password_only_reads_and_does_not_replace_a_session() {
     let page = page_with(|_| {});
     let password = basic("kvt_known");
@@ -104,7 +104,7 @@ async fn a_token_as_a_password_only_reads_and_does_not_replace_a_session() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn every_error_is_json_with_a_fitting_status() {
     let page = page_with(|_| {});
     let get = |path: &str| Request::get(path).header("authorization", TOKEN);
@@ -136,7 +136,7 @@ async fn every_error_is_json_with_a_fitting_status() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn only_csv_files_make_a_browser_ask_for_a_password() {
     let page = page_with(|_| {});
     for (path, expected) in [("/history.csv", vec![BASIC, BEARER]), (READ, vec![BEARER])] {
@@ -146,14 +146,14 @@ async fn only_csv_files_make_a_browser_ask_for_a_password() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_program_may_ask_for_the_head_of_a_file() {
     let response = send(&page_with(|_| {}), Request::head("/twins.csv").header("authorization", TOKEN), "").await;
     assert_eq!(response.headers()["content-type"], "text/csv; charset=utf-8");
     assert!(to_bytes(response.into_body(), usize::MAX).await.unwrap().is_empty());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_port_without_tls_takes_tokens_only_from_its_machine_and_trusted_proxies() {
     let page = page_with(|config| {
         config.is_plain = true;
@@ -198,7 +198,7 @@ async fn a_download_that_stalls_loses_its_turn_and_fails() {
     to_bytes(stalled.into_body(), usize::MAX).await.unwrap_err();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_description_has_each_unary_method_and_all_that_they_refer_to() {
     let description = json_of(send(&page_with(|_| {}), Request::get(DESCRIPTION), "").await).await;
     let mut paths = description["paths"].as_object().unwrap().clone();

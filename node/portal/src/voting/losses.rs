@@ -123,7 +123,7 @@ mod tests {
         assert_eq!(periods(&open, &inside), [100..110, 130..150, 190..200]);
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn ballots_under_an_earlier_key_are_lost_but_those_cast_again_or_without_a_note_are_not() {
         let directory = tempfile::tempdir().unwrap();
         let store = claimed(&directory);
@@ -139,7 +139,7 @@ mod tests {
         assert!(said.contains("from 1970-01-01 00:01 UTC to 1970-01-01 02:00 UTC"), "{said}");
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_box_of_an_earlier_release_that_is_gone_or_was_begun_again_is_lost() {
         let directory = tempfile::tempdir().unwrap();
         let store = claimed(&directory);

@@ -158,7 +158,7 @@ mod tests {
     use super::*;
     use crate::store::tests::claimed;
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_key_is_sealed_for_the_current_escrow_but_never_after_its_destruction() {
         let directory = tempfile::tempdir().unwrap();
         let store = Arc::new(claimed(&directory));
@@ -179,7 +179,7 @@ mod tests {
         assert_eq!(store.list("erased/votes").await.unwrap(), ["1f.sealed"]);
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn the_result_of_an_earlier_release_is_read_with_its_lost_boxes() {
         let directory = tempfile::tempdir().unwrap();
         let vault = Vault::new(Arc::new(claimed(&directory)), None);

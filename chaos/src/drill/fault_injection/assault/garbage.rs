@@ -174,8 +174,9 @@ mod tests {
 
     use futures::{StreamExt as _, stream};
     use kvarter_cluster::PortTls;
+    use kvarter_testing::FrozenTime;
     use tokio::io::AsyncWriteExt as _;
-    use tokio::net::TcpListener;
+    use tokio::net::{TcpListener, TcpSocket};
     use tokio::task::JoinSet;
 
     use super::*;
@@ -209,8 +210,9 @@ mod tests {
         (address, serving)
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn only_who_is_turned_away_by_the_other_end_was_refused() {
+        let _frozen = FrozenTime::begin();
         let domain = "localhost".to_owned();
         let blank = TlsIdentity { ca_pem: Vec::new(), certificate_pem: Vec::new(), key_pem: Vec::new(), domain };
         let mut own = stranger(&blank).unwrap();
@@ -226,7 +228,10 @@ mod tests {
         let distrustful = TlsIdentity { ca_pem: stranger.certificate_pem.clone(), ..stranger };
         let unmade = [judge(&misfit).await, judge(&distrustful).await];
         drop(serving);
-        let nobody = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap().local_addr().unwrap().to_string();
+        // It keeps its port, and does not listen.
+        let closed = TcpSocket::new_v4().unwrap();
+        closed.bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
+        let nobody = closed.local_addr().unwrap().to_string();
         let absent = Answer::of_greeting("x", hello(&nobody, &anonymous(&own)).await).wrong;
         for wrong in unmade.into_iter().chain([absent]) {
             assert!(wrong.as_ref().is_some_and(|wrong| wrong.starts_with("no handshake took place")), "{wrong:?}");

@@ -48,7 +48,7 @@ impl Setup {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_retry_is_the_same_request_also_after_a_restart_and_more_alarms() {
     let setup = Setup::new("kvarter", &["503 Busy"]).await;
     setup.poll(&mut setup.channel(), &[alarm("a")], Role::Holder).await.unwrap_err();
@@ -59,14 +59,14 @@ async fn a_retry_is_the_same_request_also_after_a_restart_and_more_alarms() {
     assert_eq!(setup.server.bodies()[0], setup.server.bodies()[1]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_request_that_is_too_large_is_divided() {
     let setup = Setup::new("kvarter", &["413 Content Too Large"]).await;
     setup.poll(&mut setup.channel(), &[alarm("a"), alarm("b")], Role::Holder).await.unwrap();
     assert_eq!(setup.received(), ["raised a, raised b", "raised a", "raised b"]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_acknowledgement_sends_no_message() {
     let setup = Setup::new("kvarter", &[]).await;
     let mut channel = setup.channel();
@@ -76,7 +76,7 @@ async fn an_acknowledgement_sends_no_message() {
     assert_eq!(setup.received(), ["raised a", "cleared a"]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_standby_takes_over_with_what_the_holder_has_not_delivered() {
     let setup = Setup::new("kvarter", &[]).await;
     let mut channel = setup.channel();
@@ -88,7 +88,7 @@ async fn a_standby_takes_over_with_what_the_holder_has_not_delivered() {
     assert_eq!(setup.received(), ["raised b"]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_standby_reports_an_outage_and_its_end() {
     let setup = Setup::new("kvarter", &[]).await;
     let mut channel = setup.channel();
@@ -98,7 +98,7 @@ async fn a_standby_reports_an_outage_and_its_end() {
     assert_eq!(setup.received(), ["raised cluster_unreachable", "cleared cluster_unreachable"]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_outage_that_could_not_be_reported_in_time_is_sent_only_as_ended() {
     for role in [Role::Holder, Role::Standby { delivered: String::new() }] {
         let setup = Setup::new("kvarter", &["503 Busy"]).await;
@@ -110,7 +110,7 @@ async fn an_outage_that_could_not_be_reported_in_time_is_sent_only_as_ended() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_ledger_that_cannot_be_written_is_a_failure_but_stops_and_repeats_nothing() {
     let setup = Setup::new("kvarter", &[]).await;
     let mut channel = setup.channel();
@@ -122,14 +122,12 @@ async fn a_ledger_that_cannot_be_written_is_a_failure_but_stops_and_repeats_noth
     assert_eq!(setup.received(), ["raised a"]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn alertmanager_gets_firing_alerts_again() {
     let setup = Setup::new("alertmanager", &[]).await;
     let mut channel = setup.channel();
     setup.poll(&mut channel, &[alarm("a")], Role::Holder).await.unwrap();
-    tokio::time::pause();
     tokio::time::advance(REFRESH_INTERVAL).await;
-    tokio::time::resume();
     setup.poll(&mut channel, &[alarm("a")], Role::Holder).await.unwrap();
     let names: Vec<_> = setup.server.bodies().iter().map(|body| body[0]["labels"]["alarm"].clone()).collect();
     assert_eq!(names, ["a", "a"]);
@@ -152,7 +150,7 @@ fn work_order(version: u64, crew: &str, status: &str) -> Alarm {
     super::super::work_orders::read(&twin).unwrap()
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_crew_gets_each_change_of_its_own_work_orders_once_across_restarts() {
     let mut setup = Setup::new("kvarter", &[]).await;
     setup.config.receivers[0].topic = Topic::WorkOrders { crew: Some("Hold Øst".to_owned()) };
@@ -171,7 +169,7 @@ async fn a_crew_gets_each_change_of_its_own_work_orders_once_across_restarts() {
     assert!(!bodies[0].to_string().contains("hold"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn messages_are_spaced_only_during_a_storm_and_none_is_lost() {
     let setup = Setup::new("kvarter", &[]).await;
     let mut channel = setup.channel();
