@@ -86,7 +86,7 @@ fn membership_to_wire(membership: &Membership) -> wire::Membership {
     let voters = membership.get_joint_config().iter();
     wire::Membership {
         voters: voters.map(|set| wire::NodeSet { nodes: set.iter().copied().collect() }).collect(),
-        learners: membership.learner_ids().collect(),
+        learners: membership.non_write_voter_ids().collect(),
     }
 }
 

@@ -4,6 +4,7 @@ mod content;
 
 use std::any::Any;
 use std::io;
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -202,8 +203,9 @@ impl Replica {
 
     fn apply_payload(&self, log_id: LogId, payload: &raft::Payload) -> io::Result<()> {
         let index = LogIndex(log_id.index());
-        self.content
-            .apply(index, &payload.0)
+        // The Raft library would report a panic as a normal stop.
+        std::panic::catch_unwind(AssertUnwindSafe(|| self.content.apply(index, &payload.0)))
+            .map_err(|_panic| io::Error::other(format!("{}: applying entry {index} has panicked", self.shard)))?
             .map_err(|error| io::Error::other(format!("{}: entry {index} does not decode: {error}", self.shard)))?;
         self.position.lock().applied_bytes += payload.0.len() as u64;
         Ok(())

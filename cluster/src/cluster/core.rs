@@ -229,7 +229,7 @@ async fn serve_peers(
 }
 
 pub(super) async fn stop_raft(raft: &Raft) {
-    if let Err(error) = raft.shutdown().await {
+    if let Err(error) = raft.try_shutdown().await {
         tracing::warn!(%error, "a Raft group did not stop cleanly");
     }
 }

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use openraft::errors::{RPCError, Unreachable};
-use openraft::raft::{StreamAppendError, StreamAppendResult};
+use openraft::raft::{AppendError, AppendResult};
 use parking_lot::Mutex;
 
 use crate::raft::Types;
@@ -48,8 +48,8 @@ pub(super) fn keep(
     shard: ShardId,
     target: NodeId,
     term: u64,
-    answer: StreamAppendResult<Types>,
-) -> Result<StreamAppendResult<Types>, RPCError<Types>> {
+    answer: AppendResult<Types>,
+) -> Result<AppendResult<Types>, RPCError<Types>> {
     let mut promises = promises.lock();
     let acked_index = promises.entry(target).or_default();
     let (at, end) = match &answer {
@@ -57,11 +57,11 @@ pub(super) fn keep(
             acked_index.extend(term, last.index() + 1);
             return Ok(answer);
         }
-        Err(StreamAppendError::Conflict(at)) => match acked_index.broken_at(term, at.index()) {
+        Err(AppendError::Conflict { log_id: at, hint: _ }) => match acked_index.broken_at(term, at.index()) {
             Some(end) => (LogIndex(at.index()), LogIndex(end)),
             None => return Ok(answer),
         },
-        Ok(None) | Err(StreamAppendError::HigherVote(_)) => return Ok(answer),
+        Ok(None) | Err(AppendError::HigherVote(_)) => return Ok(answer),
     };
     let broken = Broken { shard, target, at, end };
     if !std::mem::replace(&mut acked_index.is_told, true) {

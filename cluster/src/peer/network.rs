@@ -2,7 +2,7 @@
 
 use std::future::Future;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::channel::mpsc;
@@ -14,10 +14,11 @@ use openraft::network::{
     Backoff, NetBackoff, NetSnapshot, NetStreamAppend, NetTransferLeader, NetVote, RPCOption, RaftNetworkFactory,
 };
 use openraft::raft::{
-    AppendEntriesRequest, SnapshotResponse, StreamAppendError, StreamAppendResult, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use openraft::{EmptyNode, OptionalSend};
+use tokio_util::task::AbortOnDropHandle;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status, Streaming};
 
@@ -128,15 +129,8 @@ impl Way {
         Ok((client, self.peers.request(self.target, Some(self.shard), message)))
     }
 
-    /// Whether `request` is empty because its entries are purged. The library keeps requesting them from the log
-    /// without end, even after it has decided to send a snapshot.
-    fn lacks_entries(&self, request: &AppendEntriesRequest<Types>) -> bool {
-        let next = request.prev_log_id.as_ref().map_or(0, |previous| previous.index() + 1);
-        request.entries.is_empty() && next < self.log.first_index()
-    }
-
     /// Handles the other replica's answer to an append of the leader of `term`.
-    fn hear(&self, term: u64, response: wire::AppendResponse) -> Result<StreamAppendResult<Types>, RPCError<Types>> {
+    fn hear(&self, term: u64, response: wire::AppendResponse) -> Result<AppendResult<Types>, RPCError<Types>> {
         self.peers.heard_from(self.target);
         self.teller.keep(self.target, response.stamp);
         let answer = append_result(response).map_err(|error| damaged(&error))?;
@@ -164,12 +158,12 @@ pub(crate) fn append_to_wire(
     }
 }
 
-pub(crate) fn append_result(response: wire::AppendResponse) -> Result<StreamAppendResult<Types>, crate::DamagedBytes> {
+pub(crate) fn append_result(response: wire::AppendResponse) -> Result<AppendResult<Types>, crate::DamagedBytes> {
     use wire::append_response::Result as Answer;
     Ok(match response.result {
         Some(Answer::Stored(stored)) => Ok(stored.last.map(raft::log_id_from_wire)),
-        Some(Answer::Conflict(at)) => Err(StreamAppendError::Conflict(raft::log_id_from_wire(at))),
-        Some(Answer::HigherVote(vote)) => Err(StreamAppendError::HigherVote(raft::vote_from_wire(Some(vote))?)),
+        Some(Answer::Conflict(at)) => Err(AppendError::Conflict { log_id: raft::log_id_from_wire(at), hint: None }),
+        Some(Answer::HigherVote(vote)) => Err(AppendError::HigherVote(raft::vote_from_wire(Some(vote))?)),
         None => return Err(crate::DamagedBytes { reason: "an append answer is empty".to_owned() }),
     })
 }
@@ -179,7 +173,7 @@ impl NetStreamAppend<Types> for Link {
         &'s mut self,
         input: Input,
         option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<Types>, RPCError<Types>>>, RPCError<Types>>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<AppendResult<Types>, RPCError<Types>>>, RPCError<Types>>>
     where
         Input: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
     {
@@ -197,30 +191,22 @@ impl NetStreamAppend<Types> for Link {
             let sent = Arc::new(AtomicU64::new(0));
             // All requests of a stream have one leader.
             let term = Arc::new(AtomicU64::new(0));
-            let is_over = Arc::new(AtomicBool::new(false));
-            let (counted, led, ends) = (Arc::clone(&sent), Arc::clone(&term), Arc::clone(&is_over));
+            let (counted, led) = (Arc::clone(&sent), Arc::clone(&term));
             let known = way.clone();
             let requests = riding(input).map(move |request| {
                 counted.fetch_add(1, Ordering::Relaxed);
                 led.store(request.vote.leader_id().term, Ordering::Relaxed);
-                ends.fetch_or(known.lacks_entries(&request), Ordering::Relaxed);
                 let tick_ms = u32::try_from(known.log.tick().as_millis()).unwrap_or(u32::MAX);
                 wire::AppendRequest { tick_ms, ..append_to_wire(&request, Some(known.teller.word(known.target))) }
             });
+            let (requests, upload) = upload(requests, Arc::clone(&sent));
             let (mut client, request) = way.request(requests)?;
             let limit = option.soft_ttl().max(PROGRESS_TIMEOUT);
-            let responses = match within(limit, client.append(request)).await {
-                Ok(responses) => responses,
-                Err(error) => {
-                    // The library pauses between the requests of a stream, but not before it opens the next stream.
-                    tokio::time::sleep(UNREACHABLE_PAUSE).await;
-                    return Err(error);
-                }
-            };
-            let answers = futures::stream::unfold(Some((responses, 0u64)), move |state| {
-                let (sent, term, is_over) = (Arc::clone(&sent), Arc::clone(&term), Arc::clone(&is_over));
+            let responses = within(limit, client.append(request)).await?;
+            let answers = futures::stream::unfold(Some((responses, upload, 0u64)), move |state| {
+                let (sent, term) = (Arc::clone(&sent), Arc::clone(&term));
                 async move {
-                    let (mut responses, answered) = state?;
+                    let (mut responses, upload, answered) = state?;
                     let next = loop {
                         match tokio::time::timeout(limit, responses.next()).await {
                             Ok(next) => break next?,
@@ -229,13 +215,10 @@ impl NetStreamAppend<Types> for Link {
                         }
                     };
                     match next {
-                        Ok(_) if is_over.load(Ordering::Relaxed) => {
-                            Some((Err(rpc_error(&Status::out_of_range("the next entries are purged"))), None))
-                        }
                         Ok(response) => {
                             let result = way.hear(term.load(Ordering::Relaxed), response);
                             let ends = !matches!(result, Ok(Ok(_)));
-                            Some((result, (!ends).then_some((responses, answered + 1))))
+                            Some((result, (!ends).then_some((responses, upload, answered + 1))))
                         }
                         Err(status) => Some((Err(rpc_error(&status)), None)),
                     }
@@ -246,6 +229,21 @@ impl NetStreamAppend<Types> for Link {
     }
 }
 
+/// Polls `requests` in a task of its own. A full connection could stop polling them during a read of the log, for whose
+/// end the library waits. It also waits for the end of the answers, so the end of the requests counts as `sent`.
+fn upload(
+    requests: impl Stream<Item = wire::AppendRequest> + Send + 'static,
+    sent: Arc<AtomicU64>,
+) -> (mpsc::Receiver<wire::AppendRequest>, AbortOnDropHandle<()>) {
+    let (tx, rx) = mpsc::channel(1);
+    let task = tokio::spawn(async move {
+        if requests.map(Ok).forward(tx).await.is_ok() {
+            sent.fetch_add(1, Ordering::Relaxed);
+        }
+    });
+    (rx, AbortOnDropHandle::new(task))
+}
+
 impl Heartbeats {
     /// Sends a heartbeat after the previous ones. Cancel safe: the next one opens a new stream, so it never gets this
     /// answer.
@@ -254,7 +252,7 @@ impl Heartbeats {
         way: &Way,
         heartbeat: &AppendEntriesRequest<Types>,
         limit: Duration,
-    ) -> Result<StreamAppendResult<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         let (mut requests, mut responses) = match self.stream.take() {
             Some(stream) => stream,
             None => {
@@ -290,7 +288,7 @@ impl Link {
             shard: self.way.shard.0,
             vote: Some(raft::vote_to_wire(&rpc.vote)),
             last: rpc.last_log_id.as_ref().map(raft::log_id_to_wire),
-            leadership_transfer: rpc.leadership_transfer,
+            leadership_transfer: rpc.leadership_transfer_from.is_some(),
             pre_vote,
         };
         let (mut client, request) = self.way.request(message)?;

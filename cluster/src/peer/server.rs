@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::future::ready;
+use std::pin::Pin;
 use std::sync::Arc;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -10,7 +12,7 @@ use futures::stream::BoxStream;
 use futures::{Stream, StreamExt};
 use openraft::async_runtime::Instant as _;
 use openraft::async_runtime::watch::WatchReceiver as _;
-use openraft::raft::{AppendEntriesRequest, StreamAppendError, TransferLeaderRequest, VoteRequest};
+use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest};
 use parking_lot::{Mutex, RwLock};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status, Streaming};
@@ -95,6 +97,32 @@ fn well_formed(
     })
 }
 
+/// Answers that make the leader a suspect if they are dropped before their end.
+struct WatchedAppends {
+    answers: Appends,
+    peers: Arc<Peers>,
+    from: NodeId,
+    has_ended: bool,
+}
+
+impl Stream for WatchedAppends {
+    type Item = Result<wire::AppendResponse, Status>;
+
+    fn poll_next(mut self: Pin<&mut Self>, ctx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        let next = self.answers.poll_next_unpin(ctx);
+        self.has_ended = matches!(next, Poll::Ready(None | Some(Err(_))));
+        next
+    }
+}
+
+impl Drop for WatchedAppends {
+    fn drop(&mut self) {
+        if !self.has_ended {
+            self.peers.suspect(self.from);
+        }
+    }
+}
+
 impl PeerServer {
     fn append(&self, requests: Streaming<wire::AppendRequest>, broken: impl Fn() + Send + 'static) -> Appends {
         use wire::append_response::Result as Answer;
@@ -131,8 +159,10 @@ impl PeerServer {
                     }
                     let result = match result {
                         Ok(last) => Answer::Stored(wire::Stored { last: last.as_ref().map(raft::log_id_to_wire) }),
-                        Err(StreamAppendError::Conflict(at)) => Answer::Conflict(raft::log_id_to_wire(&at)),
-                        Err(StreamAppendError::HigherVote(vote)) => Answer::HigherVote(raft::vote_to_wire(&vote)),
+                        Err(AppendError::Conflict { log_id: at, hint: _ }) => {
+                            Answer::Conflict(raft::log_id_to_wire(&at))
+                        }
+                        Err(AppendError::HigherVote(vote)) => Answer::HigherVote(raft::vote_to_wire(&vote)),
                     };
                     Ok(wire::AppendResponse { result: Some(result), stamp: Some(stamper.stamp(now)) })
                 }
@@ -142,10 +172,13 @@ impl PeerServer {
     }
 
     async fn vote(&self, request: wire::VoteRequest) -> Result<wire::VoteResponse, Status> {
+        // The request does not name the leader that hands over, so it overrides the lease of any leader. That can cost
+        // an election, but no read relies on a lease.
+        let followed = self.raft.metrics().borrow_watched().vote;
         let rpc = VoteRequest {
             vote: raft::vote_from_wire(request.vote).map_err(|error| malformed(&error))?,
             last_log_id: request.last.map(raft::log_id_from_wire),
-            leadership_transfer: request.leadership_transfer,
+            leadership_transfer_from: request.leadership_transfer.then_some(followed),
         };
         let response = if request.pre_vote { self.raft.pre_vote(rpc).await } else { self.raft.vote(rpc).await };
         let response = response.map_err(|error| Status::unavailable(error.to_string()))?;
@@ -237,7 +270,10 @@ impl Peer for PeerService {
         let shard = request.metadata().get("kvarter-shard").and_then(|shard| shard.to_str().ok()?.parse().ok());
         let shard = shard.ok_or_else(|| Status::invalid_argument("kvarter-shard is missing"))?;
         let peers = Arc::clone(&self.peers);
-        Ok(Response::new(self.group(shard)?.append(request.into_inner(), move || peers.suspect(from))))
+        // A broken connection shows first either as an error among the requests, or as dropped answers.
+        let answers = self.group(shard)?.append(request.into_inner(), move || peers.suspect(from));
+        let answers = WatchedAppends { answers, peers: Arc::clone(&self.peers), from, has_ended: false };
+        Ok(Response::new(answers.boxed()))
     }
 
     async fn vote(&self, request: Request<wire::VoteRequest>) -> Result<Response<wire::VoteResponse>, Status> {

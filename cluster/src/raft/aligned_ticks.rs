@@ -3,10 +3,8 @@
 //! proportion to their number.
 
 use std::future::Future;
-use std::io;
 use std::time::Duration;
 
-use openraft::async_runtime::{Select2, Select3, Select4};
 use openraft::{AsyncRuntime, Instant as _, OptionalSend, TokioInstant};
 use openraft_rt_tokio::TokioRuntime;
 
@@ -74,10 +72,8 @@ impl AsyncRuntime for AlignedTicks {
         }
     }
 
-    /// The library uses this for its ticks; all other waits with it are very short.
     fn sleep_until(deadline: TokioInstant) -> Self::Sleep {
-        let tick = Tick::current().filter(|_| deadline > TokioInstant::now() + MOMENT);
-        TokioRuntime::sleep_until(tick.map_or(deadline, |tick| tick.at(deadline)))
+        TokioRuntime::sleep_until(deadline)
     }
 
     fn sleep(duration: Duration) -> Self::Sleep {
@@ -88,44 +84,14 @@ impl AsyncRuntime for AlignedTicks {
         TokioRuntime::timeout(duration, future)
     }
 
+    /// The library waits with this for its next heartbeat and its next election.
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(deadline: TokioInstant, future: F) -> Self::Timeout<R, F> {
-        TokioRuntime::timeout_at(deadline, future)
-    }
-
-    fn select2<A, B>(a: A, b: B) -> impl Future<Output = Select2<A::Output, B::Output>> + OptionalSend
-    where
-        A: Future + OptionalSend,
-        B: Future + OptionalSend,
-    {
-        TokioRuntime::select2(a, b)
-    }
-
-    fn select3<A, B, C>(
-        a: A,
-        b: B,
-        c: C,
-    ) -> impl Future<Output = Select3<A::Output, B::Output, C::Output>> + OptionalSend
-    where
-        A: Future + OptionalSend,
-        B: Future + OptionalSend,
-        C: Future + OptionalSend,
-    {
-        TokioRuntime::select3(a, b, c)
-    }
-
-    fn select4<A, B, C, D>(
-        a: A,
-        b: B,
-        c: C,
-        d: D,
-    ) -> impl Future<Output = Select4<A::Output, B::Output, C::Output, D::Output>> + OptionalSend
-    where
-        A: Future + OptionalSend,
-        B: Future + OptionalSend,
-        C: Future + OptionalSend,
-        D: Future + OptionalSend,
-    {
-        TokioRuntime::select4(a, b, c, d)
+        match Tick::current() {
+            Some(tick) if deadline > TokioInstant::now() + MOMENT => {
+                TokioRuntime::timeout_at(tick.at(deadline), future)
+            }
+            _ => TokioRuntime::timeout_at(deadline, future),
+        }
     }
 
     fn is_panic(join_error: &Self::JoinError) -> bool {
@@ -142,13 +108,5 @@ impl AsyncRuntime for AlignedTicks {
 
     fn block_on<F: Future<Output = T>, T>(&mut self, future: F) -> T {
         self.0.block_on(future)
-    }
-
-    fn spawn_blocking<F, T>(work: F) -> impl Future<Output = Result<T, io::Error>> + Send
-    where
-        F: FnOnce() -> T + Send + 'static,
-        T: Send + 'static,
-    {
-        TokioRuntime::spawn_blocking(work)
     }
 }

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context as _, ensure};
+use rustls::crypto::CryptoProvider;
 use rustls::server::WebPkiClientVerifier;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use rustls_pki_types::pem::PemObject as _;
@@ -11,6 +12,12 @@ use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use rustls_platform_verifier::BuilderVerifierExt as _;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
+
+/// The cryptography of all connections.
+#[expect(deprecated, reason = "ring lacks post-quantum key exchange, but the program needs it anyway")]
+pub fn provider() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
+}
 
 /// A connection with or without TLS.
 pub trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -26,9 +33,10 @@ pub struct KeyPair<'a> {
 
 /// Trusts the authorities in `ca`, or else those of the system.
 pub fn connector(ca: Option<&Path>, identity: Option<KeyPair<'_>>) -> anyhow::Result<TlsConnector> {
+    let builder = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions()?;
     let builder = match ca {
-        Some(file) => ClientConfig::builder().with_root_certificates(roots(file)?),
-        None => ClientConfig::builder().with_platform_verifier()?,
+        Some(file) => builder.with_root_certificates(roots(file)?),
+        None => builder.with_platform_verifier()?,
     };
     let config = match identity {
         Some(pair) => {
@@ -46,10 +54,14 @@ pub fn acceptor(pair: KeyPair<'_>) -> anyhow::Result<TlsAcceptor> {
 /// Also asks clients for a certificate of an authority in `ca`. They may connect without one.
 pub fn acceptor_for_clients_of(ca: Option<&Path>, pair: KeyPair<'_>) -> anyhow::Result<TlsAcceptor> {
     let verifier = match ca {
-        Some(file) => WebPkiClientVerifier::builder(roots(file)?.into()).allow_unauthenticated().build()?,
+        Some(file) => WebPkiClientVerifier::builder_with_provider(roots(file)?.into(), provider())
+            .allow_unauthenticated()
+            .build()?,
         None => WebPkiClientVerifier::no_client_auth(),
     };
-    let builder = ServerConfig::builder().with_client_cert_verifier(verifier);
+    let builder = ServerConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()?
+        .with_client_cert_verifier(verifier);
     let config = builder.with_single_cert(certificates(pair.certificate)?, key(pair.key)?).context(pair.mismatch())?;
     Ok(TlsAcceptor::from(Arc::new(config)))
 }

@@ -104,8 +104,8 @@ async fn in_time<T>(connecting: impl Future<Output = io::Result<T>>) -> io::Resu
 fn client_config(tls: &TlsIdentity) -> io::Result<ClientConfig> {
     let mut roots = rustls::RootCertStore::empty();
     roots.add(CertificateDer::from_pem_slice(&tls.ca_pem).map_err(io::Error::other)?).map_err(io::Error::other)?;
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+    let config =
+        ClientConfig::builder_with_provider(kvarter_kit::tls::provider()).with_safe_default_protocol_versions();
     let config = config.map_err(io::Error::other)?.with_root_certificates(roots);
     let mut config = if tls.key_pem.is_empty() {
         config.with_no_client_auth()
