@@ -28,7 +28,7 @@ use kvarter_simulator::{LoadedStreets, ReplaySpan, Speed};
 use tokio::task::JoinSet;
 
 pub(crate) use home::NODES_MAX;
-pub use home::{Authority, Home, HomeOptions, Map, NodeAddresses};
+pub use home::{Authority, Home, HomeOptions, Map, NodeAddresses, Reservation, free_address};
 use interrupt::Interrupts;
 use kvarter_cli::duration;
 use kvarter_server::{Config, StopSignals};

@@ -1,15 +1,9 @@
 //! The page in a browser: runs the tests of `node/page/check/tests` with this build of the program.
 //!
-//! They start their own clusters. A machine that lacks what they need skips them; `.ci/page` installs it.
+//! They start their own clusters. `.ci/tools` and `.ci/page` install what they need.
 use std::collections::BTreeSet;
-use std::io::{Write as _, stderr};
 use std::path::Path;
 use std::process::{Command, Stdio};
-
-fn runs(program: &str) -> bool {
-    let version = Command::new(program).arg("--version").stdin(Stdio::null()).output();
-    version.is_ok_and(|output| output.status.success())
-}
 
 #[test]
 fn the_page_offers_the_trials_and_the_meters_that_services_declare() {
@@ -25,22 +19,7 @@ fn the_page_offers_the_trials_and_the_meters_that_services_declare() {
 #[test]
 fn the_page_works_in_a_browser() {
     let check = Path::new(env!("CARGO_MANIFEST_DIR")).join("page/check");
-    let lacks = if !runs("node") {
-        Some("Node.js, from 20.19 on")
-    } else if !runs("chromium-headless-shell") && !runs("chromium") {
-        Some("Chromium: `apt install chromium-headless-shell`")
-    } else if !Path::new("/usr/sbin/nginx").exists() {
-        Some("nginx: `apt install nginx`")
-    } else if !check.join("node_modules").exists() {
-        Some("packages: `npm ci --prefix node/page/check`")
-    } else {
-        None
-    };
-    if let Some(lacks) = lacks {
-        // Past the test harness, which hides what passing tests print.
-        writeln!(stderr(), "the page was not tested in a browser; that needs {lacks}").expect("standard error is open");
-        return;
-    }
+    assert!(check.join("node_modules").exists(), "run `.ci/tools` and `.ci/page` first");
     let mut tests = Command::new("node");
     tests.args(["--test", "--test-reporter=spec"]).current_dir(check.join("tests")).stdin(Stdio::null());
     // Browsers get the files that the program includes.

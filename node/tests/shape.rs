@@ -42,7 +42,11 @@ node/cli           | cli         | ractor RAFT maud           | access api conne
 node               | node        | RAFT                       | access actors api cli cluster connectors control conventions edge export import kit languages local portal records server services simulator
 chaos              | chaos       |                            | actors api bench cluster connectors conventions history kit languages local server simulator
 chaos/fuzz         | fuzz        | RAFT                       | access actors cluster login server
+chaos/testing      | testing     | ractor RAFT                | features
 ";
+
+/// Any crate may have it as a dev-dependency.
+const TESTING: &str = "kvarter-testing";
 
 struct Crate {
     dir: &'static str,
@@ -116,7 +120,10 @@ fn dependencies_point_one_way() {
     let names: BTreeSet<String> = crates().into_iter().map(|one| one.name).collect();
     let mut found = BTreeMap::new();
     for one in crates() {
-        let dependencies = dependencies(&manifest(one.dir));
+        let manifest = manifest(one.dir);
+        assert!(manifest["dependencies"].get(TESTING).is_none(), "{} may use {TESTING} only in tests", one.name);
+        let mut dependencies = dependencies(&manifest);
+        dependencies.remove(TESTING);
         let strange: Vec<_> = dependencies
             .iter()
             .filter(|name| names.contains(name.as_str()) && !one.knows.contains(name))
@@ -277,4 +284,31 @@ fn clients_read_no_built_in_attribute_by_string() {
         }
     }
     assert!(reads.is_empty(), "read these with `kvarter_records::Record`: {reads:#?}");
+}
+
+/// `cargo test` leaves out a target with `test = false` or with required features.
+#[test]
+fn every_test_is_run_by_cargo_test_or_by_the_gate() {
+    let listing = ["metadata", "--offline", "--no-deps", "--format-version", "1"];
+    let metadata = Command::new(env!("CARGO")).args(listing).output().unwrap();
+    let metadata: serde_json::Value = serde_json::from_slice(&metadata.stdout).unwrap();
+    let packages = metadata["packages"].as_array().unwrap();
+    let mut left_out = BTreeSet::new();
+    for target in packages.iter().flat_map(|package| package["targets"].as_array().unwrap()) {
+        let is_run = target["test"] == true && target["required-features"].is_null();
+        let source = std::fs::read_to_string(target["src_path"].as_str().unwrap()).unwrap();
+        let is_library_with_modules = target["kind"][0] == "lib" && source.contains("mod ");
+        let has_tests = target["kind"][0] == "test" || is_library_with_modules || source.contains("#[cfg(test)]");
+        if has_tests && !is_run {
+            left_out.insert(target["name"].as_str().unwrap());
+        }
+    }
+    let gate = std::fs::read_to_string(root().join(".ci/tests")).unwrap();
+    let named = gate.lines().find_map(|line| line.strip_prefix("targets=(")?.strip_suffix(')')).unwrap();
+    assert_eq!(left_out, named.split(' ').collect(), "`targets` in .ci/tests must name what `cargo test` leaves out");
+
+    for file in sources() {
+        let source = std::fs::read_to_string(&file).unwrap();
+        assert!(!source.lines().any(|line| line.trim_start().starts_with("#[ignore")), "{}", file.display());
+    }
 }

@@ -17,8 +17,7 @@ use kvarter_cluster::{NodeId, Random, TlsIdentity};
 use kvarter_kit::file::replace_file;
 use kvarter_local::Fleet;
 
-pub use addresses::NodeAddresses;
-use addresses::Reservation;
+pub use addresses::{NodeAddresses, Reservation, free_address};
 pub use authority::Authority;
 
 pub(crate) const NODES_MAX: u64 = 9;
@@ -227,7 +226,7 @@ fn choose_portal_address(dir: &Path, random: &dyn Random, reservation: &mut Rese
     {
         return Ok(address);
     }
-    let address = addresses::free_address(random, reservation)?;
+    let address = free_address(random, reservation)?;
     replace_file(&file, format!("http://{address}").as_bytes())?;
     Ok(address)
 }

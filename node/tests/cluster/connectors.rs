@@ -42,17 +42,14 @@ const OCPP: [(&str, &str); 2] = [("ocpp-16", "ocpp1.6"), ("ocpp-201", "ocpp2.0.1
 
 /// By the names of their connectors.
 async fn peers(dir: &Path) -> Vec<(&'static str, Box<dyn Peer>)> {
-    let mut peers: Vec<(_, Box<dyn Peer>)> = Vec::new();
-    if mosquitto::is_installed() {
-        peers.push(("mqtt-5-tls", Box::new(Mosquitto::chirpstack_with_tls(&dir.join("mqtt-5-tls")).await)));
-        peers.push(("mqtt-311", Box::new(Mosquitto::things_stack(&dir.join("mqtt-311")).await)));
-    } else {
-        report("the MQTT connector was not tested; that needs Mosquitto: `apt install mosquitto mosquitto-clients`");
-    }
-    peers.push(("energinet", Box::new(Provider::prices(&dir.join("energinet")).await)));
-    peers.push(("met-norway", Box::new(Provider::weather(&dir.join("met-norway")).await)));
-    peers.push((vehicles::NAME, Box::new(Vehicles::new(&dir.join(vehicles::NAME)).await)));
-    peers.push((pumps::NAME, Box::new(Pumps::new(&dir.join(pumps::NAME)))));
+    let mut peers: Vec<(_, Box<dyn Peer>)> = vec![
+        ("mqtt-5-tls", Box::new(Mosquitto::chirpstack_with_tls(&dir.join("mqtt-5-tls")).await)),
+        ("mqtt-311", Box::new(Mosquitto::things_stack(&dir.join("mqtt-311")).await)),
+        ("energinet", Box::new(Provider::prices(&dir.join("energinet")).await)),
+        ("met-norway", Box::new(Provider::weather(&dir.join("met-norway")).await)),
+        (vehicles::NAME, Box::new(Vehicles::new(&dir.join(vehicles::NAME)).await)),
+        (pumps::NAME, Box::new(Pumps::new(&dir.join(pumps::NAME)))),
+    ];
     for (name, subprotocol) in OCPP {
         peers.push((name, Box::new(Stations::new(&dir.join(name), subprotocol))));
     }

@@ -5,17 +5,17 @@ use std::process::{Output, Stdio};
 use std::time::Duration;
 
 use kvarter_local::{Fleet, Signal, signal};
+use kvarter_testing::eventually;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::timeout;
 
 use crate::fleet::kvarter;
 
 /// Far longer than a run takes.
 const RUN_MAX: Duration = Duration::from_secs(180);
-const LOOK_PAUSE: Duration = Duration::from_millis(50);
 
 fn dev(data: &Path, arguments: &[&str]) -> Command {
     let mut command = kvarter();
@@ -86,14 +86,6 @@ impl Playing {
             }
         }
         true
-    }
-}
-
-pub(crate) async fn eventually(what: &str, mut look: impl AsyncFnMut() -> bool) {
-    let give_up = Instant::now() + RUN_MAX;
-    while !look().await {
-        assert!(Instant::now() < give_up, "not within {RUN_MAX:?}: {what}");
-        sleep(LOOK_PAUSE).await;
     }
 }
 

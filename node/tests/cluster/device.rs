@@ -11,7 +11,7 @@ const LAMP: &str = "yard/lamp";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn values_are_read_as_the_kind_says_and_refused_ones_are_named() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single().await;
     fleet.command(&["twin", "register", "yard/order", "--kind", "work_order"]).await;
     fleet.command(&["twin", "set", "yard/order", "description=4711"]).await;
     let order = fleet.twin("yard/order").await;
@@ -35,7 +35,7 @@ async fn said(lines: &mut Lines<BufReader<ChildStdout>>, text: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_device_goes_on_after_a_second_gateway_and_after_it_was_retired() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single().await;
     let register = ["twin", "register", LAMP, "--kind", "luminaire"];
     fleet.command(&register).await;
     let mut device = fleet.program(&["device", LAMP, "--obey"]);

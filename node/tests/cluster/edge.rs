@@ -10,8 +10,7 @@ use tempfile::TempDir;
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
-use crate::connectors::mosquitto::{self, Mosquitto};
-use crate::connectors::report;
+use crate::connectors::mosquitto::Mosquitto;
 use crate::fleet::{Fleet, PATIENCE, kvarter};
 
 const FILE: &str = "edge.toml";
@@ -30,15 +29,10 @@ struct Server {
 }
 
 impl Town {
-    /// `None` without Mosquitto.
-    async fn start() -> Option<Self> {
-        if !mosquitto::is_installed() {
-            report("`kvarter edge` was not tested; that needs Mosquitto: `apt install mosquitto mosquitto-clients`");
-            return None;
-        }
+    async fn start() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let broker = Mosquitto::plain_pumps(&dir.path().join("broker")).await;
-        Some(Self { fleet: Fleet::start().await, broker, dir })
+        Self { fleet: Fleet::single().await, broker, dir }
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -124,7 +118,7 @@ impl Server {
 impl Drop for Server {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            report(&format!("--- {}\n{}", self.log.display(), self.log()));
+            crate::connectors::report(&format!("--- {}\n{}", self.log.display(), self.log()));
         }
     }
 }

@@ -10,14 +10,19 @@ mod released_lamp;
 #[expect(dead_code, reason = "`main` is for those who run it by itself")]
 #[path = "../released/b6e6a86c/lamp.rs"]
 mod released_lamp_with_gateway;
+#[expect(dead_code, reason = "`main` is for those who run it by itself")]
+#[path = "../released/8de8d1ff/lamp.rs"]
+mod released_lamp_with_hand_back;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_example_dims_its_lamp() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single().await;
     let lamp = fleet.register("harbour/lamp-9", "luminaire").await;
     assert_eq!(lamp::connect(fleet.client(), &lamp).await.unwrap().to_string(), "40");
     let lamp = fleet.register("quay/lamp-9", "luminaire").await;
     assert_eq!(released_lamp::connect(fleet.client(), &lamp).await.unwrap().to_string(), "40");
     let lamp = fleet.register("pier/lamp-9", "luminaire").await;
     assert_eq!(released_lamp_with_gateway::connect(fleet.client(), &lamp).await.unwrap().to_string(), "40");
+    let lamp = fleet.register("dock/lamp-9", "luminaire").await;
+    assert_eq!(released_lamp_with_hand_back::connect(fleet.client(), &lamp).await.unwrap().to_string(), "40");
 }

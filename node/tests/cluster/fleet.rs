@@ -1,6 +1,6 @@
-//! Three node processes that a test starts, kills and calls.
+//! Node processes that a test starts, kills and calls.
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
@@ -9,11 +9,12 @@ use kvarter_api::v1::{Device, Twin};
 use kvarter_api::{Client, ClientConfig, DeviceName, Profile};
 use kvarter_cluster::{NodeId, Ports};
 use kvarter_local::{Nodes, Signal, connected, signal, start_logged};
-use kvarter_node::dev::{Home, HomeOptions};
+use kvarter_node::dev::{Home, HomeOptions, Reservation, free_address};
+use kvarter_testing::eventually;
 use serde_json::Value as Json;
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::timeout;
 
 /// Few shards, so that three unoptimised nodes are fast on two processors.
 pub(crate) const SHARDS: u32 = 4;
@@ -21,7 +22,6 @@ pub(crate) const NODES: [u64; 3] = [1, 2, 3];
 
 /// Limit of every wait, far above any expected time, so that only a missing event exceeds it.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(90);
-const LOOK_PAUSE: Duration = Duration::from_millis(50);
 
 /// Dropping it kills the processes and removes their data.
 pub(crate) struct Fleet {
@@ -30,6 +30,8 @@ pub(crate) struct Fleet {
     home: Home,
     /// Addresses of the nodes that joined later.
     joined: BTreeMap<u64, String>,
+    /// Their ports.
+    reservation: Reservation,
     _dir: TempDir,
 }
 
@@ -39,28 +41,36 @@ impl Fleet {
         Self::start_with(|_settings| {}).await
     }
 
+    /// One node, for a test to which replication makes no difference.
+    pub(crate) async fn single() -> Self {
+        Self::form(1, |_settings| {}).await
+    }
+
     pub(crate) async fn start_with(change: impl Fn(&mut toml::Table)) -> Self {
-        use_ring();
+        Self::form(NODES.len() as u64, change).await
+    }
+
+    async fn form(nodes: u64, change: impl Fn(&mut toml::Table)) -> Self {
+        kvarter_testing::use_ring();
         let dir = tempfile::tempdir().unwrap();
-        let options = HomeOptions {
-            clean: false,
-            nodes: NODES.len() as u64,
-            shards: SHARDS,
-            random: &*Ports::system().random,
-            map: None,
-        };
+        let options = HomeOptions { clean: false, nodes, shards: SHARDS, random: &*Ports::system().random, map: None };
         let home = Home::open(dir.path(), &options).unwrap();
-        for node in NODES {
+        for node in 1..=nodes {
             let file = home.fleet().node_settings(node);
             let mut settings: toml::Table = std::fs::read_to_string(&file).unwrap().parse().unwrap();
             // What the city has to say must not depend on the disk of this machine.
             set(&mut settings, "disk", "free_min_percent", 0);
+            // A leader that waits for a processor stays the leader. One that is killed is replaced without a timeout.
+            set(&mut settings, "cluster", "heartbeat_ms", 400);
+            set(&mut settings, "cluster", "election_timeout_min_ms", 1_000);
+            set(&mut settings, "cluster", "election_timeout_max_ms", 1_500);
             change(&mut settings);
             std::fs::write(file, toml::to_string(&settings).unwrap()).unwrap();
         }
-        let processes = NODES.map(|node| (node, spawn(&home, node))).into();
+        let processes = (1..=nodes).map(|node| (node, spawn(&home, node))).collect();
         let client = connected(client_config(&home), PATIENCE).await.expect("a node answers");
-        let fleet = Self { processes, client, home, joined: BTreeMap::new(), _dir: dir };
+        let fleet =
+            Self { processes, client, home, joined: BTreeMap::new(), reservation: Reservation::default(), _dir: dir };
         fleet.formed().await;
         fleet
     }
@@ -127,11 +137,9 @@ impl Fleet {
     pub(crate) fn join(&mut self, node: u64) {
         let settings = std::fs::read_to_string(self.home.fleet().node_settings(1)).unwrap();
         let mut settings: toml::Table = settings.parse().unwrap();
-        // All listeners stay open, so that no port is chosen twice.
-        let listeners = ["peer", "api", "admin"].map(|port| (port, TcpListener::bind("127.0.0.1:0").unwrap()));
-        for (port, listener) in &listeners {
-            let address = listener.local_addr().unwrap().to_string();
-            let port = settings[*port].as_table_mut().unwrap();
+        for port in ["peer", "api", "admin"] {
+            let address = free_address(&*Ports::system().random, &mut self.reservation).unwrap().to_string();
+            let port = settings[port].as_table_mut().unwrap();
             port.insert("listen".to_owned(), address.clone().into());
             if port.contains_key("address") {
                 port.insert("address".to_owned(), address.into());
@@ -151,7 +159,6 @@ impl Fleet {
         }
         let api = settings["api"]["address"].as_str().unwrap().to_owned();
         std::fs::write(self.home.fleet().node_settings(node), toml::to_string(&settings).unwrap()).unwrap();
-        drop(listeners);
         self.joined.insert(node, api);
         self.processes.insert(node, spawn(&self.home, node));
     }
@@ -229,12 +236,11 @@ impl Fleet {
         self.formed().await;
     }
 
-    /// Waits until all running nodes reach each other, know a leader of every shard, and have the built-in kinds.
+    /// Waits until all running nodes reach each other, and know a leader of every shard.
     pub(crate) async fn formed(&self) {
         let running: Vec<String> = self.processes.keys().map(|node| self.address(*node)).collect();
         let nodes = Nodes::new(&self.client, &running).unwrap();
         let status = nodes.formed(PATIENCE).await.unwrap_or_else(|missing| panic!("{missing}\n{}", self.logs()));
-        nodes.have_kinds(PATIENCE).await.unwrap_or_else(|missing| panic!("{missing}\n{}", self.logs()));
         assert_eq!(u32::try_from(status.shards.len()), Ok(SHARDS + 1));
     }
 
@@ -271,27 +277,20 @@ impl Fleet {
     }
 
     /// Repeats `look` until it returns a value, or fails with the ends of the nodes' logs.
-    pub(crate) async fn eventually<T>(&self, what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
-        let give_up = Instant::now() + PATIENCE;
-        loop {
-            match look().await {
-                Some(seen) => return seen,
-                None if Instant::now() < give_up => sleep(LOOK_PAUSE).await,
-                None => panic!("not within {PATIENCE:?}: {what}\n{}", self.logs()),
-            }
-        }
+    pub(crate) async fn eventually<T>(&self, what: &str, look: impl AsyncFnMut() -> Option<T>) -> T {
+        eventually(std::fmt::from_fn(|f| write!(f, "{what}\n{}", self.logs())), look).await
     }
 
     /// Waits at each node until `holds` for a copy of `client` that calls only that node.
     pub(crate) async fn everywhere(&self, client: &Client, what: &str, holds: impl AsyncFn(&Client) -> bool) {
-        for node in NODES {
+        for NodeId(node) in self.home.nodes() {
             let client = client.only(&self.address(node)).unwrap();
             self.eventually(what, async || holds(&client).await.then_some(())).await;
         }
     }
 
     fn logs(&self) -> String {
-        let nodes = NODES.into_iter().chain(self.joined.keys().copied());
+        let nodes = (1..=self.home.node_count()).chain(self.joined.keys().copied());
         nodes.map(|node| last_lines(node, &self.home.fleet().node_log(node))).collect::<Vec<_>>().join("\n")
     }
 }
@@ -319,19 +318,15 @@ pub(crate) async fn terminate(mut process: Child) -> ExitStatus {
     timeout(PATIENCE, process.wait()).await.expect("the process ends").unwrap()
 }
 
-/// Installs the provider that the program uses.
-pub(crate) fn use_ring() {
-    // Fails if another test of this process did it first.
-    rustls::crypto::ring::default_provider().install_default().ok();
-}
-
 fn spawn(home: &Home, node: u64) -> Child {
     let mut command = home.fleet().node_command(node, Path::new(PROGRAM), None);
     start_logged(command.stdin(Stdio::null()), &home.fleet().node_log(node)).unwrap()
 }
 
+/// With timeouts that a busy machine does not reach.
 fn client_config(home: &Home) -> ClientConfig {
-    Profile::load(&home.fleet().client_profile()).unwrap().client_config().unwrap()
+    let config = Profile::load(&home.fleet().client_profile()).unwrap().client_config().unwrap();
+    ClientConfig { connect_deadline: PATIENCE, keep_alive_deadline: PATIENCE, ..config }
 }
 
 fn last_lines(node: u64, log: &Path) -> String {

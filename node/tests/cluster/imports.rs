@@ -8,7 +8,7 @@ use crate::fleet::{Fleet, set};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_later_list_does_not_mention_stays() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single().await;
     for list in [
         "device,kind,latitude,longitude,street\nharbour/lamp-1,luminaire,56.15,10.2,Algade\n",
         "device,kind,pole\nharbour/lamp-1,luminaire,0042\n",

@@ -25,7 +25,7 @@ async fn export(fleet: &Fleet, options: &str, lines: usize) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn imported_readings_teach_a_service_once_and_come_back_as_csv() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single().await;
     fleet.command(&["twin", "register", "a/bin", "--kind", "waste_container"]).await;
     fleet.command(&["twin", "register", "a/meter", "--kind", "water_meter"]).await;
 
@@ -58,7 +58,7 @@ async fn imported_readings_teach_a_service_once_and_come_back_as_csv() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn use_with_a_wrong_unit_is_undone_and_imported_again_beside_another_import() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single().await;
     fleet.command(&["twin", "register", "a/meter", "--kind", "water_meter"]).await;
     let newest = async || {
         let listed = fleet.command(&["import", "list", "--json"]).await;

@@ -5,7 +5,7 @@ use crate::fleet::Fleet;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn assets_are_described_and_found_without_a_gateway() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single().await;
     let pump = fleet.command(&["twin", "register", "works/pump-1", "--kind", "water_pump", "tank=tower-1"]).await;
     assert!(pump.contains("its tank `tower-1` is not registered"), "{pump}");
     fleet.command(&["twin", "register", "works/tower-1", "--kind", "water_tank"]).await;
@@ -34,7 +34,7 @@ async fn assets_are_described_and_found_without_a_gateway() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_forecast_is_read_from_a_spreadsheet_and_shown_as_rows() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single().await;
     let file = fleet.file("prices.csv", "Price;Time\n61,5;2027-01-15T08:00:00Z\n-2;2027-01-15T08:15:00Z\n");
     let prices = format!("prices=@{file}");
     fleet.command(&["twin", "register", "city/forecast", "--kind", "forecast", &prices]).await;

@@ -26,7 +26,7 @@ async fn import(fleet: &Fleet, features: &[Json], options: &[&str]) -> [u64; 5] 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_import_changes_only_what_has_changed_in_its_file() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single().await;
     let mut sides = block();
     assert_eq!(import(&fleet, &sides, &["--dry-run"]).await, [4, 0, 0, 0, 0]);
     assert_eq!(import(&fleet, &sides, &[]).await, [4, 0, 0, 0, 0]);

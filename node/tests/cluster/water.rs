@@ -19,7 +19,7 @@ UNITS CMH
 
 #[tokio::test(flavor = "multi_thread")]
 async fn leaks_accepts_an_imported_network_and_follows_its_changes() {
-    let fleet = Fleet::start().await;
+    let fleet = Fleet::single().await;
     let import = async |model: &str, option: &str| {
         let file = fleet.file("town.inp", model);
         let arguments = ["import", "epanet", &file, "--district", "water", "--json", option];

@@ -1,22 +1,19 @@
 //! The commands that pages show. Those in `console` blocks are run, and those in `sh` blocks are parsed.
 //!
-//! `node/docs/contributing.md` describes how to write them. With `KVARTER_PAGE=WORD`, only the pages with that word in
-//! their path are run.
+//! `node/docs/contributing.md` describes how to write them. [`pages`] has a test for each page.
 mod output;
+mod pages;
 mod shell;
 mod terminal;
 
 use std::time::Duration;
 
 use clap::error::ErrorKind;
-use futures::StreamExt;
 use tokio::time::{Instant, sleep};
 
 use self::terminal::{Cluster, Terminal};
 use crate::page::{Block, Page};
 
-/// Pages with an empty cluster that run at the same time. Much of their time is spent waiting.
-const CONCURRENT_PAGES: usize = 3;
 /// Far longer than a cluster takes to reach the state that a page shows.
 const POLL_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL_PAUSE: Duration = Duration::from_millis(300);
@@ -96,21 +93,6 @@ async fn run(page: &Page) -> Vec<String> {
     }
     terminal.close().await;
     failures
-}
-
-#[tokio::test]
-async fn commands_print_what_the_pages_show() {
-    let wanted = std::env::var("KVARTER_PAGE").unwrap_or_default();
-    let mut pages = Page::all();
-    pages.retain(|page| page.path.contains(&wanted) && page.blocks.iter().any(|block| block.language() == "console"));
-    assert!(!pages.is_empty(), "no page with `{wanted}` in its path has a console block");
-    let (towns, others): (Vec<_>, Vec<_>) = pages.iter().partition(|page| Cluster::of(page) == Cluster::Town);
-    let mut failures = futures::stream::iter(others).map(run).buffer_unordered(CONCURRENT_PAGES).concat().await;
-    // A town needs most of a processor. Beside other pages, its calls could miss their deadlines.
-    for page in towns {
-        failures.extend(run(page).await);
-    }
-    assert!(failures.is_empty(), "{}", failures.join("\n\n"));
 }
 
 #[test]

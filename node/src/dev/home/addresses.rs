@@ -36,7 +36,7 @@ impl NodeAddresses {
 /// Keeps other clusters on this machine from choosing the ports of a node that is still starting, or is down. The UDP
 /// port with the same number is the lock: it leaves the TCP port to the node, and ends with this process.
 #[derive(Default)]
-pub(super) struct Reservation(Vec<UdpSocket>);
+pub struct Reservation(Vec<UdpSocket>);
 
 impl Reservation {
     /// Returns false if the address is reserved already.
@@ -67,7 +67,8 @@ pub(super) fn occupied(nodes: &[NodeAddresses]) -> Option<SocketAddr> {
     nodes.iter().flat_map(NodeAddresses::all).find(is_taken)
 }
 
-pub(super) fn free_address(random: &dyn Random, reservation: &mut Reservation) -> io::Result<SocketAddr> {
+/// Chooses and reserves a loopback address on which nothing listens.
+pub fn free_address(random: &dyn Random, reservation: &mut Reservation) -> io::Result<SocketAddr> {
     let width = u64::from(PORTS.end - PORTS.start);
     for _ in 0..ATTEMPTS_MAX {
         let offset = u16::try_from(random.next_u64() % width).expect("the range has fewer ports than 2^16");

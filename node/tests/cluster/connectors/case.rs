@@ -9,10 +9,11 @@ use futures::{StreamExt as _, stream};
 use kvarter_api::v1::{FeedFilter, SubscribeRequest, Twin, fact};
 use kvarter_api::{Client, DeviceName, Subscription};
 use kvarter_local::start_logged;
+use kvarter_testing::eventually;
 use prost_types::Timestamp;
 use tokio::process::Child;
 use tokio::sync::{Mutex, watch};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::timeout;
 
 use super::peer::{CONNECTOR_LOG, Flaw, Peer, read_log};
 use crate::fleet::{Fleet, PATIENCE, kvarter};
@@ -21,7 +22,6 @@ use crate::fleet::{Fleet, PATIENCE, kvarter};
 pub(super) const DISTRICT: &str = "street";
 /// Messages that a source sends at the same time.
 const CONCURRENT: usize = 8;
-const POLL_PAUSE: Duration = Duration::from_millis(50);
 
 pub(super) struct Case {
     pub(super) name: &'static str,
@@ -233,14 +233,11 @@ impl Case {
 
     /// Fails with the connector's log, and at once if the connector has ended by itself.
     pub(super) async fn eventually(&self, what: &str, is_reached: impl AsyncFn() -> bool) {
-        let give_up = Instant::now() + PATIENCE;
-        while !is_reached().await {
+        let poll = async || {
             self.check_connector_runs();
-            if Instant::now() > give_up {
-                self.fail(&format!("not within {PATIENCE:?}: {what}"));
-            }
-            sleep(POLL_PAUSE).await;
-        }
+            is_reached().await
+        };
+        eventually(std::fmt::from_fn(|f| f.write_str(&self.with_log(what))), poll).await;
     }
 
     fn check_connector_runs(&self) {
@@ -250,7 +247,11 @@ impl Case {
     }
 
     fn fail(&self, what: &str) -> ! {
-        panic!("{}: {what}\n{}", self.name, read_log(&self.dir.join(CONNECTOR_LOG)));
+        panic!("{}", self.with_log(what));
+    }
+
+    fn with_log(&self, what: &str) -> String {
+        format!("{}: {what}\n{}", self.name, read_log(&self.dir.join(CONNECTOR_LOG)))
     }
 }
 

@@ -10,7 +10,7 @@ use kvarter_api::v1::{DeviceValues, PatchDesiredRequest, Priority, StepServiceRe
 use kvarter_simulator::setting;
 
 use super::case::{self, Case, DISTRICT};
-use super::mosquitto::{self, Mosquitto};
+use super::mosquitto::Mosquitto;
 use super::peer::Peer;
 use super::plants::{Plants, Steering};
 use super::pumps::{self, Pumps};
@@ -62,11 +62,10 @@ async fn every_connector_that_steers_hands_its_devices_back_however_a_hold_ends(
 
 /// By the names of their connectors.
 async fn peers(dir: &Path) -> Vec<(&'static str, Box<dyn Peer>)> {
-    let mut peers: Vec<(_, Box<dyn Peer>)> = Vec::new();
-    if mosquitto::is_installed() {
-        peers.push(("mqtt-5", Box::new(Mosquitto::plain_pumps(&dir.join("mqtt-5")).await)));
-        peers.push(("mqtt-311", Box::new(Mosquitto::things_stack_pumps(&dir.join("mqtt-311")).await)));
-    }
+    let mut peers: Vec<(_, Box<dyn Peer>)> = vec![
+        ("mqtt-5", Box::new(Mosquitto::plain_pumps(&dir.join("mqtt-5")).await)),
+        ("mqtt-311", Box::new(Mosquitto::things_stack_pumps(&dir.join("mqtt-311")).await)),
+    ];
     for (name, subprotocol) in OCPP {
         peers.push((name, Box::new(Stations::new(&dir.join(name), subprotocol))));
     }

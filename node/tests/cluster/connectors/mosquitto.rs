@@ -1,10 +1,11 @@
 //! The peer of the MQTT connector: Mosquitto, with its own clients in place of a LoRaWAN network server.
 use std::cell::RefCell;
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
+use kvarter_cluster::Ports;
 use kvarter_local::start_logged;
+use kvarter_node::dev::{Reservation, free_address};
 use serde_json::{Value as Json, json};
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::{Child, Command};
@@ -15,6 +16,7 @@ use super::plants::{Plants, Steering};
 use crate::fleet::{PATIENCE, terminate};
 
 const BROKER: &str = "/usr/sbin/mosquitto";
+const MISSING: &str = "Mosquitto is missing; `.ci/tools` installs it";
 const PASSWORD: &str = "s3cret";
 
 /// How a network server uses the broker.
@@ -57,10 +59,7 @@ pub(crate) struct Mosquitto {
     broker: RefCell<Option<Child>>,
     /// Writes the downlinks to a file.
     subscriber: RefCell<Option<Child>>,
-}
-
-pub(crate) fn is_installed() -> bool {
-    Path::new(BROKER).exists() && Path::new("/usr/bin/mosquitto_pub").exists()
+    _port: Reservation,
 }
 
 impl Mosquitto {
@@ -73,7 +72,12 @@ impl Mosquitto {
         std::fs::write(dir.join("password"), PASSWORD).unwrap();
         let mut hash = Command::new("mosquitto_passwd");
         assert!(
-            hash.args(["-c", "-b", "users", "kvarter", PASSWORD]).current_dir(dir).status().await.unwrap().success()
+            hash.args(["-c", "-b", "users", "kvarter", PASSWORD])
+                .current_dir(dir)
+                .status()
+                .await
+                .expect(MISSING)
+                .success()
         );
         let access = "certfile broker.pem\nkeyfile broker.key\npassword_file users";
         let path = dir.display();
@@ -108,7 +112,9 @@ impl Mosquitto {
 
     /// The connector gets a listener with the settings `access`, and the other clients a Unix socket.
     async fn new(dir: &Path, format: Format, scheme: &str, access: &str, options: &str) -> Self {
-        let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        assert!(Path::new(BROKER).exists(), "{MISSING}");
+        let mut reservation = Reservation::default();
+        let port = free_address(&*Ports::system().random, &mut reservation).unwrap().port();
         // With settings for each listener, a restarted Mosquitto drops the messages for a client until that is back.
         let has_users = access.contains("password_file");
         // `user` only matters if the test runs as root: Mosquitto would change to a user who cannot read `dir`.
@@ -127,6 +133,7 @@ impl Mosquitto {
             arguments,
             broker: RefCell::default(),
             subscriber: RefCell::default(),
+            _port: reservation,
         };
         mosquitto.start().await;
         mosquitto

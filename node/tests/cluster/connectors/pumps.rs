@@ -9,15 +9,14 @@ use std::time::Duration;
 use kvarter_api::v1::Device;
 use kvarter_api::{Client, DeviceName};
 use kvarter_simulator::{ModbusPump, ModbusReply};
-use tokio::time::{Instant, sleep};
+use kvarter_testing::eventually;
 
 use super::case::DISTRICT;
 use super::peer::{Dimming, Flaw, Peer, lamp};
 use super::plants::{Plants, Steering};
-use crate::fleet::{Fleet, PATIENCE};
+use crate::fleet::Fleet;
 
 pub(super) const NAME: &str = "modbus";
-const LOOK_PAUSE: Duration = Duration::from_millis(50);
 
 pub(super) struct Pumps {
     dir: PathBuf,
@@ -154,13 +153,5 @@ impl Plants for Pumps {
 
     async fn messages(&self, id: &str) -> usize {
         self.pumps.borrow()[id].writes()
-    }
-}
-
-async fn eventually(what: &str, is_reached: impl AsyncFn() -> bool) {
-    let give_up = Instant::now() + PATIENCE;
-    while !is_reached().await {
-        assert!(Instant::now() < give_up, "{NAME}: not within {PATIENCE:?}: {what}");
-        sleep(LOOK_PAUSE).await;
     }
 }

@@ -16,7 +16,7 @@ const DEVICES: u32 = 4;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_part_moves_when_its_holder_is_killed_and_what_the_broker_kept_arrives_once() {
-    let Some(town) = Town::start().await else { return };
+    let town = Town::start().await;
     town.write(&[&town.mqtt_source(SOURCE, "probe")]);
     town.enrol("--yes").await;
     let filter = Some(FeedFilter { kinds: vec!["probe".to_owned()], ..FeedFilter::default() });

@@ -45,7 +45,7 @@ shared = true";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pilot_runs_from_one_file_with_the_least_rights() {
-    let Some(town) = Town::start().await else { return };
+    let town = Town::start().await;
     let mut tasks = JoinSet::new();
     let webhooks = Webhooks::start(town.dir.path(), &mut tasks).await;
     webhooks.is_repaired.store(true, Ordering::Relaxed);

@@ -1,9 +1,9 @@
 //! What `ac5f61d` stored beyond devices and readings: held values, records, history files, and the state of services.
 
+use kvarter_testing::eventually;
 use serde_json::{Value, json};
 
 use super::{Reopened, moment, releases};
-use crate::dev::eventually;
 
 async fn twin(city: &Reopened, name: &str) -> Value {
     city.run(&format!("twin get {name}")).await.remove(0)

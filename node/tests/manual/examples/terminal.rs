@@ -15,7 +15,7 @@ use crate::page::Page;
 const TIMEOUT: Duration = Duration::from_secs(180);
 const POLL_PAUSE: Duration = Duration::from_millis(50);
 
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy)]
 pub(super) enum Cluster {
     Empty,
     Town,
