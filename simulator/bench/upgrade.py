@@ -157,7 +157,7 @@ def try_and_roll_back(older: Launcher, newer: Launcher) -> int:
     return version
 
 
-def upgrade(older: Launcher, newer: Launcher, has_past: bool) -> None:
+def upgrade(older: Launcher, newer: Launcher, rate: int, has_past: bool) -> None:
     script = Path("launcher").absolute()
     script.write_text(NODE_SCRIPT)
     script.chmod(0o755)
@@ -166,7 +166,7 @@ def upgrade(older: Launcher, newer: Launcher, has_past: bool) -> None:
     dev = [older.program, "dev", "--data", str(DATA), "--launcher", str(script)]
     if not has_past:
         dev += ["--past", "0s"]
-    load = [f"{newer.program}-chaos", "witness", "--rate", "2000", "--devices", "200"]
+    load = [f"{newer.program}-chaos", "witness", "--rate", str(rate), "--devices", "200"]
     with older.running("town", dev) as town:
         wait_for("the town", lambda: town.has_logged("see the city"), PAUSE_S)
         let_buildings_advise(older)
@@ -192,6 +192,7 @@ def main() -> None:
     parser.add_argument("older", type=Path, help="path of a released kvarter")
     parser.add_argument("newer", type=Path, help="path of kvarter, with kvarter-chaos beside it")
     parser.add_argument("--no-past", action="store_true", help="start sooner, with services that have learnt nothing")
+    parser.add_argument("--rate", type=int, default=2000, help="readings per second of the witness (2000)")
     options = parser.parse_args()
     older, newer = options.older.absolute(), options.newer.absolute()
     for program in (older, newer, f"{newer}-chaos"):
@@ -201,7 +202,7 @@ def main() -> None:
     directory = Path(tempfile.mkdtemp(prefix="kvarter-upgrade-"))
     os.chdir(directory)
     print(f"data and logs are in {directory}", flush=True)
-    upgrade(Launcher(str(older), directory), Launcher(str(newer), directory), has_past=not options.no_past)
+    upgrade(Launcher(str(older), directory), Launcher(str(newer), directory), options.rate, not options.no_past)
     shutil.rmtree(directory)
     print("passed")
 
