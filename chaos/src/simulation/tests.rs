@@ -1,4 +1,4 @@
-//! A simulation detects deliberate defects. `chaos/tests/simulation.rs` runs the kept seeds.
+//! A simulation detects deliberate defects. The tests in `chaos/tests` run the kept seeds.
 
 mod lying_disk;
 
