@@ -3,9 +3,10 @@
 //! `.ci/instructions` counts this test's instructions for two values of `KVARTER_READINGS`. Both runs last equally long in
 //! simulated time, so periodic work cancels out. Nothing here may depend on real time.
 //!
-//! `counts` has the same path on three nodes.
+//! `counts` has the same path on three nodes. `failover` tests readings, roles and hand-back when one of them fails.
 
 mod counts;
+mod failover;
 mod test_harness;
 
 use std::time::Duration;
@@ -23,7 +24,7 @@ use tokio::time::{Instant, interval_at, sleep_until, timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 
-use self::test_harness::{SimulatedClock, SimulatedCluster};
+use self::test_harness::SimulatedCluster;
 
 const BINS: u32 = 256;
 /// In each round, a bin reports three numbers and a text.
@@ -45,7 +46,7 @@ async fn readings_reach_a_service_and_a_file_of_history() {
     assert!(readings.is_multiple_of(ROUND_READINGS), "KVARTER_READINGS must be a multiple of {ROUND_READINGS}");
     let rounds = readings / ROUND_READINGS;
     let hour_end = Instant::now() + 2 * PHASE;
-    let started = SimulatedCluster::start(1, SimulatedClock { at: hour_end, shows_us: HOUR_END_US }, &GRANTS);
+    let started = SimulatedCluster::start(1, hour_end, &GRANTS);
     let cluster = timeout(PHASE, Box::pin(started)).await.expect("the cluster starts");
     let node = &cluster.nodes[0];
     let mut twins = TwinServiceClient::new(node.api_as("client:admin"));
@@ -109,11 +110,15 @@ struct TestGateway {
 impl TestGateway {
     /// The alias of a device is its index in `names`.
     async fn connect(api: Router, names: Vec<String>) -> Self {
+        Self::open(api, OpenStream::default(), names).await
+    }
+
+    async fn open(api: Router, open: OpenStream, names: Vec<String>) -> Self {
         let (requests, rx) = mpsc::channel(1);
         let responses = DeviceGatewayClient::new(api).connect(ReceiverStream::new(rx)).await.unwrap().into_inner();
         let gateway = Self { requests, responses, sequence: 0, stored: 0 };
         let devices = (0..).zip(names).map(|(alias, device)| Attachment { alias, device, first: false }).collect();
-        gateway.send(connect_request::Message::Open(OpenStream::default())).await;
+        gateway.send(connect_request::Message::Open(open)).await;
         gateway.send(connect_request::Message::Attach(AttachDevices { devices })).await;
         gateway
     }

@@ -144,7 +144,7 @@ mod tests {
         assert_eq!(rate.spend(500, begin), Some(begin + Duration::from_millis(500)));
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_caller_at_its_limit_of_streams_does_not_limit_another() {
         let allowances = allowances();
         let open = async |subject| allowances.take(subject, 1, true).await.map_err(|status| status.code());

@@ -45,7 +45,7 @@ impl Lifetime {
 mod tests {
     use super::*;
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_full_stream_still_tells_why_it_ended() {
         let stream = Lifetime::default().response_stream(1, async |messages| {
             messages.try_send(7).expect("room for one");
@@ -56,7 +56,7 @@ mod tests {
         assert_eq!(received, [Ok(7), Err(tonic::Code::Aborted)]);
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_stream_whose_ending_is_dropped_ends_well() {
         let stream = Lifetime::default().response_stream(1, async |messages| {
             messages.try_send(7).expect("room for one");

@@ -1,8 +1,7 @@
 //! Metrics and traces arrive on the page and at a collector.
 
-use std::time::Duration;
-
 use kvarter_cluster::NodeId;
+use kvarter_testing::WAIT_MAX;
 use opentelemetry::KeyValue;
 use opentelemetry_proto::tonic::collector::metrics::v1::metrics_service_server::{
     MetricsService, MetricsServiceServer,
@@ -98,7 +97,7 @@ async fn a_call_is_traced_as_a_child_of_its_caller() {
     drop(guard);
     telemetry.shutdown().await;
 
-    let export = tokio::time::timeout(Duration::from_secs(10), exports.recv()).await.expect("in time");
+    let export = tokio::time::timeout(WAIT_MAX, exports.recv()).await.expect("in time");
     let span = &export.expect("an export").resource_spans[0].scope_spans[0].spans[0];
     assert_eq!(span.name, "kvarter.v1.TwinService/GetTwin");
     assert_eq!(hex(&span.trace_id), "0af7651916cd43dd8448eb211c80319c");
@@ -120,8 +119,7 @@ async fn metrics_are_sent_to_the_collector_with_their_node_units_and_buckets() {
     // Remaining data is sent at shutdown.
     telemetry.shutdown().await;
 
-    let export =
-        tokio::time::timeout(Duration::from_secs(10), exports.recv()).await.expect("in time").expect("an export");
+    let export = tokio::time::timeout(WAIT_MAX, exports.recv()).await.expect("in time").expect("an export");
     let [resource] = export.resource_metrics.as_slice() else { panic!("{export:?}") };
     let attributes = &resource.resource.as_ref().expect("a resource").attributes;
     let instance = attributes.iter().find(|attribute| attribute.key == "service.instance.id");

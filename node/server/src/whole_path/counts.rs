@@ -18,7 +18,7 @@ use kvarter_cluster::{LogIndex, ShardId, StateMachine as _, StorageOperation};
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::{Instant, interval, interval_at, sleep, timeout};
 
-use super::test_harness::{SimulatedClock, SimulatedCluster, SimulatedNode};
+use super::test_harness::{SimulatedCluster, SimulatedNode};
 use super::{HOUR_END_US, TestGateway};
 
 /// All but the last are for 1,000 readings. The test prints these lines; when you raise a count, give the reason in the
@@ -104,8 +104,7 @@ struct MeteredTown {
 
 impl MeteredTown {
     async fn start() -> Self {
-        let clock = SimulatedClock { at: Instant::now(), shows_us: HOUR_END_US };
-        let cluster = Box::pin(SimulatedCluster::start(3, clock, &GRANTS)).await;
+        let cluster = Box::pin(SimulatedCluster::start(3, Instant::now(), &GRANTS)).await;
         let syncs = Arc::new(AtomicU64::new(0));
         cluster.nodes.iter().for_each(|node| count_syncs(node, Arc::clone(&syncs)));
         let mut polls = interval(REST);
@@ -181,8 +180,8 @@ impl MeteredTown {
 
 fn count_syncs(node: &SimulatedNode, syncs: Arc<AtomicU64>) {
     use StorageOperation::{Flush, Sync, SyncDirectory};
-    node.storage.set_sync_time(SYNC_TIME);
-    node.storage.set_hook(move |operation| {
+    node.machine.host.disk.set_sync_time(SYNC_TIME);
+    node.machine.host.disk.set_hook(move |operation| {
         if matches!(operation, Sync { .. } | SyncDirectory { .. } | Flush { .. }) {
             syncs.fetch_add(1, Ordering::Relaxed);
         }

@@ -102,7 +102,7 @@ mod tests {
     const CLIENT: &str = "client:lamps";
     const UNCOUNTED: ConnectionNumber = ConnectionNumber::UNCOUNTED;
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn the_newest_connection_waits_for_the_older_one_to_end() {
         let registry = StreamRegistry::default();
         let first = registry.claim(STREAM, CLIENT, UNCOUNTED).await.expect("the first claim");
@@ -114,7 +114,7 @@ mod tests {
         assert!(!second.superseded.is_cancelled());
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn of_three_connections_the_last_one_stays() {
         let registry = StreamRegistry::default();
         let first = registry.claim(STREAM, CLIENT, UNCOUNTED).await.expect("the first claim");
@@ -128,7 +128,7 @@ mod tests {
         assert!(registry.holders.lock().expect("no panic under the lock").is_empty());
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_connection_that_ends_as_it_is_superseded_leaves_its_successor_its_place() {
         let registry = StreamRegistry::default();
         let first = registry.claim(STREAM, CLIENT, UNCOUNTED).await.expect("the first claim");
@@ -142,7 +142,7 @@ mod tests {
         drop(third.await.expect("the third claim"));
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_connection_that_comes_late_does_not_take_over_from_its_successor() {
         let registry = StreamRegistry::default();
         let newest = registry.claim(STREAM, CLIENT, ConnectionNumber(3)).await.expect("a claim");
@@ -156,7 +156,7 @@ mod tests {
         drop(next.await.expect("the next claim"));
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn another_client_does_not_take_over() {
         let registry = StreamRegistry::default();
         let first = registry.claim(STREAM, CLIENT, UNCOUNTED).await.expect("a claim");

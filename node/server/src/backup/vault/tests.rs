@@ -61,7 +61,7 @@ impl SlowStore {
         let range = request.headers().get(RANGE).map(|range| range.to_str().unwrap().to_owned());
         let body = request.into_body().collect().await?.to_bytes();
         assert!(body.len() <= PART_BYTES, "{} bytes in one request", body.len());
-        tokio::time::sleep(Self::DELAY).await;
+        tokio::time::advance(Self::DELAY).await;
         let mut objects = self.0.lock();
         let answer = Response::builder().header(ETAG, "\"1\"").header(LAST_MODIFIED, "Tue, 22 Dec 2026 17:00:00 GMT");
         let text = match (method, query.as_str()) {
@@ -93,8 +93,8 @@ impl SlowStore {
 
 #[tokio::test(start_paused = true)]
 async fn a_backup_takes_as_long_as_its_store_needs() {
-    // Another test may have installed it.
-    rustls::crypto::ring::default_provider().install_default().ok();
+    let _frozen = kvarter_testing::FrozenTime::begin();
+    kvarter_testing::use_ring();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let endpoint = format!("http://{}", listener.local_addr().unwrap());
     let variables = [
@@ -118,7 +118,7 @@ async fn a_backup_takes_as_long_as_its_store_needs() {
 
 #[test]
 fn every_cloud_has_its_sort_of_place() {
-    rustls::crypto::ring::default_provider().install_default().ok();
+    kvarter_testing::use_ring();
     let variables =
         [("AZURE_STORAGE_ACCOUNT_NAME", "city"), ("AZURE_STORAGE_ACCOUNT_KEY", "c2VjcmV0"), ("AWS_REGION", "here")];
     for place in ["s3://city/backups", "az://city/backups", "gs://city/backups"] {
