@@ -3,6 +3,8 @@
 //!
 //! Lines are only added, for the new items of a release. `released.rs` checks the messages of `v1`.
 #![expect(dead_code, reason = "it only has to compile")]
+mod additions;
+
 use std::fmt::{Debug, Display};
 use std::hash::Hash;
 use std::str::FromStr;
