@@ -42,7 +42,11 @@ where
     let mut serving = pin!(http.serve_connection(TokioIo::new(connection), service));
     let ended = tokio::select! {
         ended = &mut serving => ended,
-        () = idle(requests_rx) => {
+        () = idle(requests_rx.clone()) => {
+            // Without any request there is nothing to send, and a graceful shutdown would wait for the rest of one.
+            if matches!(requests_rx.has_changed(), Ok(false)) {
+                return;
+            }
             serving.as_mut().graceful_shutdown();
             timeout(CLOSE_WAIT, serving).await.unwrap_or_else(|elapsed| Err(elapsed.into()))
         }
@@ -120,7 +124,7 @@ mod tests {
             (b"", 60),
             (b"PRI * HT", 60),
             (b"GET / HTTP/1.1\r\nhost: a\r\n\r\n", 60),
-            (b"GET / HTTP/1.1\r\nho", 120),
+            (b"GET / HTTP/1.1\r\nho", 60),
             (b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0", 60),
             (b"GET /quiet HTTP/1.1\r\nhost: a\r\n\r\n", 660),
         ];
