@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, SystemTime};
 
-use kvarter_api::Client;
 use kvarter_api::v1::command_service_server::{CommandService, CommandServiceServer};
 use kvarter_api::v1::connect_request::Message as Request;
 use kvarter_api::v1::connect_response::Message as Response;
@@ -12,17 +11,20 @@ use kvarter_api::v1::device_gateway_server::{DeviceGateway, DeviceGatewayServer}
 use kvarter_api::v1::kind_service_server::{KindService, KindServiceServer};
 use kvarter_api::v1::twin_service_server::{TwinService, TwinServiceServer};
 use kvarter_api::v1::{self, ReadingOutcome};
+use kvarter_api::{Client, ClientConfig, TlsIdentity};
 use kvarter_simulator::{Signal, wall_clock};
+use kvarter_testing::{Identity, StubNodes, not_served};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
+use tokio::time::sleep;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::service::Routes;
 use tonic::{Request as Call, Response as Answer, Status, Streaming};
 
-use crate::node::{Nodes, not_served};
-
 const SHARDS: u32 = 4;
 const BATCH_READINGS_MAX: u32 = 100;
+/// Of a command and of a batch of readings. In paused time, latencies would otherwise be zero.
+const COMMIT_TIME: Duration = Duration::from_millis(1);
 
 /// The state that the cluster has replicated.
 #[derive(Default)]
@@ -58,7 +60,7 @@ impl StubCity {
     pub(crate) async fn start(
         breaks: Vec<usize>,
         order: Option<(String, v1::CommandDelivery)>,
-    ) -> (Self, Nodes, Client) {
+    ) -> (Self, StubNodes, Client) {
         let city = Self {
             state: Arc::default(),
             breaks: Arc::new(breaks),
@@ -66,15 +68,18 @@ impl StubCity {
             acknowledged: watch::Sender::new(0),
             tasks: Arc::default(),
         };
-        let mut nodes = Nodes::new();
+        let mut nodes = StubNodes::default();
         for _ in 0..2 {
             let services = Routes::new(DeviceGatewayServer::new(city.clone()))
                 .add_service(KindServiceServer::new(city.clone()))
                 .add_service(CommandServiceServer::new(city.clone()))
                 .add_service(TwinServiceServer::new(city.clone()));
-            nodes.start(services).await;
+            nodes.start(services);
         }
-        let client = nodes.client().await;
+        let Identity { ca_pem, certificate_pem, key_pem } = nodes.issue_client_identity();
+        let tls = TlsIdentity { ca_pem, certificate_pem, key_pem, domain: String::new() };
+        let config = ClientConfig { seed: Some(1), ..ClientConfig::new(nodes.addresses(), tls) };
+        let client = Client::connect_with(config, nodes.connector()).await.expect("a node is up");
         (city, nodes, client)
     }
 
@@ -121,12 +126,13 @@ impl CommandService for StubCity {
 
     async fn issue_command(&self, request: Call<v1::IssueCommandRequest>) -> Result<Answer<v1::Command>, Status> {
         let v1::IssueCommandRequest { device, action, arguments, request_id: id, .. } = request.into_inner();
+        sleep(COMMIT_TIME).await;
         let (connection, alias) = {
             let mut state = self.state();
             state.commands.push(id.clone());
             state.attached.get(&device).cloned().ok_or_else(|| Status::not_found("nobody attached the device"))?
         };
-        let deadline = Some((SystemTime::from(wall_clock()) + Duration::from_secs(30)).into());
+        let deadline = Some((SystemTime::from(wall_clock()) + Duration::from_hours(24)).into());
         let delivery = v1::CommandDelivery {
             alias,
             id,
@@ -287,6 +293,7 @@ impl Connection {
     }
 
     async fn readings(&mut self, batch: v1::ReadingBatch) -> Result<(), Gone> {
+        sleep(COMMIT_TIME).await;
         let mut parts: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
         for (index, reading) in (0..).zip(&batch.readings) {
             parts.entry(shard(reading.alias)).or_default().push(index);
@@ -359,6 +366,7 @@ fn bits(value: &v1::reading::Value) -> u64 {
         v1::reading::Value::Boolean(boolean) => u64::from(*boolean),
         v1::reading::Value::Text(text) => text.bytes().fold(7, |bits, byte| bits * 31 % (1 << 40) + u64::from(byte)),
         v1::reading::Value::Point(point) => point.latitude.to_bits() ^ point.longitude.to_bits().rotate_left(7),
+        v1::reading::Value::Uncertain(_) => unreachable!("the simulator sends no uncertain values"),
     }
 }
 

@@ -13,7 +13,7 @@ fn plan() -> LoadPlan {
     LoadPlan { districts: 8, gateways: 2, ..LoadPlan::new("load", 50, 4_000.0, Duration::from_secs(1)) }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn every_reading_of_a_load_is_counted_once_over_lost_connections() {
     let (city, _nodes, client) = StubCity::start(vec![40, 25], None).await;
     let load = Load::prepare(&client, plan()).await.unwrap();
@@ -41,7 +41,7 @@ async fn every_reading_of_a_load_is_counted_once_over_lost_connections() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn devices_that_report_in_rounds_say_what_follows_from_their_turns() {
     let (city, _nodes, client) = StubCity::start(vec![], None).await;
     let names: Vec<String> = (0..3).map(|number| format!("districts/rounds/devices/{number}")).collect();
@@ -72,7 +72,7 @@ async fn devices_that_report_in_rounds_say_what_follows_from_their_turns() {
     assert_eq!(stored.collect::<BTreeSet<_>>(), said);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_stopped_load_counts_only_what_it_sent() {
     let (city, _nodes, client) = StubCity::start(vec![], None).await;
     let endless = LoadPlan { duration: Duration::from_secs(3_600), ..plan() };
@@ -90,14 +90,14 @@ async fn a_stopped_load_counts_only_what_it_sent() {
     assert_eq!(stored as u64, sent);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_plan_that_can_not_run_is_refused_before_anything_is_registered() {
     let (_city, _nodes, client) = StubCity::start(vec![], None).await;
     let error = Load::prepare(&client, LoadPlan { gateways: 0, ..plan() }).await.unwrap_err();
     assert!(matches!(error, LoadError::Plan(PlanError::None { what: "stream" })));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_commands_of_a_load_are_delivered_once_each_and_obeyed() {
     let (city, _nodes, client) = StubCity::start(vec![], None).await;
     let load = Load::prepare(&client, plan()).await.unwrap().with_commands(&client, 200.0).await.unwrap();

@@ -1,11 +1,5 @@
-//! Loads and measurements of services through the public API, against the stub from the tests of the simulated city.
+//! Plays, loads and measurements of services through the public API, against a stub city in paused time.
+mod city;
 mod load;
 mod merit;
 mod play;
-
-#[path = "../../../../node/api/tests/client/certificates.rs"]
-mod certificates;
-mod city;
-#[expect(dead_code, reason = "the client's own tests need more of it")]
-#[path = "../../../../node/api/tests/client/node.rs"]
-mod node;

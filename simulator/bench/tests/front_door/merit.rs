@@ -20,7 +20,7 @@ fn plan() -> LightingPlan {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_service_that_orders_nothing_saves_nothing_and_both_plays_have_one_trace() {
     let (city, _nodes, client) = StubCity::start(vec![], None).await;
     let mut news = Vec::new();
@@ -46,7 +46,7 @@ async fn a_service_that_orders_nothing_saves_nothing_and_both_plays_have_one_tra
     assert!(without.len() > 500 && without == with, "{} and {} attributes", without.len(), with.len());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_day_that_is_not_over_is_refused() {
     let (_city, _nodes, client) = StubCity::start(vec![], None).await;
     let future = LightingPlan { days: vec![date(2999, 6, 21)], ..plan() };

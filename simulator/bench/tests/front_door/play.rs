@@ -43,7 +43,7 @@ fn replay() -> World {
     World::replay(dir.path(), None).expect("valid files")
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_replay_has_the_outcomes_that_its_files_foretell_over_lost_connections() {
     let (city, _nodes, client) = StubCity::start(vec![4, 9, 3], None).await;
     let player = Player::prepare(&client, replay(), OPTIONS).await.unwrap();
@@ -67,14 +67,14 @@ fn town() -> (World, String, v1::CommandDelivery) {
         id: "dim".to_owned(),
         action: SET_LEVEL.to_owned(),
         arguments: vec![v1::Argument { name: LEVEL_ARGUMENT.to_owned(), value: Some(v1::Value::from(40.0)) }],
-        deadline: Some((SystemTime::from(wall_clock()) + Duration::from_secs(600)).into()),
+        deadline: Some((SystemTime::from(wall_clock()) + Duration::from_hours(24)).into()),
         epoch: 1,
         ..Default::default()
     };
     (world, lamp, delivery)
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_lamp_obeys_a_repeated_command_once_and_reports_its_new_level() {
     let (world, lamp, delivery) = town();
     let (city, _nodes, client) = StubCity::start(vec![], Some((lamp.clone(), delivery))).await;
@@ -97,18 +97,18 @@ async fn a_lamp_obeys_a_repeated_command_once_and_reports_its_new_level() {
     assert!(state.readings[&(lamp, number)].iter().any(|(_, bits)| *bits == 40.0_f64.to_bits()));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_play_in_steps_goes_as_far_as_it_is_led_and_tells_how_many_orders_came() {
     let (world, lamp, delivery) = town();
     let (city, _nodes, client) = StubCity::start(vec![], Some((lamp, delivery))).await;
     let mut play = Player::prepare(&client, world, OPTIONS).await.unwrap().in_steps();
     let mut stored = vec![0];
-    for hours in 1..=2 {
-        play.go_on(START.parse::<Timestamp>().unwrap() + SignedDuration::from_hours(hours)).await.unwrap();
+    for minutes in [15, 30] {
+        play.go_on(START.parse::<Timestamp>().unwrap() + SignedDuration::from_mins(minutes)).await.unwrap();
         stored.push(city.state().readings.values().map(|observations| observations.len()).sum());
     }
     assert!(stored.is_sorted_by(|before, after| before + 100 < *after), "{stored:?}");
     assert_eq!(play.quiet(Duration::from_millis(40)).await, Ok(1));
     let report = play.end().await;
-    assert_eq!((report.simulated_until.to_string().as_str(), report.readings_unanswered), ("2025-03-03T02:00:00Z", 0));
+    assert_eq!((report.simulated_until.to_string().as_str(), report.readings_unanswered), ("2025-03-03T00:30:00Z", 0));
 }
