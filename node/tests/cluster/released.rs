@@ -41,7 +41,7 @@ const COMMANDS: [&str; 17] = [
     "twin get village-0/electricity-meter-0",
     "twin set village-0/luminaire-0 dimmingLevel=40",
     "twin set village-0/luminaire-0 --clear dimmingLevel",
-    "command send village-0/luminaire-0 set_level level=40 --timeout 2m --watch",
+    "command send village-0/luminaire-0 set_level level=40 --timeout 80s --watch",
     "command send-all set_level level=40 --kind luminaire --dry-run",
     "kind get luminaire",
     "feed watch --from-beginning --district village-0 --limit 2000",
