@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use openraft::errors::{InitializeError, RaftError};
+use openraft::{EntryPayload, RaftLogReader as _};
 use prost::Message as _;
 
 use super::joining::Told;
@@ -164,13 +165,29 @@ async fn name_cluster(core: &Core, meta: ShardHandle) {
             }
         }
         if is_leader {
-            moves::raise_version(core, &meta.meta()).await;
+            // A founder may have died since, and the others must not wait for it.
+            let founders = founders(&meta).await;
+            let recorded = |node: NodeId| Some(founders.iter().find(|founder| founder.node == node.0)?.version);
+            moves::raise_version(core, &meta.meta(), |node| core.peers.version(node).or(recorded(node))).await;
         }
         tokio::select! {
             changed = leadership.changed() => if changed.is_err() { return },
             () = tokio::time::sleep(RETRY_INTERVAL) => {}
         }
     }
+}
+
+/// The nodes in the entry that formed the cluster. Empty if the log does not have it.
+async fn founders(meta: &ShardHandle) -> Vec<wire::Identity> {
+    let entries = meta.log.clone().try_get_log_entries(..).await;
+    for entry in entries.into_iter().flatten() {
+        if let EntryPayload::Normal(payload) = entry.payload
+            && let Ok(wire::MetaChange { change: Some(Change::Formed(formed)) }) = wire::MetaChange::decode(payload.0)
+        {
+            return formed.nodes;
+        }
+    }
+    Vec::new()
 }
 
 /// The meta group's page in the backup from which the cluster starts; empty without a backup.

@@ -142,7 +142,7 @@ async fn move_meta(core: &Core) {
         Step::Settled => {}
         step => take(&core.meta, seen, step).await,
     }
-    raise_version(core, &view).await;
+    raise_version(core, &view, |node| core.peers.version(node)).await;
     if let Some(node) = empty {
         tell(core, Change::Removed(wire::NodeRemoved { node: node.0 })).await;
         tracing::info!(%node, "the node is removed from the cluster");
@@ -156,8 +156,8 @@ async fn move_meta(core: &Core) {
 }
 
 /// Raises the cluster's version to the highest one that all members support, unless it is held.
-pub(super) async fn raise_version(core: &Core, view: &MetaView) {
-    if let Some(version) = view.next_version(|node| core.peers.version(node)) {
+pub(super) async fn raise_version(core: &Core, view: &MetaView, supported: impl Fn(NodeId) -> Option<u32>) {
+    if let Some(version) = view.next_version(supported) {
         let nodes = view.nodes.keys().map(|node| node.0).collect();
         tell(core, Change::VersionRaised(wire::VersionRaised { version, nodes })).await;
     }

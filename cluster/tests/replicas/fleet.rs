@@ -333,10 +333,22 @@ impl TestCluster {
 
     /// The identity file on the disk of a stopped node.
     pub(crate) fn identity(&self, node: u64) -> String {
-        let file = self.disk(node).open(&self.data_directory(node).join("identity.json")).unwrap();
+        self.text(node, &self.data_directory(node).join("identity.json"))
+    }
+
+    /// Whether `node` has written `text` to its log, committed or not.
+    pub(crate) fn has_logged(&self, node: u64, text: &str) -> bool {
+        let log = self.data_directory(node).join("log");
+        let Ok(listing) = self.disk(node).listing(&log) else { return false };
+        let mut files = std::fs::read_dir(&listing.directory).unwrap();
+        files.any(|file| self.text(node, &log.join(file.unwrap().file_name())).contains(text))
+    }
+
+    fn text(&self, node: u64, path: &Path) -> String {
+        let file = self.disk(node).open(path).unwrap();
         let mut bytes = vec![0; usize::try_from(file.length().unwrap()).unwrap()];
         file.read_at(&mut bytes, 0).unwrap();
-        String::from_utf8(bytes).unwrap()
+        String::from_utf8_lossy(&bytes).into_owned()
     }
 
     /// Deletes the log of a stopped node, but not its identity and its checkpoints.

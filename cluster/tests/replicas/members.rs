@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use kvarter_cluster::{LogIndex, MetaError, NodeId, Phase, ShardId, StartError};
+use kvarter_cluster::{LogIndex, MetaError, NodeId, Phase, ShardId, StartError, VERSION_MAX};
 use kvarter_testing::{WAIT_MAX, eventually};
 
 use crate::fleet::{Notebook, TestCluster};
@@ -260,5 +260,32 @@ async fn a_replica_that_comes_by_snapshot_serves_the_feed_that_it_has() {
     tokio::time::timeout(WAIT_MAX, end).await.expect("it ends");
     let gone = fleet.shard(4, shard).feed::<Notebook>(LogIndex(1)).next(10).await;
     assert!(matches!(gone, Err(kvarter_cluster::FeedError::Gone { .. })));
+    fleet.stop_all().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cluster_gets_its_version_when_the_first_leader_vanishes_just_after_forming_it() {
+    // The next leader is elected long after the first one has last answered.
+    let mut fleet = TestCluster::new(3, 1).with_election_timeout(Duration::from_secs(3));
+    let in_forming_entry = fleet.host(3).peer_address();
+    fleet.network.delay(1, 2, Duration::from_millis(20));
+    fleet.network.delay(1, 3, Duration::from_millis(20));
+    let vanish = async {
+        // `eventually` would poll too rarely to act before the next entry.
+        while !fleet.has_logged(2, &in_forming_entry) || !fleet.has_logged(3, &in_forming_entry) {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        fleet.network.cut(1, 2);
+        fleet.network.cut(1, 3);
+    };
+    let others = Box::pin(async { tokio::join!(fleet.starting(2), fleet.starting(3), vanish) });
+    let (second, third, ()) = tokio::select! {
+        started = tokio::time::timeout(WAIT_MAX, others) => started.unwrap(),
+        _ = fleet.starting(1) => unreachable!("the first leader was cut off before the version was committed"),
+    };
+    for (node, started) in [(2, second), (3, third)] {
+        fleet.started(node, started.unwrap());
+        assert_eq!(fleet.node(node).meta().version(), VERSION_MAX);
+    }
     fleet.stop_all().await;
 }
