@@ -18,6 +18,7 @@ pub(crate) enum HoldTime {
 pub(crate) fn parse_hold(text: &str) -> Result<HoldTime, String> {
     match parse(text) {
         _ if text == "forever" => Ok(HoldTime::Forever),
+        _ if text.contains(':') => Err("write a duration such as 1h30m, not a time of day".to_owned()),
         Ok(Duration::ZERO) => Err("write 1s or more, or forever".to_owned()),
         time => time.map(HoldTime::For),
     }
@@ -50,7 +51,7 @@ mod tests {
     fn a_hold_lasts_for_a_positive_time_or_forever() {
         assert_eq!(parse_hold("2h"), Ok(HoldTime::For(Duration::from_secs(7_200))));
         assert_eq!(parse_hold("forever"), Ok(HoldTime::Forever));
-        assert!(parse_hold("0s").is_err() && parse_hold("ever").is_err());
+        assert!(parse_hold("0s").is_err() && parse_hold("ever").is_err() && parse_hold("18:00:00").is_err());
         let shown = ["7200s", "48h", "90m", "90s", "1500ms"].map(|text| parse_hold(text).expect("a time").to_string());
         assert_eq!(shown, ["for 2h", "for 2d", "for 90m", "for 90s", "for 1.5s"]);
     }

@@ -15,10 +15,10 @@ pub(crate) enum UpgradeCommand {
 Examples:
   kvarter cluster upgrade hold           then upgrade the nodes, one after the other
 
-Run it before the upgrade; it also works with nodes of release 0.1.0. The hold survives restarts and rollbacks. \
+Run it before you upgrade the first node; it also works with nodes of release 0.1.0. The hold survives restarts and rollbacks. \
 Features that need a higher version are refused until `kvarter cluster upgrade finish`.")]
     Hold,
-    /// End the hold, so that the cluster's version rises; older programs are then refused
+    /// End the hold, so that the cluster's version can rise; programs that lack the new version are then refused
     #[command(after_help = "\
 Examples:
   kvarter cluster status                 all nodes should have the new RELEASE
@@ -33,7 +33,12 @@ impl Call for UpgradeCommand {
         match self {
             Self::Hold => {
                 client.hold_upgrade().await?;
-                let text = "the cluster's version is held until `kvarter cluster upgrade finish`";
+                let at = match client.cluster_status().await?.cluster_version {
+                    // Nodes before version 10 do not report it.
+                    0 => String::new(),
+                    version => format!(" at {version}"),
+                };
+                let text = format!("the cluster's version is held{at} until `kvarter cluster upgrade finish`");
                 Ok(output.say(&json!({ "upgrade_held": true }), text)?)
             }
             Self::Finish => {

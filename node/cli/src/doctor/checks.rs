@@ -54,7 +54,7 @@ const CHECKS: [(&str, Check, &str); 15] = [
     ("credentials", credentials, "none of the clients' ends within 14 days"),
     ("hand-back", hand_back, "all devices of automatic services can be handed back"),
     ("history", history, "no node deletes it early"),
-    ("upgrade", upgrade, "none is known to be held or incomplete"),
+    ("upgrade", upgrade, "none is reported as held or incomplete; nodes of 0.1.0 cannot report a hold"),
 ];
 
 pub(super) fn all(facts: &Facts) -> Vec<(&'static str, Finding)> {
