@@ -161,8 +161,7 @@ mod tests {
 
     #[test]
     fn the_file_in_the_help_has_a_sound_part_of_each_sort() {
-        // Another test may have installed it.
-        drop(rustls::crypto::ring::default_provider().install_default());
+        kvarter_testing::use_ring();
         let dir = tempfile::tempdir().unwrap();
         let languages = Source { built_in: crate::arguments::LOCALES, town: None };
         let sorts: Vec<_> = sorts(&languages).into_iter().map(Arc::new).collect();

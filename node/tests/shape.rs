@@ -153,7 +153,9 @@ fn a_library_is_built_once_whichever_crate_is_chosen() {
         // Crates that depend only on these are pure, and have so few libraries that a second build of them is quick.
         let pure =
             ["control", "conventions", "languages", "login", "model", "routing"].map(|name| format!("kvarter-{name}"));
-        for one in crates().iter().filter(|one| one.knows.iter().any(|name| !pure.contains(name))) {
+        // Nobody builds this one alone.
+        let others = crates().into_iter().filter(|one| one.name != "kvarter-testing");
+        for one in others.filter(|one| one.knows.iter().any(|name| !pure.contains(name))) {
             let chosen = libraries(&root(), edges, &["--locked", "--package", &one.name]);
             let strange: Vec<_> = chosen.difference(&all).collect();
             assert!(

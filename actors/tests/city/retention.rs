@@ -1,4 +1,5 @@
 //! The size of a shard's state: for each twin, and over simulated years. `--nocapture` prints the figures.
+#![expect(clippy::print_stdout, reason = "the manual quotes the figures")]
 
 use kvarter_actors::message::{self, shard_reply::Reply, shard_request::Request};
 use kvarter_actors::{Catalog, Decider, Limits, ShardState, ValueRef};

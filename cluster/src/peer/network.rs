@@ -18,7 +18,7 @@ use openraft::raft::{
     VoteRequest, VoteResponse,
 };
 use openraft::{EmptyNode, OptionalSend};
-use tokio_util::task::AbortOnDropHandle;
+use tokio::task::JoinSet;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status, Streaming};
 
@@ -234,14 +234,15 @@ impl NetStreamAppend<Types> for Link {
 fn upload(
     requests: impl Stream<Item = wire::AppendRequest> + Send + 'static,
     sent: Arc<AtomicU64>,
-) -> (mpsc::Receiver<wire::AppendRequest>, AbortOnDropHandle<()>) {
+) -> (mpsc::Receiver<wire::AppendRequest>, JoinSet<()>) {
     let (tx, rx) = mpsc::channel(1);
-    let task = tokio::spawn(async move {
+    let mut task = JoinSet::new();
+    task.spawn(async move {
         if requests.map(Ok).forward(tx).await.is_ok() {
             sent.fetch_add(1, Ordering::Relaxed);
         }
     });
-    (rx, AbortOnDropHandle::new(task))
+    (rx, task)
 }
 
 impl Heartbeats {

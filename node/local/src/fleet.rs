@@ -231,6 +231,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg(target_os = "linux")]
     fn a_paused_process_stands_still_until_it_is_resumed() {
         let dir = tempfile::tempdir().unwrap();
         let (mut child, fleet) = sleeper(&dir);

@@ -25,7 +25,11 @@ impl Trust {
         for certificate in &trusted {
             roots.add(certificate.clone())?;
         }
-        Ok(Self { trusted, issued: WebPkiServerVerifier::builder(Arc::new(roots)).build()? })
+        Ok(Self {
+            trusted,
+            issued: WebPkiServerVerifier::builder_with_provider(Arc::new(roots), kvarter_kit::tls::provider())
+                .build()?,
+        })
     }
 }
 
@@ -81,9 +85,6 @@ mod tests {
 
     #[test]
     fn an_authority_that_serves_itself_is_trusted_under_its_names_alone() {
-        if rustls::crypto::CryptoProvider::get_default().is_none() {
-            drop(rustls::crypto::ring::default_provider().install_default());
-        }
         let authority = |name: &str| {
             let mut params = CertificateParams::new([name.to_owned()]).unwrap();
             params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);

@@ -77,8 +77,7 @@ fn each_node_accepts_its_settings_and_only_the_operator_is_an_admin() {
 
 #[test]
 fn the_edge_accepts_its_file_with_and_without_the_examples() {
-    // Another test may have installed it.
-    drop(rustls::crypto::ring::default_provider().install_default());
+    kvarter_testing::use_ring();
     let sorts: Vec<_> = crate::edge::sorts(&source()).into_iter().map(Arc::new).collect();
     let dir = tempfile::tempdir().unwrap();
     let parts = |edge: &Path, text: &str| -> Vec<String> {

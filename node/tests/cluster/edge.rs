@@ -32,7 +32,7 @@ impl Town {
     async fn start() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let broker = Mosquitto::plain_pumps(&dir.path().join("broker")).await;
-        Self { fleet: Fleet::single().await, broker, dir }
+        Self { fleet: Fleet::start().await, broker, dir }
     }
 
     fn path(&self, name: &str) -> PathBuf {

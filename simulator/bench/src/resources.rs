@@ -74,6 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[cfg(target_os = "linux")]
     fn this_process_uses_memory() {
         let usage = Usage::of(std::process::id()).unwrap();
         assert!(usage.resident_bytes > 1 << 20 && usage.anonymous_bytes <= usage.resident_bytes, "{usage:?}");

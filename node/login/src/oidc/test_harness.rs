@@ -120,6 +120,7 @@ impl TestProvider {
 
     pub fn client(&self) -> Provider {
         // Another test may have installed it.
+        #[expect(deprecated, reason = "the program uses this provider")]
         drop(rustls::crypto::ring::default_provider().install_default());
         Provider::new(config(&self.issuer)).unwrap()
     }

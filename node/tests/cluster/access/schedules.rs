@@ -25,7 +25,7 @@ async fn findings(client: &Client, schedule: Schedule) -> Vec<Code> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_of_a_district_is_told_what_cannot_work_and_what_would_outrank_a_schedule() {
-    let fleet = Fleet::single().await;
+    let fleet = Fleet::start().await;
     let twins = [("quay/lamp", "luminaire"), ("quay/pump", "pump"), ("park/lamp", "luminaire")];
     register(fleet.client(), twins.map(|(name, kind)| device(name, kind, "a"))).await;
     let anna = Program::add(&fleet, "anna", &["operator --district quay"]).await;

@@ -12,7 +12,7 @@ const LAMPS: usize = 25;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_vendor_steers_within_its_limits_and_refused_commands_raise_no_alarm() {
-    let fleet = Fleet::single().await;
+    let fleet = Fleet::start().await;
     register(fleet.client(), (0..LAMPS).map(|number| device(&format!("quay/lamp-{number}"), "luminaire", "a"))).await;
     let vendor = Program::add(&fleet, "lumen", &["vendor --district quay --kind luminaire --hold-max 2h"]).await;
     limits_are_shown_and_exported(&fleet, &vendor).await;

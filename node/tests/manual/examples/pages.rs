@@ -22,6 +22,7 @@ macro_rules! pages {
 }
 
 pages! {
+    compatibility: "node/docs/compatibility.md",
     guide_access: "node/docs/guide/access.md",
     guide_alarms: "node/docs/guide/alarms.md",
     guide_audit: "node/docs/guide/audit.md",

@@ -3,12 +3,11 @@
 use kvarter_languages::test_harness::languages;
 
 use super::super::glossary::Glossary;
-use super::super::test_harness::use_ring;
 use super::*;
 
 #[test]
 fn a_wrong_configuration_is_explained_without_its_secrets() {
-    use_ring();
+    kvarter_testing::use_ring();
     let hook = "webhook = 'https://hooks.example/s3cret'";
     let mail = "mail = ['duty@example.org']\n[mail_server]\nfrom = 'city@example.org'";
     let cases = [
@@ -43,7 +42,7 @@ fn a_wrong_configuration_is_explained_without_its_secrets() {
 }
 
 fn of_table(text: &str) -> Result<Config, Vec<Fault>> {
-    use_ring();
+    kvarter_testing::use_ring();
     Config::of_table(text.parse().unwrap(), languages())
 }
 
