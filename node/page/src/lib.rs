@@ -324,7 +324,7 @@ impl Page {
 
     fn set_cookie(&self, cookie: &str) -> HeaderValue {
         let secure = if self.links.is_encrypted() { "; Secure" } else { "" };
-        HeaderValue::try_from(format!("{cookie}; HttpOnly{secure}")).expect("a cookie is plain text")
+        HeaderValue::from_bytes(format!("{cookie}; HttpOnly{secure}").as_bytes()).expect("a cookie is plain text")
     }
 }
 

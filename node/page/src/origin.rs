@@ -65,5 +65,14 @@ pub(crate) fn content_policy(neighbours: &[Neighbour], portal: Option<&str>) -> 
          connect-src 'self' {}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
         nodes.join(" ")
     );
-    HeaderValue::try_from(policy).unwrap_or(HeaderValue::from_static("default-src 'none'"))
+    HeaderValue::from_bytes(policy.as_bytes()).unwrap_or(HeaderValue::from_static("default-src 'none'"))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_policy_names_a_portal_whose_address_is_not_ascii() {
+        let policy = super::content_policy(&[], Some("https://århus.example"));
+        assert!(String::from_utf8_lossy(policy.as_bytes()).contains("data: https://århus.example;"));
+    }
 }

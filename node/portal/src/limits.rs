@@ -259,7 +259,7 @@ mod tests {
     fn only_trusted_proxies_can_name_the_client() {
         let seen = |peer: &str, forwarded: &str| {
             let mut headers = HeaderMap::new();
-            headers.insert("x-forwarded-for", forwarded.parse().unwrap());
+            headers.insert("x-forwarded-for", forwarded.as_bytes().try_into().unwrap());
             ClientAddress::behind(&["10.0.0.0/8".parse().unwrap()], peer.parse().unwrap(), &headers)
         };
         assert_eq!(seen("192.0.2.1", "192.0.2.9"), client("192.0.2.1"));

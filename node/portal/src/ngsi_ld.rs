@@ -154,7 +154,8 @@ fn respond(request: &Request<'_>, context: &str, body: &Json) -> Response {
 }
 
 fn link(response: &mut Response, url: &str, relation: &str, media_type: &str) {
-    if let Ok(value) = format!(r#"<{url}>; rel="{relation}"; type="{media_type}""#).parse() {
+    let link = format!(r#"<{url}>; rel="{relation}"; type="{media_type}""#);
+    if let Ok(value) = HeaderValue::from_bytes(link.as_bytes()) {
         response.headers_mut().append(LINK, value);
     }
 }

@@ -67,7 +67,7 @@ impl SourceArguments {
 pub(super) fn headers(text: &str) -> anyhow::Result<HeaderMap> {
     let header = |line: &str| {
         let (name, value) = line.split_once(':')?;
-        let mut value = HeaderValue::from_str(value.trim()).ok()?;
+        let mut value = HeaderValue::from_bytes(value.trim().as_bytes()).ok()?;
         value.set_sensitive(true);
         Some((name.trim().parse::<HeaderName>().ok()?, value))
     };

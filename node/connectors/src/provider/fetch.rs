@@ -75,7 +75,7 @@ impl Fetcher {
     pub(crate) fn new(base: &Url, contact: Option<&str>) -> anyhow::Result<Self> {
         let program = concat!("kvarter/", env!("CARGO_PKG_VERSION"));
         let agent = contact.map_or_else(|| program.to_owned(), |contact| format!("{program} ({contact})"));
-        let agent = HeaderValue::from_str(&agent).context("--contact must be a mail or web address")?;
+        let agent = HeaderValue::from_bytes(agent.as_bytes()).context("--contact must be a mail or web address")?;
         let origin = base.origin();
         let redirects = Policy::custom(move |attempt: Attempt<'_>| {
             let is_allowed = attempt.url().origin() == origin && attempt.previous().len() <= REDIRECTS_MAX;

@@ -43,7 +43,7 @@ impl Webhook {
         for (name, value) in headers {
             let key = HeaderName::try_from(name).context("the name of a header has a character that HTTP forbids")?;
             let forbidden = || format!("header `{name}` has a character that HTTP forbids");
-            checked.insert(key, HeaderValue::try_from(value).with_context(forbidden)?);
+            checked.insert(key, HeaderValue::from_bytes(value.as_bytes()).with_context(forbidden)?);
         }
         // Following a redirect turns a POST into a GET, and the status of a login page would count as a delivery.
         let client = reqwest::Client::builder().timeout(REQUEST_TIMEOUT).redirect(Policy::none()).build()?;

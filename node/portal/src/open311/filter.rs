@@ -115,11 +115,13 @@ impl Paging {
     }
 
     /// The body has no place to say that there is more.
-    pub(super) fn headers(self, visit: &Visit, total: usize) -> AppendHeaders<Vec<(&'static str, String)>> {
-        let mut headers = vec![("x-total-count", total.to_string())];
+    pub(super) fn headers(self, visit: &Visit, total: usize) -> AppendHeaders<Vec<(&'static str, Vec<u8>)>> {
+        let mut headers = vec![("x-total-count", total.to_string().into_bytes())];
         if self.size.saturating_mul(self.page) < total {
             let query = visit.query.with(&[("page", &(self.page + 1).to_string())]);
-            headers.push(("link", format!("<{}{query}>; rel=\"next\"", visit.portal.url(visit.uri.path()))));
+            // As a text, the value would have to be ASCII, which the town's address need not be.
+            let link = format!("<{}{query}>; rel=\"next\"", visit.portal.url(visit.uri.path()));
+            headers.push(("link", link.into_bytes()));
         }
         AppendHeaders(headers)
     }
