@@ -118,8 +118,8 @@ def check_logs() -> None:
         sys.exit("\n".join(failures))
 
 
-def status(kvarter: Launcher, node: int) -> Any:
-    return json.loads(kvarter.ask("cluster", "status", "--json", "--endpoint", listed(node, "api_address")))
+def status(kvarter: Launcher, node: int) -> dict[str, Any]:
+    return dict(json.loads(kvarter.ask("cluster", "status", "--json", "--endpoint", listed(node, "api_address"))))
 
 
 def check_held(kvarter: Launcher, version: int) -> None:
