@@ -76,6 +76,8 @@ pub enum Who {
 #[derive(Clone)]
 pub struct ClusterConfig {
     pub who: Who,
+    /// The highest cluster version that the node announces. Only simulations of upgrades set less than [`VERSION_MAX`].
+    pub version_max: u32,
     pub zone: String,
     pub data_dir: PathBuf,
     pub peer_listen: SocketAddr,

@@ -46,7 +46,6 @@ use self::known::Known;
 pub(crate) use self::refusal::{Expulsion, is_final};
 use self::refusal::{Refusal, Standing};
 pub use self::tls::{PortTls, TlsRefused};
-use crate::meta::VERSION_MAX;
 use crate::wire::peer_client::PeerClient;
 use crate::{Clock, ClusterId, DiskId, NodeId, Ports, wire};
 
@@ -85,6 +84,7 @@ pub(crate) struct Own {
     pub(crate) id: OnceLock<NodeId>,
     /// Empty for a node with a configured id.
     pub(crate) name: String,
+    pub(crate) version_max: u32,
     pub(crate) disk: DiskId,
     pub(crate) incarnation: Incarnation,
     pub(crate) zone: String,
@@ -307,7 +307,7 @@ impl Peers {
             api_address: self.own.api_address.clone(),
             cluster: self.cluster().map(|id| id.0.to_be_bytes().to_vec()).unwrap_or_default().into(),
             clock_us: self.clock.now().0,
-            version: VERSION_MAX,
+            version: self.own.version_max,
             name: self.own.name.clone(),
             many_calls: true,
             restored: self.own.restored,
@@ -377,7 +377,17 @@ mod tests {
         let text = || "127.0.0.1:1".to_owned();
         let (disk, zone, peer_address, api_address) = (DiskId(7), "z".to_owned(), text(), text());
         let (id, name, incarnation) = (OnceLock::from(NodeId(1)), String::new(), Incarnation { start: 1, draw: 9 });
-        let own = Own { id, name, disk, incarnation, zone, peer_address, api_address, restored: 0 };
+        let own = Own {
+            id,
+            name,
+            version_max: crate::VERSION_MAX,
+            disk,
+            incarnation,
+            zone,
+            peer_address,
+            api_address,
+            restored: 0,
+        };
         Peers::new(own, tls, None, &Ports::system())
     }
 

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_actors::City;
-use kvarter_cluster::{Execution, LogIndex, MemoryStorage, Ports, ShardId, Storage, TlsIdentity};
+use kvarter_cluster::{Execution, LogIndex, MemoryStorage, Ports, ShardId, Storage, TlsIdentity, VERSION_MAX};
 use kvarter_server::Config;
 use kvarter_server::test_harness::TestNode;
 use parking_lot::Mutex;
@@ -25,6 +25,8 @@ use super::tls::Authority;
 
 pub(super) const NODES: u64 = 3;
 pub(super) const SHARDS: u32 = 3;
+/// In one of this many seeds, the cluster has the previous version until node 1 restarts.
+const UPGRADE_SEEDS: u64 = 4;
 /// One for each shard.
 pub(super) const DISTRICTS: [&str; 3] = ["centrum", "havn", "vest"];
 /// More than nodes, so that some share one.
@@ -58,6 +60,7 @@ pub(super) struct Life {
     /// Unique among all nodes.
     pub(super) number: u64,
     pub(super) config: Config,
+    pub(super) version_max: u32,
     pub(super) identity: TlsIdentity,
     pub(super) ports: Ports,
     /// A real directory for its history.
@@ -229,7 +232,9 @@ impl Context {
             execution: Execution::CallersRuntime,
         };
         let dir = staged.dir.path().to_owned();
-        Life { number: life, config: config(node), identity: staged.tls.clone(), ports, dir }
+        let is_older = self.seed.is_multiple_of(UPGRADE_SEEDS) && node == 1 && staged.lives == 1;
+        let version_max = if is_older { VERSION_MAX - 1 } else { VERSION_MAX };
+        Life { number: life, config: config(node), version_max, identity: staged.tls.clone(), ports, dir }
     }
 
     /// The devices of all gateways' districts with their shards, as far as this city knows them.

@@ -66,6 +66,7 @@ impl DirectoryIdentity {
         Own {
             id: self.node.map(OnceLock::from).unwrap_or_default(),
             name: config.who.name().to_owned(),
+            version_max: config.version_max,
             disk: self.disk,
             incarnation: Incarnation { start: self.starts, draw: ports.random.next_u64() },
             zone: config.zone.clone(),

@@ -12,7 +12,6 @@ use tonic::transport::Channel;
 
 use super::calls::Line;
 use super::{Peers, REACHABLE_WITHIN};
-use crate::meta::VERSION_MAX;
 use crate::{DiskId, NodeId, ShardId, Term, Timestamp, wire};
 
 /// Within this time two clocks with slightly different speeds do not drift apart by as much as counts as wrong.
@@ -104,7 +103,7 @@ impl Peers {
     /// The highest cluster version that the program of `node` supports; `None` while it does not answer.
     pub(crate) fn version(&self, node: NodeId) -> Option<u32> {
         if node == self.own.node() {
-            return Some(VERSION_MAX);
+            return Some(self.own.version_max);
         }
         let known = self.known.read();
         let version = known.get(&node).filter(|peer| peer.is_reachable())?.told.read().version;

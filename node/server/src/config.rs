@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use kvarter_access::Binding;
 use kvarter_actors::{CityConfig, TimeZone};
-use kvarter_cluster::{ClusterConfig, InitialNode, NodeId, TlsIdentity, Who};
+use kvarter_cluster::{ClusterConfig, InitialNode, NodeId, TlsIdentity, VERSION_MAX, Who};
 use kvarter_page::OidcConfig;
 use serde::{Deserialize, Serialize};
 
@@ -301,6 +301,7 @@ impl Config {
         let initial = self.cluster.initial.iter();
         ClusterConfig {
             who: self.who(),
+            version_max: VERSION_MAX,
             zone: self.zone.clone(),
             data_dir: self.data_dir.clone(),
             peer_listen: self.peer.listen,

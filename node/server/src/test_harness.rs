@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use axum::{Extension, Router};
 use kvarter_actors::{City, PeerService, ShardState};
-use kvarter_cluster::{Cluster, Ports, ShardId, TlsIdentity};
+use kvarter_cluster::{Cluster, ClusterConfig, Ports, ShardId, TlsIdentity};
 use kvarter_languages::Languages;
 use kvarter_page::Session;
 use tokio::sync::watch;
@@ -39,12 +39,13 @@ impl TestNode {
     /// files are in the real directory `dir`.
     pub async fn start(
         mut config: Config,
+        version_max: u32,
         identity: TlsIdentity,
         ports: Ports,
         dir: &Path,
         languages: Languages,
     ) -> Result<Self, NodeError> {
-        let settings = config.for_cluster(identity, None);
+        let settings = ClusterConfig { version_max, ..config.for_cluster(identity, None) };
         config.data_dir = dir.to_owned();
         let telemetry = Telemetry::start(&config.telemetry, &config.who())?;
         let history = History::new(dir.join(HISTORY), config.history.clone(), languages);

@@ -14,7 +14,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::network::MemoryTransport;
 use super::{MemoryNetwork, MemoryStorage, SimulatedClock};
 use crate::ports::{Execution, Ports, Random};
-use crate::{ClusterConfig, InitialNode, NodeId, TlsIdentity, Who};
+use crate::{ClusterConfig, InitialNode, NodeId, TlsIdentity, VERSION_MAX, Who};
 
 /// A host's port is this plus its number.
 const PORT_BASE: u64 = 7410;
@@ -75,6 +75,7 @@ impl SimulatedHost {
         let number = self.transport.host;
         ClusterConfig {
             who: Who::Id(NodeId(number)),
+            version_max: VERSION_MAX,
             zone: format!("zone-{number}"),
             data_dir: "/data".into(),
             peer_listen: SocketAddr::from((Ipv4Addr::LOCALHOST, self.port)),

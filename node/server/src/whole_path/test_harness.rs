@@ -7,7 +7,7 @@ use std::time::Duration;
 use axum::Router;
 use futures::future::join_all;
 use kvarter_actors::City;
-use kvarter_cluster::{MemoryNetwork, ShardId, SimulatedClock, SimulatedHost, Timestamp, TlsIdentity};
+use kvarter_cluster::{MemoryNetwork, ShardId, SimulatedClock, SimulatedHost, Timestamp, TlsIdentity, VERSION_MAX};
 use kvarter_history::Shelf;
 use kvarter_languages::test_harness::languages;
 use kvarter_testing::{Authority, Identity, eventually};
@@ -99,7 +99,9 @@ impl SimulatedNode {
     async fn start(machine: Machine) -> Self {
         let Machine { host, config, identity, dir } = &machine;
         let node =
-            TestNode::start(config.clone(), identity.clone(), host.ports(), dir.path(), languages()).await.unwrap();
+            TestNode::start(config.clone(), VERSION_MAX, identity.clone(), host.ports(), dir.path(), languages())
+                .await
+                .unwrap();
         let city = node.city.clone();
         Self { city, node, machine }
     }
