@@ -108,6 +108,8 @@ pub(crate) struct Inner {
     pub(crate) config: CityConfig,
     pub(crate) limits: Limits,
     pub(crate) catalog: watch::Receiver<Arc<Catalog>>,
+    /// The highest cluster version whose built-in kinds are in the meta group.
+    kinds_loaded: watch::Receiver<u32>,
     pub(crate) forecast: watch::Receiver<Arc<Forecast>>,
     explainer: watch::Sender<Arc<Explainer>>,
     pub(crate) mailboxes: Mailboxes,
@@ -139,7 +141,8 @@ impl City {
         let first = kinds::compile(&cluster.meta(), &Catalog::default());
         let (published, catalog) = watch::channel(first.unwrap_or_default());
         tasks.spawn(kinds::follow(cluster.meta_changes(), published, stop.clone()));
-        tasks.spawn(kinds::load_built_in(Arc::clone(&cluster), stop.clone()));
+        let (loaded, kinds_loaded) = watch::channel(0);
+        tasks.spawn(kinds::load_built_in(Arc::clone(&cluster), loaded, stop.clone()));
         let room = config.device_actors_max.min(Semaphore::MAX_PERMITS);
         let limits = Limits {
             district_devices_max: u32::try_from(config.district_devices_max).unwrap_or(u32::MAX),
@@ -159,6 +162,7 @@ impl City {
             config,
             limits,
             catalog,
+            kinds_loaded,
             forecast,
             explainer: watch::Sender::new(Arc::new(explainer)),
             mailboxes: Mailboxes::default(),

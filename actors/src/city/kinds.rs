@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
+use crate::blocking::blocking;
 use crate::catalog::Renewal;
 use crate::city::{CallContext, Inner};
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
@@ -29,39 +30,41 @@ const SEEN_MAX: Duration = Duration::from_secs(5);
 /// Deadline for asking all shards whether they ever had devices of a kind that is to be corrected.
 const COUNT_MAX: Duration = Duration::from_secs(2);
 
-/// Loads what is new in the built-in kinds into the meta group. Ends when nothing is, or with `stop`.
-pub(crate) async fn load_built_in(cluster: Arc<Cluster>, stop: CancellationToken) {
+/// Loads what is new in the built-in kinds into the meta group. `loaded` gets each cluster version whose kinds this node
+/// sees there. Ends when no higher version would add any, or with `stop`.
+pub(crate) async fn load_built_in(cluster: Arc<Cluster>, loaded: watch::Sender<u32>, stop: CancellationToken) {
     let built_in = Catalog::built_in();
     let mut changes = cluster.meta_changes();
-    let mut failures = 0;
+    let mut attempts = 0;
     loop {
         let meta = cluster.meta();
-        let Renewal { documents, refused, is_complete } = built_in.renewal(&meta.documents, meta.version());
+        let renewal = blocking(|| built_in.renewal(&meta.documents, meta.version())).await;
+        let Renewal { documents, refused, is_complete } = renewal;
         let count = documents.len();
-        if count == 0 && is_complete {
-            return tell(&refused);
-        }
-        let put = async {
-            match count {
-                // Older programs could not read the others.
-                0 => Ok(0),
-                _ => cluster.put_documents(documents, Some(meta.documents_version)).await,
+        if count == 0 {
+            loaded.send_replace(meta.version());
+            if is_complete {
+                return tell(&refused);
             }
-        };
-        match stop.run_until_cancelled(put).await {
-            Some(Ok(_)) if count == 0 => {}
+            // Older programs could not read the others.
+            match stop.run_until_cancelled(changes.wait_for(|later| later.version() > meta.version())).await {
+                Some(Ok(_)) => continue,
+                Some(Err(_)) | None => return,
+            }
+        }
+        match stop.run_until_cancelled(cluster.put_documents(documents, Some(meta.documents_version))).await {
             Some(Ok(_)) => {
                 tracing::info!(count, "built-in kinds are in the catalog");
                 tell(&refused);
             }
-            // Another node was faster, or the cluster is still forming.
+            // Another change was faster, or the cluster is still forming.
             Some(Err(error)) => tracing::debug!(%error, "the built-in kinds are not in the catalog yet"),
             None => return,
         }
-        failures += 1;
-        let delay = RETRY_BACKOFF.delay(failures, cluster.ports().random.next_u64());
-        let has_risen = timeout(delay, changes.wait_for(|later| later.version() > meta.version()));
-        if stop.run_until_cancelled(has_risen).await.is_none() {
+        attempts += 1;
+        let delay = RETRY_BACKOFF.delay(attempts, cluster.ports().random.next_u64());
+        let has_changed = timeout(delay, changes.wait_for(|later| later.documents_version > meta.documents_version));
+        if stop.run_until_cancelled(has_changed).await.is_none() {
             return;
         }
     }

@@ -1,11 +1,12 @@
 //! The cluster's version on this node: waits for it and its kinds at the start, holds it, and finishes an upgrade.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use kvarter_cluster::VERSION_MAX;
+use kvarter_cluster::{MetaView, VERSION_MAX};
 use kvarter_conventions::upgrade::{HOLD_KIND, refusal};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::{CallContext, City, Inner, failure_of, kinds};
 use crate::message::{Failure, FailureReason};
@@ -20,7 +21,7 @@ impl City {
     pub fn ready(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             drop(self.catalog().wait_for(|catalog| catalog.kinds().next().is_some()).await);
-            self.inner.wait_for_catalog(0).await;
+            self.inner.wait_for_catalog(0, CATALOG_WAIT_MAX).await;
         })
     }
 
@@ -28,14 +29,16 @@ impl City {
     pub fn hold_upgrade(&self) -> BoxFuture<'_, Result<(), Failure>> {
         Box::pin(async move {
             let stored = kinds::change(self.cluster(), HOLD_KIND, |old| Ok(old.unwrap_or_else(hold_kind))).await?;
-            self.inner.wait_for_catalog(stored).await;
+            self.inner.wait_for_catalog(stored, CATALOG_WAIT_MAX).await;
             Ok(())
         })
     }
 
-    /// Ends the hold. If all members answer, returns when this node has the new version and its kinds. Idempotent.
+    /// Ends the hold. If all members answer, returns when this node has the new version and its kinds, or at the
+    /// `deadline`. Idempotent.
     pub fn finish_upgrade(&self, deadline: Duration) -> BoxFuture<'_, Result<(), Failure>> {
         Box::pin(async move {
+            let began = Instant::now();
             // An older program has stored it as an ordinary kind, so it could have devices.
             let is_current = self.inner.catalog.borrow().current(HOLD_KIND).is_some();
             if is_current {
@@ -43,7 +46,7 @@ impl City {
             }
             let removal = vec![(Kind::document_key_of(HOLD_KIND), None)];
             let removed = self.cluster().put_documents(removal, None).await.map_err(|error| failure_of(&error))?;
-            self.inner.wait_for_catalog(removed).await;
+            self.inner.wait_for_catalog(removed, deadline.saturating_sub(began.elapsed())).await;
             Ok(())
         })
     }
@@ -59,20 +62,25 @@ impl Inner {
     }
 
     /// Waits until the catalog has `documents_version`, and neither a higher version nor a built-in kind is due.
-    async fn wait_for_catalog(&self, documents_version: u64) {
-        if self.cluster.meta().version() < VERSION_MAX {
-            // The answers tell which versions the other nodes support.
-            self.cluster.answering().await;
-        }
-        let is_complete = |catalog: &Catalog| {
-            let meta = self.cluster.meta();
-            catalog.documents_version() >= documents_version.max(meta.documents_version)
-                && catalog.knows(meta.version())
-                && !self.cluster.is_version_rising(&meta)
-                && Catalog::built_in().renewal(&meta.documents, meta.version()).documents.is_empty()
+    async fn wait_for_catalog(&self, documents_version: u64, wait_max: Duration) {
+        // These waits fail only when their channel has its last value.
+        let waiting = async {
+            if self.cluster.meta().version() < VERSION_MAX {
+                // The answers tell which versions the other nodes support.
+                self.cluster.answering().await;
+            }
+            let has_risen = |meta: &Arc<MetaView>| {
+                meta.documents_version >= documents_version && !self.cluster.is_version_rising(meta)
+            };
+            drop(self.cluster.meta_changes().wait_for(has_risen).await);
+            let version = self.cluster.meta().version();
+            drop(self.kinds_loaded.clone().wait_for(|loaded| *loaded >= version).await);
+            let with_kinds = self.cluster.meta().documents_version;
+            let has_kinds =
+                |catalog: &Arc<Catalog>| catalog.documents_version() >= with_kinds && catalog.knows(version);
+            drop(self.catalog.clone().wait_for(has_kinds).await);
         };
-        let mut catalogs = self.catalog.clone();
-        if timeout(CATALOG_WAIT_MAX, catalogs.wait_for(|catalog| is_complete(catalog))).await.is_err() {
+        if timeout(wait_max, waiting).await.is_err() {
             tracing::warn!("the cluster does not have this program's version or built-in kinds yet");
         }
     }

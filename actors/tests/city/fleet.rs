@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use kvarter_actors::message::{self, Failure, shard_reply::Reply, shard_request::Request};
 use kvarter_actors::{CallContext, City, CityConfig, Criticality, PeerService, ShardState, TimeZone};
-use kvarter_cluster::{Cluster, MemoryNetwork, ShardId, SimulatedClock, SimulatedHost, Timestamp, TlsIdentity};
+use kvarter_cluster::{
+    Cluster, MemoryNetwork, ShardId, SimulatedClock, SimulatedHost, Timestamp, TlsIdentity, VERSION_MAX,
+};
 use kvarter_testing::{Authority, Identity, eventually};
 use tokio::time::Instant;
 
@@ -20,6 +22,7 @@ pub(crate) struct TestCity {
     authority: Authority,
     running: BTreeMap<u64, City>,
     pub(crate) shards: u32,
+    pub(crate) version_max: u32,
     pub(crate) config: CityConfig,
 }
 
@@ -36,6 +39,7 @@ impl TestCity {
             authority: Authority::new(),
             running: BTreeMap::new(),
             shards: 2,
+            version_max: VERSION_MAX,
             config: CityConfig {
                 linger_max: Duration::from_millis(2),
                 district_devices_max: 20_000,
@@ -75,7 +79,8 @@ impl TestCity {
         let Identity { ca_pem, certificate_pem, key_pem } =
             self.authority.issue(&format!("node:{node}"), &["localhost"]);
         let initial = self.hosts.values().map(SimulatedHost::initial_node).collect();
-        let config = host.config(initial, self.shards, TlsIdentity { ca_pem, certificate_pem, key_pem });
+        let mut config = host.config(initial, self.shards, TlsIdentity { ca_pem, certificate_pem, key_pem });
+        config.version_max = self.version_max;
         let door = PeerService::default();
         let cluster = Cluster::start::<ShardState>(config, host.ports(), Arc::new(door.clone())).await.unwrap();
         let city = City::start(cluster, &door, self.config.clone());

@@ -6,6 +6,7 @@ use kvarter_actors::{Catalog, Kind};
 use kvarter_cluster::{NodeId, VERSION_MAX};
 use kvarter_conventions::upgrade::HOLD_KIND;
 use kvarter_testing::eventually;
+use tokio::time::{Instant, sleep};
 
 use crate::fleet::TestCity;
 
@@ -47,5 +48,32 @@ async fn a_hold_survives_a_restart_of_all_nodes_and_any_node_ends_it() {
     }
     let by_an_engineer = city.put_kind(Kind::clone(catalog.kind(HOLD_KIND).unwrap())).await;
     assert!(by_an_engineer.unwrap_err().message.contains("reserved"));
+    fleet.stop_all().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_long_hold_ends_with_the_new_kinds_at_once_although_other_documents_change() {
+    let mut fleet = TestCity::new(1);
+    fleet.version_max = VERSION_MAX - 1;
+    fleet.start_all().await;
+    fleet.city(1).hold_upgrade().await.unwrap();
+    fleet.stop_all().await;
+    fleet.version_max = VERSION_MAX;
+    fleet.start_all().await;
+    sleep(Duration::from_mins(1)).await;
+
+    let city = fleet.city(1);
+    let other_changes = async {
+        let mut changes = city.cluster().meta_changes();
+        // These conflict with the first attempt to store the kinds.
+        while changes.borrow_and_update().version() < VERSION_MAX {
+            city.cluster().put_documents(vec![("note".to_owned(), None)], None).await.unwrap();
+        }
+    };
+    let began = Instant::now();
+    let (finished, ()) = tokio::join!(city.finish_upgrade(Duration::from_secs(10)), other_changes);
+    finished.unwrap();
+    assert!(began.elapsed() < Duration::from_secs(2), "{:?}", began.elapsed());
+    assert_eq!(city.catalog().borrow().kinds().count(), Catalog::built_in().kinds().count());
     fleet.stop_all().await;
 }

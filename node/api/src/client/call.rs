@@ -40,7 +40,8 @@ pub(super) enum Repeat {
     LongSearch,
     /// None beyond the first call: the server recognises the repeat, or the result is the same.
     IdempotentWrite,
-    /// Like `IdempotentWrite`, but only the first answer says what has changed. So one attempt gets all of the deadline.
+    /// Like `IdempotentWrite`, but it takes long, or only the first answer says what has changed. So one attempt gets all
+    /// of the deadline.
     LongWrite,
     /// Like `LongWrite`, after a `LongSearch`.
     SearchAndWrite,

@@ -135,7 +135,8 @@ calls! {
         note_backup(NoteBackupRequest) -> v1::NoteBackupResponse: IdempotentWrite,
         remove_node(RemoveNodeRequest) -> v1::RemoveNodeResponse: IdempotentWrite,
         hold_upgrade(HoldUpgradeRequest) -> v1::HoldUpgradeResponse: IdempotentWrite,
-        finish_upgrade(FinishUpgradeRequest) -> v1::FinishUpgradeResponse: IdempotentWrite,
+        // It waits for the merge of the built-in kinds, which a repeat would restart.
+        finish_upgrade(FinishUpgradeRequest) -> v1::FinishUpgradeResponse: LongWrite,
         declare_node_lost(DeclareNodeLostRequest) -> v1::DeclareNodeLostResponse: IdempotentWrite,
         drain_node(DrainNodeRequest) -> v1::DrainNodeResponse: IdempotentWrite,
     }
