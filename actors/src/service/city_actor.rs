@@ -47,6 +47,9 @@ const FAILING_MAX: Duration = Duration::from_secs(30);
 /// Time for reading the feed of one shard. What is left is read in the next run.
 const READ_MAX: Duration = Duration::from_secs(10);
 
+/// Time for a service's computations between two decisions.
+const COMPUTATION_TIME_MAX: Duration = Duration::from_secs(10);
+
 /// Between two runs, local feeds are read at this interval, while even a busy shard still has the entries in memory.
 const LISTEN_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -155,7 +158,7 @@ impl Running {
             }
         }
         let controller = std::mem::replace(&mut self.memory.controller, self.service.create());
-        let (controller, time) = compute(controller).await?;
+        let (controller, time) = compute(controller, COMPUTATION_TIME_MAX).await?;
         self.memory.controller = controller;
         self.ctx.city.counters.add_service_time(self.service.kind, time);
         Ok(())

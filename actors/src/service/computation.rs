@@ -7,12 +7,12 @@ use kvarter_control::Controller;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::oneshot;
 
-/// Time for a service's computations between two decisions.
-const TIME_MAX: Duration = Duration::from_secs(10);
-
-/// Lets the service compute until it has finished or its time is over, and returns it with the time that it has taken.
+/// Lets the service compute until it has finished or `time_max` is over, and returns it with the time that it has taken.
 /// Its panic is resumed here. Dropping the future ends the thread within a few milliseconds.
-pub(super) async fn compute(mut controller: Box<dyn Controller>) -> std::io::Result<(Box<dyn Controller>, Duration)> {
+pub(super) async fn compute(
+    mut controller: Box<dyn Controller>,
+    time_max: Duration,
+) -> std::io::Result<(Box<dyn Controller>, Duration)> {
     let began = Instant::now();
     // Most services have nothing to compute, and need no thread.
     if !controller.compute() {
@@ -27,7 +27,7 @@ pub(super) async fn compute(mut controller: Box<dyn Controller>) -> std::io::Res
     std::thread::Builder::new().name("compute".to_owned()).spawn(move || {
         lower_priority();
         let outcome = catch_unwind(AssertUnwindSafe(|| {
-            while !tx.is_closed() && began.elapsed() < TIME_MAX && controller.compute() {}
+            while !tx.is_closed() && began.elapsed() < time_max && controller.compute() {}
             controller
         }));
         drop(tx.send(outcome));
@@ -80,7 +80,7 @@ mod tests {
     #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
     async fn a_long_computation_lowers_the_priority_of_its_own_thread_alone() {
         let normal = rustix::process::nice(0).unwrap();
-        let (mut controller, _) = compute(Definition::of::<Search>().create()).await.unwrap();
+        let (mut controller, _) = compute(Definition::of::<Search>().create(), Duration::MAX).await.unwrap();
         let low = (normal + 10).min(19);
         assert_eq!(controller.service().downcast_ref::<Search>().unwrap().niceness, [normal, low, low]);
         assert_eq!(rustix::process::nice(0).unwrap(), normal);

@@ -92,6 +92,7 @@ mod tests {
     use std::net::SocketAddr;
 
     use kvarter_cluster::{NodeId, Who};
+    use kvarter_testing::FrozenTime;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::task::JoinSet;
 
@@ -108,8 +109,9 @@ mod tests {
         answer
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_node_that_starts_or_drains_is_alive_but_not_ready() {
+        let _frozen = FrozenTime::begin();
         let telemetry = Telemetry::start(&config(String::new()), &Who::Id(NodeId(1))).expect("started");
         let (state, readiness) = watch::channel(Readiness::Starting);
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("bound");

@@ -50,12 +50,12 @@ pub(crate) struct Telemetry {
 impl Telemetry {
     /// Needs a tokio runtime if an OTLP endpoint is set. An unreachable endpoint does not delay the node.
     pub(crate) fn start(config: &config::Telemetry, node: &Who) -> Result<Self, TelemetryError> {
-        let telemetry = Self::without_log(config, node)?;
+        let telemetry = Self::without_log(config, node, EXPORT_TIMEOUT)?;
         log::install(config, telemetry.tracer());
         Ok(telemetry)
     }
 
-    fn without_log(config: &config::Telemetry, node: &Who) -> Result<Self, TelemetryError> {
+    fn without_log(config: &config::Telemetry, node: &Who, export_timeout: Duration) -> Result<Self, TelemetryError> {
         let endpoint = Some(config.otlp_endpoint.as_str()).filter(|endpoint| !endpoint.is_empty());
         let resource = Resource::builder()
             .with_service_name("kvarter")
@@ -73,9 +73,9 @@ impl Telemetry {
         let mut tracers = None;
         if let Some(endpoint) = endpoint {
             let failed = |reason| TelemetryError::Exporter { endpoint: endpoint.to_owned(), reason };
-            let exporter = MetricExporter::builder().with_tonic().with_endpoint(endpoint).with_timeout(EXPORT_TIMEOUT);
+            let exporter = MetricExporter::builder().with_tonic().with_endpoint(endpoint).with_timeout(export_timeout);
             meters = meters.with_periodic_exporter(exporter.build().map_err(failed)?);
-            let exporter = SpanExporter::builder().with_tonic().with_endpoint(endpoint).with_timeout(EXPORT_TIMEOUT);
+            let exporter = SpanExporter::builder().with_tonic().with_endpoint(endpoint).with_timeout(export_timeout);
             let sampler = Sampler::TraceIdRatioBased(config.trace_ratio);
             tracers = Some(
                 SdkTracerProvider::builder()

@@ -27,7 +27,7 @@ pub(crate) fn config(otlp_endpoint: String) -> config::Telemetry {
 
 #[test]
 fn instruments_appear_on_the_page_with_the_node() {
-    let telemetry = Telemetry::without_log(&config(String::new()), &Who::Id(NodeId(7))).expect("started");
+    let telemetry = Telemetry::without_log(&config(String::new()), &Who::Id(NodeId(7)), WAIT_MAX).expect("started");
     telemetry.meter().u64_counter("kvarter.test.things").build().add(3, &[KeyValue::new("outcome", "stored")]);
     let page = telemetry.page().render().expect("rendered");
     assert!(page.contains("kvarter_test_things_total{outcome=\"stored\""), "{page}");
@@ -78,7 +78,7 @@ async fn a_call_is_traced_as_a_child_of_its_caller() {
     let mut tasks = JoinSet::new();
     let endpoint = serve(&mut tasks, Routes::new(TraceServiceServer::new(Collector(exports_tx))));
 
-    let telemetry = Telemetry::without_log(&config(endpoint.clone()), &Who::Id(NodeId(1))).expect("started");
+    let telemetry = Telemetry::without_log(&config(endpoint.clone()), &Who::Id(NodeId(1)), WAIT_MAX).expect("started");
     let subscriber = log::subscriber(&config(endpoint), telemetry.tracer());
     let guard = tracing::subscriber::set_default(subscriber);
     let (seen_tx, mut seen) = mpsc::channel(1);
@@ -112,7 +112,7 @@ async fn metrics_are_sent_to_the_collector_with_their_node_units_and_buckets() {
     let mut tasks = JoinSet::new();
     let endpoint = serve(&mut tasks, Routes::new(MetricsServiceServer::new(Collector(exports_tx))));
 
-    let telemetry = Telemetry::without_log(&config(endpoint), &Who::Id(NodeId(7))).expect("started");
+    let telemetry = Telemetry::without_log(&config(endpoint), &Who::Id(NodeId(7)), WAIT_MAX).expect("started");
     let meter = telemetry.meter();
     meter.u64_counter("kvarter.test.things").build().add(3, &[KeyValue::new("outcome", "stored")]);
     meter.f64_histogram("kvarter.test.time").with_unit("s").with_boundaries(vec![1.0, 2.0]).build().record(1.5, &[]);
