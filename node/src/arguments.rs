@@ -7,7 +7,7 @@ mod groups;
 
 use std::io::Write;
 use std::process::ExitCode;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 
 use anyhow::Context;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
@@ -115,9 +115,8 @@ pub fn run() -> ExitCode {
     }
 }
 
-#[expect(deprecated, reason = "ring lacks post-quantum key exchange, but the program needs it anyway")]
 fn dispatch(subject: Subject) -> anyhow::Result<ExitCode> {
-    rustls::crypto::ring::default_provider()
+    Arc::unwrap_or_clone(kvarter_kit::tls::provider())
         .install_default()
         .map_err(|_installed| anyhow::anyhow!("another cryptography provider is installed"))?;
     let languages = Source::of_environment(LOCALES);
