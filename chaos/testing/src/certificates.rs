@@ -1,6 +1,6 @@
 //! A certificate authority that each test creates anew.
 
-use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, PKCS_ECDSA_P256_SHA256};
 
 /// A self-signed authority with a random key.
 pub struct Authority(CertifiedIssuer<'static, KeyPair>);
@@ -17,7 +17,7 @@ impl Authority {
     pub fn new() -> Self {
         let mut parameters = CertificateParams::default();
         parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        let key = KeyPair::generate().expect("a key");
+        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).expect("a key");
         Self(CertifiedIssuer::self_signed(parameters, key).expect("valid parameters"))
     }
 
@@ -26,7 +26,7 @@ impl Authority {
         let hosts: Vec<String> = hosts.iter().map(ToString::to_string).collect();
         let mut parameters = CertificateParams::new(hosts).expect("valid hosts");
         parameters.distinguished_name.push(DnType::CommonName, common_name);
-        let key = KeyPair::generate().expect("a key");
+        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).expect("a key");
         let certificate = parameters.signed_by(&key, &self.0).expect("valid parameters");
         Identity {
             ca_pem: self.0.pem().into_bytes(),

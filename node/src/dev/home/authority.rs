@@ -1,13 +1,14 @@
 //! A temporary certificate authority, so that even a cluster on one laptop uses only mutual TLS.
 //!
-//! Certificates do not expire: they last as long as their data directory, and only protect loopback.
+//! Certificates do not expire: they last as long as their data directory, and only protect loopback. So their keys are
+//! on P-256, which is several times as fast as the P-384 of `kvarter certs`.
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use kvarter_cluster::{NodeId, TlsIdentity};
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, Error, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
-    KeyUsagePurpose, date_time_ymd,
+    KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, date_time_ymd,
 };
 
 /// Names in the certificates of a development cluster's nodes.
@@ -25,7 +26,7 @@ impl Authority {
         params.distinguished_name.push(DnType::CommonName, "kvarter dev");
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-        let key = KeyPair::generate()?;
+        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
         let certificate_pem = params.self_signed(&key)?.pem();
         Ok(Self { issuer: Issuer::new(params, key), certificate_pem })
     }
@@ -57,7 +58,7 @@ impl Authority {
     }
 
     fn issue(&self, params: &CertificateParams) -> Result<TlsIdentity, Error> {
-        let key = KeyPair::generate()?;
+        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
         let certificate = params.signed_by(&key, &self.issuer)?;
         Ok(TlsIdentity {
             ca_pem: self.certificate_pem.clone().into_bytes(),
