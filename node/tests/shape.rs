@@ -213,6 +213,19 @@ fn every_file_says_what_it_is() {
 }
 
 #[test]
+fn every_debug_assertion_is_checked_in_tests() {
+    let workspace = manifest(".");
+    let profiles = workspace["profile"]["dev"]["package"].as_table().unwrap();
+    let is_checked = |one: &Crate| profiles.get(&one.name).is_some_and(|it| it.get("debug-assertions").is_some());
+    let checked: Vec<_> = crates().into_iter().filter(is_checked).map(|one| root().join(one.dir).join("src")).collect();
+    for file in sources().iter().filter(|file| !checked.iter().any(|dir| file.starts_with(dir))) {
+        let text = std::fs::read_to_string(file).unwrap();
+        let has_one = text.lines().any(|line| line.trim_start().starts_with("debug_assert"));
+        assert!(!has_one, "{}: use `assert!`, or set `debug-assertions` for its crate in Cargo.toml", file.display());
+    }
+}
+
+#[test]
 fn services_and_conditions_take_their_sentences_from_kinds() {
     let is_word = |word: &&str| word.starts_with(|first: char| first.is_alphabetic() || first == '`');
     let mut sentences = Vec::new();

@@ -36,7 +36,7 @@ const FREE: Slot = Slot { session: LANE_NONE, device: DEVICE_NONE, is_refused: f
 impl Aliases {
     /// Claims `alias` for a device of `session` that is being attached; false if the alias is in use.
     pub(crate) fn claim(&mut self, alias: u32, session: ShardSessionId) -> bool {
-        debug_assert!(alias <= ALIAS_MAX);
+        assert!(alias <= ALIAS_MAX);
         let (page, position) = place(alias);
         if page >= self.pages.len() {
             self.pages.resize_with(page + 1, || None);
