@@ -21,7 +21,9 @@ fn the_page_works_in_a_browser() {
     let check = Path::new(env!("CARGO_MANIFEST_DIR")).join("page/check");
     assert!(check.join("node_modules").exists(), "run `.ci/tools` and `.ci/page` first");
     let mut tests = Command::new("node");
-    tests.args(["--test", "--test-reporter=spec"]).current_dir(check.join("tests")).stdin(Stdio::null());
+    // Each file has its own cluster and browser. `.ci/nextest.toml` reserves as many threads.
+    tests.args(["--test", "--test-concurrency=2", "--test-reporter=spec"]);
+    tests.current_dir(check.join("tests")).stdin(Stdio::null());
     // Browsers get the files that the program includes.
     tests.env("KVARTER", env!("CARGO_BIN_EXE_kvarter")).env_remove("KVARTER_NODE__PAGE__FILES");
     let output = tests.output().expect("node runs");

@@ -12,6 +12,12 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[4]
 KVARTER = os.environ.get("KVARTER", str(ROOT / "target/debug/kvarter"))
 WAIT_MAX_S = 120.0
+# A leader that waits for a processor stays the leader.
+TIMEOUTS = {
+    "KVARTER_NODE__CLUSTER__HEARTBEAT_MS": "400",
+    "KVARTER_NODE__CLUSTER__ELECTION_TIMEOUT_MIN_MS": "1000",
+    "KVARTER_NODE__CLUSTER__ELECTION_TIMEOUT_MAX_MS": "1500",
+}
 
 
 class OnCluster(unittest.TestCase):
@@ -20,7 +26,7 @@ class OnCluster(unittest.TestCase):
     def setUp(self) -> None:
         self.data = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.profile = self.data / "client.toml"
-        self.environment = os.environ | {"KVARTER_PROFILE": str(self.profile)}
+        self.environment = os.environ | TIMEOUTS | {"KVARTER_PROFILE": str(self.profile)}
         command = [KVARTER, "dev", "--idle", "--nodes", str(self.nodes), "--data", str(self.data)]
         self.start(command, stdout=subprocess.DEVNULL)
         self.eventually(self.is_whole)

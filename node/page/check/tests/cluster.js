@@ -68,7 +68,11 @@ export class Cluster {
     if (!program) throw new Error("KVARTER has to name the program under test, such as target/debug/kvarter");
     const directory = await mkdtemp(join(tmpdir(), "kvarter-page-"));
     // The disk of the machine may be full, and a leader may have to wait for a processor.
-    const timeouts = { KVARTER_NODE__CLUSTER__ELECTION_TIMEOUT_MIN_MS: "1000", KVARTER_NODE__CLUSTER__ELECTION_TIMEOUT_MAX_MS: "1500" };
+    const timeouts = {
+      KVARTER_NODE__CLUSTER__HEARTBEAT_MS: "400",
+      KVARTER_NODE__CLUSTER__ELECTION_TIMEOUT_MIN_MS: "1000",
+      KVARTER_NODE__CLUSTER__ELECTION_TIMEOUT_MAX_MS: "1500",
+    };
     const env = { ...process.env, KVARTER_NODE__DISK__FREE_MIN_PERCENT: "0", ...timeouts, ...settings };
     const options = ["dev", "--idle", "--nodes", String(nodeCount), "--data", directory];
     return new Cluster(directory, spawn(program, options, { env, stdio: "ignore" }), nodeCount);
