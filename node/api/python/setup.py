@@ -9,8 +9,11 @@ from setuptools.command.build_py import build_py
 from setuptools.command.sdist import sdist
 
 HERE = Path(__file__).resolve().parent
-PROTOS = next(place for place in (HERE / "proto", HERE.parent / "proto") if place.is_dir())
+PROTOS = HERE / "proto" if (HERE / "proto").is_dir() else HERE.parent / "proto"
 PLUGINS = ("python", "grpc_python", "mypy", "mypy_grpc")
+
+if not PROTOS.is_dir():
+    raise SystemExit(f"{PROTOS} is missing: install from Kvarter's repository, or copy all of node/api")
 
 
 class BuildWithProtos(build_py):

@@ -232,7 +232,10 @@ class Gateway:
         at_us = round((observed.timestamp() if observed else time.time()) * 1e6)
         device = device_in_full(device)
         alias, attributes = self._aliases[device], self._attributes[device]
-        known = [(name, attributes[name], value) for name, value in values.items() if value is not None]
+        values = {name: value for name, value in values.items() if value is not None}
+        if unknown := [name for name in values if name not in attributes]:
+            raise KeyError(f"{device} has no attribute `{unknown[0]}`")
+        known = [(name, attributes[name], value) for name, value in values.items()]
         report = Report(len(known))
         for name, attribute, value in known:
             try:

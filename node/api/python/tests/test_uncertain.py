@@ -40,6 +40,8 @@ class Uncertain(OnCluster):
             await client.register(LAMP, "luminaire")
             async with Gateway(client, [LAMP]) as gateway:
                 await gateway.report_uncertain(LAMP, dimmingLevel=10)
+                with self.assertRaisesRegex(KeyError, "lamp has no attribute `dimingLevel`"):
+                    await gateway.report_uncertain(LAMP, dimmingLevel=11, dimingLevel=11)
             self.assertEqual(await stored(client), (10, QUALITY_UNCERTAIN))
             self.assertEqual(await send(client, number=20), [])
             self.assertEqual(await stored(client), (20, QUALITY_GOOD))
