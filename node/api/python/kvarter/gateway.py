@@ -232,10 +232,10 @@ class Gateway:
         at_us = round((observed.timestamp() if observed else time.time()) * 1e6)
         device = device_in_full(device)
         alias, attributes = self._aliases[device], self._attributes[device]
-        values = {name: value for name, value in values.items() if value is not None}
-        if unknown := [name for name in values if name not in attributes]:
+        present = {name: value for name, value in values.items() if value is not None}
+        if unknown := [name for name in present if name not in attributes]:
             raise KeyError(f"{device} has no attribute `{unknown[0]}`")
-        known = [(name, attributes[name], value) for name, value in values.items()]
+        known = [(name, attributes[name], value) for name, value in present.items()]
         report = Report(len(known))
         for name, attribute, value in known:
             try:
