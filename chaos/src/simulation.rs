@@ -36,7 +36,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use crate::check::{ReplicaHash, Violation, Violations};
 use context::{Context, Disk, NODES, Phase, SHARDS, StoreCounts, host};
-use judge::{Replicas, judge, pages};
+use judge::{Replicas, has_evidence, judge, pages};
 use nemesis::Nemesis;
 
 /// Time step in which all hosts run in turn.
@@ -237,6 +237,8 @@ impl<'a> Play<'a> {
         self.until(SERVING_MAX, "a shard does not serve at a node", |ctx| {
             ctx.served.lock().len() == served_everywhere
         })?;
+        // Faults may have kept the cluster down for most of the load, which therefore continues.
+        self.until(LOAD_TIME, "clients have had too few answers", |ctx| has_evidence(&ctx.history.lock()))?;
         self.ctx.enter(Phase::Quiet);
         // By then every earlier call is answered or abandoned.
         let answered = self.elapsed + call::DEADLINE;

@@ -72,7 +72,7 @@ pub(crate) fn check_registers(histories: &[RegisterHistory], operations_min: u64
 }
 
 impl RegisterHistory {
-    fn applied(&self) -> impl Iterator<Item = (FeedPosition, &RegisterWrite)> {
+    pub(crate) fn applied(&self) -> impl Iterator<Item = (FeedPosition, &RegisterWrite)> {
         self.writes.iter().filter_map(|write| match write.outcome {
             WriteOutcome::Applied(position) => Some((position, write)),
             WriteOutcome::Refused | WriteOutcome::Unknown => None,

@@ -79,12 +79,25 @@ pub(super) fn judge(history: &History, replicas: &Replicas) -> Violations {
     let (wrong, registers) = check_registers(&registers.map(settle).collect::<Vec<_>>(), 0);
     found.append(wrong);
     found.append(commands.conclude(&history.issued, &deeds(history), 0).0);
-    let accepted = history.issued.iter().filter(|command| command.outcome == IssueOutcome::Accepted).count();
     found.require("readings", "acknowledgements", history.totals.len() as u64, ACKNOWLEDGEMENTS_MIN);
     found.require("registers", "writes", registers.writes, WRITES_MIN);
     found.require("registers", "reads", registers.reads, READS_MIN);
-    found.require("commands", "accepted commands", accepted as u64, COMMANDS_MIN);
+    found.require("commands", "accepted commands", accepted_commands(history), COMMANDS_MIN);
     found
+}
+
+/// Whether clients have had enough answers for a verdict.
+pub(super) fn has_evidence(history: &History) -> bool {
+    let writes: usize = history.registers.values().map(|register| register.applied().count()).sum();
+    let reads: usize = history.registers.values().map(|register| register.reads.len()).sum();
+    history.totals.len() as u64 >= ACKNOWLEDGEMENTS_MIN
+        && writes as u64 >= WRITES_MIN
+        && reads as u64 >= READS_MIN
+        && accepted_commands(history) >= COMMANDS_MIN
+}
+
+fn accepted_commands(history: &History) -> u64 {
+    history.issued.iter().filter(|command| command.outcome == IssueOutcome::Accepted).count() as u64
 }
 
 /// Checks and returns the feed of `shard`: all nodes must have the same one, the subscriber must have received it
