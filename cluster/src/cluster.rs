@@ -416,6 +416,11 @@ impl Cluster {
         self.core.peers.set_drained(is_drained || self.core.draining.is_cancelled());
     }
 
+    /// What was due by this time may be deleted, erased or counted.
+    pub fn confirmed_time(&self) -> crate::Timestamp {
+        self.ports().clock.now()
+    }
+
     /// Whether this node's clock is far from those of most others, as far as they are known. Such a node is about to
     /// lose its leaderships.
     pub fn is_clock_wrong(&self) -> bool {

@@ -4,6 +4,7 @@
 //! anything from inside a node.
 
 pub mod arguments;
+pub mod calendar;
 mod connection;
 pub mod data_model;
 mod duration;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use kvarter_access::{Permission, Rights};
 use kvarter_actors::City;
 use kvarter_api::v1::node_status::State;
-use kvarter_api::v1::{ClusterStatus, DistrictStatus, NodeStatus, ShardStatus};
+use kvarter_api::v1::{Calendar, ClusterStatus, DistrictStatus, NodeStatus, ShardStatus};
 use kvarter_cluster::{Cluster, NodeId, NodeRecord, Phase, ShardId, ShardRecord};
 use prost_types::Timestamp;
 
@@ -44,6 +44,7 @@ pub(super) async fn of(city: &City, rights: &Rights) -> ClusterStatus {
             complaints: if sees_all { cluster.complaints(node.id) } else { Vec::new() },
             name: node.name.clone(),
             release: cluster.release(node.id),
+            clock_offset: None,
             silent_since: (!reachable).then(|| ago(cluster, cluster.silence(node.id))),
         }
     });
@@ -68,8 +69,14 @@ pub(super) async fn of(city: &City, rights: &Rights) -> ClusterStatus {
         replication_factor: u32::try_from(meta.replication_factor()).unwrap_or(u32::MAX),
         time_zone: city.time_zone().iana_name().unwrap_or_default().to_owned(),
         district_devices_max: city.district_devices_max(),
+        calendar: Some(calendar(cluster)),
         ..ClusterStatus::default()
     }
+}
+
+fn calendar(cluster: &Cluster) -> Calendar {
+    let confirmed_time = Some(timestamp(cluster.confirmed_time().0));
+    Calendar { time: Some(timestamp(cluster.ports().clock.now().0)), confirmed_time, jump_wait: None }
 }
 
 fn shard_status(cluster: &Cluster, shard: ShardId, record: Option<&ShardRecord>, replicas: &[NodeId]) -> ShardStatus {
