@@ -42,10 +42,8 @@ impl Allowance {
     pub(super) fn safe(twin: &Twin, kind_safe_w: Option<f64>) -> Self {
         let own_safe_w = limits(twin).find(|desired| is_safe_state(desired)).and_then(watts);
         let property = |name| twin.value(name).and_then(Value::number);
-        // Three phases are the safe guess: they give the lower current.
-        let has_one_phase = property(ev_charger::POWER_RATING.key.name).is_some_and(|rating_w| rating_w <= ONE_PHASE_W)
-            && property(ev_charger::POWER_MIN.key.name).is_none_or(|lowest_w| lowest_w < 2.0 * LOWEST_A * VOLTS);
-        Self { holds: Vec::new(), safe_w: own_safe_w.or(kind_safe_w), phases: if has_one_phase { 1 } else { 3 } }
+        let phases = phases(property(ev_charger::POWER_RATING.key.name), property(ev_charger::POWER_MIN.key.name));
+        Self { holds: Vec::new(), safe_w: own_safe_w.or(kind_safe_w), phases }
     }
 
     /// `None`: nothing limits the outlet.
@@ -93,6 +91,16 @@ impl Allowance {
 
     pub(super) fn next_end(&self) -> Option<Timestamp> {
         self.holds.first()?.until
+    }
+}
+
+/// Three, unless the outlet can charge with less than three need. The current of one would triple their power.
+fn phases(rating_w: Option<f64>, lowest_w: Option<f64>) -> u8 {
+    let phase_min_w = LOWEST_A * VOLTS;
+    match (rating_w, lowest_w) {
+        (Some(rating_w), Some(lowest_w)) if rating_w <= ONE_PHASE_W && lowest_w < 2.0 * phase_min_w => 1,
+        (Some(rating_w), None) if rating_w < 3.0 * phase_min_w => 1,
+        _ => 3,
     }
 }
 

@@ -21,6 +21,8 @@ use crate::ocpp::{Completion, call};
 const POLL_PAUSE: Duration = Duration::from_secs(30);
 /// Time for the cluster to say what follows a hold.
 const END_GRACE: SignedDuration = SignedDuration::from_secs(3);
+/// After this many, an unanswered removal is repeated only with the next limit or renewal, since it holds up commands.
+const REMOVAL_ATTEMPTS: u32 = 3;
 
 /// What a station has said about profiles on this connection, and since its boot.
 #[derive(Default)]
@@ -36,6 +38,8 @@ struct Accepted {
     allowance: Allowance,
     form: ProfileForm,
     recipient: Recipient,
+    /// Attempts in a row to remove a profile that would override it, without an answer.
+    unanswered_removals: u32,
 }
 
 impl Steering<'_> {
@@ -116,6 +120,7 @@ impl Steering<'_> {
         let has_it = self.profiles.accepted.get(&outlet).is_some_and(|accepted| {
             let follows_transaction = accepted.form.is_of_transaction || self.link.central.arguments.tx_profile;
             accepted.allowance == wanted
+                && !(1..REMOVAL_ATTEMPTS).contains(&accepted.unanswered_removals)
                 && recipient.now < accepted.recipient.now + RENEWAL
                 && accepted.recipient.clock_lead == recipient.clock_lead
                 && (!follows_transaction || accepted.recipient.transaction == recipient.transaction)
@@ -138,7 +143,8 @@ impl Steering<'_> {
     async fn allow(&mut self, allowance: Allowance, recipient: Recipient) -> Result<(), SteeringError> {
         let outlet = recipient.outlet;
         let mut before = self.profiles.accepted.remove(&outlet);
-        let form_before = before.as_ref().map(|before| before.form);
+        let removals_before = before.as_ref().map_or(0, |before| before.unanswered_removals);
+        let form_before = before.as_ref().filter(|before| before.unanswered_removals == 0).map(|before| before.form);
         let Some(limit_w) = allowance.limit_w() else { return self.hand_back(&recipient).await };
         let mut forms = self.forms_for(&recipient).await?.into_iter().peekable();
         let form = loop {
@@ -154,17 +160,18 @@ impl Steering<'_> {
             }
         };
         self.profiles.form = Some(form);
+        let mut is_cleared = true;
         if form_before != Some(form) && !form.is_stacked() && self.profiles.candidates.iter().any(|it| it.is_stacked())
         {
             // An earlier limit would be above it.
-            self.clear(&recipient, Slot::Upper).await?;
+            is_cleared &= self.clear(&recipient, Slot::Upper).await?;
         }
         if !form.is_of_transaction && recipient.transaction.is_some() {
             if self.link.central.arguments.tx_profile {
-                self.add_transaction_profile(&allowance, form, &recipient).await?;
+                is_cleared &= self.add_transaction_profile(&allowance, form, &recipient).await?;
             } else if form_before.is_none_or(|before| before.is_of_transaction) {
                 // It would override the new limit, also if an earlier connection has set it.
-                self.clear(&recipient, Slot::Transaction).await?;
+                is_cleared &= self.clear(&recipient, Slot::Transaction).await?;
             }
         }
         let is_paused = form.unit.rate(limit_w, allowance.phases) == 0.0;
@@ -173,7 +180,8 @@ impl Steering<'_> {
             power_w: if is_paused { 0.0 } else { limit_w },
             expires: allowance.safe_w == Some(limit_w) || (form.stack != Stack::RelativeFlat && !is_endless),
         };
-        self.profiles.accepted.insert(outlet, Accepted { allowance, form, recipient });
+        let unanswered_removals = if is_cleared { 0 } else { removals_before.saturating_add(1) };
+        self.profiles.accepted.insert(outlet, Accepted { allowance, form, recipient, unanswered_removals });
         Ok(self.report(outlet, OutletReport { limit: Some(limit), ..OutletReport::default() }).await?)
     }
 
@@ -204,18 +212,19 @@ impl Steering<'_> {
         self.request(profiles.limit).await
     }
 
+    /// Returns whether an earlier one is gone.
     async fn add_transaction_profile(
         &mut self,
         allowance: &Allowance,
         form: ProfileForm,
         recipient: &Recipient,
-    ) -> Result<(), SteeringError> {
+    ) -> Result<bool, SteeringError> {
         match self.set_profiles(allowance, form.for_transaction(), recipient, false).await {
             refused @ Err(SteeringError::Refused(_)) => {
                 self.settle("a TxProfile", refused)?;
                 self.clear(recipient, Slot::Transaction).await
             }
-            result => result,
+            result => result.map(|()| true),
         }
     }
 
@@ -228,10 +237,12 @@ impl Steering<'_> {
         Ok(())
     }
 
-    /// A station that cannot clear it has probably never had it.
-    async fn clear(&mut self, recipient: &Recipient, slot: Slot) -> Result<(), SteeringError> {
+    /// Returns whether the station has answered. One that cannot clear it has probably never had it.
+    async fn clear(&mut self, recipient: &Recipient, slot: Slot) -> Result<bool, SteeringError> {
         let cleared = self.call(recipient.clear(slot)).await.map(drop);
-        Ok(self.settle("the removal of a profile", cleared)?)
+        let has_answered = !matches!(cleared, Err(SteeringError::Unanswered));
+        self.settle("the removal of a profile", cleared)?;
+        Ok(has_answered)
     }
 
     /// Does not wait through an outage, in which the reading stays queued.

@@ -1,7 +1,7 @@
 //! From the desired values of a twin to the profiles of its station.
 
 use jiff::SignedDuration;
-use kvarter_api::v1::{DesiredValue, Priority, Twin};
+use kvarter_api::v1::{DesiredValue, Device, Priority, Twin};
 use serde_json::{Value as Json, json};
 
 use super::meters::at;
@@ -103,4 +103,15 @@ fn a_station_that_takes_only_amperes_gets_no_watts_and_is_told_of_a_single_phase
 fn a_current_is_rounded_down_and_below_six_amperes_is_a_pause() {
     assert_eq!([11_000.0, 4_140.0, 4_139.0].map(|power_w| RateUnit::Amperes.rate(power_w, 3)), [15.9, 6.0, 0.0]);
     assert_eq!(RateUnit::Amperes.rate(3_680.0, 1), 16.0);
+}
+
+#[test]
+fn a_small_charger_has_three_phases_unless_its_powers_rule_that_out() {
+    let phases = |properties: &[(&str, f64)]| {
+        let properties = properties.iter().map(|(name, watts)| ((*name).to_owned(), (*watts).into())).collect();
+        let twin = Twin { device: Some(Device { properties, ..Device::default() }), ..Twin::default() };
+        Allowance::safe(&twin, None).phases
+    };
+    assert_eq!([3_680.0, 4_140.0, 6_900.0, 7_400.0].map(|watts| phases(&[("powerRating", watts)])), [1, 3, 3, 3]);
+    assert_eq!([7_400.0, 11_000.0].map(|watts| phases(&[("powerRating", watts), ("powerMin", 1_380.0)])), [1, 3]);
 }
