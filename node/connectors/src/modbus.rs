@@ -16,6 +16,7 @@ mod endpoint;
 mod gaps;
 mod line;
 mod mapping;
+mod memory;
 mod model;
 mod register;
 mod roster;

@@ -155,7 +155,7 @@ impl Unit {
         Ok(())
     }
 
-    async fn read_sunspec(&mut self, settings: &Settings, kinds: &Kinds, report: &mut Report) -> anyhow::Result<()> {
+    async fn discover(&mut self) -> anyhow::Result<Discovery> {
         let mut discovery = Discovery::new();
         let mut silences = 0;
         while let Some(block) = discovery.next() {
@@ -166,8 +166,20 @@ impl Unit {
                     silences += 1;
                     discovery.postpone_base();
                 }
+                Err(LineError::Timeout(_)) if discovery.has_marker() => discovery.take(None),
                 Err(error) => bail!("{error}"),
             }
+        }
+        Ok(discovery)
+    }
+
+    async fn read_sunspec(&mut self, settings: &Settings, kinds: &Kinds, report: &mut Report) -> anyhow::Result<()> {
+        let mut discovery = self.discover().await?;
+        if discovery.has_marker() && !discovery.is_complete() {
+            discovery = self.discover().await?;
+        }
+        if !discovery.is_complete() {
+            report.warnings.push("its list of SunSpec models has no end marker, so models may be missing".to_owned());
         }
         let description = discovery.describe().map_err(anyhow::Error::msg)?;
         for name in &description.kinds {
@@ -199,6 +211,7 @@ impl Unit {
                 Err(error) => bail!("{block} cannot be read: {error}"),
             }
         }
+        report.warnings.extend(model.check(&registers).err());
         Ok(registers)
     }
 }

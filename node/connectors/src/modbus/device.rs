@@ -2,24 +2,27 @@
 //!
 //! It goes one request at a time, so that the units of a line can take turns. `steering.rs` decides what is written.
 
+mod discovery;
+mod overdue;
+
 use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_conventions::Backoff;
 use tokio::time::Instant;
-use tokio_modbus::ExceptionCode;
 
 use super::condition::{LineCondition, ModbusStatus};
 use super::duplex::Partners;
 use super::gaps::Gaps;
 use super::line::LineError;
 use super::mapping::Layout;
+use super::memory::RegisterMemory;
 use super::model::Model;
 use super::register::{Block, Registers, Write};
 use super::roster::Assignment;
 use super::steering::{Budget, Steering};
-use super::sunspec::Discovery;
-use super::turn::{Need, Rhythm};
+use super::sunspec::ModelSearch;
+use super::turn::{Need, Rhythm, Urgency};
 use crate::observation::{Field, Refusal};
 
 /// After a request without an answer, and after a poll that has failed.
@@ -44,9 +47,15 @@ pub(super) struct PolledDevice {
     pub(super) assignment: Assignment,
     pub(super) steering: Steering,
     pub(super) gaps: Gaps,
-    /// `None` during a discovery.
+    pub(super) memory: RegisterMemory,
+    /// `None` before the first discovery.
     model: Option<Arc<dyn Model>>,
-    discovery: Discovery,
+    /// Only for SunSpec.
+    search: Option<ModelSearch>,
+    /// What an overdue round still has to read, the next one last.
+    overdue_reads: Vec<Block>,
+    /// It has sent an ordinary read since its last overdue round.
+    has_read: bool,
     poll: Option<OpenPoll>,
     rhythm: Rhythm,
     poll_at: Instant,
@@ -70,16 +79,19 @@ struct OpenPoll {
     next: usize,
     registers: Registers,
     flaw: Option<Refusal>,
+    is_answered: bool,
 }
 
 impl PolledDevice {
     pub(super) fn new(assignment: Assignment, budget: Budget, rhythm: Rhythm, now: Instant) -> Self {
-        let is_shared = matches!(assignment.mapping.layout, Layout::SunSpec(_));
         let mut device = Self {
-            steering: Steering::new(budget, is_shared, now),
+            steering: Steering::new(budget, now),
             gaps: Gaps::new(now),
             model: None,
-            discovery: Discovery::new(),
+            memory: RegisterMemory::default(),
+            search: None,
+            overdue_reads: Vec::new(),
+            has_read: true,
             poll: None,
             rhythm,
             poll_at: rhythm.next(assignment.mapping.poll.min(FIRST_POLL), now),
@@ -92,7 +104,10 @@ impl PolledDevice {
             partners: Partners::default(),
             assignment,
         };
-        device.find_model();
+        match device.assignment.mapping.layout.clone() {
+            Layout::Registers(map) => device.use_model(map),
+            Layout::SunSpec(_) => device.search = Some(ModelSearch::new()),
+        }
         device
     }
 
@@ -108,13 +123,25 @@ impl PolledDevice {
     /// Call it before [`PolledDevice::advance`], and again before [`PolledDevice::need`].
     pub(super) fn heed(&mut self, partners: Partners) {
         self.steering.touched_at = partners.touched_at.into_iter().fold(self.steering.touched_at, Instant::max);
+        self.memory.merge(&partners.memory);
         self.partners = partners;
     }
 
     /// From a poll until the plant shows the writes that have followed from it.
     pub(super) fn is_busy(&self) -> bool {
-        let is_sound = self.silences == 0 && self.flawed_polls == 0;
-        self.poll.is_some() || self.steering.has_round() || (is_sound && self.steering.is_settling())
+        self.poll.is_some() || self.is_writing() || self.is_settling()
+    }
+
+    pub(super) fn is_writing(&self) -> bool {
+        self.steering.has_round() || !self.overdue_reads.is_empty()
+    }
+
+    pub(super) fn is_settling(&self) -> bool {
+        self.is_sound() && self.steering.is_settling()
+    }
+
+    pub(super) fn is_sound(&self) -> bool {
+        self.silences == 0 && self.flawed_polls == 0
     }
 
     /// Otherwise it uses the line only to end holds.
@@ -128,8 +155,14 @@ impl PolledDevice {
 
     /// Steering is due at once, and a poll before the next one. A slow poll lets others go between its requests.
     pub(super) fn need(&self) -> Option<Need> {
-        if self.partners.is_busy && !self.is_busy() {
+        let waits = self.partners.is_busy && !self.is_busy();
+        if (self.partners.is_writing && !self.is_writing()) || (waits && self.partners.is_settling) {
             return None;
+        }
+        let urgency =
+            self.urgent().map(|it| Urgency { silences: self.silences.saturating_add(it.failures), at: it.at });
+        if waits {
+            return urgency.map(|Urgency { at, .. }| Need { at, deadline: at, probe: None, urgency });
         }
         let mapping = &self.assignment.mapping;
         let steering_at = self.steering.due_at().map(|at| at.max(self.resume_at));
@@ -138,16 +171,16 @@ impl PolledDevice {
         let is_slow = self.condition.as_ref().is_some_and(|condition| condition.status == ModbusStatus::Slow);
         let deadline = poll_at.filter(|_| !is_slow && !self.is_dead()).unwrap_or(at) + mapping.poll;
         let deadline = steering_at.map_or(deadline, |steering_at| steering_at.min(deadline));
-        Some(Need { at, deadline, probe: self.is_dead().then_some(mapping.line.timeout) })
+        let probe = (self.is_dead() && !self.is_writing()).then_some(mapping.line.timeout);
+        Some(Need { at, deadline, probe, urgency })
     }
 
     /// `None`: the steering has nothing more to write.
     pub(super) fn next_request(&mut self, now: Instant) -> Option<DeviceRequest> {
-        let Some(model) = self.model.clone() else { return self.discovery.next().map(DeviceRequest::Read) };
-        let blocks = model.blocks();
-        if self.is_dead() {
-            // In turn, since a unit may ignore one block.
-            return Some(DeviceRequest::Read(blocks[self.silences as usize % blocks.len()]));
+        let Some(model) = self.model.clone() else { return self.discovery_block().map(DeviceRequest::Read) };
+        self.start_if_overdue(model.as_ref(), now);
+        if let Some(block) = self.overdue_reads.last() {
+            return Some(DeviceRequest::Read(*block));
         }
         if self.steering.has_round() {
             let map = self.assignment.mapping.registers().filter(|_| !self.partners.held.is_empty());
@@ -157,34 +190,80 @@ impl PolledDevice {
             };
             return self.steering.next_write(model.as_ref(), now).map(DeviceRequest::Write);
         }
+        self.has_read = true;
+        let is_idle = self.poll.is_none() && self.has_lease;
+        if is_idle && let Some(search) = &mut self.search {
+            search.start_if_due(now);
+        }
+        if let Some(block) = self.discovery_block() {
+            return Some(DeviceRequest::Read(block));
+        }
+        let blocks = model.blocks();
+        if self.is_dead() {
+            // In turn, since a unit may ignore one block.
+            return Some(DeviceRequest::Read(blocks[self.silences as usize % blocks.len()]));
+        }
         let due_at = (self.reports() && self.poll_at <= now).then_some(self.poll_at.max(self.resume_at));
-        let begun = || OpenPoll { began_at: now, due_at, next: 0, registers: Registers::default(), flaw: None };
+        let begun = || OpenPoll {
+            began_at: now,
+            due_at,
+            next: 0,
+            registers: Registers::default(),
+            flaw: None,
+            is_answered: true,
+        };
         Some(DeviceRequest::Read(blocks[self.poll.get_or_insert_with(begun).next]))
     }
 
     /// Returns the readings of a poll that is complete.
-    pub(super) fn finish_read(&mut self, result: Result<Vec<u16>, LineError>, now: Instant) -> Vec<Field> {
-        let was_dead = self.is_dead();
-        self.resume_at = now;
-        if matches!(result, Err(LineError::Timeout(_))) {
-            self.discovery.postpone_base();
+    pub(super) fn finish_read(
+        &mut self,
+        block: Block,
+        result: Result<Vec<u16>, LineError>,
+        now: Instant,
+    ) -> Vec<Field> {
+        if self.overdue_reads.is_empty() && self.discovery_block().is_some() {
+            self.resume_at = now;
+            self.discover(result, now);
+            return Vec::new();
         }
+        let Some(model) = self.model.clone() else { return Vec::new() };
+        if let Ok(words) = &result {
+            self.remember(block, words, now);
+        }
+        if !self.overdue_reads.is_empty() {
+            self.finish_overdue_read(model.as_ref(), result.is_ok(), now);
+            return Vec::new();
+        }
+        self.resume_at = now;
         match &result {
             Ok(_) | Err(LineError::Exception(_)) => self.silences = 0,
             Err(error) => self.note_silence(error, now),
         }
-        if self.is_dead() {
-            return Vec::new();
-        }
-        match (self.model.clone(), self.poll.take()) {
-            _ if was_dead && (self.model.is_some() || self.discovery.has_marker()) => {
-                self.poll_at = now;
-                self.find_model();
-            }
-            (Some(model), Some(poll)) => return self.continue_poll(model.as_ref(), poll, result, now),
-            _ => self.discover(result, now),
+        match self.poll.take() {
+            Some(poll) => return self.continue_poll(model.as_ref(), poll, result, now),
+            None if self.is_dead() => {}
+            None => self.poll_at = now,
         }
         Vec::new()
+    }
+
+    /// An error: it is perhaps written.
+    pub(super) fn finish_write(&mut self, write: &Write, result: Result<(), Refusal>, now: Instant) {
+        if result.is_ok() {
+            self.remember(write.block(), &write.words, now);
+            // A poll from before an overdue release cannot confirm it.
+            if self.steering.is_releasing() {
+                self.poll = None;
+            }
+        }
+        self.steering.finish(result, now);
+    }
+
+    fn remember(&mut self, block: Block, words: &[u16], now: Instant) {
+        if self.model.as_ref().is_some_and(|model| model.basis().iter().any(|basis| basis.overlaps(block))) {
+            self.memory.insert(block.first, words, now);
+        }
     }
 
     pub(super) fn note_silence(&mut self, error: &LineError, now: Instant) {
@@ -197,6 +276,7 @@ impl PolledDevice {
             self.poll = None;
             self.flawed_polls = 0;
             self.steering.may_have_rebooted = true;
+            self.restart_discovery();
         }
     }
 
@@ -225,6 +305,7 @@ impl PolledDevice {
             Ok(words) => poll.registers.insert(block.first, &words),
             Err(error) => poll.flaw = poll.flaw.or(Some(format!("{}: {error}", model.block_name(block)))),
         }
+        poll.is_answered &= self.silences == 0;
         poll.next += 1;
         if poll.next < model.blocks().len() {
             self.poll = Some(poll);
@@ -239,7 +320,10 @@ impl PolledDevice {
 
     /// The first poll with a flaw is repeated. After that, the device is steered with the blocks that it has.
     fn finish_poll(&mut self, model: &dyn Model, poll: OpenPoll, now: Instant) {
-        let OpenPoll { began_at, due_at, registers, flaw, .. } = poll;
+        let OpenPoll { began_at, due_at, mut registers, flaw, is_answered, .. } = poll;
+        let mismatch = model.check(&registers).err();
+        let has_moved = mismatch.is_some();
+        let flaw = mismatch.or(flaw);
         let interval = self.assignment.mapping.poll;
         let has_read = registers != Registers::default();
         self.flawed_polls = if flaw.is_some() { self.flawed_polls.saturating_add(1) } else { 0 };
@@ -248,10 +332,20 @@ impl PolledDevice {
         }
         if self.flawed_polls % POLLS_PER_DISCOVERY == 1 {
             self.resume_at = now + BACKOFF.first;
-            self.find_model();
+            self.restart_discovery();
             return;
         }
-        if has_read {
+        // The first discovery does not believe that models are gone.
+        if has_moved || self.flawed_polls == 2 {
+            self.restart_discovery();
+        }
+        // A partner's overdue round may have written since the poll has read.
+        for block in model.basis() {
+            if registers.words(*block).is_some() {
+                self.memory.recall(*block, Duration::MAX, now, &mut registers);
+            }
+        }
+        if has_read && !has_moved && (is_answered || model.can_write(&registers)) {
             self.steering.observe(model, registers, began_at, now);
         } else {
             self.resume_at = now + BACKOFF.longest(self.flawed_polls);
@@ -276,43 +370,9 @@ impl PolledDevice {
         }
     }
 
-    /// New firmware or another device may have moved the models of SunSpec.
-    fn find_model(&mut self) {
-        self.discovery = Discovery::new();
-        self.model = None;
-        if let Layout::Registers(map) = self.assignment.mapping.layout.clone() {
-            self.use_model(map);
-        }
-    }
-
     fn use_model(&mut self, model: Arc<dyn Model>) {
         self.steering.timer = model.timer();
         self.model = Some(model);
-    }
-
-    fn discover(&mut self, result: Result<Vec<u16>, LineError>, now: Instant) {
-        match result {
-            Ok(words) => self.discovery.take(Some(words.as_slice())),
-            Err(busy @ LineError::Exception(ExceptionCode::Acknowledge | ExceptionCode::ServerDeviceBusy)) => {
-                return self.fail_discovery(&busy.to_string(), now);
-            }
-            Err(LineError::Exception(_)) => self.discovery.take(None),
-            Err(_) => return,
-        }
-        let Layout::SunSpec(settings) = self.assignment.mapping.layout else { return };
-        if self.discovery.next().is_none() {
-            match self.discovery.model(&self.assignment.kind.name, &settings) {
-                Ok(plant) if plant.blocks().is_empty() => self.fail_discovery("its SunSpec models are empty", now),
-                Ok(plant) => self.use_model(Arc::new(plant)),
-                Err(refusal) => self.fail_discovery(&refusal, now),
-            }
-        }
-    }
-
-    fn fail_discovery(&mut self, cause: &str, now: Instant) {
-        self.note_condition(ModbusStatus::Failing.because(cause), now);
-        self.resume_at = now + BACKOFF.max;
-        self.find_model();
     }
 }
 

@@ -9,13 +9,20 @@ use tokio::time::Instant;
 
 use super::device::PolledDevice;
 use super::mapping::RegisterMap;
+use super::memory::RegisterMemory;
+use super::model::Held;
 
 #[derive(Default)]
 pub(super) struct Partners {
     /// The twin waits, so that none of them writes between another's poll and its writes.
     pub(super) is_busy: bool,
-    /// Of those that need their controls.
-    pub(super) held: Vec<Arc<RegisterMap>>,
+    /// One is in a round. The twin waits even with an open poll.
+    pub(super) is_writing: bool,
+    /// The write of one has not shown yet. The twin waits even with an overdue write.
+    pub(super) is_settling: bool,
+    /// Those that need their controls, with the values that the plant has got.
+    pub(super) held: Vec<(Arc<RegisterMap>, Held)>,
+    pub(super) memory: RegisterMemory,
     /// When one of them may last have restarted the twin's timer.
     pub(super) touched_at: Option<Instant>,
 }
@@ -27,8 +34,11 @@ impl Partners {
             let maps = device.assignment.mapping.registers().zip(other.assignment.mapping.registers());
             let Some((own, map)) = maps else { continue };
             partners.is_busy |= other.is_busy();
+            partners.is_writing |= other.is_writing();
+            partners.is_settling |= other.is_settling();
+            partners.memory.merge(&other.memory);
             if other.steering.needs_control() {
-                partners.held.push(Arc::clone(map));
+                partners.held.push((Arc::clone(map), other.steering.held_values()));
             }
             if own.shares_timer(map) {
                 partners.touched_at = partners.touched_at.max(Some(other.steering.touched_at));
@@ -75,6 +85,18 @@ mod tests {
         bench.device.steering.leave(bench.now);
         bench.run(1);
         assert_eq!((bench.holding[..2].to_vec(), bench.writes_to(REMOTE)), (vec![0, 0], 2));
+    }
+
+    #[test]
+    fn a_release_without_a_true_poll_keeps_the_partners_bits_and_control() {
+        for habit in [Habit::Blank, Habit::IgnoresReads] {
+            let (mut bench, mut other) = station();
+            switch(&mut bench, &mut other);
+            bench.habit = habit;
+            bench.device.steering.leave(bench.now);
+            bench.run(8);
+            assert_eq!(bench.obeyed(), Some(0x2200), "{habit:?}");
+        }
     }
 
     #[test]

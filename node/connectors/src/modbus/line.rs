@@ -19,7 +19,7 @@ use tokio_modbus::slave::SlaveContext as _;
 use tokio_modbus::{Error, ExceptionCode, ProtocolError, Request, Response, Slave};
 
 use self::socket::Socket;
-use self::unanswered::Unanswered;
+use self::unanswered::{Sent, Unanswered};
 pub(super) use super::endpoint::{Endpoint, Networks};
 use super::register::{Block, Register, Table, Write};
 
@@ -69,6 +69,8 @@ pub(super) enum LineError {
     Closed,
     #[error("no reply within {0:?}: check the unit and `framing`, or raise `timeout_s`")]
     Timeout(Duration),
+    #[error("no reply before a release or a watchdog needed the line")]
+    Interrupted,
     /// Exception 10 or 11.
     #[error("its gateway cannot reach the unit (exception {})", u8::from(*.0))]
     NoUnit(ExceptionCode),
@@ -218,11 +220,11 @@ impl Line {
         request: Request<'_>,
         settings: &LineSettings,
     ) -> Result<Vec<u16>, LineError> {
-        let read = block_of(&request);
-        if let Some(block) = read {
-            self.unanswered.note_request(unit, block, Instant::now());
-        }
+        let sent = sent_of(&request);
+        self.unanswered.note_request(unit, sent, Instant::now());
         let deadline = Instant::now() + settings.timeout;
+        // It stays after a timeout, and if this call is dropped.
+        let busy_before = self.busy_until.replace(deadline + settings.timeout);
         connection.context.set_slave(Slave(unit));
         let result = match timeout_at(deadline, connection.context.call(request.clone())).await {
             Ok(Ok(Ok(response))) => words_of(&request, response),
@@ -230,16 +232,16 @@ impl Line {
             Ok(Err(error)) => Err(failure(&error)),
             Err(_elapsed) => Err(LineError::Timeout(settings.timeout)),
         };
+        if !matches!(result, Err(LineError::Timeout(_))) {
+            self.busy_until = busy_before;
+        }
         match &result {
             Ok(_) | Err(LineError::Exception(_) | LineError::NoUnit(_)) => {
-                if let Some(block) = read {
-                    self.unanswered.note_reply(unit, block, result.is_err());
-                }
+                self.unanswered.note_reply(unit, sent, result.is_err());
                 self.connection = Some(Connection { used_at: Instant::now(), ..connection });
             }
             // The right reply may still come, and a gateway would pass it to the next connection.
             Err(LineError::WrongReply(_)) => sleep_until(deadline).await,
-            Err(LineError::Timeout(_)) => self.busy_until = Some(deadline + settings.timeout),
             Err(_) => {}
         }
         result
@@ -272,16 +274,18 @@ fn read_request(Block { first: Register { table, address }, count }: Block) -> R
     }
 }
 
-/// `None` for a write.
-fn block_of(request: &Request<'_>) -> Option<Block> {
+fn sent_of(request: &Request<'_>) -> Sent {
     let (table, address, count) = match *request {
         Request::ReadCoils(address, count) => (Table::Coil, address, count),
         Request::ReadDiscreteInputs(address, count) => (Table::Discrete, address, count),
         Request::ReadInputRegisters(address, count) => (Table::Input, address, count),
         Request::ReadHoldingRegisters(address, count) => (Table::Holding, address, count),
-        _ => return None,
+        Request::WriteSingleCoil(address, _)
+        | Request::WriteSingleRegister(address, _)
+        | Request::WriteMultipleRegisters(address, _) => return Sent::Write(address),
+        _ => unreachable!("the line makes no other requests"),
     };
-    Some(Block { first: Register { table, address }, count })
+    Sent::Read(Block { first: Register { table, address }, count })
 }
 
 fn write_requests(write: &Write, function: Option<WriteFunction>) -> Vec<Request<'_>> {
@@ -318,7 +322,7 @@ fn words_of(request: &Request<'_>, response: Response) -> Result<Vec<u16>, LineE
         _ if is_echo => return Ok(Vec::new()),
         _ => return Err(LineError::WrongReply("it confirms another write")),
     };
-    let is_complete = block_of(request).is_some_and(|block| words.len() == unanswered::reply_length(block));
+    let is_complete = matches!(sent_of(request), Sent::Read(block) if words.len() == unanswered::reply_length(block));
     if is_complete { Ok(words) } else { Err(LineError::WrongReply("it has more or fewer registers than were read")) }
 }
 

@@ -27,6 +27,28 @@ pub(super) trait Model {
         block.to_string()
     }
 
+    /// An error if these registers show that the device no longer has this layout.
+    fn check(&self, _registers: &Registers) -> Result<(), Refusal> {
+        Ok(())
+    }
+
+    /// The registers from which writes are computed.
+    fn basis(&self) -> &[Block];
+
+    /// Those of the basis that are read just before a write, also when there is no time for a poll.
+    fn volatile_blocks(&self, _known: &Registers) -> Vec<Block> {
+        self.basis().to_vec()
+    }
+
+    fn can_write(&self, registers: &Registers) -> bool {
+        self.basis().iter().all(|block| registers.words(*block).is_some()) && self.check(registers).is_ok()
+    }
+
+    /// The order in force in a control that others write too, as a grid operator does with an inverter's limit.
+    fn shared_order(&self, _attribute: &str, _registers: &Registers) -> Option<SharedOrder> {
+        None
+    }
+
     /// The readings. A sentinel, or a register that was not read, gives no field.
     fn fields(&self, registers: &Registers) -> Vec<Field>;
 
@@ -69,6 +91,13 @@ pub(super) trait Model {
 
     /// What restarts that timer. It is written even if the device contains it. `beat` counts the calls.
     fn feed(&self, held: &Held, beat: u16, registers: &Registers) -> Vec<Write>;
+}
+
+pub(super) struct SharedOrder {
+    /// The registers of its value, as the device has them.
+    pub(super) value: Write,
+    /// A limit of 100 % does not.
+    pub(super) restricts: bool,
 }
 
 /// A watchdog or a revert time.

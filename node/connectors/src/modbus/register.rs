@@ -44,6 +44,15 @@ impl Registers {
         }
     }
 
+    pub(super) fn contains(&self, write: &Write) -> bool {
+        self.words(write.block()).as_ref() == Some(&write.words)
+    }
+
+    /// Whether all of them were read as 0.
+    pub(super) fn is_blank(&self, block: Block) -> bool {
+        self.words(block).is_some_and(|words| words.iter().all(|word| *word == 0))
+    }
+
     /// `None` unless all of them were read.
     pub(super) fn words(&self, Block { first, count }: Block) -> Option<Vec<u16>> {
         let word = |offset| self.0.get(&Register { address: first.address.checked_add(offset)?, ..first }).copied();

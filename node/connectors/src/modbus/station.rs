@@ -4,6 +4,7 @@
 //! can still confirm a release.
 
 use std::cell::{Cell, RefCell};
+use std::pin::pin;
 use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
@@ -13,7 +14,7 @@ use kvarter_api::{DesiredSetting, DeviceCommand};
 use kvarter_kit::random;
 use kvarter_records::modbus::STATUS;
 use tokio::sync::Notify;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout_at};
 use tokio_modbus::ExceptionCode;
 
 use super::condition::{LineCondition, ModbusStatus};
@@ -167,15 +168,17 @@ impl Station {
     ) {
         match request {
             DeviceRequest::Read(block) => {
-                let result = line.read(*unit, block, &mapping.line).await;
+                let result = self.unless_interrupted(line.read(*unit, block, &mapping.line), |_| true).await;
                 if let Err(error @ (LineError::NoConnection(_) | LineError::NotAllowed(_))) = &result {
                     self.share_silence(index, error);
                 }
-                let fields = self.look(index, |served| served.device.finish_read(result, Instant::now()));
+                let fields = self.look(index, |served| served.device.finish_read(block, result, Instant::now()));
                 uplink.report(name, fields);
             }
             DeviceRequest::Write(write) => {
-                let result = line.write(*unit, &write, &mapping.line).await;
+                let is_sound = self.look(index, |served| served.device.is_sound());
+                let yields_to = |other| other != index && !is_sound;
+                let result = self.unless_interrupted(line.write(*unit, &write, &mapping.line), yields_to).await;
                 if matches!(result, Err(LineError::Exception(_))) {
                     self.look(index, |served| served.steering().refund_write());
                 }
@@ -184,18 +187,42 @@ impl Station {
                     Ok(()) => uplink.directory.health.count_sent(),
                     Err(refusal) => uplink.refuse(name, refusal),
                 }
-                self.look(index, |served| served.device.steering.finish(result, Instant::now()));
+                self.look(index, |served| served.device.finish_write(&write, result, Instant::now()));
             }
         }
         // A line may never be idle.
         self.look(index, |served| served.report_condition(uplink));
     }
 
+    /// Gives the request up when a device whose index it `yields_to` can no longer wait with a release or a feed.
+    async fn unless_interrupted<T>(
+        &self,
+        request: impl Future<Output = Result<T, LineError>>,
+        yields_to: impl Fn(usize) -> bool,
+    ) -> Result<T, LineError> {
+        let began_at = Instant::now();
+        let deadline = || {
+            let units = self.units.borrow();
+            let waiting = units.iter().enumerate().filter(|(index, _)| yields_to(*index));
+            waiting.filter_map(|(_, served)| served.device.interrupts_at(began_at)).min()
+        };
+        let mut request = pin!(request);
+        loop {
+            let deadline = deadline();
+            tokio::select! {
+                biased;
+                result = &mut request => return result,
+                () = sleep_until(deadline.unwrap_or(began_at)), if deadline.is_some() => return Err(LineError::Interrupted),
+                () = self.has_changed.notified() => {}
+            }
+        }
+    }
+
     /// The other devices that wait for the line would each find the same, after a timeout of their own.
     fn share_silence(&self, index: usize, error: &LineError) {
         let now = Instant::now();
         for (other, Served { device, .. }) in self.units.borrow_mut().iter_mut().enumerate() {
-            if other != index && !device.steering.has_round() && device.need().is_some_and(|need| need.at <= now) {
+            if other != index && !device.is_writing() && device.need().is_some_and(|need| need.at <= now) {
                 device.note_silence(error, now);
             }
         }
@@ -309,5 +336,28 @@ impl Served {
             }
             self.shown = Some((condition, writes));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::modbus::test_harness::{Bench, CONTROL};
+
+    #[tokio::test(start_paused = true)]
+    async fn a_release_interrupts_a_read_that_gets_no_answer() {
+        let device = Bench::new(CONTROL).device;
+        let station = Station::new();
+        let index = station.add(device.assignment, device.steering.budget);
+        let released_at = Instant::now() + Duration::from_secs(20);
+        let read = async {
+            sleep_until(released_at).await;
+            station.look(index, |served| served.steering().release("speed", &0.0.into(), released_at));
+            station.wake();
+            sleep_until(released_at + Duration::from_secs(40)).await;
+            Ok(())
+        };
+        assert_eq!(station.unless_interrupted(read, |_| true).await, Err(LineError::Interrupted));
+        assert_eq!(released_at.elapsed().as_secs(), 7);
     }
 }

@@ -2,9 +2,10 @@
 //!
 //! It writes only in a *round*, which follows a poll: first releases, then the timer, then values. After a release or a
 //! value it asks for the next poll, which shows what the plant has made of it. `desired.rs` has what the cluster wants,
-//! and `setpoint.rs` how far each attribute has come.
+//! and `setpoint.rs` how far each attribute has come. `overdue.rs` writes releases and feeds when polls fail.
 
 mod desired;
+mod overdue;
 mod setpoint;
 
 use std::collections::VecDeque;
@@ -14,6 +15,8 @@ use tokio::time::Instant;
 
 use self::desired::Desired;
 pub(super) use self::desired::{Command, Hold};
+use self::overdue::Attempts;
+pub(super) use self::overdue::Overdue;
 use self::setpoint::{CHECK_PAUSE, Setpoint, Stage, View};
 use super::model::{Held, Model, Timer};
 use super::register::{Registers, Write};
@@ -50,8 +53,6 @@ pub(super) struct Steering {
     pub(super) budget: Budget,
     /// A value did not fit into the budget, so the device is handed back for the rest of the day.
     pub(super) is_spent: bool,
-    /// Others write the same registers, as a grid operator does with an inverter's limit.
-    is_shared: bool,
     /// Without it, there may be a successor.
     has_lease: bool,
     /// It takes no further holds.
@@ -61,6 +62,11 @@ pub(super) struct Steering {
     round: Option<Round>,
     check_at: Option<Instant>,
     feed_at: Instant,
+    /// When the plant's timer was last restarted. `None`: it has run out, or is left to.
+    fed_at: Option<Instant>,
+    /// Since when a changed value waits for a poll.
+    outdated_at: Option<Instant>,
+    attempts: Attempts,
     beat: u16,
     /// With the number of failures in a row.
     feed_problem: Option<(Refusal, u32)>,
@@ -71,6 +77,7 @@ pub(super) struct Steering {
 struct Round {
     registers: Registers,
     polled_at: Instant,
+    is_overdue: bool,
     has_fed: bool,
     job: Option<Job>,
 }
@@ -80,6 +87,8 @@ struct Job {
     setpoint: Option<usize>,
     is_budgeted: bool,
     writes: VecDeque<Write>,
+    /// That of a write after which the job has gone on.
+    failure: Option<Refusal>,
 }
 
 /// What the plant is to follow now.
@@ -90,15 +99,20 @@ struct Plan {
     job: Option<Job>,
 }
 
+impl Job {
+    fn new(setpoint: Option<usize>, writes: Vec<Write>) -> Self {
+        Self { setpoint, is_budgeted: false, writes: writes.into(), failure: None }
+    }
+}
+
 impl Steering {
-    pub(super) fn new(budget: Budget, is_shared: bool, now: Instant) -> Self {
+    pub(super) fn new(budget: Budget, now: Instant) -> Self {
         Self {
             timer: None,
             may_have_rebooted: false,
             answers: Vec::new(),
             budget,
             is_spent: false,
-            is_shared,
             has_lease: true,
             is_leaving: false,
             desired: Desired::default(),
@@ -106,6 +120,9 @@ impl Steering {
             round: None,
             check_at: None,
             feed_at: now,
+            fed_at: None,
+            outdated_at: None,
+            attempts: Attempts::default(),
             beat: 0,
             feed_problem: None,
             touched_at: now,
@@ -178,6 +195,7 @@ impl Steering {
             self.desired.expire(now);
             self.follow_desired(now);
         }
+        self.fed_at.take_if(|fed_at| self.timer.is_none_or(|timer| now >= *fed_at + timer.timeout));
         // A successor may feed the timer.
         let has_lapsed = has_lease && self.has_lapsed(now);
         for setpoint in &mut self.setpoints {
@@ -221,6 +239,17 @@ impl Steering {
         self.setpoints.iter().any(|setpoint| setpoint.needs_control() && self.is_in_charge(setpoint))
     }
 
+    /// The values that the plant has for its holds.
+    pub(super) fn held_values(&self) -> Held {
+        self.setpoints.iter().filter_map(|it| Some((it.attribute.clone(), it.held_value()?.clone()))).collect()
+    }
+
+    /// Whether the job under way is a release.
+    pub(super) fn is_releasing(&self) -> bool {
+        let index = self.round.as_ref().and_then(|round| round.job.as_ref()?.setpoint);
+        index.is_some_and(|index| self.setpoints[index].stage == Stage::Releasing)
+    }
+
     pub(super) fn is_leaving(&self) -> bool {
         self.is_leaving
     }
@@ -245,18 +274,24 @@ impl Steering {
         for setpoint in &mut self.setpoints {
             setpoint.observe(View { model, registers: &registers, now }, may_have_rebooted);
         }
-        self.round = Some(Round { registers, polled_at, has_fed: false, job: None });
+        self.outdated_at = None;
+        self.attempts = Attempts::after_poll(now);
+        self.round = Some(Round { registers, polled_at, is_overdue: false, has_fed: false, job: None });
     }
 
     /// The next write, whose result goes to [`Steering::finish`]. `None` ends the round.
     pub(super) fn next_write(&mut self, model: &dyn Model, now: Instant) -> Option<Write> {
         let mut round = self.round.take()?;
         let view = View { model, registers: &round.registers, now };
-        let job = round.job.take().or_else(|| self.next_job(view, round.has_fed))?;
+        let job = match round.job.take() {
+            Some(job) => job,
+            None if round.is_overdue => self.next_overdue_job(view, round.has_fed)?,
+            None => self.next_job(view, round.has_fed)?,
+        };
         let write = job.writes.front().cloned();
         self.budget.writes += u32::from(job.is_budgeted);
-        self.touched_at = now;
         self.round = Some(Round { job: Some(job), ..round });
+        self.touch(now);
         write
     }
 
@@ -267,26 +302,50 @@ impl Steering {
     }
 
     /// An error: it is perhaps written.
-    pub(super) fn finish(&mut self, result: Result<(), Refusal>, now: Instant) {
-        self.touched_at = now;
+    pub(super) fn finish(&mut self, mut result: Result<(), Refusal>, now: Instant) {
+        self.touch(now);
+        let is_releasing = self.is_releasing();
         let Some(mut round) = self.round.take() else { return };
         let Some(mut job) = round.job.take() else { return };
+        let Some(write) = job.writes.pop_front() else { return };
+        if round.is_overdue && result.is_err() {
+            return self.fail_overdue_round(now);
+        }
+        // A write that was probably needless must not hold up the rest of a release.
+        if is_releasing && result.is_err() && round.registers.contains(&write) {
+            if !job.setpoint.is_some_and(|index| self.setpoints[index].believes_poll()) {
+                job.failure = result.err();
+            }
+            result = Ok(());
+        }
         // A watchdog's bit may share its register with the next write.
-        if let Some(write) = job.writes.pop_front().filter(|write| round.registers.words(write.block()).is_some()) {
+        if round.registers.words(write.block()).is_some() {
             round.registers.insert(write.first, &write.words);
         }
         match (job.setpoint, result) {
             (_, Ok(())) if !job.writes.is_empty() => self.round = Some(Round { job: Some(job), ..round }),
             (Some(index), result) => {
-                self.setpoints[index].finish(result, now);
+                self.setpoints[index].finish(job.failure.map_or(result, Err), now);
+                // A value starts a revert time.
+                if !is_releasing {
+                    self.fed_at.get_or_insert(now);
+                }
                 self.check_at = Some(now);
             }
             (None, Ok(())) => {
                 self.feed_at = self.timer.map_or(now, |timer| round.polled_at + timer.interval);
+                self.fed_at = Some(now);
                 self.feed_problem = None;
                 self.round = Some(Round { has_fed: true, ..round });
             }
             (None, Err(cause)) => self.fail_feed(&cause, now),
+        }
+    }
+
+    /// Overdue releases do not count, or the timer would never confirm the release of a dead plant.
+    fn touch(&mut self, now: Instant) {
+        if !self.is_releasing() || self.round.as_ref().is_some_and(|round| !round.is_overdue) {
+            self.touched_at = now;
         }
     }
 
@@ -307,10 +366,8 @@ impl Steering {
         if timer.is_some_and(|timer| !has_fed && view.now + timer.interval / 4 >= self.feed_at) {
             let mut kept = plan.held.clone();
             kept.retain(|attribute, value| self.setpoints.iter().any(|it| it.attribute == *attribute && it.has(value)));
-            let writes = view.model.feed(&kept, self.beat, view.registers);
-            if !writes.is_empty() {
-                self.beat = self.beat.wrapping_add(1);
-                return Some(Job { setpoint: None, is_budgeted: false, writes: writes.into() });
+            if let Some(job) = self.feed(&kept, view) {
+                return Some(job);
             }
             if !kept.is_empty() {
                 self.fail_feed("its register cannot be read", view.now);
@@ -323,11 +380,21 @@ impl Steering {
             return Some(job);
         }
         if timer.is_none() {
+            self.fed_at = None;
             self.feed_problem = None;
         }
         let checks = self.setpoints.iter().filter_map(|setpoint| setpoint.check_at(view.now));
         self.check_at = checks.chain(timer.map(|_| self.feed_at)).min();
         None
+    }
+
+    fn feed(&mut self, kept: &Held, view: View<'_>) -> Option<Job> {
+        let writes = view.model.feed(kept, self.beat, view.registers);
+        if writes.is_empty() {
+            return None;
+        }
+        self.beat = self.beat.wrapping_add(1);
+        Some(Job::new(None, writes))
     }
 
     /// Leaves out the holds that must not or cannot be written. They are handed back, so no old value stays.
@@ -342,8 +409,8 @@ impl Steering {
                 if !self.has_lease || !setpoint.may_take(view.now) {
                     continue;
                 }
-                let writes = match view.model.take(&setpoint.attribute, &value, view.registers) {
-                    Ok(writes) => view.needed_to_take(writes),
+                let writes = match setpoint.needed_for(&value, view) {
+                    Ok(writes) => writes,
                     Err(refusal) => {
                         setpoint.problem = Some(refusal);
                         continue;
@@ -356,7 +423,7 @@ impl Steering {
                     self.is_spent = true;
                     continue;
                 } else if plan.job.is_none() {
-                    plan.job = Some(Job { setpoint: Some(index), is_budgeted: !is_persons, writes: writes.into() });
+                    plan.job = Some(Job { is_budgeted: !is_persons, ..Job::new(Some(index), writes) });
                 }
             }
             plan.held.insert(setpoint.attribute.clone(), value);
@@ -385,8 +452,8 @@ impl Steering {
             if held.contains_key(&self.setpoints[index].attribute) || !self.is_in_charge(&self.setpoints[index]) {
                 return None;
             }
-            let writes = self.setpoints[index].release(held, self.is_shared, view)?;
-            Some(Job { setpoint: Some(index), is_budgeted: false, writes: writes.into() })
+            let writes = self.setpoints[index].release(held, view)?;
+            Some(Job::new(Some(index), writes))
         })
     }
 
@@ -419,7 +486,8 @@ impl Steering {
         }
     }
 
-    fn has_lapsed(&self, now: Instant) -> bool {
+    /// Whether the plant's timer has certainly run out.
+    pub(super) fn has_lapsed(&self, now: Instant) -> bool {
         self.timer.is_some_and(|timer| now >= self.touched_at + timer.timeout)
     }
 
@@ -439,6 +507,11 @@ impl Steering {
             if hold != setpoint.hold {
                 setpoint.hold = hold;
                 setpoint.forget_failures(now);
+                if setpoint.hold.is_none() {
+                    self.attempts = Attempts::default();
+                } else if !setpoint.is_current() {
+                    self.outdated_at.get_or_insert(now);
+                }
                 has_news = true;
             }
         }

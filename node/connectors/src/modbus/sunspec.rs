@@ -7,6 +7,7 @@ mod control;
 mod plant;
 mod point;
 mod readings;
+mod search;
 
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ use kvarter_records::kinds::{Battery, ElectricityMeter, Solar};
 pub(super) use self::plant::Plant;
 use self::plant::Role;
 use self::point::{Section, holding, text};
+pub(super) use self::search::{ModelSearch, SearchResult};
 use super::register::Block;
 use crate::observation::{Refusal, listed};
 
@@ -49,6 +51,8 @@ pub(super) struct Discovery {
     /// Those that may still have the marker, the next one first.
     bases: Vec<u16>,
     has_marker: bool,
+    /// It has reached [`END`].
+    is_complete: bool,
     identity: Option<Identity>,
     sections: Vec<Section>,
 }
@@ -86,7 +90,21 @@ impl Default for Settings {
 
 impl Discovery {
     pub(super) fn new() -> Self {
-        Self { step: Step::Marker, bases: BASES.to_vec(), has_marker: false, identity: None, sections: Vec::new() }
+        Self {
+            step: Step::Marker,
+            bases: BASES.to_vec(),
+            has_marker: false,
+            is_complete: false,
+            identity: None,
+            sections: Vec::new(),
+        }
+    }
+
+    /// A new one, which begins at the base that this one has reached.
+    fn again(&self) -> Self {
+        let mut discovery = Self::new();
+        discovery.bases.rotate_left(BASES.iter().position(|base| *base == self.bases[0]).unwrap_or(0));
+        discovery
     }
 
     /// What to read next. `None`: the discovery has ended.
@@ -110,7 +128,11 @@ impl Discovery {
                 self.bases.remove(0);
                 Step::Marker
             }
-            (Step::Header(address), Some(&[id, length])) if id != END && id != 0 => self.add(address, id, length),
+            (Step::Header(_), Some(&[END, _])) => {
+                self.is_complete = true;
+                Step::Done
+            }
+            (Step::Header(address), Some(&[id, length])) if id != 0 => self.add(address, id, length),
             (Step::Identity(common), Some(words)) => {
                 let string = |offset: usize| words.get(offset..offset + 16).map(text).unwrap_or_default();
                 self.identity = Some(Identity { maker: string(0), product: string(16), serial_number: string(48) });
@@ -118,6 +140,10 @@ impl Discovery {
             }
             _ => Step::Done,
         };
+    }
+
+    pub(super) fn is_complete(&self) -> bool {
+        self.is_complete
     }
 
     pub(super) fn has_marker(&self) -> bool {

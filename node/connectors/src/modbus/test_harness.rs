@@ -17,7 +17,7 @@ use super::mapping::Mapping;
 use super::register::{Block, Table, Write};
 use super::roster::{Assigner, ListedTwin};
 use super::steering::{Answer, Hold};
-use super::turn::Rhythm;
+use super::turn::{Rhythm, Turn, next_turn};
 use crate::connector::Kinds;
 
 pub(super) static KINDS: LazyLock<Kinds> = LazyLock::new(built_in_kinds);
@@ -45,6 +45,9 @@ pub(super) enum Habit {
     RefusesSetpoint,
     RefusesHeartbeat,
     RefusesInputs,
+    /// All registers read as 0.
+    Blank,
+    IgnoresReads,
 }
 
 pub(super) struct Bench {
@@ -83,6 +86,22 @@ pub(super) fn pump_at(address: &str) -> ListedTwin {
     ListedTwin { kind: "pump".to_owned(), address: address.to_owned(), ..ListedTwin::default() }
 }
 
+/// `text` is a whole mapping.
+pub(super) fn polled_device(kind: &str, text: &str, now: Instant) -> PolledDevice {
+    let mappings = [mapping(kind, text)];
+    let twin = ListedTwin { kind: kind.to_owned(), ..pump_at("plant.example") };
+    let name = DeviceName::new("storm", "plant-1").unwrap();
+    let assignment = Assigner::new(&mappings, &KINDS, 1).assign(&name, &twin).unwrap();
+    let rhythm = Rhythm { start: now, offset: Duration::ZERO };
+    PolledDevice::new(assignment, twin.budget(&mappings[0]), rhythm, now)
+}
+
+/// `None`: it needs the line now.
+pub(super) fn idle_until(device: &PolledDevice, now: Instant, end: Instant) -> Option<Instant> {
+    let Turn::Wait(until) = next_turn(&[device.need()], now, now) else { return None };
+    Some(until.into_iter().chain(device.steering.wake_at(now)).fold(end, Instant::min))
+}
+
 impl Bench {
     pub(super) fn new(down: &str) -> Self {
         Self::of(&pump_mapping(down))
@@ -91,13 +110,8 @@ impl Bench {
     /// `text` is a whole mapping.
     pub(super) fn of(text: &str) -> Self {
         let now = Instant::now();
-        let mappings = [mapping("pump", text)];
-        let twin = pump_at("plant.example");
-        let name = DeviceName::new("storm", "pump-1").unwrap();
-        let assignment = Assigner::new(&mappings, &KINDS, 1).assign(&name, &twin).unwrap();
-        let rhythm = Rhythm { start: now, offset: Duration::ZERO };
         Self {
-            device: PolledDevice::new(assignment, twin.budget(&mappings[0]), rhythm, now),
+            device: polled_device("pump", text, now),
             habit: Habit::Sound,
             holding: [0; 3],
             writes: Vec::new(),
@@ -163,9 +177,9 @@ impl Bench {
             if self.now >= end {
                 return;
             }
-            match self.device.need().map(|need| need.at) {
-                Some(at) if at <= self.now => self.serve(),
-                at => self.now = at.into_iter().chain(self.device.steering.wake_at(self.now)).fold(end, Instant::min),
+            match idle_until(&self.device, self.now, end) {
+                Some(until) => self.now = until,
+                None => self.serve(),
             }
         }
         panic!("the device is never idle");
@@ -182,10 +196,12 @@ impl Bench {
             (_, Habit::Slow(seconds)) => Duration::from_secs(seconds),
             _ => REPLY_TIME,
         };
-        if matches!(request, DeviceRequest::Write(_)) {
-            return self.device.steering.finish(result.map(drop).map_err(|error| error.to_string()), self.now);
-        }
-        let fields = self.device.finish_read(result, self.now);
+        let fields = match request {
+            DeviceRequest::Read(block) => self.device.finish_read(block, result, self.now),
+            DeviceRequest::Write(write) => {
+                return self.device.finish_write(&write, result.map(drop).map_err(|error| error.to_string()), self.now);
+            }
+        };
         if !fields.is_empty() {
             self.reported = fields.into_iter().map(|field| field.name).collect();
         }
@@ -194,7 +210,8 @@ impl Bench {
     fn read(&mut self, Block { first, count }: Block) -> Result<Vec<u16>, LineError> {
         self.reads += 1;
         match (self.habit, first.table) {
-            (Habit::Dead, _) => Err(timeout()),
+            (Habit::Dead | Habit::IgnoresReads, _) => Err(timeout()),
+            (Habit::Blank, _) => Ok(vec![0; count.into()]),
             (Habit::RefusesInputs, Table::Input) => Err(LineError::Exception(ExceptionCode::IllegalDataAddress)),
             (_, Table::Input) => Ok(vec![7]),
             _ => Ok(self.holding[usize::from(first.address)..][..usize::from(count)].to_vec()),

@@ -12,6 +12,15 @@ pub(super) struct Need {
     pub(super) deadline: Instant,
     /// For a unit that does not answer: how long its request may block the line.
     pub(super) probe: Option<Duration>,
+    pub(super) urgency: Option<Urgency>,
+}
+
+/// From its time on, a release or a feed goes before all else.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Urgency {
+    /// The unit with the fewest unanswered requests goes first.
+    pub(super) silences: u32,
+    pub(super) at: Instant,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -30,6 +39,10 @@ pub(super) struct Rhythm {
 
 /// A probe goes when it delays no sound unit. On a line that has no such gap, it goes from `probe_at` on.
 pub(super) fn next_turn(needs: &[Option<Need>], probe_at: Instant, now: Instant) -> Turn {
+    let urgent = needs.iter().enumerate().filter_map(|(index, need)| Some((need.as_ref()?.urgency?, index)));
+    if let Some((_, index)) = urgent.clone().filter(|(urgency, _)| urgency.at <= now).min() {
+        return Turn::Device(index);
+    }
     let sound_at = needs.iter().flatten().filter(|need| need.probe.is_none()).map(|need| need.at).min();
     let start = |need: &Need| match need.probe.zip(sound_at) {
         Some((timeout, sound_at)) if need.at.max(now) + timeout > sound_at => need.at.max(probe_at),
@@ -41,7 +54,7 @@ pub(super) fn next_turn(needs: &[Option<Need>], probe_at: Instant, now: Instant)
     });
     match ready.min() {
         Some((_, index)) => Turn::Device(index),
-        None => Turn::Wait(needs.iter().flatten().map(start).min()),
+        None => Turn::Wait(needs.iter().flatten().map(start).chain(urgent.map(|(urgency, _)| urgency.at)).min()),
     }
 }
 
@@ -61,13 +74,26 @@ mod tests {
     fn a_dead_unit_is_probed_in_a_gap_and_on_a_busy_line_only_now_and_then() {
         let start = Instant::now();
         let at = |seconds: u64| start + Duration::from_secs(seconds);
-        let dead = Some(Need { at: at(0), deadline: at(10), probe: Some(Duration::from_secs(3)) });
-        let sound = |seconds: u64| Some(Need { at: at(seconds), deadline: at(seconds + 10), probe: None });
+        let dead = Some(Need { at: at(0), deadline: at(10), probe: Some(Duration::from_secs(3)), urgency: None });
+        let sound =
+            |seconds: u64| Some(Need { at: at(seconds), deadline: at(seconds + 10), probe: None, urgency: None });
         assert_eq!(next_turn(&[sound(5), dead], at(30), at(2)), Turn::Device(1));
         assert_eq!(next_turn(&[sound(5), dead], at(30), at(3)), Turn::Wait(Some(at(5))));
         assert_eq!(next_turn(&[dead, sound(5)], at(30), at(5)), Turn::Device(1));
         assert_eq!(next_turn(&[sound(31), dead], at(30), at(30)), Turn::Device(1));
         assert_eq!(next_turn(&[None, dead], at(30), at(3)), Turn::Device(1));
+    }
+
+    #[test]
+    fn an_overdue_write_goes_before_older_polls_and_before_those_of_silent_units() {
+        let start = Instant::now();
+        let at = |seconds: u64| start + Duration::from_secs(seconds);
+        let poll = Need { at: at(0), deadline: at(0), probe: None, urgency: None };
+        let write = |silences, seconds| {
+            Some(Need { at: at(9), deadline: at(9), probe: None, urgency: Some(Urgency { silences, at: at(seconds) }) })
+        };
+        assert_eq!(next_turn(&[write(0, 5)], at(30), at(1)), Turn::Wait(Some(at(5))));
+        assert_eq!(next_turn(&[Some(poll), write(1, 2), write(0, 5)], at(30), at(5)), Turn::Device(2));
     }
 
     #[test]

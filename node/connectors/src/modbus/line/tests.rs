@@ -201,15 +201,32 @@ async fn an_address_outside_of_the_networks_is_not_called() {
 fn a_read_waits_for_markers_until_no_reply_of_its_length_can_follow() {
     let now = Instant::now();
     let mut unanswered = Unanswered::default();
-    unanswered.note_request(UNIT, holding(10, 2), now);
-    unanswered.note_request(UNIT, holding(20, 1), now);
+    unanswered.note_request(UNIT, Sent::Read(holding(10, 2)), now);
+    unanswered.note_request(UNIT, Sent::Read(holding(20, 1)), now);
     assert_eq!(unanswered.marker(UNIT + 1, holding(30, 1), now), None);
     // Each exception may be the late reply to the oldest read.
     for count in [3, 2] {
         assert_eq!(unanswered.marker(UNIT, holding(30, 1), now), Some(holding(30, count)));
-        unanswered.note_request(UNIT, holding(30, count), now);
-        unanswered.note_reply(UNIT, holding(30, count), true);
+        unanswered.note_request(UNIT, Sent::Read(holding(30, count)), now);
+        unanswered.note_reply(UNIT, Sent::Read(holding(30, count)), true);
     }
     assert_eq!(unanswered.marker(UNIT, holding(30, 1), now), None);
     assert_eq!(unanswered.marker(UNIT, holding(40, 2), now + Duration::from_secs(60)), None);
+}
+
+#[test]
+fn a_marker_reads_registers_that_the_unit_has_and_the_echo_of_a_write_replaces_it() {
+    let now = Instant::now();
+    let mut unanswered = Unanswered::default();
+    unanswered.note_request(UNIT, Sent::Read(holding(0, 2)), now);
+    unanswered.note_reply(UNIT, Sent::Read(holding(0, 2)), false);
+    unanswered.note_request(UNIT, Sent::Write(2), now);
+    unanswered.note_request(UNIT, Sent::Read(holding(10, 1)), now);
+    // The first echo may be that of the earlier write.
+    for _ in 0..2 {
+        assert_eq!(unanswered.marker(UNIT, holding(20, 1), now), Some(holding(0, 2)));
+        unanswered.note_request(UNIT, Sent::Write(2), now);
+        unanswered.note_reply(UNIT, Sent::Write(2), false);
+    }
+    assert_eq!(unanswered.marker(UNIT, holding(20, 1), now), None);
 }

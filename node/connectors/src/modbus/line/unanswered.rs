@@ -1,9 +1,9 @@
-//! The reads whose replies may still come. Pure.
+//! The requests whose replies may still come. Pure.
 //!
 //! The reply to a read does not name its registers. A new connection and a transaction number do not help, since a
 //! gateway passes a late serial reply to whichever request waits. But a unit answers in order, and a reply has a
 //! length. So a read is never sent while one of the same table and length is unanswered. A *marker* of another length
-//! goes first, and its reply shows that no earlier one will follow.
+//! goes first, and its reply shows that no earlier one will follow. So does the echo of a write.
 
 use std::time::Duration;
 
@@ -14,13 +14,24 @@ use crate::modbus::register::{Block, Table};
 /// No reply is later than this. A unit that ignores markers is read again after this time.
 const LATENESS: Duration = Duration::from_secs(60);
 
-/// Oldest first.
 #[derive(Default)]
-pub(super) struct Unanswered(Vec<Read>);
+pub(super) struct Unanswered {
+    /// Oldest first.
+    open: Vec<OpenRequest>,
+    /// For each unit, table and length, the last block that was read. Some units ignore reads of other registers.
+    answered: Vec<(u8, Block)>,
+}
 
-struct Read {
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Sent {
+    Read(Block),
+    /// With the address that its reply echoes.
+    Write(u16),
+}
+
+struct OpenRequest {
     unit: u8,
-    block: Block,
+    sent: Sent,
     sent_at: Instant,
 }
 
@@ -32,37 +43,56 @@ pub(super) fn reply_length(Block { first, count }: Block) -> usize {
     }
 }
 
-impl Read {
-    fn is_like(&self, unit: u8, block: Block) -> bool {
-        self.has_table_of(unit, block) && reply_length(self.block) == reply_length(block)
-    }
+fn is_alike(one: Block, other: Block) -> bool {
+    one.first.table == other.first.table && reply_length(one) == reply_length(other)
+}
 
-    fn has_table_of(&self, unit: u8, block: Block) -> bool {
-        self.unit == unit && self.block.first.table == block.first.table
+impl OpenRequest {
+    /// Whether the reply to `sent` could be its own. An exception has no length and no address.
+    fn fits(&self, unit: u8, sent: Sent, is_exception: bool) -> bool {
+        let fits = match (self.sent, sent) {
+            (Sent::Read(own), Sent::Read(other)) if is_exception => own.first.table == other.first.table,
+            (Sent::Read(own), Sent::Read(other)) => is_alike(own, other),
+            (Sent::Write(own), Sent::Write(other)) => is_exception || own == other,
+            _ => false,
+        };
+        self.unit == unit && fits
     }
 }
 
 impl Unanswered {
-    /// What has to be read before `block`, if anything.
+    /// What has to be read before `block`, if anything. It prefers registers that the unit has.
     pub(super) fn marker(&mut self, unit: u8, block: Block, now: Instant) -> Option<Block> {
-        self.0.retain(|read| now < read.sent_at + LATENESS);
-        let is_ambiguous = |block: Block| self.0.iter().any(|read| read.is_like(unit, block));
-        if !is_ambiguous(block) {
+        self.forget_old(now);
+        let open_like = |block: &Block| self.open.iter().filter(|it| it.fits(unit, Sent::Read(*block), false)).count();
+        if open_like(&block) == 0 {
             return None;
         }
-        (1..=u16::MAX).map(|count| Block { count, ..block }).find(|marker| !is_ambiguous(*marker))
+        let answered = self.answered.iter().filter(|(other, _)| *other == unit).map(|(_, block)| *block);
+        let shorter = (1..block.count).map(|count| Block { count, ..block });
+        let present = answered.chain(shorter).filter(|marker| !is_alike(*marker, block));
+        let mut longer = (block.count..=u16::MAX).map(|count| Block { count, ..block });
+        present.min_by_key(open_like).or_else(|| longer.find(|marker| open_like(marker) == 0))
     }
 
-    pub(super) fn note_request(&mut self, unit: u8, block: Block, now: Instant) {
-        self.0.push(Read { unit, block, sent_at: now });
+    pub(super) fn note_request(&mut self, unit: u8, sent: Sent, now: Instant) {
+        self.forget_old(now);
+        self.open.push(OpenRequest { unit, sent, sent_at: now });
     }
 
-    /// A reply counts for the oldest read that it fits, and ends those before it. An exception has no length.
-    pub(super) fn note_reply(&mut self, unit: u8, block: Block, is_exception: bool) {
-        let fits = |read: &Read| if is_exception { read.has_table_of(unit, block) } else { read.is_like(unit, block) };
-        let Some(answered) = self.0.iter().position(fits) else { return };
-        let later = self.0.split_off(answered + 1);
-        self.0.retain(|read| read.unit != unit);
-        self.0.extend(later);
+    /// A reply counts for the oldest request that it fits, and ends those before it.
+    pub(super) fn note_reply(&mut self, unit: u8, sent: Sent, is_exception: bool) {
+        if !is_exception && let Sent::Read(block) = sent {
+            self.answered.retain(|(other, known)| *other != unit || !is_alike(*known, block));
+            self.answered.push((unit, block));
+        }
+        let Some(answered) = self.open.iter().position(|it| it.fits(unit, sent, is_exception)) else { return };
+        let later = self.open.split_off(answered + 1);
+        self.open.retain(|request| request.unit != unit);
+        self.open.extend(later);
+    }
+
+    fn forget_old(&mut self, now: Instant) {
+        self.open.retain(|request| now < request.sent_at + LATENESS);
     }
 }

@@ -28,7 +28,11 @@ pub(in crate::modbus) struct RegisterMap {
     pub(super) feed: Option<Feed>,
     /// The controls that a release leaves as they are, since another twin needs them.
     pub(super) kept: Vec<Control>,
+    /// What the holds of those twins have written.
+    pub(super) kept_contents: Vec<Content>,
     blocks: Vec<Block>,
+    /// The registers of which only some bits are written.
+    basis: Vec<Block>,
 }
 
 /// The registers of one attribute.
@@ -39,7 +43,7 @@ pub(super) struct Binding {
 }
 
 /// A slot, and the content that it shall have.
-type Content = (Slot, u64);
+pub(super) type Content = (Slot, u64);
 
 impl RegisterMap {
     pub(super) fn new(file: &File) -> anyhow::Result<Self> {
@@ -65,11 +69,24 @@ impl RegisterMap {
             (None, Some(keys)) => Some(Feed::revert(keys, defaults).map_err(at("down.revert"))?),
             (None, None) => None,
         };
-        let mut map =
-            Self { kind: plain_kind(kind), base, attributes, controls, feed, kept: Vec::new(), blocks: Vec::new() };
+        let mut map = Self {
+            kind: plain_kind(kind),
+            base,
+            attributes,
+            controls,
+            feed,
+            kept: Vec::new(),
+            kept_contents: Vec::new(),
+            blocks: Vec::new(),
+            basis: Vec::new(),
+        };
         map.check_hand_back()?;
         map.check_overlaps()?;
         map.blocks = map.plan_blocks(file.registers_max.unwrap_or(REGISTERS_MAX)).map_err(at("registers_max"))?;
+        let bits = map.written_slots().into_iter().filter(|(_, slot)| slot.bits.is_some());
+        map.basis = bits.map(|(_, slot)| slot.block()).collect();
+        map.basis.sort();
+        map.basis.dedup();
         Ok(map)
     }
 
@@ -159,7 +176,7 @@ impl RegisterMap {
     }
 
     /// A revert time comes first, so that no value is ever in force without it.
-    fn contents(&self, attribute: &str, value: &Value) -> Result<Vec<Content>, Refusal> {
+    pub(super) fn contents(&self, attribute: &str, value: &Value) -> Result<Vec<Content>, Refusal> {
         let binding = self.written(attribute).ok_or_else(|| format!("the mapping has no `down` for {attribute}"))?;
         let taken = |control: &Control| (control.slot, control.take);
         let revert = self.feed.filter(|feed| feed.is_revert);
@@ -191,6 +208,10 @@ impl RegisterMap {
 impl Model for RegisterMap {
     fn blocks(&self) -> &[Block] {
         &self.blocks
+    }
+
+    fn basis(&self) -> &[Block] {
+        &self.basis
     }
 
     fn block_name(&self, block: Block) -> String {
@@ -231,7 +252,7 @@ impl Model for RegisterMap {
             Some(_) if !own.is_empty() => own,
             Some(other) => return Err(format!("{attribute} has no `release` of its own, and {other} is still held")),
         };
-        self.encode(&contents, registers)
+        self.encode(&contents, &self.with_kept_bits(registers))
     }
 
     fn timer(&self) -> Option<Timer> {

@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use super::RegisterMap;
 use super::slot::Slot;
+use crate::modbus::model::Held;
+use crate::modbus::register::Registers;
 
 /// Why two twins cannot be steered side by side.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,13 +36,28 @@ impl RegisterMap {
         self.feed.is_some() && self.feed == other.feed
     }
 
-    /// Its releases leave the controls that those in `held` need.
-    pub(in crate::modbus) fn beside(&self, held: &[Arc<Self>]) -> Self {
+    /// Its releases leave the controls and bits that these twins need for their values.
+    pub(in crate::modbus) fn beside(&self, others: &[(Arc<Self>, Held)]) -> Self {
         let mut map = self.clone();
-        for other in held.iter().filter(|other| self.hands_back_beside(other)) {
-            map.kept.extend(&other.controls);
+        for (other, held) in others {
+            if self.hands_back_beside(other) {
+                map.kept.extend(&other.controls);
+            }
+            let contents = held.iter().filter_map(|(attribute, value)| other.contents(attribute, value).ok());
+            map.kept_contents.extend(contents.flatten());
         }
         map
+    }
+
+    /// Some devices show zeros for a while. Writing those back would clear the bits of other twins.
+    pub(super) fn with_kept_bits(&self, polled: &Registers) -> Registers {
+        let mut registers = polled.clone();
+        for (slot, content) in self.kept_contents.iter().filter(|(slot, _)| polled.is_blank(slot.block())) {
+            if let Some(write) = slot.write(*content, &registers) {
+                registers.insert(write.first, &write.words);
+            }
+        }
+        registers
     }
 
     fn hands_back_beside(&self, other: &Self) -> bool {

@@ -7,7 +7,7 @@ use kvarter_conventions::Backoff;
 use tokio::time::Instant;
 
 use super::Hold;
-use crate::modbus::model::{Held, Model};
+use crate::modbus::model::{Held, Model, SharedOrder};
 use crate::modbus::register::{Registers, Write};
 use crate::observation::Refusal;
 
@@ -17,6 +17,9 @@ pub(super) const CHECK_PAUSE: Duration = Duration::from_secs(1);
 const SETTLING: Duration = Duration::from_secs(5);
 /// After the second failure. A first one is tried again at once, since it may be a reboot.
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(5), max: Duration::from_secs(300) };
+/// After this many failed releases and one more, 75 seconds in all, a poll that shows the release is believed. A plant
+/// under local control may refuse all writes.
+const RELEASE_FAILURES: u32 = 5;
 
 /// The plant, as a poll has just shown it.
 #[derive(Clone, Copy)]
@@ -30,7 +33,7 @@ pub(super) struct View<'a> {
 pub(super) enum Stage {
     /// An earlier run of the connector may have written it.
     Unknown,
-    /// The value is perhaps written, or only in part.
+    /// The plant perhaps has the value, or only a part of it.
     Writing,
     /// The plant has acknowledged the value, and no poll has shown it yet.
     Written,
@@ -66,6 +69,12 @@ pub(super) struct Setpoint {
     written_at: Instant,
     /// What the plant showed when it last limited a value.
     limit: Vec<Write>,
+    /// What a shared control may show because of this connector.
+    own: Vec<Write>,
+    /// Since when its release waits for a register that shows only zeros.
+    blank_since: Option<Instant>,
+    /// Its release waits for something other than a poll, such as the end of another hold.
+    is_blocked: bool,
     taking: Retry,
     releasing: Retry,
 }
@@ -78,13 +87,13 @@ struct Retry {
 
 impl View<'_> {
     /// Those that differ from the plant, or cannot be read back.
-    pub(super) fn needed(self, mut writes: Vec<Write>) -> Vec<Write> {
+    fn needed(self, mut writes: Vec<Write>) -> Vec<Write> {
         writes.retain(|write| !self.contains(write));
         writes
     }
 
     /// The same for the writes of a value.
-    pub(super) fn needed_to_take(self, writes: Vec<Write>) -> Vec<Write> {
+    fn needed_to_take(self, writes: Vec<Write>) -> Vec<Write> {
         let last = writes.last().filter(|last| self.model.applies_with_last_write() && self.contains(last)).cloned();
         let mut needed = self.needed(writes);
         if !needed.is_empty() {
@@ -94,7 +103,7 @@ impl View<'_> {
     }
 
     fn contains(self, write: &Write) -> bool {
-        self.registers.words(write.block()).as_ref() == Some(&write.words)
+        self.registers.contains(write)
     }
 
     /// What the plant has in place of those that differ.
@@ -134,6 +143,9 @@ impl Setpoint {
             replaced: Vec::new(),
             written_at: now,
             limit: Vec::new(),
+            own: Vec::new(),
+            blank_since: None,
+            is_blocked: false,
             taking: Retry { failures: 0, at: now },
             releasing: Retry { failures: 0, at: now },
         }
@@ -143,11 +155,59 @@ impl Setpoint {
         self.problem = None;
         self.taking = Retry { failures: 0, at: now };
         self.releasing = self.taking;
+        self.is_blocked = false;
     }
 
     /// Whether the plant has this value, or is about to show it.
     pub(super) fn has(&self, value: &Value) -> bool {
         matches!(self.stage, Stage::Written | Stage::Kept | Stage::Limited) && self.value == *value
+    }
+
+    /// The value that the plant has for a hold, which may have changed since.
+    pub(super) fn held_value(&self) -> Option<&Value> {
+        (self.hold.is_some() && self.has(&self.value)).then_some(&self.value)
+    }
+
+    /// When its release is due.
+    pub(super) fn release_at(&self) -> Option<Instant> {
+        let is_due = match self.stage {
+            Stage::Released | Stage::Lapsing | Stage::Free => false,
+            Stage::Releasing => true,
+            _ => self.hold.is_none(),
+        };
+        (is_due && !self.is_blocked).then_some(self.releasing.at)
+    }
+
+    /// Whether a write of its release may fail if the poll shows its content.
+    pub(super) fn believes_poll(&self) -> bool {
+        self.releasing.failures >= RELEASE_FAILURES
+    }
+
+    /// The order in force, if it is another controller's.
+    pub(super) fn foreign_order(&self, view: View<'_>) -> Option<SharedOrder> {
+        let order = view.model.shared_order(&self.attribute, view.registers)?;
+        let is_own = match self.stage {
+            Stage::Lapsing | Stage::Free => false,
+            _ if self.own.contains(&order.value) => true,
+            // An earlier run has written it, or the control has moved.
+            _ => self.writes(view).is_ok_and(|taken| view.differences(&taken).is_empty()),
+        };
+        (!is_own).then_some(order)
+    }
+
+    /// What has to be written now for this value.
+    pub(super) fn needed_for(&self, value: &Value, view: View<'_>) -> Result<Vec<Write>, Refusal> {
+        let writes = view.model.take(&self.attribute, value, view.registers)?;
+        let may_be_own = match self.stage {
+            // The order of an earlier run has our revert time, which is the first write.
+            Stage::Unknown => !view.model.is_timed(value) || writes.first().is_some_and(|it| view.contains(it)),
+            Stage::Written => view.model.has_about(&self.attribute, &self.value, view.registers),
+            _ => false,
+        };
+        if !may_be_own && self.foreign_order(view).is_some_and(|order| order.restricts) {
+            return Err(format!("another controller has set {}; it is steered once that has ended", self.attribute));
+        }
+        Ok(view.needed_to_take(writes))
     }
 
     /// Whether the plant has what this process has given it, and nobody else has changed that.
@@ -178,6 +238,7 @@ impl Setpoint {
         let is_settling = view.now < self.written_at + SETTLING;
         // A plant under local control may put its own setpoint in place of a release.
         let is_unchanged = self.replaced.iter().any(|old| view.contains(old));
+        let had_value = self.has(&self.value);
         match self.stage {
             Stage::Released if !is_unchanged => self.free(),
             Stage::Released if !is_settling => {
@@ -196,6 +257,21 @@ impl Setpoint {
             },
             _ => {}
         }
+        match self.stage {
+            // The poll may be wrong, and nobody else has a value there. So the release stays our duty.
+            Stage::Lost if had_value && self.shows_release(view) => self.stage = Stage::Writing,
+            Stage::Kept | Stage::Limited => self.own = Vec::from_iter(self.shown_order(view)),
+            _ => {}
+        }
+    }
+
+    fn shows_release(&self, view: View<'_>) -> bool {
+        let release = view.model.release(&self.attribute, &Held::new(), view.registers);
+        release.is_ok_and(|writes| writes.iter().any(|it| view.contains(it)) && view.differences(&writes).is_empty())
+    }
+
+    fn shown_order(&self, view: View<'_>) -> Option<Write> {
+        view.model.shared_order(&self.attribute, view.registers).map(|order| order.value)
     }
 
     fn compare(&mut self, writes: &[Write], view: View<'_>, is_settling: bool) {
@@ -225,7 +301,18 @@ impl Setpoint {
     /// `writes` are those that are needed. If there are none, the plant has the value.
     pub(super) fn take(&mut self, value: &Value, writes: &[Write], view: View<'_>) {
         self.value = value.clone();
-        self.steps = self.writes(view).map_or(0, |all| all.len());
+        let all = self.writes(view).unwrap_or_default();
+        self.steps = all.len();
+        // The plant may show an earlier value late.
+        if self.stage != Stage::Written {
+            self.own.clear();
+        }
+        for write in all.into_iter().chain(self.shown_order(view)) {
+            if !self.own.contains(&write) {
+                self.own.push(write);
+            }
+        }
+        self.blank_since = None;
         self.stage = Stage::Writing;
         if writes.is_empty() {
             self.stage = Stage::Kept;
@@ -233,8 +320,9 @@ impl Setpoint {
         }
     }
 
-    /// What has to be written now to hand it back. With `is_shared`, only the connector's own value is cleared.
-    pub(super) fn release(&mut self, held: &Held, is_shared: bool, view: View<'_>) -> Option<Vec<Write>> {
+    /// What has to be written now to hand it back. That includes what the poll shows already, since a plant may show
+    /// a write late, show zeros for a while, or show its inputs at the addresses of its outputs.
+    pub(super) fn release(&mut self, held: &Held, view: View<'_>) -> Option<Vec<Write>> {
         if matches!(self.stage, Stage::Released | Stage::Lapsing | Stage::Free) || view.now < self.releasing.at {
             return None;
         }
@@ -247,24 +335,38 @@ impl Setpoint {
             self.free();
             return None;
         }
+        self.is_blocked = release.is_err();
         let writes = match release {
-            Ok(writes) => view.needed(writes),
+            Ok(writes) => writes,
             Err(refusal) => {
                 self.problem = Some(format!("the release of {} waits: {refusal}", self.attribute));
                 return None;
             }
         };
-        let is_ours = self.is_ours() || (is_unknown && taken.is_ok_and(|taken| view.differences(&taken).is_empty()));
-        if has_release && writes.is_empty() {
-            self.free();
-        } else if !has_release || (is_shared && !is_ours) {
+        if !has_release || self.foreign_order(view).is_some() {
             self.stage = Stage::Lapsing;
-        } else {
-            self.stage = Stage::Releasing;
-            self.replaced = view.differences(&writes);
-            return Some(writes);
+            return None;
         }
-        None
+        let mut taken = taken.unwrap_or_default();
+        taken.retain(|old| writes.iter().any(|write| write.first == old.first && write != old));
+        if self.waits_for_other_bits(&taken, view) {
+            self.releasing.at = view.now + CHECK_PAUSE;
+            return None;
+        }
+        self.stage = Stage::Releasing;
+        self.replaced = [view.differences(&writes), taken].concat();
+        Some(writes)
+    }
+
+    /// A release writes back the other bits of its register. If that shows only zeros in place of what was `taken`,
+    /// it gets time to show them.
+    fn waits_for_other_bits(&mut self, taken: &[Write], view: View<'_>) -> bool {
+        let is_blank = |write: &Write| {
+            view.model.basis().contains(&write.block())
+                && view.registers.is_blank(write.block())
+                && !view.contains(write)
+        };
+        taken.iter().any(is_blank) && view.now < *self.blank_since.get_or_insert(view.now) + SETTLING
     }
 
     /// Takes the result of all writes of [`Setpoint::take`] or [`Setpoint::release`].
@@ -298,7 +400,7 @@ impl Setpoint {
     }
 
     /// Otherwise its faults say nothing about the hold.
-    fn is_current(&self) -> bool {
+    pub(super) fn is_current(&self) -> bool {
         self.hold.as_ref().is_some_and(|hold| hold.value == self.value)
     }
 

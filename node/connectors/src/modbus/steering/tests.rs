@@ -248,6 +248,61 @@ fn a_device_that_leaves_is_handed_back_and_then_not_called() {
     assert_eq!((bench.obeyed(), bench.device.need()), (None, None));
 }
 
+#[test]
+fn a_release_is_written_once_although_polls_show_it_or_get_no_answer() {
+    for habit in [Habit::Blank, Habit::IgnoresReads] {
+        for has_lease in [true, false] {
+            let mut bench = held(CONTROL);
+            bench.has_lease = has_lease;
+            bench.run(1);
+            bench.habit = habit;
+            bench.release();
+            bench.run(4);
+            assert_eq!(bench.obeyed(), None, "{habit:?}, {has_lease}");
+            bench.run(600);
+            assert_eq!(bench.writes_to(REMOTE), 2, "{habit:?}, {has_lease}");
+        }
+    }
+}
+
+#[test]
+fn a_restarted_connector_writes_a_pending_release_that_the_poll_shows() {
+    let mut bench = Bench::new(CONTROL);
+    bench.holding = [1, 80, 0];
+    bench.habit = Habit::Blank;
+    bench.release();
+    bench.run(1);
+    assert!(bench.is_confirmed());
+}
+
+#[test]
+fn a_needless_write_that_is_refused_holds_up_neither_the_rest_of_a_release_nor_its_confirmation() {
+    let speed = "speed: {input: 0, down: {holding: 1, release: 0}}";
+    let down = "control: {holding: 0, first: true}";
+    let mut bench = Bench::of(&format!("kind: pump\naddress_base: 0\nattributes:\n  {speed}\ndown: {{{down}}}\n"));
+    bench.hold(0);
+    bench.run(1);
+    bench.habit = Habit::RefusesSetpoint;
+    bench.release();
+    bench.run(1);
+    assert_eq!((bench.obeyed(), bench.is_confirmed()), (None, false));
+    bench.run(80);
+    assert_eq!((bench.is_confirmed(), bench.status()), (true, ModbusStatus::Ok));
+}
+
+#[test]
+fn without_answers_to_reads_the_watchdog_is_fed_until_the_value_is_outdated() {
+    let mut bench = held(WATCHDOG);
+    bench.habit = Habit::IgnoresReads;
+    bench.run(600);
+    assert_eq!((bench.obeyed(), bench.status()), (Some(80), ModbusStatus::Unreachable));
+    for speed in [10, 20, 30] {
+        bench.hold(speed);
+        bench.run(21);
+    }
+    assert_eq!((bench.obeyed(), bench.writes_to(SETPOINT)), (None, 1));
+}
+
 #[derive(Clone, Debug)]
 enum Event {
     Hold(u16, bool),
@@ -268,6 +323,8 @@ fn event() -> impl Strategy<Value = Event> {
         Habit::RefusesSetpoint,
         Habit::RefusesHeartbeat,
         Habit::RefusesInputs,
+        Habit::Blank,
+        Habit::IgnoresReads,
     ];
     prop_oneof![
         4 => (0..4_u16, any::<bool>()).prop_map(|(step, is_persons)| Event::Hold(step * 30, is_persons)),

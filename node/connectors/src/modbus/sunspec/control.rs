@@ -8,6 +8,7 @@ use std::time::Duration;
 use super::point::Type::{I16, I32, U16, U32};
 use super::point::{Point, Poll, plain, scaled};
 use super::readings::{RATE_MAX, has_panels};
+use crate::modbus::model::SharedOrder;
 use crate::modbus::register::Write;
 use crate::observation::Refusal;
 
@@ -110,6 +111,24 @@ impl Control {
             Form::Watts => poll.number(POWER_MODE).is_none_or(|mode| mode == IN_WATTS).then_some(value / 1e3),
             Form::Rates => (poll.number(CHARGE_RATE)? == -value).then_some(value / 100.0 * rate_max_kw(poll)?),
         }
+    }
+
+    pub(super) fn model(self) -> u16 {
+        self.enable.model
+    }
+
+    /// `None`: it is not enabled.
+    pub(super) fn order(self, poll: Poll<'_>) -> Option<SharedOrder> {
+        if poll.number(self.enable)? == 0.0 {
+            return None;
+        }
+        let limits = |point| poll.number(point).is_some_and(|percent| percent < NO_LIMIT);
+        let (points, restricts) = match self.form {
+            Form::Percent => (1, limits(self.value)),
+            Form::Watts => (1, true),
+            Form::Rates => (2, limits(self.value) || limits(CHARGE_RATE)),
+        };
+        Some(SharedOrder { value: poll.content(self.value, points)?, restricts })
     }
 
     /// `number` is in percent or kW. Gives only the settings until the device has them.

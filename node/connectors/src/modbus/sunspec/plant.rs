@@ -8,7 +8,7 @@ use super::Settings;
 use super::control::{self, Control};
 use super::point::{Poll, Section, find};
 use super::readings::{self, field};
-use crate::modbus::model::{Held, Model, Timer};
+use crate::modbus::model::{Held, Model, SharedOrder, Timer};
 use crate::modbus::register::{Block, Registers, Write};
 use crate::observation::{Field, Refusal};
 
@@ -89,6 +89,7 @@ impl Plant {
 
     /// `None` unless all was read, since the meaning of one model depends on others.
     fn poll<'a>(&'a self, registers: &'a Registers) -> Option<Poll<'a>> {
+        self.check(registers).ok()?;
         let is_whole = self.blocks.iter().all(|block| registers.words(*block).is_some());
         is_whole.then_some(Poll { sections: &self.sections, registers })
     }
@@ -137,9 +138,36 @@ impl Model for Plant {
         &self.blocks
     }
 
+    fn check(&self, registers: &Registers) -> Result<(), Refusal> {
+        for section in &self.sections {
+            if registers.words(section.header()).is_some_and(|header| header != [section.id, section.length]) {
+                return Err(format!("its SunSpec model {} is no longer at {}", section.id, section.header()));
+            }
+        }
+        Ok(())
+    }
+
+    fn basis(&self) -> &[Block] {
+        if self.settings.steers { &self.blocks } else { &[] }
+    }
+
+    /// The model of its control.
+    fn volatile_blocks(&self, known: &Registers) -> Vec<Block> {
+        let control = self.role.steered().and_then(|attribute| self.control(attribute, known).ok());
+        let section = control.and_then(|(control, _)| find(&self.sections, control.model()));
+        section.map(Section::blocks).unwrap_or_default()
+    }
+
+    fn shared_order(&self, attribute: &str, registers: &Registers) -> Option<SharedOrder> {
+        let (control, poll) = self.control(attribute, registers).ok()?;
+        control.order(poll)
+    }
+
     fn fields(&self, registers: &Registers) -> Vec<Field> {
         let needed = self.sections.iter().copied().filter(|section| !CONTROLS.contains(&section.id));
-        if needed.flat_map(Section::blocks).any(|block| registers.words(block).is_none()) {
+        if self.check(registers).is_err()
+            || needed.flat_map(Section::blocks).any(|block| registers.words(block).is_none())
+        {
             return Vec::new();
         }
         let poll = Poll { sections: &self.sections, registers };

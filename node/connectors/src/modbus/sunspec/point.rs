@@ -31,7 +31,7 @@ const SHAPES: [(u16, u16, Option<u16>); 15] = [
 ];
 
 /// Where a device has a model.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Section {
     pub(super) id: u16,
     /// Of its first point. With `length`, it is still an address.
@@ -55,7 +55,7 @@ pub(super) enum Type {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Point {
     /// The first of the models that have the same layout.
-    model: u16,
+    pub(super) model: u16,
     offset: u16,
     r#type: Type,
     /// The offset of its scale factor.
@@ -115,11 +115,17 @@ impl Section {
         (0..self.length.saturating_sub(head) / group).map(|index| head + index * group).collect()
     }
 
-    /// The requests that poll it. They split no group, since devices refuse a part of a point.
+    /// The registers of its id and its length.
+    pub(super) fn header(self) -> Block {
+        holding(self.address - 2, 2)
+    }
+
+    /// The requests that poll it, with its header. They split no group, since devices refuse a part of a point.
     pub(super) fn blocks(self) -> Vec<Block> {
         let (head, group) = self.shape();
         let group = group.unwrap_or(0);
-        let mut blocks = vec![holding(self.address, head.min(self.length))];
+        let header = self.header();
+        let mut blocks = vec![Block { count: header.count + head.min(self.length), ..header }];
         for offset in self.groups() {
             match blocks.last_mut() {
                 Some(last) if last.count + group <= REGISTERS_MAX => last.count += group,
@@ -212,8 +218,14 @@ impl Poll<'_> {
         Some(Write { first: self.block(point, point.r#type.count())?.first, words })
     }
 
+    /// What the device has in `points` points of this type, from this one on.
+    pub(super) fn content(self, point: Point, points: u16) -> Option<Write> {
+        let block = self.block(point, points * point.r#type.count())?;
+        Some(Write { first: block.first, words: self.registers.words(block)? })
+    }
+
     pub(super) fn contains(self, write: &Write) -> bool {
-        self.registers.words(write.block()).as_ref() == Some(&write.words)
+        self.registers.contains(write)
     }
 
     fn factor(self, point: Point) -> Option<f64> {

@@ -1,5 +1,7 @@
 //! Devices as lists of registers. `node/api/python/tests/test_sunspec.py` checks the offsets against pysunspec2.
 
+mod polled;
+
 use kvarter_api::v1::Value;
 use serde_json::{Value as Json, json};
 

@@ -1,0 +1,64 @@
+//! Gets the line for a release or a feed whose poll does not come, and reads the little that it needs. Pure.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::PolledDevice;
+use crate::modbus::model::Model;
+use crate::modbus::register::Registers;
+use crate::modbus::steering::Overdue;
+
+/// If a register cannot be read, its other bits are written back as they were at most this long ago.
+const BITS_AGE: Duration = Duration::from_mins(5);
+
+impl PolledDevice {
+    /// When a request that began at `began_at` must leave the line to this device.
+    pub(in crate::modbus) fn interrupts_at(&self, began_at: Instant) -> Option<Instant> {
+        self.urgent().map(|overdue| overdue.at.max(began_at) + overdue.grace)
+    }
+
+    pub(super) fn urgent(&self) -> Option<Overdue> {
+        self.model.as_ref().and(self.steering.overdue()).filter(Overdue::is_urgent)
+    }
+
+    pub(super) fn start_if_overdue(&mut self, model: &dyn Model, now: Instant) {
+        if self.is_writing() {
+            return;
+        }
+        // After failures, attempts and ordinary reads take turns.
+        let is_due = self.steering.overdue().is_some_and(|it| it.at <= now && (it.is_urgent() || self.has_read));
+        // Without the lease, a plant that answers must first show that it has no successor's value.
+        if !is_due || (!self.has_lease && self.is_sound()) {
+            return;
+        }
+        self.has_read = false;
+        let known = self.recall(model, Duration::MAX, now);
+        self.overdue_reads = model.volatile_blocks(&known);
+        if self.overdue_reads.is_empty() {
+            self.steering.begin_overdue_round(model, known, now);
+        }
+    }
+
+    pub(super) fn finish_overdue_read(&mut self, model: &dyn Model, has_succeeded: bool, now: Instant) {
+        self.overdue_reads.pop();
+        if has_succeeded && !self.overdue_reads.is_empty() {
+            return;
+        }
+        self.overdue_reads.clear();
+        // A SunSpec control may have moved, or have another controller's order. Its revert time ends ours.
+        if !has_succeeded && self.search.is_some() {
+            return self.steering.fail_overdue_round(now);
+        }
+        let age_max = if has_succeeded { Duration::MAX } else { BITS_AGE };
+        self.steering.begin_overdue_round(model, self.recall(model, age_max, now), now);
+    }
+
+    fn recall(&self, model: &dyn Model, age_max: Duration, now: Instant) -> Registers {
+        let mut registers = Registers::default();
+        for block in model.basis() {
+            self.memory.recall(*block, age_max, now, &mut registers);
+        }
+        registers
+    }
+}

@@ -1,0 +1,73 @@
+//! When the models of a device are discovered again, and which result counts. Pure.
+//!
+//! A device that is starting or busy ends its list of models early, and looks like one that has no end marker.
+
+use std::time::Duration;
+
+use kvarter_conventions::Backoff;
+use tokio::time::Instant;
+
+use super::Discovery;
+use super::point::Section;
+
+/// Between two incomplete discoveries. A complete one is repeated after the longest pause, since models can be added.
+const BACKOFF: Backoff = Backoff { first: Duration::from_secs(5), max: Duration::from_mins(5) };
+
+pub(in crate::modbus) struct ModelSearch {
+    pub(in crate::modbus) discovery: Discovery,
+    /// `None` while the discovery runs.
+    due_at: Option<Instant>,
+    /// What the last discovery has found.
+    found: Vec<Section>,
+    /// The last result that has counted.
+    accepted: Vec<Section>,
+    /// Incomplete discoveries in a row.
+    failures: u32,
+}
+
+pub(in crate::modbus) enum SearchResult {
+    /// Polls go on with the known models.
+    Unchanged,
+    /// The discovery is incomplete, and counts only if the next one agrees.
+    Unconfirmed,
+    Found(Discovery),
+}
+
+impl ModelSearch {
+    pub(in crate::modbus) fn new() -> Self {
+        Self { discovery: Discovery::new(), due_at: None, found: Vec::new(), accepted: Vec::new(), failures: 0 }
+    }
+
+    pub(in crate::modbus) fn is_running(&self) -> bool {
+        self.due_at.is_none()
+    }
+
+    pub(in crate::modbus) fn start_if_due(&mut self, now: Instant) {
+        self.due_at.take_if(|due_at| *due_at <= now);
+    }
+
+    pub(in crate::modbus) fn restart(&mut self) {
+        self.discovery = self.discovery.again();
+        self.due_at = None;
+    }
+
+    /// Call it when the discovery has ended. `is_in_doubt`: no models are known, or polls no longer find them.
+    pub(in crate::modbus) fn finish(&mut self, is_in_doubt: bool, now: Instant) -> SearchResult {
+        let ended = self.discovery.clone();
+        self.restart();
+        let is_repeated = ended.sections == self.found;
+        self.found.clone_from(&ended.sections);
+        let is_unchanged = !is_in_doubt && self.accepted.starts_with(&ended.sections);
+        if !ended.is_complete && !is_repeated && !is_unchanged {
+            return SearchResult::Unconfirmed;
+        }
+        self.failures = if ended.is_complete { 0 } else { self.failures.saturating_add(1) };
+        let pause = if ended.is_complete { BACKOFF.max } else { BACKOFF.longest(self.failures) };
+        self.due_at = Some(now + pause);
+        if is_unchanged {
+            return SearchResult::Unchanged;
+        }
+        self.accepted.clone_from(&ended.sections);
+        SearchResult::Found(ended)
+    }
+}
