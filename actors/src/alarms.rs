@@ -21,7 +21,7 @@ use crate::kind::severity_rank;
 use crate::message::{Absence, Condition};
 use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::{self, alarm, alarms};
-use kvarter_control::{Kind as _, Reach, Scope, Service, Unstored, Value, record_name};
+use kvarter_control::{Correction, Kind as _, Reach, Scope, Service, Unstored, Value, record_name};
 
 /// The rule of an alarm that stands for the conditions of one rule and severity that have no alarm of their own.
 const OVERFLOW: &str = "overflow";
@@ -72,7 +72,7 @@ impl Service for Alarms {
             absences: absences_by_key(&findings.absences),
             findings: &findings,
             timers: Timers::new(city.now.0, starts),
-            records: Records::new(&alarms),
+            records: Records::new(&alarms, city.now.seconds()),
         };
 
         let (overflows, others): (Vec<Alarm<'_>>, Vec<Alarm<'_>>) =
@@ -92,6 +92,10 @@ impl Service for Alarms {
         city.report_count(alarms::UNACKNOWLEDGED, unacknowledged);
         run.timers.keep(|key| key.split_once(' ').is_some_and(|(rule, cause)| findings.is_unchecked(rule, cause)));
         (self.timers, self.more_timers.0) = run.timers.finish();
+    }
+
+    fn correct_times(&mut self, correction: &mut Correction) {
+        correction.restart(&mut self.timers);
     }
 }
 
@@ -139,6 +143,9 @@ impl Run<'_, '_> {
     }
 
     fn changes(&mut self, alarm: Alarm<'_>, condition: Option<&Condition>) -> Content {
+        if let Some(content) = alarm.corrected_times(self.now_s) {
+            return content;
+        }
         let mut content = Content::new();
         if let Some(condition) = condition {
             content = alarm.changes(condition);

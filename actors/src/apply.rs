@@ -18,6 +18,7 @@ mod pages;
 mod readings;
 mod services;
 mod streams;
+mod time;
 
 /// Version of the entries' format.
 pub(crate) const FACTS_FORMAT: u32 = 1;
@@ -112,6 +113,7 @@ impl ShardState {
             fact::Fact::ImportExtended(extended) => self.apply_import_extended(moment, extended, &fact.caller),
             fact::Fact::ImportUndone(undone) => self.apply_import_undone(moment, *undone, &fact.caller),
             fact::Fact::PagesFreed(_) => self.apply_pages_freed(),
+            fact::Fact::TimeTurnedBack(turned) => self.apply_time_turned_back(moment, turned),
         }
     }
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use jiff::tz::TimeZone;
 use kvarter_access::Rights;
-use kvarter_cluster::{Cluster, LogIndex, NodeId, Ports, ShardId, View};
+use kvarter_cluster::{Cluster, LogIndex, NodeId, ShardId, View};
 use kvarter_conventions::DistrictName;
 use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
@@ -23,7 +23,6 @@ use crate::alarms::Alarms;
 use crate::explainer::Explainer;
 use crate::message::{self, Failure, FailureReason};
 use crate::shard::{NodeCounters, ProposalEnd, Proposals, Refusals, tick_period};
-use crate::steady_clock::SteadyClock;
 use crate::supervision::ActorStatus;
 use crate::version::CONNECTIONS_VERSION;
 use crate::{Catalog, ConnectionNumber, Criticality, DeviceNumber, Kind, Limits, ShardCounters, ShardState, StreamId};
@@ -103,8 +102,6 @@ pub struct DeviceActorCounters {
 
 pub(crate) struct Inner {
     pub(crate) cluster: Arc<Cluster>,
-    /// The cluster's ports, with the clock by which shards decide.
-    pub(crate) shard_ports: Ports,
     pub(crate) config: CityConfig,
     pub(crate) limits: Limits,
     pub(crate) catalog: watch::Receiver<Arc<Catalog>>,
@@ -150,15 +147,12 @@ impl City {
             facts_age_max: config.facts_age_max,
             ..Limits::default()
         };
-        let (ports, judge) = (cluster.ports().clone(), Arc::clone(&cluster));
-        let clock = SteadyClock::new(Arc::clone(&ports.clock), move || judge.is_clock_wrong());
         let (new_forecast, forecast) = watch::channel(Arc::new(Forecast::NONE));
         let is_of_city = |service: &&Definition| service.reach == Reach::City;
         let is_inactive = config.services.iter().filter(is_of_city).map(|service| (service.kind, false)).collect();
         let explainer = Explainer { is_inactive, ..Explainer::new(config.time_zone.clone()) };
         let inner = Arc::new(Inner {
             cluster,
-            shard_ports: Ports { clock: Arc::new(clock), ..ports },
             config,
             limits,
             catalog,

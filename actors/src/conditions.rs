@@ -6,6 +6,7 @@
 //! alarms, and the answer says which of them cannot be checked.
 
 mod gateways;
+mod holds;
 mod nodes;
 mod notes;
 mod parts;
@@ -114,6 +115,7 @@ impl<'a> Scan<'a> {
         self.conditions.extend(rules.out_of_range(twin));
         self.conditions.extend(rules.uncertain(twin));
         self.conditions.extend(releases::not_handed_back(rules.kind, twin, self.now));
+        self.conditions.extend(holds::ended_early(rules.kind, twin, self.now));
         self.references.add(twin, rules);
         if rules.kind.class == Class::Service {
             self.conditions.extend(crate::service::conditions(rules.kind, twin));
@@ -274,6 +276,7 @@ fn is_suspect(twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
                 || rules.out_of_range(twin).is_some()
                 || rules.uncertain(twin).is_some()
                 || !twin.releases().is_empty()
+                || twin.twin.expired_holds.early().next().is_some()
         }
     }
 }

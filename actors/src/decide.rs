@@ -47,6 +47,7 @@ mod schedules;
 mod services;
 mod streams;
 mod sweep;
+mod time;
 mod touched;
 mod trials;
 mod vendors;
@@ -146,6 +147,8 @@ pub struct Decider<'a> {
     catalog: &'a Catalog,
     limits: &'a Limits,
     now: Timestamp,
+    /// What was due by this time may be deleted, erased or counted.
+    confirmed: Timestamp,
     /// The applied state with the facts of this batch, except for readings.
     scratch: ShardState,
     /// Kinds by their index in the state, cached for readings.
@@ -172,6 +175,7 @@ impl<'a> Decider<'a> {
             catalog,
             limits,
             now,
+            confirmed: now,
             scratch,
             kinds: Vec::new(),
             touched: touched::TouchedDevices::default(),
@@ -182,6 +186,11 @@ impl<'a> Decider<'a> {
             caller: String::new(),
             effects: Vec::new(),
         }
+    }
+
+    /// Destroys only what was due by `confirmed`, instead of by shard time.
+    pub(crate) fn confirm_until(&mut self, confirmed: Timestamp) {
+        self.confirmed = confirmed.min(self.now);
     }
 
     /// Decides the next request. `None`: it is a read, which [`crate::Reader`] answers, or it is empty.

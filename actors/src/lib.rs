@@ -34,7 +34,6 @@ mod service;
 mod setting;
 mod shard;
 mod state;
-mod steady_clock;
 mod supervision;
 mod trials;
 

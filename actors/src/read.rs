@@ -89,12 +89,16 @@ impl Reader<'_> {
         self.rights.is_unrestricted || self.rights.allows(Permission::Read, twin.access_target())
     }
 
-    /// Whether the caller may see an attribute of a twin that it may read.
+    /// Whether the caller may see an attribute of a twin that it may read. A personal value is hidden from its end on,
+    /// although its deletion may have to wait.
     fn may_see(&self, twin: TwinRef<'_>, attribute: AttributeNumber) -> bool {
-        self.rights.is_unrestricted
-            || twin.twin.identity.class != Class::Record
+        if twin.twin.identity.class != Class::Record {
+            return true;
+        }
+        let is_over = twin.twin.wishes.of(attribute).iter().any(|wish| wish.is_over(self.now.0));
+        self.rights.is_unrestricted && !is_over
             || self.catalog.kind(twin.kind()).is_some_and(|kind| !kind.is_personal(attribute.to_message()))
-            || self.rights.allows(Permission::ReadPersonal, twin.access_target())
+            || self.rights.allows(Permission::ReadPersonal, twin.access_target()) && !is_over
     }
 
     /// The message for callers.

@@ -34,7 +34,7 @@ mod trial;
 mod warnings;
 
 use jiff::tz::TimeZone;
-use kvarter_control::{Forecast, Quality, Role};
+use kvarter_control::{Forecast, Quality, Role, Time};
 
 use crate::shard::ShardContext;
 use crate::state::wishes::Wish;
@@ -58,14 +58,22 @@ struct ServiceContext<'a> {
     /// The city's time zone.
     time_zone: &'a TimeZone,
     forecast: &'a Forecast,
+    /// As in [`kvarter_control::Context`].
+    confirmed: Time,
 }
 
 impl<'a> ServiceContext<'a> {
-    fn new(state: &'a ShardState, catalog: &'a Catalog, time_zone: &'a TimeZone, forecast: &'a Forecast) -> Self {
+    fn new(
+        state: &'a ShardState,
+        catalog: &'a Catalog,
+        time_zone: &'a TimeZone,
+        forecast: &'a Forecast,
+        confirmed: Time,
+    ) -> Self {
         static UTC: TimeZone = TimeZone::UTC;
         // Older programs that lead the shard next would interpret all hours as UTC.
         let time_zone = if catalog.knows(SERVICE_TIMES_VERSION) { time_zone } else { &UTC };
-        Self { state, catalog, time_zone, forecast }
+        Self { state, catalog, time_zone, forecast, confirmed }
     }
 }
 
@@ -74,7 +82,8 @@ fn with_context<T>(shard: &ShardContext, work: impl FnOnce(ServiceContext<'_>) -
     let view = shard.handle.view::<ShardState>();
     let catalog = shard.city.catalog.borrow().clone();
     let forecast = shard.city.forecast.borrow().clone();
-    work(ServiceContext::new(&view.state, &catalog, &shard.city.config.time_zone, &forecast))
+    let confirmed = Time(shard.city.cluster.confirmed_time().0);
+    work(ServiceContext::new(&view.state, &catalog, &shard.city.config.time_zone, &forecast, confirmed))
 }
 
 /// Changes when people change a service's settings. What other services set for it waits for its next period.

@@ -9,7 +9,7 @@ use std::time::Duration;
 use kvarter_access::Target;
 use kvarter_cluster::{LogIndex, PageTable, Timestamp};
 
-use crate::{DeviceNumber, Epoch, StreamId, message};
+use crate::{Class, DeviceNumber, Epoch, StreamId, message};
 
 pub(crate) mod changes;
 pub(crate) mod commands;
@@ -234,11 +234,16 @@ impl ShardState {
         self.commands.iter().filter_map(|(_, page)| page.due_us()).min()
     }
 
-    /// Commands past their deadline and receipts past their age, by device.
-    pub(crate) fn commands_due(&self, now: Timestamp) -> impl Iterator<Item = (DeviceNumber, &message::CommandRecord)> {
+    /// Commands past their deadline and receipts past their age at `confirmed`, by device.
+    pub(crate) fn commands_due(
+        &self,
+        now: Timestamp,
+        confirmed: Timestamp,
+    ) -> impl Iterator<Item = (DeviceNumber, &message::CommandRecord)> {
         let pages = self.commands.iter().filter(move |(_, page)| page.due_us().is_some_and(|due_us| due_us <= now.0));
         pages.flat_map(move |(number, page)| {
-            page.due(now.0).map(move |command| (DeviceNumber(number * commands::PER_PAGE + command.slot), command))
+            page.due(now.0, confirmed.0)
+                .map(move |command| (DeviceNumber(number * commands::PER_PAGE + command.slot), command))
         })
     }
 
@@ -247,10 +252,15 @@ impl ShardState {
         self.twins.iter().filter_map(|(_, page)| page.due_us()).min()
     }
 
-    /// Desired values past their end, by device.
-    pub(crate) fn wishes_due(&self, now: Timestamp) -> impl Iterator<Item = (DeviceNumber, &Wish)> {
+    /// Desired values past their end, by device. The content of records ends by `confirmed`.
+    pub(crate) fn wishes_due(
+        &self,
+        now: Timestamp,
+        confirmed: Timestamp,
+    ) -> impl Iterator<Item = (DeviceNumber, &Wish)> {
         self.twins_due(now).flat_map(move |(device, twin)| {
-            let due = twin.wishes.all().iter().filter(move |wish| wish.until_us.is_some_and(|us| us <= now.0));
+            let time = if twin.identity.class == Class::Record { confirmed } else { now };
+            let due = twin.wishes.all().iter().filter(move |wish| wish.is_over(time.0));
             due.map(move |wish| (device, wish))
         })
     }

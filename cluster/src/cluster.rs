@@ -10,8 +10,8 @@
 //! - `cluster/moves.rs`: changes of the groups' members
 //! - `cluster/upkeep.rs`, `cluster/retention.rs`: checkpoints, retention, distribution of leaders
 //! - `cluster/scrubbing.rs`: removal of old data from the files
+//! - `cluster/timekeeping.rs`: the meta group's record of the time
 
-mod clocks;
 mod core;
 mod disk;
 mod formation;
@@ -25,6 +25,7 @@ mod quorum;
 mod retention;
 mod scrubbing;
 mod succession;
+mod timekeeping;
 mod upkeep;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -50,7 +51,9 @@ use crate::peer::{Expulsion, PortTls, TlsIdentity, TlsRefused, never_sent};
 use crate::ports::RaftRuntime;
 use crate::replica::{Open, Replica};
 use crate::wire::{self, meta_change::Change};
-use crate::{Backup, LogIndex, NodeId, Opaque, Ports, ShardHandle, ShardId, StateMachine, Term};
+use crate::{
+    Backup, Calendar, Clock as _, LogIndex, NodeId, Opaque, Ports, ShardHandle, ShardId, StateMachine, Term, Timestamp,
+};
 
 /// How long [`Cluster::answering`] waits for each node.
 const ANSWER_WAIT: Duration = Duration::from_millis(300);
@@ -228,6 +231,7 @@ impl Cluster {
         self.core.node()
     }
 
+    /// Their clock is the [`Calendar`].
     pub fn ports(&self) -> &Ports {
         &self.core.ports
     }
@@ -379,7 +383,7 @@ impl Cluster {
     /// Uses this identity for all new connections, incoming and outgoing. An error changes nothing.
     pub fn renew_identity(&self, identity: TlsIdentity) -> Result<(), TlsRefused> {
         let _on_raft_runtime = self.core.raft_runtime.enter();
-        let fresh = PortTls::new(&identity)?;
+        let fresh = PortTls::for_nodes(&identity, self.calendar())?;
         self.core.peers.renew(identity)?;
         self.core.peer_tls.take_over(fresh);
         Ok(())
@@ -417,14 +421,29 @@ impl Cluster {
     }
 
     /// What was due by this time may be deleted, erased or counted.
-    pub fn confirmed_time(&self) -> crate::Timestamp {
-        self.ports().clock.now()
+    pub fn confirmed_time(&self) -> Timestamp {
+        self.calendar().confirmed()
+    }
+
+    pub fn calendar(&self) -> &Arc<Calendar> {
+        &self.core.peers.calendar
+    }
+
+    /// Ends the wait after a jump of all clocks. `Refused`: they do not show about `time`.
+    pub fn confirm_time(&self, time: Timestamp) -> BoxFuture<'_, Result<(), MetaError>> {
+        Box::pin(timekeeping::confirm(&self.core, time))
+    }
+
+    /// How far the clock of `node` is ahead of the cluster's time, microseconds, if that is known.
+    pub fn clock_offset_us(&self, node: NodeId) -> Option<i64> {
+        let own_us = self.calendar().wall().0 - self.calendar().now().0;
+        Some(self.core.peers.clocks_ahead().get(&node)?.saturating_add(own_us))
     }
 
     /// Whether this node's clock is far from those of most others, as far as they are known. Such a node is about to
     /// lose its leaderships.
     pub fn is_clock_wrong(&self) -> bool {
-        clocks::is_far(&self.core.peers, self.core.node())
+        self.core.peers.is_clock_wrong()
     }
 
     /// Whether `node` is drained, as last reported.

@@ -4,6 +4,7 @@
 //! not here: cities, devices, actors and the public API.
 
 mod backup;
+mod calendar;
 mod checkpoint;
 mod cluster;
 mod feed;
@@ -30,6 +31,7 @@ mod wire {
 }
 
 pub use backup::{Backup, LEFT_OUT, MetaBackup, backup_end, backup_file, backup_state, cut_backup};
+pub use calendar::{Calendar, Jump};
 pub use checkpoint::CheckpointError;
 pub use cluster::{CallError, Cluster, ClusterConfig, DiskState, InitialNode, StartError, Who};
 pub use feed::{FeedEntry, FeedError, FeedReader};

@@ -106,6 +106,11 @@ impl LogStore {
         self.engine.get(u64::from(shard.0), flusher::VOTE_KEY).is_some()
     }
 
+    /// The stored samples of the age of a group's entries.
+    pub(crate) fn samples(&self, shard: ShardId) -> Option<Vec<u8>> {
+        self.engine.get(u64::from(shard.0), flusher::SAMPLES_KEY)
+    }
+
     /// The groups that have data in the log.
     pub(crate) fn groups(&self) -> Vec<ShardId> {
         let groups = self.engine.raft_groups().into_iter().filter_map(|group| u32::try_from(group).ok().map(ShardId));

@@ -29,13 +29,15 @@ pub(crate) use encoding::{node_from_wire, node_to_wire};
 /// The highest cluster version that this program supports. Increase it for data that earlier programs cannot read, and
 /// write such data only if [`MetaView::version`] allows it: the cluster's version rises once every member supports the
 /// new one.
-pub const VERSION_MAX: u32 = 10;
+pub const VERSION_MAX: u32 = 11;
 /// From this version on nodes may have names, and their records may change.
 pub(crate) const VERSION_NAMES: u32 = 7;
 /// From this version on nodes scrub their files.
 pub(crate) const SCRUB_VERSION: u32 = 9;
 /// From this version on checkpoints are written through a journal.
 pub(crate) const JOURNAL_VERSION: u32 = 10;
+/// From this version on the meta group has a record of the time.
+pub(crate) const TIME_VERSION: u32 = 11;
 
 /// The version does not rise while this document exists. Programs that know no hold can store it under this key:
 /// `node/docs/decisions/upgrade-hold.md`.
@@ -125,6 +127,7 @@ pub struct MetaView {
     version: u32,
     /// The first replicas of each shard start from a backup.
     pub(crate) is_restored: bool,
+    pub(crate) time: Option<wire::TimeRecord>,
 }
 
 /// Why the meta group was not changed.
@@ -262,6 +265,7 @@ impl MetaView {
                 }
             }
             Some(Change::VersionRaised(raised)) => self.version = self.version().max(raised.version),
+            Some(Change::TimeRecorded(recorded)) => self.time = recorded.record,
             // A second `Formed` came too late and changes nothing.
             Some(Change::Formed(_)) | None => {}
         }
@@ -276,6 +280,7 @@ impl MetaView {
         let before = Self::decode(formed.restored.clone()).expect(CHECKED);
         (self.districts, self.version) = (before.districts, before.version);
         (self.documents, self.documents_version) = (before.documents, before.documents_version);
+        self.time = before.time;
         self.is_restored = !formed.restored.is_empty();
     }
 

@@ -24,6 +24,7 @@ mod refusal;
 pub(crate) mod server;
 pub(crate) mod snapshot;
 mod tls;
+mod validity;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
@@ -34,7 +35,7 @@ use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
 use tokio::time::Instant;
-use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
+use tonic::transport::{Channel, ClientTlsConfig, Endpoint, Identity};
 use tonic::{Request, Status};
 
 pub use self::caller::is_certificate_of;
@@ -47,7 +48,7 @@ pub(crate) use self::refusal::{Expulsion, is_final};
 use self::refusal::{Refusal, Standing};
 pub use self::tls::{PortTls, TlsRefused};
 use crate::wire::peer_client::PeerClient;
-use crate::{Clock, ClusterId, DiskId, NodeId, Ports, wire};
+use crate::{Calendar, ClusterId, DiskId, NodeId, Ports, wire};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const PING_INTERVAL: Duration = Duration::from_secs(1);
@@ -74,7 +75,7 @@ pub struct TlsIdentity {
 impl TlsIdentity {
     fn client(&self) -> ClientTlsConfig {
         let identity = Identity::from_pem(&self.certificate_pem, &self.key_pem);
-        ClientTlsConfig::new().identity(identity).ca_certificate(Certificate::from_pem(&self.ca_pem))
+        ClientTlsConfig::new().identity(identity)
     }
 }
 
@@ -105,7 +106,7 @@ impl Own {
 pub(crate) struct Peers {
     pub(crate) own: Own,
     tls: RwLock<TlsIdentity>,
-    clock: Arc<dyn Clock>,
+    pub(crate) calendar: Arc<Calendar>,
     connector: Connector,
     cluster: RwLock<Option<ClusterId>>,
     known: RwLock<BTreeMap<NodeId, Known>>,
@@ -128,13 +129,18 @@ pub(crate) fn removed_status(node: NodeId) -> Status {
 }
 
 impl Peers {
-    pub(crate) fn new(own: Own, tls: TlsIdentity, cluster: Option<ClusterId>, ports: &Ports) -> Self {
-        let (clock, connector) = (Arc::clone(&ports.clock), Connector(Arc::clone(&ports.transport)));
+    pub(crate) fn new(
+        own: Own,
+        tls: TlsIdentity,
+        cluster: Option<ClusterId>,
+        calendar: Arc<Calendar>,
+        ports: &Ports,
+    ) -> Self {
         Self {
             own,
             tls: RwLock::new(tls),
-            clock,
-            connector,
+            calendar,
+            connector: Connector(Arc::clone(&ports.transport)),
             cluster: RwLock::new(cluster),
             known: RwLock::default(),
             incarnations: Incarnations::default(),
@@ -159,12 +165,7 @@ impl Peers {
     }
 
     /// Registers a node, or its new address or disk. Must be called on the runtime that serves the connections.
-    pub(crate) fn learn(
-        &self,
-        node: NodeId,
-        address: &str,
-        disk: Option<DiskId>,
-    ) -> Result<(), tonic::transport::Error> {
+    pub(crate) fn learn(&self, node: NodeId, address: &str, disk: Option<DiskId>) -> Result<(), TlsRefused> {
         if node == self.own.node() {
             return Ok(());
         }
@@ -179,9 +180,9 @@ impl Peers {
     }
 
     /// A connection that is opened on first use.
-    fn channel(&self, address: &str, tls: &TlsIdentity) -> Result<Channel, tonic::transport::Error> {
+    fn channel(&self, address: &str, tls: &TlsIdentity) -> Result<Channel, TlsRefused> {
         Ok(Endpoint::from_shared(format!("https://{address}"))?
-            .tls_config(tls.client())?
+            .tls_config_with_verifier(tls.client(), tls::server_verifier(tls, &self.calendar)?)?
             .connect_timeout(CONNECT_TIMEOUT)
             .http2_keep_alive_interval(PING_INTERVAL)
             .keep_alive_timeout(PING_TIMEOUT)
@@ -195,10 +196,10 @@ impl Peers {
 
     /// Uses `tls` for new connections; calls on the old ones still finish there. Must be called on the runtime that
     /// serves the connections. An error changes nothing.
-    pub(crate) fn renew(&self, tls: TlsIdentity) -> Result<(), tonic::transport::Error> {
+    pub(crate) fn renew(&self, tls: TlsIdentity) -> Result<(), TlsRefused> {
         let mut known = self.known.write();
         let channels = known.iter().map(|(node, peer)| Ok((*node, self.channel(&peer.address, &tls)?)));
-        for (node, channel) in channels.collect::<Result<Vec<_>, tonic::transport::Error>>()? {
+        for (node, channel) in channels.collect::<Result<Vec<_>, TlsRefused>>()? {
             if let Some(peer) = known.get_mut(&node) {
                 peer.channel = channel;
                 *peer.line.lock() = None;
@@ -306,7 +307,7 @@ impl Peers {
             peer_address: self.own.peer_address.clone(),
             api_address: self.own.api_address.clone(),
             cluster: self.cluster().map(|id| id.0.to_be_bytes().to_vec()).unwrap_or_default().into(),
-            clock_us: self.clock.now().0,
+            clock_us: self.calendar.wall().0,
             version: self.own.version_max,
             name: self.own.name.clone(),
             many_calls: true,
@@ -340,7 +341,7 @@ impl Peers {
             .into_inner();
         self.heard_from(node);
         if let Some(peer) = self.known.read().get(&node) {
-            peer.hear(&answer, asked);
+            peer.hear(&answer, asked, self.calendar.wall());
         }
         Ok(answer)
     }
@@ -360,6 +361,7 @@ pub(crate) async fn probe(peers: Arc<Peers>) {
             }
         });
         let answers = futures::future::join_all(probes).await;
+        peers.calendar.compare(&peers.clocks_us());
         peers.standing.hear_round(&answers, Instant::now());
     }
 }
@@ -388,7 +390,7 @@ mod tests {
             api_address,
             restored: 0,
         };
-        Peers::new(own, tls, None, &Ports::system())
+        Peers::new(own, tls, None, Arc::new(Calendar::new(Ports::system().clock, None)), &Ports::system())
     }
 
     #[tokio::test]

@@ -245,13 +245,13 @@ pub(crate) fn failure(raft: &Raft) -> Option<Fatal<Types>> {
     }
 }
 
-/// Follows the Raft core and publishes the leadership until `stop`, or until the core ends. None is ready while
-/// `is_clock_wrong`: it is handed over.
+/// Follows the Raft core and publishes the leadership until `stop`, or until the core ends. None is ready until
+/// the node `knows_time` for a group with so many voters.
 pub(crate) async fn follow_leadership(
     raft: Raft,
     node: NodeId,
     published: watch::Sender<Leadership>,
-    is_clock_wrong: impl Fn() -> bool,
+    knows_time: impl Fn(usize) -> bool,
     stop: CancellationToken,
 ) {
     let mut metrics = raft.server_metrics();
@@ -270,12 +270,13 @@ pub(crate) async fn follow_leadership(
         if !was_ready {
             published.send_if_modified(|known| std::mem::replace(known, seen) != seen);
         }
+        let voters = metrics.borrow_watched().membership_config.voter_ids().count();
         let confirm = async {
             if !leads || was_ready {
                 std::future::pending::<()>().await;
             }
             // Decisions need a state in which the blank entry of this term is applied.
-            while is_clock_wrong() || raft.ensure_linearizable(ReadPolicy::ReadIndex).await.is_err() {
+            while !knows_time(voters) || raft.ensure_linearizable(ReadPolicy::ReadIndex).await.is_err() {
                 tokio::time::sleep(CONFIRM_INTERVAL).await;
             }
         };

@@ -21,7 +21,7 @@ impl Policy {
             let problem = "the nodes' setting `access.grants` has an admin, which ends this binding".to_owned();
             return Err(ChangeError::Limit { problem });
         }
-        self.bindings.retain(|known| !known.has_ended(now_us));
+        self.bindings.retain(|known| !(known.has_ended(now_us) && known.is_same(&binding)));
         if let Some(index) = self.bindings.iter().position(|known| known.is_same(&binding) && !known.is_configured) {
             let known = &self.bindings[index];
             if known.until_us == binding.until_us && known.hold_max_s == binding.hold_max_s {

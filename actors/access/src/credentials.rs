@@ -33,6 +33,16 @@ impl Policy {
         bindings.try_for_each(|binding| self.check_holds(caller, binding, now_us))
     }
 
+    /// Forgets the bindings that had ended by `confirmed_us`, and the credentials that had ended long before.
+    pub fn forget_ended(&mut self, confirmed_us: i64) {
+        self.bindings.retain(|binding| !binding.has_ended(confirmed_us));
+        // A certificate that is forgotten would work again.
+        let is_kept = |known: &Credential| {
+            known.proof() == Proof::Certificate || !known.has_ended(confirmed_us.saturating_sub(ENDED_KEPT_US))
+        };
+        self.credentials.retain(|_, known| is_kept(known));
+    }
+
     /// Adds a credential, and returns its id. Adding it again changes nothing.
     pub fn add_credential(&mut self, credential: Credential, now_us: i64) -> Result<String, ChangeError> {
         let invalid = |field, problem: &str| Err(ChangeError::Invalid { field, problem: problem.to_owned() });
@@ -42,11 +52,6 @@ impl Policy {
         if credential.has_ended(now_us) {
             return invalid("expire_time", "is in the past");
         }
-        // A certificate that is forgotten would work again.
-        let is_kept = |known: &Credential| {
-            known.proof() == Proof::Certificate || !known.has_ended(now_us.saturating_sub(ENDED_KEPT_US))
-        };
-        self.credentials.retain(|_, known| is_kept(known));
         let id = credential_id(&credential.digest);
         match self.credentials.get(&id) {
             Some(known) if known.is_revoked || known.has_ended(now_us) => {

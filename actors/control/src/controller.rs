@@ -14,8 +14,8 @@ use crate::guard::{Deviation, InputClock};
 use crate::twin::View;
 use crate::weekly::WeeklyProfile;
 use crate::{
-    AttributeKey, Decisions, Forecast, Input, Inspection, Kind, Lookups, Mode, Reach, Reading, Scope, Service, Time,
-    TrialDesign, TwinId, Twins, Value, first_of, kinds,
+    AttributeKey, Correction, Decisions, Forecast, Input, Inspection, Kind, Lookups, Mode, Reach, Reading, Scope,
+    Service, Time, TrialDesign, TwinId, Twins, Value, first_of, kinds,
 };
 
 /// The attribute in which a service says which inputs it lacks.
@@ -102,6 +102,8 @@ pub struct Context<'a> {
     pub elapsed: Duration,
     /// The cluster's clock, by which desired values end.
     pub clock: Time,
+    /// What was due by this time may be closed, counted or deleted. It is 1970 just after a node has started.
+    pub confirmed: Time,
     pub time_zone: &'a TimeZone,
     pub forecast: &'a Forecast,
     /// As in [`Scope::runs_baseline`].
@@ -117,6 +119,8 @@ pub trait Controller: Send {
     /// Empty if it has nothing about the device.
     fn encode_item(&self, id: TwinId) -> Vec<u8>;
     fn forget(&mut self, id: TwinId);
+    /// Returns the items that have changed.
+    fn correct_times(&mut self, clock: Time) -> Vec<TwinId>;
     /// An instance with the same stored state and items.
     fn duplicate(&self) -> Box<dyn Controller>;
 
@@ -222,6 +226,19 @@ impl<S: Service> Controller for Guarded<S> {
         self.items.remove(&id);
     }
 
+    fn correct_times(&mut self, clock: Time) -> Vec<TwinId> {
+        self.service.correct_times(&mut Correction::new(clock));
+        let mut changed = Vec::new();
+        for (id, memory) in &mut self.items {
+            let mut correction = Correction::new(clock);
+            S::correct_item_times(&mut memory.item, &mut correction);
+            if correction.has_changed {
+                changed.push(*id);
+            }
+        }
+        changed
+    }
+
     fn duplicate(&self) -> Box<dyn Controller> {
         fn copy<M: Message + Default>(message: &M) -> M {
             M::decode(&*message.encode_to_vec()).expect("it was just encoded")
@@ -248,6 +265,8 @@ impl<S: Service> Controller for Guarded<S> {
     fn decide(&mut self, ctx: &Context<'_>) -> Decisions {
         let inputs = Arc::clone(&self.inputs);
         if S::REACH == Reach::City {
+            // The feeds of other shards may still have readings from before a correction of the clocks.
+            self.correct_times(ctx.clock);
             self.input_clock.observe(ctx.twins, &inputs, ctx.now);
         }
         let mut inspection = Inspection::new(ctx.twins, &inputs, self.input_clock.at(ctx.now));

@@ -145,6 +145,21 @@ impl<'a, S: Service> Scope<'a, S> {
         self.view.now
     }
 
+    /// What was due by this time may be closed, counted or deleted. It is `now`, except while the clocks are in doubt. It
+    /// can fall back, so a service must not undo anything because of it.
+    pub fn confirmed_time(&self) -> Time {
+        self.now.min(self.ctx.confirmed)
+    }
+
+    pub fn is_time_confirmed(&self) -> bool {
+        self.now.is_confirmed_by(self.ctx.confirmed)
+    }
+
+    /// Whether the time of an event, in seconds since 1970, comes from a clock that was ahead.
+    pub fn is_ahead(&self, event_s: f64) -> bool {
+        Time::from_seconds(event_s).is_ahead_of(self.ctx.clock)
+    }
+
     pub fn forecast(&self) -> &'a Forecast {
         self.ctx.forecast
     }

@@ -5,7 +5,9 @@ use std::time::Duration;
 use prost::Message;
 
 use crate::weekly::WeeklyProfile;
-use crate::{Attribute, AttributeKey, Kind, Lookups, Numeric, Scope, Time, TrialDesign, Type, Usual, ValueRef};
+use crate::{
+    Attribute, AttributeKey, Correction, Kind, Lookups, Numeric, Scope, Time, TrialDesign, Type, Usual, ValueRef,
+};
 
 /// Largest stored state of an instance, without its items. A step with more fails.
 pub const STATE_BYTES_MAX: usize = 512 * 1024;
@@ -51,6 +53,13 @@ pub trait Service: Message + Default + Send + 'static {
 
     /// Decides on desired values. One period has begun, or several have passed.
     fn decide(&mut self, scope: &mut Scope<'_, Self>);
+
+    /// Repairs the times in its state that lie in the future; see [`crate::stored_times`]. Called when a service of a
+    /// district is restored, and before each decision of a service of the city.
+    fn correct_times(&mut self, _correction: &mut Correction) {}
+
+    /// The same for an item.
+    fn correct_item_times(_item: &mut Self::Item, _correction: &mut Correction) {}
 
     /// Reports what it has to work with. Called after each decision, and also without any reading when devices or their
     /// properties have changed. Only metrics take effect.

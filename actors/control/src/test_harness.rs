@@ -41,6 +41,8 @@ pub fn at(metres: f64) -> Point {
 pub struct Harness {
     /// Both the clock and the time of new readings.
     pub now: Time,
+    /// `None`: the clock is confirmed.
+    pub confirmed: Option<Time>,
     pub time_zone: TimeZone,
     pub forecast: Forecast,
     /// As if a trial had given the time from now on to the previous control.
@@ -69,6 +71,7 @@ impl Harness {
         world.register(&name, definition.kind, None, START);
         let mut harness = Self {
             now: START,
+            confirmed: None,
             time_zone: TimeZone::get("Europe/Copenhagen").expect("a zone"),
             forecast: Forecast::NONE,
             runs_baseline: false,
@@ -168,6 +171,22 @@ impl Harness {
         self.now = self.now.plus_seconds(time.as_secs_f64());
     }
 
+    /// All clocks jump ahead, and nobody confirms that.
+    pub fn jump(&mut self, time: Duration) {
+        self.confirmed = Some(self.now);
+        self.advance(time);
+    }
+
+    /// Corrects clocks that were ahead, as a shard does: it moves the times of twins, and restarts the service.
+    pub fn turn_back(&mut self, time: Duration) {
+        self.now = self.now.plus_seconds(-time.as_secs_f64());
+        self.confirmed = None;
+        self.decided = None;
+        self.world.turn_back(time, self.now);
+        self.restart();
+        self.controller.correct_times(self.now);
+    }
+
     /// A twin reports a value now.
     pub fn report<K: Kind, T: Type>(&mut self, name: &str, attribute: Attribute<K, T>, value: T::Value<'_>) {
         let (id, key) = (self.id(name), attribute.key);
@@ -239,8 +258,17 @@ impl Harness {
     ) -> Decisions {
         let Self { name, world, time_zone, forecast, controller, .. } = self;
         let runs_baseline = self.runs_baseline;
-        let ctx =
-            Context { service: name, twins: world, now, elapsed, clock: self.now, time_zone, forecast, runs_baseline };
+        let ctx = Context {
+            service: name,
+            twins: world,
+            now,
+            elapsed,
+            clock: self.now,
+            confirmed: self.confirmed.unwrap_or(self.now),
+            time_zone,
+            forecast,
+            runs_baseline,
+        };
         method(&mut **controller, &ctx)
     }
 

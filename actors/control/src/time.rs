@@ -8,11 +8,23 @@ pub const DAY_S: f64 = 24.0 * HOUR_S;
 /// After a longer gap in event time, what happened in it is unknown.
 pub const UNOBSERVED_MAX: Duration = Duration::from_mins(30);
 
+/// Shards accept readings that are this far ahead, seconds. Services of the city get them with that time.
+pub const READING_LEAD_MAX_S: f64 = 600.0;
+
 /// Microseconds since 1970.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Time(pub i64);
 
 impl Time {
+    pub fn from_seconds(seconds: f64) -> Self {
+        Self::default().plus_seconds(seconds)
+    }
+
+    /// Whether the cluster's `confirmed` time has reached it, apart from the moments between two readings of a clock.
+    pub fn is_confirmed_by(self, confirmed: Self) -> bool {
+        !self.is_ahead_of(confirmed)
+    }
+
     /// Since 1970.
     pub fn seconds(self) -> f64 {
         self.0 as f64 / 1e6

@@ -110,6 +110,7 @@ alarm_titles:
   broken_reference: {en: Broken reference}
   gateway_gone: {en: Gateway is disconnected}
   gateway_silent: {en: Gateway sends no readings}
+  hold_ended_early: {en: Holds ended early}
   not_handed_back: {en: Device was not handed back}
   node_gone: {en: Node does not answer}
   cluster: {en: Problem on a node}
@@ -246,6 +247,14 @@ texts:
     en: 'writes to its disk hang, so it leads no shards: check the disk'
   memory_short:
     en: 'its memory is nearly used up, so it accepts no more devices: give it more memory'
+  clocks_disagree:
+    en: 'the clocks of the nodes disagree, and none has a majority: find the wrong one with `kvarter cluster time`, and synchronise it'
+  clocks_jumped:
+    en: 'the clocks have jumped ahead by over a day or the cluster was off that long, so nothing is deleted or counted for three days: correct them, or run `kvarter cluster time confirm`'
+  clocks_behind:
+    en: 'the clocks have jumped back by over a day, so the cluster ignores them and nothing is deleted or counted: correct them, or run `kvarter cluster time confirm`'
+  holds_ended_early:
+    en: 'holds of {attribute:attribute} ended early because the clocks were ahead: set them again if they are still needed'
   clock_off:
     en: 'its clock is far from those of the others, so it leads no shards: synchronise the clock'
   backup_old:

@@ -49,4 +49,5 @@ versions! {
     SPREAD_VERSION = 10: "services of the city on several nodes",
     BASELINE_VERSION = 10: "the attribute `baseline` of services",
     SUMS_VERSION = 10: "sums of history",
+    TURN_BACK_VERSION = 11: "turning a shard's time back",
 }

@@ -97,7 +97,7 @@ impl Condition {
     /// The state at `now`. The error says which reading cannot be trusted; the state then stays as it was.
     pub fn step(&self, before: Latch, sensor: &Sensor<'_>, now: Time) -> Result<Latch, String> {
         let holds = self.holds(before.is_met, sensor, now)?;
-        let since = before.changing_since.unwrap_or(now);
+        let since = before.changing_since.filter(|since| !since.is_ahead_of(now)).unwrap_or(now);
         let delay = if holds { self.lasting } else { self.clear_after };
         if holds == before.is_met || now.since(since) >= delay {
             return Ok(Latch { is_met: holds, changing_since: None });
@@ -238,6 +238,15 @@ mod tests {
     fn a_delay_begins_again_when_a_reading_interrupts_it() {
         let levels = [2.0, 2.0, 0.0, 2.0, 2.0, 2.0, 0.0, 0.0];
         assert_eq!(follow("g.level > 1 for 60s clear_after 30s", levels), [0, 0, 0, 0, 0, 1, 1, 0]);
+    }
+
+    #[test]
+    fn a_delay_from_the_future_begins_again() {
+        let kind = Kind::from_yaml(GAUGE).unwrap();
+        let stored = Latch { is_met: false, changing_since: Some(second(7_200)) };
+        let condition = bound("g.level > 1 for 60s", &kind).unwrap();
+        let latch = condition.step(stored, &gauge(&kind, 2.0, 5, Quality::Good), second(5)).unwrap();
+        assert_eq!(latch.changing_since, Some(second(5)));
     }
 
     #[test]

@@ -3,7 +3,9 @@
 //! The forecast of a bin whose sensor is silent or frozen starts from its last trusted level, and `forecastAt` says so.
 
 use kvarter_control::kinds::{self, WasteContainer, bin_forecast, waste_container};
-use kvarter_control::{AttributeKey, DAY_S, HOUR_S, Kind as _, Reading, Scope, Service, Twin};
+use kvarter_control::{
+    AttributeKey, Correction, DAY_S, HOUR_S, Kind as _, Reading, Scope, Service, Twin, stored_times,
+};
 use prost::Message;
 
 use crate::rate::Rate;
@@ -57,6 +59,8 @@ pub(crate) struct Bin {
     corrected: Option<Box<Bin>>,
 }
 
+stored_times!(Bin { readings: nested, smoothed: nested, emptied_s: restart, last_change: nested });
+
 /// What a forecast is made from.
 #[derive(Clone, Copy, PartialEq, Message)]
 struct Trend {
@@ -66,6 +70,8 @@ struct Trend {
     rate: Rate,
 }
 
+stored_times!(Trend { level: nested });
+
 #[derive(Clone, Copy, PartialEq, Message)]
 struct Level {
     #[prost(double, tag = "1")]
@@ -73,6 +79,8 @@ struct Level {
     #[prost(double, tag = "2")]
     at_s: f64,
 }
+
+stored_times!(Level { at_s: restart });
 
 impl Service for BinForecast {
     type Kind = kinds::BinForecast;
@@ -123,6 +131,10 @@ impl Service for BinForecast {
             scope.derive(twin, waste_container::DATE_LAST_EMPTYING, bin.emptied_s.round());
         }
         scope.report_count(bin_forecast::FULL_BY_TOMORROW, filling_up);
+    }
+
+    fn correct_item_times(item: &mut Self::Item, correction: &mut Correction) {
+        correction.nested(item);
     }
 }
 

@@ -23,7 +23,9 @@ use std::time::Duration;
 use kvarter_control::kinds::building::{ENERGY_CONSUMED, PEOPLE_OCCUPANCY, TEMPERATURE_SETPOINT};
 use kvarter_control::kinds::buildings::{reason, text};
 use kvarter_control::kinds::{self, Building, Weather, buildings, electricity_meter, heat_meter};
-use kvarter_control::{AttributeKey, Gain, Gains, Kind as _, Mode, Reason, Scope, Service, TrialDesign, Twin, mean};
+use kvarter_control::{
+    AttributeKey, Correction, Gain, Gains, Kind as _, Mode, Reason, Scope, Service, TrialDesign, Twin, mean,
+};
 use prost::Message;
 
 use crate::prices::{PRICES, coming_prices};
@@ -124,6 +126,10 @@ impl Service for Buildings {
         baseline::report(scope);
         scope.report_count(buildings::HEATED_BUILDINGS, heated);
         scope.count_gain(&mut self.gains, gain);
+    }
+
+    fn correct_item_times(item: &mut Self::Item, correction: &mut Correction) {
+        correction.nested(item);
     }
 }
 

@@ -27,7 +27,10 @@ use kvarter_control::kinds::ev_charger::{
     CHARGING_LIMIT, CHARGING_STATE, ENERGY_ACTIVE_IMPORT_REGISTER, POWER_ACTIVE_IMPORT,
 };
 use kvarter_control::kinds::{self, EvCharger, charging};
-use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Reading, Scope, Service, TrialDesign, Twin, mean};
+use kvarter_control::{
+    AttributeKey, Correction, Gain, Gains, HOUR_S, Kind as _, Reading, Scope, Service, TrialDesign, Twin, mean,
+    stored_times,
+};
 use prost::Message;
 
 use crate::prices::PRICES;
@@ -74,6 +77,8 @@ pub(crate) struct Charging {
     #[prost(message, required, tag = "6")]
     gains: Gains,
 }
+
+stored_times!(Charging { solar_outputs: nested });
 
 /// The chargers of one connection that can be steered.
 struct Group<'a> {
@@ -140,6 +145,14 @@ impl Service for Charging {
                 scope.store(charger, session);
             }
         }
+    }
+
+    fn correct_times(&mut self, correction: &mut Correction) {
+        correction.nested(self);
+    }
+
+    fn correct_item_times(item: &mut Self::Item, correction: &mut Correction) {
+        correction.nested(item);
     }
 }
 

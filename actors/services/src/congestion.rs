@@ -14,7 +14,9 @@ use kvarter_control::kinds::traffic_flow_sensor::{
     AVERAGE_VEHICLE_SPEED, INTENSITY, JAM, JAMS, Jam, OCCUPANCY, TRAVEL_TIME,
 };
 use kvarter_control::kinds::{self, TrafficFlowSensor, congestion};
-use kvarter_control::{AttributeKey, HOUR_S, Kind as _, Reach, Reading, Scope, Service, Twin, Unstored};
+use kvarter_control::{
+    AttributeKey, Correction, HOUR_S, Kind as _, Reach, Reading, Scope, Service, Twin, Unstored, stored_times,
+};
 use prost::Message;
 
 use crate::names::key;
@@ -56,6 +58,8 @@ pub(crate) struct Congestion {
     #[prost(message, required, tag = "4")]
     detectors: Unstored<BTreeMap<u32, Detector>>,
 }
+
+stored_times!(Congestion { detectors: discard });
 
 #[derive(Clone, Copy, PartialEq, Message)]
 struct Road {
@@ -140,6 +144,10 @@ impl Service for Congestion {
         scope.report(congestion::TIME_LOST, self.lost_h);
         publish_jams(scope, &jams);
     }
+
+    fn correct_times(&mut self, correction: &mut Correction) {
+        correction.nested(self);
+    }
 }
 
 /// Explains a road, and publishes its history. Returns whether its jam is usual or unusual; `None` if it has none.
@@ -149,7 +157,7 @@ fn classify(
     road: Road,
     detector: &Detector,
 ) -> Option<Jam> {
-    let history = History::read(&sensor.cells(JAMS)).continued_by(&detector.history);
+    let history = History::read(&sensor.cells(JAMS)).until(scope.now).continued_by(&detector.history);
     if history.latest().is_some() {
         scope.derive(sensor, JAMS, &history.to_list());
     }

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::district_heating::{reason, text};
 use kvarter_control::kinds::{self, HeatMeter, HeatPlant, Weather, district_heating, heat_meter, heat_plant};
-use kvarter_control::{AttributeKey, Kind as _, Reading, Scope, Service, Twin, mean};
+use kvarter_control::{AttributeKey, Correction, HOUR_S, Kind as _, Reading, Scope, Service, Twin, mean, stored_times};
 use prost::Message;
 
 use crate::names::first_few;
@@ -109,6 +109,8 @@ pub(crate) struct DistrictHeating {
     coldest_c: f64,
 }
 
+stored_times!(DistrictHeating { shortfall_until_us: limit(sources::SHORTFALL_H * HOUR_S), supply_sensor: nested });
+
 impl Service for DistrictHeating {
     type Kind = kinds::DistrictHeating;
     type Item = Installation;
@@ -144,6 +146,10 @@ impl Service for DistrictHeating {
         if let Some(power_kw) = plant.power() {
             scope.report(district_heating::POWER, power_kw.round());
         }
+    }
+
+    fn correct_times(&mut self, correction: &mut Correction) {
+        correction.nested(self);
     }
 }
 

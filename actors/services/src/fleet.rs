@@ -12,7 +12,9 @@ use std::time::Duration;
 use kvarter_control::kinds::fleet::text;
 use kvarter_control::kinds::fleet_vehicle::ServiceProvided;
 use kvarter_control::kinds::{self, FleetVehicle, Tour, Zone, fleet};
-use kvarter_control::{Gains, HOUR_S, Kind as _, Mode, Reach, Reason, Scope, Service, message};
+use kvarter_control::{
+    Correction, Gains, HOUR_S, Kind as _, Mode, Reach, Reason, Scope, Service, message, stored_times,
+};
 use kvarter_conventions::Point;
 use kvarter_routing::{Action, Stop, StopId};
 use prost::Message;
@@ -52,6 +54,8 @@ pub(crate) struct Fleet {
     #[prost(message, required, tag = "5")]
     gains: Gains,
 }
+
+stored_times!(Fleet { counted_us: restart });
 
 /// The jobs that begin in one cell, in one part of the day.
 #[derive(Clone, PartialEq, Message)]
@@ -124,6 +128,10 @@ impl Service for Fleet {
         scope.report_count(fleet::PLANNED_JOBS, planned.len());
         scope.report_count(fleet::WAITING_JOBS, jobs.len().saturating_sub(planned.len()));
         scope.report_count(fleet::LATE_JOBS, jobs.iter().filter(|job| job.is_late(roster.now_s)).count());
+    }
+
+    fn correct_times(&mut self, correction: &mut Correction) {
+        correction.nested(self);
     }
 }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::flood::{WhenFull, reason, text};
 use kvarter_control::kinds::{self, Basin, FloodLevel, Pump, Weather, basin, flood, flood_level, pump};
-use kvarter_control::{AttributeKey, Gain, Gains, Kind as _, Mode, Reading, Reason, Scope, Service, Twin};
+use kvarter_control::{AttributeKey, Correction, Gain, Gains, Kind as _, Mode, Reading, Reason, Scope, Service, Twin};
 use prost::Message;
 
 use gates::Storage;
@@ -112,6 +112,10 @@ impl Service for Flood {
         scope.twins::<FloodLevel>().into_iter().for_each(|station| warn(scope, station));
         scope.twins::<Pump>().into_iter().for_each(|pump| run_pump(scope, pump));
         scope.report(flood::WATER_HELD, held_m3.round());
+    }
+
+    fn correct_item_times(item: &mut Self::Item, correction: &mut Correction) {
+        correction.nested(item);
     }
 }
 

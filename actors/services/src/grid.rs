@@ -29,7 +29,9 @@ use std::time::Duration;
 use kvarter_control::kinds::electricity_meter::{TOTAL_ACTIVE_ENERGY_EXPORT, TOTAL_ACTIVE_ENERGY_IMPORT};
 use kvarter_control::kinds::grid::{reason, text};
 use kvarter_control::kinds::{self, Transformer, grid, transformer};
-use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Scope, Service, Time, TrialDesign, mean};
+use kvarter_control::{
+    AttributeKey, Correction, Gain, Gains, HOUR_S, Kind as _, Scope, Service, Time, TrialDesign, mean, stored_times,
+};
 use prost::Message;
 
 use self::area::Area;
@@ -66,6 +68,8 @@ pub(crate) struct Grid {
     gains: Gains,
 }
 
+stored_times!(Grid { deviating_since_us: restart, stations: nested });
+
 /// What is known about one transformer.
 #[derive(Clone, PartialEq, Message)]
 struct Station {
@@ -87,6 +91,8 @@ struct Station {
     #[prost(message, required, tag = "7")]
     comparison: gain::Comparison,
 }
+
+stored_times!(Station { planned_s: forget, late_since_us: restart, comparison: nested });
 
 /// The load that a battery serves: that of its own meter, or else a share of its transformer's.
 #[derive(Clone, PartialEq, Message)]
@@ -143,6 +149,10 @@ impl Service for Grid {
             self.stations.insert(name.to_owned(), station);
         }
         scope.count_gain(&mut self.gains, gain);
+    }
+
+    fn correct_times(&mut self, correction: &mut Correction) {
+        correction.nested(self);
     }
 }
 

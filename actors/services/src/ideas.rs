@@ -27,6 +27,9 @@ pub(crate) struct Ideas {
     completed: Counter,
     #[prost(message, required, tag = "4")]
     listed: Unstored<usize>,
+    /// When it last gave an idea a deadline, seconds since 1970.
+    #[prost(double, tag = "5")]
+    promised_s: f64,
 }
 
 /// Counts each idea once, even if staff undo and repeat a decision.
@@ -60,14 +63,18 @@ impl Service for Ideas {
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let votes = Votes::read(scope);
+        let was_ahead = scope.is_ahead(self.promised_s);
         let mut all = Vec::new();
         for idea in scope.twins::<Idea>().into_iter().filter(|idea| number(*idea).is_some()) {
             let decided = idea.overridden(idea::STATUS).or_else(|| votes.stage(idea));
-            let stage = decided.unwrap_or_else(|| stage_before_vote(scope, idea));
+            let stage = decided.unwrap_or_else(|| stage_before_vote(scope, idea, was_ahead));
             scope.set(idea, idea::STATUS, stage);
             all.push((idea, stage));
         }
         if scope.mode() == Mode::Automatic {
+            if was_ahead || all.iter().any(|(idea, stage)| lacks_deadline(*idea, *stage)) {
+                self.promised_s = scope.now.seconds();
+            }
             self.count(scope, &all, &votes);
             rounds::fix_ballots(scope, &all);
         } else if all.iter().any(|(idea, stage)| idea.status() != Some(*stage) || *stage == Status::Ready) {
@@ -119,8 +126,15 @@ fn number(idea: Twin<'_, Idea>) -> Option<&str> {
     idea.full_name().strip_prefix("city/idea-")
 }
 
+fn lacks_deadline(idea: Twin<'_, Idea>, stage: Status) -> bool {
+    stage == Status::Support && idea.support_until().is_none() || stage == Status::Review && idea.answer_by().is_none()
+}
+
 /// Also sets the terms of that stage, once: a later change of the settings leaves them as they were promised.
-fn stage_before_vote(scope: &mut Scope<'_, Ideas>, idea: Twin<'_, Idea>) -> Status {
+/// `was_ahead`: a wrong clock has set deadlines, so none may be later than that of a new idea.
+fn stage_before_vote(scope: &mut Scope<'_, Ideas>, idea: Twin<'_, Idea>, was_ahead: bool) -> Status {
+    let kept_or =
+        |known_s: Option<f64>, new_s: f64| known_s.filter(|at_s| !was_ahead || *at_s < new_s).unwrap_or(new_s);
     if idea.title().is_none_or(str::is_empty) {
         return Status::New;
     }
@@ -130,13 +144,15 @@ fn stage_before_vote(scope: &mut Scope<'_, Ideas>, idea: Twin<'_, Idea>) -> Stat
     let needed = idea.support_needed().or_else(|| scope.setting(ideas::SUPPORT_NEEDED)).unwrap_or(0);
     scope.set(idea, idea::SUPPORT_NEEDED, needed);
     if idea.supporters().unwrap_or(0) >= needed {
-        let due_s = idea.answer_by().unwrap_or_else(|| deadline_s(scope, ideas::ANSWER_DAYS));
+        let due_s = kept_or(idea.answer_by(), deadline_s(scope, ideas::ANSWER_DAYS));
         scope.set(idea, idea::ANSWER_BY, due_s);
         return Status::Review;
     }
-    let until_s = idea.support_until().unwrap_or_else(|| deadline_s(scope, ideas::SUPPORT_DAYS));
+    let until_s = kept_or(idea.support_until(), deadline_s(scope, ideas::SUPPORT_DAYS));
     scope.set(idea, idea::SUPPORT_UNTIL, until_s);
-    if scope.now.seconds() > until_s { Status::Expired } else { Status::Support }
+    let has_expired = idea.ordered(idea::STATUS) == Some(Status::Expired);
+    let now = if has_expired { scope.now } else { scope.confirmed_time() };
+    if now.seconds() > until_s { Status::Expired } else { Status::Support }
 }
 
 /// The last second of a local day.

@@ -97,6 +97,10 @@ impl Service for Leaks {
     }
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
+        // After such a gap it would forget its nights, and withdraw its work order for lack of readings.
+        if self.hour > 0 && scope.local_hour(scope.now) > self.hour + DAY_H && !scope.is_time_confirmed() {
+            return;
+        }
         let was_leaking = self.is_leaking();
         let gauges = used_gauges(scope);
         if let Some(limit) = gauge_limit(scope) {
@@ -172,6 +176,9 @@ impl Leaks {
 
     /// Moves on to the local hour that has just ended.
     fn begin_hour(&mut self, number: i64) -> Hour {
+        if self.last_hour > number {
+            self.last_hour = number - 1;
+        }
         let had_no_leak = number - DAY_H > self.last_hour;
         let is_new_use = self.last_hour > self.first_hour + ACCEPTED_H;
         let hour = Hour { number, previous: self.hour, learns: had_no_leak || is_new_use };
@@ -200,7 +207,7 @@ impl Leaks {
         }
         scope.report(leaks::LEAKS, is_leaking.into());
         scope.report(leaks::WORK_ORDER, if is_leaking { &order } else { "" });
-        scope.report(leaks::HOURS_KNOWN, if is_leaking { self.hour - self.first_hour } else { 0 });
+        scope.report(leaks::HOURS_KNOWN, if is_leaking { (self.hour - self.first_hour).max(0) } else { 0 });
     }
 }
 

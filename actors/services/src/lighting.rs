@@ -19,7 +19,9 @@ use kvarter_control::kinds::lighting::{PreviousControl, WithoutSensor, reason, t
 use kvarter_control::kinds::{
     self, Luminaire, electricity_meter, lighting, luminaire, presence_sensor, traffic_flow_sensor,
 };
-use kvarter_control::{AttributeKey, Gains, Kind as _, Reading, Reason, Scope, Service, TrialDesign, Twin, mean};
+use kvarter_control::{
+    AttributeKey, Correction, Gains, Kind as _, Reading, Reason, Scope, Service, TrialDesign, Twin, mean,
+};
 use kvarter_conventions::Sun;
 use prost::Message;
 
@@ -122,6 +124,10 @@ impl Service for Lighting {
         self.count_energy(scope, &draw);
         scope.report_baseline(if district.had_timer { district.timer.baseline() } else { reason::baseline_full() });
         scope.report_count(lighting::LAMPS, lamps.len());
+    }
+
+    fn correct_item_times(item: &mut Self::Item, correction: &mut Correction) {
+        correction.nested(item);
     }
 }
 

@@ -15,7 +15,7 @@ use kvarter_control::kinds::maintenance::text;
 use kvarter_control::kinds::work_order::{self, Status};
 use kvarter_control::kinds::{self, Battery, Luminaire, Solar, WorkOrder, battery, luminaire, maintenance, solar};
 use kvarter_control::{
-    Attribute, AttributeKey, Kind, Reading, Scope, Service, Text, Twin, first_of, median, record_name,
+    Attribute, AttributeKey, Correction, Kind, Reading, Scope, Service, Text, Twin, first_of, median, record_name,
 };
 use kvarter_conventions::Point;
 use prost::Message;
@@ -129,6 +129,10 @@ impl Service for Maintenance {
         for (order, drifting) in survey.drifting {
             keep_order(scope, &order, drifting);
         }
+    }
+
+    fn correct_item_times(item: &mut Self::Item, correction: &mut Correction) {
+        correction.nested(item);
     }
 }
 

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::data_set::{self, Content, Status};
 use kvarter_control::kinds::{self, DataSet, open_data};
-use kvarter_control::{Kind as _, Mode, Reach, Scope, Service, Time, Twin, Unstored};
+use kvarter_control::{Correction, Kind as _, Mode, Reach, Scope, Service, Time, Twin, Unstored, stored_times};
 use prost::Message;
 
 use self::tally::Tally;
@@ -39,6 +39,8 @@ pub(crate) struct OpenData {
     #[prost(message, required, tag = "4")]
     next_checks: Unstored<BTreeMap<String, Time>>,
 }
+
+stored_times!(OpenData { tallies: nested });
 
 impl Service for OpenData {
     type Kind = kinds::OpenData;
@@ -81,6 +83,10 @@ impl Service for OpenData {
         scope.report_count(open_data::DATA_SETS, published);
         scope.report_count(open_data::STALE_SETS, stale);
         scope.report(open_data::FRESH_SHARE, 100.0 - 100.0 * stale as f64 / published.max(1) as f64);
+    }
+
+    fn correct_times(&mut self, correction: &mut Correction) {
+        correction.nested(self);
     }
 }
 

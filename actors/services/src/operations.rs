@@ -23,7 +23,7 @@ use kvarter_control::kinds::incident_entry::Event;
 use kvarter_control::kinds::operations::text;
 use kvarter_control::kinds::{self, operations, playbook, warning};
 use kvarter_control::playbook::{Playbook, is_cap_token};
-use kvarter_control::{Kind as _, Mode, Reach, Scope, Service, Unstored};
+use kvarter_control::{Correction, Kind as _, Mode, Reach, Scope, Service, Unstored, stored_times};
 use prost::Message;
 
 use self::incident::Incident;
@@ -78,6 +78,8 @@ struct State {
     steered_kinds: Vec<String>,
 }
 
+stored_times!(State { incidents: nested, sensors: nested, stages: nested });
+
 #[derive(Default)]
 struct Cache {
     /// By document; `None` if it does not parse.
@@ -120,6 +122,10 @@ impl Service for Operations {
     fn period(&self) -> Duration {
         let cache = &self.cache.0;
         if cache.has_run && cache.listing.kinds.is_empty() { Self::PERIOD } else { SHORT_PERIOD }
+    }
+
+    fn correct_times(&mut self, correction: &mut Correction) {
+        correction.nested(&mut self.state);
     }
 }
 
@@ -182,7 +188,7 @@ fn read_playbooks<'p>(city: &mut City<'_>, parsed: &'p mut BTreeMap<String, Opti
 
 fn expire_warnings(city: &mut City<'_>) {
     for record in city.twins::<kinds::Warning>() {
-        if record.message_type().is_some() && record.expires_at() <= Some(city.now.seconds()) {
+        if record.message_type().is_some() && record.expires_at() <= Some(city.confirmed_time().seconds()) {
             city.set(record, warning::STATUS, warning::Status::Expired);
         }
     }

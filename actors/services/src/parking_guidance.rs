@@ -8,7 +8,9 @@ use kvarter_control::kinds::parking_guidance::{reason, text};
 use kvarter_control::kinds::{
     self, Garage, ParkingBay, ParkingSign, garage, parking_bay, parking_guidance, parking_sign,
 };
-use kvarter_control::{Attribute, AttributeKey, Kind as _, Reading, Scope, Service, Time, Twin};
+use kvarter_control::{
+    Attribute, AttributeKey, Correction, HOUR_S, Kind as _, Reading, Scope, Service, Time, Twin, stored_times,
+};
 use prost::Message;
 
 /// Statuses of garages that admit no cars, regardless of their counters.
@@ -77,6 +79,8 @@ pub(crate) struct Counter {
     missed: f64,
 }
 
+stored_times!(Counter { observed_us: restart, expected: discard, changed_us: restart });
+
 #[derive(Clone, PartialEq, Message)]
 struct Expected {
     #[prost(sint64, tag = "1")]
@@ -87,6 +91,8 @@ struct Expected {
     #[prost(double, tag = "3")]
     cars: f64,
 }
+
+stored_times!(Expected { due_us: limit(HOUR_S) });
 
 /// A garage that admits cars.
 struct Destination<'a> {
@@ -161,6 +167,10 @@ impl Service for ParkingGuidance {
                 scope.report(horizon.error, sum / *count as f64);
             }
         }
+    }
+
+    fn correct_item_times(item: &mut Self::Item, correction: &mut Correction) {
+        correction.nested(item);
     }
 }
 

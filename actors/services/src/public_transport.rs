@@ -18,7 +18,10 @@ use std::time::Duration;
 use kvarter_control::kinds::bus::{CURRENT_STATUS, CURRENT_STOP_SEQUENCE, CurrentStatus, DEPARTURES, TRIP_ID};
 use kvarter_control::kinds::public_transport::{reason, text};
 use kvarter_control::kinds::{self, BusStop, public_transport};
-use kvarter_control::{AttributeKey, Kind as _, Reach, Reading, Scope, Service, Twin, Unstored, mean};
+use kvarter_control::{
+    AttributeKey, Correction, Kind as _, READING_LEAD_MAX_S, Reach, Reading, Scope, Service, Time, Twin, Unstored,
+    mean, stored_times,
+};
 use prost::Message;
 
 use self::timetable::{DISTRICT_LABEL, Journey, NoJourney, Timetable, TimetableCache, trip_key};
@@ -70,6 +73,8 @@ pub(crate) struct PublicTransport {
     #[prost(message, required, tag = "7")]
     timetable: Unstored<TimetableCache>,
 }
+
+stored_times!(PublicTransport { now_s: restart });
 
 /// What a bus does: it drives to a stop, or stands there. Times are seconds since 1970.
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -189,6 +194,13 @@ impl Service for PublicTransport {
         scope.report_count(public_transport::HELD_BUSES, holds.len());
         scope.report(public_transport::DELAY, mean(tours.iter().filter_map(Tour::late_s)).unwrap_or_default());
         scope.report(public_transport::OBSERVED_AT, self.now_s.into());
+    }
+
+    fn correct_times(&mut self, correction: &mut Correction) {
+        correction.nested(self);
+        let is_ahead = |at_s: u32| Time::from_seconds(f64::from(at_s) - READING_LEAD_MAX_S).is_ahead_of(correction.now);
+        self.buses.retain(|_, bus| !is_ahead(bus.seen_s.max(bus.since_s).max(bus.stop_since_s)));
+        self.phases.retain(|phase| !is_ahead(phase.until_s.max(phase.did.since_s)));
     }
 }
 

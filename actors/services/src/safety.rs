@@ -9,6 +9,7 @@ mod buildings;
 mod charging;
 mod charging_budget;
 mod city_figures;
+mod clocks;
 mod congestion;
 mod district_heating;
 mod fleet;
@@ -32,6 +33,7 @@ mod water_supply;
 
 use std::fmt::{Display, Write as _};
 use std::path::Path;
+use std::time::Duration;
 
 use kvarter_control::kinds::{Building, Grid};
 use kvarter_control::test_harness::{Harness, SensorFault};
@@ -45,6 +47,13 @@ macro_rules! safety_tests {
             $(#[test]
             fn $service() {
                 super::check_faults::<super::$service::$Plant>(&super::definition(stringify!($service)));
+            })*
+        }
+
+        mod keeps_its_rule_when_the_clocks_are_corrected {
+            $(#[test]
+            fn $service() {
+                super::clocks::check_correction::<super::$service::$Plant>(&super::definition(stringify!($service)));
             })*
         }
 
@@ -100,6 +109,9 @@ trait Plant {
 
     /// Advances the time, follows the desired values in force or else its local control, and reports every input.
     fn step(&mut self, harness: &mut Harness);
+
+    /// For a plant that keeps times itself: the clocks are corrected.
+    fn turn_back(&mut self, _by: Duration) {}
 
     /// Checks the rule against the true state. [`Harness::fault_age`] lets it allow time to detect a fault.
     fn check(&self, harness: &Harness) -> Result<(), String>;

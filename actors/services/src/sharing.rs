@@ -7,7 +7,8 @@ use kvarter_control::kinds::sharing::{reason, text};
 use kvarter_control::kinds::sharing_station::{FormFactor, NUM_VEHICLES_AVAILABLE};
 use kvarter_control::kinds::{self, Job, SharingStation, job, sharing};
 use kvarter_control::{
-    AttributeKey, Gain, Gains, HOUR_S, Kind as _, Mode, Reach, Reading, Reason, Scope, Service, Time, Twin, record_name,
+    AttributeKey, Correction, Gain, Gains, HOUR_S, Kind as _, Mode, Reach, Reading, Reason, Scope, Service, Time, Twin,
+    record_name, stored_times,
 };
 use kvarter_conventions::Point;
 use prost::Message;
@@ -46,6 +47,8 @@ pub(crate) struct Sharing {
     rented: i64,
 }
 
+stored_times!(Sharing { counts: nested, delivered_s: restart });
+
 #[derive(Clone, Copy, PartialEq, Message)]
 struct Count {
     #[prost(int64, tag = "1")]
@@ -57,6 +60,8 @@ struct Count {
     #[prost(sint64, tag = "3")]
     moved: i64,
 }
+
+stored_times!(Count { since_s: restart });
 
 struct Station<'a> {
     twin: Twin<'a, SharingStation>,
@@ -99,10 +104,12 @@ impl Service for Sharing {
         let twins = scope.twins::<SharingStation>();
         self.check_room(scope, &twins);
         let latest = twins.iter().filter_map(|twin| twin.observed(NUM_VEHICLES_AVAILABLE)).max().unwrap_or_default();
-        self.note_deliveries(&scope.all::<Job>());
+        let mut jobs = scope.all::<Job>();
+        jobs.retain(|job| !is_misdated(scope, *job));
+        self.note_deliveries(&jobs);
         let mut moving = 0;
         let mut moves: BTreeMap<&str, Vec<Twin<'_, Job>>> = BTreeMap::new();
-        for job in scope.all::<Job>() {
+        for job in jobs {
             let (Some(from), Some(to)) = (job.from_station(), job.to_station()) else { continue };
             moves.entry(from).or_default().push(job);
             moves.entry(to).or_default().push(job);
@@ -165,6 +172,16 @@ impl Service for Sharing {
         scope.report(sharing::VEHICLES_TO_MOVE, moving);
         scope.report_count(sharing::EMPTY_STATIONS, empty);
     }
+
+    fn correct_times(&mut self, correction: &mut Correction) {
+        correction.nested(self);
+    }
+}
+
+/// Whether the job has ended while the clocks were ahead. Its stations must not wait for that time.
+fn is_misdated(scope: &Scope<'_, Sharing>, job: Twin<'_, Job>) -> bool {
+    let ordered_s = over_s(job).map(|due_s| due_s - DUE_S);
+    job.delivered_at().or(ordered_s).is_some_and(|at_s| scope.is_ahead(at_s))
 }
 
 impl Sharing {

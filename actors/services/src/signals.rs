@@ -19,7 +19,7 @@ use kvarter_control::kinds::traffic_signal::{
 };
 use kvarter_control::kinds::{self, TrafficSignal, signals};
 use kvarter_control::{
-    AttributeKey, Gain, Gains, HOUR_S, Kind as _, Mode, Reading, Reason, Scope, Service, Time, Twin,
+    AttributeKey, Correction, Gain, Gains, HOUR_S, Kind as _, Mode, Reading, Reason, Scope, Service, Time, Twin,
 };
 use prost::Message;
 use serde::Deserialize;
@@ -154,6 +154,10 @@ impl Service for Signals {
         if let Some(waiting_s) = self.bicycles.waiting_s() {
             scope.report(signals::BICYCLE_WAITING_TIME, waiting_s);
         }
+    }
+
+    fn correct_item_times(item: &mut Self::Item, correction: &mut Correction) {
+        correction.nested(item);
     }
 }
 

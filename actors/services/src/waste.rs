@@ -18,7 +18,9 @@ use kvarter_control::kinds::fleet_vehicle::{NEXT_SHIFT, ServiceProvided};
 use kvarter_control::kinds::waste::{reason, text};
 use kvarter_control::kinds::waste_container::{FILLING_LEVEL, Status};
 use kvarter_control::kinds::{self, FleetVehicle, Tour, WasteContainer, WorkOrder, Zone, waste, work_order};
-use kvarter_control::{AttributeKey, DAY_S, Gains, HOUR_S, Kind as _, Mode, Reach, Scope, Service, record_name};
+use kvarter_control::{
+    AttributeKey, Correction, DAY_S, Gains, HOUR_S, Kind as _, Mode, Reach, Scope, Service, record_name,
+};
 use kvarter_routing::{Action, Stop, StopId};
 use prost::Message;
 
@@ -136,6 +138,17 @@ impl Service for Waste {
         scope.report_count(waste::PLANNED_BINS, self.bins_on_tours(&town, &roster).len());
         scope.report_count(waste::FULL_BINS, town.bins.iter().filter(|bin| bin.level(town.now_s) >= 1.0).count());
     }
+
+    fn correct_times(&mut self, correction: &mut Correction) {
+        let now_s = correction.now.seconds();
+        #[expect(clippy::cast_possible_truncation, reason = "as in `note_emptyings`")]
+        let rounded_s = now_s as f32;
+        self.emptied_s.values_mut().for_each(|at_s| *at_s = at_s.min(rounded_s));
+        if self.round_day > now_s / DAY_S + 1.0 {
+            self.round_day = 0.0;
+        }
+        correction.nested(&mut self.schedule);
+    }
 }
 
 impl Waste {
@@ -234,7 +247,7 @@ impl Waste {
     }
 
     fn count_gain(&mut self, scope: &mut Scope<'_, Self>, town: &Town<'_>, roster: &Roster<'_>, horizon: Horizon) {
-        let saved_m = self.ledger.begin_day(town);
+        let saved_m = self.ledger.begin_day(town, scope.is_time_confirmed());
         let gain = driving_saved(saved_m, scope.setting(waste::KILOMETRE_COST), scope.setting(waste::KILOMETRE_CO2));
         scope.count_gain(&mut self.gains, gain);
         if town.is_automatic {

@@ -23,7 +23,9 @@ use std::time::Duration;
 use kvarter_control::kinds::water_supply::{reason, text};
 use kvarter_control::kinds::{self, WaterGauge, WaterPump, WaterTank};
 use kvarter_control::kinds::{electricity_meter, water_gauge, water_pump, water_supply};
-use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Mode, Reason, Scope, Service, TrialDesign, Twin};
+use kvarter_control::{
+    AttributeKey, Correction, Gain, Gains, HOUR_S, Kind as _, Mode, Reason, Scope, Service, TrialDesign, Twin,
+};
 use prost::Message;
 
 use crate::prices::{PRICES, coming_prices};
@@ -108,6 +110,10 @@ impl Service for WaterSupply {
             String::new()
         };
         scope.report_learning(&progress);
+    }
+
+    fn correct_item_times(item: &mut Self::Item, correction: &mut Correction) {
+        correction.nested(item);
     }
 }
 

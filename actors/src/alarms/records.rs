@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use xxhash_rust::xxh3::xxh3_64;
 
 use kvarter_control::kinds::{self, alarm};
-use kvarter_control::{TEXT_BYTES_MAX, Twin, Value, record_name, truncate};
+use kvarter_control::{TEXT_BYTES_MAX, Time, Twin, Value, record_name, truncate};
 use kvarter_model::alarm::{is_acknowledged, is_shelved};
 
 use super::stages::first_stage;
@@ -68,6 +68,27 @@ impl<'a> Alarm<'a> {
         is_acknowledged(self.0.acknowledged_at(), self.0.raised_at())
     }
 
+    /// The service cannot change a person's value. So the record would count as acknowledged whenever it is raised again.
+    pub(super) fn is_acknowledged_ahead(self, now_s: f64) -> bool {
+        is_ahead(self.0.acknowledged_at(), now_s)
+    }
+
+    /// What repairs an active alarm that was raised or cleared while the clocks were ahead.
+    pub(super) fn corrected_times(self, now_s: f64) -> Option<Content> {
+        let mut content = Content::new();
+        if is_ahead(self.0.ordered(alarm::RAISED_AT), now_s) {
+            if !self.is_acknowledged() && self.0.acknowledged_at() >= Some(now_s) {
+                // An earlier acknowledgement would count for it. It is raised again in another record.
+                return Some(cleared(now_s));
+            }
+            content.push(alarm::RAISED_AT.with(now_s));
+        }
+        if is_ahead(self.0.ordered(alarm::CLEARED_AT), now_s) {
+            content.push(alarm::CLEARED_AT.with(if self.has_returned() { now_s } else { now_s - 1.0 }));
+        }
+        (!content.is_empty()).then_some(content)
+    }
+
     /// Whether this active alarm was cleared before, and has returned.
     pub(super) fn has_returned(self) -> bool {
         self.0.cleared_at().is_some() && self.0.cleared_at() >= self.0.raised_at()
@@ -109,6 +130,10 @@ impl<'a> Alarm<'a> {
     }
 }
 
+fn is_ahead(event_s: Option<f64>, now_s: f64) -> bool {
+    event_s.is_some_and(|event_s| Time::from_seconds(event_s).is_ahead_of(Time::from_seconds(now_s)))
+}
+
 /// All stages of an alarm share one record.
 fn record_key(rule: &str, cause: &str) -> String {
     key(first_stage(rule), cause)
@@ -121,8 +146,9 @@ pub(super) struct Records<'a> {
 }
 
 impl<'a> Records<'a> {
-    pub(super) fn new(alarms: &[Alarm<'a>]) -> Self {
+    pub(super) fn new(alarms: &[Alarm<'a>], now_s: f64) -> Self {
         let cleared = alarms.iter().filter(|alarm| !alarm.is_active());
+        let cleared = cleared.filter(|alarm| alarm.is_held() || !alarm.is_acknowledged_ahead(now_s));
         let cleared = cleared.map(|alarm| (record_key(alarm.rule(), alarm.cause()), *alarm));
         // A record without a status was never filled.
         let filled = alarms.iter().filter(|alarm| alarm.0.status().is_some());
@@ -150,7 +176,11 @@ impl<'a> Records<'a> {
         let earlier = earlier.filter(|alarm| !alarm.is_held() || alarm.rule() == condition.rule);
         let returned_s = now_s - f64::from(condition.lasting_s);
         let cleared_s = earlier.and_then(|alarm| alarm.0.cleared_at());
-        if cleared_s.is_none_or(|cleared_s| returned_s - cleared_s > f64::from(RETURN_S)) {
+        let is_misdated = is_ahead(cleared_s, now_s);
+        if is_misdated {
+            content.push(alarm::CLEARED_AT.with(now_s - 1.0));
+        }
+        if is_misdated || cleared_s.is_none_or(|cleared_s| returned_s - cleared_s > f64::from(RETURN_S)) {
             content.extend([alarm::RAISED_AT.with(now_s), alarm::ESCALATED.with(false)]);
         }
         (earlier.map_or_else(|| self.take_name(&key), |alarm| alarm.name().to_owned()), content)
@@ -159,8 +189,10 @@ impl<'a> Records<'a> {
     /// The words of the key with hyphens; with a hash of the key if another alarm has that name.
     fn take_name(&mut self, key: &str) -> String {
         let mut name = record_name(key);
-        if self.names.contains(&name) {
-            name = record_name(&format!("{key} {:016x}", xxh3_64(key.as_bytes())));
+        let mut hash = xxh3_64(key.as_bytes());
+        while self.names.contains(&name) {
+            name = record_name(&format!("{key} {hash:016x}"));
+            hash = hash.wrapping_add(1);
         }
         self.names.insert(name.clone());
         name

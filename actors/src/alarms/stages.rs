@@ -48,7 +48,8 @@ impl Run<'_, '_> {
             let is_higher = stage(&condition.rule) > current(&condition);
             let other = alarms.get(&*condition.cause).copied().filter(|alarm| alarm.rule() != condition.rule);
             // People have shelved a lower stage, and must still learn of a higher one.
-            let Some(alarm) = other.filter(|alarm| !(is_higher && alarm.is_shelved(self.now_s))) else {
+            let is_muted = |alarm: &Alarm<'_>| alarm.is_shelved(self.now_s) || alarm.is_acknowledged_ahead(self.now_s);
+            let Some(alarm) = other.filter(|alarm| !(is_higher && is_muted(alarm))) else {
                 let key = super::key(&condition.rule, &condition.cause);
                 conditions.insert(key, Condition { lasting_s: 0, ..condition });
                 continue;

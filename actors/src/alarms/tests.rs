@@ -88,6 +88,37 @@ fn a_cause_in_two_shards_is_one_alarm_until_it_is_over() {
     assert_eq!(city.names().len(), 1);
 }
 
+const YEAR_S: u64 = 365 * 24 * 3_600;
+
+#[test]
+fn an_alarm_from_the_future_escalates_and_can_be_acknowledged() {
+    let mut city = City::new();
+    let conditions = || vec![condition("hot", "a/lamp"), Condition { lasting_s: 30, ..condition("wet", "a/lamp") }];
+    for now_s in [YEAR_S, 0, 24 * 3_600] {
+        tick(&mut city, now_s, conditions());
+    }
+    assert!(is_active(&city, "city/wet-a-lamp"));
+    assert_eq!(city.content(LAMP, alarm::ESCALATED), Some(true));
+    city.acknowledge(LAMP);
+    city.tick();
+    assert_eq!(city.harness.metric(alarms::UNACKNOWLEDGED), Some(1));
+}
+
+#[test]
+fn an_acknowledgement_from_the_future_does_not_count_for_the_next_alarm() {
+    let mut city = City::new();
+    tick(&mut city, YEAR_S, hot());
+    city.acknowledge(LAMP);
+    tick(&mut city, 0, hot());
+    city.tick();
+    assert_eq!(city.harness.metric(alarms::UNACKNOWLEDGED), Some(0));
+    tick(&mut city, 10, vec![]);
+    tick(&mut city, 60, vec![]);
+    tick(&mut city, 600, hot());
+    city.tick();
+    assert_eq!(city.harness.metric(alarms::UNACKNOWLEDGED), Some(1));
+}
+
 /// These rules of one gauge, with the severities and the delay of `flood_level`.
 fn water(rules: &[&str]) -> Vec<Condition> {
     let of_rule = |rule: &&str| match *rule {

@@ -113,11 +113,17 @@ impl ShardState {
         }
         let (number_of_page, slot) = page::place(number.0, twins::PER_PAGE);
         let twins = self.twins.page_mut(number_of_page, moment.index);
-        twins.change_ends(slot, |Twin { wishes, releases, .. }| {
+        twins.change_ends(slot, |Twin { wishes, releases, expired_holds, .. }| {
             let cleared = fact.clear.iter().filter_map(|attribute| AttributeNumber::from_message(*attribute));
             cleared.for_each(|attribute| wishes.end(&Place::exact(attribute, Priority::Default)));
             fact.ended.iter().filter_map(Place::from_message).for_each(|place| wishes.end(&place));
-            fact.set.iter().filter_map(Wish::from_message).for_each(|wish| wishes.put(wish));
+            fact.expired.iter().for_each(|hold| expired_holds.put(hold));
+            for wish in fact.set.iter().filter_map(Wish::from_message) {
+                if wish.is_order() {
+                    expired_holds.remove(wish.attribute.to_message());
+                }
+                wishes.put(wish);
+            }
             let steered = wishes.in_force().filter(|wish| !wish.is_property).map(|wish| wish.attribute.to_message());
             steered.chain(fact.confirmed.iter().copied()).for_each(|attribute| releases.remove(attribute));
             fact.released.iter().for_each(|release| releases.put(release));

@@ -256,7 +256,7 @@ impl Decider<'_> {
 
     /// Cancels the commands of `service`, unless a gateway has received them.
     pub(super) fn cancel_orders_of(&mut self, service: &str) {
-        let open = self.scratch.commands_due(Timestamp(i64::MAX));
+        let open = self.scratch.commands_due(Timestamp(i64::MAX), self.confirmed);
         let ordered = open
             .filter(|(_, command)| command.state == CommandState::Accepted.to_message() && command.service == service);
         let ordered = ordered.map(|(device, command)| (device, command.id.clone()));

@@ -189,6 +189,7 @@ impl Decider<'_> {
             device: device.0,
             set: set.into_iter().map(|wish| self.stored_value(device, wish)).collect(),
             clear: clear.iter().map(|place| place.attribute.to_message()).collect(),
+            expired: self.expired_holds(device, &ended),
             ended: ended.into_iter().map(Place::to_message).collect(),
             released,
             confirmed: Vec::new(),

@@ -172,8 +172,7 @@ impl Decider<'_> {
         for id in open {
             self.end_command(number, &id, CommandState::Failed, "the device was retired");
         }
-        let kept_us = i64::try_from(self.limits.facts_age_max.as_micros()).unwrap_or(i64::MAX);
-        let until_us = if self.catalog.knows(RECORDS_VERSION) { self.now.0.saturating_add(kept_us) } else { 0 };
+        let until_us = if self.catalog.knows(RECORDS_VERSION) { self.name_kept_until_us() } else { 0 };
         let keeps_streams = self.catalog.knows(SESSIONS_VERSION);
         let keeps_labels = self.catalog.knows(ACCESS_VERSION);
         let retired = message::DeviceRetired { device: number.0, until_us, keeps_streams, keeps_labels };
@@ -181,6 +180,16 @@ impl Decider<'_> {
         self.touched.remove(&number);
         self.effects.push(Effect::Retired(number));
         position
+    }
+
+    /// When the name of a twin that is retired now is deleted.
+    pub(super) fn name_kept_until_us(&self) -> i64 {
+        self.now.0.saturating_add(i64::try_from(self.limits.facts_age_max.as_micros()).unwrap_or(i64::MAX))
+    }
+
+    /// When a record that is closed now is retired.
+    pub(super) fn record_kept_until_us(&self, kind: &crate::Kind) -> i64 {
+        self.now.0.saturating_add(i64::from(kind.kept_days) * DAY_US)
     }
 
     /// Retires a closed record whose time is over, or deletes name and kind of a retired twin.
@@ -201,8 +210,7 @@ impl Decider<'_> {
         let was_closed = record.twin.until_us.is_some();
         let is_closed = setting::is_closed(kind, record);
         if is_closed != was_closed {
-            let until_us = self.now.0.saturating_add(i64::from(kind.kept_days) * DAY_US);
-            let until_us = if is_closed { until_us } else { 0 };
+            let until_us = if is_closed { self.record_kept_until_us(kind) } else { 0 };
             self.push(fact::Fact::RecordClosed(message::RecordClosed { device: number.0, until_us }));
         }
     }

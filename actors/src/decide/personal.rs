@@ -24,7 +24,7 @@ impl Decider<'_> {
         let kind = self.scratch.device(device).and_then(|twin| record_kind(twin, self.catalog));
         let latest_us = kind.and_then(|kind| kind.personal_until_us(wish.attribute, self.now.0));
         let until_us = wish.until_us.into_iter().chain(latest_us).min().unwrap_or_default();
-        message::DesiredAttribute { until_us, ..wish.to_message() }
+        message::DesiredAttribute { until_us, set_us: self.set_us(device, wish), ..wish.to_message() }
     }
 
     /// A stored value without the end that its lifetime gave it, to compare it with one that is set. An end in the first

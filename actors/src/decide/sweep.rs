@@ -1,9 +1,10 @@
 //! Changes over time: expiry of commands, receipts and streams.
+//!
+//! Commands and holds end by shard time. Whatever is deleted waits for the confirmed time.
 
 use crate::decide::{Decider, Effect};
 use crate::message::{self, fact};
 use crate::state::CommandState;
-use crate::state::commands::RECEIPT_AGE_US;
 use crate::version::FREED_PAGES_VERSION;
 
 impl Decider<'_> {
@@ -13,26 +14,28 @@ impl Decider<'_> {
         let facts_before = self.facts.len();
         let due: Vec<_> = self
             .scratch
-            .commands_due(self.now)
+            .commands_due(self.now, self.confirmed)
             .take(facts_max)
-            .map(|(device, command)| (device, command.id.clone(), command.is_open(), command.state_us))
+            .map(|(device, command)| (device, command.id.clone(), command.is_open()))
             .collect();
-        for (device, id, is_open, state_us) in due {
+        for (device, id, is_open) in due {
             if is_open {
                 self.end_command(device, &id, CommandState::Expired, "not executed before its deadline");
-            } else if state_us.saturating_add(RECEIPT_AGE_US) <= self.now.0
+            } else if self.scratch.device(device).is_some_and(|device| device.command(&id).is_some()) {
                 // Expiring a command above may have forgotten this receipt already.
-                && self.scratch.device(device).is_some_and(|device| device.command(&id).is_some())
-            {
                 self.forget_command(device, id);
             }
         }
-        let ended: Vec<_> =
-            self.scratch.wishes_due(self.now).take(facts_max).map(|(at, wish)| (at, wish.clone())).collect();
+        let ended: Vec<_> = self
+            .scratch
+            .wishes_due(self.now, self.confirmed)
+            .take(facts_max)
+            .map(|(at, wish)| (at, wish.clone()))
+            .collect();
         for (device, wish) in ended {
             self.end_wish(device, &wish);
         }
-        let over: Vec<_> = self.scratch.twins_over(self.now).take(facts_max).map(|(device, _)| device).collect();
+        let over: Vec<_> = self.scratch.twins_over(self.confirmed).take(facts_max).map(|(device, _)| device).collect();
         over.iter().for_each(|device| self.end_twin(*device));
         let has_forgotten = over.iter().any(|device| self.scratch.twin(*device).is_none());
         if has_forgotten && self.catalog.knows(FREED_PAGES_VERSION) {
@@ -40,7 +43,7 @@ impl Decider<'_> {
         }
         let streams: Vec<_> = self
             .scratch
-            .streams_to_expire(self.now, self.limits.stream_age_max)
+            .streams_to_expire(self.confirmed, self.limits.stream_age_max)
             .take(facts_max.saturating_sub(self.facts.len() - facts_before))
             .collect();
         streams.into_iter().for_each(|stream| self.expire_stream(stream));

@@ -39,6 +39,7 @@ mod rounds;
 mod schedules;
 mod services;
 mod streams;
+mod time;
 mod trials;
 mod vendors;
 

@@ -355,6 +355,7 @@ impl Running {
             now: self.decided,
             elapsed: if elapsed > UNOBSERVED_MAX { Duration::ZERO } else { elapsed },
             clock: self.decided,
+            confirmed: Time(self.ctx.city.cluster.confirmed_time().0),
             time_zone: &self.ctx.city.config.time_zone,
             forecast: &forecast,
             runs_baseline: false,

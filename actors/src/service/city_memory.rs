@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use jiff::tz::TimeZone;
 use kvarter_cluster::{ShardId, Timestamp};
-use kvarter_control::{Controller, Definition, Reading, STATE_BYTES_MAX, Time};
+use kvarter_control::{Controller, Definition, Reading, STATE_BYTES_MAX};
 use prost::Message;
 
 use crate::message;
@@ -59,6 +59,7 @@ impl CityMemory {
         let restored = StoredCityService::decode(state).and_then(|stored| {
             memory.positions = stored.positions;
             memory.problems = stored.problems;
+            memory.problems.correct_times(now);
             memory.delivery = stored.delivery;
             memory.has_moved = stored.has_moved;
             memory.controller.restore(&stored.service)
@@ -93,7 +94,9 @@ impl CityMemory {
 
     /// The delivery that may have to be sent again.
     pub(super) fn take_delivery(&mut self, now: Timestamp) -> Option<message::StepService> {
-        self.delivery.take().filter(|delivery| Time(now.0).since(Time(delivery.observed_us)) < DELIVERY_AGE_MAX)
+        self.delivery
+            .take()
+            .filter(|delivery| Duration::from_micros(now.0.abs_diff(delivery.observed_us)) < DELIVERY_AGE_MAX)
     }
 
     pub(super) fn process(&mut self, shard: ShardId, batch: &CityBatch) {

@@ -21,6 +21,9 @@ const LIVE_DELAY_MAX: Duration = Duration::from_mins(30);
 /// When live devices have been silent for this long, time goes on without them, so that their silence is noticed.
 const SILENCE_MAX: Duration = Duration::from_mins(1);
 
+/// A longer step during a silence is a jump of the clock, since no service has such a period.
+const UNCONFIRMED_STEP_MAX: Duration = Duration::from_hours(2);
+
 pub(super) struct EventTime {
     period: Duration,
     observed: Option<Time>,
@@ -32,6 +35,8 @@ pub(super) struct EventTime {
     last_arrival: Time,
     /// Since when all observations have been so old that time may have been turned back.
     old_since: Option<Time>,
+    /// An unconfirmed jump of the clock that the devices have not followed.
+    skipped: Duration,
 }
 
 /// A period in which the service has to decide.
@@ -43,7 +48,20 @@ pub(super) struct Period {
 
 impl EventTime {
     pub(super) fn new(period: Duration, decided: Option<Time>, live_delay: Option<Duration>, clock: Time) -> Self {
-        Self { period, observed: None, decided, live_delay, last_arrival: clock, old_since: None }
+        let mut time = Self {
+            period,
+            observed: None,
+            decided,
+            live_delay,
+            last_arrival: clock,
+            old_since: None,
+            skipped: Duration::ZERO,
+        };
+        // After a correction of the clocks, the service decides at once.
+        if time.decided.take_if(|decided| decided.is_ahead_of(clock)).is_some() {
+            time.observed = live_delay.map(|delay| clock.plus_seconds(-delay.as_secs_f64()));
+        }
+        time
     }
 
     /// Whether a service that is behind has to decide before it processes this observation.
@@ -70,15 +88,24 @@ impl EventTime {
             self.observed = Some(observed);
             self.live_delay = (delay <= LIVE_DELAY_MAX).then_some(delay);
             self.last_arrival = clock;
+            self.skipped = Duration::ZERO;
         }
     }
 
-    /// Lets time go on if all live devices are silent.
-    pub(super) fn pass_silence(&mut self, clock: Time) {
-        if let Some(delay) = self.live_delay.filter(|_| clock.since(self.last_arrival) >= SILENCE_MAX) {
-            let passed = clock.plus_seconds(-(delay + SILENCE_MAX).as_secs_f64());
-            self.observed = self.observed.max(Some(passed));
+    /// Lets time go on if all live devices are silent. It does not follow a jump of the clock until that is confirmed.
+    pub(super) fn pass_silence(&mut self, clock: Time, confirmed: Time) {
+        let Some(delay) = self.live_delay else { return };
+        if clock.since(self.last_arrival) < SILENCE_MAX {
+            return;
         }
+        let passed = clock.plus_seconds(-(delay + SILENCE_MAX).as_secs_f64());
+        let step = passed.since(self.observed.max(self.decided).unwrap_or(passed));
+        if clock.is_confirmed_by(confirmed) {
+            self.skipped = Duration::ZERO;
+        } else if step > self.skipped + UNCONFIRMED_STEP_MAX {
+            self.skipped = step;
+        }
+        self.observed = self.observed.max(Some(passed.plus_seconds(-self.skipped.as_secs_f64())));
     }
 
     /// The current time, unless it is that of a replay.
@@ -95,5 +122,34 @@ impl EventTime {
         let elapsed = self.decided.map(|decided| begin.since(decided)).filter(|elapsed| *elapsed <= UNOBSERVED_MAX);
         self.decided = Some(begin);
         Some(Period { begin, elapsed: elapsed.unwrap_or_default() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_control::test_harness::{MINUTE, START};
+    use kvarter_control::{DAY_S, HOUR_S};
+
+    use super::*;
+
+    #[test]
+    fn a_decision_in_the_future_does_not_delay_the_next_one() {
+        for ahead_s in [120.0, 2.0 * HOUR_S, 365.0 * DAY_S] {
+            let mut time = EventTime::new(MINUTE, Some(START.plus_seconds(ahead_s)), Some(Duration::ZERO), START);
+            let period = time.begin_period().unwrap();
+            assert_eq!((period.begin, period.elapsed), (START, Duration::ZERO));
+        }
+    }
+
+    #[test]
+    fn silence_is_noticed_without_following_an_unconfirmed_jump() {
+        let mut time = EventTime::new(MINUTE, Some(START), Some(Duration::ZERO), START);
+        let jumped = START.plus_seconds(365.0 * DAY_S);
+        let later = jumped.plus_seconds(600.0);
+        time.pass_silence(jumped, START);
+        time.pass_silence(later, START);
+        assert_eq!(time.live(), Some(START.plus_seconds(600.0)));
+        time.pass_silence(later, later);
+        assert_eq!(time.live(), Some(later.plus_seconds(-60.0)));
     }
 }

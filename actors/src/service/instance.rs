@@ -114,7 +114,7 @@ impl Instance {
             self.seen = batch.position;
         }
         self.finish_import(ctx);
-        self.time.pass_silence(Time(now.0));
+        self.time.pass_silence(Time(now.0), ctx.confirmed);
         self.decide(ctx);
         self.apply_settings(ctx);
         self.guard(ctx, Time(now.0));
@@ -151,7 +151,11 @@ impl Instance {
     }
 
     fn on_event(&mut self, event: Event, ctx: ServiceContext<'_>, now: Timestamp) {
+        let clock = Time(now.max(ctx.state.time()).0);
         match event {
+            // The log may still have readings from before a correction of the clocks.
+            Event::Observed { observed, .. } | Event::Reading { observed, .. } if observed.is_ahead_of(clock) => {}
+            Event::Metered { sample, .. } if sample.time.is_ahead_of(clock) => {}
             Event::Observed { observed, accepted } => {
                 if self.time.completes_period(observed) {
                     self.decide(ctx);
@@ -165,7 +169,7 @@ impl Instance {
             }
             Event::Metered { device, attribute, sample } => {
                 let Some((name, _)) = ctx.state.identity(device) else { return };
-                self.trial.on_reading(name, attribute, sample);
+                self.trial.on_reading(name, attribute, sample, ctx.confirmed);
                 self.pending.is_state_changed = true;
             }
             Event::Changed => self.has_current_status = false,
@@ -307,7 +311,7 @@ impl Instance {
         elapsed: Duration,
         method: fn(&mut dyn Controller, &Context<'_>) -> Decisions,
     ) -> Decisions {
-        let ServiceContext { state, catalog, time_zone, forecast } = ctx;
+        let ServiceContext { state, catalog, time_zone, forecast, confirmed } = ctx;
         let Some(kind) = catalog.kind(self.definition.kind) else { return Decisions::default() };
         let twins = DistrictTwins { state, catalog, service: &self.name, members: &self.members };
         let clock = Time(state.time().0);
@@ -317,6 +321,7 @@ impl Instance {
             now,
             elapsed,
             clock,
+            confirmed,
             time_zone,
             forecast,
             runs_baseline: self.trial.runs_baseline(now, state) && self.mode(ctx) == Mode::Automatic,

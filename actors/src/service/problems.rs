@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
+use kvarter_control::{Correction, Time};
 use prost::{DecodeError, Message};
 
 use crate::TwinRef;
@@ -46,6 +47,10 @@ impl Problems {
             all.push(self.standing.clone());
         }
         self.set_standing(&all);
+    }
+
+    pub(super) fn correct_times(&mut self, now: Timestamp) {
+        Correction::new(Time(now.0)).limit(&mut self.losses, Time(LOSS_SHOWN_US).seconds());
     }
 
     pub(super) fn add_loss(&mut self, loss: &str, now: Timestamp) {

@@ -424,6 +424,9 @@ impl Route {
         }
         self.may_decide |= self.last_period != Some(begin);
         self.last_period = Some(begin);
+        if self.latest_period.is_ahead_of(accepted) {
+            self.latest_period = Time::default();
+        }
         let is_new = begin > self.latest_period;
         self.latest_period = self.latest_period.max(begin);
         is_new

@@ -2,7 +2,7 @@
 
 use jiff::tz::TimeZone;
 use kvarter_cluster::{LogIndex, ShardId, StateMachine, Timestamp};
-use kvarter_control::{Definition, Forecast, Service, ValueRef};
+use kvarter_control::{Definition, Forecast, Service, Time, ValueRef};
 
 use crate::kind::Kind;
 use crate::message::{self, ShardRequest, shard_reply::Reply, shard_request::Request};
@@ -21,6 +21,7 @@ pub(super) struct TestShard {
     pub(super) log: Vec<message::Facts>,
     pub(super) catalog: Catalog,
     pub(super) now: Timestamp,
+    pub(super) confirmed: Time,
     pub(super) router: Router,
     pub(super) instance: Option<Instance>,
     /// Steps, and parts of them, may be refused.
@@ -43,6 +44,7 @@ impl TestShard {
             log: Vec::new(),
             catalog: Catalog::built_in(),
             now: Timestamp(samples::NOW_US),
+            confirmed: Time(i64::MAX),
             instance: None,
             may_fail: false,
             definition,
@@ -123,7 +125,7 @@ impl TestShard {
             self.read();
             let Some(id) = self.router.instances().pop() else { return };
             let mut instance = self.instance.take().unwrap_or_else(|| self.restored(id));
-            let ctx = ServiceContext::new(&self.state, &self.catalog, &UTC, &NO_FORECAST);
+            let ctx = ServiceContext::new(&self.state, &self.catalog, &UTC, &NO_FORECAST, self.confirmed);
             instance.process(self.router.batch(id), ctx, self.now);
             let Some(request) = instance.due_request(self.now) else {
                 self.instance = Some(instance);
@@ -149,13 +151,13 @@ impl TestShard {
     pub(super) fn will_run(&mut self) -> bool {
         let batch = self.router.batch(self.router.instances()[0]);
         assert!(batch.events.is_empty(), "the instance would miss these events");
-        let ctx = ServiceContext::new(&self.state, &self.catalog, &UTC, &NO_FORECAST);
+        let ctx = ServiceContext::new(&self.state, &self.catalog, &UTC, &NO_FORECAST, self.confirmed);
         self.instance.as_ref().expect("it runs").will_run(&batch, ctx, self.now)
     }
 
     /// An instance from the stored state.
     pub(super) fn restored(&self, id: InstanceId) -> Instance {
-        let ctx = ServiceContext::new(&self.state, &self.catalog, &UTC, &NO_FORECAST);
+        let ctx = ServiceContext::new(&self.state, &self.catalog, &UTC, &NO_FORECAST, self.confirmed);
         let members = self.router.members(id);
         Instance::new(self.definition.clone(), SERVICE.into(), members, self.router.seen(id), ctx, self.now)
     }

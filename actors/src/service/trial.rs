@@ -35,9 +35,13 @@ pub(super) struct DecidedPeriod<'a> {
 type Derived = BTreeMap<String, Vec<(&'static str, Value)>>;
 
 impl InstanceTrial {
-    pub(super) fn restore(ledger: Option<Ledger>, state: &ShardState) -> Self {
+    pub(super) fn restore(ledger: Option<Ledger>, state: &ShardState, clock: Time) -> Self {
         let resume = |ledger: Ledger| RunningTrial::resume(trials::plan(state.device_named(&ledger.record)?)?, ledger);
-        Self(ledger.and_then(resume))
+        let mut trial = ledger.and_then(resume);
+        if let Some(trial) = &mut trial {
+            trial.ledger.correct_times(clock);
+        }
+        Self(trial)
     }
 
     pub(super) fn ledger(&self) -> Option<Ledger> {
@@ -54,8 +58,10 @@ impl InstanceTrial {
         trial.runs_baseline(now) && state.device_named(&trial.ledger.record).is_some_and(trials::is_active)
     }
 
-    pub(super) fn on_reading(&mut self, twin: &str, attribute: &str, sample: Sample) {
-        if let Some(trial) = &mut self.0 {
+    pub(super) fn on_reading(&mut self, twin: &str, attribute: &str, sample: Sample, confirmed: Time) {
+        if let Some(trial) = &mut self.0
+            && !trial.ledger.doubts(sample.time, confirmed)
+        {
             trial.on_reading(twin, attribute, sample);
         }
     }
@@ -78,13 +84,16 @@ impl InstanceTrial {
 
 /// The service's active trial, after it has counted the period.
 fn continued(known: Option<RunningTrial>, period: DecidedPeriod<'_>, ctx: ServiceContext<'_>) -> Option<RunningTrial> {
-    let ServiceContext { state, catalog, time_zone, forecast } = ctx;
+    let ServiceContext { state, catalog, time_zone, forecast, confirmed } = ctx;
     let DecidedPeriod { service, definition, .. } = period;
     if definition.trial.is_none() || catalog.kind(KIND).is_none_or(|kind| !kind.is_trial()) {
         return None;
     }
     let record = trials::active_of(state, service)?;
     let known = known.filter(|trial| trial.ledger.record == record.name());
+    if known.is_none() && !period.begin.is_confirmed_by(confirmed) {
+        return None;
+    }
     let twins = DistrictTwins { state, catalog, service, members: period.members };
     let context = Context {
         service,
@@ -92,6 +101,7 @@ fn continued(known: Option<RunningTrial>, period: DecidedPeriod<'_>, ctx: Servic
         now: period.begin,
         elapsed: Duration::ZERO,
         clock: Time(state.time().0),
+        confirmed,
         time_zone,
         forecast,
         runs_baseline: false,

@@ -19,8 +19,9 @@ use crate::shard::inbox::ReplyTo;
 use crate::shard::pace::tick_period;
 use crate::shard::services::Services;
 use crate::shard::state::{Action, BatchBounds, DecisionContext, Event, Loss, Submission, Work, WritePath};
-use crate::shard::time::ShardTime;
+use crate::shard::time::{ShardTime, is_far_ahead};
 use crate::supervision::ActorStatus;
+use crate::version::TURN_BACK_VERSION;
 use crate::{Effect, ShardState};
 
 /// Interval at which the shard checks deadlines, expiry, wake-ups and restarts.
@@ -150,12 +151,27 @@ impl Leading {
         let actions = {
             let (view, catalog) = (self.ctx.handle.view::<ShardState>(), self.ctx.city.catalog.borrow().clone());
             let at = Instant::now();
+            if !self.is_acting {
+                // The first entry may turn the time back.
+                self.time = ShardTime::default();
+            }
             let now = self.time.now(self.ctx.now(), view.state.time(), at);
+            let calendar = self.ctx.city.cluster.calendar();
+            let mut turns_back_to = None;
+            if matches!(event, Event::Begin | Event::Sweep) && catalog.knows(TURN_BACK_VERSION) {
+                turns_back_to = calendar.settled().filter(|time| is_far_ahead(now, *time));
+            }
+            if let (Event::Begin, Some(to)) = (&event, turns_back_to) {
+                let by_s = (now.0 - to.0) / 1_000_000;
+                tracing::warn!(shard = %self.ctx.handle.id(), by_s, "the shard's time was ahead, and is turned back");
+            }
             let ctx = DecisionContext {
                 state: &view.state,
                 catalog: &catalog,
                 limits: &self.ctx.city.limits,
                 now,
+                confirmed: calendar.confirmed(),
+                turns_back_to,
                 since_us: self.since_us,
                 at,
             };

@@ -55,13 +55,13 @@ pub(crate) struct ShardContext {
 }
 
 impl ShardContext {
-    /// The time of the clock by which shards decide.
+    /// The cluster's time.
     pub(crate) fn now(&self) -> Timestamp {
-        self.city.shard_ports.clock.now()
+        self.city.cluster.ports().clock.now()
     }
 
     pub(crate) fn random(&self) -> u64 {
-        self.city.shard_ports.random.next_u64()
+        self.city.cluster.ports().random.next_u64()
     }
 
     /// The inbox of the shard, for callers and services.

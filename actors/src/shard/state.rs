@@ -126,6 +126,10 @@ pub(crate) struct DecisionContext<'a> {
     pub(crate) limits: &'a Limits,
     /// Shard time; the state's time if that is later.
     pub(crate) now: Timestamp,
+    /// What was due by this time may be deleted.
+    pub(crate) confirmed: Timestamp,
+    /// The cluster's time, if the shard has to return to it. That takes a new leadership.
+    pub(crate) turns_back_to: Option<Timestamp>,
     /// When this leadership began, microseconds since 1970.
     pub(crate) since_us: i64,
     /// The steady clock, which affects only batching.
@@ -210,8 +214,9 @@ impl<T> WritePath<T> {
                 let outcome = outcome.map(|()| LogIndex::default()).map_err(|_lost| Loss::NotLeader);
                 self.finish(outcome, ctx);
             }
-            Event::Sweep => self.sweep(ctx),
-            Event::Deposed => {
+            Event::Sweep if ctx.turns_back_to.is_none() => self.sweep(ctx),
+            // The timers of all actors have the wrong time, so the whole tree starts again.
+            Event::Sweep | Event::Deposed => {
                 self.is_deposed = true;
                 self.end();
             }
@@ -260,7 +265,7 @@ impl<T> WritePath<T> {
     fn sweep(&mut self, ctx: &DecisionContext<'_>) {
         let now = ctx.time();
         let due_us = [ctx.state.commands_due_us(), ctx.state.twins_due_us()].into_iter().flatten().min();
-        let mut streams = ctx.state.streams_to_expire(now, ctx.limits.stream_age_max);
+        let mut streams = ctx.state.streams_to_expire(ctx.confirmed, ctx.limits.stream_age_max);
         let is_look_due = now.0.saturating_sub(self.looked_us) >= ABANDONED_INTERVAL_US;
         if is_look_due {
             self.looked_us = now.0;
@@ -286,6 +291,9 @@ impl<T> WritePath<T> {
         if self.must_begin {
             batch.begins = Some(Epoch(ctx.state.epoch().0 + 1));
             decider.begin_leadership(self.node);
+            if let Some(time) = ctx.turns_back_to {
+                decider.turn_back(time);
+            }
         } else {
             if std::mem::take(&mut self.is_sweep_due) {
                 batch.searches = self.has_found;
@@ -412,7 +420,9 @@ impl<'a> DecisionContext<'a> {
     }
 
     fn decider(&self) -> Decider<'a> {
-        Decider::new(self.state, self.catalog, self.limits, self.time())
+        let mut decider = Decider::new(self.state, self.catalog, self.limits, self.time());
+        decider.confirm_until(self.confirmed);
+        decider
     }
 }
 

@@ -5,9 +5,16 @@ use std::time::Duration;
 use kvarter_cluster::Timestamp;
 use tokio::time::Instant;
 
-/// The wall clock, unless the log's facts are ahead of it: then shard time continues from theirs at half speed until
-/// the wall clock has caught up. Time never goes back. If it stopped instead, no command would expire while a former
-/// leader's clock was ahead.
+/// A shard that is less far ahead lets the cluster's time catch up.
+const AHEAD_MAX_US: i64 = 10 * 1_000_000;
+
+/// Whether a shard's time has to be turned back.
+pub(super) fn is_far_ahead(shard_time: Timestamp, cluster_time: Timestamp) -> bool {
+    shard_time.0.saturating_sub(cluster_time.0) > AHEAD_MAX_US
+}
+
+/// The cluster's time, unless the log's facts are ahead of it: then shard time continues from theirs at half speed. It
+/// does not go back during a leadership. If it stopped instead, no command would expire.
 #[derive(Default)]
 pub(super) struct ShardTime {
     /// The last returned time.

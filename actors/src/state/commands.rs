@@ -109,8 +109,11 @@ impl CommandsPage {
     }
 
     /// All commands of the page that are due.
-    pub(crate) fn due(&self, now_us: i64) -> impl Iterator<Item = &message::CommandRecord> {
-        self.commands.iter().map(AsRef::as_ref).filter(move |command| command.due_us() <= now_us)
+    pub(crate) fn due(&self, now_us: i64, confirmed_us: i64) -> impl Iterator<Item = &message::CommandRecord> {
+        self.commands
+            .iter()
+            .map(AsRef::as_ref)
+            .filter(move |command| command.due_us() <= if command.is_open() { now_us } else { confirmed_us })
     }
 
     pub(crate) fn find(&self, slot: usize, id: &str) -> Option<&message::CommandRecord> {
@@ -142,6 +145,11 @@ impl CommandsPage {
         command.ordinal = moment.ordinal;
         self.update_due();
         true
+    }
+
+    pub(crate) fn change_all(&mut self, change: impl Fn(&mut message::CommandRecord)) {
+        self.commands.iter_mut().map(Arc::make_mut).for_each(change);
+        self.update_due();
     }
 
     pub(crate) fn forget(&mut self, slot: usize, id: &str) {

@@ -118,6 +118,14 @@ impl RecentPage {
         self.trusted.retain(|(of_slot, _), _| usize::from(*of_slot) != slot);
     }
 
+    /// Changes the times of the reported values of a device.
+    pub(crate) fn change_times(&mut self, slot: usize, change: impl Fn(i64) -> i64) {
+        self.values.change_times(slot, change);
+        // A restored ring may refer to other values than the original, so it could change differently.
+        self.rings.clear(slot);
+        self.raise_version(slot);
+    }
+
     /// Stores an accepted reading.
     pub(crate) fn report(
         &mut self,

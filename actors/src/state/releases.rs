@@ -1,20 +1,39 @@
-//! The releases of a device that its gateway has not confirmed yet.
+//! What a twin keeps of ended values: releases that its gateway has not confirmed yet, and expired holds.
 
 use std::sync::Arc;
 
-use crate::message::Release;
+use crate::message::{ExpiredHold, Release};
+
+pub(crate) type Releases = ByAttribute<Release>;
+pub(crate) type ExpiredHolds = ByAttribute<ExpiredHold>;
+
+pub(crate) trait OfAttribute: Clone {
+    fn attribute(&self) -> u32;
+}
+
+impl OfAttribute for Release {
+    fn attribute(&self) -> u32 {
+        self.attribute
+    }
+}
+
+impl OfAttribute for ExpiredHold {
+    fn attribute(&self) -> u32 {
+        self.attribute
+    }
+}
 
 /// At most one for each attribute, the oldest first. Cheap to clone, and one pointer in each twin.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Releases(Option<Arc<Vec<Release>>>);
+pub(crate) struct ByAttribute<T>(Option<Arc<Vec<T>>>);
 
-impl Releases {
-    pub(crate) fn all(&self) -> &[Release] {
-        self.0.as_ref().map_or(&[], |releases| releases)
+impl<T: OfAttribute> ByAttribute<T> {
+    pub(crate) fn all(&self) -> &[T] {
+        self.0.as_ref().map_or(&[], |items| items)
     }
 
-    pub(crate) fn put(&mut self, release: &Release) {
-        *self = self.others(release.attribute).chain([release]).cloned().collect();
+    pub(crate) fn put(&mut self, item: &T) {
+        *self = self.others(item.attribute()).chain([item]).cloned().collect();
     }
 
     pub(crate) fn remove(&mut self, attribute: u32) {
@@ -23,14 +42,21 @@ impl Releases {
         }
     }
 
-    fn others(&self, attribute: u32) -> impl Iterator<Item = &Release> {
-        self.all().iter().filter(move |release| release.attribute != attribute)
+    fn others(&self, attribute: u32) -> impl Iterator<Item = &T> {
+        self.all().iter().filter(move |item| item.attribute() != attribute)
     }
 }
 
-impl FromIterator<Release> for Releases {
-    fn from_iter<I: IntoIterator<Item = Release>>(releases: I) -> Self {
-        let releases = Vec::from_iter(releases);
-        Self((!releases.is_empty()).then(|| releases.into()))
+impl ExpiredHolds {
+    /// Those that were found to have ended early.
+    pub(crate) fn early(&self) -> impl Iterator<Item = &ExpiredHold> {
+        self.all().iter().filter(|hold| hold.found_early_us != 0)
+    }
+}
+
+impl<T> FromIterator<T> for ByAttribute<T> {
+    fn from_iter<I: IntoIterator<Item = T>>(items: I) -> Self {
+        let items = Vec::from_iter(items);
+        Self((!items.is_empty()).then(|| items.into()))
     }
 }

@@ -24,6 +24,7 @@ impl Wish {
             holder: SAFE_STATE.into(),
             caller: None,
             until_us: None,
+            set_us: 0,
             earlier: None,
             ..self.clone()
         })

@@ -11,7 +11,7 @@ use crate::kind::Class;
 use crate::state::header::KindIndex;
 use crate::state::identity::{Identity, PackedName};
 use crate::state::page;
-use crate::state::releases::Releases;
+use crate::state::releases::{ExpiredHolds, Releases};
 use crate::state::wishes::{Wish, Wishes};
 use crate::{Description, StreamId, message};
 
@@ -22,6 +22,7 @@ pub(crate) struct Twin {
     pub(crate) identity: Identity,
     pub(crate) wishes: Wishes,
     pub(crate) releases: Releases,
+    pub(crate) expired_holds: ExpiredHolds,
     /// As in [`Twin::sessions`]; `None` if there is none.
     streams: Option<Arc<Vec<StreamId>>>,
     /// When the session was opened or lost; 0: never had one.
@@ -36,6 +37,7 @@ impl Twin {
             identity,
             wishes: Wishes::default(),
             releases: Releases::default(),
+            expired_holds: ExpiredHolds::default(),
             streams: None,
             session_us: 0,
             until_us: None,
@@ -240,6 +242,7 @@ fn to_record(slot: u32, twin: &Twin) -> message::TwinRecord {
         retired: twin.identity.is_retired,
         desired: twin.wishes.all().iter().map(Wish::to_message).collect(),
         releases: twin.releases.all().to_vec(),
+        expired_holds: twin.expired_holds.all().to_vec(),
         session: twin.last_session().map(StreamId::to_message).unwrap_or_default(),
         session_us: twin.session_us,
         class: twin.identity.class.to_message(),
@@ -263,6 +266,7 @@ fn from_record(record: message::TwinRecord) -> Result<Twin, DamagedBytes> {
     Ok(Twin {
         wishes,
         releases: record.releases.into_iter().collect(),
+        expired_holds: record.expired_holds.into_iter().collect(),
         until_us: (record.until_us != 0).then_some(record.until_us),
         ..Twin::new(identity)
     })

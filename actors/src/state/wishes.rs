@@ -42,6 +42,8 @@ pub struct Wish {
     pub caller: Option<Arc<str>>,
     /// When it ends, microseconds since 1970. `None`: when it is released.
     pub until_us: Option<i64>,
+    /// When a person's hold with an end was set; 0: unknown, or another value.
+    pub(crate) set_us: i64,
     /// Allowed difference of a reported number.
     pub(crate) tolerance: f64,
     /// It describes the asset, and is not sent to the device.
@@ -61,6 +63,7 @@ impl Wish {
             holder: Arc::default(),
             caller: None,
             until_us: None,
+            set_us: 0,
             tolerance: 0.0,
             is_property: false,
             earlier: None,
@@ -77,6 +80,7 @@ impl Wish {
             holder: wish.holder.as_str().into(),
             caller: Some(wish.caller.as_str()).filter(|caller| !caller.is_empty()).map(Into::into),
             until_us: (wish.until_us != 0).then_some(wish.until_us),
+            set_us: wish.set_us,
             tolerance: wish.tolerance,
             is_property: wish.is_property,
             earlier: wish.earlier.clone().map(Arc::from),
@@ -89,6 +93,7 @@ impl Wish {
             holder: self.holder.to_string(),
             caller: self.caller.as_deref().unwrap_or_default().to_owned(),
             until_us: self.until_us.unwrap_or_default(),
+            set_us: self.set_us,
             tolerance: self.tolerance,
             is_property: self.is_property,
             earlier: self.earlier.as_deref().cloned().map(Box::new),
@@ -99,7 +104,27 @@ impl Wish {
     /// Whether a gateway must know it although its device reports the value: the hold has an end to wait for, or it is a
     /// person's order, which the device's local control must not undo.
     pub(crate) fn must_be_known(&self) -> bool {
-        self.until_us.is_some() || matches!(self.priority, Priority::Emergency | Priority::Operator)
+        self.until_us.is_some() || self.is_order()
+    }
+
+    /// Whether it has one of the priorities of people's orders.
+    pub(crate) fn is_order(&self) -> bool {
+        matches!(self.priority, Priority::Emergency | Priority::Operator)
+    }
+
+    pub(crate) fn is_over(&self, now_us: i64) -> bool {
+        self.until_us.is_some_and(|until_us| until_us <= now_us)
+    }
+
+    /// What the twin keeps of it, if it is a person's hold and is over.
+    pub(crate) fn expired(&self, now_us: i64) -> Option<message::ExpiredHold> {
+        (self.is_order() && self.is_over(now_us)).then_some(message::ExpiredHold {
+            attribute: self.attribute.to_message(),
+            set_us: self.set_us,
+            until_us: self.until_us?,
+            ended_us: now_us,
+            found_early_us: 0,
+        })
     }
 
     /// Whether the scheduler has set it. A client may use the same priority, but not a schedule's record as the holder.
@@ -184,6 +209,12 @@ impl Wishes {
 
     pub(crate) fn at(&self, place: &Place) -> Option<&Wish> {
         self.find(place).ok().map(|found| &self.all()[found])
+    }
+
+    /// Those of one attribute.
+    pub(crate) fn of(&self, attribute: AttributeNumber) -> &[Wish] {
+        let all = self.all();
+        &all[all.partition_point(|it| it.attribute < attribute)..all.partition_point(|it| it.attribute <= attribute)]
     }
 
     /// The highest for each attribute.

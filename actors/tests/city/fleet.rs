@@ -56,7 +56,11 @@ impl TestCity {
 
     /// Starts all nodes at once, since forming waits for all of them.
     pub(crate) async fn start_all(&mut self) {
-        let started = futures::future::join_all(self.hosts.keys().map(|node| self.started(*node))).await;
+        self.start_together(Vec::from_iter(self.hosts.keys().copied())).await;
+    }
+
+    pub(crate) async fn start_together(&mut self, nodes: impl IntoIterator<Item = u64>) {
+        let started = futures::future::join_all(nodes.into_iter().map(|node| self.started(node))).await;
         self.running.extend(started);
     }
 
@@ -70,8 +74,7 @@ impl TestCity {
 
     /// Starts one node of an existing cluster.
     pub(crate) async fn start(&mut self, node: u64) {
-        let started = self.started(node).await;
-        self.running.extend([started]);
+        self.start_together([node]).await;
     }
 
     async fn started(&self, node: u64) -> (u64, City) {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use kvarter_control::Time;
+use kvarter_control::{Correction, Time};
 use kvarter_conventions::Point;
 use prost::Message;
 
@@ -27,6 +27,9 @@ const GAP_MAX: Duration = Duration::from_hours(12);
 
 /// After a longer time without a decision, the devices may have been under the wrong control for much of a block.
 const PAUSE_MAX: Duration = Duration::from_hours(2);
+
+/// A longer step of time counts only once the cluster has confirmed it.
+const UNCONFIRMED_STEP_MAX: Duration = Duration::from_hours(24);
 
 /// Danish degree days count below this outdoor temperature, °C.
 const HEATING_BASE_C: f64 = 17.0;
@@ -86,6 +89,30 @@ impl Ledger {
             baseline: plan.baseline.clone(),
             ..Self::default()
         }
+    }
+
+    /// Whether only a jump of the clocks leads to `time`. Periods and readings of such a time must not be counted.
+    pub fn doubts(&self, time: Time, confirmed: Time) -> bool {
+        !time.is_confirmed_by(confirmed) && time.since(Time(self.now_us)) > UNCONFIRMED_STEP_MAX
+    }
+
+    /// Continues at `clock` if it has counted a later time. The open blocks between the two are left out.
+    pub fn correct_times(&mut self, clock: Time) {
+        let counted = self.meters.values().map(Meter::read_until).fold(Time(self.now_us), Time::max);
+        if !counted.is_ahead_of(clock) {
+            return;
+        }
+        let mut begin = self.open_from();
+        for account in &mut self.accounts[self.closed as usize..] {
+            if begin < counted && clock < account.end() {
+                account.mark(Mark::Interrupted);
+            }
+            begin = account.end();
+        }
+        let mut correction = Correction::new(clock);
+        correction.restart(&mut self.now_us);
+        correction.nested(&mut self.meters);
+        correction.nested(&mut self.rates);
     }
 
     pub(crate) fn fits(&self, plan: &TrialPlan) -> bool {

@@ -1,7 +1,7 @@
 //! One counter of a trial: turns its readings into increases, and finds those that cannot be true.
 
 use kvarter_control::kinds::{electricity_meter, heat_meter};
-use kvarter_control::{HOUR_S, Time, mean};
+use kvarter_control::{HOUR_S, Time, mean, stored_times};
 use prost::{Enumeration, Message};
 
 use crate::account::Metered;
@@ -67,6 +67,8 @@ pub(crate) struct Meter {
     #[prost(double, tag = "8")]
     pub(crate) share: f64,
 }
+
+stored_times!(Meter { read_us: restart });
 
 /// The time between two readings.
 pub(crate) struct Increase {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kvarter_control::Time;
+use kvarter_control::{Time, stored_times};
 use prost::Message;
 
 use crate::{Carrier, Consumption};
@@ -49,6 +49,8 @@ struct RateChange {
     rates: Rates,
 }
 
+stored_times!(RateChange { from_us: restart });
+
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct RecentRates {
     /// In the order of time. Each holds until the next.
@@ -60,6 +62,8 @@ pub(crate) struct RecentRates {
     #[prost(sint64, tag = "3")]
     co2_known_us: i64,
 }
+
+stored_times!(RecentRates { changes: nested, price_known_us: restart, co2_known_us: restart });
 
 impl RecentRates {
     /// The last rates of a quarter hour count for all of it, since a new price arrives a little late.

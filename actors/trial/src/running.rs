@@ -65,6 +65,9 @@ impl RunningTrial {
 
     /// Counts a period, once. `ctx` must list the twins of [`Self::kinds`]. `marks`: what only the cluster knows.
     pub fn on_decision(&mut self, ctx: &Context<'_>, decisions: &Decisions, mut marks: Marks) {
+        if self.ledger.doubts(ctx.now, ctx.confirmed) {
+            return;
+        }
         if !self.ledger.has_begun() {
             self.plan.counters.clone().iter().for_each(|counter| self.add_meters(ctx.twins, counter));
         }

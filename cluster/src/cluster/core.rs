@@ -18,19 +18,21 @@ use tokio_util::task::TaskTracker;
 use tonic::transport::Server;
 
 use super::opening::Opening;
-use super::{ClusterConfig, DiskState, Shards, StartError, Who, disk, formation, identity, joining, naming, upkeep};
+use super::{
+    ClusterConfig, DiskState, Shards, StartError, Who, disk, formation, identity, joining, naming, retention, upkeep,
+};
 use crate::checkpoint::CheckpointStore;
 use crate::log::{LogError, LogStore};
 use crate::meta::{MetaClient, MetaState, MetaView};
 use crate::peer::server::{Groups, PeerHandler, PeerService};
-use crate::peer::{MESSAGE_BYTES_MAX, Peers, PortTls, TlsRefused, probe};
+use crate::peer::{MESSAGE_BYTES_MAX, Peers, PortTls, probe};
 use crate::ports::ByteStream;
 use crate::ports::storage::in_place;
 use crate::raft::Tick;
 use crate::replica::{Open, Replica};
 use crate::shard::Raft;
 use crate::wire::peer_server::PeerServer;
-use crate::{NodeId, Ports, ShardHandle, ShardId};
+use crate::{Calendar, NodeId, Ports, ShardHandle, ShardId};
 
 /// Shared by the cluster's own tasks.
 pub(crate) struct Core {
@@ -91,11 +93,13 @@ impl Core {
             identity::write(&*ports.storage, &config.data_dir, &identity)?;
         }
         let own = identity.own(&config, &ports);
-        let peers = Arc::new(Peers::new(own, config.tls.clone(), identity.cluster, &ports));
+        let calendar = Arc::new(Calendar::new(ports.clock, retention::last_run(&log)));
+        let ports = Ports { clock: calendar.clone(), ..ports };
+        let peers = Arc::new(Peers::new(own, config.tls.clone(), identity.cluster, calendar, &ports));
         for node in &config.initial {
-            peers.learn(node.id, &node.peer_address, None).map_err(TlsRefused::from)?;
+            peers.learn(node.id, &node.peer_address, None)?;
         }
-        let peer_tls = Arc::new(PortTls::new(&config.tls)?);
+        let peer_tls = Arc::new(PortTls::for_nodes(&config.tls, &peers.calendar)?);
         let listen = |reason: String| StartError::Listen { address: config.peer_listen, reason };
         let connections =
             ports.transport.listen(config.peer_listen).await.map_err(|error| listen(error.to_string()))?;

@@ -11,7 +11,7 @@ use tonic::Code;
 use super::opening::Stored;
 use super::{ClusterConfig, StartError};
 use crate::meta::node_from_wire;
-use crate::peer::{Peers, TlsRefused};
+use crate::peer::Peers;
 use crate::{NodeId, Ports, wire};
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
@@ -75,7 +75,7 @@ pub(super) async fn join(peers: &Peers, addresses: &[String], ports: &Ports) -> 
 pub(super) fn learn(peers: &Peers, nodes: Vec<wire::Identity>) -> Result<(), StartError> {
     for node in nodes {
         let node = node_from_wire(node).map_err(|error| StartError::Refused { reason: error.to_string() })?;
-        peers.learn(node.id, &node.peer_address, Some(node.disk)).map_err(TlsRefused::from)?;
+        peers.learn(node.id, &node.peer_address, Some(node.disk))?;
     }
     Ok(())
 }

@@ -15,7 +15,7 @@ use super::{ClusterConfig, Core, InitialNode, StartError, Who};
 use crate::checkpoint::CheckpointStore;
 use crate::log::LogStore;
 use crate::meta::NodeRecord;
-use crate::peer::{Peers, TlsRefused};
+use crate::peer::Peers;
 use crate::ports::storage::off_threads;
 use crate::wire::meta_change::Change;
 use crate::{NodeId, Ports, wire};
@@ -57,7 +57,7 @@ pub(super) async fn find_place(
     }
     peers.own.id.get_or_init(|| node);
     for founder in &initial {
-        peers.learn(founder.id, &founder.peer_address, None).map_err(TlsRefused::from)?;
+        peers.learn(founder.id, &founder.peer_address, None)?;
     }
     config.initial = initial;
     Ok(())

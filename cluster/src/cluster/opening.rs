@@ -11,7 +11,6 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::StartError;
-use super::clocks;
 use crate::checkpoint::CheckpointStore;
 use crate::log::{GroupLog, LogStore};
 use crate::peer::Peers;
@@ -132,10 +131,10 @@ impl Opening {
         self.groups.write().insert(shard, Arc::new(door));
         let (published, leadership) = tokio::sync::watch::channel(Leadership::default());
         let (node, peers) = (self.node, Arc::clone(&self.peers));
-        let is_clock_wrong = move || clocks::is_far(&peers, node);
+        let knows_time = move |voters| peers.knows_time(voters);
         let (core, stop, storage) = (raft.clone(), self.stop.clone(), Arc::clone(&self.ports.storage));
         self.tasks.spawn(async move {
-            follow_leadership(core.clone(), node, published, is_clock_wrong, stop.clone()).await;
+            follow_leadership(core.clone(), node, published, knows_time, stop.clone()).await;
             match failure(&core).filter(|_| !stop.is_cancelled()) {
                 None => {}
                 Some(Fatal::Panicked) => storage.fail(&format!("the Raft core of {shard} panicked")),

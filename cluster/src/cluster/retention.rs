@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use prost::Message as _;
 
-use crate::{LogIndex, Timestamp, wire};
+use crate::log::LogStore;
+use crate::{LogIndex, ShardId, Timestamp, wire};
 
 /// Samples of a group, spread over the longest retention. Entries are removed with the next sample, so up to a sixtieth
 /// of the retention too late.
@@ -59,6 +60,11 @@ impl Samples {
     fn old(&self, now: Timestamp, age: Duration) -> impl Iterator<Item = &Sample> {
         self.0.iter().take_while(move |sample| later(sample.at, age) <= now)
     }
+}
+
+/// About when this node last ran, by its samples of the meta group.
+pub(super) fn last_run(log: &LogStore) -> Option<Timestamp> {
+    Some(Samples::decode(&log.samples(ShardId::META)?).ok()?.0.last()?.at)
 }
 
 pub(super) fn later(at: Timestamp, by: Duration) -> Timestamp {

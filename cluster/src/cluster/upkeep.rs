@@ -7,9 +7,9 @@ use std::time::Duration;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use tokio::time::Instant;
 
-use super::clocks::far_clocks;
 use super::retention::{Samples, later};
-use super::{Core, disk, moves, naming, scrubbing, succession};
+use super::{Core, disk, moves, naming, scrubbing, succession, timekeeping};
+use crate::calendar::far_clocks;
 use crate::shard::Raft;
 use crate::{LogIndex, NodeId, ShardHandle, ShardId, Timestamp};
 
@@ -34,6 +34,7 @@ pub(super) fn start(core: &Arc<Core>) {
     core.spawn(retain(Arc::clone(core)));
     core.spawn(spread_leaders(Arc::clone(core)));
     core.spawn(follow_on_a_wrong_clock(Arc::clone(core)));
+    core.spawn(timekeeping::keep_record(Arc::clone(core)));
     core.spawn(moves::drive(Arc::clone(core)));
     core.spawn(naming::tell_where(Arc::clone(core)));
     core.spawn(succession::succeed(Arc::clone(core)));
@@ -98,16 +99,17 @@ async fn purge(group: &ShardHandle, upto: LogIndex) {
 async fn retain(core: Arc<Core>) {
     let mut seen = Instant::now();
     let age = core.config.retention_age;
-    let mut limits = Limits { now: core.ports.clock.now(), age, entries_max: 0, over: Vec::new(), is_disk_full: false };
+    let now = core.peers.calendar.earliest().unwrap_or_else(|| core.ports.clock.now());
+    let mut limits = Limits { now, age, entries_max: 0, over: Vec::new(), is_disk_full: false };
     let interval = RETENTION_INTERVAL.min(age / RETENTION_CHECKS_MIN);
     let is_full = || core.disk.borrow().is_full;
     let mut scrub_from = limits.now;
     loop {
         tokio::time::sleep(if is_full() { RETENTION_INTERVAL_FULL } else { interval }).await;
-        // The clock was read once. From then on time is steady, so a jump of the clock ages no entry.
+        // Running time always counts, so that erased values leave the files also while a jump waits.
         let elapsed = seen.elapsed();
         seen += elapsed;
-        limits.now = later(limits.now, elapsed);
+        limits.now = later(limits.now, elapsed).max(core.peers.calendar.confirmed());
         if scrub_from <= limits.now {
             scrub_from = scrubbing::scrub_if_due(&core, limits.now).await;
         }

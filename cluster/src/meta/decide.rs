@@ -3,7 +3,7 @@
 use tonic::Status;
 
 use super::admission::{Admission, admit, describe};
-use super::{MetaView, Phase, VERSION_NAMES, encoding};
+use super::{MetaView, Phase, TIME_VERSION, VERSION_NAMES, encoding};
 use crate::wire::meta_change::Change;
 use crate::{NodeId, ShardId, wire};
 
@@ -43,10 +43,10 @@ pub(super) fn decide(view: &MetaView, change: Change) -> Result<Decision, Status
             Admission::New(admitted) => Decision::Commit(Change::Admitted(*admitted)),
             Admission::Member(node) => Decision::Answer(wire::MetaChanged { node: node.0, ..answer }),
         },
-        Change::Lost(_) | Change::Described(_) if view.version() < VERSION_NAMES && view.is_version_held() => {
+        _ if view.version() < version_of(&change) && view.is_version_held() => {
             return Err(Status::failed_precondition("the upgrade is held: run `kvarter cluster upgrade finish`"));
         }
-        Change::Lost(_) | Change::Described(_) if view.version() < VERSION_NAMES => {
+        _ if view.version() < version_of(&change) => {
             return Err(Status::failed_precondition("some node's program is too old for this: upgrade it"));
         }
         Change::Lost(lost) => {
@@ -77,9 +77,25 @@ pub(super) fn decide(view: &MetaView, change: Change) -> Result<Decision, Status
         {
             Decision::Commit(Change::VersionRaised(raised))
         }
+        Change::TimeRecorded(recorded) if recorded.is_confirmation || recorded.replaces == view.time => {
+            Decision::Commit(Change::TimeRecorded(recorded))
+        }
         // These were decided on a state that has changed since.
-        Change::Removed(_) | Change::Placed(_) | Change::Settled(_) | Change::VersionRaised(_) => unchanged,
+        Change::Removed(_)
+        | Change::Placed(_)
+        | Change::Settled(_)
+        | Change::VersionRaised(_)
+        | Change::TimeRecorded(_) => unchanged,
     })
+}
+
+/// The cluster version that a change needs.
+fn version_of(change: &Change) -> u32 {
+    match change {
+        Change::Lost(_) | Change::Described(_) => VERSION_NAMES,
+        Change::TimeRecorded(_) => TIME_VERSION,
+        _ => 1,
+    }
 }
 
 /// Whether to mark `node` as leaving; `false` when it is already leaving or gone.

@@ -95,6 +95,7 @@ pub(super) fn check(change: &Change) -> Result<(), DamagedBytes> {
         | Change::Removed(_)
         | Change::Placed(_)
         | Change::Settled(_)
+        | Change::TimeRecorded(_)
         | Change::VersionRaised(_) => Ok(()),
     }
 }
@@ -121,6 +122,7 @@ impl PageContent for Arc<MetaView> {
             replication_factor: self.replication_factor,
             version: self.version,
             restored: self.is_restored,
+            time: self.time,
         };
         buffer.extend_from_slice(&state.encode_to_vec());
     }
@@ -147,6 +149,7 @@ impl MetaView {
             replication_factor: state.replication_factor,
             version: state.version,
             is_restored: state.restored,
+            time: state.time,
         })
     }
 }

@@ -12,12 +12,11 @@ use tonic::transport::Channel;
 
 use super::calls::Line;
 use super::{Peers, REACHABLE_WITHIN};
+use crate::calendar::far_clocks;
 use crate::{DiskId, NodeId, ShardId, Term, Timestamp, wire};
 
 /// Within this time two clocks with slightly different speeds do not drift apart by as much as counts as wrong.
 const CLOCK_KNOWN_FOR: Duration = Duration::from_secs(3600);
-/// A slower answer is too inaccurate to compare clocks.
-const CLOCK_ROUND_TRIP_MAX: Duration = Duration::from_millis(100);
 
 /// Another node.
 pub(super) struct Known {
@@ -67,16 +66,15 @@ impl Known {
         self.told.read().led.iter().find(|led| led.shard == shard.0).copied()
     }
 
-    /// Records its answer to the probe that was sent at `asked`.
-    pub(super) fn hear(&self, told: &wire::Identity, asked: Instant) {
+    /// Records its answer to the probe that was sent at `asked`. This node's own clock shows `wall` now.
+    pub(super) fn hear(&self, told: &wire::Identity, asked: Instant, wall: Timestamp) {
         let round_trip = asked.elapsed();
         // The first programs did not send a version.
         *self.told.write() = wire::Identity { version: told.version.max(1), ..told.clone() };
         *self.round_trip.lock() = Some(round_trip);
-        if round_trip <= CLOCK_ROUND_TRIP_MAX {
-            // Its clock was read about halfway.
-            *self.clock.lock() = Some((Timestamp(told.clock_us), asked + round_trip / 2));
-        }
+        // Its clock was read at some moment of the round trip. A slow answer must not make it look wrong.
+        let latest_us = told.clock_us.saturating_add(i64::try_from(round_trip.as_micros()).unwrap_or(i64::MAX));
+        *self.clock.lock() = Some((Timestamp(wall.0.clamp(told.clock_us, latest_us)), asked + round_trip));
     }
 }
 
@@ -120,20 +118,44 @@ impl Peers {
         known.get(&node).filter(|peer| peer.is_reachable()).and_then(|peer| *peer.round_trip.lock())
     }
 
-    /// How far the clocks of the nodes are ahead of this one's, microseconds; this node's own is zero. A clock counts
-    /// for an hour after its node last answered: with only two clocks left, nothing would show which one is wrong.
-    pub(crate) fn clocks_ahead(&self) -> BTreeMap<NodeId, i64> {
+    /// What the clocks of the nodes show now, this node's own first. A clock counts for an hour after its node last
+    /// answered: with only two clocks left, nothing would show which one is wrong.
+    fn clocks(&self) -> Vec<(NodeId, i64)> {
         // Lock only once: a second read lock would wait for a waiting writer, which waits for the first.
         let known = self.known.read();
-        let now = self.clock.now();
-        let ahead = known.iter().filter_map(|(node, peer)| {
+        let others = known.iter().filter_map(|(node, peer)| {
             let (told, read) = (*peer.clock.lock())?;
             // Measured by this node's steady timer, so that a jump of its clock does not count.
             let since = read.elapsed();
             let since_us = i64::try_from(since.as_micros()).ok().filter(|_| since < CLOCK_KNOWN_FOR)?;
-            Some((*node, told.0.saturating_add(since_us).saturating_sub(now.0)))
+            Some((*node, told.0.saturating_add(since_us)))
         });
-        ahead.chain([(self.own.node(), 0)]).collect()
+        std::iter::once((self.own.node(), self.calendar.wall().0)).chain(others).collect()
+    }
+
+    /// The same without the nodes, microseconds since 1970.
+    pub(crate) fn clocks_us(&self) -> Vec<i64> {
+        self.clocks().into_iter().map(|(_, clock_us)| clock_us).collect()
+    }
+
+    /// How far the clocks of the nodes are ahead of this one's, microseconds; this node's own is zero.
+    pub(crate) fn clocks_ahead(&self) -> BTreeMap<NodeId, i64> {
+        let clocks = self.clocks();
+        let (_, own_us) = clocks[0];
+        clocks.into_iter().map(|(node, clock_us)| (node, clock_us.saturating_sub(own_us))).collect()
+    }
+
+    /// Whether this node's clock is far from those of most others.
+    pub(crate) fn is_clock_wrong(&self) -> bool {
+        far_clocks(&self.clocks_ahead()).contains(&self.own.node())
+    }
+
+    /// Whether this node may begin to lead a group with so many voters. An election can end before the first probe, and
+    /// the node's own clock would then get into the log unchecked.
+    pub(crate) fn knows_time(&self, voters: usize) -> bool {
+        let clocks_us = self.clocks_us();
+        self.calendar.compare(&clocks_us);
+        clocks_us.len() >= voters.min(2) && !self.is_clock_wrong()
     }
 
     /// A part of the last report of `node`, which may be this one; the default if it is not known.

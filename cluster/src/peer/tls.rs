@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use futures::{Stream, StreamExt as _};
 use parking_lot::RwLock;
+use rustls::client::WebPkiServerVerifier;
+use rustls::client::danger::ServerCertVerifier;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -19,6 +21,8 @@ use tokio_rustls::server::TlsStream;
 
 use super::TlsIdentity;
 use super::handshakes::keep_newest;
+use super::validity::CalendarVerifier;
+use crate::{Calendar, Ports};
 
 /// A client that has not authenticated within this time is disconnected.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -45,22 +49,25 @@ pub struct PortTls {
     callers: Callers,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
 enum Callers {
-    Nodes,
-    Clients,
+    Nodes(Arc<Calendar>),
+    Clients(Arc<Calendar>),
     Browsers,
 }
 
 impl PortTls {
-    /// A port that only callers with a certificate can call.
+    /// A port that only callers with a certificate can call, outside of a cluster.
     pub fn new(identity: &TlsIdentity) -> Result<Self, TlsRefused> {
-        Self::of(identity, Callers::Nodes)
+        Self::for_nodes(identity, &Arc::new(Calendar::new(Ports::system().clock, None)))
+    }
+
+    pub(crate) fn for_nodes(identity: &TlsIdentity, calendar: &Arc<Calendar>) -> Result<Self, TlsRefused> {
+        Self::of(identity, Callers::Nodes(Arc::clone(calendar)))
     }
 
     /// A port that verifies a caller's certificate if it shows one. The server must authenticate the others.
-    pub fn for_clients(identity: &TlsIdentity) -> Result<Self, TlsRefused> {
-        Self::of(identity, Callers::Clients)
+    pub fn for_clients(identity: &TlsIdentity, calendar: &Arc<Calendar>) -> Result<Self, TlsRefused> {
+        Self::of(identity, Callers::Clients(Arc::clone(calendar)))
     }
 
     /// A port that asks for no certificate, and also speaks HTTP/1.1.
@@ -69,12 +76,12 @@ impl PortTls {
     }
 
     fn of(identity: &TlsIdentity, callers: Callers) -> Result<Self, TlsRefused> {
-        Ok(Self { config: RwLock::new(server_config(identity, callers)?), callers })
+        Ok(Self { config: RwLock::new(server_config(identity, &callers)?), callers })
     }
 
     /// Uses `identity` for new connections; existing ones stay open. An error changes nothing.
     pub fn renew(&self, identity: &TlsIdentity) -> Result<(), TlsRefused> {
-        *self.config.write() = server_config(identity, self.callers)?;
+        *self.config.write() = server_config(identity, &self.callers)?;
         Ok(())
     }
 
@@ -111,25 +118,44 @@ impl PortTls {
     }
 }
 
-fn server_config(identity: &TlsIdentity, callers: Callers) -> Result<Arc<ServerConfig>, TlsRefused> {
+#[expect(deprecated, reason = "ring lacks post-quantum key exchange, but the program needs it anyway")]
+fn provider() -> Arc<CryptoProvider> {
     let provider = CryptoProvider::get_default().cloned();
-    #[expect(deprecated, reason = "ring lacks post-quantum key exchange, but the program needs it anyway")]
-    let provider = provider.unwrap_or_else(|| Arc::new(rustls::crypto::ring::default_provider()));
-    let chain = certificates(&identity.certificate_pem)?;
-    let key = PrivateKeyDer::from_pem_slice(&identity.key_pem)
-        .map_err(|reason| TlsRefused::Pem { expected: "private key", reason })?;
-    let config = ServerConfig::builder_with_provider(Arc::clone(&provider)).with_safe_default_protocol_versions()?;
-    if callers == Callers::Browsers {
-        let mut config = config.with_no_client_auth().with_single_cert(chain, key)?;
-        config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-        return Ok(Arc::new(config));
-    }
+    provider.unwrap_or_else(|| Arc::new(rustls::crypto::ring::default_provider()))
+}
+
+fn roots(identity: &TlsIdentity) -> Result<Arc<RootCertStore>, TlsRefused> {
     let mut roots = RootCertStore::empty();
     for certificate in certificates(&identity.ca_pem)? {
         roots.add(certificate)?;
     }
-    let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider);
-    let verifier = if callers == Callers::Clients { verifier.allow_unauthenticated() } else { verifier }.build()?;
+    Ok(Arc::new(roots))
+}
+
+/// Verifies the peers that this node calls.
+pub(super) fn server_verifier(
+    identity: &TlsIdentity,
+    calendar: &Arc<Calendar>,
+) -> Result<Arc<dyn ServerCertVerifier>, TlsRefused> {
+    let standard = WebPkiServerVerifier::builder_with_provider(roots(identity)?, provider()).build()?;
+    Ok(Arc::new(CalendarVerifier { standard, calendar: Arc::clone(calendar) }))
+}
+
+fn server_config(identity: &TlsIdentity, callers: &Callers) -> Result<Arc<ServerConfig>, TlsRefused> {
+    let chain = certificates(&identity.certificate_pem)?;
+    let key = PrivateKeyDer::from_pem_slice(&identity.key_pem)
+        .map_err(|reason| TlsRefused::Pem { expected: "private key", reason })?;
+    let config = ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions()?;
+    let (Callers::Nodes(calendar) | Callers::Clients(calendar)) = callers else {
+        let mut config = config.with_no_client_auth().with_single_cert(chain, key)?;
+        config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+        return Ok(Arc::new(config));
+    };
+    let mut standard = WebPkiClientVerifier::builder_with_provider(roots(identity)?, provider());
+    if matches!(callers, Callers::Clients(_)) {
+        standard = standard.allow_unauthenticated();
+    }
+    let verifier = Arc::new(CalendarVerifier { standard: standard.build()?, calendar: Arc::clone(calendar) });
     let mut config = config.with_client_cert_verifier(verifier).with_single_cert(chain, key)?;
     config.alpn_protocols = vec![b"h2".to_vec()];
     Ok(Arc::new(config))
@@ -188,6 +214,23 @@ mod tests {
         port.renew(&new).unwrap();
         assert_eq!(seen(&port, &new).await.as_deref(), Some("node:1 renewed"));
         assert_eq!(seen(&port, &old).await, None);
+    }
+
+    #[test]
+    fn a_certificate_that_has_expired_only_by_the_own_clock_is_accepted() {
+        /// After the end of the certificates of tests.
+        const FUTURE_S: i64 = 100_000_000_000;
+        let own = identity("node:1");
+        let is_accepted = |peer: &TlsIdentity, last_run_s: i64| {
+            let calendar = Calendar::new(Ports::system().clock, Some(crate::Timestamp(last_run_s * 1_000_000)));
+            let verifier = server_verifier(&own, &Arc::new(calendar)).unwrap();
+            let certificate = certificates(&peer.certificate_pem).unwrap().remove(0);
+            let now = rustls::pki_types::UnixTime::since_unix_epoch(Duration::from_secs(FUTURE_S.unsigned_abs()));
+            verifier.verify_server_cert(&certificate, &[], &"localhost".try_into().unwrap(), &[], now).is_ok()
+        };
+        assert!(is_accepted(&own, 1_800_000_000));
+        assert!(!is_accepted(&own, FUTURE_S));
+        assert!(!is_accepted(&identity("node:2"), 1_800_000_000), "it has another authority");
     }
 
     #[tokio::test(start_paused = true)]

@@ -4,6 +4,7 @@ mod actors;
 mod nodes;
 pub(crate) mod parts;
 mod status;
+mod time;
 mod trouble;
 mod upgrade;
 
@@ -14,6 +15,7 @@ use serde_json::json;
 use self::nodes::{NodeWord, scale};
 use self::status::{is_healthy, replicas_table, status_json};
 pub(super) use self::status::{replicas_json, status_text};
+use self::time::TimeCommand;
 pub(super) use self::trouble::troubles;
 use self::upgrade::UpgradeCommand;
 use super::call::{Call, succeed_if};
@@ -53,6 +55,17 @@ failures in a row. Healthy services and devices are only counted. The exit code 
         /// List every service and every device with failures; --json always does
         #[arg(long)]
         all: bool,
+    },
+    /// Show the cluster's time and the clock of each node, or confirm the time after a jump
+    #[command(after_help = "\
+Examples:
+  kvarter cluster time
+  kvarter cluster time confirm           after the cluster was off for more than a day
+
+The cluster follows the majority of its clocks. It deletes, erases and counts only what was due by the confirmed time.")]
+    Time {
+        #[command(subcommand)]
+        command: Option<TimeCommand>,
     },
     /// Move all leaderships away from a node, e.g. before maintenance
     #[command(after_help = "\
@@ -146,6 +159,8 @@ impl Call for ClusterCommand {
                 };
                 Ok(output.say(&json!({ "node": id, "drained": !undo }), text)?)
             }
+            ClusterCommand::Time { command: None } => time::show(client, output).await,
+            ClusterCommand::Time { command: Some(command) } => command.run(client, output).await,
             ClusterCommand::Upgrade(command) => command.run(client, output).await,
             ClusterCommand::Scale { nodes } => scale(client, output, nodes).await,
             ClusterCommand::Node(NodeCommand::Lost { node }) => {

@@ -28,6 +28,8 @@ const EIO: i32 = 5;
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
     pub age: Duration,
+    /// Ages count until the newest file, but not beyond this time.
+    pub confirmed_us: i64,
     /// The size of all files of the shard, without its sums.
     pub bytes: u64,
 }

@@ -1,7 +1,7 @@
 //! Standard output: text for people, or JSON for programs.
 
 use std::fmt::Display;
-use std::io::{self, Write};
+use std::io::{self, IsTerminal as _, Write};
 
 use serde_json::Value;
 
@@ -45,4 +45,13 @@ impl Output {
 pub fn is_closed(error: &anyhow::Error) -> bool {
     let is_broken_pipe = |cause: &io::Error| cause.kind() == io::ErrorKind::BrokenPipe;
     error.downcast_ref::<io::Error>().is_some_and(is_broken_pipe)
+}
+
+/// Asks a question at the terminal. Without one, it fails with `advice`.
+pub fn is_confirmed(question: impl Display, advice: impl Display) -> anyhow::Result<bool> {
+    anyhow::ensure!(io::stdin().is_terminal(), "{advice}");
+    write!(io::stderr(), "{question} [y/N] ")?;
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer)?;
+    Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
 }

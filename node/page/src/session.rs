@@ -116,6 +116,11 @@ pub trait Nodes: Send + Sync {
 
     /// Seconds since 1970.
     fn now(&self) -> i64;
+
+    /// What had expired by this time may be forgotten.
+    fn confirmed(&self) -> i64 {
+        self.now()
+    }
 }
 
 /// Admits browsers.
@@ -211,7 +216,7 @@ impl Links {
         if self.is_used(&used, &id) {
             return Ok(false);
         }
-        used.add([(id, until)], self.nodes.now())?;
+        used.add([(id, until)], self.nodes.confirmed())?;
         self.tell(used.expiries());
         Ok(true)
     }
@@ -234,7 +239,7 @@ impl Links {
     fn store_used_elsewhere(&self) -> io::Result<()> {
         let elsewhere = self.neighbours().into_iter().flat_map(|node| node.used.into_iter().zip(node.used_until));
         let mut used = self.used.lock();
-        used.add(elsewhere, self.nodes.now())?;
+        used.add(elsewhere, self.nodes.confirmed())?;
         self.tell(used.expiries());
         Ok(())
     }

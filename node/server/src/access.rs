@@ -137,6 +137,7 @@ impl Access {
                 return Err(AccessError::NeedsUpgrade { is_held: meta.is_version_held() });
             }
             let (mut policy, now_us) = (read(meta, &self.configured), self.now_us());
+            policy.forget_ended(self.cluster.confirmed_time().0);
             let result = change(&mut policy, now_us)?;
             policy.note_page_key(&page_key, now_us);
             let stored = policy.without_configured();

@@ -45,6 +45,7 @@ pub(crate) struct Audit {
 
 impl Audit {
     pub(crate) fn new(log: Arc<AuditLog>, cluster: Arc<Cluster>) -> Self {
+        log.follow(cluster.calendar());
         Self { log, cluster }
     }
 
@@ -144,9 +145,7 @@ impl Audit {
                 drop(copies::fetch(&self.log, &self.cluster, node, false).await);
             }
         }
-        if !self.cluster.is_clock_wrong()
-            && let Err(error) = self.log.blocking(AuditLog::prune).await
-        {
+        if let Err(error) = self.log.blocking(AuditLog::prune).await {
             tracing::warn!(%error, "old files of the audit log cannot be deleted");
         }
     }

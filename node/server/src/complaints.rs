@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kvarter_actors::City;
 use kvarter_actors::alarm_text;
-use kvarter_cluster::DiskState;
+use kvarter_cluster::{DiskState, Jump};
 use prost_types::Timestamp;
 use tokio::sync::watch;
 
@@ -48,6 +48,8 @@ pub(crate) async fn watch(
             free_min_percent,
             is_memory_short,
             is_clock_wrong: cluster.is_clock_wrong(),
+            are_clocks_split: cluster.calendar().is_split(),
+            jump: cluster.calendar().jump(),
             certificate_end,
             latest_backup: backup::latest::latest_us(&cluster.meta()).map(|latest_us| latest_us / 1_000_000),
             is_copying_late: history.is_copying_late(),
@@ -72,6 +74,8 @@ struct Findings {
     free_min_percent: u8,
     is_memory_short: bool,
     is_clock_wrong: bool,
+    are_clocks_split: bool,
+    jump: Option<Jump>,
     /// Seconds since 1970.
     certificate_end: i64,
     /// Seconds since 1970; `None` if there never was one.
@@ -97,6 +101,9 @@ impl Findings {
             (self.disk.is_hanging, alarm_text::DISK_HANGS),
             (self.is_memory_short, alarm_text::MEMORY_SHORT),
             (self.is_clock_wrong, alarm_text::CLOCK_OFF),
+            (self.are_clocks_split, alarm_text::CLOCKS_DISAGREE),
+            (matches!(self.jump, Some(Jump::Forward { .. })), alarm_text::CLOCKS_JUMPED),
+            (self.jump == Some(Jump::Back), alarm_text::CLOCKS_BEHIND),
             ((1..now + CERTIFICATE_LEFT_MIN_S).contains(&self.certificate_end), &certificate_ends),
             (self.latest_backup.is_some_and(|latest| now - latest > BACKUP_AGE_MAX_S), alarm_text::BACKUP_OLD),
             (self.is_copying_late, alarm_text::HISTORY_NOT_COPIED),

@@ -107,7 +107,6 @@ impl Node {
         let telemetry = Telemetry::start(&config.telemetry, &config.who())?;
         let identity = tls::load(&config.tls, &config.who())?;
         warn_of_settings(&config, &identity);
-        let api_tls = Arc::new(PortTls::for_clients(&identity).map_err(TlsError::from)?);
         let (readiness, readiness_seen) = watch::channel(Readiness::Starting);
         let (mut background, mut finishing) = (JoinSet::new(), JoinSet::new());
         let stop_finishing = CancellationToken::new();
@@ -170,6 +169,7 @@ impl Node {
         let router = router.map_err(|error| NodeError::ApiStopped {
             reason: format!("the descriptors for reflection cannot be decoded: {error}"),
         })?;
+        let api_tls = Arc::new(PortTls::for_clients(&identity, cluster.calendar()).map_err(TlsError::from)?);
         api.spawn(api::serve(listener, Arc::clone(&api_tls), router.clone(), api_lifetime.clone()));
         let page_tls = page.as_ref().and_then(|page| page.tls.clone());
         finishing.spawn(PagePort::serve(page, router, write_csv, languages, api_lifetime.stop.clone()));

@@ -62,6 +62,10 @@ impl Nodes for Neighbours {
     fn now(&self) -> i64 {
         self.cluster.ports().clock.now().0 / 1_000_000
     }
+
+    fn confirmed(&self) -> i64 {
+        self.cluster.confirmed_time().0 / 1_000_000
+    }
 }
 
 /// The port of the page, bound but not yet served.

@@ -1,13 +1,13 @@
 //! `kvarter edge enrol`: its arguments, the question before the changes, and its output.
 
-use std::io::{self, IsTerminal as _, Write as _};
+use std::io;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use kvarter_edge::enrol::{EnrolStep, Enrolment};
 use kvarter_edge::plan::PlanSource;
-use kvarter_kit::output::Output;
+use kvarter_kit::output::{self, Output};
 use kvarter_kit::parse_duration;
 use kvarter_kit::{ConnectionArguments, counted};
 use serde_json::json;
@@ -101,11 +101,7 @@ fn show(output: Output, heading: &str, steps: &[&EnrolStep]) -> io::Result<()> {
 }
 
 fn is_confirmed() -> anyhow::Result<bool> {
-    ensure!(io::stdin().is_terminal(), "nothing was changed: add --yes to make these changes");
-    write!(io::stderr(), "Make these changes? [y/N] ")?;
-    let mut answer = String::new();
-    io::stdin().read_line(&mut answer)?;
-    Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+    output::is_confirmed("Make these changes?", "nothing was changed: add --yes to make these changes")
 }
 
 #[cfg(test)]

@@ -93,7 +93,7 @@ fn ignores_order(twins: &dyn Twins, id: TwinId, input: &Input, now: Time, deviat
 fn deviation(twins: &dyn Twins, id: TwinId, input: &Input, now: Time, known: Option<Deviation>) -> Option<Deviation> {
     let reported = twins.reported(id, &input.attribute)?;
     let fingerprint = reported.value.fingerprint();
-    let known = known.filter(|known| known.fingerprint == fingerprint);
+    let known = known.filter(|known| known.fingerprint == fingerprint && !Time(known.since_us).is_ahead_of(now));
     if let Some(known) = known.as_ref().filter(|known| known.is_confirmed) {
         return (now.since(Time(known.since_us)).as_secs() < RETRY_AFTER_S).then(|| known.clone());
     }

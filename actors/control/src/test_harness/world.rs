@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::{LazyLock, OnceLock};
+use std::time::Duration;
 
 use kvarter_conventions::Point;
 use serde::Deserialize;
@@ -215,6 +216,16 @@ impl World {
                 }
                 Change::SetSafeState(value) => priorities.safe_state = Some(value.clone()),
                 Change::Release => priorities.release(twin.kind, &one.attribute),
+            }
+        }
+    }
+
+    pub(super) fn turn_back(&mut self, by: Duration, now: Time) {
+        for twin in &mut self.twins {
+            let readings = twin.reported.values_mut().flat_map(|it| [&mut it.observed, &mut it.unchanged_since]);
+            let holds = twin.desired.values_mut().filter_map(|it| it.own.as_mut()?.1.as_mut());
+            for time in readings.chain(holds).chain([&mut twin.registered]).filter(|time| **time > now) {
+                *time = time.plus_seconds(-by.as_secs_f64());
             }
         }
     }

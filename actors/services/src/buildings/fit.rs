@@ -2,7 +2,7 @@
 
 use kvarter_control::kinds::Building;
 use kvarter_control::kinds::building::{ENERGY_CONSUMED, TEMPERATURE};
-use kvarter_control::{DAY_S, HOUR_S, Time, Twin, UNOBSERVED_MAX};
+use kvarter_control::{DAY_S, HOUR_S, Time, Twin, UNOBSERVED_MAX, stored_times};
 use prost::Message;
 
 use super::balance::{AIR, HeatBalance, Step, TERMS, Temperatures, efficiency};
@@ -56,6 +56,8 @@ pub(crate) struct Fit {
     jumped_s: Option<f64>,
 }
 
+stored_times!(Fit { sample: discard, jumped_s: restart });
+
 /// The sums since the last sample ended.
 #[derive(Clone, PartialEq, Message)]
 struct Sample {
@@ -83,6 +85,8 @@ struct Sample {
     #[prost(double, tag = "9")]
     begin_s: f64,
 }
+
+stored_times!(Sample { counted_s: forget, begin_s: forget });
 
 impl Fit {
     pub(super) fn balance(&self) -> Option<HeatBalance> {

@@ -1,7 +1,7 @@
 //! Optimum start and stop, from a model of how fast a building warms and cools.
 
 use kvarter_control::kinds::{Building, buildings};
-use kvarter_control::{HOUR_S, Scope, Twin};
+use kvarter_control::{Correction, HOUR_S, Scope, StoredTimes, Time, Twin};
 use prost::Message;
 
 use super::Buildings;
@@ -63,6 +63,14 @@ pub(crate) struct ThermalModel {
     pub(super) comparison: Option<Comparison>,
     #[prost(message, optional, tag = "8")]
     pub(super) fit: Option<Fit>,
+}
+
+impl StoredTimes for ThermalModel {
+    fn correct(&mut self, correction: &mut Correction) {
+        self.changed_s.take_if(|at_s| Time::from_seconds(*at_s).is_ahead_of(correction.now));
+        correction.nested(&mut self.thermometer);
+        correction.nested(&mut self.fit);
+    }
 }
 
 /// The temperatures that a building should have, and the one around it.

@@ -4,7 +4,7 @@
 
 use kvarter_control::kinds::Building;
 use kvarter_control::kinds::building::TEMPERATURE;
-use kvarter_control::{HOUR_S, Twin};
+use kvarter_control::{HOUR_S, Twin, stored_times};
 use prost::Message;
 
 /// Between two readings, a room changes by no more than this, kelvin, and this much more for each hour. Assumed.
@@ -27,6 +27,8 @@ pub(super) struct Thermometer {
     #[prost(double, tag = "4")]
     jumped_s: f64,
 }
+
+stored_times!(Thermometer { observed_s: forget, jumped_s: restart });
 
 impl Thermometer {
     pub(super) fn observe(&mut self, building: Twin<'_, Building>) {

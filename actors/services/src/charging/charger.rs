@@ -5,7 +5,7 @@ use std::time::Duration;
 use kvarter_control::kinds::EvCharger;
 use kvarter_control::kinds::charging::text;
 use kvarter_control::kinds::ev_charger::{CHARGING_LIMIT, CHARGING_STATE, ChargingState, POWER_ACTIVE_IMPORT};
-use kvarter_control::{Mode, Scope, Time, Twin};
+use kvarter_control::{Mode, Scope, Time, Twin, stored_times};
 use prost::Message;
 
 use super::{Charging, HEADROOM, Session, power_min_w};
@@ -50,6 +50,8 @@ pub(super) struct Excess {
     #[prost(double, tag = "2")]
     allowed_w: f64,
 }
+
+stored_times!(Excess { since_us: restart });
 
 /// Leaves out a charger that is silent or ignores its limit. `safe_w` is its limit when it is released, and `left_w` the
 /// power that is not reserved yet.

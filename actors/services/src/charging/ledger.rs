@@ -2,7 +2,7 @@
 //!
 //! The baseline's shares are kept as limits, since a waiting car has not yet shown how much of them it would have taken.
 
-use kvarter_control::Gain;
+use kvarter_control::{Gain, stored_times};
 use prost::Message;
 
 /// Prices that are closer count as equal, EUR/MWh.
@@ -22,6 +22,8 @@ pub(super) struct Ledger {
     charged: Vec<Portion>,
 }
 
+stored_times!(Ledger { offered: nested, charged: nested });
+
 /// A power during a part of a quarter hour.
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(super) struct Portion {
@@ -38,6 +40,8 @@ pub(super) struct Portion {
     #[prost(double, optional, tag = "5")]
     pub(super) co2_kg_per_kwh: Option<f64>,
 }
+
+stored_times!(Portion { quarter_us: forget });
 
 /// What a car takes of a limit.
 #[derive(Clone, Copy)]

@@ -1,7 +1,7 @@
 //! What the readings of a charger tell about its car, and about the cars before it.
 
 use kvarter_control::kinds::ev_charger::{CHARGING_LIMIT, CHARGING_STATE, ChargingState, POWER_ACTIVE_IMPORT};
-use kvarter_control::{Reading, Time};
+use kvarter_control::{Reading, Time, stored_times};
 use prost::Message;
 
 use super::charger::Excess;
@@ -50,6 +50,8 @@ pub(crate) struct Session {
     pub(super) lacking_kwh: Option<f64>,
 }
 
+stored_times!(Session { excess: nested, resumed_us: restart, probed_us: restart, visit: nested, ledger: nested });
+
 /// The time since the present car has arrived.
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(super) struct Visit {
@@ -70,6 +72,8 @@ pub(super) struct Visit {
     #[prost(double, optional, tag = "7")]
     pub(super) needed_kwh: Option<f64>,
 }
+
+stored_times!(Visit { arrived_us: restart });
 
 impl Session {
     pub(super) fn observe(&mut self, reading: &Reading<'_>) {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use kvarter_control::kinds::Solar;
 use kvarter_control::kinds::charging::text;
 use kvarter_control::kinds::solar::{ACTIVE_POWER, POWER_LIMIT};
-use kvarter_control::{Scope, Time, Twin};
+use kvarter_control::{Scope, Time, Twin, stored_times};
 use kvarter_conventions::Sun;
 use prost::Message;
 
@@ -30,6 +30,8 @@ pub(super) struct Output {
     #[prost(sint64, tag = "2")]
     since_us: i64,
 }
+
+stored_times!(Output { since_us: restart });
 
 /// The plants that can be relied on, and what each gives: nothing at night, and at most its peak power. Updates `outputs`.
 pub(super) fn powers_kw<'a>(

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use kvarter_control::kinds::traffic_flow_sensor::{AVERAGE_VEHICLE_SPEED, INTENSITY, OCCUPANCY};
-use kvarter_control::{Reading, Time};
+use kvarter_control::{READING_LEAD_MAX_S, Reading, Time, stored_times};
 
 use super::history::History;
 use super::{CONGESTED, Road, Traffic, steps};
@@ -59,6 +59,12 @@ pub(super) struct Detector {
     had_traffic: Time,
     was_slow: Time,
 }
+
+stored_times!(Detector {
+    reported: limit(READING_LEAD_MAX_S),
+    had_traffic: limit(READING_LEAD_MAX_S),
+    was_slow: limit(READING_LEAD_MAX_S)
+});
 
 #[derive(Clone, Copy)]
 struct Observation {

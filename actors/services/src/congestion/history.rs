@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kvarter_control::{DAY_S, Time};
+use kvarter_control::{DAY_S, READING_LEAD_MAX_S, Time};
 
 use super::detector::JAM_END;
 
@@ -42,6 +42,12 @@ impl History {
             )
         };
         format!("[{}]", self.0.iter().map(row).collect::<Vec<_>>().join(","))
+    }
+
+    /// Without the jams that a wrong clock has dated later.
+    pub(super) fn until(mut self, now: Time) -> Self {
+        self.0.retain(|jam| !jam.last_slow.is_ahead_of(now.plus_seconds(READING_LEAD_MAX_S)));
+        self
     }
 
     pub(super) fn latest(&self) -> Option<JamSpan> {

@@ -36,7 +36,9 @@ impl<'a> Phones<'a> {
             let name = record_name(&vehicle_record("logbook", vehicle));
             let Some(record) = scope.find::<kinds::Logbook>(&name) else { continue };
             let mut logbook = Logbook::decode(record.served(), record.inaccessible());
-            logbook.retain(|_, at_s| (at_s.saturating_add(UNDO_S + UNDO_DELAY_S) as f64) < now_s);
+            logbook.retain(|_, at_s| {
+                (at_s.saturating_add(UNDO_S + UNDO_DELAY_S) as f64) < now_s || scope.is_ahead(at_s as f64)
+            });
             logbook.inaccessible.retain(|(_, at_s, _)| is_today(*at_s));
             phones.inaccessible.extend(logbook.inaccessible.iter().map(|(.., subject)| subject.clone()));
             if logbook.served.iter().any(|(_, at_s)| is_today(*at_s)) {

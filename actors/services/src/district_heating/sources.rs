@@ -14,7 +14,7 @@ const HEADROOM: f64 = 1.5;
 const SHORTFALL_K: f64 = 5.0;
 
 /// No source is then limited for this long, hours.
-const SHORTFALL_H: f64 = 6.0;
+pub(super) const SHORTFALL_H: f64 = 6.0;
 
 /// The maximum of `powerSetpoint` in its kind.
 const SETPOINT_MAX_KW: f64 = 1e6;

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use kvarter_control::Time;
 use kvarter_control::kinds::district_heating::text;
 use kvarter_control::kinds::heat_plant::SUPPLY_TEMPERATURE;
+use kvarter_control::{Time, stored_times};
 use prost::Message;
 
 use super::Plant;
@@ -37,6 +37,8 @@ pub(super) struct SupplySensor {
     #[prost(double, optional, tag = "5")]
     step_k: Option<f64>,
 }
+
+stored_times!(SupplySensor { moved_us: restart });
 
 impl SupplySensor {
     /// Returns why the supply temperature cannot be trusted, after the plant's name.

@@ -1,6 +1,6 @@
 //! How fast the volume of a basin or the level at a station rises, and whether its sensor is frozen or erratic.
 
-use kvarter_control::{HOUR_S, Time};
+use kvarter_control::{HOUR_S, Time, stored_times};
 use prost::Message;
 
 use super::comparison::Counterpart;
@@ -83,6 +83,8 @@ pub(crate) struct Trend {
     #[prost(double, optional, tag = "12")]
     pub(super) above_limit_since_s: Option<f64>,
 }
+
+stored_times!(Trend { observed_s: forget, above_limit_since_s: restart });
 
 impl Trend {
     pub(super) fn is_before(&self, time: Time) -> bool {

@@ -10,7 +10,7 @@ use std::ops::Range;
 
 use kvarter_control::kinds::battery::POWER_SETPOINT;
 use kvarter_control::kinds::grid::text;
-use kvarter_control::{Gain, HOUR_S, Mode, Scope, Time};
+use kvarter_control::{Gain, HOUR_S, Mode, Scope, Time, stored_times};
 use prost::Message;
 
 use super::Grid;
@@ -48,6 +48,8 @@ pub(super) struct Comparison {
     #[prost(message, optional, tag = "9")]
     possible: Option<AvoidedPeak>,
 }
+
+stored_times!(Comparison { time_us: forget });
 
 /// Levels are as [`Battery::level`].
 #[derive(Clone, Copy, PartialEq, Message)]

@@ -45,6 +45,22 @@ fn stages_after(town: &mut Harness, days: u64) -> [Status; 2] {
 }
 
 #[test]
+fn a_wrong_clock_neither_expires_an_idea_nor_extends_its_deadline() {
+    let year = Duration::from_hours(365 * 24);
+    let mut town = town();
+    town.run();
+    town.jump(year);
+    publish(&mut town, "city/idea-3", "Tree");
+    assert_eq!(stages_after(&mut town, 0), [Status::Support; 2]);
+    town.turn_back(year);
+    town.run();
+    assert_eq!(town.in_force("city/idea-3", idea::SUPPORT_UNTIL), town.in_force(BENCH, idea::SUPPORT_UNTIL));
+    assert_eq!(stages_after(&mut town, 365), [Status::Expired; 2]);
+    town.confirmed = Some(kvarter_control::Time(0));
+    assert_eq!(stages_after(&mut town, 0), [Status::Expired; 2], "after the start of a node");
+}
+
+#[test]
 fn support_and_the_answer_keep_the_terms_that_were_promised() {
     let mut town = town();
     assert_eq!(stages_after(&mut town, 0), [Status::Support; 2]);

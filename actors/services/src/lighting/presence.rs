@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::lighting::text;
 use kvarter_control::kinds::{PresenceSensor, lighting};
-use kvarter_control::{Scope, Time, Twin};
+use kvarter_control::{Scope, Time, Twin, stored_times};
 use kvarter_conventions::Point;
 use prost::Message;
 
@@ -23,6 +23,8 @@ pub(crate) struct Detections {
     #[prost(sint64, tag = "2")]
     changed_us: i64,
 }
+
+stored_times!(Detections { changed_us: restart });
 
 /// In the order of the light that it needs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use kvarter_control::kinds::{Weather, weather};
-use kvarter_control::{Scope, Time, Twin, mean};
+use kvarter_control::{Scope, Time, Twin, mean, stored_times};
 use kvarter_conventions::Sun;
 use prost::Message;
 
@@ -46,6 +46,8 @@ pub(super) struct Sky {
     #[prost(double, optional, tag = "4")]
     third_deg: Option<f64>,
 }
+
+stored_times!(Sky { observed_us: forget });
 
 impl Sky {
     /// Stores the station's latest reading. `None` if that is not a plausible one of civil twilight.

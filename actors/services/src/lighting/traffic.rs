@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::lighting::text;
 use kvarter_control::kinds::{Luminaire, TrafficFlowSensor, traffic_flow_sensor};
-use kvarter_control::{Scope, Time, Twin, mean};
+use kvarter_control::{Scope, Time, Twin, mean, stored_times};
 use prost::Message;
 
 use super::nearby::Nearby;
@@ -79,6 +79,8 @@ pub(crate) struct Traffic {
     #[prost(message, optional, tag = "9")]
     pub(super) sky: Option<Sky>,
 }
+
+stored_times!(Traffic { observed_us: restart, zero_since_us: restart, detections: nested, sky: nested });
 
 #[derive(Clone, Copy)]
 pub(super) struct Road<'a> {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::Luminaire;
 use kvarter_control::kinds::maintenance::text;
-use kvarter_control::{Time, Twin};
+use kvarter_control::{Time, Twin, stored_times};
 use prost::Message;
 
 use super::power::{Power, Sample};
@@ -42,6 +42,8 @@ pub(crate) struct Health {
     pub(super) order: String,
 }
 
+stored_times!(Health { counts: nested, power: nested });
+
 #[derive(Clone, Copy, PartialEq, Message)]
 struct Count {
     #[prost(double, tag = "1")]
@@ -49,6 +51,8 @@ struct Count {
     #[prost(int64, tag = "2")]
     observed_us: i64,
 }
+
+stored_times!(Count { observed_us: forget });
 
 pub(super) struct Finding {
     pub(super) days_left: f64,

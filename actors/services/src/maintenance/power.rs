@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::Luminaire;
 use kvarter_control::kinds::luminaire::{ACTIVE_POWER, DIMMING_LEVEL};
-use kvarter_control::{Time, Twin, median};
+use kvarter_control::{Time, Twin, median, stored_times};
 use prost::Message;
 
 /// At lower levels, standby power dominates, percent.
@@ -40,6 +40,8 @@ pub(super) struct Power {
     darkness: Option<Darkness>,
 }
 
+stored_times!(Power { sampled_us: forget, darkness: nested });
+
 #[derive(Clone, PartialEq, Message)]
 struct Reference {
     /// Watts for each percent of light.
@@ -55,6 +57,8 @@ struct Darkness {
     #[prost(double, tag = "2")]
     percent: f64,
 }
+
+stored_times!(Darkness { since_us: restart });
 
 /// A level at which a lamp should give light, and its power there.
 #[derive(Clone, Copy)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::data_set::{self, Content};
 use kvarter_control::kinds::{DataSet, open_data};
-use kvarter_control::{Scope, Time, Twin, ValueRef};
+use kvarter_control::{Scope, Time, Twin, ValueRef, stored_times};
 use kvarter_conventions::district_of_short;
 use prost::Message;
 use serde_json::{Value as Json, json};
@@ -39,6 +39,8 @@ pub(super) struct Tally {
     published_us: Option<i64>,
 }
 
+stored_times!(Tally { counted_us: restart, closed_us: restart, published_us: restart });
+
 impl Tally {
     /// Counts and publishes what is due. Returns the time of the published counts.
     pub(super) fn update(
@@ -47,6 +49,9 @@ impl Tally {
         set: Twin<'_, DataSet>,
         kind: &str,
     ) -> Option<Time> {
+        if !scope.is_time_confirmed() {
+            return self.published_us.map(Time);
+        }
         if set.content() == Some(Content::DailyCounts) {
             self.count_records(scope, kind);
         } else {

@@ -149,3 +149,17 @@ fn a_record_counts_on_one_day_only() {
         assert_eq!(table(&city, "data-reports").unwrap().1.to_string(), expected);
     }
 }
+
+#[test]
+fn no_counts_are_published_for_an_unconfirmed_time() {
+    let mut city = town_with_sensors();
+    let publishes = |city: &mut Harness| {
+        report_presence(city, [SENSORS; 3]);
+        (0..2).for_each(|_| city.run_after(HOUR / 3));
+        table(city, "data-first").is_some()
+    };
+    city.jump(1_000 * HOUR);
+    assert!(!publishes(&mut city));
+    city.turn_back(1_000 * HOUR + HOUR / 2);
+    assert!(publishes(&mut city));
+}

@@ -7,7 +7,7 @@ use kvarter_control::kinds::incident_entry::Event;
 use kvarter_control::kinds::operations::text;
 use kvarter_control::kinds::{self, alarm};
 use kvarter_control::playbook::Playbook;
-use kvarter_control::{HOUR_S, Twin, first_of};
+use kvarter_control::{DAY_S, HOUR_S, Twin, first_of, stored_times};
 use prost::Message;
 
 use super::City;
@@ -82,6 +82,13 @@ pub(super) struct Incident {
     #[prost(btree_map = "string, message", tag = "21")]
     approved_areas: BTreeMap<String, Area>,
 }
+
+stored_times!(Incident {
+    opened_s: restart,
+    escalated_s: restart,
+    described_s: restart,
+    description_due_s: limit(UPDATE_S)
+});
 
 impl Incident {
     /// The record `name` exists if a person has opened the incident.
@@ -204,11 +211,12 @@ impl Incident {
         let levels = self.update_stage(city, playbook.map_or(WATCH, |playbook| playbook.stage), members);
 
         let now_s = city.now.seconds();
-        if let Some(playbook) = playbook.filter(|playbook| is_lasting(playbook, members)) {
-            self.calm_s = now_s + f64::from(playbook.calm_minutes) * 60.0;
+        let latest_calm_s = now_s + playbook.map_or(DAY_S, |playbook| f64::from(playbook.calm_minutes) * 60.0);
+        if self.calm_s > latest_calm_s || playbook.is_some_and(|playbook| is_lasting(playbook, members)) {
+            self.calm_s = latest_calm_s;
         }
         let is_by_person = record.is_some_and(|record| record.overridden(incident::PLAYBOOK).is_some());
-        if now_s >= self.calm_s && !is_by_person {
+        if city.confirmed_time().seconds() >= self.calm_s && !is_by_person {
             self.is_calm = true;
             self.log.write_once(city, Event::Calm.into());
         }

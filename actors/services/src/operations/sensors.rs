@@ -6,7 +6,7 @@ use kvarter_control::kinds::incident_entry::Event;
 use kvarter_control::kinds::operations::text;
 use kvarter_control::kinds::{Alarm, FloodLevel, Weather, incident};
 use kvarter_control::playbook::Playbook;
-use kvarter_control::{HOUR_S, Kind as _, first_of};
+use kvarter_control::{HOUR_S, Kind as _, first_of, stored_times};
 use kvarter_conventions::district_of_short;
 use prost::Message;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -32,6 +32,8 @@ pub(super) struct Sensors {
     #[prost(btree_map = "fixed64, double", tag = "1")]
     unchanged_since_s: BTreeMap<u64, f64>,
 }
+
+stored_times!(Sensors { unchanged_since_s: restart });
 
 impl Sensors {
     /// The devices that are silent, frozen or implausible, and the gauges that have lost their gateway.

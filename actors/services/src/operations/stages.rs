@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use kvarter_control::kinds::operations::{self, text};
+use kvarter_control::stored_times;
 use prost::Message;
 
 use super::City;
@@ -25,6 +26,8 @@ pub(super) struct Stages {
     districts: BTreeMap<String, Stage>,
 }
 
+stored_times!(Stages { districts: nested });
+
 #[derive(Clone, PartialEq, Message)]
 struct Stage {
     #[prost(uint32, tag = "1")]
@@ -33,6 +36,8 @@ struct Stage {
     #[prost(double, tag = "2")]
     falls_s: f64,
 }
+
+stored_times!(Stage { falls_s: limit(FALL_S) });
 
 impl Stages {
     /// `levels`: what each open incident calls for in each of its districts.

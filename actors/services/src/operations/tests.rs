@@ -99,6 +99,21 @@ fn signs_belong_together_by_cause_place_and_time() {
 }
 
 #[test]
+fn an_incident_does_not_end_by_an_unconfirmed_time() {
+    let year = Duration::from_hours(365 * 24);
+    let (mut harness, alarms) = flooded_town();
+    harness.jump(year);
+    pass(&mut harness, 1);
+    alarms.iter().for_each(|name| harness.set(name, alarm::STATUS, alarm::Status::Cleared));
+    harness.run_after(Duration::from_hours(12));
+    assert_eq!(harness.in_force(FIRST, incident::STATUS), Some(Status::Open));
+    harness.turn_back(year);
+    harness.run();
+    harness.run_after(Duration::from_hours(12));
+    assert_eq!(harness.in_force(FIRST, incident::STATUS), Some(Status::Closed));
+}
+
+#[test]
 fn steps_wait_for_people_happen_once_and_end_with_the_incident() {
     let (mut harness, _) = flooded_town();
     assert_eq!(["a/pump", "far/pump"].map(|name| harness.ordered(name, pump::SPEED)), [Some(100.0), None]);

@@ -77,8 +77,14 @@ impl<'a> Case<'_, 'a> {
             self.set_time(report::PROMISED_BY, promised_s);
             updates.add(reported_s(report), Event::Received, promised_s, "");
         }
-        let expected_s = if is_closed(status) { told_s } else { self.expected_s(original, told_s) };
-        let closed_s = is_closed(status).then(|| report.closed_at().map_or(self.now_s(), whole));
+        let misdated_s = report.ordered(report::REPORTED_AT).filter(|at_s| self.scope.is_ahead(*at_s));
+        if let Some(misdated_s) = misdated_s {
+            promised_s = self.redate(whole(misdated_s));
+        }
+        let valid_s = if misdated_s.is_some() { promised_s } else { told_s };
+        let expected_s = if is_closed(status) { told_s } else { self.expected_s(original, valid_s) };
+        let known_closed_s = report.closed_at().filter(|at_s| !self.scope.is_ahead(*at_s));
+        let closed_s = is_closed(status).then(|| known_closed_s.map_or(self.now_s(), whole));
         let answer = updates.new_answer(report.answer().or_else(|| original?.answer()).unwrap_or_default());
         let is_new_duplicate = original.is_some() && !updates.has(Event::Duplicate);
         let event = self.status_event(status, is_new_duplicate).or_else(|| other_event(told_s, expected_s, &answer));
@@ -90,6 +96,8 @@ impl<'a> Case<'_, 'a> {
         let has_update = is_new(report) || event.is_some();
         if has_update {
             self.scope.set(report, report::UPDATES, &updates.list());
+        }
+        if has_update || misdated_s.is_some() || known_closed_s != report.closed_at() {
             self.learn(status, closed_s);
         }
         self.scope.set(report, report::STATUS, status);
@@ -98,6 +106,16 @@ impl<'a> Case<'_, 'a> {
         self.set_time(report::REOPENED_AT, report.reopened_at().map(whole));
         self.evaluate_promise(status, promised_s, closed_s);
         has_update
+    }
+
+    /// Repairs a report that has arrived while the clocks were ahead. Returns its new promise.
+    fn redate(&mut self, misdated_s: i64) -> Option<i64> {
+        let entry = self.entry(misdated_s, None);
+        self.service.history.forget(entry);
+        let promised_s = self.promise(reported_s(self.report), 0);
+        self.set_time(report::REPORTED_AT, Some(reported_s(self.report)));
+        self.set_time(report::PROMISED_BY, promised_s);
+        promised_s
     }
 
     /// The report that this one is a duplicate of. One that was reopened after that was closed stands alone.
@@ -169,6 +187,8 @@ impl<'a> Case<'_, 'a> {
             Some(work_order::Status::Dismissed) => Status::Dismissed,
             Some(work_order::Status::Acknowledged) => Status::Started,
             _ if order.assigned_to().is_some_and(|crew| !crew.is_empty()) => Status::Started,
+            // The crew's name may only be hidden.
+            _ if !self.scope.is_time_confirmed() && self.report.status() == Some(Status::Started) => Status::Started,
             _ => Status::Ordered,
         }
     }
@@ -185,7 +205,9 @@ impl<'a> Case<'_, 'a> {
             Some(date_s) if date_s >= now_s => Some(date_s),
             _ if self.was_closed() => self.promise(now_s, 0),
             // What has taken long will take long, and the citizen gets few new dates.
-            _ if told_s? < now_s => self.promise(now_s, self.day(now_s) - self.day(reported_s(self.report))),
+            _ if told_s? < now_s && self.scope.is_time_confirmed() => {
+                self.promise(now_s, self.day(now_s) - self.day(reported_s(self.report)))
+            }
             _ => told_s,
         }
     }
@@ -213,11 +235,14 @@ impl<'a> Case<'_, 'a> {
         }
     }
 
-    fn learn(&mut self, status: Status, closed_s: Option<i64>) {
-        let opened_s = reported_s(self.report);
+    fn entry(&self, opened_s: i64, closed_s: Option<i64>) -> Entry {
         let minute = self.day(opened_s) * 24 * 60 + whole(self.calendar().hour(opened_s as f64) * 60.0);
         let days = closed_s.map(|closed_s| self.day(closed_s) - self.day(opened_s));
-        let entry = Entry::new(minute, xxh3_64(self.report.name().as_bytes()), days);
+        Entry::new(minute, xxh3_64(self.report.name().as_bytes()), days)
+    }
+
+    fn learn(&mut self, status: Status, closed_s: Option<i64>) {
+        let entry = self.entry(reported_s(self.report), closed_s);
         // Staff may have changed the category.
         self.service.history.forget(entry);
         if !is_declined(status) {
@@ -228,6 +253,9 @@ impl<'a> Case<'_, 'a> {
     /// Counts the first promise once, when its outcome is known.
     fn evaluate_promise(&mut self, status: Status, promised_s: Option<i64>, closed_s: Option<i64>) {
         let Some(promised_s) = promised_s else { return };
+        if !self.scope.is_time_confirmed() {
+            return;
+        }
         let is_in_time = closed_s.unwrap_or(self.now_s()) <= promised_s;
         if is_declined(status) || (is_in_time && closed_s.is_none()) || self.scope.mode() != Mode::Automatic {
             return;

@@ -129,10 +129,10 @@ impl History {
     }
 
     /// Drops what no later promise needs, and what exceeds the limits. Returns whether it has dropped a category.
-    pub(super) fn trim(&mut self) -> bool {
+    pub(super) fn trim(&mut self, confirmed_day: i64) -> bool {
         for Durations { own, imported, .. } in self.categories.values_mut() {
-            imported.drop_old();
-            if own.drop_old() {
+            imported.drop_old(confirmed_day);
+            if own.drop_old(confirmed_day) {
                 imported.entries.clear();
             }
         }
@@ -183,9 +183,10 @@ impl Series {
     }
 
     /// Returns whether it had more than the longest promise needs.
-    fn drop_old(&mut self) -> bool {
+    fn drop_old(&mut self, confirmed_day: i64) -> bool {
         let Some(newest) = self.entries.last() else { return false };
-        let unused = self.count_before(Entry(*newest).day() - PROMISE_DAYS_MAX).saturating_sub(SAMPLE);
+        let unused =
+            self.count_before(Entry(*newest).day().min(confirmed_day) - PROMISE_DAYS_MAX).saturating_sub(SAMPLE);
         self.entries.drain(..unused);
         unused > 0
     }
@@ -206,7 +207,7 @@ mod tests {
         for (key, (age, days)) in (0..).zip(reports) {
             history.learn("lamp", Entry::new((TODAY - age) * DAY_MINUTES, key, days), origin);
         }
-        history.trim();
+        history.trim(i64::MAX);
         history
     }
 

@@ -59,6 +59,21 @@ fn expected_day(town: &Harness, name: &str) -> Option<f64> {
 }
 
 #[test]
+fn a_wrong_clock_breaks_no_promise_and_its_dates_are_repaired() {
+    let mut town = reported_lamp();
+    town.jump(365 * DAY);
+    add(&mut town, B, "lamp", 30.0);
+    settle(&mut town);
+    assert_eq!(events(&town, A), "received");
+    set_work(&mut town, WORK, work_order::Status::Done);
+    town.turn_back(365 * DAY);
+    settle(&mut town);
+    assert_eq!(expected_day(&town, B), expected_day(&town, A));
+    assert_eq!([reports::KEPT_PROMISES, reports::BROKEN_PROMISES].map(|it| town.metric(it)), [Some(1), Some(0)]);
+    assert_eq!(town.service::<Reports>().history.len(), 2);
+}
+
+#[test]
 fn a_rejection_expires_the_comments_before_it_and_withdraws_the_work() {
     let mut town = reported_lamp();
     let comment = |town: &mut Harness, name| {

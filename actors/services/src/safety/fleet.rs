@@ -63,6 +63,12 @@ impl Plant for Town {
         self.steps += 1;
     }
 
+    fn turn_back(&mut self, by: Duration) {
+        for parcel in self.waiting.values_mut() {
+            parcel.ordered = parcel.ordered.plus_seconds(-by.as_secs_f64());
+        }
+    }
+
     fn check(&self, harness: &Harness) -> Result<(), String> {
         self.vans.iter().try_for_each(|van| van.check_silence(harness))?;
         let late = self.waiting.iter().find(|(_, parcel)| harness.now.since(parcel.ordered) > WAIT_MAX);

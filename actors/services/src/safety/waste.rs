@@ -112,6 +112,10 @@ impl Plant for Town {
         self.update_forecast(harness);
     }
 
+    fn turn_back(&mut self, by: Duration) {
+        self.forecast.turn_back(by);
+    }
+
     fn check(&self, harness: &Harness) -> Result<(), String> {
         self.trucks.iter().try_for_each(|truck| truck.check_silence(harness))?;
         let is_detecting = harness.fault_age().is_some_and(|age| age < DETECTED_AFTER);

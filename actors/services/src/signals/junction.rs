@@ -14,6 +14,7 @@ mod guarantee;
 mod model;
 mod turning;
 
+use kvarter_control::stored_times;
 use prost::Message;
 
 pub(super) use self::choice::{Cause, Choice};
@@ -84,6 +85,15 @@ pub(crate) struct Junction {
     gridlock: Option<Gridlock>,
 }
 
+stored_times!(Junction {
+    seen_s: forget,
+    phase_since_s: restart,
+    phases: nested,
+    occupied_since_s: restart,
+    calls_since_s: restart,
+    gridlock: nested
+});
+
 #[derive(Clone, PartialEq, Message)]
 struct Phase {
     /// A digit for each lane: 2 if all its movements may go, 1 if some, 0 if none.
@@ -99,6 +109,8 @@ struct Phase {
     #[prost(double, tag = "4")]
     red_s: f64,
 }
+
+stored_times!(Phase { served_s: restart });
 
 #[derive(Clone, PartialEq, Message)]
 struct Flow {

@@ -51,12 +51,14 @@ struct Searches {
 
 impl Ledger {
     /// Returns the metres that were saved on the day before, in the first run of a day.
-    pub(super) fn begin_day(&mut self, town: &Town<'_>) -> f64 {
+    pub(super) fn begin_day(&mut self, town: &Town<'_>, is_time_confirmed: bool) -> f64 {
         self.is_whole &= self.is_automatic == town.is_automatic;
         let today = town.today();
         if today == self.day {
             return 0.0;
         }
+        // A jump of the clocks has cut the day short.
+        self.is_whole &= today == self.day + 1 || today > self.day && is_time_confirmed;
         let saved_m = self.balance_m.filter(|_| self.is_whole).map_or(0.0, |balance_m| balance_m - self.driven_m);
         let is_whole = today == self.day + 1;
         let imagined_s = if town.is_automatic { Unstored::default() } else { std::mem::take(&mut self.imagined_s) };

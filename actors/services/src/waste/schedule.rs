@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash as _, Hasher};
 
 use kvarter_control::kinds::{fleet_vehicle, waste_container};
-use kvarter_control::{DAY_S, HOUR_S, Scope, Unstored};
+use kvarter_control::{DAY_S, HOUR_S, Scope, Unstored, stored_times};
 use kvarter_routing::{Step, StopId, Tour};
 use prost::Message;
 use serde_json::{Value, json};
@@ -41,6 +41,8 @@ pub(super) struct Schedule {
     draft: Unstored<Option<Draft>>,
 }
 
+stored_times!(Schedule { next: discard });
+
 /// Times are seconds since 1970.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct DayPlan {
@@ -69,6 +71,8 @@ pub(super) struct DayPlan {
     #[prost(uint64, tag = "9")]
     pub(super) left_out: u64,
 }
+
+stored_times!(DayPlan { planned_s: forget });
 
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct PlannedTour {
@@ -129,6 +133,9 @@ impl Schedule {
             self.today = Some(plan);
         }
         self.today.take_if(|plan| plan.day != today);
+        if self.round_day > today {
+            self.round_day = 0;
+        }
     }
 
     /// Plans today or the next working day again if that is due. Returns whether the plans are those for the present

@@ -2,7 +2,7 @@
 //!
 //! A rated flow can be far from the truth, and two pumps on one main lift much less than twice as much as one.
 
-use kvarter_control::{HOUR_S, Time};
+use kvarter_control::{HOUR_S, Time, stored_times};
 use prost::Message;
 
 use super::tank::FULL_PERCENT;
@@ -31,6 +31,8 @@ pub(super) struct Calibration {
     #[prost(message, repeated, tag = "4")]
     periods: Vec<Period>,
 }
+
+stored_times!(Calibration { last: discard });
 
 #[derive(Clone, Copy, PartialEq, Message)]
 struct Period {
@@ -66,6 +68,8 @@ pub(super) struct Sample {
     #[prost(uint64, tag = "4")]
     pub(super) drawing: u64,
 }
+
+stored_times!(Sample { observed_s: forget });
 
 impl Calibration {
     /// `rated_m3_h` has each pump in the order in which they start. They have last switched at `decided`, or at any time

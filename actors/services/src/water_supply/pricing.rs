@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use kvarter_control::kinds::{ElectricityPrice, electricity_price, water_pump};
-use kvarter_control::{Gain, Scope, Service as _, Time, Twin, mean};
+use kvarter_control::{Gain, Scope, Service as _, Time, Twin, mean, stored_times};
 use prost::Message;
 
 use super::{Pump, WaterSupply};
@@ -37,6 +37,8 @@ pub(super) struct Prices {
     reported: BTreeMap<String, MarketPrice>,
 }
 
+stored_times!(Prices { reported: nested });
+
 /// What a market has reported, without the city's tariffs.
 #[derive(Clone, Copy, PartialEq, Message)]
 struct MarketPrice {
@@ -52,6 +54,8 @@ struct MarketPrice {
     #[prost(double, tag = "4")]
     drift: f64,
 }
+
+stored_times!(MarketPrice { observed_s: forget });
 
 impl MarketPrice {
     /// A price that changes in each period keeps moving between its readings, unless the market lists it by quarter hour.

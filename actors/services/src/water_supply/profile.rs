@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use kvarter_control::kinds::water_supply::text;
 use kvarter_control::kinds::{WaterPump, WaterTank, water_pump};
-use kvarter_control::{HOUR_S, Scope, Twin};
+use kvarter_control::{HOUR_S, Scope, Twin, stored_times};
 use prost::Message;
 
 use super::counterpart::Switch;
@@ -86,6 +86,8 @@ pub(super) struct Profile {
     extra_use: f64,
 }
 
+stored_times!(Profile { seen_s: restart, observed_s: forget });
+
 /// A profile holds only while this stays the same.
 #[derive(Clone, PartialEq, Message)]
 struct Setup {
@@ -139,7 +141,7 @@ pub(super) fn observe(
     let now_s = scope.now.seconds();
     let is_expensive = tank.prices.as_ref().is_some_and(|prices| prices.is_expensive);
     let profile = tank.profile.get_or_insert_default();
-    if setup != profile.setup || now_s - profile.seen_s > AGE_MAX_H * HOUR_S {
+    if setup != profile.setup || scope.confirmed_time().seconds() - profile.seen_s > AGE_MAX_H * HOUR_S {
         *profile = Profile { setup, seen_s: now_s, ..Profile::default() };
     }
     let hours = (now_s - profile.observed_s) / HOUR_S;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::water_supply::text;
 use kvarter_control::kinds::{WaterTank, water_pump, water_tank};
-use kvarter_control::{HOUR_S, Time, Twin};
+use kvarter_control::{HOUR_S, Time, Twin, stored_times};
 use prost::Message;
 
 use super::Pump;
@@ -113,6 +113,8 @@ pub(crate) struct Tank {
     #[prost(uint64, tag = "22")]
     running: u64,
 }
+
+stored_times!(Tank { observed_s: forget, jumped_s: restart, calibration: nested, profile: nested, prices: nested });
 
 #[derive(Clone, Copy, PartialEq, Message)]
 struct Stage {

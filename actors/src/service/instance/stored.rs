@@ -114,11 +114,13 @@ impl Instance {
             has_current_status: false,
             settings_hash: stored.settings_hash,
             has_run_baseline: stored.has_run_baseline,
-            trial: InstanceTrial::restore(stored.trial.take(), ctx.state),
+            trial: InstanceTrial::restore(stored.trial.take(), ctx.state, Time(now.0)),
         };
         if has_twin {
             instance.restore_items(ctx, now);
         }
+        instance.problems.correct_times(now);
+        instance.pending.items.extend(instance.controller.correct_times(Time(now.0)));
         // The step that creates the twin must replace the old format.
         instance.pending.is_state_changed =
             is_of_first_release || cursor.is_none() || instance.problems != stored.problems;

@@ -215,3 +215,20 @@ fn a_silent_meter_among_others_is_named_as_a_problem_of_the_service() {
     town.run_until(BEGIN_H + 24);
     assert!(town.shard.problem().contains("the readings of dead are missing"), "{}", town.shard.problem());
 }
+
+#[test]
+fn a_jump_of_the_clocks_ends_a_trial_only_once_it_is_confirmed() {
+    let mut town = Town::new();
+    town.run_until(BEGIN_H + 1);
+    let has_result = |town: &Town| {
+        let result = town.shard.catalog.kind("trial").unwrap().attribute_named("result").unwrap();
+        town.shard.state.device_named(RECORD).unwrap().value(result).is_some()
+    };
+    town.shard.confirmed.0 = town.shard.now.0;
+    town.hour += 2 * END_H;
+    town.run_until(town.hour + 2);
+    assert!(!has_result(&town));
+    town.shard.confirmed.0 = i64::MAX;
+    town.run_until(town.hour + 1);
+    assert!(has_result(&town));
+}

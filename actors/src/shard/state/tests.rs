@@ -70,7 +70,16 @@ impl Shard {
 
     fn step(&mut self, event: Event<u64>) {
         let (state, catalog, limits) = (&self.state, &self.catalog, &self.limits);
-        let ctx = DecisionContext { state, catalog, limits, now: self.now, since_us: NOW_US, at: self.at };
+        let ctx = DecisionContext {
+            state,
+            catalog,
+            limits,
+            now: self.now,
+            confirmed: self.now,
+            turns_back_to: None,
+            since_us: NOW_US,
+            at: self.at,
+        };
         for action in self.path.step(event, &ctx) {
             match action {
                 Action::Gather => self.is_gathering = true,

@@ -122,6 +122,12 @@ impl ValueColumns {
         }
     }
 
+    pub(super) fn change_times(&mut self, slot: usize, change: impl Fn(i64) -> i64) {
+        for index in self.range(slot) {
+            self.rows[index].observed_us = change(self.rows[index].observed_us);
+        }
+    }
+
     /// Deletes all values of a slot.
     pub(super) fn clear(&mut self, slot: usize) {
         let range = self.range(slot);

@@ -233,3 +233,14 @@ fn the_record_has_room_for_a_year_of_nights() {
     let blocks = attributes.iter().find(|attribute| attribute["name"] == BLOCKS.key.name).unwrap();
     assert!(encode_blocks(&accounts).len() as u64 <= blocks["bytes_max"].as_u64().unwrap());
 }
+
+#[test]
+fn a_correction_of_the_clocks_costs_only_its_block() {
+    let mut trial = Nights::new(plan(0, 1, 5));
+    for hour in (0..=8).map(f64::from) {
+        trial.read(hour, hour / 2.0);
+        trial.decide(hour, 100.0);
+    }
+    trial.ledger.correct_times(at(6.0));
+    assert_eq!(trial.run(48, Some), [None, Some(24.0)]);
+}

@@ -1,19 +1,15 @@
-//! Wrong wall clocks. A node's clock is read without writing anything: the id of a new gateway stream contains the time at which the node
-//! created it.
+//! Wrong wall clocks. A node's clock is read from its status.
+
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use async_trait::async_trait;
-use bytes::Bytes;
-use kvarter_api::TlsIdentity;
-use kvarter_api::v1::{ConnectRequest, ConnectResponse, OpenStream, connect_request, connect_response};
+use kvarter_api::Client;
+use kvarter_kit::calendar::Calendar;
 use kvarter_local::{Fleet, NodeProcess};
 use kvarter_simulator::wall_clock;
-use prost::Message;
-use tokio::time::{Instant, sleep_until, timeout};
-use tokio_stream::StreamExt;
+use tokio::time::{Instant, sleep_until};
 
-use super::wire::{self, ANSWER_MAX, CONNECT};
 use super::{Aftermath, Fault, FaultInjection, lacking};
 use crate::drill::health::until;
 use crate::journal::Undo;
@@ -97,7 +93,7 @@ async fn set_clocks(injection: &FaultInjection<'_>, shift: ClockShift) -> anyhow
 async fn prove_clocks(injection: &FaultInjection<'_>, shift: ClockShift) -> anyhow::Result<()> {
     for NodeProcess { id, api_address, .. } in &injection.struck {
         let look = async || {
-            let ahead_us = ahead_us(api_address, &injection.ctx.client.config().tls).await?;
+            let ahead_us = ahead_us(&injection.ctx.client.only(api_address)?).await?;
             ensure!(shows(shift, ahead_us), "it tells a time {ahead_us} µs ahead");
             Ok(())
         };
@@ -119,36 +115,19 @@ async fn jump_until(injection: &FaultInjection<'_>, end: Instant) -> anyhow::Res
     Ok(())
 }
 
-/// How far the clock of the node with this API is ahead of this machine's, in microseconds, with an error of up to half
-/// the duration of the call.
-async fn ahead_us(api_address: &str, tls: &TlsIdentity) -> anyhow::Result<i64> {
-    let channel = wire::channel(api_address, tls)?;
-    let open = ConnectRequest { message: Some(connect_request::Message::Open(OpenStream::default())) };
-    // A stream whose requests end is closed before it is answered.
-    let requests = tokio_stream::once(Bytes::from(open.encode_to_vec())).chain(tokio_stream::pending());
-    let asked_us = wall_clock().as_microsecond();
-    let mut responses = wire::open(&channel, CONNECT, requests).await?;
-    let first = timeout(ANSWER_MAX, responses.message()).await.unwrap_or(Ok(None))?;
-    let answered_us = wall_clock().as_microsecond();
-    let stream = match first.and_then(|first| ConnectResponse::decode(first).ok()?.message) {
-        Some(connect_response::Message::Opened(opened)) => Some(opened.stream),
-        _ => None,
-    };
-    let drawn_us =
-        stream.as_deref().and_then(drawn_us).with_context(|| format!("a stream without a time: {stream:?}"))?;
-    Ok(drawn_us - asked_us.midpoint(answered_us))
+/// How far the clock of the node that answers is ahead of this machine's, in microseconds, to within a second and the
+/// duration of the call.
+async fn ahead_us(client: &Client) -> anyhow::Result<i64> {
+    let status = client.cluster_status().await?;
+    let node = status.nodes.iter().find(|node| node.id == status.answered_by);
+    let offset = node.and_then(|node| node.clock_offset).context("it does not report its clock")?;
+    Ok(Calendar::of(&status).now.as_microsecond() + offset.seconds * 1_000_000 - wall_clock().as_microsecond())
 }
 
 /// Whether a clock that is `ahead_us` ahead has the requested shift.
 fn shows(shift: ClockShift, ahead_us: i64) -> bool {
     let wanted_us = shift.ahead_s * 1_000_000;
     Duration::from_micros(ahead_us.abs_diff(wanted_us)) <= TOLERANCE
-}
-
-/// When the id of a stream was created, microseconds since 1970: `{id, 32 hex digits}-{time, hex}`.
-fn drawn_us(stream: &str) -> Option<i64> {
-    let (_id, drawn) = stream.split_once('-')?;
-    i64::from_str_radix(drawn, 16).ok()
 }
 
 #[cfg(test)]
@@ -161,13 +140,6 @@ mod tests {
         let off = |ahead_s| ClockFault::Off(ClockShift { ahead_s });
         assert_eq!(faults, [off(600), off(-600), ClockFault::Jumping]);
         assert_eq!(faults.map(|fault| fault.first().ahead_s), [600, -600, 600]);
-    }
-
-    #[test]
-    fn the_time_is_read_off_a_streams_id() {
-        assert_eq!(drawn_us(&format!("{}-6_5", "0".repeat(32))), None);
-        assert_eq!(drawn_us(&format!("{}-65", "0".repeat(32))), Some(0x65));
-        assert_eq!((drawn_us(""), drawn_us("65")), (None, None));
     }
 
     #[test]

@@ -131,6 +131,7 @@ calls! {
         back_up_shard(BackUpShardRequest) -> Streaming<v1::BackUpShardResponse>: Read,
         list_backup_files(ListBackupFilesRequest) -> v1::ListBackupFilesResponse: Search,
         read_backup_file(ReadBackupFileRequest) -> Streaming<v1::ReadBackupFileResponse>: Search,
+        confirm_time(ConfirmTimeRequest) -> v1::ConfirmTimeResponse: IdempotentWrite,
         confirm_restore(ConfirmRestoreRequest) -> v1::Restore: IdempotentWrite,
         note_backup(NoteBackupRequest) -> v1::NoteBackupResponse: IdempotentWrite,
         remove_node(RemoveNodeRequest) -> v1::RemoveNodeResponse: IdempotentWrite,

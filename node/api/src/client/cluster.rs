@@ -9,12 +9,12 @@ use tonic::Streaming;
 use super::Client;
 use crate::error::ApiError;
 use crate::v1::{
-    BackUpShardRequest, BackUpShardResponse, ClusterStatus, ConfirmRestoreRequest, CreatePersonalLinkRequest,
-    DeclareNodeLostRequest, DrainNodeRequest, FinishUpgradeRequest, FinishUpgradeResponse, GetClusterStatusRequest,
-    GetNodeReportRequest, HoldUpgradeRequest, Kind, ListBackupFilesRequest, ListBackupFilesResponse,
-    ListLocalActorsRequest, ListLocalActorsResponse, ListLocalReplicasRequest, ListLocalReplicasResponse,
-    LogOutRequest, MapUpdate, NodeReport, NoteBackupRequest, OpenPageRequest, PersonalLink, ReadBackupFileRequest,
-    ReadBackupFileResponse, RemoveNodeRequest, Restore, WatchMapRequest,
+    BackUpShardRequest, BackUpShardResponse, ClusterStatus, ConfirmRestoreRequest, ConfirmTimeRequest,
+    CreatePersonalLinkRequest, DeclareNodeLostRequest, DrainNodeRequest, FinishUpgradeRequest, FinishUpgradeResponse,
+    GetClusterStatusRequest, GetNodeReportRequest, HoldUpgradeRequest, Kind, ListBackupFilesRequest,
+    ListBackupFilesResponse, ListLocalActorsRequest, ListLocalActorsResponse, ListLocalReplicasRequest,
+    ListLocalReplicasResponse, LogOutRequest, MapUpdate, NodeReport, NoteBackupRequest, OpenPageRequest, PersonalLink,
+    ReadBackupFileRequest, ReadBackupFileResponse, RemoveNodeRequest, Restore, WatchMapRequest,
 };
 
 impl ClusterStatus {
@@ -110,6 +110,11 @@ impl Client {
     /// Says that the restore with which this cluster began is the right one.
     pub async fn confirm_restore(&self) -> Result<Restore, ApiError> {
         self.call(None, ConfirmRestoreRequest {}).await
+    }
+
+    /// Says that the clocks of the nodes are right, which ends the wait after a jump. Fails unless they show about `time`.
+    pub async fn confirm_time(&self, time: std::time::SystemTime) -> Result<(), ApiError> {
+        self.call(None, ConfirmTimeRequest { time: Some(time.into()) }).await.map(drop)
     }
 
     /// Makes a link that opens the answering node's page in one browser, within `valid_for`. With `control`, its user may

@@ -1,12 +1,10 @@
 //! `kvarter twin retire`: retires one device, or all that match.
 
-use std::io::{IsTerminal as _, Write as _};
-
 use futures::stream::{self, StreamExt as _};
 use kvarter_access::Permission;
 use kvarter_api::v1::{Device, KindClass};
 use kvarter_api::{Client, DeviceName, TwinSelection};
-use kvarter_kit::output::Output;
+use kvarter_kit::output::{self, Output};
 use serde_json::json;
 
 use crate::call::{Unsuccessful, succeed_if};
@@ -86,11 +84,6 @@ async fn devices(selection: TwinSelection, client: &Client) -> anyhow::Result<Ve
 
 /// Asks for confirmation at the terminal.
 fn is_confirmed(count: usize) -> anyhow::Result<bool> {
-    anyhow::ensure!(std::io::stdin().is_terminal(), "{count} devices match: add --yes to retire them");
-    let mut stderr = std::io::stderr();
-    write!(stderr, "{count} devices match. Retire them? [y/N] ")?;
-    stderr.flush()?;
-    let mut answer = String::new();
-    std::io::stdin().read_line(&mut answer)?;
-    Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
+    let advice = format!("{count} devices match: add --yes to retire them");
+    output::is_confirmed(format!("{count} devices match. Retire them?"), advice)
 }

@@ -36,13 +36,14 @@ impl Shelf {
         // The newest file stays: it says where to continue.
         while let Some(index) = self.first_detailed()
             && index + 1 < self.segments.len()
-            && (self.bytes() > bounds.bytes || self.segments[index].committed_us < oldest_us)
+            && (self.bytes() > bounds.bytes || self.committed_us(index) < oldest_us)
         {
-            ended_early += usize::from(self.segments[index].committed_us >= oldest_us);
+            ended_early += usize::from(self.committed_us(index) >= oldest_us);
             self.reduce(index, sums)?;
         }
         // From the newest sums, so that a clock that is wrong by years ends none while there is time to make a backup.
-        let oldest_sums_us = before(self.expired_us().unwrap_or(0), Duration::from_secs(SUMS_DAYS * DAY_S));
+        let newest_sums_us = self.expired_us().unwrap_or(0).min(bounds.confirmed_us);
+        let oldest_sums_us = before(newest_sums_us, Duration::from_secs(SUMS_DAYS * DAY_S));
         while let [oldest, _, ..] = &self.segments[..]
             && oldest.is_sums
             && oldest.committed_us < oldest_sums_us
@@ -57,10 +58,8 @@ impl Shelf {
     pub fn prune_without_sums(&mut self, bounds: Bounds) -> Result<usize, HistoryError> {
         let oldest_us = self.oldest_kept_us(bounds);
         let mut ended_early = 0;
-        while let [oldest, _, ..] = &self.segments[..]
-            && (self.bytes() > bounds.bytes || oldest.committed_us < oldest_us)
-        {
-            ended_early += usize::from(oldest.committed_us >= oldest_us);
+        while self.segments.len() > 1 && (self.bytes() > bounds.bytes || self.committed_us(0) < oldest_us) {
+            ended_early += usize::from(self.committed_us(0) >= oldest_us);
             self.delete_oldest()?;
         }
         Ok(ended_early)
@@ -68,7 +67,12 @@ impl Shelf {
 
     fn oldest_kept_us(&self, bounds: Bounds) -> i64 {
         let newest_us = self.segments.last().map_or(0, |segment| segment.committed_us);
-        before(newest_us, bounds.age)
+        before(newest_us.min(bounds.confirmed_us), bounds.age)
+    }
+
+    /// When a file ended. One that a wrong clock has dated in the future is no younger than those after it.
+    fn committed_us(&self, index: usize) -> i64 {
+        self.segments[index..].iter().map(|segment| segment.committed_us).min().unwrap_or(0)
     }
 
     fn delete_oldest(&mut self) -> Result<(), HistoryError> {
@@ -117,7 +121,7 @@ impl Shelf {
 
     /// Replaces a file with its sums, merged with those just before it. Nothing is deleted until they are on the disk.
     fn reduce(&mut self, index: usize, sums: Sums<'_>) -> Result<(), HistoryError> {
-        let expired = self.segments[index].clone();
+        let expired = Segment { committed_us: self.committed_us(index), ..self.segments[index].clone() };
         let older_us = self.segments[..index].iter().nth_back(1).map_or(i64::MIN, |older| older.committed_us);
         let open = self.segments[..index].last().filter(|earlier| earlier.can_take(&expired, older_us)).cloned();
         let mut rows = SeriesRows::new();

@@ -303,11 +303,27 @@ fn history_does_not_begin_with_the_rows_of_a_service_that_has_no_time_yet() {
 #[test]
 fn files_can_expire_without_leaving_sums() {
     let (dir, mut shelf) = shelf_with(0..5, 1);
-    let bounds = Bounds { age: Duration::from_hours(2), bytes: u64::MAX };
+    let bounds = Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(2), bytes: u64::MAX };
     assert_eq!(shelf.prune_without_sums(bounds).unwrap(), 0);
     assert_eq!((shelf.begins_us(), shelf.expired_us()), (Some(2 * HOUR_US), None));
     assert_eq!(shelf.prune_without_sums(Bounds { bytes: 1, ..bounds }).unwrap(), 2);
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 1, "the newest stays");
+}
+
+#[test]
+fn a_file_of_the_future_neither_ends_older_files_nor_keeps_later_ones() {
+    let (_dir, mut shelf) = shelf_with(0..2, 1);
+    let mut future = hour(2, 1);
+    future.reach(future.last(), 10_000 * HOUR_US);
+    shelf.add(&future).unwrap();
+    let bounds = Bounds { confirmed_us: 2 * HOUR_US, age: Duration::from_hours(2), bytes: u64::MAX };
+    let sums = Sums { lasting: &|_| None, day_of: &|_| 0 };
+    shelf.prune(bounds, sums).unwrap();
+    assert_eq!(shelf.expired_us(), None);
+
+    (3..8).for_each(|number| shelf.add(&hour(number, 1)).unwrap());
+    shelf.prune(Bounds { confirmed_us: 8 * HOUR_US, ..bounds }, sums).unwrap();
+    assert_eq!(shelf.begins_us(), Some(5 * HOUR_US));
 }
 
 #[test]
@@ -316,7 +332,7 @@ fn the_oldest_files_are_deleted_beyond_the_bounds() {
     let oldest = shelf.names().remove(0);
     flip(&shelf.path(&oldest).unwrap(), |_| 20);
     shelf.verify(&oldest).unwrap_err();
-    let bounds = Bounds { age: Duration::from_secs(2 * 3_600), bytes: u64::MAX };
+    let bounds = Bounds { confirmed_us: i64::MAX, age: Duration::from_secs(2 * 3_600), bytes: u64::MAX };
     let sums = Sums { lasting: &|_| None, day_of: &|_| 0 };
     assert_eq!(shelf.prune(bounds, sums).unwrap(), 0);
     assert_eq!(shelf.begins_us(), Some(2 * HOUR_US));
@@ -330,7 +346,8 @@ fn the_oldest_files_are_deleted_beyond_the_bounds() {
 #[test]
 fn files_outgrow_their_room_only_when_it_is_nearly_full_long_before_their_age() {
     let (_dir, shelf) = shelf_with(0..5, 1);
-    let outgrows = |hours, bytes| shelf.outgrows(Bounds { age: Duration::from_hours(hours), bytes });
+    let outgrows =
+        |hours, bytes| shelf.outgrows(Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(hours), bytes });
     assert!(outgrows(24, shelf.bytes()));
     assert!(!outgrows(4, shelf.bytes()), "it has all that it should");
     assert!(!outgrows(24, 2 * shelf.bytes()), "the rate may change before the room is needed");

@@ -15,7 +15,7 @@ const LAMP: &str = "quay/lamp";
 const ATTRIBUTES: [(&str, Aggregation); 3] =
     [("gain", Aggregation::Balance), ("energy", Aggregation::Counter), ("share", Aggregation::Mean)];
 /// Only the newest file fits.
-const NO_ROOM: Bounds = Bounds { age: Duration::MAX, bytes: 0 };
+const NO_ROOM: Bounds = Bounds { confirmed_us: i64::MAX, age: Duration::MAX, bytes: 0 };
 
 fn lasting(series: Series<'_>) -> Option<Lasting> {
     let known = ATTRIBUTES.into_iter().find(|(name, _)| *name == series.attribute);
@@ -138,7 +138,7 @@ proptest! {
 #[test]
 fn sums_have_few_rows_and_neither_devices_nor_people() {
     let (_dir, mut shelf) = shelf_with(&[rising(72), vec![None], rising(11)].concat());
-    prune(&mut shelf, Bounds { age: Duration::from_hours(1), bytes: u64::MAX });
+    prune(&mut shelf, Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(1), bytes: u64::MAX });
     let all = stored(&shelf);
     let counts: Vec<_> = all.iter().map(|((_, attribute), rows)| (attribute.as_str(), rows.len())).collect();
     assert_eq!(counts, [("", 1), ("energy", 8), ("gain", 6), ("share", 8)]);
@@ -212,6 +212,6 @@ fn sums_end_after_ten_years() {
 fn a_clock_that_jumps_by_years_ends_no_sums() {
     let (_dir, mut shelf) = shelf_with(&rising(20));
     add(&mut shelf, 20 * 366 * 24, &rising(2));
-    prune(&mut shelf, Bounds { age: Duration::from_hours(90 * 24), bytes: u64::MAX });
+    prune(&mut shelf, Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(90 * 24), bytes: u64::MAX });
     assert_eq!(shelf.sums_times_us(), Some(1..=19 * HOUR_US + 1));
 }

@@ -127,7 +127,7 @@ impl Access {
         let changed = self.change_document(DOCUMENT, |meta| {
             let mut erasures = Erasures::of(meta);
             change(&mut erasures);
-            erasures.keep_limits(self.now_us());
+            erasures.keep_limits(self.cluster.confirmed_time().0);
             Ok((erasures.encode_to_vec(), ()))
         });
         changed.await

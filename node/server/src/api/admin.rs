@@ -10,18 +10,20 @@ use kvarter_access::Permission::{BackUp, ManageNodes, Read};
 use kvarter_actors::{ActorState, City, ShardState};
 use kvarter_api::v1::cluster_admin_server::ClusterAdmin;
 use kvarter_api::v1::{
-    ActorStatus, BackUpShardRequest, BackUpShardResponse, ClusterStatus, ConfirmRestoreRequest, DeclareNodeLostRequest,
-    DeclareNodeLostResponse, DrainNodeRequest, DrainNodeResponse, FinishUpgradeRequest, FinishUpgradeResponse,
-    GetClusterStatusRequest, GetNodeReportRequest, HoldUpgradeRequest, HoldUpgradeResponse, ListBackupFilesRequest,
-    ListBackupFilesResponse, ListLocalActorsRequest, ListLocalActorsResponse, ListLocalReplicasRequest,
-    ListLocalReplicasResponse, NodeReport, NoteBackupRequest, NoteBackupResponse, ReadBackupFileRequest,
-    ReadBackupFileResponse, RemoveNodeRequest, RemoveNodeResponse, ReplicaStatus, Restore, actor_status,
+    ActorStatus, BackUpShardRequest, BackUpShardResponse, ClusterStatus, ConfirmRestoreRequest, ConfirmTimeRequest,
+    ConfirmTimeResponse, DeclareNodeLostRequest, DeclareNodeLostResponse, DrainNodeRequest, DrainNodeResponse,
+    FinishUpgradeRequest, FinishUpgradeResponse, GetClusterStatusRequest, GetNodeReportRequest, HoldUpgradeRequest,
+    HoldUpgradeResponse, ListBackupFilesRequest, ListBackupFilesResponse, ListLocalActorsRequest,
+    ListLocalActorsResponse, ListLocalReplicasRequest, ListLocalReplicasResponse, NodeReport, NoteBackupRequest,
+    NoteBackupResponse, ReadBackupFileRequest, ReadBackupFileResponse, RemoveNodeRequest, RemoveNodeResponse,
+    ReplicaStatus, Restore, actor_status,
 };
-use kvarter_cluster::{Backup, Cluster, LogIndex, NodeId, ShardHandle, ShardId, VERSION_MAX};
+use kvarter_cluster::{Backup, Cluster, LogIndex, NodeId, ShardHandle, ShardId, Timestamp, VERSION_MAX};
 use kvarter_conventions::DeviceName;
 use tonic::{Request, Response, Status};
 
 use crate::api::caller::Caller;
+use crate::api::conversion::microseconds;
 use crate::api::{Reporter, backup_files, status};
 use crate::audit::Audit;
 use crate::backup;
@@ -183,6 +185,18 @@ impl ClusterAdmin for Admin {
         }
         backup::latest::note(city.cluster(), &request).await.map_err(|error| status::of_meta_error(&error))?;
         Ok(Response::new(NoteBackupResponse {}))
+    }
+
+    async fn confirm_time(
+        &self,
+        request: Request<ConfirmTimeRequest>,
+    ) -> Result<Response<ConfirmTimeResponse>, Status> {
+        let (caller, request) = Caller::of(request)?;
+        let city = caller.whole_city(&[ManageNodes])?;
+        let time = request.time.ok_or_else(|| status::invalid("time", "is required"))?;
+        let confirmed = city.cluster().confirm_time(Timestamp(microseconds(time))).await;
+        confirmed.map_err(|error| status::of_meta_error(&error))?;
+        Ok(Response::new(ConfirmTimeResponse {}))
     }
 
     async fn confirm_restore(&self, request: Request<ConfirmRestoreRequest>) -> Result<Response<Restore>, Status> {

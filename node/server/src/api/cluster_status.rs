@@ -7,7 +7,7 @@ use kvarter_access::{Permission, Rights};
 use kvarter_actors::City;
 use kvarter_api::v1::node_status::State;
 use kvarter_api::v1::{Calendar, ClusterStatus, DistrictStatus, NodeStatus, ShardStatus};
-use kvarter_cluster::{Cluster, NodeId, NodeRecord, Phase, ShardId, ShardRecord};
+use kvarter_cluster::{Cluster, Jump, NodeId, NodeRecord, Phase, ShardId, ShardRecord};
 use prost_types::Timestamp;
 
 use crate::api::conversion::timestamp;
@@ -44,7 +44,7 @@ pub(super) async fn of(city: &City, rights: &Rights) -> ClusterStatus {
             complaints: if sees_all { cluster.complaints(node.id) } else { Vec::new() },
             name: node.name.clone(),
             release: cluster.release(node.id),
-            clock_offset: None,
+            clock_offset: cluster.clock_offset_us(node.id).map(signed_duration),
             silent_since: (!reachable).then(|| ago(cluster, cluster.silence(node.id))),
         }
     });
@@ -76,7 +76,16 @@ pub(super) async fn of(city: &City, rights: &Rights) -> ClusterStatus {
 
 fn calendar(cluster: &Cluster) -> Calendar {
     let confirmed_time = Some(timestamp(cluster.confirmed_time().0));
-    Calendar { time: Some(timestamp(cluster.ports().clock.now().0)), confirmed_time, jump_wait: None }
+    let jump_wait = match cluster.calendar().jump() {
+        Some(Jump::Forward { wait }) => wait.try_into().ok(),
+        Some(Jump::Back) | None => None,
+    };
+    Calendar { time: Some(timestamp(cluster.ports().clock.now().0)), confirmed_time, jump_wait }
+}
+
+fn signed_duration(time_us: i64) -> prost_types::Duration {
+    let Timestamp { seconds, nanos } = timestamp(time_us);
+    prost_types::Duration { seconds, nanos }.normalized()
 }
 
 fn shard_status(cluster: &Cluster, shard: ShardId, record: Option<&ShardRecord>, replicas: &[NodeId]) -> ShardStatus {

@@ -106,7 +106,7 @@ fn need(service: &str, method: &str) -> Option<Need> {
         ("ClusterAdmin", "DrainNode" | "RemoveNode" | "DeclareNodeLost" | "GetNodeReport" | "ConfirmRestore") => {
             Everywhere(&[ManageNodes])
         }
-        ("ClusterAdmin", "HoldUpgrade" | "FinishUpgrade") => Everywhere(&[ManageNodes]),
+        ("ClusterAdmin", "HoldUpgrade" | "FinishUpgrade" | "ConfirmTime") => Everywhere(&[ManageNodes]),
         ("ClusterAdmin", "BackUpShard" | "ListBackupFiles" | "ReadBackupFile" | "NoteBackup") => Everywhere(&[BackUp]),
 
         ("CommandService", "GetCommand" | "WatchCommand") => Somewhere(&[Read]),

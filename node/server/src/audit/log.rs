@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use kvarter_actors::alarm_text;
-use kvarter_cluster::Ports;
+use kvarter_cluster::{Calendar, Clock as _, Ports};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
@@ -29,6 +29,8 @@ pub(crate) struct AuditLog {
     files: Files,
     config: config::Audit,
     ports: Ports,
+    /// Replaces the clock of `ports` once the cluster has started.
+    calendar: OnceLock<Arc<Calendar>>,
     /// Tells this process's files from all others.
     run: u64,
     pending: Mutex<Pending>,
@@ -54,11 +56,16 @@ impl AuditLog {
             config,
             run: ports.random.next_u64(),
             ports,
+            calendar: OnceLock::new(),
             pending: Mutex::default(),
             recorded: Notify::new(),
             writing: Mutex::default(),
             is_failing: AtomicBool::new(false),
         })
+    }
+
+    pub(super) fn follow(&self, calendar: &Arc<Calendar>) {
+        self.calendar.get_or_init(|| Arc::clone(calendar));
     }
 
     pub(super) fn files(&self) -> &Files {
@@ -135,7 +142,8 @@ impl AuditLog {
 
     /// The oldest day that is kept.
     pub(super) fn first_day(&self) -> String {
-        files::day_of(self.now_us() - i64::from(self.config.days) * DAY_US)
+        let confirmed_us = self.calendar.get().map_or_else(|| self.now_us(), |calendar| calendar.confirmed().0);
+        files::day_of(confirmed_us - i64::from(self.config.days) * DAY_US)
     }
 
     pub(super) fn complaints(&self) -> Vec<String> {
@@ -180,6 +188,6 @@ impl AuditLog {
     }
 
     fn now_us(&self) -> i64 {
-        self.ports.clock.now().0
+        self.calendar.get().map_or_else(|| self.ports.clock.now(), |calendar| calendar.now()).0
     }
 }

@@ -136,7 +136,7 @@ fn quality(answer: &Answer) -> (bool, bool) {
 pub(super) async fn catch_up(replica: &Replica) -> Option<bool> {
     let view = replica.city.view(replica.shard).filter(|view| view.applied.0 > 0)?;
     // The last entries may have no facts; the recorder never sees those.
-    let is_current = |progress: &Progress| progress.index >= view.applied.0 || progress.time_us >= view.state.time().0;
+    let is_current = |progress: &Progress| progress.index >= view.applied.0 || progress.time_us == view.state.time().0;
     let mut progress = replica.progress.subscribe();
     replica.query_waits.notify_one();
     Some(timeout(CATCH_UP_TIMEOUT, progress.wait_for(is_current)).await.is_ok())

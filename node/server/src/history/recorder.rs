@@ -134,7 +134,8 @@ impl History {
         let Settings { days, bytes, .. } = self.0.settings;
         // The log needs the disk more.
         let room = replica.shelf().bytes() + replica.city.cluster().disk().borrow().free_bytes / 2 / shards;
-        Bounds { age: Duration::from_secs(days * 24 * 3_600), bytes: room.min(bytes / shards) }
+        let confirmed_us = replica.city.cluster().confirmed_time().0;
+        Bounds { age: Duration::from_secs(days * 24 * 3_600), confirmed_us, bytes: room.min(bytes / shards) }
     }
 }
 

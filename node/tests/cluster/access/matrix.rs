@@ -90,6 +90,9 @@ fn rules_of_the_cluster() -> Vec<Rule> {
         rule("ClusterAdmin/ConfirmRestore", "admin maintainer", "{}")
             .for_whole_city()
             .answers(Code::NotFound, "not restored"),
+        rule("ClusterAdmin/ConfirmTime", "admin maintainer", "{}")
+            .for_whole_city()
+            .answers(Code::InvalidArgument, "is required"),
         rule("ClusterAdmin/HoldUpgrade", "admin maintainer", "{}").for_whole_city(),
         rule("ClusterAdmin/FinishUpgrade", "admin maintainer", "{}").for_whole_city(),
         no_node("ClusterAdmin/DrainNode"),

@@ -28,6 +28,7 @@ pages! {
     guide_audit: "node/docs/guide/audit.md",
     guide_backup: "node/docs/guide/backup.md",
     guide_citizen_reports: "node/docs/guide/citizen-reports.md",
+    guide_clocks: "node/docs/guide/clocks.md",
     guide_connectors: "node/docs/guide/connectors.md",
     guide_doctor: "node/docs/guide/doctor.md",
     guide_drivers: "node/docs/guide/drivers.md",

@@ -3,6 +3,7 @@
 //! It does not ask for the cause, which may be a blocked junction, a blocked exit or a fault of the rule itself. A
 //! saturated junction is no gridlock: its queues grow too, but each green serves vehicles.
 
+use kvarter_control::{Correction, StoredTimes};
 use prost::Message;
 
 /// Fewer standing vehicles are no queue, and queues must grow by as many. A parked car does neither.
@@ -35,6 +36,12 @@ pub(super) struct Gridlock {
     /// The time in its own plan that follows the latest gridlock.
     #[prost(double, tag = "5")]
     own_plan_s: f64,
+}
+
+impl StoredTimes for Gridlock {
+    fn correct(&mut self, correction: &mut Correction) {
+        correction.limit(&mut self.own_plan_until_s, self.own_plan_s);
+    }
 }
 
 /// All lanes of a junction since the last observation.

@@ -178,6 +178,7 @@ impl<'a> Translation<'a> {
             | Logged::RecordClosed(_)
             | Logged::ImportExtended(_)
             | Logged::ImportUndone(_)
+            | Logged::TimeTurnedBack(_)
             | Logged::PagesFreed(_) => {}
         }
     }
@@ -255,6 +256,7 @@ pub(crate) fn devices_of(facts: &message::Facts) -> impl Iterator<Item = u32> {
             | Logged::RecordClosed(_)
             | Logged::ImportExtended(_)
             | Logged::ImportUndone(_)
+            | Logged::TimeTurnedBack(_)
             | Logged::PagesFreed(_)
             | Logged::DeviceForgotten(_) => (None, &[]),
         };

@@ -1,18 +1,16 @@
-//! Detects wrong clocks. The leader's clock decides what has expired, so a node whose clock is far from the others'
-//! must not lead.
+//! Compares the clocks of the nodes: which ones are wrong, and which one counts. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::NodeId;
-use crate::peer::Peers;
 
 /// Clocks further from the median are wrong, microseconds. Receivers of commands tolerate the same difference.
-const FAR_US: u64 = 500_000;
+pub(super) const FAR_US: u64 = 500_000;
 
 /// The nodes whose clocks are far from the median, given how far each is ahead of one of them, microseconds.
 ///
 /// With fewer than three clocks nothing shows which one is wrong.
-pub(super) fn far_clocks(ahead_us: &BTreeMap<NodeId, i64>) -> BTreeSet<NodeId> {
+pub(crate) fn far_clocks(ahead_us: &BTreeMap<NodeId, i64>) -> BTreeSet<NodeId> {
     let mut sorted: Vec<i64> = ahead_us.values().copied().collect();
     sorted.sort_unstable();
     if sorted.len() < 3 {
@@ -24,9 +22,25 @@ pub(super) fn far_clocks(ahead_us: &BTreeMap<NodeId, i64>) -> BTreeSet<NodeId> {
     ahead_us.iter().filter(|(_, ahead_us)| is_far(**ahead_us)).map(|(node, _)| *node).collect()
 }
 
-/// Whether the clock of `node` is far from those that `peers` know.
-pub(super) fn is_far(peers: &Peers, node: NodeId) -> bool {
-    far_clocks(&peers.clocks_ahead()).contains(&node)
+/// What the clocks say together.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Vote {
+    pub(super) time_us: i64,
+    /// No time has a majority.
+    pub(super) is_split: bool,
+    /// The clocks that show this time or a later one.
+    pub(super) witnesses: usize,
+}
+
+/// The first clock with which a majority agrees. Without one, the earliest that is not before `earliest_us`, or else the
+/// earliest of all.
+pub(super) fn vote(clocks_us: &[i64], earliest_us: i64) -> Vote {
+    let all = || clocks_us.iter().copied();
+    let not_before = |time_us: i64| all().filter(move |clock_us| clock_us.saturating_add_unsigned(FAR_US) >= time_us);
+    let agreeing = |time_us: i64| all().filter(|clock_us| clock_us.abs_diff(time_us) <= FAR_US).count();
+    let majority = all().find(|clock_us| agreeing(*clock_us) * 2 > clocks_us.len());
+    let time_us = majority.or(not_before(earliest_us).min()).or(all().min()).expect("a node knows its own clock");
+    Vote { time_us, is_split: majority.is_none(), witnesses: not_before(time_us).count() }
 }
 
 #[cfg(test)]

@@ -1,0 +1,134 @@
+//! Turns a shard's time back, after clocks that were ahead have been corrected. What was over stays over.
+
+use std::sync::Arc;
+
+use kvarter_cluster::{LogIndex, PageContent, PageTable};
+
+use crate::message::{CommandRecord, ExpiredHold, Release, TimeTurnedBack};
+use crate::reading::Reading;
+use crate::state::commands::Moment;
+use crate::state::twins::{self, Twin};
+use crate::state::{page, recent};
+use crate::{Class, DeviceNumber, ShardState, Wish};
+
+#[derive(Clone, Copy)]
+struct Correction {
+    /// The shard's time until now.
+    wrong_us: i64,
+    now_us: i64,
+}
+
+impl ShardState {
+    pub(super) fn apply_time_turned_back(&mut self, moment: Moment, fact: &TimeTurnedBack) {
+        let index = moment.index;
+        let correction = Correction { wrong_us: moment.time_us, now_us: fact.time_us };
+        let before = self.clone();
+        for (number, twin) in before.twins_changed_after(None) {
+            let of_kind = || fact.records_until_us.get(before.kind_name(twin.identity.kind)).copied();
+            let until_max_us = if twin.identity.is_retired { Some(fact.names_until_us) } else { of_kind() };
+            let mut corrected = correction.of_twin(twin);
+            corrected.until_us = twin.until_us.map(|until_us| until_us.min(until_max_us.unwrap_or(i64::MAX)));
+            if corrected != *twin {
+                let (page, slot) = page::place(number.0, twins::PER_PAGE);
+                self.twins.page_mut(page, index).change_ends(slot, |twin| *twin = corrected);
+                self.raise_version(number, index);
+            }
+        }
+        for twin in before.devices(DeviceNumber(0)) {
+            if twin.reported().any(|reported| correction.observed(reported.observed_us) != reported.observed_us) {
+                let (page, slot) = page::place(twin.number().0, recent::PER_PAGE);
+                self.recent.page_mut(page, index).change_times(slot, |time_us| correction.observed(time_us));
+            }
+        }
+        change_pages(&mut self.commands, index, |page| page.change_all(|command| correction.correct_command(command)));
+        change_pages(&mut self.streams, index, |page| {
+            for stream in page.streams.values_mut() {
+                stream.issued_us = correction.past(stream.issued_us);
+                stream.state_us = correction.past(stream.state_us);
+                stream.used_us = correction.past(stream.used_us);
+            }
+        });
+        change_pages(&mut self.services, index, |page| {
+            if let Some(service) = &mut page.service {
+                service.steered_us = correction.past(service.steered_us);
+                service.stepped_us = correction.past(service.stepped_us);
+            }
+        });
+        self.header_mut(index).time_us = fact.time_us;
+    }
+}
+
+fn change_pages<P: PageContent>(table: &mut PageTable<P>, index: LogIndex, change: impl Fn(&mut P)) {
+    let numbers: Vec<u32> = table.iter().map(|(number, _)| number).collect();
+    numbers.into_iter().for_each(|number| change(table.page_mut(number, index)));
+}
+
+impl Correction {
+    /// The time of something that has happened.
+    fn past(self, time_us: i64) -> i64 {
+        if time_us > self.now_us { self.moved(time_us).min(self.now_us) } else { time_us }
+    }
+
+    /// The clock of a device may be a little ahead.
+    fn observed(self, time_us: i64) -> i64 {
+        if Reading::is_ahead(time_us, self.now_us) { self.past(time_us) } else { time_us }
+    }
+
+    /// Never zero, which means "none" in stored messages.
+    fn moved(self, time_us: i64) -> i64 {
+        time_us.saturating_sub(self.wrong_us.saturating_sub(self.now_us)).max(1)
+    }
+
+    fn of_twin(self, twin: &Twin) -> Twin {
+        let mut corrected = twin.clone();
+        corrected.identity.registered_us = self.past(twin.identity.registered_us);
+        corrected.session_us = self.past(twin.session_us);
+        // The sweep limits the personal values of records to their lifetime.
+        if twin.identity.class == Class::Record {
+            return corrected;
+        }
+        let of_release = |release: &Release| Release { end_us: self.past(release.end_us), ..release.clone() };
+        corrected.releases = twin.releases.all().iter().map(of_release).collect();
+        for wish in twin.wishes.all().iter().filter(|wish| wish.until_us.is_some() || wish.earlier.is_some()) {
+            if let Some(unswept) = wish.expired(self.wrong_us) {
+                corrected.expired_holds.put(&unswept);
+            }
+            corrected.wishes.put(self.of_wish(wish.clone()));
+        }
+        corrected.expired_holds =
+            corrected.expired_holds.all().iter().filter_map(|hold| self.if_early(*hold)).collect();
+        corrected
+    }
+
+    /// A hold from before the wrong time that is still in force keeps its end. Other values keep their remaining time.
+    fn of_wish(self, mut wish: Wish) -> Wish {
+        if !(1..=self.now_us).contains(&wish.set_us) || wish.is_over(self.wrong_us) {
+            wish.until_us = wish.until_us.map(|until_us| self.moved(until_us));
+            wish.set_us = self.past(wish.set_us);
+        }
+        // An undo must not bring back a value that has expired.
+        let replaced = wish.earlier.as_mut().and_then(|earlier| Arc::make_mut(earlier).replaced.as_mut());
+        if let Some(replaced) = replaced.filter(|replaced| replaced.until_us != 0) {
+            replaced.until_us = self.moved(replaced.until_us);
+            replaced.set_us = self.past(replaced.set_us);
+        }
+        wish
+    }
+
+    /// A hold has ended early if it was set by the right time, and the wrong one ended it before its end.
+    fn if_early(self, hold: ExpiredHold) -> Option<ExpiredHold> {
+        let ended_us = self.past(hold.ended_us);
+        let is_early = hold.set_us <= self.now_us && ended_us < hold.until_us;
+        let found_early_us = if hold.found_early_us == 0 { self.now_us } else { self.past(hold.found_early_us) };
+        is_early.then_some(ExpiredHold { ended_us, found_early_us, ..hold })
+    }
+
+    /// An open command of the wrong time expires, since its true age is unknown.
+    fn correct_command(self, command: &mut CommandRecord) {
+        if command.issued_us > self.now_us || command.deadline_us <= self.wrong_us {
+            command.deadline_us = command.deadline_us.min(self.now_us);
+        }
+        command.issued_us = self.past(command.issued_us);
+        command.state_us = self.past(command.state_us);
+    }
+}

@@ -1,0 +1,64 @@
+//! Decides whether the time that the clocks show may be used to destroy something. Pure.
+
+use std::time::Duration;
+
+use crate::wire::TimeRecord;
+
+/// A larger jump of all clocks needs a confirmation. A pause of the whole cluster looks the same.
+const JUMP_MAX: Duration = Duration::from_hours(24);
+/// A jump forward counts as confirmed after this much running time.
+const JUMP_WAIT: Duration = Duration::from_hours(72);
+
+/// A jump of all clocks that is not confirmed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Jump {
+    /// The cluster follows the clocks, but destroys nothing for this much more running time.
+    Forward { wait: Duration },
+    /// The cluster does not follow the clocks. What it stored by them would look old once they are corrected.
+    Back,
+}
+
+impl TimeRecord {
+    pub(crate) fn confirmed_at(time_us: i64) -> Self {
+        Self { confirmed_us: time_us, earliest_us: time_us, jump_us: 0, waited_us: 0 }
+    }
+
+    /// Counts running time.
+    pub(super) fn run(&mut self, time_us: i64) {
+        self.earliest_us += time_us;
+        self.waited_us += time_us;
+    }
+
+    /// Enough clocks show `time_us`. Returns whether that time is confirmed.
+    pub(super) fn witness(&mut self, time_us: i64) -> bool {
+        let jump_us = time_us.saturating_sub(self.earliest_us);
+        if is_jump(self.jump_us, jump_us) {
+            self.jump_us = jump_us;
+            self.waited_us = 0;
+        }
+        let has_waited = self.jump() == Some(Jump::Forward { wait: Duration::ZERO });
+        let is_confirmed = !is_jump(self.earliest_us, time_us) || has_waited;
+        if is_confirmed {
+            *self = Self::confirmed_at(time_us);
+        }
+        is_confirmed
+    }
+
+    /// The cluster's time when the clocks show `time_us`.
+    pub(super) fn followed_us(&self, time_us: i64) -> i64 {
+        if is_jump(self.earliest_us, time_us) { time_us.max(self.earliest_us) } else { time_us }
+    }
+
+    pub(super) fn jump(&self) -> Option<Jump> {
+        let waited = Duration::from_micros(self.waited_us.unsigned_abs());
+        match self.jump_us {
+            ..0 => Some(Jump::Back),
+            0 => None,
+            1.. => Some(Jump::Forward { wait: JUMP_WAIT.saturating_sub(waited) }),
+        }
+    }
+}
+
+fn is_jump(from_us: i64, to_us: i64) -> bool {
+    Duration::from_micros(from_us.abs_diff(to_us)) > JUMP_MAX
+}

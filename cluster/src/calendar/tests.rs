@@ -1,0 +1,112 @@
+//! The time of one node, given the errors of the clocks that it knows.
+
+use std::time::Duration;
+
+use super::*;
+
+const SECOND_US: i64 = 1_000_000;
+const BEGIN_S: i64 = 1_767_225_600;
+const HOUR: i64 = 3_600;
+const DAY: i64 = 24 * HOUR;
+const YEAR: i64 = 365 * DAY;
+
+struct Node {
+    state: State,
+    at: Instant,
+    true_s: i64,
+}
+
+impl Node {
+    /// A node that starts after the whole cluster was off for `off_s`.
+    fn after(off_s: i64) -> Self {
+        let at = Instant::now();
+        let mut state = State::new(0, at);
+        state.record = Some(TimeRecord::confirmed_at(BEGIN_S * SECOND_US));
+        Self { state, at, true_s: BEGIN_S + off_s }
+    }
+
+    /// Returns the errors of the cluster's time and of the confirmed time at the end, seconds.
+    fn run(&mut self, seconds: i64, errors_s: &[i64]) -> (i64, i64) {
+        let step_s = if seconds >= HOUR { 60 } else { 1 };
+        (0..seconds / step_s).for_each(|_| self.step(step_s, errors_s));
+        let now_us = self.state.now_us((self.true_s + errors_s[0]) * SECOND_US, self.at);
+        (now_us / SECOND_US - self.true_s, self.state.confirmed_us(now_us, self.at) / SECOND_US - self.true_s)
+    }
+
+    fn step(&mut self, seconds: i64, errors_s: &[i64]) {
+        self.at += Duration::from_secs(seconds.unsigned_abs());
+        self.true_s += seconds;
+        let clocks_us: Vec<_> = errors_s.iter().map(|error_s| (self.true_s + error_s) * SECOND_US).collect();
+        self.state.compare(&clocks_us, self.at);
+    }
+
+    fn jump(&self) -> Option<Jump> {
+        self.state.record.unwrap().jump()
+    }
+}
+
+#[test]
+fn a_jump_that_other_clocks_contradict_is_not_believed() {
+    for error_s in [2 * HOUR, YEAR, -2 * HOUR, -50 * YEAR] {
+        assert_eq!(Node::after(60).run(60, &[error_s, 0, 0]), (0, 0));
+        assert_eq!(Node::after(60).run(60, &[0, error_s, 0]), (0, 0));
+    }
+}
+
+#[test]
+fn of_two_clocks_the_earlier_counts_unless_it_is_before_the_record() {
+    assert_eq!(Node::after(60).run(1, &[YEAR, 0]), (0, 0), "both clocks have reached that time");
+    assert_eq!(Node::after(0).run(DAY, &[-HOUR, 0]), (0, -DAY), "only one has");
+}
+
+#[test]
+fn one_clock_confirms_nothing_unless_the_cluster_has_one_node() {
+    let mut node = Node::after(0);
+    assert_eq!(node.run(60, &[HOUR]), (HOUR, -60));
+    assert_eq!(node.run(1, &[HOUR, 0]), (0, 0), "the second clock counts at once");
+    node.state.witnesses_min = 1;
+    assert_eq!(node.run(60, &[0]), (0, 0));
+}
+
+#[test]
+fn a_jump_is_believed_only_after_a_while() {
+    let mut node = Node::after(0);
+    node.run(1, &[0; 3]);
+    assert_eq!(node.run(10, &[HOUR; 3]), (0, -10));
+    assert_eq!(node.run(1, &[HOUR; 3]), (HOUR, HOUR));
+    assert_eq!(node.run(11, &[0; 3]), (0, 0));
+}
+
+#[test]
+fn a_long_pause_is_confirmed_after_three_days_of_running_time() {
+    let mut node = Node::after(2 * DAY);
+    assert_eq!(node.run(3 * DAY, &[0; 3]), (0, -5 * DAY));
+    assert_eq!(node.jump(), Some(Jump::Forward { wait: Duration::from_mins(1) }));
+    assert_eq!(node.run(60, &[0; 3]), (0, 0));
+
+    node.step(10 * DAY, &[0; 3]);
+    assert_eq!(node.run(1, &[0; 3]), (0, -10 * DAY - 1), "a stopped process does not run");
+}
+
+#[test]
+fn a_further_jump_waits_anew_and_a_correction_ends_the_wait() {
+    let mut node = Node::after(0);
+    node.run(2 * DAY, &[10 * DAY; 3]);
+    assert_eq!(node.run(2 * DAY, &[YEAR; 3]), (YEAR, -4 * DAY));
+    assert_eq!(node.run(11, &[0; 3]), (0, 0));
+    assert_eq!(node.jump(), None);
+}
+
+#[test]
+fn clocks_that_are_all_far_behind_are_never_followed() {
+    let mut node = Node::after(60);
+    assert_eq!(node.run(4 * DAY, &[-10 * YEAR; 3]), (-60, -4 * DAY - 60));
+    assert_eq!(node.jump(), Some(Jump::Back));
+    assert_eq!(node.run(11, &[0; 3]), (0, 0));
+}
+
+#[test]
+fn the_record_keeps_its_bytes() {
+    let record = TimeRecord { confirmed_us: 1, earliest_us: 2, jump_us: -3, waited_us: 4 };
+    assert_eq!(prost::Message::encode_to_vec(&record), [8, 1, 16, 2, 24, 5, 32, 4]);
+}

@@ -1,0 +1,70 @@
+//! Keeps the [`crate::Calendar`] of this node and the meta group's record of the time in step.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Core;
+use crate::meta::TIME_VERSION;
+use crate::wire::meta_change::Change;
+use crate::wire::{TimeRecord, TimeRecorded};
+use crate::{MetaError, Timestamp};
+
+const INTERVAL: Duration = Duration::from_millis(500);
+/// The stored record is renewed when it is this old. A crash loses as much running time.
+const RECORD_AGE_US: u64 = 60 * 1_000_000;
+/// A person confirms the time that the clocks show, to within this.
+const CONFIRMATION_TOLERANCE: Duration = Duration::from_mins(10);
+
+pub(super) async fn keep_record(core: Arc<Core>) {
+    // The local replica may be months old.
+    while core.meta_door.read().await.is_err() {
+        tokio::time::sleep(INTERVAL).await;
+    }
+    let calendar = &core.peers.calendar;
+    let mut adopted = None;
+    loop {
+        let meta = core.meta.meta();
+        calendar.set_members(meta.nodes.len());
+        match meta.time {
+            None => calendar.begin_record(&core.peers.clocks_us()),
+            Some(stored) if adopted != meta.time => calendar.adopt(stored),
+            Some(_) => {}
+        }
+        adopted = meta.time;
+        calendar.compare(&core.peers.clocks_us());
+        let leads = core.meta.leadership().borrow().is_ready;
+        if leads && meta.version() >= TIME_VERSION {
+            renew(&core, meta.time).await;
+        }
+        // A record that is adopted late loses running time.
+        drop(tokio::time::timeout(INTERVAL, core.meta_view.subscribe().wait_for(|meta| meta.time != adopted)).await);
+        tokio::task::yield_now().await;
+    }
+}
+
+async fn renew(core: &Core, stored: Option<TimeRecord>) {
+    let Some(record) = core.peers.calendar.record() else { return };
+    if stored.is_some_and(|stored| stored.earliest_us.abs_diff(record.earliest_us) < RECORD_AGE_US) {
+        return;
+    }
+    let recorded = TimeRecorded { record: Some(record), replaces: stored, is_confirmation: false };
+    if let Err(error) = core.meta_door.change(Change::TimeRecorded(recorded)).await {
+        tracing::debug!(%error, "the record of the time will be stored later");
+    }
+}
+
+pub(super) async fn confirm(core: &Core, time: Timestamp) -> Result<(), MetaError> {
+    let calendar = &core.peers.calendar;
+    calendar.compare(&core.peers.clocks_us());
+    let shown = calendar.shown();
+    if Duration::from_micros(shown.0.abs_diff(time.0)) > CONFIRMATION_TOLERANCE {
+        let reason = format!(
+            "the clocks of the nodes differ from yours by more than {} minutes: correct the wrong ones first",
+            CONFIRMATION_TOLERANCE.as_secs() / 60
+        );
+        return Err(MetaError::Refused { reason });
+    }
+    let record = TimeRecord::confirmed_at(shown.0);
+    let recorded = TimeRecorded { record: Some(record), replaces: None, is_confirmation: true };
+    core.meta_door.change(Change::TimeRecorded(recorded)).await.map(drop)
+}
