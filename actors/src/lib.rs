@@ -23,6 +23,7 @@ mod explainer;
 mod external_inputs;
 mod failure;
 mod id;
+pub mod kind_changes;
 mod operations;
 mod priority;
 mod read;

@@ -15,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 use crate::blocking::blocking;
 use crate::catalog::Renewal;
 use crate::city::{CallContext, Inner};
+use crate::kind_changes::KindChanges;
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::version::{ACCESS_VERSION, GUARDS_VERSION, RETIREMENT_VERSION, WISHES_VERSION};
 use crate::{Catalog, DocumentError, Kind, KindError, recovery};
@@ -126,7 +127,8 @@ pub(super) async fn change(
         let old = meta.documents.get(&key).map(|document| Kind::from_document(&key, document)).transpose();
         let old = old.map_err(|error| Failure::new(FailureReason::Conflict, error.to_string()))?;
         let document = changed(old)?.to_document();
-        match cluster.put_documents(vec![(key.clone(), Some(document))], Some(meta.documents_version)).await {
+        let documents = KindChanges::put(&meta.documents, &key, document, cluster.ports().clock.now().0);
+        match cluster.put_documents(documents, Some(meta.documents_version)).await {
             Ok(version) => return Ok(version),
             Err(MetaError::Conflict) => {
                 let version = meta.documents_version;

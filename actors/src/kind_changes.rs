@@ -1,0 +1,69 @@
+//! The latest changes of kinds, with which a restore finds the kinds of a time between two backups. A document of the meta
+//! group, which is written together with the kind. Earlier releases and the merge of built-in kinds do not write it.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use prost::Message;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// Older changes are forgotten. A restore names the kinds whose changes it lacks.
+const KEPT_BYTES: usize = 128 << 10;
+
+#[derive(Clone, PartialEq, Message)]
+pub struct KindChanges {
+    /// In the order of the log.
+    #[prost(message, repeated, tag = "1")]
+    pub changes: Vec<KindChange>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub struct KindChange {
+    /// Of the kind's document.
+    #[prost(string, tag = "1")]
+    pub key: String,
+    #[prost(int64, tag = "2")]
+    pub time_us: i64,
+    /// The document that it replaced. `None`: the kind is new.
+    #[prost(bytes = "bytes", optional, tag = "3")]
+    pub before: Option<Bytes>,
+    /// XXH3 of the new document.
+    #[prost(fixed64, tag = "4")]
+    after: u64,
+}
+
+impl KindChanges {
+    pub const DOCUMENT: &'static str = "kind-changes";
+
+    pub fn of(documents: &BTreeMap<String, Bytes>) -> Self {
+        let decoded = Self::decode(documents.get(Self::DOCUMENT).cloned().unwrap_or_default());
+        decoded.inspect_err(|error| tracing::warn!(%error, "the list of changed kinds is damaged")).unwrap_or_default()
+    }
+
+    /// The writes that store a `kind` under `key`, and record that.
+    pub fn put(
+        documents: &BTreeMap<String, Bytes>,
+        key: &str,
+        kind: Bytes,
+        time_us: i64,
+    ) -> Vec<(String, Option<Bytes>)> {
+        let mut writes = Vec::new();
+        let before = documents.get(key).cloned();
+        if before.as_ref() != Some(&kind) {
+            let mut recorded = Self::of(documents);
+            recorded.changes.push(KindChange { key: key.to_owned(), time_us, before, after: xxh3_64(&kind) });
+            while recorded.encoded_len() > KEPT_BYTES {
+                recorded.changes.remove(0);
+            }
+            writes.push((Self::DOCUMENT.to_owned(), Some(recorded.encode_to_vec().into())));
+        }
+        writes.push((key.to_owned(), Some(kind)));
+        writes
+    }
+}
+
+impl KindChange {
+    pub fn has_written(&self, document: &[u8]) -> bool {
+        self.after == xxh3_64(document)
+    }
+}
