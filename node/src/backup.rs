@@ -104,47 +104,49 @@ impl BackupArguments {
 
     async fn back_up(&self, client: &Client, output: Output) -> anyhow::Result<ExitCode> {
         kvarter_kit::warn_of_admin(client, "a backup", "backup").await;
-        let (began_us, taken) = Box::pin(self.options.back_up(client, self.full, |line| note(line))).await?;
+        let taken = Box::pin(self.options.back_up(client, self.full, |line| note(line))).await?;
         let text = format!(
             "{}\nThe files of earlier backups are not read again; `kvarter check-backup` verifies them.\n{}",
-            summary(&self.options.place.place, began_us, &taken),
+            summary(&self.options.place.place, &taken),
             taken.contents
         );
-        let Taken { contents, added, has_failed_part } = taken;
+        let Taken { contents, added, has_failed_part, notes } = taken;
         let mut json = contents_json(&contents);
         json["pieces"] = added.pieces.into();
         json["states"] = added.states.into();
         json["new_bytes"] = added.bytes.into();
+        json["notes"] = notes.into();
         output.say(&json, text)?;
         Ok(if has_failed_part { ExitCode::FAILURE } else { ExitCode::SUCCESS })
     }
 }
 
 impl BackupOptions {
-    /// Takes one backup, notes its outcome in the cluster, and returns the time of its beginning. `show` gets progress.
-    async fn back_up(&self, client: &Client, is_whole: bool, show: fn(&str)) -> anyhow::Result<(i64, Taken)> {
-        let now_us = Ports::system().clock.now().0;
-        let taken = match Box::pin(self.take(client, now_us, is_whole, show)).await {
+    /// Takes one backup, and notes its outcome in the cluster. `show` gets progress and warnings.
+    async fn back_up(&self, client: &Client, is_whole: bool, show: fn(&str)) -> anyhow::Result<Taken> {
+        let taken = match Box::pin(self.take(client, is_whole, show)).await {
             Ok(taken) => taken,
             Err(error) => {
                 note_failure(client).await;
                 return Err(error);
             }
         };
+        taken.notes.iter().for_each(|note| show(note));
+        let begin_time = Some(timestamp(taken.contents.time_us));
         let missing_parts = taken.contents.missing_parts().into_iter().map(str::to_owned).collect();
-        let outcome = NoteBackupRequest { begin_time: Some(timestamp(now_us)), missing_parts, ..Default::default() };
+        let outcome = NoteBackupRequest { begin_time, missing_parts, ..Default::default() };
         if let Err(error) = client.note_backup_outcome(outcome).await {
             show(&format!("warning: the cluster could not record the backup: {error:#}"));
         }
-        Ok((now_us, taken))
+        Ok(taken)
     }
 
-    async fn take(&self, client: &Client, now_us: i64, is_whole: bool, show: fn(&str)) -> anyhow::Result<Taken> {
+    async fn take(&self, client: &Client, is_whole: bool, show: fn(&str)) -> anyhow::Result<Taken> {
         let vault = Vault::open(&self.place.place, self.place.key_file.as_deref())?;
         let retention = Retention { days: self.keep_days, count: self.keep.map(|count| count as usize) };
         let portal_store = self.portal_store.clone();
         let options = TakeOptions { retention, is_whole, portal_store, included: self.include.clone() };
-        take(client, &vault, now_us, &options, &Progress::new(show)).await
+        take(client, &vault, Ports::system().clock.now().0, &options, &Progress::new(show)).await
     }
 }
 
@@ -155,11 +157,11 @@ async fn note_failure(client: &Client) {
     drop(client.note_backup_outcome(outcome).await);
 }
 
-fn summary(place: &str, began_us: i64, taken: &Taken) -> String {
+fn summary(place: &str, taken: &Taken) -> String {
     let Taken { contents, added, .. } = taken;
     format!(
         "backup of {} in {place}: {} bytes, {} of them new (states copied in full: {})",
-        time(began_us),
+        time(contents.time_us),
         contents.bytes,
         added.bytes,
         added.states

@@ -136,16 +136,21 @@ impl RestoreArguments {
     /// `cleans`: the directory of `--data` has at most an earlier rehearsal.
     async fn restore(&self, cleans: bool) -> anyhow::Result<RestoredBackup> {
         let ports = Ports::system();
-        let now_us = ports.clock.now().0;
-        if self.at.is_some_and(|at_us| at_us > now_us + CLOCKS_APART_MAX_US) {
-            bail!("--at is in the future: it is {} now. `Z` means UTC; a local time ends as in +01:00", time(now_us));
-        }
         let new_town = self.rehearse.then(|| format!("{:032x}", ports.random.next_u128()));
         let wanted = Wanted { until_us: self.at, town: self.town.clone(), holds_orders: true, new_town };
         let place = self.place.as_deref().unwrap_or_default();
         let mut recovery = open_recovery(place, self.key_file.as_deref(), wanted).await?;
         if let Some(towns) = recovery.several_towns().filter(|_| self.town.is_none()) {
             bail!("{place} has backups of several towns; choose one with --town: {towns}");
+        }
+        let now_us = ports.clock.now().0;
+        if self.at.is_some_and(|at_us| is_in_future(at_us, now_us, recovery.latest_us())) {
+            bail!(
+                "--at is in the future: it is {} now. `Z` means UTC; a local time ends as in +01:00. If this machine's \
+                 clock is wrong, give each node the time of the latest backup, {}",
+                time(now_us),
+                time(recovery.latest_us())
+            );
         }
         recovery.verify_state().await?;
         let planned = recovery.contents();
@@ -240,5 +245,22 @@ impl RestoreArguments {
     /// Beside JSON, on standard error.
     fn say(&self, line: impl std::fmt::Display) -> std::io::Result<()> {
         if self.json { writeln!(std::io::stderr(), "{line}") } else { writeln!(std::io::stdout(), "{line}") }
+    }
+}
+
+/// A clock that is before the latest backup may be wrong, and decides nothing.
+fn is_in_future(at_us: i64, now_us: i64, latest_backup_us: i64) -> bool {
+    now_us >= latest_backup_us && at_us > now_us + CLOCKS_APART_MAX_US
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_clock_that_is_behind_the_backups_refuses_no_time() {
+        const HOUR_US: i64 = 3_600_000_000;
+        assert!(is_in_future(12 * HOUR_US, 11 * HOUR_US, 10 * HOUR_US));
+        assert!(!is_in_future(12 * HOUR_US, HOUR_US, 10 * HOUR_US));
     }
 }

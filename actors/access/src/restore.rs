@@ -55,6 +55,21 @@ impl Policy {
         sentences
     }
 
+    /// Corrects the roles and credentials that a wrong clock has dated after a backup that already had them. That backup
+    /// has the policy `saved`, and ran from `began_us` to `copied_us`.
+    pub fn correct_dates(&mut self, saved: &Self, began_us: i64, copied_us: i64) {
+        for binding in self.bindings.iter_mut().filter(|binding| binding.since_us() > copied_us) {
+            if saved.same_binding(binding).is_some_and(|saved| saved.since_us() == binding.since_us()) {
+                binding.first_granted_us = began_us;
+            }
+        }
+        for (id, credential) in &mut self.credentials {
+            if saved.credentials.get(id).is_some_and(|saved| saved.created_us > copied_us) {
+                credential.created_us = began_us;
+            }
+        }
+    }
+
     /// Whether an admin of the whole city may be left. `before` is this policy before it went back: a client that had no
     /// credential there is taken to have a certificate.
     pub fn may_have_admin(&self, before: &Self, now_us: i64) -> bool {

@@ -2,24 +2,30 @@
 //! `node/docs/decisions/backup.md`.
 //!
 //! A backup is a `manifest` that names pieces of each shard's `state`, and lists of `files`: history, the audit log, the
-//! portal's store and settings, from their `sources`. It reuses what earlier backups have stored in the `vault`, and
-//! `retention` removes what none needs. `contents` says what it has and lacks. A restore makes its `choice` among
-//! backups, takes over what `later` ones have revoked, also `links`, and fills a node's directory for `staging`.
+//! portal's store and settings, from their `sources`. It reuses what the earlier backups of the `inventory` have stored in
+//! the `vault`. `cleanup` removes what `retention` does not keep, unless another backup is `running`. `contents` says what
+//! a backup has and lacks. A restore makes its `choice` on the `timeline` of backups, undoes later changes of `kinds`, takes
+//! over what `later` backups have revoked, also `links`, and fills a node's directory for `staging`.
 //! `town` and `latest` are what the cluster knows of all this.
 
 mod choice;
+mod cleanup;
 mod contents;
 mod files;
+mod inventory;
+mod kinds;
 mod later;
 pub(crate) mod latest;
 pub(crate) mod links;
 mod manifest;
 mod recovery;
 mod retention;
+mod running;
 mod sources;
 pub(crate) mod staging;
 mod state;
 mod take;
+mod timeline;
 pub(crate) mod town;
 mod vault;
 
@@ -29,6 +35,7 @@ use prost_types::Timestamp;
 
 pub use contents::{Contents, PartContents};
 pub use files::Progress;
+pub use inventory::has_backups;
 pub use recovery::{Recovery, RestoredShard, Wanted};
 pub use retention::Retention;
 pub use take::{Added, TakeOptions, Taken, take};

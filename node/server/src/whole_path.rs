@@ -5,6 +5,7 @@
 //!
 //! `counts` has the same path on three nodes. `failover` tests readings, roles and hand-back when one of them fails.
 
+mod backups;
 mod counts;
 mod failover;
 mod test_harness;

@@ -1,7 +1,6 @@
 //! Regular backups as a part: the table `[backup]` of `edge.toml`.
 //!
-//! A stop drops the running backup, which does not exist before its manifest is written. Two that overlap build on the
-//! same earlier one, so the table must not let either of them remove that.
+//! A stop drops the running backup, which does not exist before its manifest is written.
 
 use std::convert::Infallible;
 use std::path::{Path, PathBuf};
@@ -12,16 +11,14 @@ use futures::future::LocalBoxFuture;
 use kvarter_api::Client;
 use kvarter_conventions::portal_store::VOTES;
 use kvarter_conventions::{duration_text, parse_duration};
+use kvarter_kit::calendar::Calendar;
 use kvarter_kit::part::{Context, Fault, Grant, Needs, Part, Settings, Sort, parse_options, place};
-use kvarter_kit::{ConnectionArguments, log, random, through_outages, time};
-use kvarter_server::backup::{Progress, Recovery, Vault, Wanted};
+use kvarter_kit::{ConnectionArguments, log, random, through_outages};
+use kvarter_server::backup::{Progress, Recovery, Vault, Wanted, has_backups};
 use tokio::time::{Instant, sleep};
 
 use super::schedule::Schedule;
 use super::{BackupOptions, note_failure, summary};
-
-/// Where a vault has one object for each backup.
-const MANIFESTS: &str = "manifests";
 
 #[derive(Debug, clap::Args)]
 struct RegularBackup {
@@ -122,7 +119,7 @@ impl RegularBackup {
         kvarter_kit::warn_of_admin(&client, "a backup", "backup").await;
         let status = through_outages(|| client.cluster_status()).await?;
         let mut schedule = Schedule::new(self.every);
-        let mut pause = schedule.first_pause(&status, time::now());
+        let mut pause = schedule.first_pause(&status, Calendar::of(&status).now);
         let backing_up = async {
             loop {
                 sleep(pause).await;
@@ -149,8 +146,8 @@ impl RegularBackup {
             note_failure(client).await;
             return Err(error);
         }
-        let (began_us, taken) = Box::pin(self.options.back_up(client, false, |line| log(line))).await?;
-        log(summary(&self.options.place.place, began_us, &taken));
+        let taken = Box::pin(self.options.back_up(client, false, |line| log(line))).await?;
+        log(summary(&self.options.place.place, &taken));
         let incomplete = taken.contents.parts.iter().filter(|part| !part.is_complete);
         for part in incomplete {
             log(format_args!("warning: the backup is partial: {}: {}", part.name, part.text));
@@ -186,7 +183,7 @@ impl RegularBackup {
             }
         }
         let vault = Vault::open(store, self.options.place.key_file.as_deref())?;
-        if vault.list(MANIFESTS).await?.is_empty() {
+        if !has_backups(&vault).await? {
             return Ok(());
         }
         let recovery = Box::pin(Recovery::open(vault, Wanted::default(), Progress::new(|_line| {}))).await?;

@@ -24,13 +24,14 @@ impl Schedule {
         Self { every, failures: 0 }
     }
 
-    /// The pause of a part that has just started.
+    /// The pause of a part that has just started. `now` is the cluster's time.
     pub(super) fn first_pause(&self, status: &ClusterStatus, now: Timestamp) -> Duration {
         let Some(last) = status.failed_backup.or(status.latest_backup) else { return Duration::ZERO };
         // The start may follow a repair of the settings.
         let is_complete = status.failed_backup.is_none() && status.latest_backup_lacks.is_empty();
         let interval = if is_complete { self.every } else { self.retries().longest(1) };
-        let age = Duration::try_from(now.duration_since(from_message(last))).unwrap_or(Duration::ZERO);
+        // A backup that is dated in the future may have any age.
+        let age = Duration::try_from(now.duration_since(from_message(last))).unwrap_or(Duration::MAX);
         interval.saturating_sub(age)
     }
 
@@ -78,8 +79,8 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_is_behind_delays_a_backup_by_one_interval_at_most() {
-        assert_eq!(first_pause_s(&backed_up(-86_400)), 900);
+    fn a_backup_that_is_dated_in_the_future_delays_no_other() {
+        assert_eq!(first_pause_s(&backed_up(-86_400)), 0);
     }
 
     #[test]

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use anyhow::{Context as _, bail, ensure};
 use kvarter_cluster::ShardId;
 
-use super::manifest::Manifest;
-use super::time;
+use super::manifest::{Manifest, Piece};
+use super::{time, timeline};
 
 #[derive(Debug)]
 pub(super) struct Choice {
@@ -25,27 +25,30 @@ impl Choice {
     /// For the state at `until_us`, or the latest one. Without `town`, that of the last backup before this time.
     pub(super) fn of(manifests: &[Manifest], town: Option<&str>, until_us: Option<i64>) -> anyhow::Result<Self> {
         ensure!(!manifests.is_empty(), "there is no backup");
-        let of_town = || manifests.iter().filter(|manifest| town.is_none_or(|town| manifest.town().starts_with(town)));
-        let Some(oldest) = of_town().next() else {
+        let is_of_town = |manifest: &&Manifest| town.is_none_or(|town| manifest.town().starts_with(town));
+        let of_town: Vec<_> = manifests.iter().filter(is_of_town).collect();
+        let Some(oldest_us) = of_town.iter().map(|manifest| manifest.began_us).min() else {
             bail!("there is no backup of that town, only {}", towns(manifests))
         };
-        let before = || of_town().filter(|manifest| until_us.is_none_or(|until_us| manifest.began_us <= until_us));
+        let before = &of_town[..until_us.map_or(of_town.len(), |until_us| count_until(&of_town, until_us))];
         // A cluster that waits for its confirmation has not run the town, and may have the wrong state.
-        let Some(newest) = before().rfind(|manifest| !manifest.holds_orders).or(before().next_back()) else {
-            bail!("no backup reaches back that far: the oldest is of {}", time(oldest.began_us));
+        let Some(newest) = before.iter().rfind(|manifest| !manifest.holds_orders).or(before.last()) else {
+            bail!("no backup reaches back that far: the oldest is of {}", time(oldest_us));
         };
         let own: Vec<_> = manifests.iter().filter(|manifest| manifest.cluster == newest.cluster).collect();
+        let following = &own[own.partition_point(|manifest| manifest.number() <= newest.number())..];
         let mut shards = BTreeMap::new();
         for shard in newest.shards.keys() {
-            shards.insert(*shard, best(&own, *shard, until_us).unwrap_or(newest).clone());
+            let unreached_us = until_us.filter(|until_us| *until_us > newest.began_us);
+            let reaching = unreached_us.and_then(|until_us| first_reaching(following, *shard, until_us));
+            shards.insert(*shard, reaching.unwrap_or(newest).clone());
         }
-        let began_us = shards.get(&ShardId::META.0).context("the backup lacks the meta group")?.began_us;
-        let later =
-            manifests.iter().filter(|manifest| manifest.town() == newest.town() && manifest.began_us > began_us);
+        let number = shards.get(&ShardId::META.0).context("the backup lacks the meta group")?.number();
+        let later = manifests.iter().filter(|manifest| manifest.town() == newest.town() && manifest.number() > number);
         let by_cluster: BTreeMap<_, _> = later.map(|manifest| (&manifest.cluster, manifest)).collect();
         let mut later: Vec<_> = by_cluster.into_values().cloned().collect();
-        later.sort_by_key(|manifest| manifest.began_us);
-        let earlier = own.into_iter().rfind(|manifest| manifest.began_us < began_us).cloned();
+        later.sort_by_key(Manifest::number);
+        let earlier = own.into_iter().rfind(|manifest| manifest.number() < number).cloned();
         Ok(Self { shards, earlier, later })
     }
 
@@ -62,17 +65,23 @@ impl Choice {
     }
 }
 
-/// The backup of a shard that is best for `until_us`: the first one that reaches that time, or else the last one before
-/// it.
-fn best<'a>(own: &[&'a Manifest], shard: u32, until_us: Option<i64>) -> Option<&'a Manifest> {
-    let mut own = own.iter().copied().filter(|manifest| manifest.shards.contains_key(&shard));
-    let Some(until_us) = until_us else { return own.next_back() };
+/// How many of the backups were taken by `until_us`. The exact date of one chooses it, even if that date is wrong.
+fn count_until(manifests: &[&Manifest], until_us: i64) -> usize {
+    let dates_us: Vec<_> = manifests.iter().map(|manifest| manifest.began_us).collect();
+    match dates_us.iter().rposition(|date_us| *date_us == until_us) {
+        Some(index) => index + 1,
+        None => timeline::count_until(&dates_us, until_us),
+    }
+}
+
+/// The first of the backups after `until_us` from which a shard's state at that time can be had.
+fn first_reaching<'a>(following: &[&'a Manifest], shard: u32, until_us: i64) -> Option<&'a Manifest> {
     // The meta group only gains districts and kinds, so its next backup has all that the shards need.
-    let has_begun = |manifest: &&Manifest| {
-        shard == ShardId::META.0 || manifest.shards[&shard].first().is_some_and(|state| state.began_us <= until_us)
+    let has_begun = |pieces: &Vec<Piece>| {
+        shard == ShardId::META.0 || pieces.first().is_some_and(|state| state.began_us <= until_us)
     };
-    let reaches = own.clone().find(|manifest| manifest.began_us >= until_us && has_begun(manifest));
-    reaches.or_else(|| own.rfind(|manifest| manifest.began_us <= until_us))
+    let mut reaching = following.iter().copied().take_while(|manifest| manifest.began_us >= until_us);
+    reaching.find(|manifest| manifest.shards.get(&shard).is_some_and(has_begun))
 }
 
 /// The last backup of each town.
@@ -124,5 +133,16 @@ mod tests {
         manifests.push(backup("wrong", 40, 30));
         assert_eq!(chosen(&manifests, None).0, "wrong");
         assert_eq!(chosen(&manifests, Some(25)), ("lost".to_owned(), 20, vec![40]));
+    }
+
+    #[test]
+    fn a_backup_that_is_dated_in_the_future_outranks_no_later_one() {
+        let after = |began_us| Manifest { number: Some(999 + began_us), ..backup("a", began_us, 30) };
+        let manifests = [backup("a", 10, 10), backup("a", 999, 999), after(30), after(40)];
+        for until_us in [None, Some(35), Some(50), Some(2_000)] {
+            assert_eq!(chosen(&manifests, until_us), ("a".to_owned(), 40, vec![]), "{until_us:?}");
+        }
+        assert_eq!(chosen(&manifests, Some(15)), ("a".to_owned(), 10, vec![40]));
+        assert_eq!(chosen(&manifests, Some(999)), ("a".to_owned(), 999, vec![40]));
     }
 }

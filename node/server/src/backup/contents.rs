@@ -74,14 +74,14 @@ pub(super) fn of(
     let failed_store = lists.get(&Part::Portal).filter(|store| store.failure.is_some());
     parts.extend(failed_store.map(|store| of_files(Part::Portal, Some(store))));
     parts.push(of_files(Part::Settings, lists.get(&Part::Settings)));
-    let oldest = manifests.iter().find(|oldest| oldest.town() == manifest.town()).unwrap_or(manifest);
+    let of_town = manifests.iter().filter(|other| other.town() == manifest.town());
     let mut others = last_of_each_town(manifests);
     others.remove(manifest.town());
     Contents {
         other_towns: others.into_iter().map(|(town, last)| (town.to_owned(), last.began_us)).collect(),
         town: manifest.town().to_owned(),
         time_us: manifest.began_us,
-        oldest_us: oldest.began_us,
+        oldest_us: of_town.map(|other| other.began_us).fold(manifest.began_us, i64::min),
         is_encrypted: vault.is_encrypted(),
         bytes: state_bytes + lists.values().map(bytes).sum::<u64>(),
         parts,

@@ -107,9 +107,43 @@ pub(super) fn short_digest(bytes: impl AsRef<[u8]>) -> String {
     })
 }
 
+/// Whether `text` has the form of a [`short_digest`].
+pub(super) fn is_digest(text: &str) -> bool {
+    text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
 impl<'a> Objects<'a> {
     pub(super) fn folder(self) -> String {
         format!("files/{}", self.town)
+    }
+
+    /// Whether a backup could have written an object of this name.
+    pub(super) fn is_own(self, name: &str) -> bool {
+        let parts = name.strip_prefix(&format!("{}/", self.folder())).and_then(|name| name.split_once('-'));
+        parts.is_some_and(|(path, version)| {
+            (path == "list" || path.get(1..).is_some_and(is_digest)) && is_digest(version)
+        })
+    }
+
+    /// All objects, each with the length of its content.
+    pub(super) async fn stored(self) -> anyhow::Result<BTreeMap<String, u64>> {
+        let lengths = self.vault.lengths(&self.folder()).await?.into_iter();
+        Ok(lengths.map(|(name, bytes)| (name, bytes.saturating_sub(SHA256_OUTPUT_LEN as u64))).collect())
+    }
+
+    /// Whether some list can be read, which shows that the place is this town's, and that the key is right.
+    pub(super) async fn has_readable_list(self) -> anyhow::Result<bool> {
+        for name in self.vault.list(&self.folder()).await?.iter().filter(|name| name.contains("/list-")) {
+            if self.list(name).await.is_ok() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// The names of the objects of all its files.
+    pub(super) fn of_list(self, part: Part, list: &FileList) -> Vec<String> {
+        list.files.iter().flat_map(|file| self.of_file(part, file)).map(|(name, _)| name).collect()
     }
 
     /// The beginning of the names of all objects that a path ever had.
@@ -129,19 +163,22 @@ impl<'a> Objects<'a> {
         (0..file.bytes.div_ceil(chunk_bytes)).map(chunk).collect()
     }
 
-    /// Stores the objects of `files` for which `is_stored` is false. `read` gets `None` for a file that has vanished.
-    /// Returns the other files, and the number of bytes that were added.
+    /// Stores the objects of `files` that are not `stored` with their length. `read` gets `None` for a file that has
+    /// vanished. Returns the other files, and the number of bytes that were added.
     pub(super) async fn store(
         self,
         part: Part,
         files: Vec<File>,
-        is_stored: impl Fn(&str) -> bool,
+        stored: &BTreeMap<String, u64>,
         read: impl AsyncFn(&File, Range<u64>) -> anyhow::Result<Option<Vec<u8>>>,
     ) -> anyhow::Result<(Vec<File>, u64)> {
         let count = files.len();
         let store = async |(number, file): (usize, File)| {
             let mut added = 0;
-            for (name, range) in self.of_file(part, &file).into_iter().filter(|(name, _)| !is_stored(name)) {
+            for (name, range) in self.of_file(part, &file) {
+                if stored.get(&name) == Some(&(range.end - range.start)) {
+                    continue;
+                }
                 self.progress.show(format_args!("{}: {number} of {count} files", part.title()));
                 let content = read(&file, range).await.with_context(|| file.path.clone())?;
                 let Some(content) = content else { return anyhow::Ok(None) };
@@ -178,21 +215,23 @@ impl<'a> Objects<'a> {
         stream::iter(files.into_iter().enumerate()).map(read).buffered(FILES_AT_ONCE)
     }
 
-    /// Returns its name, which follows from its content.
-    pub(super) async fn put_list(self, list: &FileList, is_stored: impl Fn(&str) -> bool) -> anyhow::Result<String> {
+    /// Returns its name, which follows from its content. A stored list of that name may be damaged, and is replaced.
+    pub(super) async fn put_list(self, list: &FileList) -> anyhow::Result<String> {
         let content = serde_json::to_vec(list)?;
         let name = format!("{}/list-{}", self.folder(), short_digest(&content));
-        if !is_stored(&name) {
-            self.put(&name, content).await?;
-        }
+        self.put(&name, content).await?;
         Ok(name)
+    }
+
+    pub(super) async fn list(self, name: &str) -> anyhow::Result<FileList> {
+        serde_json::from_slice(&self.get(name).await?).with_context(|| format!("{name} in {}", self.vault))
     }
 
     /// The lists of a manifest. One that is missing or damaged has no files, and says so.
     pub(super) async fn lists(self, names: &BTreeMap<Part, String>) -> anyhow::Result<BTreeMap<Part, FileList>> {
         let mut lists = BTreeMap::new();
         for (part, name) in names {
-            let list = match self.get(name).await.and_then(|content| Ok(serde_json::from_slice(&content)?)) {
+            let list = match self.list(name).await {
                 Ok(list) => list,
                 Err(error) if Vault::is_out_of_order(&error) => return Err(error),
                 Err(error) => FileList { failure: Some(format!("{error:#}")), ..FileList::default() },
@@ -228,9 +267,8 @@ mod tests {
         let file = |bytes| File { path: "day.jsonl".to_owned(), bytes, version: String::new() };
         let read = async |_: &File, range: Range<u64>| Ok(Some(range.map(|offset| offset.to_le_bytes()[0]).collect()));
         for (bytes, expected) in [(AUDIT_CHUNK_BYTES + 5, AUDIT_CHUNK_BYTES + 5), (AUDIT_CHUNK_BYTES + 9, 9)] {
-            let stored = vault.list(&objects.folder()).await.unwrap();
-            let is_stored = |name: &str| stored.iter().any(|known| known == name);
-            let (_, added) = objects.store(Part::Audit, vec![file(bytes)], is_stored, read).await.unwrap();
+            let stored = objects.stored().await.unwrap();
+            let (_, added) = objects.store(Part::Audit, vec![file(bytes)], &stored, read).await.unwrap();
             assert_eq!(added, expected);
         }
 

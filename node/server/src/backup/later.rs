@@ -9,6 +9,7 @@ use bytes::Bytes;
 use kvarter_access::{LaterPolicy, Policy};
 use prost::Message as _;
 
+use super::manifest::Manifest;
 use crate::access;
 use crate::access::erasures::{self, Erasures};
 use crate::api::timestamp;
@@ -79,6 +80,18 @@ pub(super) fn carry_over(
         documents.insert(access::DOCUMENT.to_owned(), policy.encode_to_vec().into());
     }
     Ok(sentences)
+}
+
+/// See [`Policy::correct_dates`]. `saved` are the documents of `backup`.
+pub(super) fn correct_dates(documents: &mut Documents, saved: &Documents, backup: &Manifest) -> anyhow::Result<()> {
+    let saved = read_policy(saved)?;
+    let before = read_policy(documents)?;
+    let mut policy = before.clone();
+    policy.correct_dates(&saved, backup.began_us, backup.copied_us());
+    if policy != before {
+        documents.insert(access::DOCUMENT.to_owned(), policy.encode_to_vec().into());
+    }
+    Ok(())
 }
 
 /// Adds the erasures of `later`, and erases their people: a cluster that had gone back may have known them only by name.
@@ -204,5 +217,19 @@ mod tests {
         let part = Binding { subject: "client:edge-bins".to_owned(), role: "part".to_owned(), ..Binding::default() };
         let mut restored = documents(&Policy { bindings: vec![part], ..Policy::default() }, &[], None);
         assert_eq!(carry_over(&mut restored, None, None, &[]).unwrap(), [ADMIN_IN_SETTINGS]);
+    }
+
+    #[test]
+    fn a_role_that_is_dated_in_the_future_stays_if_a_backup_before_the_time_has_it() {
+        let role =
+            |subject: &str| Binding { subject: subject.to_owned(), granted_us: 999 * HOUR_US, ..Binding::default() };
+        let with = |bindings| documents(&Policy { bindings, ..Policy::default() }, &[], None);
+        let mut restored = with(vec![role("client:early"), role("client:late")]);
+        correct_dates(&mut restored, &with(vec![role("client:early")]), &Manifest::sample("a", HOUR_US)).unwrap();
+        carry_over(&mut restored, Some(CHOSEN_US), None, &[]).unwrap();
+        assert_eq!(
+            read_policy(&restored).unwrap().bindings,
+            [Binding { first_granted_us: HOUR_US, ..role("client:early") }]
+        );
     }
 }

@@ -44,10 +44,11 @@ fn time_us(meta: &MetaView, document: &str) -> Option<i64> {
 }
 
 /// Records a rehearsal, or the outcome of a backup. One that began before the latest backup changes nothing, and a time
-/// in the future counts as now.
+/// in the future counts as now. A latest backup that is dated in the future is replaced.
 pub(crate) async fn note(cluster: &Cluster, outcome: &NoteBackupRequest) -> Result<(), MetaError> {
-    let began_us = outcome.begin_time.map_or(i64::MAX, microseconds).min(cluster.ports().clock.now().0);
-    if latest_us(&cluster.meta()).is_some_and(|latest_us| latest_us >= began_us) {
+    let now_us = cluster.ports().clock.now().0;
+    let began_us = outcome.begin_time.map_or(now_us, microseconds).min(now_us);
+    if latest_us(&cluster.meta()).is_some_and(|latest_us| (began_us..=now_us).contains(&latest_us)) {
         return Ok(());
     }
     let began = Some(Bytes::from(timestamp(began_us).encode_to_vec()));

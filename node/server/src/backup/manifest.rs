@@ -3,23 +3,27 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{anyhow, ensure};
+use anyhow::{Context as _, ensure};
 use kvarter_api::v1::ClusterStatus;
 use serde::{Deserialize, Serialize};
 
 use super::Vault;
-use super::files::Part;
+use super::files::{Part, short_digest};
 use crate::api::microseconds;
 
 const FORMAT: u32 = 1;
-const MANIFESTS: &str = "manifests";
+pub(super) const MANIFESTS: &str = "manifests";
+/// Earlier releases did not note how long they took to copy the state. This is more.
+const COPYING_MAX_US: i64 = 10 * 60 * 1_000_000;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Manifest {
     pub(super) format: u32,
     /// Id of the cluster, as in `ClusterStatus.cluster`.
     pub(super) cluster: String,
-    /// When it began, microseconds since 1970.
+    /// See [`Manifest::number`]. A manifest that has it also has a checksum.
+    pub(super) number: Option<i64>,
+    /// When it began by the cluster's time, microseconds since 1970. It may be wrong, and so gives no order.
     pub(super) began_us: i64,
     /// The state of each shard, followed by the entries applied after it.
     pub(super) shards: BTreeMap<u32, Vec<Piece>>,
@@ -53,15 +57,57 @@ pub(super) struct Piece {
     /// Start of the backup that took this piece, microseconds since 1970. A state shows no time after that, except what
     /// the backup itself took.
     pub(super) began_us: i64,
+    /// See [`Piece::copied_us`].
+    pub(super) copied_us: Option<i64>,
+    /// Of its content. Earlier releases wrote none.
+    pub(super) checksum: Option<String>,
+}
+
+impl Piece {
+    /// A time at which it had been copied, by the clock of `began_us`.
+    pub(super) fn copied_us(&self) -> i64 {
+        self.copied_us.unwrap_or(self.began_us.saturating_add(COPYING_MAX_US))
+    }
+
+    pub(super) async fn read(&self, vault: &Vault) -> anyhow::Result<Vec<u8>> {
+        let content = vault.get(&self.name).await?;
+        let is_sound = match &self.checksum {
+            Some(checksum) => *checksum == short_digest(&content),
+            None => content.len() as u64 >= self.bytes,
+        };
+        ensure!(is_sound, "{} in {vault} is damaged", self.name);
+        Ok(content)
+    }
+}
+
+pub(super) fn name_of(number: i64) -> String {
+    format!("{MANIFESTS}/{number:020}.json")
+}
+
+/// `None`: no manifest has such a name.
+pub(super) fn number_of(name: &str) -> Option<i64> {
+    let number = name.strip_prefix(MANIFESTS)?.strip_prefix('/')?.strip_suffix(".json")?.parse().ok()?;
+    (name_of(number) == name).then_some(number)
+}
+
+/// The first line of a manifest, which opens its JSON object.
+fn checksum_line(other_lines: &str) -> String {
+    format!("{{ \"checksum\": \"{}\",", short_digest(other_lines))
 }
 
 impl Manifest {
-    /// One without pieces and lists.
-    pub(super) fn new(status: &ClusterStatus, began_us: i64) -> Self {
+    /// One without pieces and lists, which follows the backup with `last_number`.
+    pub(super) fn new(status: &ClusterStatus, began_us: i64, last_number: Option<i64>) -> Self {
+        let number = match last_number {
+            // The microseconds keep two backups apart that follow the same one.
+            Some(last) if last >= began_us => last.saturating_add(1 + began_us.rem_euclid(1_000_000)),
+            _ => began_us,
+        };
         let unconfirmed = status.unconfirmed_restore();
         Self {
             format: FORMAT,
             cluster: status.cluster.clone(),
+            number: Some(number),
             began_us,
             town: Some(status.town_id().to_owned()),
             restored_to_us: status.restores.iter().filter_map(|it| it.state_time).map(microseconds).collect(),
@@ -71,34 +117,41 @@ impl Manifest {
         }
     }
 
-    /// All manifests in the vault, oldest first.
-    pub(super) async fn all(vault: &Vault) -> anyhow::Result<Vec<Self>> {
-        let (manifests, mut damage) = Self::readable(vault).await?;
-        damage.pop().map_or(Ok(manifests), Err)
-    }
-
-    /// Those that can be read, and the errors of the others.
-    pub(super) async fn readable(vault: &Vault) -> anyhow::Result<(Vec<Self>, Vec<anyhow::Error>)> {
-        let (mut manifests, mut damage) = (Vec::new(), Vec::new());
-        for name in vault.list(MANIFESTS).await? {
-            match Self::read(vault, &name).await {
-                Ok(manifest) => manifests.push(manifest),
-                Err(error) if Vault::is_out_of_order(&error) => return Err(error),
-                Err(error) => damage.push(error),
-            }
-        }
-        Ok((manifests, damage))
-    }
-
-    async fn read(vault: &Vault, name: &str) -> anyhow::Result<Self> {
-        let manifest: Self = serde_json::from_slice(&vault.get(name).await?)
-            .map_err(|_not_json| anyhow!("{name} cannot be read{}", vault.hint()))?;
+    /// `None`: it was deleted meanwhile.
+    pub(super) async fn read(vault: &Vault, name: &str) -> anyhow::Result<Option<Self>> {
+        let Some(content) = vault.get_if_present(name).await? else { return Ok(None) };
+        let manifest = Self::decode(&content).with_context(|| format!("{name} cannot be read{}", vault.hint()))?;
         ensure!(manifest.format == FORMAT, "{name} has format {}, this program knows {FORMAT}", manifest.format);
-        Ok(manifest)
+        ensure!(manifest.name() == name, "{name} has the content of {}", manifest.name());
+        Ok(Some(manifest))
+    }
+
+    fn decode(content: &[u8]) -> Option<Self> {
+        let text = str::from_utf8(content).ok()?;
+        let manifest: Self = serde_json::from_str(text).ok()?;
+        let (first_line, other_lines) = text.split_once('\n').unwrap_or((text, ""));
+        let is_of_earlier_release = manifest.number.is_none() && !first_line.contains("checksum");
+        (is_of_earlier_release || first_line == checksum_line(other_lines)).then_some(manifest)
+    }
+
+    pub(super) fn encode(&self) -> serde_json::Result<Vec<u8>> {
+        let text = serde_json::to_string_pretty(self)?;
+        let other_lines = text.strip_prefix("{\n").expect("an object begins with a line of its own");
+        Ok(format!("{}\n{other_lines}", checksum_line(other_lines)).into_bytes())
+    }
+
+    /// Orders the backups of a place. It is `began_us`, unless an earlier backup has a higher number.
+    pub(super) fn number(&self) -> i64 {
+        self.number.unwrap_or(self.began_us)
     }
 
     pub(super) fn name(&self) -> String {
-        format!("{MANIFESTS}/{:020}.json", self.began_us)
+        name_of(self.number())
+    }
+
+    /// A time at which it had copied the state of all shards.
+    pub(super) fn copied_us(&self) -> i64 {
+        self.pieces().map(Piece::copied_us).fold(self.began_us, i64::max)
     }
 
     pub(super) fn town(&self) -> &str {
@@ -115,6 +168,48 @@ impl Manifest {
     /// A backup of the town `t`, with one shard whose state it has copied in full.
     pub(super) fn sample(cluster: &str, began_us: i64) -> Self {
         let shards = [(1, vec![Piece { began_us, ..Piece::default() }])].into();
-        Self { cluster: cluster.to_owned(), town: Some("t".to_owned()), began_us, shards, ..Self::default() }
+        Self {
+            format: FORMAT,
+            cluster: cluster.to_owned(),
+            town: Some("t".to_owned()),
+            began_us,
+            shards,
+            ..Self::default()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flipped_bit_is_found_in_every_byte_of_a_manifest() {
+        let sound = Manifest { number: Some(7), ..Manifest::sample("a", 7) }.encode().unwrap();
+        assert_eq!(Manifest::decode(&sound).unwrap().cluster, "a");
+        for bit in 0..sound.len() * 8 {
+            let mut damaged = sound.clone();
+            damaged[bit / 8] ^= 1 << (bit % 8);
+            assert!(Manifest::decode(&damaged).is_none(), "{}", damaged.escape_ascii());
+        }
+    }
+
+    #[tokio::test]
+    async fn a_changed_piece_is_named_and_so_is_a_truncated_one_of_an_earlier_release() {
+        let vault = Vault::open_plain("memory:///").unwrap();
+        for (checksum, damaged) in [(Some(short_digest("2.345")), "4.690"), (None, "")] {
+            let piece = Piece { name: "shard-1/a".to_owned(), bytes: 5, checksum, ..Piece::default() };
+            vault.put(&piece.name, "2.345".into()).await.unwrap();
+            assert_eq!(piece.read(&vault).await.unwrap(), b"2.345");
+            vault.put(&piece.name, damaged.into()).await.unwrap();
+            assert!(piece.read(&vault).await.unwrap_err().to_string().starts_with("shard-1/a"));
+        }
+    }
+
+    #[test]
+    fn a_backup_follows_one_that_is_dated_in_the_future() {
+        let number = |began_us, last| Manifest::new(&ClusterStatus::default(), began_us, Some(last)).number();
+        assert_eq!(number(20, 10), 20);
+        assert!(number(20, 999) > 999 && number(20, 999) != number(21, 999));
     }
 }

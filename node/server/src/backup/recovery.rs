@@ -8,6 +8,7 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Component, Path};
 
 use anyhow::{Context as _, bail, ensure};
+use bytes::Bytes;
 use futures::TryStreamExt as _;
 use kvarter_actors::Catalog;
 use kvarter_api::v1::Restore;
@@ -19,13 +20,14 @@ use serde::Serialize;
 use super::choice::{self, Choice};
 use super::contents::{self, Contents, OF_EARLIER_RELEASE};
 use super::files::{File, FileList, Objects, Part, Progress, short_digest};
-use super::later::{self, OtherBackup};
+use super::inventory::{BackupInventory, DamagedBackup};
+use super::later::{self, Documents, OtherBackup};
 use super::manifest::Manifest;
 use super::sources::town_of;
 use super::staging::{self, AUDIT, HISTORY, Staging};
 use super::state::{self, State};
-use super::town::Town;
-use super::{Vault, links, time};
+use super::town::{Ancestor, Town};
+use super::{Vault, kinds, links, time};
 use crate::api::timestamp;
 use crate::{access, history};
 
@@ -48,10 +50,12 @@ pub struct Recovery {
     choice: Choice,
     lists: BTreeMap<Part, FileList>,
     town: Town,
-    /// The backup of the meta group, as the new cluster gets it.
-    meta: Vec<u8>,
+    /// The backup of the meta group, as the new cluster gets it, but without `town`.
+    meta: Bytes,
     catalog: Catalog,
     notes: Vec<String>,
+    /// A state was read whose entries are dated after their backup.
+    has_wrong_dates: bool,
     /// Every client with a certificate will be an admin.
     pub is_open_to_certificates: bool,
 }
@@ -69,31 +73,35 @@ pub struct RestoredShard {
 impl Recovery {
     /// Chooses the backups, and reads their lists and the meta group.
     pub async fn open(vault: Vault, wanted: Wanted, progress: Progress) -> anyhow::Result<Self> {
-        let (mut manifests, mut damage) = Manifest::readable(&vault).await?;
-        // The latest state must not silently be an older one.
-        if let Some(error) = damage.pop_if(|_| manifests.is_empty() || wanted.until_us.is_none()) {
-            return Err(error);
-        }
+        let mut inventory = BackupInventory::read(&vault).await?;
+        check_latest(&inventory, &wanted)?;
         let (choice, earlier, later) = loop {
-            let choice = Choice::of(&manifests, wanted.town.as_deref(), wanted.until_us);
-            let choice = choice.with_context(|| vault.to_string())?;
+            let choice = Choice::of(&inventory.manifests, wanted.town.as_deref(), wanted.until_us);
+            let choice = choice.with_context(|| [inventory.notes(), vec![vault.to_string()]].concat().join("\n"))?;
             match read_others(&vault, &choice).await {
                 Ok((earlier, later)) => break (choice, earlier, later),
-                Err((_, error)) if Vault::is_out_of_order(&error) => return Err(error),
-                Err((began_us, error)) => {
-                    manifests.retain(|manifest| manifest.began_us != began_us);
-                    damage.push(error);
+                Err(damaged) if Vault::is_out_of_order(&damaged.error) => return Err(damaged.error),
+                Err(damaged) => {
+                    inventory.manifests.retain(|manifest| manifest.number() != damaged.number);
+                    inventory.damaged.push(damaged);
                 }
             }
         };
-        let lists =
-            read_lists(Objects { vault: &vault, town: choice.main().town(), progress: &progress }, &choice).await?;
-        let mut meta = read_meta(&vault, choice.main()).await?;
-        let mut notes = later::carry_over(&mut meta.documents, wanted.until_us, earlier.as_ref(), &later)?;
+        let mut notes = inventory.notes();
+        let manifests = inventory.manifests;
+        let objects = Objects { vault: &vault, town: choice.main().town(), progress: &progress };
+        let lists = read_lists(objects, &choice, &mut notes).await?;
+        let mut meta = read_meta(&vault, choice.main()).await.with_context(|| match &choice.earlier {
+            Some(earlier) => format!("the backup after that of {}", time(earlier.began_us)),
+            None => "the first backup".to_owned(),
+        })?;
+        // Also the entries after the wanted time are read with it.
+        let catalog = Catalog::default().updated(&meta.documents)?;
+        if let Some(until_us) = wanted.until_us {
+            notes.extend(go_back(&mut meta.documents, &choice, earlier.as_ref(), until_us)?);
+        }
+        notes.extend(later::carry_over(&mut meta.documents, wanted.until_us, earlier.as_ref(), &later)?);
         links::store_revoked(&manifests, choice.main().town(), &mut meta.documents);
-        notes.extend(damage.last().map(|error| {
-            format!("warning: damaged backups ({}) are left out, with their revocations: {error:#}", damage.len())
-        }));
 
         let state_time = Some(timestamp(state_us(&choice, wanted.until_us)));
         let mut town = Town::of(&meta.documents);
@@ -101,10 +109,8 @@ impl Recovery {
         town.restores.push(Restore { state_time, holds_orders: wanted.holds_orders, confirm_time: None });
         let used = choice.shards.values().chain(&choice.later).map(|manifest| manifest.began_us);
         town.origin = short_digest(format!("{town:?} {:?} {:?}", used.collect::<Vec<_>>(), wanted.until_us));
-        town.store_in(&mut meta.documents);
         let is_open_to_certificates = access::stored_policy(&meta.documents)?.is_open_to_certificates();
-        let catalog = Catalog::default().updated(&meta.documents)?;
-        let meta = meta.encode();
+        let meta = meta.encode().into();
         Ok(Self {
             vault,
             progress,
@@ -116,6 +122,7 @@ impl Recovery {
             meta,
             catalog,
             notes,
+            has_wrong_dates: false,
             is_open_to_certificates,
         })
     }
@@ -124,6 +131,11 @@ impl Recovery {
     pub fn contents(&self) -> Contents {
         let contents = contents::of(&self.vault, &self.manifests, self.choice.main(), &self.lists);
         Contents { time_us: state_us(&self.choice, self.wanted.until_us), ..contents }
+    }
+
+    /// The date of the town's last backup, microseconds since 1970.
+    pub fn latest_us(&self) -> i64 {
+        self.choice.later.last().unwrap_or(self.choice.main()).began_us
     }
 
     /// The towns of the place, if it has backups of several.
@@ -138,6 +150,17 @@ impl Recovery {
         let mut notes = Vec::new();
         if let Some(until_us) = self.wanted.until_us.filter(|until_us| *until_us > state_us) {
             notes.push(format!("No backup has the state at {}; the last one before it is used.", time(until_us)));
+            if main.began_us > until_us {
+                notes.push(format!(
+                    "The next backup is dated {}; --at with that time restores it.",
+                    time(main.began_us)
+                ));
+            }
+        }
+        if self.has_wrong_dates && self.wanted.until_us.is_some() {
+            notes.push(
+                "A clock was wrong: changes that are dated after their backup count as made before it.".to_owned(),
+            );
         }
         if let Some(restored_us) = main.restored_to_us.last() {
             notes.push(format!("This is the state of a cluster that was itself restored to {}.", time(*restored_us)));
@@ -175,9 +198,10 @@ impl Recovery {
     }
 
     /// Reads and checks the state, without which there is no restore.
-    pub async fn verify_state(&self) -> anyhow::Result<()> {
+    pub async fn verify_state(&mut self) -> anyhow::Result<()> {
         for shard in self.choice.shards.keys() {
-            self.state(*shard).await?;
+            let state = self.state(*shard).await?;
+            self.has_wrong_dates |= state.has_wrong_dates;
         }
         Ok(())
     }
@@ -205,13 +229,19 @@ impl Recovery {
     /// Lets the node of `data_dir` start from this state. It can be repeated, also after it was interrupted.
     pub(super) async fn stage(&mut self, data_dir: &Path) -> anyhow::Result<Staging> {
         let staging = Staging::begin(data_dir, &self.town.origin)?;
-        staging.write(&backup_file(ShardId::META), &self.meta)?;
+        let mut ancestor = Ancestor { cluster: self.choice.main().cluster.clone(), ends: BTreeMap::new() };
         let shards: Vec<u32> = self.choice.shards.keys().copied().filter(|shard| *shard != ShardId::META.0).collect();
         for shard in shards {
             let state = self.state(shard).await?;
             staging.write(&backup_file(ShardId(shard)), &state.bytes)?;
             self.stage_history(&staging, shard, &state).await?;
+            ancestor.ends.insert(shard, state.end.0);
         }
+        let mut town = self.town.clone();
+        town.ancestors.push(ancestor);
+        let mut meta = MetaBackup::decode(self.meta.clone())?;
+        town.store_in(&mut meta.documents);
+        staging.write(&backup_file(ShardId::META), &meta.encode())?;
         let path = |file: &File| format!("{AUDIT}/{}", file.path);
         let mut files = self.files(Part::Audit);
         files.retain(|file| !staging.has(&path(file)));
@@ -347,6 +377,11 @@ impl Recovery {
     }
 
     fn note_damage(&mut self, part: Part, damaged: &[File]) {
+        for file in damaged {
+            let objects = self.objects().of_file(part, file).into_iter().map(|(name, _)| name);
+            let objects = objects.collect::<Vec<_>>().join(", ");
+            self.notes.push(format!("warning: {} is damaged or gone; it is stored as {objects}", file.path));
+        }
         let Some((first, list)) = damaged.first().zip(self.lists.get_mut(&part)) else { return };
         let paths: BTreeSet<_> = damaged.iter().map(|file| &file.path).collect();
         list.files.retain(|file| !paths.contains(&file.path));
@@ -354,6 +389,41 @@ impl Recovery {
             "files are damaged or gone, such as {}; `kvarter backup --full` copies them again",
             first.path
         ));
+    }
+}
+
+/// The latest state must not silently be an older one.
+fn check_latest(inventory: &BackupInventory, wanted: &Wanted) -> anyhow::Result<()> {
+    let Some(DamagedBackup { number, error }) = inventory.damaged.last() else { return Ok(()) };
+    let is_of_town = |it: &&Manifest| wanted.town.as_ref().is_none_or(|town| it.town().starts_with(town));
+    let sound = inventory.manifests.iter().filter(is_of_town).max_by_key(|it| (!it.holds_orders, it.number()));
+    let Some(sound) = sound else { bail!("{error:#}") };
+    ensure!(
+        wanted.until_us.is_some() || sound.number() > *number,
+        "the latest backup is damaged. For the one before it, use --at {}: {error:#}",
+        time(sound.began_us)
+    );
+    Ok(())
+}
+
+/// Gives `documents` the kinds of `until_us`, and the dates by which their roles can go back. Returns warnings.
+fn go_back(
+    documents: &mut Documents,
+    choice: &Choice,
+    earlier: Option<&OtherBackup>,
+    until_us: i64,
+) -> anyhow::Result<Vec<String>> {
+    let main = choice.main();
+    match choice.earlier.as_ref().zip(earlier) {
+        Some((before, saved)) if main.began_us > until_us => {
+            later::correct_dates(documents, &saved.documents, before)?;
+            kinds::go_back(documents, &saved.documents, &(before.began_us..=main.copied_us()), until_us)
+        }
+        _ => {
+            let saved = documents.clone();
+            later::correct_dates(documents, &saved, main)?;
+            Ok(Vec::new())
+        }
     }
 }
 
@@ -367,25 +437,35 @@ async fn read_meta(vault: &Vault, manifest: &Manifest) -> anyhow::Result<MetaBac
     Ok(MetaBackup::decode(state::read(vault, ShardId::META.0, pieces, None).await?.bytes)?)
 }
 
-/// The backups before and after the chosen one. The error has the time of one that cannot be read.
-async fn read_others(
-    vault: &Vault,
-    choice: &Choice,
-) -> Result<(Option<OtherBackup>, Vec<OtherBackup>), (i64, anyhow::Error)> {
+/// The backups before and after the chosen one.
+async fn read_others(vault: &Vault, choice: &Choice) -> Result<(Option<OtherBackup>, Vec<OtherBackup>), DamagedBackup> {
     let mut others = Vec::new();
     for manifest in choice.earlier.iter().chain(&choice.later) {
         let began_us = manifest.began_us;
-        let documents = read_meta(vault, manifest).await.map_err(|error| (began_us, error))?.documents;
+        let documents = read_meta(vault, manifest)
+            .await
+            .map_err(|error| DamagedBackup { number: manifest.number(), error })?
+            .documents;
         others.push(OtherBackup { began_us, restored_to_us: choice.parted_us(manifest), documents });
     }
     let later = others.split_off(usize::from(choice.earlier.is_some()));
-    Ok((others.pop(), later))
+    let mut earlier = others.pop();
+    let following_us = later.iter().map(|later| later.began_us).fold(choice.main().began_us, i64::min);
+    // Its date says which erasures need no repeating. A wrong one must rule out none.
+    if let Some(earlier) = earlier.as_mut().filter(|earlier| earlier.began_us > following_us) {
+        earlier.began_us = 0;
+    }
+    Ok((earlier, later))
 }
 
 /// The history of each shard is that of the backup with its state.
-async fn read_lists(objects: Objects<'_>, choice: &Choice) -> anyhow::Result<BTreeMap<Part, FileList>> {
+async fn read_lists(
+    objects: Objects<'_>,
+    choice: &Choice,
+    notes: &mut Vec<String>,
+) -> anyhow::Result<BTreeMap<Part, FileList>> {
     let mut lists = objects.lists(&choice.main().lists).await?;
-    for (shard, manifest) in choice.shards.iter().filter(|(_, manifest)| manifest.began_us != choice.main().began_us) {
+    for (shard, manifest) in choice.shards.iter().filter(|(_, manifest)| manifest.number() != choice.main().number()) {
         let own = objects.lists(&manifest.lists).await?.remove(&Part::History);
         let Some(history) = lists.get_mut(&Part::History) else { break };
         let own = own.unwrap_or(FileList { failure: Some(OF_EARLIER_RELEASE.to_owned()), ..FileList::default() });
@@ -394,7 +474,12 @@ async fn read_lists(objects: Objects<'_>, choice: &Choice) -> anyhow::Result<BTr
         history.failure = history.failure.take().or(own.failure);
     }
     for manifest in &choice.later {
-        add_later(&mut lists, objects.lists(&manifest.lists).await?);
+        let later = objects.lists(&manifest.lists).await?;
+        for (part, list) in later.iter().filter(|(part, _)| **part != Part::History) {
+            let warning = |failure| format!("warning: a later backup lacks files of the {}: {failure}", part.title());
+            notes.extend(list.failure.as_ref().map(warning));
+        }
+        add_later(&mut lists, later);
     }
     Ok(lists)
 }
@@ -419,5 +504,22 @@ fn add_later(lists: &mut BTreeMap<Part, FileList>, mut later: BTreeMap<Part, Fil
             }
         }
         list.files = files.into_values().collect();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_damage_to_the_latest_backup_stops_a_restore_of_the_latest_state() {
+        let mut inventory = BackupInventory::default();
+        inventory.manifests.push(Manifest::sample("a", 0));
+        inventory.damaged.push(DamagedBackup { number: 1, error: anyhow::anyhow!("its name") });
+        let refusal = check_latest(&inventory, &Wanted::default()).unwrap_err().to_string();
+        assert!(refusal.ends_with("--at 1970-01-01T00:00:00Z: its name"), "{refusal}");
+        check_latest(&inventory, &Wanted { until_us: Some(0), ..Wanted::default() }).unwrap();
+        inventory.manifests.push(Manifest::sample("a", 2));
+        check_latest(&inventory, &Wanted::default()).unwrap();
     }
 }

@@ -1,12 +1,11 @@
-//! Which backups are kept, and the removal of what only the others need. Another town's backups are never touched.
+//! Which backups have expired. Another town's backups never do. Pure.
 
 use std::collections::BTreeSet;
 
-use super::files::Objects;
+use super::inventory::BackupInventory;
 use super::manifest::Manifest;
-use super::state;
+use super::timeline::DAY_US;
 
-const DAY_US: i64 = 24 * 3_600 * 1_000_000;
 /// Every backup of this time is kept, and before it the last one of each day.
 const ALL_KEPT_US: i64 = 2 * DAY_US;
 
@@ -18,96 +17,69 @@ pub struct Retention {
     pub count: Option<usize>,
 }
 
-/// Removes the backups that are not kept, and returns the others. The last of `manifests` was just taken.
-///
-/// Finding the files that no backup needs reads all lists, so it is done once a day, unless `is_urgent`.
-pub(super) async fn apply(
-    objects: Objects<'_>,
-    manifests: Vec<Manifest>,
-    retention: Retention,
-    is_urgent: bool,
-) -> anyhow::Result<Vec<Manifest>> {
-    let [.., before, newest] = &manifests[..] else { return Ok(manifests) };
-    let now_us = newest.began_us;
-    let is_new_day = day(before) != day(newest);
-    let is_kept = are_kept(&manifests, retention);
-    let (mut kept, mut old) = (Vec::new(), Vec::new());
-    for (manifest, is_kept) in manifests.into_iter().zip(is_kept) {
-        if is_kept { kept.push(manifest) } else { old.push(manifest) }
+impl Retention {
+    /// The numbers of the backups of `town` that are not kept at the cluster's confirmed time.
+    pub(super) fn expired(self, inventory: &BackupInventory, town: &str, confirmed_us: i64) -> BTreeSet<i64> {
+        let of_town: Vec<_> = inventory.manifests.iter().filter(|manifest| manifest.town() == town).collect();
+        let Some((newest, earlier)) = of_town.split_last() else { return BTreeSet::new() };
+        let mut expired = self.expired_before(newest, earlier, confirmed_us);
+        // A damaged manifest does not say whose it is.
+        if of_town.len() == inventory.manifests.len() && !newest.is_unconfirmed {
+            let oldest = of_town.iter().find(|manifest| !expired.contains(&manifest.number())).unwrap_or(newest);
+            let older = inventory.damaged.iter().map(|damaged| damaged.number).filter(|it| *it < oldest.number());
+            expired.extend(older.filter(|number| self.is_beyond(oldest.began_us.min(*number), confirmed_us)));
+        }
+        expired
     }
-    for manifest in &old {
-        objects.vault.delete(&manifest.name()).await?;
-    }
-    for piece in pieces(&old).difference(&pieces(&kept)) {
-        objects.vault.delete(piece).await?;
-    }
-    if is_urgent || is_new_day {
-        // A backup that still runs has stored objects that no manifest names yet.
-        sweep(objects, &kept, if is_urgent { i64::MAX } else { now_us - DAY_US }).await?;
-    }
-    Ok(kept)
-}
 
-/// For each of `manifests`, which are ordered by time.
-fn are_kept(manifests: &[Manifest], retention: Retention) -> Vec<bool> {
-    let Some(newest) = manifests.last() else { return Vec::new() };
-    let span_us = i64::from(retention.days) * DAY_US;
-    let mut seen_days = BTreeSet::new();
-    let mut own_count = 0;
-    let mut reaches_back = span_us == 0;
-    let is_kept = |manifest: &Manifest| {
-        let is_own = manifest.cluster == newest.cluster;
-        // An unconfirmed restore may be the wrong one.
-        if manifest.town() != newest.town() || (newest.is_unconfirmed && !is_own) {
-            return true;
-        }
-        own_count += usize::from(is_own);
-        if let Some(count) = retention.count.filter(|_| is_own) {
-            return own_count <= count;
-        }
-        let is_last_of_day = seen_days.insert((manifest.cluster.clone(), day(manifest)));
-        let age_us = newest.began_us - manifest.began_us;
-        if age_us <= span_us {
-            return is_last_of_day || age_us <= ALL_KEPT_US;
+    fn expired_before(self, newest: &Manifest, earlier: &[&Manifest], confirmed_us: i64) -> BTreeSet<i64> {
+        let mut expired = BTreeSet::new();
+        let mut beyond: Vec<&Manifest> = Vec::new();
+        let mut seen_days = BTreeSet::from([(&newest.cluster, day(newest))]);
+        let mut own_count = 1;
+        let mut date_us = newest.began_us;
+        for manifest in earlier.iter().rev() {
+            // One that is dated in the future is at least as old as the next one.
+            let is_ahead = manifest.began_us > newest.began_us;
+            if !is_ahead {
+                date_us = manifest.began_us;
+            }
+            let is_own = manifest.cluster == newest.cluster;
+            own_count += usize::from(is_own);
+            let is_last_of_day = seen_days.insert((&manifest.cluster, day(manifest)));
+            let is_kept = match self.count {
+                Some(count) if is_own => own_count <= count,
+                // An unconfirmed restore may be the wrong one.
+                _ if newest.is_unconfirmed && !is_own => true,
+                _ if self.is_beyond(date_us, confirmed_us) => {
+                    beyond.extend((is_last_of_day && !is_ahead).then_some(*manifest));
+                    false
+                }
+                _ => is_last_of_day || confirmed_us - date_us <= ALL_KEPT_US,
+            };
+            if !is_kept {
+                expired.insert(manifest.number());
+            }
         }
         // One more has the state at the beginning of the span.
-        let is_needed = is_last_of_day && !reaches_back && retention.count.is_none();
-        reaches_back |= is_needed;
-        is_needed
-    };
-    let mut newest_first: Vec<bool> = manifests.iter().rev().map(is_kept).collect();
-    newest_first.reverse();
-    newest_first
+        if let Some(last) = beyond.iter().max_by_key(|manifest| manifest.began_us)
+            && self.days > 0
+            && self.count.is_none()
+        {
+            expired.remove(&last.number());
+        }
+        expired
+    }
+
+    /// Zero days are an order to erase, which needs no clock.
+    fn is_beyond(self, date_us: i64, confirmed_us: i64) -> bool {
+        self.days == 0 || confirmed_us.saturating_sub(date_us) > i64::from(self.days).saturating_mul(DAY_US)
+    }
 }
 
 /// In UTC.
-fn day(manifest: &Manifest) -> i64 {
+pub(super) fn day(manifest: &Manifest) -> i64 {
     manifest.began_us.div_euclid(DAY_US)
-}
-
-fn pieces(manifests: &[Manifest]) -> BTreeSet<String> {
-    manifests.iter().flat_map(Manifest::pieces).map(|piece| piece.name.clone()).collect()
-}
-
-/// Deletes the objects from before `until_us` that none of the `kept` backups names, also those of interrupted ones.
-async fn sweep(objects: Objects<'_>, kept: &[Manifest], until_us: i64) -> anyhow::Result<()> {
-    let mut needed = pieces(kept);
-    for manifest in kept.iter().filter(|manifest| manifest.town() == objects.town) {
-        let mut unread = manifest.lists.clone();
-        unread.retain(|_, name| needed.insert(name.clone()));
-        for (part, list) in objects.lists(&unread).await? {
-            needed.extend(list.files.iter().flat_map(|file| objects.of_file(part, file)).map(|(name, _)| name));
-        }
-    }
-    let shards: BTreeSet<u32> = kept.iter().flat_map(|manifest| manifest.shards.keys().copied()).collect();
-    for folder in shards.into_iter().map(state::folder).chain([objects.folder()]) {
-        for object in objects.vault.objects(&folder).await? {
-            if object.modified_us < until_us && !needed.contains(&object.name) {
-                objects.vault.delete(&object.name).await?;
-            }
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]
@@ -118,8 +90,23 @@ mod tests {
     const MONTH: Retention = Retention { days: 30, count: None };
 
     fn keep(manifests: &mut Vec<Manifest>, retention: Retention) {
-        let mut is_kept = are_kept(manifests, retention).into_iter();
-        manifests.retain(|_| is_kept.next() == Some(true));
+        let confirmed_us = manifests.last().unwrap().began_us;
+        keep_at(manifests, retention, confirmed_us);
+    }
+
+    fn keep_at(manifests: &mut Vec<Manifest>, retention: Retention, confirmed_us: i64) {
+        let mut inventory = BackupInventory::default();
+        inventory.manifests.clone_from(manifests);
+        let expired = retention.expired(&inventory, "t", confirmed_us);
+        manifests.retain(|manifest| !expired.contains(&manifest.number()));
+    }
+
+    /// Of backups that were taken in this order, and have these days as their dates.
+    fn kept_days(days: &[i64], retention: Retention, confirmed_day: i64) -> Vec<i64> {
+        let backup = |(number, day)| Manifest { number: Some(number), ..Manifest::sample("a", day * DAY_US) };
+        let mut manifests = (0..).zip(days.iter().copied()).map(backup).collect();
+        keep_at(&mut manifests, retention, confirmed_day * DAY_US);
+        manifests.iter().map(day).collect()
     }
 
     fn clusters(manifests: &[Manifest]) -> Vec<&str> {
@@ -160,5 +147,21 @@ mod tests {
         let mut manifests = vec![other, Manifest::sample("a", 2), Manifest::sample("a", 99 * DAY_US)];
         keep(&mut manifests, Retention { days: 0, count: None });
         assert_eq!(clusters(&manifests), ["other", "a"]);
+    }
+
+    #[test]
+    fn backups_expire_only_by_the_confirmed_time() {
+        assert_eq!(kept_days(&[1, 2, 2, 400], MONTH, 2), [1, 2, 2, 400]);
+        assert_eq!(kept_days(&[1, 2, 2, 400], MONTH, 400), [2, 400]);
+        assert_eq!(kept_days(&[1, 400, 2], Retention { days: 0, count: None }, 0), [2]);
+    }
+
+    #[test]
+    fn a_backup_with_a_wrong_date_displaces_no_other_and_expires() {
+        assert_eq!(kept_days(&[1, 400, 2, 3], MONTH, 3), [1, 400, 2, 3]);
+        assert_eq!(kept_days(&[1, 400, 2, 3], Retention { count: Some(2), ..MONTH }, 3), [2, 3]);
+        assert_eq!(kept_days(&[1, 400, 2, 3, 33], MONTH, 33), [2, 3, 33]);
+        assert_eq!(kept_days(&[360, 400, 400, 1], MONTH, 1), [360, 400, 400, 1]);
+        assert_eq!(kept_days(&[360, 400, 400, 1, 401], MONTH, 401), [360, 400, 400, 401]);
     }
 }

@@ -1,6 +1,6 @@
 //! Copies the files of each part of a backup from where they are: nodes, the portal's store, and this machine.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -29,8 +29,8 @@ const HISTORY_PASSES: usize = 10;
 
 pub(super) struct Copier<'a> {
     pub(super) objects: Objects<'a>,
-    /// The objects that need not be stored again.
-    pub(super) stored: BTreeSet<String>,
+    /// The objects that need not be stored again, with their lengths.
+    pub(super) stored: BTreeMap<String, u64>,
     pub(super) added_bytes: u64,
 }
 
@@ -120,7 +120,7 @@ impl Copier<'_> {
             }
             let objects = self.objects;
             let stored = copied.iter().flat_map(|file| objects.of_file(Part::History, file));
-            self.stored.extend(stored.map(|(name, _)| name));
+            self.stored.extend(stored.map(|(name, range)| (name, range.end - range.start)));
         }
         bail!("the files of {} expire faster than they are copied: raise `history.bytes`", ShardId(*shard))
     }
@@ -175,7 +175,7 @@ impl Copier<'_> {
         files: Vec<File>,
         read: impl AsyncFn(&File, Range<u64>) -> anyhow::Result<Option<Vec<u8>>>,
     ) -> anyhow::Result<Vec<File>> {
-        let (files, added) = self.objects.store(part, files, |name| self.stored.contains(name), read).await?;
+        let (files, added) = self.objects.store(part, files, &self.stored, read).await?;
         self.added_bytes += added;
         Ok(files)
     }

@@ -12,9 +12,11 @@ use kvarter_api::v1::{ClusterStatus, ErrorReason, ShardStatus};
 use kvarter_api::{ApiError, Client};
 use kvarter_cluster::{LogIndex, ShardId, StateMachine as _, backup_end, backup_state, cut_backup};
 use kvarter_history::{Cut, Draft};
+use tokio::time::Instant;
 
+use super::files::short_digest;
 use super::manifest::Piece;
-use super::{Vault, time};
+use super::{Vault, time, timeline};
 use crate::history::rows;
 
 /// A state is reused for a day, so that later backups do not have what was erased since.
@@ -23,11 +25,15 @@ const REUSED_MAX_US: i64 = 24 * 3_600 * 1_000_000;
 const BEHIND_BYTES: u64 = 64 << 20;
 /// The entries of a file of history are of one hour.
 const FILE_SPAN_MAX_US: i64 = 3_600 * 1_000_000;
+/// The times of two sound nodes differ by less.
+const SKEW_MAX_US: i64 = 2_000_000;
 
 /// A shard's state at some time, as a node restores it.
 pub(super) struct State {
     pub(super) bytes: Bytes,
     pub(super) end: LogIndex,
+    /// Some entries are dated after the backup that copied them.
+    pub(super) has_wrong_dates: bool,
     shard: ShardId,
     /// The entry at which the state was copied in full. Only the entries after it are known.
     copied: LogIndex,
@@ -37,6 +43,12 @@ pub(super) struct State {
 
 pub(super) fn folder(shard: u32) -> String {
     format!("shard-{shard}")
+}
+
+/// Whether a backup could have written a piece of this name.
+pub(super) fn is_piece(name: &str) -> bool {
+    let numbers = name.split_once('/').and_then(|(_folder, name)| name.split_once('-'));
+    numbers.is_some_and(|(time, last)| time.len() == 20 && time.parse::<i64>().is_ok() && last.parse::<u64>().is_ok())
 }
 
 /// Clients for the reachable nodes with a replica of the shard, the leader first.
@@ -49,15 +61,18 @@ pub(super) fn replicas(client: &Client, status: &ClusterStatus, shard: &ShardSta
 }
 
 /// Stores what is new since the `earlier` pieces, or else the whole state. Returns the pieces of the new backup.
+/// The cluster was `asked` for its time, and answered `now_us`.
 pub(super) async fn take(
     vault: &Vault,
     replicas: &[Client],
     shard: u32,
     earlier: &[Piece],
     now_us: i64,
+    asked: Instant,
 ) -> anyhow::Result<Vec<Piece>> {
-    let stored = vault.list(&folder(shard)).await?;
-    let is_reused = goes_on(shard, earlier, now_us) && earlier.iter().all(|piece| stored.contains(&piece.name));
+    let stored = vault.lengths(&folder(shard)).await?;
+    let is_stored = |piece: &Piece| stored.get(&piece.name) == Some(&piece.bytes);
+    let is_reused = goes_on(shard, earlier, now_us) && earlier.iter().all(is_stored);
     let mut pieces = if is_reused { earlier.to_vec() } else { Vec::new() };
     let after = pieces.last().map(|piece| piece.last);
     let (last, bytes) = match fetch(replicas, shard, after).await {
@@ -69,18 +84,28 @@ pub(super) async fn take(
     };
     if !bytes.is_empty() {
         let name = format!("{}/{now_us:020}-{last}", folder(shard));
-        pieces.push(Piece { bytes: bytes.len() as u64, last, began_us: now_us, name: name.clone() });
+        let copied_us = Some(now_us + i64::try_from(asked.elapsed().as_micros())?);
+        let checksum = Some(short_digest(&bytes));
+        pieces.push(Piece {
+            bytes: bytes.len() as u64,
+            last,
+            began_us: now_us,
+            copied_us,
+            checksum,
+            name: name.clone(),
+        });
         vault.put(&name, bytes).await?;
     }
     Ok(pieces)
 }
 
 /// Whether the next backup only adds to these pieces: until the entries after a state are as long as the state, or
-/// the state is old.
+/// the state is old. It never builds on a piece without a checksum, or on one that is dated in the future.
 fn goes_on(shard: u32, pieces: &[Piece], now_us: i64) -> bool {
     let behind: u64 = pieces.iter().skip(1).map(|piece| piece.bytes).sum();
     let is_reused = |state: &Piece| behind <= state.bytes.max(BEHIND_BYTES) && now_us - state.began_us < REUSED_MAX_US;
-    shard != ShardId::META.0 && pieces.first().is_some_and(is_reused)
+    let is_trusted = |piece: &Piece| piece.checksum.is_some() && piece.began_us < now_us;
+    shard != ShardId::META.0 && pieces.first().is_some_and(is_reused) && pieces.iter().all(is_trusted)
 }
 
 /// The first answer of a replica, or else the first error.
@@ -110,58 +135,99 @@ pub(super) fn is_gone(error: &anyhow::Error) -> bool {
 
 /// Reads and checks a shard's state at `until_us`, or its latest one.
 pub(super) async fn read(vault: &Vault, shard: u32, pieces: &[Piece], until_us: Option<i64>) -> anyhow::Result<State> {
-    let mut bytes = Vec::new();
+    let shard = ShardId(shard);
+    let mut whole = Vec::new();
+    let mut dates = EntryDates::default();
     let mut sound = "an earlier time".to_owned();
     for piece in pieces {
         let remedy = || format!("this state cannot be read. Use --at with {sound}, or take a new backup with --full");
-        bytes.extend_from_slice(&vault.get(&piece.name).await.with_context(remedy)?);
+        let content = Bytes::from(piece.read(vault).await.with_context(remedy)?);
+        each_entry(&content, |facts| dates.push(piece, facts.time_us)).with_context(|| piece.name.clone())?;
+        whole.extend_from_slice(&content);
         sound = time(piece.began_us);
     }
+    let whole = Bytes::from(whole);
+    let mut kept = 0..timeline::count_until(&dates.dates_us, until_us.unwrap_or(i64::MAX));
+    let bytes = whole.slice(..cut_backup(&whole, |_payload| kept.next().is_some())?);
+    let end = backup_end(&bytes, shard).with_context(|| format!("the backup of {shard}"))?;
     let copied = LogIndex(pieces.first().map_or(0, |state| state.last));
-    State::cut(bytes.into(), ShardId(shard), copied, until_us)
-        .with_context(|| format!("the backup of {}", ShardId(shard)))
+    Ok(State { bytes, end, has_wrong_dates: dates.has_wrong, shard, copied, whole })
+}
+
+/// When the entries of a backup were written, as far as that is known.
+#[derive(Default)]
+struct EntryDates {
+    dates_us: Vec<i64>,
+    has_wrong: bool,
+}
+
+impl EntryDates {
+    /// An entry that is dated after its copy has the date of its backup.
+    fn push(&mut self, piece: &Piece, time_us: i64) {
+        let is_wrong = time_us > piece.copied_us().saturating_add(SKEW_MAX_US);
+        self.has_wrong |= is_wrong;
+        self.dates_us.push(if is_wrong { piece.began_us } else { time_us });
+    }
 }
 
 impl State {
-    fn cut(whole: Bytes, shard: ShardId, copied: LogIndex, until_us: Option<i64>) -> anyhow::Result<Self> {
-        let length = each_entry(&whole, |facts| until_us.is_none_or(|until_us| facts.time_us <= until_us))?;
-        let bytes = whole.slice(..length);
-        Ok(Self { end: backup_end(&bytes, shard)?, bytes, shard, copied, whole })
-    }
-
     /// What takes the rows of the entries after `until_us` out of the file of history that begins at `first`.
     pub(super) fn cut_of_history(&self, until_us: i64, first: LogIndex, catalog: &Catalog) -> anyhow::Result<Cut> {
         // The later entries are not applied, since one of them may be the cause of the restore.
         let state: ShardState = backup_state(&self.bytes, self.shard)?;
+        // Adds the rows near that time to a draft, and returns the ids of the imports.
+        let scan = |entries: &Bytes, mut draft: Option<&mut Draft>| {
+            let mut imports = BTreeSet::new();
+            each_entry(entries, |facts| {
+                if let Some(draft) = &mut draft
+                    && (facts.time_us - until_us).abs() <= FILE_SPAN_MAX_US
+                {
+                    rows::add(draft, facts, &state, catalog);
+                }
+                for fact in &facts.facts {
+                    if let Some(Fact::ImportExtended(extended)) = &fact.fact {
+                        imports.insert(extended.id.clone());
+                    }
+                }
+            })?;
+            anyhow::Ok(imports)
+        };
         let mut earlier = (self.copied < first).then(|| Draft::after(0));
         let mut later = Draft::after(0);
-        let (mut earlier_imports, mut later_imports) = (BTreeSet::new(), BTreeSet::new());
-        let mut is_later = false;
-        each_entry(&self.whole, |facts| {
-            is_later |= facts.time_us > until_us;
-            let draft = if is_later { Some(&mut later) } else { earlier.as_mut() };
-            if let Some(draft) = draft
-                && (facts.time_us - until_us).abs() <= FILE_SPAN_MAX_US
-            {
-                rows::add(draft, facts, &state, catalog);
-            }
-            let imports = if is_later { &mut later_imports } else { &mut earlier_imports };
-            for fact in &facts.facts {
-                if let Some(Fact::ImportExtended(extended)) = &fact.fact {
-                    imports.insert(extended.id.clone());
-                }
-            }
-            true
-        })?;
+        let earlier_imports = scan(&self.bytes, earlier.as_mut())?;
+        let later_imports = scan(&self.whole.slice(self.bytes.len()..), Some(&mut later))?;
         Ok(Cut::new(until_us, earlier.as_ref(), &later, &later_imports - &earlier_imports))
     }
 }
 
-/// Visits entries while `goes_on`, and returns the length of the backup before the one at which it stopped.
-fn each_entry(backup: &Bytes, mut goes_on: impl FnMut(&Facts) -> bool) -> anyhow::Result<usize> {
-    let mut damage = None;
-    let length = cut_backup(backup, |payload| {
-        ShardState::decode(payload).map_err(|error| damage = Some(error)).is_ok_and(|facts| goes_on(&facts))
+fn each_entry(backup: &Bytes, mut visit: impl FnMut(&Facts)) -> anyhow::Result<()> {
+    let mut outcome = Ok(());
+    cut_backup(backup, |payload| {
+        outcome = ShardState::decode(payload).map(|facts| visit(&facts));
+        outcome.is_ok()
     })?;
-    damage.map_or(Ok(length), |damage| Err(damage.into()))
+    Ok(outcome?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_that_are_dated_in_the_future_are_restored_with_their_backup() {
+        let piece = Piece { began_us: 40, copied_us: Some(45), ..Piece::default() };
+        let mut dates = EntryDates::default();
+        for time_us in [10, timeline::DAY_US, 20, 30, timeline::DAY_US, 44] {
+            dates.push(&piece, time_us);
+        }
+        assert_eq!([15, 25, 40, 50].map(|until_us| timeline::count_until(&dates.dates_us, until_us)), [1, 3, 5, 6]);
+    }
+
+    #[test]
+    fn a_backup_builds_only_on_past_pieces_with_checksums() {
+        let piece = |checksum| [Piece { began_us: 20, checksum, ..Piece::default() }];
+        assert!(goes_on(1, &piece(Some(short_digest(""))), 30));
+        assert!(!goes_on(1, &piece(Some(short_digest(""))), 10));
+        assert!(!goes_on(1, &piece(None), 30));
+    }
 }

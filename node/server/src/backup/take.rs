@@ -8,12 +8,18 @@ use kvarter_api::Client;
 use kvarter_cluster::ShardId;
 use kvarter_conventions::portal_store::{self, VOTE_SEALED_KEY};
 use kvarter_history::range;
+use tokio::time::Instant;
 
+use super::cleanup::{Cleanup, Sweep};
 use super::contents::{self, Contents};
 use super::files::{File, FileList, Objects, Part, Progress};
+use super::inventory::BackupInventory;
 use super::manifest::Manifest;
+use super::running::Marker;
 use super::sources::{Copier, Listing};
+use super::timeline::DAY_US;
 use super::{Retention, Vault, retention, state, time};
+use crate::api::microseconds;
 
 pub struct TakeOptions {
     pub retention: Retention,
@@ -29,6 +35,8 @@ pub struct Taken {
     pub added: Added,
     /// Whether a part that was asked for could not be read.
     pub has_failed_part: bool,
+    /// Sentences about damaged and foreign files, and about what was not deleted.
+    pub notes: Vec<String>,
 }
 
 /// What a backup added to the vault.
@@ -40,11 +48,24 @@ pub struct Added {
     pub bytes: u64,
 }
 
-/// Takes a backup at `now_us`, and removes those that are no longer to be kept.
+/// A backup whose manifest is written.
+struct StoredBackup {
+    manifest: Manifest,
+    lists: BTreeMap<Part, FileList>,
+    /// The backups before it.
+    inventory: BackupInventory,
+    /// The cluster's confirmed time.
+    confirmed_us: i64,
+    added: Added,
+    notes: Vec<String>,
+}
+
+/// Takes a backup, and removes those that are no longer to be kept. `local_us` is the time of this machine, which dates
+/// the backup only if the nodes are of an earlier release.
 pub async fn take(
     client: &Client,
     vault: &Vault,
-    now_us: i64,
+    local_us: i64,
     options: &TakeOptions,
     progress: &Progress,
 ) -> anyhow::Result<Taken> {
@@ -52,51 +73,143 @@ pub async fn take(
         options.included.is_empty() || vault.is_encrypted(),
         "settings have secrets, so --include needs --key-file"
     );
+    let marker = Marker::set(vault).await?;
+    let stored = marker.renew_during(Box::pin(store(client, vault, local_us, options, progress))).await;
+    let removed = marker.remove().await;
+    let StoredBackup { manifest, lists, mut inventory, confirmed_us, added, mut notes } = stored?;
+
+    let objects = Objects { vault, town: manifest.town(), progress };
+    remove_destroyed_keys(objects, &lists[&Part::Portal]).await?;
+    let is_new_day = inventory.manifests.last().is_some_and(|last| retention::day(last) != retention::day(&manifest));
+    let sweep = match removed {
+        Ok(_) if options.is_whole => Sweep::All,
+        Ok(store_us) if is_new_day => Sweep::Old { store_us },
+        Ok(_) => Sweep::Nothing,
+        Err(error) => {
+            notes.push(format!("warning: the backup could not remove its marker: {error:#}"));
+            Sweep::Nothing
+        }
+    };
+    let cleanup = Cleanup { objects, retention: options.retention, taken: manifest.number(), confirmed_us, sweep };
+    let undeleted = cleanup.run(&mut inventory).await?;
+    notes.extend(inventory.notes());
+    notes.extend(undeleted);
+    if manifest.began_us - confirmed_us > DAY_US {
+        notes.push(
+            "note: backups do not age while the cluster's time is not confirmed: see `kvarter doctor`".to_owned(),
+        );
+    }
+    let contents = contents::of(vault, &inventory.manifests, &manifest, &lists);
+    Ok(Taken { contents, added, has_failed_part: lists.values().any(|list| list.failure.is_some()), notes })
+}
+
+async fn store(
+    client: &Client,
+    vault: &Vault,
+    local_us: i64,
+    options: &TakeOptions,
+    progress: &Progress,
+) -> anyhow::Result<StoredBackup> {
+    let inventory = BackupInventory::read(vault).await?;
+    let asked = Instant::now();
     let status = client.cluster_status().await?;
-    let mut manifest = Manifest::new(&status, now_us);
-    let mut manifests = Manifest::all(vault).await?;
-    check_place(vault, &manifests, &manifest)?;
-    let before = manifests.iter().rfind(|before| before.cluster == status.cluster).cloned().unwrap_or_default();
+    let calendar = status.calendar.unwrap_or_default();
+    let now_us = calendar.time.map_or(local_us, microseconds);
+    let confirmed_us = calendar.confirmed_time.map_or(0, microseconds);
+    let mut manifest = Manifest::new(&status, now_us, inventory.numbers().max());
+    let objects = Objects { vault, town: status.town_id(), progress };
+    check_key(objects, &inventory).await?;
+    check_place(vault, &inventory.manifests, &manifest)?;
+    let before = inventory.manifests.iter().rfind(|before| before.cluster == status.cluster);
+    let reused = if options.is_whole { None } else { before };
 
     // The meta group is last, so that it has every district and kind of the shards.
     let mut shards = BTreeMap::new();
     for shard in status.shards.iter().rev() {
         let replicas = state::replicas(client, &status, shard)?;
-        let earlier = before.shards.get(&shard.shard).filter(|_| !options.is_whole).map_or(&[][..], Vec::as_slice);
-        manifest.shards.insert(shard.shard, state::take(vault, &replicas, shard.shard, earlier, now_us).await?);
+        let earlier = reused.and_then(|reused| reused.shards.get(&shard.shard)).map_or(&[][..], Vec::as_slice);
+        manifest.shards.insert(shard.shard, state::take(vault, &replicas, shard.shard, earlier, now_us, asked).await?);
         shards.insert(shard.shard, replicas);
     }
 
-    let objects = Objects { vault, town: status.town_id(), progress };
-    let stored: BTreeSet<_> = vault.list(&objects.folder()).await?.into_iter().collect();
-    let mut copier =
-        Copier { objects, stored: if options.is_whole { BTreeSet::new() } else { stored }, added_bytes: 0 };
-    let mut earlier = before.lists;
-    if before.cluster.is_empty() {
-        // A restored cluster has the store of the one before it, also if that is not filled yet.
-        let of_town = manifests.iter().rev().filter(|other| other.town() == manifest.town());
-        earlier
-            .extend(of_town.filter_map(|other| Some((Part::Portal, other.lists.get(&Part::Portal)?.clone()))).take(1));
+    let mut notes = Vec::new();
+    let stored = objects.stored().await?;
+    let mut earlier = earlier_lists(objects, &inventory.manifests, &status.cluster, &mut notes).await?;
+    for (part, list) in &mut earlier {
+        list.files.retain(|file| objects.of_file(*part, file).iter().all(|(name, _)| stored.contains_key(name)));
     }
-    let earlier = objects.lists(&earlier).await?;
+    let mut copier =
+        Copier { objects, stored: if options.is_whole { BTreeMap::new() } else { stored }, added_bytes: 0 };
     let lists = copy_files(&mut copier, &mut manifest, shards, earlier, options).await;
     for (part, list) in &lists {
-        manifest.lists.insert(*part, objects.put_list(list, |name| copier.stored.contains(name)).await?);
+        manifest.lists.insert(*part, objects.put_list(list).await?);
     }
-    vault.put(&manifest.name(), serde_json::to_vec_pretty(&manifest)?).await?;
+    check_presence(objects, &manifest, &lists).await?;
+    vault.put(&manifest.name(), manifest.encode()?).await?;
 
-    remove_destroyed_keys(objects, &lists[&Part::Portal]).await?;
-    manifests.push(manifest.clone());
-    let kept = retention::apply(objects, manifests, options.retention, options.is_whole).await?;
     let new_pieces = || manifest.pieces().filter(|piece| piece.began_us == now_us);
+    let states = manifest.shards.values().filter_map(|pieces| pieces.first());
     let added = Added {
         pieces: new_pieces().count() as u64,
-        states: manifest.shards.values().filter(|pieces| pieces.first().is_some_and(|it| it.began_us == now_us)).count()
-            as u64,
+        states: states.filter(|state| state.began_us == now_us).count() as u64,
         bytes: new_pieces().map(|piece| piece.bytes).sum::<u64>() + copier.added_bytes,
     };
-    let contents = contents::of(vault, &kept, &manifest, &lists);
-    Ok(Taken { contents, added, has_failed_part: lists.values().any(|list| list.failure.is_some()) })
+    Ok(StoredBackup { manifest, lists, inventory, confirmed_us, added, notes })
+}
+
+/// The last list of each part that can be read. `notes` gets the later ones.
+async fn earlier_lists(
+    objects: Objects<'_>,
+    manifests: &[Manifest],
+    cluster: &str,
+    notes: &mut Vec<String>,
+) -> anyhow::Result<BTreeMap<Part, FileList>> {
+    let mut lists = BTreeMap::new();
+    let mut tried = BTreeSet::new();
+    let of_town = manifests.iter().rev().filter(|manifest| manifest.town() == objects.town);
+    let (own, others): (Vec<_>, Vec<_>) = of_town.partition(|manifest| manifest.cluster == cluster);
+    // A restored cluster has the store of the one before it, also if that is not filled yet.
+    let stores = others.iter().filter_map(|manifest| manifest.lists.get_key_value(&Part::Portal));
+    for (part, name) in own.iter().flat_map(|manifest| &manifest.lists).chain(stores) {
+        if lists.contains_key(part) || !tried.insert((part, name)) {
+            continue;
+        }
+        match objects.list(name).await {
+            Ok(list) => drop(lists.insert(*part, list)),
+            Err(error) if Vault::is_out_of_order(&error) => return Err(error),
+            Err(error) => notes.push(format!("warning: a list of an earlier backup cannot be read: {error:#}")),
+        }
+    }
+    Ok(lists)
+}
+
+/// A backup of an earlier release deletes without regard to markers.
+async fn check_presence(
+    objects: Objects<'_>,
+    manifest: &Manifest,
+    lists: &BTreeMap<Part, FileList>,
+) -> anyhow::Result<()> {
+    let mut present = BTreeSet::new();
+    for folder in manifest.shards.keys().copied().map(state::folder).chain([objects.folder()]) {
+        present.extend(objects.vault.list(&folder).await?);
+    }
+    let pieces = manifest.pieces().map(|piece| piece.name.clone());
+    let files = lists.iter().flat_map(|(part, list)| objects.of_list(*part, list));
+    for name in pieces.chain(files).chain(manifest.lists.values().cloned()) {
+        ensure!(present.contains(&name), "{name} in {} was deleted during the backup: repeat it", objects.vault);
+    }
+    Ok(())
+}
+
+/// With a wrong key, all manifests look damaged, and a backup would overwrite objects that they need.
+async fn check_key(objects: Objects<'_>, inventory: &BackupInventory) -> anyhow::Result<()> {
+    if let Some(damaged) = inventory.damaged.last()
+        && inventory.manifests.is_empty()
+        && !objects.has_readable_list().await?
+    {
+        bail!("{:#}. No backup there can be read: if the key is right, use a new place", damaged.error);
+    }
+    Ok(())
 }
 
 fn check_place(vault: &Vault, manifests: &[Manifest], next: &Manifest) -> anyhow::Result<()> {
@@ -110,7 +223,6 @@ fn check_place(vault: &Vault, manifests: &[Manifest], next: &Manifest) -> anyhow
             next.town()
         );
     }
-    ensure!(newest.began_us < next.began_us, "the newest backup is from the future, {}", time(newest.began_us));
     Ok(())
 }
 
@@ -238,5 +350,21 @@ mod tests {
         let empty = Manifest { town: Some("empty".to_owned()), ..Manifest::sample("empty", 2) };
         let refusal = check_place(&vault, &[released], &empty).unwrap_err().to_string();
         assert!(refusal.contains("backups of another town, t,"), "{refusal}");
+    }
+
+    #[tokio::test]
+    async fn a_place_whose_only_manifest_is_damaged_takes_backups_with_its_key_alone() {
+        let directory = tempfile::tempdir().unwrap();
+        let place = directory.path().to_str().unwrap();
+        let key = directory.path().join("key");
+        std::fs::write(&key, [b'a'; 32]).unwrap();
+        let vault = Vault::open(place, Some(&key)).unwrap();
+        let objects = Objects { vault: &vault, town: "t", progress: &Progress::new(|_| {}) };
+        objects.put_list(&FileList::default()).await.unwrap();
+        vault.put(&Manifest::sample("a", 1).name(), vec![0; 100]).await.unwrap();
+        let inventory = BackupInventory::read(&vault).await.unwrap();
+        check_key(objects, &inventory).await.unwrap();
+        let keyless = Objects { vault: &Vault::open_plain(place).unwrap(), ..objects };
+        assert!(check_key(keyless, &inventory).await.unwrap_err().to_string().contains("if the key is right"));
     }
 }

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use kvarter_actors::kind_changes::KindChanges;
 use kvarter_actors::recovery::{BACKUP_FAILED, BACKUP_LACKS, ORDERS_HELD, RESTORE_WAITS};
 use kvarter_api::v1::Restore;
 use kvarter_cluster::{Cluster, MetaError, MetaView};
@@ -25,6 +26,19 @@ pub(crate) struct Town {
     /// Tells the last restore from one of another backup or time.
     #[prost(string, tag = "3")]
     pub(super) origin: String,
+    /// The oldest first. Restores of earlier releases added none.
+    #[prost(message, repeated, tag = "4")]
+    pub(crate) ancestors: Vec<Ancestor>,
+}
+
+/// An earlier cluster whose logs this one continues.
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct Ancestor {
+    #[prost(string, tag = "1")]
+    pub(crate) cluster: String,
+    /// The last restored entry of each shard.
+    #[prost(btree_map = "uint32, uint64", tag = "2")]
+    pub(crate) ends: BTreeMap<u32, u64>,
 }
 
 impl Town {
@@ -43,7 +57,7 @@ impl Town {
 
     /// Makes these the documents of a cluster that waits for the confirmation of the last restore.
     pub(super) fn store_in(&self, documents: &mut BTreeMap<String, Bytes>) {
-        for of_earlier_cluster in [ORDERS_HELD, BACKUP_FAILED, BACKUP_LACKS] {
+        for of_earlier_cluster in [ORDERS_HELD, BACKUP_FAILED, BACKUP_LACKS, KindChanges::DOCUMENT] {
             documents.remove(of_earlier_cluster);
         }
         let content = Bytes::from(self.encode_to_vec());

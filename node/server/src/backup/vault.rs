@@ -1,8 +1,11 @@
 //! Stores backups in a directory or an object store, encrypted if there is a key; history too, never encrypted.
 
+mod directory;
+
+use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::path::Path;
-use std::{fmt, iter};
+use std::path::{Path, PathBuf};
+use std::{fmt, io, iter};
 
 use anyhow::{Context, ensure};
 use bytes::Bytes;
@@ -24,12 +27,16 @@ const KEY_BYTES_MIN: usize = 32;
 const PART_BYTES: usize = 8 << 20;
 /// Limit of one request; `AWS_TIMEOUT` and the like override it. A part takes that long at 30 kB/s.
 const REQUEST_TIMEOUT: (&str, &str) = ("timeout", "5m");
+/// The error number of a disk that cannot read a sector.
+const EIO: i32 = 5;
 
 /// Objects by name. Each is stored entirely or not at all.
 pub struct Vault {
     place: String,
     store: Box<dyn ObjectStore>,
     directory: Name,
+    /// `None`: it is an object store.
+    local: Option<PathBuf>,
     key: Option<LessSafeKey>,
 }
 
@@ -71,7 +78,8 @@ impl Vault {
         let (store, directory) = object_store::parse_url_opts(&url, options).with_context(|| place.to_owned())?;
         // Later backups build on these files, so they must survive a power cut.
         let store = if url.scheme() == "file" { Box::new(LocalFileSystem::new().with_fsync(true)) } else { store };
-        Ok(Self { place: place.to_owned(), store, directory, key: None })
+        let local = if url.scheme() == "file" { url.to_file_path().ok() } else { None };
+        Ok(Self { place: place.to_owned(), store, directory, local, key: None })
     }
 
     pub(super) fn is_encrypted(&self) -> bool {
@@ -80,7 +88,10 @@ impl Vault {
 
     /// Whether the store itself has failed, rather than that one object is missing or damaged.
     pub(super) fn is_out_of_order(error: &anyhow::Error) -> bool {
-        error.downcast_ref().is_some_and(|error| !matches!(error, &object_store::Error::NotFound { .. }))
+        let mut causes = error.chain().filter_map(|cause| cause.downcast_ref::<io::Error>());
+        let is_bad_sector = causes.any(|cause| cause.raw_os_error() == Some(EIO));
+        !is_bad_sector
+            && error.downcast_ref().is_some_and(|error| !matches!(error, &object_store::Error::NotFound { .. }))
     }
 
     /// What to try when something in it cannot be read.
@@ -97,6 +108,13 @@ impl Vault {
         Ok(self.objects(folder).await?.into_iter().map(|object| object.name).collect())
     }
 
+    /// The length of the content of each object below `folder`.
+    pub(super) async fn lengths(&self, folder: &str) -> anyhow::Result<BTreeMap<String, u64>> {
+        let seal_bytes = if self.is_encrypted() { (AES_256_GCM.tag_len() + NONCE_LEN) as u64 } else { 0 };
+        let objects = self.objects(folder).await?.into_iter();
+        Ok(objects.map(|object| (object.name, object.bytes.saturating_sub(seal_bytes))).collect())
+    }
+
     /// All objects below `folder`, sorted by name.
     pub(super) async fn objects(&self, folder: &str) -> anyhow::Result<Vec<Object>> {
         let object = |listed: ObjectMeta| {
@@ -104,8 +122,15 @@ impl Vault {
             let name = parts.collect::<Name>().to_string();
             Object { name, bytes: listed.size, modified_us: listed.last_modified.timestamp_micros() }
         };
-        let objects = self.store.list(Some(&self.name(folder))).map_ok(object).try_collect::<Vec<_>>().await;
-        let mut objects = objects.with_context(|| self.place.clone())?;
+        let mut objects = if let Some(root) = self.local.clone() {
+            let path = root.join(folder);
+            tokio::task::spawn_blocking(move || directory::objects(&root, &path)).await??
+        } else {
+            let objects = self.store.list(Some(&self.name(folder))).map_ok(object).try_collect::<Vec<_>>().await;
+            objects.with_context(|| self.place.clone())?
+        };
+        // The consoles of object stores mark a folder with an object of its name.
+        objects.retain(|object| object.name != folder);
         objects.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(objects)
     }

@@ -55,7 +55,7 @@ async fn a_probe_creates_no_place_and_finds_a_wrong_key() {
 
     let vault = Vault::open(backups.to_str().unwrap(), Some(&dir.path().join("other-key"))).unwrap();
     assert!(is_missing_or_empty(&backups));
-    vault.put("manifests/1.json", b"{}".to_vec()).await.unwrap();
+    vault.put("manifests/00000000000000000001.json", b"{}".to_vec()).await.unwrap();
     assert!(!is_missing_or_empty(&backups));
     let faults = read(dir.path(), table).unwrap().probe(None).await;
     assert!(faults[0].cause.contains("the key does not open"), "{faults:?}");

@@ -1,0 +1,141 @@
+//! Deletes the backups that have expired, and the objects that no other backup needs.
+//!
+//! Danger: an object is unneeded only if every manifest and list could be read, and no other backup runs.
+
+use std::collections::BTreeSet;
+
+use futures::future::try_join_all;
+
+use super::files::Objects;
+use super::inventory::{BackupInventory, foreign_note};
+use super::manifest::{self, MANIFESTS, Manifest};
+use super::timeline::DAY_US;
+use super::{Retention, Vault, running, state};
+
+/// Between two checks for other backups.
+const DELETIONS_AT_ONCE: usize = 16;
+
+const POSTPONED: &str = "warning: the deletion of old backups is left to a later one, since another backup is running, \
+    or was killed in the last five minutes";
+const UNKNOWN_NEEDS: &str = "warning: the files of expired backups stay until each damaged manifest has expired, or you \
+    have deleted it";
+
+/// Which objects are deleted that no backup has in its lists. Finding them reads all lists.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Sweep {
+    Nothing,
+    /// Those that were not written within a day of this time of the store. Backups of earlier releases set no marker.
+    Old {
+        store_us: i64,
+    },
+    All,
+}
+
+pub(super) struct Cleanup<'a> {
+    pub(super) objects: Objects<'a>,
+    pub(super) retention: Retention,
+    /// The number of the backup that was just taken, which stays.
+    pub(super) taken: i64,
+    /// The cluster's confirmed time.
+    pub(super) confirmed_us: i64,
+    pub(super) sweep: Sweep,
+}
+
+impl Cleanup<'_> {
+    /// Leaves the remaining backups in `inventory`. Returns sentences about what was not deleted.
+    pub(super) async fn run(&self, inventory: &mut BackupInventory) -> anyhow::Result<Vec<String>> {
+        inventory.refresh(self.objects.vault).await?;
+        let known = inventory.numbers().collect();
+        let mut expired = self.retention.expired(inventory, self.objects.town, self.confirmed_us);
+        expired.remove(&self.taken);
+        if !self.delete(expired.iter().copied().map(manifest::name_of).collect(), &known).await? {
+            return Ok(vec![POSTPONED.to_owned()]);
+        }
+        let old: Vec<_> = inventory.manifests.extract_if(.., |it| expired.contains(&it.number())).collect();
+        inventory.damaged.retain(|damaged| !expired.contains(&damaged.number));
+        if !inventory.damaged.is_empty() {
+            return Ok(vec![UNKNOWN_NEEDS.to_owned()]);
+        }
+
+        let mut notes = Vec::new();
+        let mut unneeded = &pieces(&old) - &pieces(&inventory.manifests);
+        if self.sweep != Sweep::Nothing {
+            unneeded.extend(self.find_unnamed(&inventory.manifests, &mut notes).await?);
+        }
+        if !self.delete(Vec::from_iter(unneeded), &known).await? {
+            notes.push(POSTPONED.to_owned());
+        }
+        Ok(notes)
+    }
+
+    /// Stops with `false` once there is another backup than the `known` ones, running or finished.
+    async fn delete(&self, names: Vec<String>, known: &BTreeSet<i64>) -> anyhow::Result<bool> {
+        let vault = self.objects.vault;
+        for names in names.chunks(DELETIONS_AT_ONCE) {
+            // In this order, since a backup removes its marker after it has written its manifest.
+            if running::is_any_running(vault).await? {
+                return Ok(false);
+            }
+            let manifests = vault.list(MANIFESTS).await?;
+            if manifests.iter().filter_map(|name| manifest::number_of(name)).any(|number| !known.contains(&number)) {
+                return Ok(false);
+            }
+            try_join_all(names.iter().map(|name| vault.delete(name))).await?;
+        }
+        Ok(true)
+    }
+
+    /// The objects that none of the `kept` backups names, also those of interrupted ones.
+    async fn find_unnamed(&self, kept: &[Manifest], notes: &mut Vec<String>) -> anyhow::Result<Vec<String>> {
+        let mut needed = pieces(kept);
+        let mut folders: BTreeSet<_> =
+            kept.iter().flat_map(|it| it.shards.keys().copied()).map(state::folder).collect();
+        match self.needed_files(kept).await {
+            Ok(files) => {
+                needed.extend(files);
+                folders.insert(self.objects.folder());
+            }
+            Err(error) if Vault::is_out_of_order(&error) => return Err(error),
+            Err(error) => notes.push(format!("warning: no file is deleted while a list cannot be read: {error:#}")),
+        }
+        let mut unnamed = Vec::new();
+        for folder in folders {
+            for object in self.objects.vault.objects(&folder).await? {
+                if !state::is_piece(&object.name) && !self.objects.is_own(&object.name) {
+                    notes.push(foreign_note(&object.name));
+                } else if !needed.contains(&object.name) && self.sweep.covers(object.modified_us) {
+                    unnamed.push(object.name);
+                }
+            }
+        }
+        Ok(unnamed)
+    }
+
+    async fn needed_files(&self, kept: &[Manifest]) -> anyhow::Result<BTreeSet<String>> {
+        let of_town = kept.iter().filter(|manifest| manifest.town() == self.objects.town);
+        let lists: BTreeSet<_> = of_town.flat_map(|manifest| &manifest.lists).collect();
+        let mut needed = BTreeSet::new();
+        for (part, name) in lists {
+            needed.insert(name.clone());
+            needed.extend(self.objects.of_list(*part, &self.objects.list(name).await?));
+        }
+        Ok(needed)
+    }
+}
+
+impl Sweep {
+    fn covers(self, modified_us: i64) -> bool {
+        match self {
+            Self::Nothing => false,
+            Self::Old { store_us } => (store_us - modified_us).abs() > DAY_US,
+            Self::All => true,
+        }
+    }
+}
+
+fn pieces(manifests: &[Manifest]) -> BTreeSet<String> {
+    manifests.iter().flat_map(Manifest::pieces).map(|piece| piece.name.clone()).collect()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,110 @@
+//! Deleting in a directory with damaged files, foreign files and other backups.
+
+use std::time::SystemTime;
+
+use tempfile::TempDir;
+
+use super::*;
+use crate::backup::Progress;
+use crate::backup::files::{File, FileList, Part};
+use crate::backup::manifest::Piece;
+use crate::backup::running::Marker;
+
+struct TestPlace {
+    directory: TempDir,
+    vault: Vault,
+    progress: Progress,
+}
+
+impl TestPlace {
+    fn new() -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let vault = Vault::open_plain(directory.path().to_str().unwrap()).unwrap();
+        Self { directory, vault, progress: Progress::new(|_| {}) }
+    }
+
+    fn objects(&self) -> Objects<'_> {
+        Objects { vault: &self.vault, town: "t", progress: &self.progress }
+    }
+
+    /// Stores four objects: a piece, a photo, its list and the manifest.
+    async fn back_up(&self, began_us: i64) -> Manifest {
+        let piece = Piece { name: format!("shard-1/{began_us:020}-7"), ..Piece::default() };
+        self.vault.put(&piece.name, vec![1]).await.unwrap();
+        let files = vec![File { path: format!("{began_us}.jpg"), bytes: 1, version: String::new() }];
+        let read = async |_: &File, _| Ok(Some(vec![1]));
+        let (files, _) = self.objects().store(Part::Portal, files, &[].into(), read).await.unwrap();
+        let mut manifest = Manifest::sample("a", began_us);
+        manifest.shards.insert(1, vec![piece]);
+        let list = self.objects().put_list(&FileList { files, ..FileList::default() }).await.unwrap();
+        manifest.lists.insert(Part::Portal, list);
+        self.vault.put(&manifest.name(), manifest.encode().unwrap()).await.unwrap();
+        manifest
+    }
+
+    fn write_garbage(&self, name: &str) {
+        std::fs::write(self.directory.path().join(name), [0; 100]).unwrap();
+    }
+
+    fn cleanup(&self, days: u32) -> Cleanup<'_> {
+        let retention = Retention { days, count: None };
+        Cleanup { objects: self.objects(), retention, taken: 2, confirmed_us: 2, sweep: Sweep::All }
+    }
+
+    /// The number of remaining objects, and all notes.
+    async fn clean(&self, days: u32) -> (usize, String) {
+        let mut inventory = BackupInventory::default();
+        let mut notes = self.cleanup(days).run(&mut inventory).await.unwrap();
+        notes.extend(inventory.notes());
+        (self.vault.list("").await.unwrap().len(), notes.join("\n"))
+    }
+}
+
+#[tokio::test]
+async fn a_damaged_manifest_or_list_is_named_and_its_objects_stay_until_it_expires() {
+    let names: [fn(&Manifest) -> String; 2] = [Manifest::name, |manifest| manifest.lists[&Part::Portal].clone()];
+    for name in names {
+        let place = TestPlace::new();
+        let damaged = name(&place.back_up(1).await);
+        place.back_up(2).await;
+        place.write_garbage(&damaged);
+        let (count, notes) = place.clean(30).await;
+        assert!(count == 8 && notes.contains(&damaged), "{count}: {notes}");
+        assert_eq!(place.clean(0).await, (4, String::new()));
+    }
+}
+
+#[tokio::test]
+async fn foreign_files_are_named_and_stay() {
+    let place = TestPlace::new();
+    place.back_up(1).await;
+    place.back_up(2).await;
+    for name in ["manifests/.DS_Store", "manifests/Icon\r", "shard-1/read-me", "files/t/Thumbs.db"] {
+        place.write_garbage(name);
+    }
+    let (count, notes) = place.clean(0).await;
+    assert_eq!((count, notes.matches("belongs to no backup").count()), (8, 4), "{notes}");
+}
+
+#[tokio::test]
+async fn nothing_is_deleted_while_another_backup_runs() {
+    let place = TestPlace::new();
+    place.back_up(1).await;
+    place.back_up(2).await;
+    let _other = Marker::set(&place.vault).await.unwrap();
+    Marker::set(&place.vault).await.unwrap().remove().await.unwrap();
+    assert_eq!(place.clean(0).await, (9, POSTPONED.to_owned()));
+
+    let abandoned = place.directory.path().join(&place.vault.list("running").await.unwrap()[0]);
+    std::fs::File::open(abandoned).unwrap().set_modified(SystemTime::UNIX_EPOCH).unwrap();
+    Marker::set(&place.vault).await.unwrap().remove().await.unwrap();
+    assert_eq!(place.clean(0).await, (4, String::new()));
+}
+
+#[tokio::test]
+async fn a_backup_that_has_finished_meanwhile_stops_the_deletion() {
+    let place = TestPlace::new();
+    let unknown = place.back_up(3).await;
+    assert!(!place.cleanup(0).delete(Vec::from_iter(pieces(&[unknown])), &[2].into()).await.unwrap());
+    assert_eq!(place.vault.list("").await.unwrap().len(), 4);
+}

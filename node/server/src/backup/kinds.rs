@@ -1,0 +1,129 @@
+//! The kinds of a restore to a time between two backups: those of the second, without the later changes. Pure.
+
+use std::ops::RangeInclusive;
+
+use bytes::Bytes;
+use kvarter_actors::kind_changes::{KindChange, KindChanges};
+use kvarter_actors::{Catalog, Kind};
+use kvarter_conventions::upgrade::HOLD_KIND;
+
+use super::later::Documents;
+use super::time;
+
+/// The document that changes when a new release extends the built-in kinds.
+const BUILT_IN: &str = "built-in-kinds";
+
+/// Undoes the changes after `until_us` in `documents`. `earlier` are those of the backup before, and `between_us` is the
+/// time from that backup to this one. Returns a sentence for each kind that may not be as at that time.
+pub(super) fn go_back(
+    documents: &mut Documents,
+    earlier: &Documents,
+    between_us: &RangeInclusive<i64>,
+    until_us: i64,
+) -> anyhow::Result<Vec<String>> {
+    let known = KindChanges::of(earlier).changes;
+    let mut changes = KindChanges::of(documents).changes;
+    changes.retain(|change| !known.contains(change));
+    let is_upgraded = documents.get(BUILT_IN) != earlier.get(BUILT_IN);
+    let unknown = format!("it was changed at an unknown time after the backup of {}", time(*between_us.start()));
+    let mut sentences = Vec::new();
+    for (key, document) in documents {
+        let Some(name) = key.strip_prefix(Kind::DOCUMENT_PREFIX).filter(|name| *name != HOLD_KIND) else { continue };
+        let own: Vec<_> = changes.iter().filter(|change| change.key == *key).collect();
+        let is_dated = own.iter().all(|change| between_us.contains(&change.time_us));
+        let past = if is_dated { PastKind::of(earlier.get(key), &own, document, until_us) } else { PastKind::Unknown };
+        let reason = match past {
+            PastKind::Unknown => unknown.as_str(),
+            PastKind::Absent => "it was added later",
+            PastKind::Known(past) if past == *document => continue,
+            PastKind::Known(_) if is_upgraded && Catalog::built_in().kind(name).is_some() => {
+                "its later change stays, since an upgrade has extended the built-in kinds"
+            }
+            PastKind::Known(past) if reveals_personal_data(key, &past, document)? => {
+                "its later change stays, since that marks attributes as personal"
+            }
+            PastKind::Known(past) => {
+                *document = past;
+                continue;
+            }
+        };
+        sentences.push(format!("warning: check the kind `{name}`, which may differ from that of the time: {reason}"));
+    }
+    Ok(sentences)
+}
+
+enum PastKind {
+    Known(Bytes),
+    Absent,
+    Unknown,
+}
+
+impl PastKind {
+    /// `changes` have led from `first` to `last`, but some may be missing.
+    fn of(first: Option<&Bytes>, changes: &[&KindChange], last: &Bytes, until_us: i64) -> Self {
+        let count = changes.iter().rposition(|change| change.time_us <= until_us).map_or(0, |index| index + 1);
+        let (done, later) = changes.split_at(count);
+        let past = later.first().map_or(Some(last), |change| change.before.as_ref());
+        let is_certain = match done.last() {
+            Some(change) => past.is_some_and(|past| change.has_written(past)),
+            None => past == first,
+        };
+        if is_certain { past.cloned().map_or(Self::Absent, Self::Known) } else { Self::Unknown }
+    }
+}
+
+/// Later erasures are repeated only in attributes that are personal.
+fn reveals_personal_data(key: &str, past: &[u8], later: &[u8]) -> anyhow::Result<bool> {
+    let past = Kind::from_document(key, past)?;
+    let later = Kind::from_document(key, later)?;
+    let mut numbers = past.attributes.iter().map(|attribute| u32::from(attribute.number.0));
+    Ok(numbers.any(|number| later.is_personal(number) && !past.is_personal(number)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const KEY: &str = "kinds/fountain";
+
+    fn fountain(description: &str) -> Bytes {
+        let yaml = format!("{{name: fountain, description: {description}, source: '', attributes: []}}");
+        Kind::from_yaml(&yaml).unwrap().to_document()
+    }
+
+    fn changed(documents: &Documents, description: &str, time_us: i64) -> Documents {
+        let writes = KindChanges::put(documents, KEY, fountain(description), time_us);
+        documents.clone().into_iter().chain(writes.into_iter().map(|(key, it)| (key, it.unwrap()))).collect()
+    }
+
+    /// The backups are of the times 10 and 40.
+    fn restored(earlier: &Documents, mut next: Documents, until_us: i64) -> (Bytes, String) {
+        let sentences = go_back(&mut next, earlier, &(10..=40), until_us).unwrap();
+        (next[KEY].clone(), sentences.concat())
+    }
+
+    #[test]
+    fn a_restore_has_the_kind_of_its_time_also_if_no_backup_has_that() {
+        let earlier = changed(&Documents::new(), "first", 999);
+        let next = changed(&changed(&earlier, "guarded", 20), "mistaken", 30);
+        for (until_us, expected) in [(15, "first"), (25, "guarded"), (35, "mistaken")] {
+            assert_eq!(restored(&earlier, next.clone(), until_us), (fountain(expected), String::new()));
+        }
+    }
+
+    #[test]
+    fn a_kind_that_cannot_go_back_is_named() {
+        let none = Documents::new();
+        let first = changed(&none, "first", 5);
+        let cases = [
+            (&first, [(KEY.to_owned(), fountain("later"))].into(), "unknown time"),
+            (&first, changed(&first, "later", 999), "unknown time"),
+            (&none, changed(&none, "later", 30), "added later"),
+        ];
+        for (earlier, next, reason) in cases {
+            let (kind, sentence) = restored(earlier, next, 25);
+            assert_eq!(kind, fountain("later"));
+            assert!(sentence.contains("`fountain`") && sentence.contains(reason), "{sentence}");
+        }
+    }
+}

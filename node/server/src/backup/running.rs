@@ -1,0 +1,78 @@
+//! The markers by which backups in one place know of each other. Nothing is deleted while a backup runs, since no
+//! manifest names the objects that it has stored or reuses.
+//!
+//! A marker's age is measured against another marker, so only the store's clock is involved.
+
+use std::convert::Infallible;
+use std::future::poll_fn;
+use std::task::Poll;
+use std::time::Duration;
+
+use anyhow::anyhow;
+use ring::rand::{SecureRandom as _, SystemRandom};
+use tokio::time::Instant;
+
+use super::Vault;
+use super::files::{is_digest, short_digest};
+
+const FOLDER: &str = "running";
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(30);
+/// An older marker is of a backup that was killed, or hangs.
+const ABANDONED_US: u64 = 5 * 60 * 1_000_000;
+
+pub(super) struct Marker<'a> {
+    vault: &'a Vault,
+    name: String,
+}
+
+impl<'a> Marker<'a> {
+    pub(super) async fn set(vault: &'a Vault) -> anyhow::Result<Self> {
+        let mut id = [0; 16];
+        SystemRandom::new().fill(&mut id).map_err(|_unspecified| anyhow!("the system has no random numbers"))?;
+        let name = format!("{FOLDER}/{}", short_digest(id));
+        vault.put(&name, Vec::new()).await?;
+        Ok(Self { vault, name })
+    }
+
+    /// Renews the marker as long as `work` makes progress.
+    pub(super) async fn renew_during<T>(&self, work: impl Future<Output = T>) -> T {
+        tokio::select! {
+            outcome = work => outcome,
+            never = self.keep_renewing() => match never {},
+        }
+    }
+
+    async fn keep_renewing(&self) -> Infallible {
+        loop {
+            let renewed = Instant::now();
+            // Only the work wakes this task. With a timer, a backup that hangs would look alive.
+            poll_fn(|_| if renewed.elapsed() < RENEWAL_INTERVAL { Poll::Pending } else { Poll::Ready(()) }).await;
+            // A backup that has lost objects for lack of its marker notices that before it writes its manifest.
+            if let Err(error) = self.vault.put(&self.name, Vec::new()).await {
+                tracing::warn!(%error, "the marker of a running backup was not renewed");
+            }
+        }
+    }
+
+    /// Also removes abandoned markers. Returns the time by the store's clock.
+    pub(super) async fn remove(self) -> anyhow::Result<i64> {
+        self.vault.put(&self.name, Vec::new()).await?;
+        let markers = self.vault.objects(FOLDER).await?;
+        let own = markers.iter().find(|marker| marker.name == self.name);
+        let store_us = own.ok_or_else(|| anyhow!("{} does not list {}", self.vault, self.name))?.modified_us;
+        for marker in markers.iter().filter(|marker| is_marker(&marker.name)) {
+            if marker.name == self.name || marker.modified_us.abs_diff(store_us) > ABANDONED_US {
+                self.vault.delete(&marker.name).await?;
+            }
+        }
+        Ok(store_us)
+    }
+}
+
+pub(super) async fn is_any_running(vault: &Vault) -> anyhow::Result<bool> {
+    Ok(vault.list(FOLDER).await?.iter().any(|name| is_marker(name)))
+}
+
+fn is_marker(name: &str) -> bool {
+    name.split_once('/').is_some_and(|(_folder, id)| is_digest(id))
+}

@@ -1,0 +1,31 @@
+//! Finds a time among backups or log entries, whose order is certain but whose dates may come from wrong clocks. Pure.
+
+pub(super) const DAY_US: i64 = 24 * 3_600 * 1_000_000;
+
+/// How many of the events with these dates had happened at `until_us`.
+///
+/// Clocks that were set back pass a time more than once. The last pass counts, since it has the corrected time, unless
+/// its date is more than a day before that of another pass: then the clocks were behind.
+pub(super) fn count_until(dates_us: &[i64], until_us: i64) -> usize {
+    let is_due = |index: usize| dates_us.get(index).is_some_and(|date_us| *date_us <= until_us);
+    let mut passes = (0..dates_us.len()).filter(|index| is_due(*index) && !is_due(index + 1));
+    let Some(nearest_us) = passes.clone().map(|index| dates_us[index]).max() else { return 0 };
+    passes.rfind(|index| dates_us[*index] >= nearest_us.saturating_sub(DAY_US)).map_or(0, |index| index + 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const YEAR_US: i64 = 365 * DAY_US;
+
+    #[test]
+    fn dates_from_a_wrong_clock_hide_no_other_time() {
+        let counts = |dates_us: &[i64]| [15, 35, 45].map(|until_us| count_until(dates_us, until_us));
+        for third_us in [25, 36, YEAR_US, -YEAR_US] {
+            assert_eq!(counts(&[10, 20, third_us, 30, 40]), [1, 4, 5], "{third_us}");
+        }
+        assert_eq!(counts(&[YEAR_US, 30]), [0, 2, 2]);
+        assert_eq!(count_until(&[10, YEAR_US, 30], 2 * YEAR_US), 3);
+    }
+}

@@ -1,0 +1,36 @@
+//! Lists a vault that is a directory. The listing of `object_store` ends with an error at the first name that it cannot
+//! represent, such as the `Icon\r` of macOS.
+
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+
+use anyhow::Context as _;
+
+use super::Object;
+
+/// The files at or below `path`, with names relative to `root`. Follows links, and blocks.
+pub(super) fn objects(root: &Path, path: &Path) -> anyhow::Result<Vec<Object>> {
+    let named = || path.display().to_string();
+    let metadata = match std::fs::metadata(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+        metadata => metadata.with_context(named)?,
+    };
+    let mut found = Vec::new();
+    let name = path.strip_prefix(root)?.to_string_lossy().into_owned();
+    if metadata.is_dir() {
+        let entries: io::Result<Vec<_>> = std::fs::read_dir(path).and_then(Iterator::collect);
+        for entry in entries.with_context(named)? {
+            found.extend(objects(root, &entry.path())?);
+        }
+    } else if metadata.is_file() && !is_unfinished(&name) {
+        let modified_us = metadata.mtime().saturating_mul(1_000_000).saturating_add(metadata.mtime_nsec() / 1_000);
+        found.push(Object { name, bytes: metadata.len(), modified_us });
+    }
+    Ok(found)
+}
+
+/// `object_store` writes `NAME#1`, and renames it.
+fn is_unfinished(name: &str) -> bool {
+    name.rsplit_once('#').is_some_and(|(_, attempt)| attempt.parse::<u64>().is_ok())
+}

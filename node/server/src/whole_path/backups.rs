@@ -1,0 +1,42 @@
+//! What a cluster stores for backups and restores.
+
+use kvarter_actors::Kind;
+use kvarter_actors::kind_changes::KindChanges;
+use kvarter_api::v1::NoteBackupRequest;
+use kvarter_testing::eventually;
+use prost::Message as _;
+use tokio::time::Instant;
+
+use super::HOUR_END_US;
+use super::test_harness::SimulatedCluster;
+use crate::api::timestamp;
+use crate::backup::latest;
+
+#[tokio::test(start_paused = true)]
+async fn a_noted_backup_from_the_future_hides_no_later_outcome() {
+    let town = SimulatedCluster::start(1, Instant::now(), &[]).await;
+    let cluster = town.nodes[0].city.cluster();
+    let future = timestamp(2 * HOUR_END_US).encode_to_vec();
+    cluster.put_documents(vec![("backup/latest".to_owned(), Some(future.into()))], None).await.unwrap();
+    eventually("the wrong date", async || latest::latest_us(&cluster.meta())).await;
+
+    latest::note(cluster, &NoteBackupRequest { failed: true, ..Default::default() }).await.unwrap();
+    eventually("the failure", async || latest::failed_us(&cluster.meta())).await;
+    let success = NoteBackupRequest { begin_time: Some(timestamp(HOUR_END_US)), ..Default::default() };
+    latest::note(cluster, &success).await.unwrap();
+    eventually("the success", async || latest::latest_us(&cluster.meta()).filter(|it| *it == HOUR_END_US)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_change_of_a_kind_is_recorded_with_what_it_replaced() {
+    let town = SimulatedCluster::start(1, Instant::now(), &[]).await;
+    let city = &town.nodes[0].city;
+    let first = Kind::from_yaml("{name: fountain, description: first, source: '', attributes: []}").unwrap();
+    let second = Kind { description: "second".to_owned(), ..first.clone() };
+    for kind in [&first, &second, &second] {
+        city.put_kind(kind.clone()).await.unwrap();
+    }
+    let changes = KindChanges::of(&city.cluster().meta().documents).changes;
+    let replaced: Vec<_> = changes.into_iter().map(|change| change.before).collect();
+    assert_eq!(replaced, [None, Some(first.to_document())]);
+}
