@@ -4,6 +4,8 @@
 //! The names of the files in the store say where to continue, so nothing else has to be remembered. An empty file in
 //! `towns` says whose the store is.
 
+mod inherited;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::Ordering;
@@ -11,13 +13,14 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use kvarter_actors::{City, alarm_text};
-use kvarter_cluster::{ShardId, Term};
+use kvarter_cluster::{LEFT_OUT, ShardId, Term};
 use kvarter_history::range;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
 use super::{History, folder, peers};
-use crate::backup::{Vault, town};
+use crate::backup::Vault;
+use crate::backup::town::{self, Town};
 
 /// Pause between two looks for new files, and after a failure.
 const LOOK_PAUSE: Duration = Duration::from_secs(5);
@@ -91,7 +94,10 @@ impl History {
             let uploaded = async {
                 let mut last = match copied.get(&shard) {
                     Some((known_in, last)) if *known_in == term => *last,
-                    _ => last_of(&store.list(&folder).await?),
+                    _ => {
+                        let Some(inherited) = self.upload_inherited(shard, store).await? else { return Ok(()) };
+                        last_of(&store.list(&folder).await?).max(inherited)
+                    }
                 };
                 let uploaded = self.upload_shard(shard, store, &folder, &mut last).await;
                 copied.insert(shard, (term, last));
@@ -100,6 +106,36 @@ impl History {
             outcome = outcome.and(uploaded.await.with_context(|| shard.to_string()));
         }
         outcome
+    }
+
+    /// Completes the folders of the clusters from which this one was restored. Returns the entry after which its own log
+    /// begins. `None`: the shard's history is not here.
+    async fn upload_inherited(&self, shard: ShardId, store: &Vault) -> anyhow::Result<Option<u64>> {
+        let Some(replica) = self.replica(shard) else { return Ok(None) };
+        let mut after = 0;
+        for ancestor in Town::of(&replica.city.cluster().meta().documents).ancestors {
+            let Some(end) = ancestor.ends.get(&shard.0) else { continue };
+            let folder = format!("{}/{}", ancestor.cluster, folder(shard));
+            let mut stored = store.list(&folder).await?;
+            for (name, copy) in inherited::lacking(replica.shelf().names(), &stored, after, *end) {
+                let content = self.file(shard, &name).await?.with_context(|| format!("{name} is gone"))?;
+                let copy = format!("{folder}/{copy}");
+                store.put(&copy, content).await?;
+                stored.push(copy);
+            }
+            for name in inherited::replaced(&stored) {
+                // The store's credentials may allow no deleting, which must not stop the copies.
+                if let Err(error) = store.delete(&name).await {
+                    tracing::warn!(
+                        name,
+                        error = format!("{error:#}"),
+                        "copied history has duplicates: delete this file"
+                    );
+                }
+            }
+            after = end + LEFT_OUT;
+        }
+        Ok(Some(after))
     }
 
     /// Copies the files with entries after `last`, and raises `last`.
