@@ -259,6 +259,8 @@ texts:
     en: 'its clock is far from those of the others, so it leads no shards: synchronise the clock'
   backup_old:
     en: 'the latest backup is older than a day: check the backup job'
+  backup_ahead:
+    en: 'the latest backup is dated in the future, so its age is unknown: run `kvarter backup`, or wait for the backup job'
   backup_fails:
     en: 'the last attempt at a backup has failed: the log of the backup job has the reason'
   backup_partial:

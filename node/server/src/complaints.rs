@@ -20,6 +20,8 @@ const INTERVAL_SHORT: Duration = Duration::from_millis(100);
 const CERTIFICATE_LEFT_MIN_S: i64 = 14 * 24 * 3600;
 /// Once there are backups, the latest should be younger than this.
 const BACKUP_AGE_MAX_S: i64 = 24 * 3600;
+/// A backup that is dated further ahead was noted while the clocks were wrong.
+const BACKUP_AHEAD_MAX_S: i64 = 5 * 60;
 
 /// Checks the node, and reports to `city` when memory is short. `certificate_end` is in seconds since 1970, 0
 /// while unknown. The disk is full below `free_min_percent`.
@@ -106,6 +108,7 @@ impl Findings {
             (self.jump == Some(Jump::Back), alarm_text::CLOCKS_BEHIND),
             ((1..now + CERTIFICATE_LEFT_MIN_S).contains(&self.certificate_end), &certificate_ends),
             (self.latest_backup.is_some_and(|latest| now - latest > BACKUP_AGE_MAX_S), alarm_text::BACKUP_OLD),
+            (self.latest_backup.is_some_and(|latest| latest - now > BACKUP_AHEAD_MAX_S), alarm_text::BACKUP_AHEAD),
             (self.is_copying_late, alarm_text::HISTORY_NOT_COPIED),
             (self.is_history_damaged, alarm_text::HISTORY_DAMAGED),
             (self.lacks_room_for_history, alarm_text::HISTORY_LACKS_ROOM),
@@ -140,6 +143,7 @@ mod tests {
         let found = Findings { disk, latest_backup: Some(NOW - BACKUP_AGE_MAX_S - 1), ..well() }.complaints(NOW);
         assert!(found[0].contains("filling up") && found[1].contains("backup"), "{found:?}");
         assert_eq!(Findings { latest_backup: Some(NOW - 60), ..well() }.complaints(NOW), [""; 0]);
+        assert_eq!(Findings { latest_backup: Some(NOW + 3600), ..well() }.complaints(NOW), [alarm_text::BACKUP_AHEAD]);
     }
 
     #[test]

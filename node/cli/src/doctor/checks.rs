@@ -19,6 +19,8 @@ use crate::role::OPEN_TO_CERTIFICATES;
 const REPLICAS_MIN: usize = 3;
 /// Nodes raise an alarm after the same time.
 const BACKUP_AGE_MAX: SignedDuration = SignedDuration::from_hours(24);
+/// A backup or rehearsal that is dated further ahead was noted while the clocks were wrong.
+const AHEAD_MAX: SignedDuration = SignedDuration::from_mins(5);
 const REHEARSAL_AGE_MAX: SignedDuration = SignedDuration::from_hours(183 * 24);
 /// Nodes report their own certificates as early.
 const CREDENTIAL_LEFT_MIN: SignedDuration = SignedDuration::from_hours(14 * 24);
@@ -80,7 +82,9 @@ fn is_about_history(complaint: &str) -> bool {
 
 /// What `kvarter cluster status` reports, without what has a check of its own.
 fn nodes(facts: &Facts) -> Checked<'_> {
-    let has_check = |it: &str| is_about_certificate(it) || is_about_history(it) || it == text::BACKUP_OLD;
+    let has_check = |it: &str| {
+        is_about_certificate(it) || is_about_history(it) || it == text::BACKUP_OLD || it == text::BACKUP_AHEAD
+    };
     let mut status = facts.status.clone();
     for node in &mut status.nodes {
         node.complaints.retain(|complaint| !has_check(complaint));
@@ -206,6 +210,7 @@ fn backup(facts: &Facts) -> Checked<'_> {
             findings.push(Critical.of("there is none\n  add `[backup]` to edge.toml, or run `kvarter backup PLACE`"))
         }
         Some(begun) if facts.now.duration_since(begun) > BACKUP_AGE_MAX => findings.push(Critical.of(text::BACKUP_OLD)),
+        Some(begun) if begun.duration_since(facts.now) > AHEAD_MAX => findings.push(Critical.of(text::BACKUP_AHEAD)),
         Some(_) => {}
     }
     findings.extend(status.failed_backup.map(|_time| Warning.of(text::BACKUP_FAILS)));
@@ -220,6 +225,9 @@ fn backup(facts: &Facts) -> Checked<'_> {
 fn rehearsal(facts: &Facts) -> Checked<'_> {
     let fault = match facts.status.latest_rehearsal.map(time::from_message) {
         None => "no restore was ever rehearsed".to_owned(),
+        Some(latest) if latest.duration_since(facts.now) > AHEAD_MAX => {
+            "the last rehearsal is dated in the future".to_owned()
+        }
         Some(latest) if facts.now.duration_since(latest) > REHEARSAL_AGE_MAX => {
             format!("a restore was last rehearsed at {}", facts.show(latest))
         }

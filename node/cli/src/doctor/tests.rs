@@ -149,6 +149,8 @@ fn a_backup_must_be_recent_complete_and_rehearsed() {
         facts.status.nodes[0].complaints = vec![text::BACKUP_OLD.to_owned()];
     };
     assert_eq!(faults(old), ["critical backup"]);
+    assert_eq!(faults(|facts| facts.status.latest_backup = Some(to_message(in_days(57)))), ["critical backup"]);
+    assert_eq!(faults(|facts| facts.status.latest_rehearsal = Some(to_message(in_days(57)))), ["warning rehearsal"]);
     assert_eq!(faults(|facts| facts.status.latest_backup_lacks = vec!["photos".to_owned()]), ["warning backup"]);
     assert_eq!(faults(|facts| facts.status.failed_backup = Some(to_message(NOW))), ["warning backup"]);
     assert_eq!(faults(|facts| facts.status.latest_rehearsal = Some(to_message(in_days(-200)))), ["warning rehearsal"]);
