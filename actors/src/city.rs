@@ -208,6 +208,12 @@ impl City {
         self.inner.catalog.clone()
     }
 
+    /// A catalog that is at least as new as the one by which `entries` were decided. A node can get a shard's entries
+    /// before the kinds that they use. `NOT_LEADER`: it has not got them within some seconds.
+    pub fn catalog_for<'a>(&'a self, entries: &'a [FeedEntry]) -> BoxFuture<'a, Result<Arc<Catalog>, Failure>> {
+        Box::pin(self.inner.catalog_for(entries))
+    }
+
     /// Adds a kind, or extends the existing one; one that never had a device may change in any way. `INVALID`: it
     /// breaks a rule, or changes what must stay.
     ///

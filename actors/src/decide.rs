@@ -273,7 +273,13 @@ impl<'a> Decider<'a> {
     /// The batch's entry.
     pub fn finish(self) -> message::Facts {
         let facts = joining::join_readings(self.facts);
-        message::Facts { format: FACTS_FORMAT, time_us: self.now.0, facts, traceparents: self.traceparents }
+        message::Facts {
+            format: FACTS_FORMAT,
+            time_us: self.now.0,
+            facts,
+            traceparents: self.traceparents,
+            documents_version: self.catalog.documents_version(),
+        }
     }
 
     /// Adds the trace of a fact to the entry, while there is room.

@@ -251,6 +251,11 @@ impl Cluster {
         Arc::clone(&self.core.meta_view.borrow())
     }
 
+    /// The meta group's state with everything that was committed before the call. Fails after five seconds.
+    pub fn read_meta(&self) -> BoxFuture<'_, Result<Arc<MetaView>, MetaError>> {
+        Box::pin(self.core.meta_door.read())
+    }
+
     /// Whether the version is about to rise: it is not held, and all members answer and support a higher one.
     pub fn is_version_rising(&self, meta: &MetaView) -> bool {
         meta.next_version(|node| self.core.peers.version(node)).is_some()

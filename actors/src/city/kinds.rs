@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::blocking::blocking;
 use crate::catalog::Renewal;
-use crate::city::{CallContext, Inner};
+use crate::city::{CallContext, FeedEntry, Inner};
 use crate::kind_changes::KindChanges;
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::version::{ACCESS_VERSION, GUARDS_VERSION, RETIREMENT_VERSION, WISHES_VERSION};
@@ -145,6 +145,21 @@ pub(super) async fn change(
 }
 
 impl Inner {
+    /// See [`crate::City::catalog_for`].
+    pub(crate) async fn catalog_for(&self, entries: &[FeedEntry]) -> Result<Arc<Catalog>, Failure> {
+        let known = Arc::clone(&self.catalog.borrow());
+        if entries.iter().all(|entry| (1..=known.documents_version()).contains(&entry.facts.documents_version)) {
+            return Ok(known);
+        }
+        // The entries' own version cannot be awaited: older programs write none, and a restore may have undone it.
+        let current = self.cluster.read_meta().await.map_err(|error| failure_of(&error))?.documents_version;
+        let mut catalog = self.catalog.clone();
+        match timeout(SEEN_MAX, catalog.wait_for(|catalog| catalog.documents_version() >= current)).await {
+            Ok(Ok(catalog)) => Ok(Arc::clone(&catalog)),
+            Ok(Err(_)) | Err(_) => Err(Failure::new(FailureReason::NotLeader, "this node's catalog is out of date")),
+        }
+    }
+
     /// Adds `kind`, or extends or corrects the existing one, retired or not. Returns when this node's catalog includes
     /// it.
     pub(super) async fn put_kind(&self, mut kind: Kind) -> Result<Kind, Failure> {

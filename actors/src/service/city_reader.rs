@@ -66,8 +66,8 @@ impl Feeds {
         }
         let mut feed = CityFeed::new(Arc::clone(&self.ctx.city), *shard, *after);
         let entries = timeout_at(*deadline, feed.next()).await.unwrap_or(Ok(Vec::new()))?;
+        let catalog = self.ctx.city.catalog_for(&entries).await?;
         let began = Instant::now();
-        let catalog = self.ctx.city.catalog.borrow().clone();
         router.read(*after, &entries, feed.position(), &catalog);
         self.ctx.city.counters.add_service_time("reader", began.elapsed());
         Ok(router.take(service, sources, *after))

@@ -20,7 +20,7 @@ const TRACEPARENT: &str = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-
 
 fn entry(facts: impl IntoIterator<Item = Fact>) -> message::Facts {
     let facts = facts.into_iter().map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).collect();
-    message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() }
+    message::Facts { format: 1, time_us: TIME_US, facts, ..Default::default() }
 }
 
 fn readings() -> message::ReadingsReported {
@@ -378,7 +378,7 @@ fn undone_imports_have_the_bytes_that_they_always_had() {
     };
     let facts = [Fact::ImportExtended(extended), Fact::ImportUndone(message::ImportUndone { page: 3 })];
     let facts = facts.map(|fact| message::Fact { fact: Some(fact), caller: "client:mette".into() }).into();
-    let facts = message::Facts { format: 1, time_us: TIME_US, facts, traceparents: Vec::new() };
+    let facts = message::Facts { format: 1, time_us: TIME_US, facts, ..Default::default() };
     assert!(check_entry(&facts, "imports").undone_imports("old-town").contains("3f9a01c2"));
 }
 

@@ -8,6 +8,7 @@
 mod backups;
 mod counts;
 mod failover;
+mod new_kinds;
 mod test_harness;
 
 use std::time::Duration;

@@ -16,7 +16,7 @@ const STREAM: u128 = 7;
 fn entry(index: u64, facts: impl IntoIterator<Item = fact::Fact>) -> (u64, Arc<Facts>) {
     let facts = facts.into_iter().map(|fact| message::Fact { fact: Some(fact), ..Default::default() }).collect();
     let time_us = i64::try_from(index).unwrap() * 1_000;
-    (index, Arc::new(Facts { format: 1, time_us, facts, traceparents: Vec::new() }))
+    (index, Arc::new(Facts { format: 1, time_us, facts, ..Facts::default() }))
 }
 
 fn part(index: u64, sequence: u64) -> (u64, Arc<Facts>) {

@@ -69,7 +69,15 @@ impl History {
         while replica.city.view(replica.shard)?.applied < last.index {
             sleep(READ_PAUSE).await;
         }
-        let catalog = replica.city.catalog().borrow().clone();
+        let catalog = loop {
+            match replica.city.catalog_for(entries).await {
+                Ok(catalog) => break catalog,
+                Err(failure) => {
+                    tracing::warn!(shard = %replica.shard, failure.message, "history waits for the catalog");
+                }
+            }
+            sleep(RETRY_PAUSE).await;
+        };
         for entry in entries {
             if replica.contents.lock().draft.is_full(entry.facts.time_us, self.0.settings.file_rows) {
                 self.write_file(replica).await?;

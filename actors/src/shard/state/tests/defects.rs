@@ -75,7 +75,7 @@ impl Shard {
         let stream = StreamId(poison::STREAM).to_message();
         let opened = message::StreamOpened { stream, client: "client:test".to_owned(), node: 1, ..Default::default() };
         let fact = message::Fact { fact: Some(message::fact::Fact::StreamOpened(opened)), ..Default::default() };
-        let facts = message::Facts { format: 1, time_us: shard.now.0, facts: vec![fact], traceparents: Vec::new() };
+        let facts = message::Facts { format: 1, time_us: shard.now.0, facts: vec![fact], ..Default::default() };
         shard.proposed = Some(facts.encode_to_vec().into());
         shard.apply();
         assert!(shard.state.stream(StreamId(poison::STREAM)).is_some());

@@ -84,6 +84,10 @@ impl<'a> Reader<'a> {
             tokio::select! {
                 entries = feed.next() => match entries {
                     Ok(entries) => {
+                        if let Err(failure) = self.city.catalog_for(&entries).await {
+                            feed = self.reopen(&failure).await?;
+                            continue;
+                        }
                         if catalog.has_changed().unwrap_or(false) {
                             catalog.borrow_and_update();
                             // Kinds may have changed.
