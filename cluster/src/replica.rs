@@ -33,6 +33,8 @@ const REPLAY_BYTES_MAX: u64 = 4 << 20;
 const LOG_PER_CHECKPOINT: u64 = 4;
 /// Replaying an entry takes as long as this many bytes of its payload.
 const REPLAY_ENTRY_BYTES: u64 = 2 << 10;
+/// Readers of the feed store their cursors within this time.
+const RECENT: Duration = Duration::from_secs(60);
 
 /// The state of one replica, shared by the Raft core, readers and the checkpoint.
 pub(crate) struct Replica {
@@ -47,6 +49,7 @@ pub(crate) struct Replica {
     /// Number of installed snapshots, and the first index after the last of them.
     installed: AtomicU64,
     installed_end: AtomicU64,
+    installed_at: Mutex<Option<Instant>>,
     /// Held while a checkpoint is written, since building one and installing a snapshot may happen at the same time.
     writing: tokio::sync::Mutex<()>,
 }
@@ -108,6 +111,7 @@ impl Replica {
             closed: CancellationToken::new(),
             installed: AtomicU64::new(0),
             installed_end: AtomicU64::new(0),
+            installed_at: Mutex::new(None),
             writing: tokio::sync::Mutex::default(),
         }))
     }
@@ -242,6 +246,7 @@ impl Replica {
         self.store(position.clone(), Arc::clone(&state), Occasion::Installed).await?;
         // Set before readers can see the new index: the log's own entries up to there may never have been committed.
         self.installed_end.store(index.0 + 1, Ordering::SeqCst);
+        *self.installed_at.lock() = Some(Instant::now());
         let mut current = self.position.lock();
         (current.last, current.membership) = (position.last, position.membership);
         drop(current);
@@ -270,6 +275,12 @@ impl Replica {
     /// log still has entries of its own there.
     pub(crate) fn installed_end(&self) -> LogIndex {
         LogIndex(self.installed_end.load(Ordering::SeqCst))
+    }
+
+    /// `false` while it is empty, and while readers may still need entries that a snapshot has replaced here.
+    pub(crate) fn has_recent_entries(&self) -> bool {
+        let is_filled = self.applied.borrow().0 > 0;
+        is_filled && self.installed_at.lock().is_none_or(|at| at.elapsed() >= RECENT)
     }
 
     /// Makes `state` durable as this replica's checkpoint, unless the checkpoint is already newer.

@@ -36,6 +36,12 @@ pub struct FeedEntry {
     pub facts: Arc<Facts>,
 }
 
+impl From<kvarter_cluster::FeedEntry<ShardState>> for FeedEntry {
+    fn from(local: kvarter_cluster::FeedEntry<ShardState>) -> Self {
+        Self { index: local.index, facts: local.entry }
+    }
+}
+
 /// What is retained of a shard's feed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FeedBounds {
@@ -114,7 +120,7 @@ impl CityFeed {
         match reader.next(ENTRIES_MAX).await {
             Ok(entries) => {
                 self.position = reader.position();
-                Ok(entries.into_iter().map(|entry| FeedEntry { index: entry.index, facts: entry.entry }).collect())
+                Ok(entries.into_iter().map(FeedEntry::from).collect())
             }
             // The entries, or the whole replica, are no longer on this node.
             Err(FeedError::Gone { .. } | FeedError::Stopped { .. }) => {

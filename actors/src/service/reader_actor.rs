@@ -4,6 +4,8 @@
 //! Each turn reads until no more entries arrive. An actor gets a batch when a period begins for it, and else once a second.
 //! A restarted actor gets the entries after its stored cursor again. One in quarantine does not, since one of them may be
 //! what it fails on.
+//!
+//! A replica that began with a snapshot lacks the entries since the last steps. The reader gets those from other replicas.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,6 +20,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::ShardState;
 use crate::blocking::blocking;
+use crate::city::{CityFeed, FeedEntry};
+use crate::message::FailureReason;
 use crate::service::district_actor::{Assignment, DistrictActor};
 use crate::service::router::{Batch, InstanceId, Router};
 use crate::shard::{Inbox, ShardContext, ShardMessage};
@@ -40,6 +44,12 @@ const MAILBOX_MAX: usize = 2;
 
 /// With this many waiting events, the reader waits for the actors.
 const BACKLOG_MAX: usize = 1_000_000;
+
+/// Deadline for asking the other replicas which entries they have.
+const BOUNDS_DEADLINE: Duration = Duration::from_secs(5);
+
+/// Services wait this long for entries from another replica, and then continue without them.
+const FETCH_DEADLINE: Duration = Duration::from_secs(15);
 
 pub(crate) enum ReaderMessage {
     Read,
@@ -64,6 +74,8 @@ pub(crate) struct Reading {
     sent_to_all: Instant,
     /// It has read entries since its start.
     has_read: bool,
+    /// The last entry that came from another replica.
+    fetched: Option<LogIndex>,
 }
 
 #[derive(Default)]
@@ -99,6 +111,7 @@ impl Actor for ReaderActor {
             new_period: Instant::now(),
             sent_to_all: Instant::now(),
             has_read: false,
+            fetched: None,
             myself,
             ctx,
         })
@@ -156,12 +169,13 @@ impl Reading {
         while let Ok(entries) = timeout(wait, self.feed.next(ENTRIES_MAX)).await {
             match entries {
                 Ok(entries) => {
-                    self.route(&entries);
+                    let entries: Vec<FeedEntry> = entries.into_iter().map(FeedEntry::from).collect();
+                    self.route(&entries).await;
                     if entries.len() < ENTRIES_MAX {
                         sleep(self.pause()).await;
                     }
                 }
-                Err(error @ (FeedError::Gone { .. } | FeedError::Storage { .. })) => self.skip(&error),
+                Err(error @ (FeedError::Gone { .. } | FeedError::Storage { .. })) => self.fetch(&error).await,
                 Err(FeedError::Stopped { .. }) => return false,
             }
             if began.elapsed() >= TURN_MAX || self.router.backlog() >= BACKLOG_MAX {
@@ -172,13 +186,20 @@ impl Reading {
         true
     }
 
-    fn route(&mut self, entries: &[kvarter_cluster::FeedEntry<ShardState>]) {
+    async fn route(&mut self, entries: &[FeedEntry]) {
+        let catalog = match self.ctx.city.catalog_for(entries).await {
+            Ok(catalog) => catalog,
+            Err(failure) => {
+                tracing::warn!(shard = %self.ctx.handle.id(), failure.message, "services wait for the catalog");
+                self.feed = self.ctx.handle.feed(self.router.position());
+                return sleep(PAUSE_MAX).await;
+            }
+        };
         let began = Instant::now();
         let view = self.ctx.handle.view::<ShardState>();
-        let catalog = self.ctx.city.catalog.borrow().clone();
         let periods = self.router.new_periods();
         for entry in entries {
-            self.router.read(entry.index, &entry.entry, &view.state, &catalog);
+            self.router.read(entry.index, &entry.facts, &view.state, &catalog);
         }
         if self.router.new_periods() > periods {
             self.new_period = began;
@@ -194,11 +215,39 @@ impl Reading {
         pause.min(self.new_period.elapsed() / 8)
     }
 
+    /// Reads the next entries from another replica, since this one has failed with `error`. Skips what none has.
+    async fn fetch(&mut self, error: &FeedError) {
+        let after = self.feed.position();
+        // A feed would wait long for a replica that is down, while no service decides.
+        if self.fetched.take() != Some(after)
+            && let FeedError::Gone { shard, first } = *error
+        {
+            let bounds = self.ctx.city.feed_bounds(shard, Instant::now() + BOUNDS_DEADLINE).await;
+            let first = bounds.map_or(first, |bounds| bounds.first.min(first));
+            if first.0 > after.0 + 1 {
+                return self.skip(&FeedError::Gone { shard, first });
+            }
+        }
+        let mut feed = CityFeed::new(Arc::clone(&self.ctx.city), self.ctx.handle.id(), after);
+        match timeout(FETCH_DEADLINE, feed.next()).await {
+            Ok(Ok(entries)) => {
+                // The router looks their devices up in the local state.
+                self.ctx.handle.wait_until_applied(feed.position()).await;
+                self.fetched = Some(feed.position());
+                self.feed = self.ctx.handle.feed(feed.position());
+                self.route(&entries).await;
+            }
+            // Some were purged meanwhile. The next attempt finds out how many.
+            Ok(Err(failure)) if failure.reason() == FailureReason::Gone => sleep(PAUSE_MAX).await,
+            Ok(Err(_)) | Err(_) => self.skip(error),
+        }
+    }
+
     /// Continues after entries that cannot be read now, since they cannot be read after a restart either.
     fn skip(&mut self, error: &FeedError) {
         tracing::warn!(shard = %self.ctx.handle.id(), %error, "services skip unreadable entries");
         let (index, is_loss) = match error {
-            // A log that begins with a snapshot or a backup lacks the entries since the last step, which is no fault.
+            // A log that begins with a backup lacks the entries since the last step, which is no fault.
             FeedError::Gone { first, .. } => (LogIndex(first.0 - 1), self.has_read),
             _ => (self.ctx.handle.applied(), true),
         };

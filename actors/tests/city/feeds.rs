@@ -3,14 +3,16 @@
 use std::path::Path;
 use std::time::Duration;
 
-use kvarter_actors::City;
 use kvarter_actors::message::{self, FailureReason};
+use kvarter_actors::{City, Value};
 use kvarter_cluster::{LogIndex, ShardId};
 use kvarter_testing::eventually;
 
 use crate::fleet::TestCity;
 use crate::gateway::Gateway;
-use crate::{LAMP, LEVEL, MIDNIGHT_US, SENSOR, flow_of, let_loose};
+use crate::{LAMP, LEVEL, MIDNIGHT_US, SENSOR, SERVICE, flow_of, let_loose, reported, twin};
+
+const READINGS_HEARD: u16 = 3;
 
 /// Commits an entry without facts, of `bytes`, that contains `needle` literally. If the leader changes meanwhile, the
 /// log may have it twice.
@@ -76,6 +78,44 @@ async fn a_replica_that_came_by_snapshot_leads_with_services_and_readers_attache
     }
     assert!(indexes.is_sorted() && indexes.first() > Some(&last) && indexes.last() >= Some(&applied), "{indexes:?}");
     drop((gateway, city, feed));
+    fleet.stop_all().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_that_came_by_snapshot_gets_the_unprocessed_readings_from_other_replicas() {
+    let mut fleet = TestCity::new(3);
+    let (city, shard) = fleet.begin().await;
+    let gateway = Gateway::open(&city, shard, 6, &[LAMP, SENSOR]).await;
+    let_loose(&city, shard).await;
+    drop((gateway, city));
+    let preferred = fleet.leader(shard).await;
+    fleet.stop_all().await;
+
+    // The others run no services, so the readings stay unprocessed.
+    let services = std::mem::take(&mut fleet.config.services);
+    fleet.start_all().await;
+    fleet.stop(preferred).await;
+    let purged = commit_padding(&fleet, shard, "while it was away", 1 << 10).await;
+    let city = fleet.city(fleet.leader(shard).await).clone();
+    let mut gateway = Gateway::connect(&city, shard, 7, &[SENSOR.0]).await;
+    for minute in 0..5 {
+        gateway.submit_columns(flow_of(gateway.devices[0], minute, 100)).await;
+    }
+    let last = city.view(shard).unwrap().applied;
+    for node in (1..=3).filter(|node| *node != preferred) {
+        fleet.city(node).cluster().shard(shard).unwrap().wait_until_applied(last).await;
+        drop_log(fleet.city(node), shard, purged).await;
+    }
+
+    fleet.config.services = services;
+    fleet.start(preferred).await;
+    assert_eq!(fleet.leader(shard).await, preferred);
+    assert!(fleet.city(preferred).cluster().shard(shard).unwrap().first_index() > last, "it came by snapshot");
+    eventually("the service has all readings", async || {
+        reported(&twin(&city, shard, SERVICE).await, READINGS_HEARD) == Some(Value::Integer(5))
+    })
+    .await;
+    drop((gateway, city));
     fleet.stop_all().await;
 }
 

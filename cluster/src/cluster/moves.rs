@@ -117,8 +117,17 @@ async fn move_shard(core: &Core, handle: &ShardHandle) {
             let settled = wire::ReplicasSettled { shard: shard.0, version: record.version };
             tell(core, Change::Settled(settled)).await;
         }
+        Step::RemoveLearner(node) if is_needed_by_readers(core, handle, node, &goal) => {}
         step => take(handle, seen, step).await,
     }
+}
+
+/// Whether `leaver` may be the last replica with entries that readers of the feed have not processed. That ends within
+/// a minute.
+fn is_needed_by_readers(core: &Core, handle: &ShardHandle, leaver: NodeId, goal: &Goal) -> bool {
+    core.peers.is_reachable(leaver)
+        && !handle.replica.has_recent_entries()
+        && !goal.voters.iter().any(|node| core.peers.has_recent_entries(*node, handle.id()))
 }
 
 /// Takes the next step for the meta group's own members, then plans the next one for the shards and for nodes that

@@ -98,6 +98,14 @@ impl Peers {
         led.max_by_key(|led| led.term).map_or(0, |led| led.bytes)
     }
 
+    /// Whether another `node` answers, and has the recent entries of `shard`. Older programs do not report that.
+    pub(crate) fn has_recent_entries(&self, node: NodeId, shard: ShardId) -> bool {
+        let known = self.known.read();
+        known
+            .get(&node)
+            .is_some_and(|peer| peer.is_reachable() && peer.told.read().with_recent_entries.contains(&shard.0))
+    }
+
     /// The highest cluster version that the program of `node` supports; `None` while it does not answer.
     pub(crate) fn version(&self, node: NodeId) -> Option<u32> {
         if node == self.own.node() {

@@ -262,7 +262,9 @@ impl Peer for PeerService {
             Some(wire::LedShard { shard: shard.0, term, bytes: group.replica.checkpoint_bytes() })
         });
         let led = led.collect();
-        Ok(Response::new(self.peers.identity_for(from, led)))
+        let with_recent_entries = groups.iter().filter(|(_, group)| group.replica.has_recent_entries());
+        let with_recent_entries = with_recent_entries.map(|(shard, _)| shard.0).collect();
+        Ok(Response::new(wire::Identity { with_recent_entries, ..self.peers.identity_for(from, led) }))
     }
 
     async fn append(&self, request: Request<Streaming<wire::AppendRequest>>) -> Result<Response<Appends>, Status> {

@@ -125,6 +125,25 @@ async fn a_fourth_node_joins_gets_its_share_and_serves() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_last_replica_with_the_recent_entries_stays_for_their_readers() {
+    let shard = ShardId(1);
+    let mut fleet = TestCluster::new(1, 1).with_replication_factor(1).formed().await;
+    let purged = fleet.propose(shard, "read").await;
+    let unread = fleet.propose(shard, "unread").await;
+    fleet.node(1).compact(shard, purged).await;
+    fleet.add(2);
+    fleet.start(2).await;
+    fleet.node(2).remove_node(NodeId(1)).await.unwrap();
+    eventually("the new replica leads", async || fleet.node(2).shard(shard).is_some() && fleet.leads(2, shard)).await;
+    assert!(fleet.shard(2, shard).first_index() > unread, "it came by snapshot");
+
+    tokio::time::sleep(Duration::from_secs(45)).await;
+    assert_eq!(fleet.shard(1, shard).feed::<Notebook>(purged).next(1).await.unwrap()[0].index, unread);
+    at_rest(&fleet, 2).await;
+    fleet.stop_all().await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_join_that_was_cut_off_goes_on() {
     let mut fleet = three().await;
     fleet.add(4);
