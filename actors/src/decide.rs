@@ -33,6 +33,7 @@ mod joining;
 mod limits;
 mod links;
 mod orders;
+mod ownership;
 mod personal;
 mod plausibility;
 #[cfg(test)]

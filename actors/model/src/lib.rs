@@ -9,6 +9,7 @@ pub mod catalog;
 mod description;
 pub mod kind;
 pub mod modbus;
+pub mod ownership;
 pub mod part;
 mod playbook;
 pub mod version;

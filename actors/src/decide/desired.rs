@@ -127,7 +127,7 @@ impl Decider<'_> {
         earlier.iter().filter_map(current).collect()
     }
 
-    /// Checks the rules of links and of voting. Returns further values that end with the patch.
+    /// Checks the rules of owners, of links and of voting. Returns further values that end with the patch.
     fn check_record(
         &self,
         kind: &Kind,
@@ -147,6 +147,7 @@ impl Decider<'_> {
             is_redescribed: false,
             is_of_portal: request.is_of_portal,
         };
+        self.check_owner_of_patch(&change, request).map_err(|text| Failure::invalid("set", text))?;
         links::check_patch(&change)?;
         self.check_voting(&change)
     }

@@ -115,6 +115,7 @@ impl Decider<'_> {
             is_redescribed: !is_described,
             is_of_portal: false,
         };
+        self.check_owner_of_registration(&change, device)?;
         links::check_stays_revoked(&change).map_err(|failure| failure.message)?;
         let also_ended = self.check_voting(&change).map_err(|failure| failure.message)?;
         changes.ended.extend(also_ended);

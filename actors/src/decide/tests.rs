@@ -27,6 +27,7 @@ mod links;
 mod map;
 mod operations;
 mod orders;
+mod ownership;
 mod parts;
 mod personal;
 mod plausibility;

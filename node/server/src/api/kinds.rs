@@ -4,7 +4,8 @@ use kvarter_api::v1::kind_service_server::KindService;
 use kvarter_api::v1::{
     DeleteKindRequest, DeleteKindResponse, GetKindRequest, Kind, ListKindsRequest, ListKindsResponse, PutKindRequest,
 };
-use kvarter_records::translation::{shown, untranslated};
+use kvarter_languages::Languages;
+use kvarter_records::translation::{self, untranslated};
 use tonic::{Request, Response, Status};
 
 use crate::api::caller::Caller;
@@ -45,4 +46,13 @@ impl KindService for Kinds {
         caller.delete_kind(&request.name).await?;
         Ok(Response::new(DeleteKindResponse {}))
     }
+}
+
+/// With its translations. Attributes that a program owns are not writable, so that clients offer no form for them.
+fn shown(stored: &kvarter_actors::Kind, languages: Languages) -> Kind {
+    let mut shown = translation::shown(stored, languages);
+    for attribute in &mut shown.attributes {
+        attribute.writable &= stored.attribute_named(&attribute.name).and_then(|it| stored.owner_of(it)).is_none();
+    }
+    shown
 }

@@ -1,0 +1,67 @@
+//! Refuses values for the attributes that a program owns, which [`kvarter_model::ownership`] lists.
+//!
+//! This prevents mistakes, and is no access control: the notifier and the edge may run with a person's credential, so
+//! their writes are recognised by their form. Clearing is allowed, since earlier releases accepted such values.
+
+use kvarter_control::kinds::{self, part, receiver};
+use kvarter_control::{AttributeKey, Kind as _};
+
+use crate::Priority;
+use crate::decide::Decider;
+use crate::decide::record_change::RecordChange;
+use crate::message;
+use crate::state::wishes::Wish;
+
+/// Every write of a lease sets one of these, in all releases.
+const OF_LEASES: [AttributeKey; 2] = [receiver::DELIVERED.key, part::LEASE_HOLDER.key];
+
+/// What the edge registers, also for a part that exists.
+const OF_ENROLMENT: [AttributeKey; 3] = [part::STATUS.key, part::SORT.key, part::RENEWED_AT.key];
+
+/// People can also make these records by hand, with any content.
+const HAND_MADE: [&str; 3] = [kinds::Incident::NAME, kinds::IncidentStep::NAME, kinds::Tour::NAME];
+
+impl Decider<'_> {
+    pub(super) fn check_owner_of_patch(
+        &self,
+        change: &RecordChange<'_>,
+        patch: &message::PatchDesired,
+    ) -> Result<(), String> {
+        let sets = |key: AttributeKey| change.kind.has(key) && patch.set.iter().any(|named| named.name == key.name);
+        let is_lease = patch.if_version != 0 && OF_LEASES.into_iter().any(sets);
+        let is_removal = sets(part::STATUS.key)
+            && patch.set.len() == 1
+            && change.text_after(part::STATUS.key) == part::Status::Removed.name();
+        if is_lease || is_removal { Ok(()) } else { self.check_owner(change) }
+    }
+
+    pub(super) fn check_owner_of_registration(
+        &self,
+        change: &RecordChange<'_>,
+        record: &message::DeviceRegistration,
+    ) -> Result<(), String> {
+        let has_its_form = record.properties.len() == OF_ENROLMENT.len()
+            && OF_ENROLMENT.iter().all(|key| record.properties.contains_key(key.name));
+        let is_enrolment = change.kind.name == kinds::Part::NAME && (change.known.is_none() || has_its_form);
+        if is_enrolment { Ok(()) } else { self.check_owner(change) }
+    }
+
+    fn check_owner(&self, change: &RecordChange<'_>) -> Result<(), String> {
+        // The holder of a step's value is the service's twin.
+        let is_of_service = |wish: &Wish| wish.priority == Priority::Service && *wish.holder != *self.caller;
+        let has_service = change.known.is_some_and(|known| known.wishes().iter().any(is_of_service));
+        if self.caller.is_empty() || HAND_MADE.contains(&change.kind.name.as_str()) && !has_service {
+            return Ok(());
+        }
+        let edits = change.new_values().filter(|wish| !is_of_service(wish));
+        for attribute in edits.filter_map(|wish| change.kind.attribute(wish.attribute)) {
+            if let Some(owner) = change.kind.owner_of(attribute) {
+                return Err(format!(
+                    "only {} writes `{}` of `{}`, and your value would have no effect: {}",
+                    owner.program, attribute.name, change.name, owner.advice
+                ));
+            }
+        }
+        Ok(())
+    }
+}
