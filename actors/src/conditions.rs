@@ -16,6 +16,7 @@ mod releases;
 mod room;
 mod rules;
 mod schedules;
+mod services_off;
 mod silence;
 mod survey;
 
@@ -30,6 +31,7 @@ use prost::Message as _;
 use self::gateways::Gateways;
 use self::references::BrokenReferences;
 use self::rules::Verdict;
+use self::services_off::ServicesOff;
 use self::silence::Silent;
 use crate::kind::{AlarmRule, Class, Trigger, severity_rank};
 use crate::message::{self, ActiveAlarm, Condition};
@@ -59,6 +61,7 @@ pub(crate) struct Scan<'a> {
     conditions: Vec<Condition>,
     gateways: Gateways<'a>,
     references: BrokenReferences,
+    services_off: ServicesOff<'a>,
     /// In the order of their numbers.
     expected: Vec<Expected>,
     /// A measure of the scan's cost.
@@ -92,6 +95,7 @@ impl<'a> Scan<'a> {
             conditions: Vec::new(),
             gateways: Gateways::new(state, now),
             references: BrokenReferences::default(),
+            services_off: ServicesOff::default(),
             expected: Vec::new(),
             twins_read: 0,
         }
@@ -119,6 +123,7 @@ impl<'a> Scan<'a> {
         self.references.add(twin, rules);
         if rules.kind.class == Class::Service {
             self.conditions.extend(crate::service::conditions(rules.kind, twin));
+            self.services_off.note(rules.kind, twin);
         }
         if rules.lacks_gateway(twin) {
             return;
@@ -157,6 +162,7 @@ impl<'a> Scan<'a> {
     /// The conditions, the most severe first, and what is known about the `active` alarms that have none.
     pub(crate) fn finish(mut self, active: &[ActiveAlarm]) -> message::ConditionsRead {
         let mut conditions = std::mem::take(&mut self.conditions);
+        conditions.retain(|condition| !self.is_switched_off(&condition.rule, &condition.cause));
         self.expected.retain(|expected| {
             let stalled = expected.gateway.and_then(|id| self.gateways.stalled_since_us(id, expected.silent_after_us));
             if let Some(since_us) = stalled
@@ -242,6 +248,7 @@ impl<'a> Scan<'a> {
             !rules.lacks_gateway(twin) && self.gateways.strict_clock_us(twin).saturating_sub(last_us) > after_us
         };
         match rules.named(&alarm.rule) {
+            Some(_) if self.is_switched_off(&alarm.rule, &alarm.cause) => false,
             Some(rule) if rule.trigger == Trigger::Silent => is_overdue(rule.lasting_us()),
             Some(rule) => matches!(rules::evaluate(rule, rules.kind, twin), Verdict::Unknown),
             // A gateway that starts again has a new stream, but that is no reading.

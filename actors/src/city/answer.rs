@@ -157,6 +157,7 @@ impl Inner {
         tracing::trace!(shard = %handle.id(), twins_read = scan.twins_read, "scanned for conditions");
         let devices = self.counters.quarantined.borrow().get(&handle.id()).cloned().unwrap_or_default();
         scan.add_quarantined(devices);
+        scan.add_services_off(read.services_off.iter().map(String::as_str));
         if let Some(failure) = self.counters.failing_schedulers.borrow().get(&handle.id()) {
             scan.add_failing_scheduler(handle.id(), failure);
         }

@@ -77,6 +77,7 @@ pub(crate) async fn survey<Answer: Future<Output = Result<Reply, Failure>>>(
     cluster: &Cluster,
     mut findings: Findings,
     active: Vec<ActiveAlarm>,
+    services_off: Vec<String>,
     call: impl Fn(ShardId, Request) -> Answer,
 ) -> Findings {
     let meta = cluster.meta();
@@ -86,7 +87,8 @@ pub(crate) async fn survey<Answer: Future<Output = Result<Reply, Failure>>>(
             district_of(&alarm.cause).is_none_or(|district| meta.districts.get(district) == Some(shard))
         };
         let active = active.iter().filter(may_be_here).cloned().collect();
-        calls.push(call(*shard, Request::ReadConditions(message::ReadConditions { active })));
+        let read = message::ReadConditions { active, services_off: services_off.clone() };
+        calls.push(call(*shard, Request::ReadConditions(read)));
     }
     let answers = join_all(calls).await;
     for (shard, answer) in meta.shards.keys().zip(answers) {

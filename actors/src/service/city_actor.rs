@@ -24,7 +24,7 @@ use crate::blocking::blocking;
 use crate::city::Inner;
 use crate::conditions::{begin_survey, survey};
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
-use crate::service::city_calls::{Listing, call, deliver, list, read_stored, unexpected};
+use crate::service::city_calls::{Listing, call, deliver, list, read_stored, services_off, unexpected};
 use crate::service::city_memory::CityMemory;
 use crate::service::city_router::{Sources, sources};
 use crate::service::city_twins::{CityTwins, ShardTwins};
@@ -256,7 +256,8 @@ impl Running {
         let mut findings = None;
         if self.memory.controller.service().is::<Alarms>() {
             let (of_nodes, active) = twins.read(&catalog, &self.name, |alarms| begin_survey(&city.cluster, alarms));
-            let found = survey(&city.cluster, of_nodes, active, |shard, request| call(city, shard, request)).await;
+            let off = services_off(city, &catalog).await?;
+            let found = survey(&city.cluster, of_nodes, active, off, |shard, request| call(city, shard, request)).await;
             is_needed |= !found.conditions.is_empty();
             findings = Some(found);
         }

@@ -5,14 +5,15 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use kvarter_cluster::{LogIndex, ShardId};
-use kvarter_control::Lookups;
+use kvarter_control::{Class, Lookups, Mode, Reach, TwinId, Twins as _};
 use kvarter_conventions::district_of_short;
 
 use crate::city::{CallContext, Inner};
 use crate::decide::STEP_PARTS_MAX;
 use crate::message::{self, Failure, FailureReason, LogPosition, shard_reply::Reply, shard_request::Request};
+use crate::service::ListedTwins;
 use crate::version::DELIVERIES_VERSION;
-use crate::{Criticality, Priority};
+use crate::{CITY, Catalog, Criticality, Priority};
 
 /// The twins may be this old, so that any replica can answer.
 pub(super) const STALENESS_MAX_MS: u32 = 10_000;
@@ -119,6 +120,22 @@ pub(super) async fn read_stored(city: &Inner, home: ShardId, service: &str) -> R
 pub(super) async fn call(city: &Inner, shard: ShardId, request: Request) -> Result<Reply, Failure> {
     let context = CallContext { deadline: CALL_MAX, criticality: Some(Criticality::Low), ..Default::default() };
     city.call(Box::new(message::ShardRequest::new(shard, request)), context).await
+}
+
+/// The kinds of the city-wide services that are off, or have taken no step in another mode since.
+pub(super) async fn services_off(city: &Inner, catalog: &Catalog) -> Result<Vec<String>, Failure> {
+    let Some(home) = city.cluster.meta().districts.get(CITY).copied() else { return Ok(Vec::new()) };
+    let class = Class::Service as i32 + 1;
+    let request = message::ListTwins { district: CITY.to_owned(), class, ..list_request("", Listing::Followed) };
+    let mut services = Vec::new();
+    list_pages(city, home, request, &mut services).await?;
+    let is_off = |twin: &&message::Twin| {
+        let own = ListedTwins::new(std::slice::from_ref(*twin), catalog, "");
+        let of_last_step = own.reported(TwinId(0), Mode::ATTRIBUTE).map(|reported| reported.value);
+        own.content(TwinId(0), Mode::ATTRIBUTE) == Mode::Off.name() || Mode::named(of_last_step) == Mode::Off
+    };
+    let is_city_wide = |kind: &String| city.config.services.iter().any(|it| it.kind == kind && it.reach == Reach::City);
+    Ok(services.iter().filter(is_off).map(|twin| twin.kind.clone()).filter(is_city_wide).collect())
 }
 
 pub(super) fn unexpected(shard: ShardId) -> Failure {

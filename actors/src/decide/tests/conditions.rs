@@ -258,3 +258,38 @@ fn a_full_district_retires_cleared_alarms_and_refuses_no_new_one() {
     }
     assert_eq!(names, ["first", "first second", "second third", "third fourth", "third fourth fifth"]);
 }
+
+/// The first step of a service of this kind, with a metric and a derived value of `a/sensor`.
+fn derive(shard: &mut Shard, kind: &str, metric: message::NamedValue, derived: message::NamedValue) {
+    let step = message::StepService {
+        name: "a/service".into(),
+        kind: kind.into(),
+        figures: vec![metric],
+        derived: vec![message::DeviceFigures { name: "a/sensor".into(), figures: vec![derived] }],
+        ..Default::default()
+    };
+    super::commands::taken(shard, step);
+}
+
+#[test]
+fn the_alarms_of_a_service_end_when_it_is_switched_off() {
+    let mut shard = Shard::with("noise", &["a/sensor"]);
+    let [metric, derived] = ["widespreadEpisode", "unusuallyHigh"].map(|it| named_value(it, ValueRef::Boolean(true)));
+    derive(&mut shard, "hot_spots", metric, derived);
+    let alarms = [alarm("episode", "a/sensor", ""), alarm("widespread_episode", "a/service", "")];
+    assert!(alarms.iter().all(|alarm| !is_over(&shard, alarm)));
+    shard.ask(patch("a/service", "mode", ValueRef::Text("off"), 0));
+    assert!(alarms.iter().all(|alarm| is_over(&shard, alarm)));
+}
+
+#[test]
+fn a_city_wide_service_that_is_off_ends_only_its_own_alarms() {
+    let mut shard = Shard::with("traffic_flow_sensor", &["a/sensor"]);
+    let metric = named_value("widespreadJams", ValueRef::Integer(0));
+    derive(&mut shard, "congestion", metric, named_value("jam", ValueRef::Text("unusual")));
+    for (off, count) in [("waste", 1), ("congestion", 0)] {
+        let mut scan = Scan::new(&shard.state, &shard.catalog, shard.now);
+        scan.add_services_off([off]);
+        assert_eq!(scan.finish(&[]).conditions.len(), count, "{off}");
+    }
+}

@@ -1,0 +1,132 @@
+//! A service that is off no longer updates its metrics and derived values, so rules about these raise no alarms.
+
+use std::collections::BTreeSet;
+
+use kvarter_control::kinds::{
+    self, air_quality, basin, battery, fleet_vehicle, flood_level, garage, luminaire, noise, solar,
+    traffic_flow_sensor, waste_container,
+};
+use kvarter_control::{AttributeKey, Kind as _, Mode};
+use kvarter_conventions::district_of_short;
+use kvarter_model::modbus;
+
+use super::Scan;
+use crate::kind::{Attribute, Class, Kind, MODE_NUMBER, Trigger};
+use crate::setting;
+use crate::state::TwinRef;
+
+/// What each built-in service derives, beside reasons and plans.
+const DERIVED: &[(&str, &[AttributeKey])] = &[
+    (
+        kinds::BinForecast::NAME,
+        &[
+            waste_container::FULL_AT.key,
+            waste_container::FILLING_RATE.key,
+            waste_container::FILLING_DEVIATION.key,
+            waste_container::FORECAST_AT.key,
+            waste_container::DATE_LAST_EMPTYING.key,
+        ],
+    ),
+    (kinds::Congestion::NAME, &[traffic_flow_sensor::JAM.key, traffic_flow_sensor::JAMS.key]),
+    (kinds::Flood::NAME, &[basin::MINUTES_LEFT.key, flood_level::MINUTES_LEFT.key]),
+    (
+        kinds::HotSpots::NAME,
+        &[air_quality::HOURS_ABOVE_LIMIT.key, air_quality::SUSPECT.key, air_quality::UNUSUALLY_HIGH.key],
+    ),
+    (kinds::HotSpots::NAME, &[noise::HOURS_ABOVE_LIMIT.key, noise::SUSPECT.key, noise::UNUSUALLY_HIGH.key]),
+    (kinds::Maintenance::NAME, &[battery::DAYS_LEFT.key, luminaire::DAYS_LEFT.key, solar::DAYS_LEFT.key]),
+    (
+        kinds::ParkingGuidance::NAME,
+        &[garage::AVAILABLE_IN15_MINUTES.key, garage::AVAILABLE_IN30_MINUTES.key, garage::AVAILABLE_IN60_MINUTES.key],
+    ),
+    (kinds::Waste::NAME, &[fleet_vehicle::PLANNED_TOURS.key, waste_container::PLANNED_EMPTYINGS.key]),
+];
+
+/// The Modbus connector's attributes are derived too.
+fn is_derived_by_service(attribute: &Attribute) -> bool {
+    attribute.derived && !modbus::is_attribute(&attribute.name)
+}
+
+fn built_in_service(kind: &Kind, attribute: &Attribute) -> Option<&'static str> {
+    let is_it = |key: &AttributeKey| key.kind == kind.name && key.name == attribute.name;
+    DERIVED.iter().find(|(_, keys)| keys.iter().any(is_it)).map(|(service, _)| *service)
+}
+
+/// Also until its first step in another mode, which renews its values.
+fn is_off(kind: &Kind, service: TwinRef<'_>) -> bool {
+    let of_last_step = service.reported_attribute(MODE_NUMBER).map(|reported| reported.value.as_ref());
+    setting::mode(kind, Some(service)) == Mode::Off || Mode::named(of_last_step) == Mode::Off
+}
+
+#[derive(Default)]
+pub(super) struct ServicesOff<'a> {
+    /// The districts and the kinds of those in this shard.
+    local: BTreeSet<(&'a str, &'a str)>,
+    /// The kinds of those that serve the whole city.
+    of_city: Vec<&'a str>,
+    /// The town's own services in this shard, in any mode, with their districts.
+    external: Vec<(&'a str, &'a Kind)>,
+}
+
+impl<'a> ServicesOff<'a> {
+    pub(super) fn note(&mut self, kind: &'a Kind, service: TwinRef<'a>) {
+        let district = district_of_short(service.name());
+        if is_off(kind, service) {
+            self.local.insert((district, &kind.name));
+        }
+        if !crate::catalog::is_built_in_service(&kind.name) {
+            self.external.push((district, kind));
+        }
+    }
+
+    /// Whether the service that derives this attribute of `twin` is off.
+    fn include_source_of(&self, kind: &Kind, attribute: &Attribute, twin: TwinRef<'_>) -> bool {
+        let district = district_of_short(twin.name());
+        let is_off = |service: &str| self.local.contains(&(district, service)) || self.of_city.contains(&service);
+        if let Some(service) = built_in_service(kind, attribute) {
+            return is_off(service);
+        }
+        // A town's own services do not declare what they derive, so all that may read this kind must be off.
+        let may_read =
+            |service: &Kind| service.inputs.is_empty() || service.inputs.iter().any(|input| input.kind == kind.name);
+        let mut sources = self.external.iter().filter(|(of, service)| *of == district && may_read(service)).peekable();
+        sources.peek().is_some() && sources.all(|(_, service)| is_off(&service.name))
+    }
+}
+
+impl<'a> Scan<'a> {
+    /// Adds the kinds of city-wide services that are off. Their twins may be in another shard.
+    pub(crate) fn add_services_off(&mut self, kinds: impl IntoIterator<Item = &'a str>) {
+        self.services_off.of_city.extend(kinds);
+    }
+
+    /// Whether this rule of the twin `cause` is about a value of a service that is off.
+    pub(super) fn is_switched_off(&self, rule: &str, cause: &str) -> bool {
+        let Some(twin) = self.state.device_named(cause) else { return false };
+        let Some(rules) = self.kinds.get(twin.kind()) else { return false };
+        let trigger = rules.named(rule).map(|rule| &rule.trigger);
+        let Some(Trigger::Beyond { attribute, .. } | Trigger::Is { attribute, .. }) = trigger else { return false };
+        let Some(attribute) = rules.kind.attribute(*attribute) else { return false };
+        if rules.kind.class == Class::Service {
+            // A town may want an alarm for the mode itself.
+            return !attribute.writable && is_off(rules.kind, twin);
+        }
+        is_derived_by_service(attribute) && self.services_off.include_source_of(rules.kind, attribute, twin)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Catalog;
+
+    #[test]
+    fn each_derived_attribute_of_a_built_in_device_has_its_service() {
+        for kind in Catalog::built_in().kinds().filter(|kind| kind.class == Class::Device) {
+            let derived = kind.attributes.iter().filter(|it| is_derived_by_service(it));
+            for attribute in derived.filter(|it| !it.is_reason() && it.name != "plan") {
+                assert!(built_in_service(kind, attribute).is_some(), "add {}.{} to DERIVED", kind.name, attribute.name);
+            }
+        }
+    }
+}
