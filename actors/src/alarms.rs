@@ -3,6 +3,7 @@
 //! What is wrong follows from the rules of kinds and from the cluster's own checks (`conditions`). Here each condition
 //! gets one alarm, even if it is in several districts. People acknowledge and shelve alarms by attributes of the record.
 
+mod cases;
 mod records;
 mod stages;
 #[cfg(test)]
@@ -14,6 +15,7 @@ use std::collections::BTreeMap;
 
 use prost::Message;
 
+use self::cases::CaseCounts;
 use self::records::{Alarm, Content, RETURN_S, Records, key};
 use self::timers::{Starts, Timers};
 use crate::conditions::Findings;
@@ -49,6 +51,9 @@ pub(crate) struct Alarms {
     /// What is wrong now. Its actor sets this before each decision.
     #[prost(message, required, tag = "3")]
     pub(crate) findings: Unstored<Findings>,
+    /// By the keys of the few conditions that have them.
+    #[prost(btree_map = "string, message", tag = "8")]
+    case_counts: BTreeMap<String, CaseCounts>,
 }
 
 impl Service for Alarms {
@@ -79,6 +84,7 @@ impl Service for Alarms {
             active.iter().partition(|alarm| alarm.0.rule() == Some(OVERFLOW));
         let mut unchanged = others.clone();
         run.change_stages(city, &mut unchanged, &mut conditions);
+        run.raise_further_cases(city, &mut self.case_counts, &mut unchanged, &mut conditions);
         let new = run.update(city, &unchanged, conditions);
         let due = run.due(new);
         let deferred = run.raise_most_urgent(city, &others, due);

@@ -199,6 +199,11 @@ impl<'a> Records<'a> {
     }
 }
 
+/// For an active alarm, which then has to be acknowledged again.
+pub(super) fn raised_again(condition: &Condition, now_s: f64) -> Content {
+    vec![description(condition), alarm::RAISED_AT.with(now_s), alarm::ESCALATED.with(false)]
+}
+
 pub(super) fn cleared(now_s: f64) -> Content {
     vec![alarm::STATUS.with(alarm::Status::Cleared), alarm::CLEARED_AT.with(now_s)]
 }

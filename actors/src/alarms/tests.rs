@@ -119,6 +119,20 @@ fn an_acknowledgement_from_the_future_does_not_count_for_the_next_alarm() {
     assert_eq!(city.harness.metric(alarms::UNACKNOWLEDGED), Some(1));
 }
 
+#[test]
+fn a_further_case_raises_an_acknowledged_alarm_again() {
+    let name = "city/overdue-city-reports";
+    let mut city = City::new();
+    for (now_s, counts, is_raised) in
+        [(0, [1, 1], true), (5, [1, 1], false), (10, [2, 2], true), (15, [1, 2], false), (20, [1, 3], true)]
+    {
+        tick(&mut city, now_s, vec![Condition { case_counts: counts.into(), ..condition("overdue", "city/reports") }]);
+        assert_eq!(city.content(name, alarm::RAISED_AT) == Some(city.harness.now.seconds()), is_raised, "at {now_s} s");
+        city.acknowledge(name);
+        city.harness.restart();
+    }
+}
+
 /// These rules of one gauge, with the severities and the delay of `flood_level`.
 fn water(rules: &[&str]) -> Vec<Condition> {
     let of_rule = |rule: &&str| match *rule {

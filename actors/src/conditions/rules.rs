@@ -6,8 +6,9 @@ use crate::kind::{AlarmRule, Attribute, Class, Kind, Limit, Trigger, is_named};
 use crate::message::Condition;
 use crate::state::TwinRef;
 use crate::{AttributeNumber, ReportedValue, TwinValue};
-use kvarter_control::ValueRef;
 use kvarter_control::kinds::alarm::text;
+use kvarter_control::kinds::{ideas, open_data, reports};
+use kvarter_control::{AttributeKey, ValueRef};
 
 /// Without a time of its own, a device is silent after this many of its shortest intervals, but not before this time.
 const INTERVALS: u32 = 3;
@@ -19,6 +20,15 @@ const OUT_OF_RANGE: u8 = 3;
 const IMPLAUSIBLE_S: u32 = 60;
 /// The text attribute that the alarms of rules with `=` quote, if the kind has it.
 const ERROR_CODE: &str = "errorCode";
+
+/// Metrics that count cases which each need attention, with the metrics that rise with a further case.
+const CASES: [(AttributeKey, &[AttributeKey]); 4] = [
+    // One report may be closed while another becomes overdue.
+    (reports::OVERDUE_REPORTS.key, &[reports::OVERDUE_REPORTS.key, reports::BROKEN_PROMISES.key]),
+    (ideas::OVERDUE_ANSWERS.key, &[ideas::OVERDUE_ANSWERS.key]),
+    (ideas::ROUNDS_WITHOUT_KEY.key, &[ideas::ROUNDS_WITHOUT_KEY.key]),
+    (open_data::STALE_SETS.key, &[open_data::STALE_SETS.key]),
+];
 
 pub(crate) struct KindRules<'a> {
     pub(super) kind: &'a Kind,
@@ -122,6 +132,7 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
             let shown_limit = if is_measured(limit, kind) { "*".to_owned() } else { limit_number.to_string() };
             Verdict::Met(Box::new(Condition {
                 is_easing: !side.has(number, limit_number, 0.0),
+                case_counts: case_counts(kind, name, twin),
                 text_pattern: format!("{name} is * and the limit {shown_limit}"),
                 ..condition(&text::beyond_limit(name, number, limit_number))
             }))
@@ -155,6 +166,20 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
         },
         Trigger::Silent => Verdict::Unknown,
     }
+}
+
+/// Empty unless `metric` is one of [`CASES`].
+fn case_counts(kind: &Kind, metric: &str, twin: TwinRef<'_>) -> Vec<i64> {
+    let count = |key: &AttributeKey| match kind
+        .attribute_named(key.name)
+        .and_then(|it| twin.value(it))
+        .map(TwinValue::as_ref)
+    {
+        Some(ValueRef::Integer(count)) => count,
+        _ => 0,
+    };
+    let cases = CASES.iter().filter(|(key, _)| key.kind == kind.name && key.name == metric);
+    cases.flat_map(|(_, rising)| *rising).map(count).collect()
 }
 
 fn error_code<'t>(kind: &Kind, twin: TwinRef<'t>) -> Option<&'t str> {

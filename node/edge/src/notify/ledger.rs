@@ -116,8 +116,9 @@ impl Ledger {
                 if known.description.is_empty() {
                     *known = Alarm { raised_s: known.raised_s, state: known.state, ..alarm.clone() };
                 }
-                if known.raised_s != alarm.raised_s && known.rule != alarm.rule && alarm.state == State::Active {
-                    // It has reached a higher stage, which must not look like its end.
+                let goes_on = known.rule != alarm.rule || alarm.last_cleared_s < known.raised_s;
+                if known.raised_s != alarm.raised_s && goes_on && alarm.state == State::Active {
+                    // It has reached a higher stage or has a further case, which must not look like its end.
                     return Some(Change { event: Event::Raised, alarm: alarm.clone() });
                 }
                 if known.raised_s != alarm.raised_s {
@@ -243,10 +244,17 @@ mod tests {
     }
 
     #[test]
+    fn a_further_case_is_delivered_without_an_end() {
+        let mut ledger = Ledger::default();
+        deliver(&mut ledger, &[&in_state(State::Acknowledged)]);
+        assert_eq!(deliver(&mut ledger, &[&Alarm { raised_s: 50, ..alarm("a") }]), [Event::Raised]);
+    }
+
+    #[test]
     fn an_end_is_delivered_also_when_no_poll_saw_it() {
         let mut ledger = Ledger::default();
         deliver(&mut ledger, &[&alarm("a")]);
-        let again = Alarm { raised_s: 50, ..alarm("a") };
+        let again = Alarm { raised_s: 50, last_cleared_s: 20, ..alarm("a") };
         assert_eq!(deliver(&mut ledger, &[&again]), [Event::Cleared]);
         assert_eq!(deliver(&mut ledger, &[&again]), [Event::Raised]);
         assert_eq!(deliver(&mut ledger, &[]), [Event::Cleared], "its record was retired");
