@@ -56,16 +56,14 @@ impl State {
             free.truncate(MEMBERS_MAX.saturating_sub(taken.len()));
         }
 
-        let has_flood = self.incidents.iter().any(|incident| incident.is_open() && is_flood(incident));
         for incident in self.incidents.iter_mut().filter(|incident| incident.is_open() && !is_flood(incident)) {
             if let Some(playbook) = playbooks.get(&*incident.playbook) {
                 grow(city, incident, playbook, &mut free);
             }
         }
         for playbook in playbooks.values().filter(|playbook| !playbook.takes_any_alarm()) {
-            // During a flood of alarms, a cause gets no further incidents: each would be another message.
             while let Some(seed) = find_seed(playbook, &free)
-                && let Some(incident) = self.incident_for(city, playbook, has_flood)
+                && let Some(incident) = self.incident_for(city, playbook)
             {
                 incident.join(city, seed);
                 free.retain(|observation| observation.id != seed.id);
@@ -75,7 +73,7 @@ impl State {
         for playbook in playbooks.values().filter(|playbook| playbook.takes_any_alarm()) {
             let fits = |observation: &&Observation<'_>| observation.is_recent(playbook) && observation.fits(playbook);
             if evidence(playbook, free.iter().copied().filter(fits)) >= 1.0
-                && let Some(incident) = self.incident_for(city, playbook, true)
+                && let Some(incident) = self.incident_for(city, playbook)
             {
                 free.extract_if(.., |it| fits(it)).for_each(|observation| incident.join(city, observation));
             }
@@ -98,10 +96,12 @@ impl State {
         }
     }
 
-    /// A new incident, or with `prefers_open` one of the playbook that is open. `None`: there are too many.
-    fn incident_for(&mut self, city: &mut City<'_>, playbook: &Playbook, prefers_open: bool) -> Option<&mut Incident> {
+    /// A new incident, or for a flood of alarms the one that is open. `None`: there are too many.
+    fn incident_for(&mut self, city: &mut City<'_>, playbook: &Playbook) -> Option<&mut Incident> {
         let open = self.incidents.iter().rposition(|incident| incident.is_open() && incident.playbook == playbook.name);
-        if prefers_open && let Some(index) = open {
+        if playbook.takes_any_alarm()
+            && let Some(index) = open
+        {
             return self.incidents.get_mut(index);
         }
         if !self.has_room(city) {

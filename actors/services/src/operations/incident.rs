@@ -81,6 +81,9 @@ pub(super) struct Incident {
     /// By step: its whole area when a person approved that step's values.
     #[prost(btree_map = "string, message", tag = "21")]
     approved_areas: BTreeMap<String, Area>,
+    /// It is a flood of alarms, which join it at any distance.
+    #[prost(bool, tag = "22")]
+    is_flood: bool,
 }
 
 stored_times!(Incident {
@@ -96,6 +99,7 @@ impl Incident {
         let mut incident = Self {
             log: Log::new(name),
             playbook: playbook.name.clone(),
+            is_flood: playbook.takes_any_alarm(),
             opened_s: city.now.seconds().floor(),
             escalated_s: city.now.seconds(),
             ..Self::default()
@@ -172,6 +176,9 @@ impl Incident {
     pub(super) fn steered_areas(&mut self, step: &str, is_approved: bool) -> Vec<&Area> {
         if is_approved {
             self.approved_areas.entry(step.to_owned()).or_insert_with(|| self.area.clone());
+        }
+        if is_approved && self.is_flood {
+            return self.approved_areas.get(step).into_iter().collect();
         }
         self.confirmed_area.iter().chain(self.approved_areas.get(step)).collect()
     }

@@ -213,6 +213,40 @@ fn a_flood_of_ten_thousand_alarms_is_one_incident_that_hides_no_fire() {
 }
 
 #[test]
+fn during_a_flood_of_alarms_a_distant_place_gets_its_own_incident_and_no_approved_value() {
+    let (mut harness, _) = flooded_town();
+    harness.register::<Luminaire>("far/lamp", Some(at(50_000.0)));
+    harness.set("city/incident-1-step-4", step::DECISION, Decision::Approve);
+    block_pumps(&mut harness, "a", 0.0);
+    let far = flood(&mut harness, "far/one", 50_000.0);
+    flood(&mut harness, "far/two", 50_100.0);
+    pass(&mut harness, 2);
+    assert_eq!(["a/lamp", "far/lamp"].map(|it| harness.ordered(it, luminaire::DIMMING_LEVEL)), [Some(100.0), None]);
+    assert_eq!(harness.in_force(&far, alarm::INCIDENT), Some("city/incident-3"));
+    assert_eq!(harness.names::<kinds::WorkOrder>().len(), 2);
+}
+
+#[test]
+fn the_approved_values_of_a_flood_of_alarms_stay_where_they_were_approved() {
+    let mut harness = town();
+    let document = format!("{}    set: {{kind: pump, values: {{speed: 0}}}}\n", EXAMPLE_PLAYBOOKS[0]);
+    harness.set(&Playbook::record("alarm-flood"), playbook::DOCUMENT, &document);
+    block_pumps(&mut harness, "a", 0.0);
+    harness.set("city/incident-1-step-1", step::DECISION, Decision::Approve);
+    pass(&mut harness, 1);
+    block_pumps(&mut harness, "far", 50_000.0);
+    assert_eq!(["a/pump", "far/pump"].map(|name| harness.ordered(name, pump::SPEED)), [Some(0.0), None]);
+}
+
+/// Enough of them for a flood of alarms.
+fn block_pumps(harness: &mut Harness, district: &str, north_m: f64) {
+    for number in 0..12 {
+        raise::<Pump>(harness, "blocked", Severity::High, &format!("{district}/pump-{number}"), north_m);
+    }
+    pass(harness, 2);
+}
+
+#[test]
 fn while_it_advises_it_opens_nothing_and_forgets_nothing() {
     let mut harness = town();
     harness.set_mode("city/operations", Mode::Advise);
