@@ -102,7 +102,8 @@ attributes:
     title: {en: Water level}
     type: number
     unit: MTR
-    minimum: 0
+    # The sensor of an empty basin drifts around 0. Many report -1 when they fail.
+    minimum: -0.5
     maximum: 1000
     interval_s: 60
     description: Water level above its bottom. With volumeCurve, it replaces volume.

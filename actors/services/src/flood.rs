@@ -119,13 +119,13 @@ impl Service for Flood {
     }
 }
 
-/// Of the reported volume, or else of the volume at the reported level.
+/// Of the reported volume, or else of the volume at the reported level. A level below the bottom means empty.
 fn volume_trend(scope: &mut Scope<'_, Flood>, basin: Twin<'_, Basin>) -> Option<Trend> {
     let known = scope.item(basin).copied().unwrap_or_default();
     let mut trend = known;
     let (volume_m3, observed) = match basin.volume() {
         Some(volume_m3) => (volume_m3, basin.observed(basin::VOLUME)?),
-        None => (volume_at(basin, basin.level()?)?, basin.observed(basin::LEVEL)?),
+        None => (volume_at(basin, basin.level()?.max(0.0))?, basin.observed(basin::LEVEL)?),
     };
     if basin.volume().is_none() && basin.observed(basin::VOLUME).is_some() {
         scope.fall_back(basin, text::STEERED_BY_LEVEL);

@@ -150,6 +150,18 @@ fn a_basin_without_a_flow_meter_gets_a_warning_from_its_volume_or_its_level() {
 }
 
 #[test]
+fn a_level_just_below_zero_is_an_empty_basin() {
+    let mut town = town();
+    town.set("west", basin::VOLUME_CURVE, "[0,0, 2,1000]");
+    for level_m in [-0.02, -0.01, -0.03] {
+        town.advance(MINUTE);
+        town.report("west", basin::LEVEL, level_m);
+        town.run();
+    }
+    assert_eq!(town.reported("west", MINUTES_LEFT), Some(999.0));
+}
+
+#[test]
 fn rising_water_has_its_time_left_and_starts_the_pump_before_the_alert() {
     let mut brook = brook();
     let seen = [0.2, 0.2, 0.4, 0.6, 0.8].map(|level_m| {

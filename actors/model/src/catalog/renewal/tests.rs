@@ -56,6 +56,14 @@ fn a_safe_state_that_was_never_sent_goes_unless_operators_have_put_it_to_use() {
 }
 
 #[test]
+fn the_basins_of_an_existing_cluster_accept_a_level_just_below_zero() {
+    let newer = Kind::clone(Catalog::built_in().kind("basin").unwrap());
+    let mut older = newer.clone();
+    older.attributes.iter_mut().find(|attribute| attribute.name == "level").unwrap().minimum = Some(0.0);
+    assert_eq!(renewed(older.clone(), &older, newer).attribute_named("level").unwrap().minimum, Some(-0.5));
+}
+
+#[test]
 fn older_programs_are_waited_for() {
     let mut documents = BTreeMap::new();
     put(&mut documents, &Kind { safe_after_s: 60, ..Kind::clone(pump(|_| {}).kind("pump").unwrap()) });
