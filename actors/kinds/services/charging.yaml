@@ -179,7 +179,7 @@ inputs:
     without: The charger gets at most 3.68 kW, or its lowest power if that is higher.
   - kind: ev_charger
     attribute: powerMin
-    without: The lowest limit is 4.14 kW, or 1.38 kW for a charger that is rated at 7.4 kW or less.
+    without: The lowest limit is 4.14 kW, or 1.38 kW for a charger that is rated below 4.14 kW.
   - kind: ev_charger
     attribute: energyNeeded
     without: The car is assumed to need 10 kWh more.

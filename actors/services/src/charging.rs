@@ -47,9 +47,6 @@ const ONE_PHASE_MIN_W: f64 = 1_380.0;
 /// Lowest charging power on three phases, watts: 6 A on each. Every car can charge with it.
 const THREE_PHASES_MIN_W: f64 = 4_140.0;
 
-/// A charger with a higher rating has three phases, watts: 32 A on one.
-const ONE_PHASE_MAX_W: f64 = 7_400.0;
-
 /// Assumed power of a car before it is known, watts: 16 A on one phase, as for the slowest cars.
 const UNKNOWN_CAR_W: f64 = 3_680.0;
 
@@ -234,7 +231,7 @@ fn rating_w(charger: Twin<'_, EvCharger>) -> f64 {
 
 /// A charger that may have three phases needs the power for them, unless it declares less.
 fn power_min_w(charger: Twin<'_, EvCharger>) -> f64 {
-    let has_one_phase = charger.power_rating().is_some_and(|rating_w| rating_w <= ONE_PHASE_MAX_W);
+    let has_one_phase = charger.power_rating().is_some_and(|rating_w| rating_w < THREE_PHASES_MIN_W);
     charger.power_min().unwrap_or(if has_one_phase { ONE_PHASE_MIN_W } else { THREE_PHASES_MIN_W })
 }
 

@@ -293,6 +293,16 @@ fn a_charger_without_a_rating_gets_its_lowest_power() {
 }
 
 #[test]
+fn a_small_charger_that_may_have_three_phases_gets_their_lowest_power_or_none() {
+    let (mut street, names) = street(70);
+    names.iter().for_each(|name| street.set(name, POWER_RATING, 6_900.0));
+    names.iter().for_each(|name| street.report(name, CHARGING_STATE, ChargingState::Evconnected));
+    street.run_after(MINUTE);
+    let limits_w = limits_w(&street, &names);
+    assert!(limits_w.iter().all(|limit_w| *limit_w == 0.0 || *limit_w >= THREE_PHASES_MIN_W), "{limits_w:?}");
+}
+
+#[test]
 fn a_charger_whose_car_has_paused_may_be_silent() {
     let (mut street, names) = busy_street(1);
     street.report(&names[0], CHARGING_STATE, ChargingState::SuspendedEv);
