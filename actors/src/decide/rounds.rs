@@ -22,6 +22,7 @@ const IDEA: AttributeKey = idea::SUPPORTER_KEYS.key;
 
 const STATUS: AttributeKey = idea_round::STATUS.key;
 const CODE_KEY: AttributeKey = idea_round::CODE_KEY.key;
+const SEALED_AT: AttributeKey = idea_round::SEALED_AT.key;
 const CANCELLED_AT: AttributeKey = idea_round::CANCELLED_AT.key;
 
 const PORTALS_OF_ROUND: [AttributeKey; 7] = [
@@ -29,7 +30,7 @@ const PORTALS_OF_ROUND: [AttributeKey; 7] = [
     idea_round::VOTERS.key,
     idea_round::SATISFIED_VOTERS.key,
     idea_round::BALLOT_KEY.key,
-    idea_round::SEALED_AT.key,
+    SEALED_AT,
     idea_round::KEY_STATE.key,
     CANCELLED_AT,
 ];
@@ -41,6 +42,9 @@ const STAGES: [&str; 4] = ["planned", "open", "closed", "counted"];
 /// The twin of the service `ideas`.
 const SERVICE: &str = "city/ideas";
 
+/// How far the time that a portal gives a cancellation may be from the shard's.
+const CANCELLATION_TOLERANCE_S: f64 = 3_600.0;
+
 impl Decider<'_> {
     /// Returns the values that end with the change.
     pub(super) fn check_voting(&self, change: &RecordChange<'_>) -> Result<Vec<Place>, Failure> {
@@ -48,6 +52,8 @@ impl Decider<'_> {
             check_is_plain(change)?;
             check_not_counted(change)?;
             check_values(change)?;
+            self.check_has_ended(change)?;
+            self.check_cancellation_time(change)?;
             return self.check_status(change);
         }
         if self.has_rules(change.kind, BOX) {
@@ -116,6 +122,39 @@ impl Decider<'_> {
         Err(forbidden(format!("the round `{name}` {problem}")))
     }
 
+    /// What was due by this time may be counted or destroyed.
+    fn due_until_s(&self) -> i64 {
+        self.now.0 / 1_000_000
+    }
+
+    /// Portals of earlier releases end a round by their own clocks. They seal it before they touch its boxes or its key.
+    fn check_has_ended(&self, change: &RecordChange<'_>) -> Result<(), Failure> {
+        let is_open = change.text_before(STATUS) == "open" && change.before(SEALED_AT).is_none();
+        let begins_count = change.first_of(&[SEALED_AT]).is_some() || change.setting(STATUS, "counted").is_some();
+        let end_s = change.before(idea_round::CLOSES_AT.key).and_then(|end| end.as_ref().number());
+        if is_open && begins_count && end_s.is_some_and(|end_s| end_s > self.due_until_s() as f64) {
+            return Err(forbidden(format!(
+                "`{}` has not ended by the cluster's confirmed time: check the portal's clock, or set `status=closed`",
+                change.name
+            )));
+        }
+        Ok(())
+    }
+
+    /// An early time would shorten the 30 days for which the ballots are kept.
+    fn check_cancellation_time(&self, change: &RecordChange<'_>) -> Result<(), Failure> {
+        let number = change.kind.attribute_named(CANCELLED_AT.name).map(|attribute| attribute.number);
+        let written = change.new_values().find(|wish| Some(wish.attribute) == number);
+        let at_s = written.and_then(|wish| wish.value.as_ref().number());
+        if at_s.is_some_and(|at_s| (at_s - self.due_until_s() as f64).abs() > CANCELLATION_TOLERANCE_S) {
+            return Err(forbidden(format!(
+                "`cancelledAt` of `{}` is not the cluster's confirmed time: check the portal's clock",
+                change.name
+            )));
+        }
+        Ok(())
+    }
+
     /// Staff who make codes create boxes and add voters to their rolls.
     fn check_box(&self, change: &RecordChange<'_>) -> Result<(), Failure> {
         let name = change.name;
@@ -160,7 +199,7 @@ impl Decider<'_> {
         match (text(kind, round, STATUS), stored(kind, round, CANCELLED_AT).map(TwinValue::as_ref)) {
             ("counted", _) => false,
             ("cancelled", Some(ValueRef::Integer(at_s))) => {
-                self.now.0 / 1_000_000 < at_s.saturating_add(CANCELLED_ROUND_KEPT_S)
+                self.due_until_s() < at_s.saturating_add(CANCELLED_ROUND_KEPT_S)
             }
             _ => true,
         }
@@ -184,8 +223,7 @@ fn check_is_plain(change: &RecordChange<'_>) -> Result<(), Failure> {
 }
 
 fn check_not_counted(change: &RecordChange<'_>) -> Result<(), Failure> {
-    let has_result =
-        [idea_round::SEALED_AT.key, idea_round::VOTERS.key].iter().all(|key| change.before(*key).is_some());
+    let has_result = [SEALED_AT, idea_round::VOTERS.key].iter().all(|key| change.before(*key).is_some());
     // Earlier releases let staff set this status, and the portal then counts.
     let is_counted = change.text_before(STATUS) == "counted" && (has_result || !change.is_of_portal);
     let is_cleaning = change.is_of_portal && change.text_after(CODE_KEY).is_empty();

@@ -181,6 +181,35 @@ fn a_cancelled_round_can_be_counted_for_thirty_days() {
 }
 
 #[test]
+fn a_portals_clock_does_not_end_a_round() {
+    for is_closed_by_staff in [false, true] {
+        let mut shard = voting();
+        let end_s = (shard.now.0 + 5 * DAY_US) / 1_000_000;
+        assert_eq!(shard.error_of_patch(ROUND, &format!("closesAt={end_s}")), "");
+        let sealing = format!("sealedAt={end_s}");
+        for text in [&sealing, "status=counted,winners=a,voters=1"] {
+            assert!(shard.error_of_portal(ROUND, text).contains("has not ended"), "{text}");
+        }
+        if is_closed_by_staff {
+            assert_eq!(shard.error_of_patch(ROUND, "status=closed"), "");
+        } else {
+            shard.now.0 += 5 * DAY_US;
+        }
+        assert_eq!(shard.error_of_portal(ROUND, &sealing), "");
+    }
+}
+
+#[test]
+fn a_portals_clock_does_not_date_a_cancellation() {
+    let mut shard = voting();
+    assert_eq!(shard.error_of_patch(ROUND, "status=cancelled"), "");
+    for offset_us in [-DAY_US, DAY_US] {
+        let dating = format!("cancelledAt={}", (shard.now.0 + offset_us) / 1_000_000);
+        assert!(shard.error_of_portal(ROUND, &dating).contains("the portal's clock"));
+    }
+}
+
+#[test]
 fn a_portal_counts_through_older_nodes_during_an_upgrade() {
     let mut shard = voting();
     shard.catalog = Catalog::built_in().at(9, 1);
