@@ -281,6 +281,10 @@ texts:
     en: 'it cannot remove erased and expired data from its files: give its disk more room; its log has the reason'
   many_denials:
     en: 'it denies many calls, of {callers:word}: see `kvarter audit --denied`'
+  client_clock_off:
+    en: 'the clock of {machine:word} differs from that of the cluster, in calls of {callers:word}: synchronise it'
+  more_client_clocks_off:
+    en: 'further clients have wrong clocks: check the time synchronisation of the nodes and the clients'
   audit_fails:
     en: 'it cannot write its audit log: check the disk; its log has the reason'
   audit_full:

@@ -41,6 +41,7 @@ pub use watch::CommandWatch;
 pub use waves::CommandWaves;
 
 use crate::backoff::Failures;
+use crate::clock::ClusterClock;
 use crate::config::{ClientConfig, TlsIdentity};
 use crate::endpoints::dialer::StreamSource;
 use crate::endpoints::{ConnectError, Endpoints};
@@ -61,6 +62,7 @@ struct Shared {
     probes: Mutex<JoinSet<()>>,
     entropy: Entropy,
     town: town::Town,
+    clock: ClusterClock,
     /// Whether it may write.
     gate: OnceLock<tokio::sync::watch::Receiver<bool>>,
 }
@@ -134,7 +136,10 @@ impl Client {
         let config = ClientConfig { routes_to_leaders: false, ..ClientConfig::new(Vec::new(), nobody) };
         let endpoints = Endpoints::within(api, &config);
         let entropy = Entropy::new(config.seed);
-        Self::of(config, endpoints, entropy)
+        let client = Self::of(config, endpoints, entropy);
+        // The nodes check each other's clocks.
+        client.clock().keep_machine_time();
+        client
     }
 
     fn of(config: ClientConfig, endpoints: Endpoints, entropy: Entropy) -> Self {
@@ -146,6 +151,7 @@ impl Client {
             probes: Mutex::default(),
             entropy,
             town,
+            clock: ClusterClock::default(),
             gate: OnceLock::new(),
         };
         Self { shared: Arc::new(shared) }
@@ -154,6 +160,11 @@ impl Client {
     /// The configuration with which this client was created. Its TLS identity may have been renewed since.
     pub fn config(&self) -> &ClientConfig {
         &self.shared.config
+    }
+
+    /// The cluster's time, once a call has been answered.
+    pub fn clock(&self) -> &ClusterClock {
+        &self.shared.clock
     }
 
     pub(crate) fn endpoints(&self) -> &Endpoints {

@@ -16,7 +16,7 @@ use std::time::{Duration, SystemTime};
 
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, MissedTickBehavior};
+use tokio::time::{Instant, MissedTickBehavior, sleep};
 
 use self::batches::{Batches, Report};
 pub use self::batches::{Commit, CommittedReading};
@@ -28,8 +28,8 @@ use crate::v1::{
     Attachment, CommandOutcome, Device, HandBack, Kind, ReadingRejectionReason, ReleaseConfirmation, Value,
 };
 use crate::{
-    ApiError, BatchAcknowledgement, Client, CommandLedger, DeviceName, GatewayEvent, GatewayEvents, GatewayOptions,
-    GatewayStream, SendError, StreamTotals,
+    ApiError, BatchAcknowledgement, Client, ClusterClock, CommandLedger, DeviceName, GatewayEvent, GatewayEvents,
+    GatewayOptions, GatewayStream, SendError, StreamTotals,
 };
 
 /// Reports that wait for their batch.
@@ -38,6 +38,7 @@ const REPORTS_MAX: usize = 4_096;
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Assumed maximum difference between the clocks of the gateway and the cluster.
 const CLOCK_BOUND: Duration = Duration::from_secs(60);
+const CLOCK_CALL_PAUSE: Duration = Duration::from_secs(4);
 /// `CommandAcknowledgement.detail`
 const DETAIL_BYTES_MAX: usize = 256;
 /// See `Reading.attribute`. It is sent instead of `Reading.uncertain`, since a stream may resume on a node before
@@ -90,6 +91,7 @@ struct Shared {
 #[derive(Debug)]
 struct State {
     parts: Mutex<Parts>,
+    clock: ClusterClock,
     /// The last event of the stream is handled.
     has_ended: watch::Sender<bool>,
     /// The inbox has more, or the stream has ended.
@@ -159,12 +161,12 @@ impl Gateway {
             Confirmation::Impossible => HandBack::Impossible,
         };
         let (stream, events) = GatewayStream::open_with(client, GatewayOptions::default(), hand_back).await?;
-        let state = Arc::new(State::new(options.outage_max));
+        let state = Arc::new(State::new(options.outage_max, client.clock().clone()));
         let shared = Arc::new(Shared { stream, state: Arc::clone(&state) });
         let (reports, reports_rx) = mpsc::channel(REPORTS_MAX);
         let deliveries = Deliveries::new(&shared, options.confirmation);
         let mut sender = JoinSet::new();
-        sender.spawn(send(reports_rx, Arc::clone(&shared)));
+        sender.spawn(send(reports_rx, Arc::clone(&shared), client.clone()));
         let mut receiver = JoinSet::new();
         receiver.spawn(receive(events, state, Arc::clone(&shared.stream.must_resume)));
         let kinds = tokio::sync::Mutex::default();
@@ -312,18 +314,19 @@ impl Gateway {
 }
 
 impl State {
-    fn new(outage_max: Option<Duration>) -> Self {
+    fn new(outage_max: Option<Duration>, clock: ClusterClock) -> Self {
         let parts = Parts {
             roster: Roster::default(),
             batches: Batches::default(),
             ledger: CommandLedger::new(CLOCK_BOUND),
-            holds: Holds::new(outage_max, Instant::now(), wall_clock()),
+            holds: Holds::new(outage_max, Instant::now(), clock.now()),
             inbox: Inbox::default(),
             confirmations: BTreeMap::new(),
             failure: None,
         };
         Self {
             parts: Mutex::new(parts),
+            clock,
             has_ended: watch::Sender::new(false),
             has_deliveries: Notify::new(),
             has_confirmations: Notify::new(),
@@ -354,13 +357,21 @@ impl State {
     }
 }
 
-#[expect(clippy::disallowed_methods, reason = "deadlines and the ends of holds are times of the wall clock")]
-fn wall_clock() -> SystemTime {
-    SystemTime::now()
+/// Makes calls while the machine's clock differs from the cluster's time, since a stream has no further metadata. The
+/// client then learns when that time is corrected, and the node keeps its alarm.
+async fn compare_clocks(client: &Client) {
+    loop {
+        sleep(EXPIRY_INTERVAL).await;
+        if client.clock().correction().is_some() {
+            // The stream reports outages.
+            drop(Box::pin(client.caller()).await);
+            sleep(CLOCK_CALL_PAUSE).await;
+        }
+    }
 }
 
 /// Sends reports and confirmations until there are no more reports, or the stream has ended.
-async fn send(reports: mpsc::Receiver<Report>, shared: Arc<Shared>) {
+async fn send(reports: mpsc::Receiver<Report>, shared: Arc<Shared>, client: Client) {
     let confirming = async {
         loop {
             shared.state.has_confirmations.notified().await;
@@ -370,6 +381,7 @@ async fn send(reports: mpsc::Receiver<Report>, shared: Arc<Shared>) {
     tokio::select! {
         () = batches::send(reports, Arc::clone(&shared)) => {}
         () = confirming => {}
+        () = compare_clocks(&client) => {}
     }
     send_confirmations(&shared).await;
 }

@@ -23,6 +23,7 @@ use self::dialer::{Dialer, StreamSource};
 use self::shared::{Dialing, SharedConnection};
 use self::transport::Transport;
 use crate::config::{ClientConfig, TlsIdentity};
+use crate::error::clock_advice;
 
 /// Maximum number of nodes that a client learns from responses.
 const LEARNED_MAX: usize = 64;
@@ -39,7 +40,7 @@ pub enum ConnectError {
     InvalidEndpoint { endpoint: String, source: tonic::transport::Error },
     #[error("the TLS identity cannot be used")]
     InvalidTls { source: tonic::transport::Error },
-    #[error("no endpoint can be reached, the last one tried was `{endpoint}`")]
+    #[error("no endpoint can be reached, the last one tried was `{endpoint}`{}", clock_advice(source))]
     Unreachable { endpoint: String, source: DialError },
 }
 

@@ -176,7 +176,19 @@ fn described(status: &Status) -> String {
             text = format!("{text}: {cause}");
         }
     }
-    text
+    text + status.source().map_or("", |cause| clock_advice(cause))
+}
+
+/// What to append if TLS has failed over the dates of a certificate, on either side; otherwise empty.
+pub(crate) fn clock_advice(error: &dyn Error) -> &'static str {
+    // The transport hides the types of these errors.
+    let phrases = ["certificate expired", "certificate not valid yet", "CertificateExpired"];
+    let mut texts = std::iter::successors(Some(error), |&cause| cause.source()).map(ToString::to_string);
+    if texts.any(|text| phrases.iter().any(|phrase| text.contains(phrase))) {
+        "; a certificate has expired or is not valid yet: check the clocks of this machine and the node, or renew it"
+    } else {
+        ""
+    }
 }
 
 fn causes(status: &Status) -> impl Iterator<Item = &(dyn Error + 'static)> {
@@ -273,5 +285,18 @@ mod tests {
         let details = ErrorDetails::with_error_info("NOT_LEADER", "example.com", HashMap::new());
         let error = ApiError::from(Status::with_error_details(Code::Unavailable, "proxy", details));
         assert!(matches!(error, ApiError::Unknown { reason: None, .. }), "{error:?}");
+    }
+
+    #[test]
+    fn a_certificate_outside_of_its_dates_points_to_the_clocks() {
+        for (cause, names_clocks) in [
+            ("invalid peer certificate: certificate expired: verification time 9", true),
+            ("invalid peer certificate: certificate not valid yet: verification time 1", true),
+            ("received fatal alert: CertificateExpired", true),
+            ("invalid peer certificate: UnknownIssuer", false),
+        ] {
+            let error = ApiError::from(Status::from_error(Box::new(tonic::ConnectError(cause.into()))));
+            assert_eq!(error.to_string().contains("check the clocks"), names_clocks, "{error}");
+        }
     }
 }

@@ -36,6 +36,7 @@
 
 mod backoff;
 mod client;
+mod clock;
 mod command_ledger;
 mod config;
 mod device_gateway;
@@ -53,6 +54,7 @@ pub use client::{
     Client, CommandWatch, CommandWaves, RefusedDevice, Subscription, TwinPages, TwinSelection, headline, headline_text,
     shown_decimals,
 };
+pub use clock::ClusterClock;
 pub use command_ledger::{Admission, CommandLedger, Refusal};
 pub use config::{ClientConfig, TlsIdentity};
 pub use device_gateway::{
@@ -93,6 +95,9 @@ pub const TOWN_KEY: &str = "kvarter-town";
 
 /// Metadata of responses: the id of the answering cluster, which a restore changes.
 pub const CLUSTER_KEY: &str = "kvarter-cluster";
+
+/// Metadata with microseconds since 1970: the caller's own clock in a request, and the cluster's time in a response.
+pub const TIME_KEY: &str = "kvarter-time";
 
 /// The messages, clients and servers of package `kvarter.v1`, generated from `proto/`.
 pub mod v1 {

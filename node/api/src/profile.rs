@@ -44,9 +44,7 @@ pub enum ProfileError {
     Unreadable { file: PathBuf, source: io::Error },
     #[error("{} is not a client profile", file.display())]
     Malformed { file: PathBuf, source: toml::de::Error },
-    #[error(
-        "{endpoints}: untrusted certificate: use a host name that it contains, or set `server_name` in the profile"
-    )]
+    #[error("{endpoints}: untrusted certificate: {}", remedy_for_distrust(source))]
     Untrusted { endpoints: String, source: ConnectError },
     #[error("cannot use {certificate} or its key: it must be X.509 v3", certificate = certificate.display())]
     Identity { certificate: PathBuf, source: ConnectError },
@@ -130,6 +128,14 @@ fn is_logged_out(token: &Path) -> bool {
 /// Whether this side refused the other's certificate.
 fn is_distrust(error: &(dyn Error + 'static)) -> bool {
     error.to_string().contains("invalid peer certificate") || error.source().is_some_and(is_distrust)
+}
+
+fn remedy_for_distrust(error: &ConnectError) -> &'static str {
+    if crate::error::clock_advice(error).is_empty() {
+        "use a host name that it contains, or set `server_name` in the profile"
+    } else {
+        "this machine's clock may be wrong"
+    }
 }
 
 fn read(file: &Path) -> Result<Vec<u8>, ProfileError> {

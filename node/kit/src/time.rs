@@ -1,10 +1,10 @@
 //! Times as people write and read them. Those without an offset are in the city's time zone.
 
-use jiff::Timestamp;
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::{AmbiguousOffset, TimeZone};
-use kvarter_api::Client;
+use jiff::{Timestamp, Zoned};
 use kvarter_api::v1::Attribute;
+use kvarter_api::{Client, ClusterClock};
 
 use crate::output::Output;
 
@@ -14,6 +14,12 @@ pub const READING_MIN: Timestamp = Timestamp::constant(946_684_800, 0);
 /// In whole microseconds, as the cluster counts.
 pub fn now() -> Timestamp {
     Timestamp::from_microsecond(Timestamp::now().as_microsecond()).expect("the clock shows a time")
+}
+
+/// The cluster's time, in whole microseconds. Prefer it to [`now`] for all that is stored, or compared with stored times.
+pub fn of(clock: &ClusterClock) -> Timestamp {
+    let time = Timestamp::try_from(clock.now()).and_then(|time| Timestamp::from_microsecond(time.as_microsecond()));
+    time.unwrap_or_else(|_absurd| now())
 }
 
 pub fn to_message(time: Timestamp) -> prost_types::Timestamp {
@@ -35,6 +41,12 @@ pub fn parse_zone(text: &str) -> Result<TimeZone, String> {
 pub async fn city_zone(client: &Client) -> anyhow::Result<TimeZone> {
     let name = client.cluster_status().await?.time_zone;
     Ok(if name.is_empty() { TimeZone::UTC } else { TimeZone::get(&name)? })
+}
+
+/// The cluster's time in the city's time zone.
+pub async fn city_now(client: &Client) -> anyhow::Result<Zoned> {
+    let zone = city_zone(client).await?;
+    Ok(of(client.clock()).to_zoned(zone))
 }
 
 /// The zone of times that are only shown. They have their offset, so UTC serves if the cluster does not answer.

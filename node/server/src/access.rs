@@ -1,6 +1,7 @@
 //! The policy on this node: follows its document in the meta group, and changes it. A node that is cut off keeps the last
 //! one. The rules are in `kvarter-access`; `api/boundary.rs` applies them to calls.
 
+mod client_clocks;
 pub(crate) mod erasures;
 mod uses;
 
@@ -18,6 +19,7 @@ use prost::{DecodeError, Message as _};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
+pub(crate) use self::client_clocks::ClientClocks;
 pub(crate) use self::uses::{SeenUses, Uses};
 
 /// Name among the meta group's documents. Without it, the policy is [`Policy::initial`].

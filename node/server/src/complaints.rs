@@ -9,6 +9,7 @@ use kvarter_cluster::{DiskState, Jump};
 use prost_types::Timestamp;
 use tokio::sync::watch;
 
+use crate::access::ClientClocks;
 use crate::audit::Audit;
 use crate::history::History;
 use crate::{backup, memory};
@@ -29,6 +30,7 @@ pub(crate) async fn watch(
     city: City,
     history: History,
     audit: Audit,
+    client_clocks: ClientClocks,
     certificate_end: watch::Receiver<i64>,
     free_min_percent: u8,
 ) {
@@ -61,6 +63,7 @@ pub(crate) async fn watch(
         };
         let mut complaints = found.complaints(cluster.ports().clock.now().0 / 1_000_000);
         complaints.extend(audit.complaints());
+        complaints.extend(client_clocks.complaints(cluster.ports().clock.now().0));
         complaints.extend(history.refusal_to_copy());
         if complaints != told {
             tracing::warn!(?complaints, "the problems of this node have changed");

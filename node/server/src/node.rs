@@ -140,6 +140,7 @@ impl Node {
             city.clone(),
             history.clone(),
             audit.clone(),
+            uses.clocks.clone(),
             certificate_end_seen,
             config.disk.free_min_percent,
         ));

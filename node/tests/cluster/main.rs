@@ -10,6 +10,7 @@ mod alarms;
 mod backups;
 mod buses;
 mod calls;
+mod client_clocks;
 mod connectors;
 mod cut_off;
 mod dev;

@@ -49,6 +49,9 @@ STEADY_S = 5.0
 SHUNNED_S = 600.0
 """Time for which a leader is not called again if its address could not be reached, for example from outside."""
 LEADER_KEY = "kvarter-leader"
+TIME_KEY = "kvarter-time"
+OUTSIDE_OF_DATES = ("certificate has expired", "certificate is not yet valid", "CERTIFICATE_EXPIRED")
+"""gRPC's errors for a certificate that one side's clock finds invalid."""
 OTHER_NAME = "Hostname Verification Check failed"
 """gRPC's error for a certificate without the expected name."""
 UNSENT = ("failed to connect to all addresses", "errors resolving", "DNS resolution failed")
@@ -89,6 +92,8 @@ class KvarterError(Exception):
                 break
         text = error.details() or ""
         message = other_name(address) if OTHER_NAME in text else text
+        if any(phrase in text for phrase in OUTSIDE_OF_DATES):
+            message += "; check the clocks of this machine and the node, or renew the certificate"
         converted = cls(error.code(), info.reason.removeprefix("ERROR_REASON_"), message)
         converted._is_unsent = text.startswith(UNSENT)
         return converted
@@ -107,6 +112,11 @@ class KvarterError(Exception):
         cut = (grpc.StatusCode.CANCELLED, grpc.StatusCode.INTERNAL, grpc.StatusCode.UNKNOWN)
         reasons = ("NO_REPLICA", "TOO_SLOW", "STOPPING", "DRAINING", "SUPERSEDED")
         return self.code in lost or self.reason in reasons or (self.code in cut and not self.reason)
+
+
+def clock_metadata() -> tuple[tuple[str, str], ...]:
+    """This machine's time, so that the node can raise an alarm if it is wrong."""
+    return ((TIME_KEY, str(time.time_ns() // 1_000)),)
 
 
 @cache
@@ -209,7 +219,7 @@ class Client:
                 endpoint = self._endpoints[0]
             begun = time.monotonic()
             try:
-                asked = method(self._channel(endpoint))(request, timeout=timeout_s)
+                asked = method(self._channel(endpoint))(request, timeout=timeout_s, metadata=clock_metadata())
                 answer = await asked
                 for key, leader in await asked.initial_metadata() or ():
                     if key == LEADER_KEY and district and isinstance(leader, str):
@@ -423,7 +433,7 @@ class Client:
         async for node in self.nodes():
             request = feed_pb2.SubscribeRequest(cursors=cursors.values(), filter=selection)
             async with self.resumable(node):
-                async for message in feed_pb2_grpc.FeedServiceStub(node).Subscribe(request):
+                async for message in feed_pb2_grpc.FeedServiceStub(node).Subscribe(request, metadata=clock_metadata()):
                     cursors.update((begin.shard, begin) for begin in message.beginnings)
                     if message.HasField("next"):
                         cursors[message.shard] = message.next

@@ -17,7 +17,7 @@ from typing import Any, Self, TypeAlias
 import grpc.aio
 
 from kvarter.attribute import Typed, decode, encode
-from kvarter.client import Client
+from kvarter.client import Client, clock_metadata
 from kvarter.holds import Holds
 from kvarter.name import device_in_full, in_short
 from kvarter.v1 import (
@@ -343,7 +343,7 @@ class Gateway:
         try:
             async for node in self._client.nodes():
                 async with self._client.resumable(node):
-                    await self._serve(gateway_pb2_grpc.DeviceGatewayStub(node).Connect())
+                    await self._serve(gateway_pb2_grpc.DeviceGatewayStub(node).Connect(metadata=clock_metadata()))
         except BaseException as end:
             waiting = itertools.chain(self._queue, *(batch.waiting.values() for batch in self._batches.values()))
             for told in {id(it.report): it.report.told for it in waiting}.values():

@@ -115,10 +115,12 @@ impl Client {
             self.check_gate()?;
         }
         let id = self.choose(district);
+        let sent = Instant::now();
         let error = match timeout(patience, M::put(self.endpoints().transport(id), request)).await {
             Ok(Ok(response)) => {
                 self.endpoints().succeeded(id);
                 self.note_cluster(response.metadata());
+                self.clock().on_response(response.metadata(), sent);
                 self.learn(district, id, response.metadata());
                 if response.metadata().contains_key(DRAINING_KEY) {
                     self.leave(id);
@@ -142,6 +144,7 @@ impl Client {
     fn request<M>(&self, message: M) -> Request<M> {
         let mut request = self.endpoints().request(message);
         self.name_town(request.metadata_mut());
+        self.clock().stamp(request.metadata_mut());
         let criticality = match self.config().criticality {
             Criticality::Unspecified => return request,
             Criticality::Low => "low",

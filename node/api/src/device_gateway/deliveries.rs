@@ -7,7 +7,7 @@ use std::time::SystemTime;
 use futures::FutureExt as _;
 
 use super::holds::time_of;
-use super::{Confirmation, Shared, State, wall_clock};
+use super::{Confirmation, Shared, State};
 use crate::v1::{CommandDelivery, DesiredAttribute, Kind, Priority, ReleaseConfirmation, Value};
 use crate::{Admission, ApiError, DeviceName, SendError};
 
@@ -157,7 +157,7 @@ impl Deliveries {
     }
 
     fn admit(&self, delivery: CommandDelivery) -> Option<Delivery> {
-        let now = wall_clock();
+        let now = self.state.clock.now();
         let mut parts = self.state.lock();
         let member = parts.roster.member(delivery.alias)?;
         let device = member.name.clone();

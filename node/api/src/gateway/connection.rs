@@ -14,7 +14,7 @@ use super::frame::{Frame, FrameCodec};
 use crate::client::Client;
 use crate::endpoints::EndpointId;
 use crate::endpoints::shared::Dialing;
-use crate::error::ApiError;
+use crate::error::{ApiError, clock_advice};
 use crate::v1::connect_response::Message;
 use crate::v1::{ConnectResponse, HandBack, StreamOpened};
 
@@ -70,7 +70,7 @@ impl Connection {
         let address = client.endpoints().address(id);
         let unreachable = |error: &dyn Error| ApiError::NotApplied {
             reason: None,
-            message: format!("{address} cannot be reached: {}", innermost(error)),
+            message: format!("{address} cannot be reached: {}{}", innermost(error), clock_advice(error)),
             retry_after: None,
         };
         let joined = client.endpoints().join(id);
@@ -82,8 +82,11 @@ impl Connection {
         to_node.try_send(opening).expect("a new channel has room");
         let mut request = client.endpoints().request(ReceiverStream::new(frames));
         client.name_town(request.metadata_mut());
+        client.clock().stamp(request.metadata_mut());
+        let sent = Instant::now();
         let response = grpc.streaming(request, PathAndQuery::from_static(CONNECT), FrameCodec).await?;
         client.note_cluster(response.metadata());
+        client.clock().on_response(response.metadata(), sent);
         let mut from_node = response.into_inner();
         match from_node.message().await?.and_then(|response| response.message) {
             Some(Message::Opened(opened)) => {

@@ -18,6 +18,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
+use super::ClientClocks;
 use crate::door::USES_TAG;
 
 /// Credentials whose last use a node remembers; the one that was unused for the longest time makes room.
@@ -59,6 +60,8 @@ pub(crate) struct SeenUses {
 pub(crate) struct Uses {
     file: Arc<PathBuf>,
     table: Arc<Mutex<Table>>,
+    /// Not in the file.
+    pub(crate) clocks: ClientClocks,
 }
 
 impl Uses {
@@ -71,7 +74,7 @@ impl Uses {
             }
             Table::default()
         });
-        Self { file: Arc::new(file), table: Arc::new(Mutex::new(table)) }
+        Self { file: Arc::new(file), table: Arc::new(Mutex::new(table)), clocks: ClientClocks::default() }
     }
 
     pub(crate) fn note(&self, identity: &Identity, address: Option<IpAddr>, until_us: Option<i64>, now_us: i64) {

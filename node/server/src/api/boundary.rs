@@ -11,7 +11,7 @@ use axum::response::Response;
 use http::HeaderValue;
 use kvarter_access::Identity;
 use kvarter_actors::CallContext;
-use kvarter_api::{CLUSTER_KEY, TOWN_KEY};
+use kvarter_api::{CLUSTER_KEY, TIME_KEY, TOWN_KEY};
 use kvarter_cluster::{Cluster, Opaque};
 use tonic::Status;
 
@@ -64,6 +64,7 @@ impl Boundary {
                 request.extensions_mut().insert(caller);
                 let mut response = call.run(request, next).await;
                 response.headers_mut().insert(CLUSTER_KEY, self.cluster_id);
+                response.headers_mut().insert(TIME_KEY, self.cluster.ports().clock.now().0.into());
                 response
             }
             Err(status) => call.refuse(body, status).await,
@@ -83,6 +84,13 @@ impl Boundary {
         Caller::new(self.node.clone(), identity, &rights, None, context, call)
     }
 
+    fn check_clock(&self, request: &Request<()>, identity: &Identity) {
+        let stated_us = request.headers().get(TIME_KEY).and_then(|time| time.to_str().ok()?.parse().ok());
+        if let Some((stated_us, machine)) = stated_us.zip(address(request)) {
+            self.access.uses().clocks.note(&identity.subject, machine, stated_us, self.cluster.ports().clock.now().0);
+        }
+    }
+
     async fn caller(&self, request: &Request<()>, call: &Arc<AuditedCall>) -> Result<Caller, Status> {
         let (policy, now_us) = (self.access.policy(), self.access.now_us());
         let (identity, certificate_end_us) = authenticate(request, &policy, now_us)?;
@@ -100,6 +108,7 @@ impl Boundary {
         if let Some(lack) = method.lack(&rights) {
             return Err(status::forbidden(format!("{} {lack}", identity.subject)));
         }
+        self.check_clock(request, &identity);
         let context = call_context::context(request, method.deadline);
         Ok(Caller::new(self.node.clone(), identity, &rights, share, context, Arc::clone(call)))
     }

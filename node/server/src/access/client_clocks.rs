@@ -1,0 +1,123 @@
+//! The callers whose clocks differ from the cluster's time, as complaints of this node: one for each machine.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use kvarter_actors::alarm_text;
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+const TOLERANCE_US: u64 = 60_000_000;
+/// After a caller's last call with a wrong time. A right one ends nothing, since several programs can share a subject
+/// and an address.
+const KEPT: Duration = Duration::from_secs(40);
+/// Calls that waited during a pause of this node seem to be behind, but they arrive together.
+const BEHIND_FOR_MIN: Duration = Duration::from_secs(4);
+/// Further callers share one complaint.
+const NAMED_MAX: usize = 16;
+
+/// Clones share it.
+#[derive(Clone, Default)]
+pub(crate) struct ClientClocks(Arc<Mutex<BTreeMap<Owner, WrongClock>>>);
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Owner {
+    Named { machine: IpAddr, subject: String },
+    Others,
+}
+
+struct WrongClock {
+    first_call: Instant,
+    last_call: Instant,
+    /// As of the last call.
+    stated_us: i64,
+}
+
+impl WrongClock {
+    /// It is compared again, since the cluster's time may have been the wrong one.
+    fn is_proven(&self, now_us: i64) -> bool {
+        let elapsed_us = i64::try_from(self.last_call.elapsed().as_micros()).unwrap_or(i64::MAX);
+        let shown_us = self.stated_us.saturating_add(elapsed_us);
+        let may_be_latency = shown_us < now_us && self.last_call - self.first_call < BEHIND_FOR_MIN;
+        shown_us.abs_diff(now_us) > TOLERANCE_US && !may_be_latency
+    }
+}
+
+impl ClientClocks {
+    pub(crate) fn note(&self, subject: &str, machine: IpAddr, stated_us: i64, now_us: i64) {
+        if stated_us.abs_diff(now_us) <= TOLERANCE_US {
+            return;
+        }
+        let named = Owner::Named { machine, subject: subject.to_owned() };
+        let mut clocks = self.0.lock();
+        let owner = if clocks.len() < NAMED_MAX || clocks.contains_key(&named) { named } else { Owner::Others };
+        let last_call = Instant::now();
+        let first_call = clocks.get(&owner).map_or(last_call, |known| known.first_call);
+        clocks.insert(owner, WrongClock { first_call, last_call, stated_us });
+    }
+
+    pub(crate) fn complaints(&self, now_us: i64) -> Vec<String> {
+        let mut clocks = self.0.lock();
+        clocks.retain(|_, clock| clock.last_call.elapsed() < KEPT);
+        let mut complaints = Vec::new();
+        let mut by_machine = BTreeMap::<IpAddr, Vec<&str>>::new();
+        for (owner, _) in clocks.iter().filter(|(_, clock)| clock.is_proven(now_us)) {
+            match owner {
+                Owner::Named { machine, subject } => by_machine.entry(*machine).or_default().push(subject),
+                Owner::Others => complaints.push(alarm_text::MORE_CLIENT_CLOCKS_OFF.to_owned()),
+            }
+        }
+        for (machine, subjects) in by_machine {
+            complaints.push(alarm_text::client_clock_off(machine, subjects.join(", ")));
+        }
+        complaints
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::advance;
+
+    use super::*;
+
+    const HOUR_US: i64 = 3_600_000_000;
+
+    fn machine(number: u8) -> IpAddr {
+        [10, 0, 0, number].into()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_clock_that_is_ahead_is_named_until_it_agrees_or_is_gone() {
+        let clocks = ClientClocks::default();
+        for subject in ["client:portal", "client:bins"] {
+            clocks.note(subject, machine(1), HOUR_US, 0);
+            clocks.note(subject, machine(2), 59_000_000, 0);
+        }
+        let named = alarm_text::client_clock_off("10.0.0.1", "client:bins, client:portal");
+        assert_eq!(clocks.complaints(0), [named]);
+        assert_eq!(clocks.complaints(HOUR_US), [""; 0]);
+        advance(KEPT).await;
+        assert_eq!(clocks.complaints(0), [""; 0]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn calls_that_waited_for_the_node_prove_nothing() {
+        let clocks = ClientClocks::default();
+        clocks.note("client:portal", machine(1), 0, HOUR_US);
+        clocks.note("client:portal", machine(1), 9_000_000, HOUR_US);
+        advance(BEHIND_FOR_MIN).await;
+        assert_eq!(clocks.complaints(HOUR_US), [""; 0]);
+        clocks.note("client:portal", machine(1), 0, HOUR_US);
+        assert_eq!(clocks.complaints(HOUR_US).len(), 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn callers_beyond_the_limit_share_a_complaint() {
+        let clocks = ClientClocks::default();
+        (0..200).for_each(|number| clocks.note("client:lamps", machine(number), i64::MAX, 0));
+        let complaints = clocks.complaints(0);
+        assert_eq!((complaints.len(), &*complaints[0]), (NAMED_MAX + 1, alarm_text::MORE_CLIENT_CLOCKS_OFF));
+    }
+}
