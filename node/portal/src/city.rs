@@ -9,9 +9,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use jiff::Timestamp;
 use kvarter_api::v1::{Caller, ClusterStatus, Device, ErrorReason, Kind, PatchDesiredRequest, Twin, Value};
 use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
 use kvarter_kit::guard::RateLimit;
+use kvarter_kit::time;
 use kvarter_records::catalog::Kinds;
 use kvarter_records::{Change, Record, patch};
 use parking_lot::Mutex;
@@ -106,6 +108,11 @@ impl City {
         }
     }
 
+    /// The cluster's time. This machine's clock may be wrong.
+    pub(crate) fn now(&self) -> Timestamp {
+        self.calls.now()
+    }
+
     pub(crate) async fn all<T: Listed>(&self) -> Result<Snapshot<Vec<T>>, Problem> {
         let writes = self.writes_by_kind.lock().get(T::KIND).copied().unwrap_or(0);
         self.list_after(writes).await
@@ -120,7 +127,7 @@ impl City {
         let list =
             Arc::clone(self.lists.lock().entry(TypeId::of::<T>()).or_insert_with(|| Arc::<Cached<Vec<T>>>::default()));
         let list: &Cached<Vec<T>> = list.downcast_ref().expect("it is stored by its type");
-        list.get(&self.calls.tasks, writes, Arc::clone(&self.calls).list()).await
+        list.get(&self.calls.tasks, self.calls.client.clock(), writes, Arc::clone(&self.calls).list()).await
     }
 
     /// All visitors share the budget for these reads, so look for a name that a stranger gives in [`Self::all`] first.
@@ -131,7 +138,7 @@ impl City {
         let read = async move {
             Ok(Fetched { value: calls.twin(&name).await?, fresh_for: TWIN_REFRESH, pause: Duration::ZERO })
         };
-        cached.get(&self.calls.tasks, 0, read).await
+        cached.get(&self.calls.tasks, self.calls.client.clock(), 0, read).await
     }
 
     /// Never from the copy, for decisions that must not rest on old data.
@@ -226,6 +233,10 @@ impl City {
 }
 
 impl Calls {
+    fn now(&self) -> Timestamp {
+        time::of(self.client.clock())
+    }
+
     fn spend(&self, budget: &Mutex<RateLimit>) -> Result<(), Problem> {
         self.refusals.unless(budget.lock().admit(Instant::now()))
     }
@@ -256,7 +267,7 @@ impl Calls {
             let value = Kinds::new(calls.observe(calls.client.kinds()).await?);
             Ok(Fetched { value, fresh_for: KINDS_REFRESH, pause: LIST_PAUSE })
         };
-        self.kinds.get(&self.tasks, 0, read).await
+        self.kinds.get(&self.tasks, self.client.clock(), 0, read).await
     }
 
     async fn list<T: Listed>(self: Arc<Self>) -> Result<Fetched<Vec<T>>, Problem> {

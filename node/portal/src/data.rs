@@ -18,6 +18,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::Path;
 use axum::routing::get;
+use http::header::CONTENT_DISPOSITION;
 use http::{HeaderMap, HeaderValue};
 use kvarter_api::v1::Twin;
 
@@ -51,15 +52,52 @@ async fn file(visit: Visit, Path((id, name)): Path<(String, String)>, request: H
     let (stem, extension) = name.split_once('.').ok_or(Problem::NotFound)?;
     let format = Format::ALL.into_iter().find(|format| format.extension() == extension).ok_or(Problem::NotFound)?;
     let set = visit.city().data_set(&id).await?;
+    let mut is_incomplete = false;
     let file = if stem == Part::Current.stem() {
         visit.city().published(&set).await?.files.get(format)
     } else {
         let span = Span::named(stem, visit.now).ok_or(Problem::NotFound)?;
-        visit.city().published_history(&set, span).await?.get(format)
+        let files = visit.city().published_history(&set, span).await?;
+        is_incomplete = files.is_incomplete();
+        files.get(format)
     };
     let too_large = || Problem::TooLarge(text!(visit, "portal-data-file-too-large"));
     let mut response = file.ok_or_else(too_large)?.respond(&request);
     let is_fresh = if set.is_fresh(visit.now) { "true" } else { "false" };
     response.headers_mut().insert("kvarter-fresh", HeaderValue::from_static(is_fresh));
+    if is_incomplete {
+        mark_incomplete(response.headers_mut(), stem, format);
+    }
     Ok(response)
+}
+
+/// CSV has no place for a remark, so the name of a download says it, too.
+fn mark_incomplete(headers: &mut HeaderMap, stem: &str, format: Format) {
+    headers.insert("kvarter-incomplete", HeaderValue::from_static("true"));
+    let disposition = format!("inline; filename=\"{stem}-incomplete.{}\"", format.extension());
+    if let Ok(disposition) = disposition.parse() {
+        headers.insert(CONTENT_DISPOSITION, disposition);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_languages::test_harness::language;
+
+    use super::*;
+
+    #[test]
+    fn incomplete_history_says_so_in_every_format() {
+        for is_incomplete in [false, true] {
+            let files = Files::of(Table { is_incomplete, ..Table::of_history(&[]) }, language("en"));
+            assert_eq!(files.is_incomplete(), is_incomplete);
+            for format in [Format::GeoJson, Format::Parquet, Format::Schema] {
+                let bytes = files.get(format).unwrap().bytes;
+                assert_eq!(String::from_utf8_lossy(&bytes).contains("incomplete"), is_incomplete, "{format:?}");
+            }
+        }
+        let mut headers = HeaderMap::new();
+        mark_incomplete(&mut headers, "2026-11", Format::Csv);
+        assert_eq!(headers[CONTENT_DISPOSITION], "inline; filename=\"2026-11-incomplete.csv\"");
+    }
 }

@@ -15,6 +15,7 @@ mod data;
 mod dcat;
 mod departures;
 mod drivers;
+mod expiry;
 mod form;
 mod home;
 mod ideas;

@@ -123,6 +123,11 @@ async fn start(part: PortalPart, connection: &ConnectionArguments) -> anyhow::Re
     let client = connect(connection).await?;
     let status = client.cluster_status().await?;
     client.keep_to_town(status.town_id());
+    if status.calendar.is_none() {
+        log(
+            "warning: until the nodes are upgraded, only `status=closed` begins a count, and no photo or address expires",
+        );
+    }
     let zone = &status.time_zone;
     let metrics = Metrics::new();
     let portal = Arc::new(Portal {

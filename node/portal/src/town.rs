@@ -11,9 +11,11 @@ use anyhow::bail;
 use kvarter_api::Client;
 use kvarter_api::v1::{AccessScope, Caller, ClusterStatus};
 use kvarter_conventions::portal_store::{self, TOWN, VOTES};
+use kvarter_kit::calendar::Calendar;
 use kvarter_kit::log;
 use tokio::time::sleep;
 
+use crate::expiry::UnconfirmedTime;
 use crate::limits::SparseLog;
 use crate::reports::photos;
 use crate::reports::record::Report;
@@ -26,12 +28,14 @@ const POLL_PAUSE: Duration = Duration::from_secs(3);
 pub(crate) struct Town {
     /// The town of the cluster when the portal started.
     id: String,
+    /// As of the last call of [`ask`].
+    pub(crate) unconfirmed_time: UnconfirmedTime,
     log: SparseLog,
 }
 
 impl Town {
     pub(crate) fn new(id: &str) -> Self {
-        Self { id: id.to_owned(), log: SparseLog::new() }
+        Self { id: id.to_owned(), unconfirmed_time: UnconfirmedTime::default(), log: SparseLog::new() }
     }
 }
 
@@ -87,6 +91,7 @@ fn fingerprint_of(file: &str) -> Option<&str> {
 pub(crate) async fn ask(portal: &Portal) -> Result<ClusterStatus, Problem> {
     let status = portal.city.status().await?;
     if status.town_id() == portal.town.id {
+        portal.town.unconfirmed_time.note(Calendar::of(&status));
         return Ok(status);
     }
     // Nodes of earlier releases answer a client of another town.

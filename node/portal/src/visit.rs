@@ -45,7 +45,7 @@ impl Visit {
             query: Arc::new(query),
             language: language.unwrap_or(portal.default_language),
             zone: portal.zone.clone(),
-            now: Timestamp::now(),
+            now: portal.city.now(),
         }
     }
 

@@ -15,6 +15,7 @@ portal-data-about-values = En værdi er udeladt, hvis den er for gammel eller tv
 portal-data-about-daily-counts = Disse data vedrører personer og tæller derfor kun nye sager pr. døgn. Døgnets tal vises cirka 15 minutter efter midnat UTC. Distrikter med under fem er udeladt, og nogle gange de næstmindste.
 portal-data-about-hourly-counts = Disse data vedrører personer og tæller derfor kun enheder i brug, én gang i timen. Hver optælling vises cirka 15 minutter senere. Distrikter med under fem er udeladt, og nogle gange de næstmindste.
 portal-data-older-files = Hver måned og dag har sine egne filer, for eksempel { $month } og { $day }.
+portal-data-incomplete-notice = Der kan mangle værdier i historikken. Det fremgår af de berørte filers navne, når du henter dem.
 portal-data-query = I DuckDB
 portal-data-all = Alle datasæt
 portal-data-updated = Opdateret { $moment }

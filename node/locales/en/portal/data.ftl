@@ -19,6 +19,7 @@ portal-data-about-values = A value is left empty if it is too old or doubtful. I
 portal-data-about-daily-counts = These data concern people, so they only count new cases in each day. A day's counts appear about 15 minutes after midnight UTC. Districts with fewer than five are left out, and sometimes the next smallest.
 portal-data-about-hourly-counts = These data concern people, so they only count devices in use, once an hour. Each count appears about 15 minutes later. Districts with fewer than five are left out, and sometimes the next smallest.
 portal-data-older-files = Each month and day has its own files, such as { $month } and { $day }.
+portal-data-incomplete-notice = Values may be missing from the history. The names of the affected files say so when you download them.
 portal-data-query = In DuckDB
 portal-data-all = All data sets
 portal-data-updated = Updated { $moment }

@@ -4,6 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use kvarter_api::ClusterClock;
+use kvarter_kit::time;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tokio_util::task::TaskTracker;
@@ -77,15 +79,17 @@ impl<T: Send + Sync + 'static> Cached<T> {
     pub(super) async fn get(
         &self,
         tasks: &TaskTracker,
+        clock: &ClusterClock,
         writes: u64,
         read: impl Future<Output = Result<Fetched<T>, Problem>> + Send + 'static,
     ) -> Result<Snapshot<T>, Problem> {
         if self.0.send_if_modified(|state| state.begin(writes)) {
             let state = self.0.clone();
             let paused_until = state.borrow().paused_until;
+            let clock = clock.clone();
             tasks.spawn(async move {
                 sleep_until(paused_until).await;
-                let read_at = Timestamp::now();
+                let read_at = time::of(&clock);
                 let fetched = read.await;
                 state.send_modify(|state| state.finish(fetched.ok(), read_at));
             });
@@ -139,7 +143,7 @@ mod tests {
 
     async fn get(cached: &Cached<u32>, writes: u64, answer: Result<u32, Problem>) -> Result<u32, Problem> {
         let read = async { answer.map(|value| Fetched { value, fresh_for: FRESH, pause: RETRY_PAUSE }) };
-        cached.get(&TaskTracker::new(), writes, read).await.map(|snapshot| *snapshot)
+        cached.get(&TaskTracker::new(), &ClusterClock::default(), writes, read).await.map(|snapshot| *snapshot)
     }
 
     #[tokio::test(start_paused = true)]
@@ -163,7 +167,10 @@ mod tests {
         }
         let began = Instant::now();
         for _visitor in 0..3 {
-            assert_eq!(*cached.get(&TaskTracker::new(), 0, std::future::pending()).await.unwrap(), 1);
+            assert_eq!(
+                *cached.get(&TaskTracker::new(), &ClusterClock::default(), 0, std::future::pending()).await.unwrap(),
+                1
+            );
         }
         assert_eq!(began.elapsed(), WAIT);
     }

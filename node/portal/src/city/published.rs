@@ -8,8 +8,8 @@ use std::time::{Duration, SystemTime};
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::ApiError;
 use kvarter_api::v1::{
-    Attribute, GetPublishedHistoryRequest, GetTwinHistoryRequest, HistoryPoint, ListPublishedTwinsRequest,
-    ReportedAttribute, Twin, TwinHistory,
+    Attribute, GetPublishedHistoryRequest, GetTwinHistoryRequest, ListPublishedTwinsRequest, ReportedAttribute, Twin,
+    TwinHistory,
 };
 use kvarter_records::kinds::data_set;
 use parking_lot::Mutex;
@@ -91,9 +91,9 @@ impl Default for Copies {
 }
 
 impl CurrentCopies {
-    fn of(&self, selection: &str) -> CurrentCopy {
+    fn of(&self, selection: &str, now: Timestamp) -> CurrentCopy {
         let mut copies = self.by_selection.lock();
-        copies.retain(|_, copy| copy.peek().is_none_or(|copy| no_older(copy, CURRENT_AGE_MAX).is_ok()));
+        copies.retain(|_, copy| copy.peek().is_none_or(|copy| no_older(copy, CURRENT_AGE_MAX, now).is_ok()));
         Arc::clone(copies.entry(selection.to_owned()).or_default())
     }
 
@@ -107,9 +107,9 @@ impl CurrentCopies {
 }
 
 impl Copies {
-    fn history(&self, key: (String, Span)) -> Arc<Cached<Files>> {
+    fn history(&self, key: (String, Span), now: Timestamp) -> Arc<Cached<Files>> {
         let mut copies = self.histories.lock();
-        copies.retain(|(_, copy)| copy.peek().is_none_or(|copy| no_older(copy, HISTORY_AGE_MAX).is_ok()));
+        copies.retain(|(_, copy)| copy.peek().is_none_or(|copy| no_older(copy, HISTORY_AGE_MAX, now).is_ok()));
         let index = copies.iter().position(|(known, _)| *known == key);
         let copy = index.and_then(|index| copies.remove(index)).map(|(_, copy)| copy).unwrap_or_default();
         copies.push_front((key, Arc::clone(&copy)));
@@ -127,21 +127,21 @@ fn twins_max(set: &DataSet) -> usize {
     TWINS_MAX.min(VALUES_MAX / set.attributes.len().max(1))
 }
 
-fn no_older<T>(copy: Snapshot<T>, age_max: SignedDuration) -> Result<Snapshot<T>, Problem> {
-    if Timestamp::now().duration_since(copy.read_at) <= age_max { Ok(copy) } else { Err(Problem::Unavailable) }
+fn no_older<T>(copy: Snapshot<T>, age_max: SignedDuration, now: Timestamp) -> Result<Snapshot<T>, Problem> {
+    if now.duration_since(copy.read_at).abs() <= age_max { Ok(copy) } else { Err(Problem::Unavailable) }
 }
 
 impl City {
     /// Fails while the list is old, since a data set may have been withdrawn.
     pub(crate) async fn data_set(&self, id: &str) -> Result<DataSet, Problem> {
-        let sets = no_older(self.all::<DataSet>().await?, CURRENT_AGE_MAX)?;
+        let sets = no_older(self.all::<DataSet>().await?, CURRENT_AGE_MAX, self.now())?;
         sets.iter().find(|set| set.id == id).cloned().ok_or(Problem::NotFound)
     }
 
     pub(crate) async fn published(&self, set: &DataSet) -> Result<Snapshot<Current>, Problem> {
         let copies = Arc::clone(&self.published.current);
         let selection = set.selection();
-        let copy = copies.of(&selection);
+        let copy = copies.of(&selection, self.now());
         let attributes = self.attributes_of(set).await?;
         let calls = Arc::clone(&self.calls);
         let twins_max = twins_max(set);
@@ -176,7 +176,7 @@ impl City {
             }
             fetched(Ok(Arc::new(current)))
         });
-        let copy = copy.get(&self.calls.tasks, 0, read).await?;
+        let copy = copy.get(&self.calls.tasks, self.calls.client.clock(), 0, read).await?;
         Ok(Snapshot { value: Result::clone(&copy)?, read_at: copy.read_at })
     }
 
@@ -188,7 +188,7 @@ impl City {
             return Err(Problem::TooManySeries(SERIES_MAX));
         }
         let english = self.english;
-        let copy = self.published.history((set.selection(), span));
+        let copy = self.published.history((set.selection(), span), self.now());
         let search =
             Search { calls: Arc::clone(&self.calls), pace: Arc::clone(&self.published.pace), set: set.clone() };
         let read = Box::pin(async move {
@@ -196,7 +196,7 @@ impl City {
             search.calls.refusals.unless(permit.is_ok())?;
             let began = Instant::now();
             let table = if search.set.is_counts {
-                search.counts(span.seconds(Timestamp::now())).await?
+                search.counts(span.seconds(search.calls.now())).await?
             } else {
                 search.values(&twins, &attributes, span).await?
             };
@@ -204,7 +204,16 @@ impl City {
             // One file keeps the cluster busy for at most a tenth of the time.
             Ok(Fetched { value, fresh_for: HISTORY_REFRESH, pause: 9 * began.elapsed() })
         });
-        copy.get(&self.calls.tasks, 0, read).await
+        copy.get(&self.calls.tasks, self.calls.client.clock(), 0, read).await
+    }
+
+    /// Whether a file of its history that the portal has in memory may lack values.
+    pub(crate) fn has_incomplete_history(&self, set: &DataSet) -> bool {
+        let selection = set.selection();
+        let copies = self.published.histories.lock();
+        let own = copies.iter().filter(|((other, _), _)| *other == selection);
+        let mut kept = own.filter_map(|(_, copy)| no_older(copy.peek()?, HISTORY_AGE_MAX, self.now()).ok());
+        kept.any(|files| files.is_incomplete())
     }
 
     /// Fails until the copy of the kinds has all of them.
@@ -245,7 +254,7 @@ struct Search {
 
 impl Search {
     async fn values(&self, twins: &[Twin], attributes: &[Attribute], span: Span) -> Result<Table, Problem> {
-        let borders = span.borders(Timestamp::now(), self.set.interval.as_secs(), twins.len() * attributes.len());
+        let borders = span.borders(self.calls.now(), self.set.interval.as_secs(), twins.len() * attributes.len());
         let mut table = Table::of_history(attributes);
         for twin in twins {
             for attribute in attributes {
@@ -255,12 +264,13 @@ impl Search {
                     attribute: attribute.name.clone(),
                     border_times: borders.iter().map(|border| time(*border).into()).collect(),
                 };
-                let points = match self.paced(Box::pin(self.calls.client.published_history(request))).await {
+                let history = match self.paced(Box::pin(self.calls.client.published_history(request))).await {
                     // It was retired meanwhile.
                     Err(Problem::NotFound) => continue,
-                    points => points?,
+                    history => history?,
                 };
-                table.add_series(twin, attribute, &points, borders[1] - borders[0]);
+                table.is_incomplete |= !history.warnings.is_empty();
+                table.add_series(twin, attribute, &history.points, borders[1] - borders[0]);
             }
         }
         Ok(table)
@@ -277,14 +287,14 @@ impl Search {
             points_max: 10_000,
             ..GetTwinHistoryRequest::default()
         };
-        let points = self.paced(Box::pin(self.calls.client.twin_history(request))).await?;
-        Ok(Table::of_counts(points.iter().filter_map(|point| point.value.as_ref()?.text()), &seconds))
+        let history = self.paced(Box::pin(self.calls.client.twin_history(request))).await?;
+        let mut table =
+            Table::of_counts(history.points.iter().filter_map(|point| point.value.as_ref()?.text()), &seconds);
+        table.is_incomplete = !history.warnings.is_empty();
+        Ok(table)
     }
 
-    async fn paced(
-        &self,
-        search: impl Future<Output = Result<TwinHistory, ApiError>>,
-    ) -> Result<Vec<HistoryPoint>, Problem> {
+    async fn paced(&self, search: impl Future<Output = Result<TwinHistory, ApiError>>) -> Result<TwinHistory, Problem> {
         let mut next = self.pace.next_search.lock().await;
         sleep_until(*next).await;
         *next = Instant::now() + SEARCH_INTERVAL;
@@ -292,7 +302,7 @@ impl Search {
         if let Some(warning) = history.warnings.first() {
             self.calls.log.warn(format_args!("the history of the data set {} may lack values: {warning}", self.set.id));
         }
-        Ok(history.points)
+        Ok(history)
     }
 }
 
@@ -302,6 +312,7 @@ fn time(seconds: i64) -> SystemTime {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_api::ClusterClock;
     use kvarter_languages::test_harness::language;
     use tokio_util::task::TaskTracker;
 
@@ -317,7 +328,11 @@ mod tests {
             [("bins", Ok(Arc::clone(&current))), ("lamps", Ok(current)), ("refused", Err(Problem::Unavailable))]
         {
             let read = async { Ok(Fetched { value, fresh_for: CURRENT_REFRESH, pause: LIST_PAUSE }) };
-            copies.of(selection).get(&TaskTracker::new(), 0, read).await.unwrap();
+            copies
+                .of(selection, Timestamp::now())
+                .get(&TaskTracker::new(), &ClusterClock::default(), 0, read)
+                .await
+                .unwrap();
         }
         assert_eq!(copies.room_for("buses"), CURRENT_BYTES_MAX - 2 * bytes);
         assert_eq!(copies.room_for("bins"), CURRENT_BYTES_MAX - bytes);

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use parquet::basic::Compression;
 use parquet::data_type::{BoolType, ByteArrayType, DataType, DoubleType, Int64Type};
+use parquet::file::metadata::KeyValue;
 use parquet::file::properties::WriterProperties;
 use parquet::file::writer::{SerializedColumnWriter, SerializedFileWriter};
 use parquet::schema::parser::parse_message_type;
@@ -81,6 +82,10 @@ impl Files {
         self.by_format[format as usize].clone()
     }
 
+    pub(crate) fn is_incomplete(&self) -> bool {
+        self.preview.is_incomplete
+    }
+
     pub(crate) fn bytes(&self) -> usize {
         self.by_format.iter().flatten().map(|file| file.bytes.len()).sum()
     }
@@ -114,7 +119,7 @@ fn geojson(table: &Table) -> String {
         text += if index == 0 { "" } else { ",\n" };
         text += &feature(row);
     }
-    text + "]}"
+    text + if table.is_incomplete { r#"],"incomplete":true}"# } else { "]}" }
 }
 
 fn schema(table: &Table, english: Language) -> Json {
@@ -128,7 +133,11 @@ fn schema(table: &Table, english: Language) -> Json {
         };
         json!({ "name": column.name, "type": field_type, "title": column.title(english) })
     };
-    json!({ "fields": table.columns.iter().map(field).collect::<Json>(), "missingValues": [""] })
+    let mut schema = json!({ "fields": table.columns.iter().map(field).collect::<Json>(), "missingValues": [""] });
+    if table.is_incomplete {
+        schema["incomplete"] = true.into();
+    }
+    schema
 }
 
 fn parquet(table: &Table) -> anyhow::Result<Vec<u8>> {
@@ -143,6 +152,9 @@ fn parquet(table: &Table) -> anyhow::Result<Vec<u8>> {
     let schema = parse_message_type(&format!("message row {{ {fields} }}"))?;
     let properties = WriterProperties::builder().set_compression(Compression::SNAPPY).build();
     let mut file = SerializedFileWriter::new(Vec::new(), Arc::new(schema), Arc::new(properties))?;
+    if table.is_incomplete {
+        file.append_key_value_metadata(KeyValue::new("incomplete".to_owned(), "true".to_owned()));
+    }
     let mut group = file.next_row_group()?;
     for (index, column) in table.columns.iter().enumerate() {
         let writer = group.next_column()?.expect("the schema has each column");

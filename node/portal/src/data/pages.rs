@@ -45,6 +45,9 @@ pub(super) async fn data_set(visit: Visit, Path(id): Path<String>) -> Answer {
             @if !set.is_fresh(visit.now) {
                 p.notice { (icon("clock")) (text!(visit, "portal-data-stale-notice")) }
             }
+            @if visit.city().has_incomplete_history(&set) {
+                p.notice { (icon("database")) (text!(visit, "portal-data-incomplete-notice")) }
+            }
             @if description != title { p { (description) } }
             dl.card.facts {
                 dt { (text!(visit, "portal-data-publisher")) } dd { (set.publisher) }

@@ -56,6 +56,8 @@ pub(crate) struct Table {
     /// How many cells of the current state are for measurements, and how many of those have a value.
     pub(super) measurements: usize,
     pub(super) current_measurements: usize,
+    /// The nodes lack a part of the history that it covers.
+    pub(crate) is_incomplete: bool,
 }
 
 impl Table {

@@ -8,7 +8,6 @@ use axum::extract::Path;
 use axum::response::IntoResponse as _;
 use bytes::Bytes;
 use http::header::ACCESS_CONTROL_ALLOW_ORIGIN;
-use jiff::Timestamp;
 use kvarter_api::Warning;
 use kvarter_kit::gtfs_realtime::{FULL_DATASET, FeedEntity, FeedHeader, FeedMessage};
 use parking_lot::Mutex;
@@ -49,7 +48,7 @@ pub(super) async fn feed(visit: Visit, Path((district, file)): Path<(String, Str
         return Err(Problem::NotFound);
     }
     let mut editions = visit.portal.editions.0.lock();
-    let now_s = Timestamp::now().as_second();
+    let now_s = city.now().as_second();
     if now_s - stops.read_at.min(buses.read_at).min(warnings.read_at).as_second() > FEED_AGE_MAX_S {
         return Err(Problem::Unavailable);
     }

@@ -99,12 +99,12 @@ fn show_marks(round: &mut Round, logbook: &Logbook) {
     round.tasks.retain(|task| task.state != State::Open || !is_given_up(&task.subject));
 }
 
-/// Without the marks of earlier days.
+/// Without the marks of other days.
 fn read_logbook(visit: &Visit, record: &Twin) -> Logbook {
     let record = Record::of(record);
     let mut logbook = Logbook::decode(Some(record.text(SERVED)), Some(record.text(INACCESSIBLE)));
     let is_today = |at_s| Timestamp::from_second(at_s).is_ok_and(|time| visit.is_today(time));
-    logbook.served.retain(|(_, at_s)| is_today(*at_s) || *at_s > visit.now.as_second() - KEPT_S);
+    logbook.served.retain(|(_, at_s)| is_today(*at_s) || at_s.abs_diff(visit.now.as_second()) < KEPT_S.unsigned_abs());
     logbook.inaccessible.retain(|(_, at_s, _)| is_today(*at_s));
     logbook
 }

@@ -13,6 +13,7 @@ use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::Twin;
 use kvarter_conventions::Backoff;
+use kvarter_kit::calendar::Calendar;
 use kvarter_kit::mail::{Mail, MailServer, MailSettings};
 use kvarter_kit::{log, text_file};
 use kvarter_records::kinds::report_follower::{ATTEMPTS, MAILED_UPDATE, RETRY_AT, Status};
@@ -54,26 +55,28 @@ enum Task<'a> {
     AskToConfirm(&'a Report),
     SendUpdates(&'a Report),
     End,
+    /// The address may only be hidden while the time is unconfirmed.
+    EndIfAddressIsGone,
     /// The report may only be newer than the copy.
     EndIfReportIsGone,
 }
 
 /// `followers` are in the order of their registration.
-fn plan<'a>(followers: &'a [Follower], reports: &'a [Report], now: Timestamp) -> Vec<(&'a Follower, Task<'a>)> {
+fn plan<'a>(followers: &'a [Follower], reports: &'a [Report], calendar: Calendar) -> Vec<(&'a Follower, Task<'a>)> {
     let reports: BTreeMap<_, _> = reports.iter().map(|report| (&report.id, report)).collect();
     let mut subscriptions = BTreeSet::new();
     let mut unconfirmed = BTreeMap::<String, usize>::new();
     let mut task_of = |follower: &'a Follower| {
         let is_confirmed = follower.consent == Status::Active;
-        let is_expired = !is_confirmed && now.duration_since(follower.since) > CONFIRMATION_TIME_MAX;
-        if is_expired
-            || follower.email.is_empty()
-            || !subscriptions.insert((&follower.report, follower.email.to_lowercase()))
-        {
+        let is_expired = !is_confirmed && calendar.confirmed.duration_since(follower.since) > CONFIRMATION_TIME_MAX;
+        if follower.email.is_empty() {
+            return Some(Task::EndIfAddressIsGone);
+        }
+        if is_expired || !subscriptions.insert((&follower.report, follower.email.to_lowercase())) {
             return Some(Task::End);
         }
         let Some(report) = reports.get(&follower.report) else { return Some(Task::EndIfReportIsGone) };
-        let may_send = follower.retry_at.is_none_or(|time| time <= now);
+        let may_send = !is_claimed(follower, calendar.now);
         if is_confirmed {
             let has_news = report.updates.last().map(|update| update.number) > follower.mailed;
             return (may_send && has_news).then_some(Task::SendUpdates(report));
@@ -87,6 +90,16 @@ fn plan<'a>(followers: &'a [Follower], reports: &'a [Report], now: Timestamp) ->
     };
     let current = followers.iter().filter(|follower| follower.consent != Status::Ended);
     current.filter_map(|follower| Some((follower, task_of(follower)?))).collect()
+}
+
+/// A claim that ends much later than it could is from a clock that was ahead.
+fn is_claimed(follower: &Follower, now: Timestamp) -> bool {
+    let latest = now + retry_pause(follower.attempts) + RETRY.first;
+    follower.retry_at.is_some_and(|end| now < end && end <= latest)
+}
+
+fn retry_pause(attempts: i64) -> Duration {
+    RETRY.longest(attempts.try_into().unwrap_or(u32::MAX))
 }
 
 /// The same for the spellings that providers deliver to one mailbox.
@@ -110,7 +123,12 @@ async fn round(portal: &Portal) -> Result<(), Problem> {
         return Ok(());
     }
     let reports = portal.city.all::<Report>().await?;
-    for (follower, task) in plan(&followers, &reports, Timestamp::now()) {
+    let calendar = Calendar::of(&town::ask(portal).await?);
+    let may_be_hidden = || portal.town.unconfirmed_time.latest().is_some();
+    let mut tasks = plan(&followers, &reports, calendar);
+    // After a jump of a year these are all followers, and would delay the mails to new ones.
+    tasks.retain(|(_, task)| !(matches!(task, Task::EndIfAddressIsGone) && may_be_hidden()));
+    for (follower, task) in tasks {
         sleep(TASK_PAUSE).await;
         let Some(twin) = portal.city.current_twin(&followers::name_of(&follower.id)?).await? else { continue };
         if Follower::of(&twin).as_ref() != Some(follower) {
@@ -123,7 +141,10 @@ async fn round(portal: &Portal) -> Result<(), Problem> {
             Task::AskToConfirm(report) | Task::SendUpdates(report) => send(portal, &twin, follower, report).await?,
             Task::EndIfReportIsGone
                 if portal.city.current_twin(&record::name_of(&follower.report)?).await?.is_some() => {}
-            Task::End | Task::EndIfReportIsGone => followers::end(&portal.city, &twin).await?,
+            Task::EndIfAddressIsGone if may_be_hidden() => {}
+            Task::End | Task::EndIfAddressIsGone | Task::EndIfReportIsGone => {
+                followers::end(&portal.city, &twin).await?
+            }
         }
     }
     Ok(())
@@ -135,7 +156,7 @@ async fn send(portal: &Portal, twin: &Twin, follower: &Follower, report: &Report
     let language = portal.languages.find(&follower.language).unwrap_or(portal.languages.english());
     let catalog = Catalog::read(&portal.city, language).await?;
     let attempts = follower.attempts.saturating_add(1);
-    let retry_at = Timestamp::now() + RETRY.longest(attempts.try_into().unwrap_or(u32::MAX));
+    let retry_at = portal.city.now() + retry_pause(attempts);
     if !portal.city.patch_unchanged(twin, [set(ATTEMPTS, attempts), set_time(RETRY_AT, retry_at)]).await? {
         return Ok(());
     }
@@ -208,10 +229,14 @@ mod tests {
     }
 
     fn tasks(followers: &[Follower]) -> String {
+        tasks_at(followers, NOW)
+    }
+
+    fn tasks_at(followers: &[Follower], now: Timestamp) -> String {
         let reports =
             [Report { id: "7".into(), updates: vec![Update { number: 2, ..Update::default() }], ..Report::default() }];
         let name = |(_, task): (_, Task<'_>)| format!("{task:?}").split('(').next().unwrap().to_owned();
-        plan(followers, &reports, NOW).into_iter().map(name).collect::<Vec<_>>().join(" ")
+        plan(followers, &reports, Calendar { now, confirmed: NOW }).into_iter().map(name).collect::<Vec<_>>().join(" ")
     }
 
     #[test]
@@ -258,6 +283,16 @@ mod tests {
     fn an_address_ends_unconfirmed_erased_or_with_its_report() {
         let expired = Follower { since: NOW - CONFIRMATION_TIME_MAX - SECOND, ..follower("a@example.org") };
         let orphan = Follower { report: "8".into(), ..follower("b@example.org") };
-        assert_eq!(tasks(&[expired, follower(""), orphan]), "End End EndIfReportIsGone");
+        assert_eq!(tasks(&[expired, follower(""), orphan]), "End EndIfAddressIsGone EndIfReportIsGone");
+    }
+
+    #[test]
+    fn a_jump_ends_no_address_and_leaves_no_claim() {
+        let ahead = NOW + CONFIRMATION_TIME_MAX * 2;
+        assert_eq!(tasks_at(&[follower("a@example.org")], ahead), "AskToConfirm");
+        assert_eq!(
+            tasks(&[Follower { attempts: 1, retry_at: Some(ahead), ..follower("a@example.org") }]),
+            "AskToConfirm"
+        );
     }
 }

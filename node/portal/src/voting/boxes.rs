@@ -1,6 +1,5 @@
 //! Puts a ballot into its voter's box exactly once. One conditional write stores the ballot and that its voter has voted.
 
-use jiff::Timestamp;
 use kvarter_api::v1::Twin;
 use kvarter_records::kinds::BallotBox;
 use kvarter_records::kinds::ballot_box::{self, BALLOTS, ENVELOPES, ROLL, ROUND};
@@ -43,7 +42,7 @@ pub(super) async fn vote(
         // counted, or its write conflicts.
         let twin = city.current_twin(&name).await?;
         let round = round.current(city).await?;
-        let is_open = round.stage(Timestamp::now()) == Stage::Open && twin.as_ref().is_none_or(is_open);
+        let is_open = round.stage(city.now()) == Stage::Open && twin.as_ref().is_none_or(is_open);
         if !is_open && !has_written {
             return Ok(Standing::Closed);
         }

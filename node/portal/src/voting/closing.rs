@@ -1,17 +1,18 @@
 //! Ends rounds: seals, counts, publishes, and then destroys what could link a ballot to its voter.
 //!
 //! Each step can be repeated, so any portal continues after a crash, and several can work at once. Each step first asks
-//! the cluster whether a restore waits for its confirmation.
+//! the cluster whether a restore waits for its confirmation. Only the cluster's confirmed time ends a round here; `boxes`
+//! refuses late ballots before that, and stores nothing about it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{ClusterStatus, Twin};
 use kvarter_conventions::portal_store::{VOTE_BALLOTS, VOTE_KEY, VOTE_OUTCOME, VOTE_SEALED_KEY};
+use kvarter_kit::calendar::Calendar;
 use kvarter_kit::log;
 use kvarter_records::kinds::ballot_box::{ENVELOPES, ROLL, ROUND, STATUS, Status};
 use kvarter_records::kinds::{BallotBox, idea_round};
@@ -23,6 +24,7 @@ use super::losses::Losses;
 use super::round::{Round, Stage};
 use super::vault::Count;
 use super::{boxes, custody};
+use crate::expiry::is_settled;
 use crate::{Listed, Portal, Problem, town};
 
 const POLL_PAUSE: Duration = Duration::from_secs(3);
@@ -51,10 +53,15 @@ pub(crate) async fn run(portal: &Portal) -> Infallible {
             continue;
         }
         let Ok(status) = town::ask(portal).await else { continue };
+        let confirmed = Calendar::of(&status).confirmed;
         for round in rounds.iter() {
-            let now = Timestamp::now();
             // Versions repeat after a restore, which makes a new cluster.
-            let state = (status.cluster.clone(), round.twin.version, round.stage(now), round.twin.is_abandoned(now));
+            let state = (
+                status.cluster.clone(),
+                round.twin.version,
+                round.stage(confirmed),
+                round.twin.is_abandoned(confirmed),
+            );
             if handled.get(&round.id) != Some(&state) && Box::pin(finish(portal, round)).await.is_ok() {
                 handled.insert(round.id.clone(), state);
             }
@@ -68,25 +75,31 @@ async fn finish(portal: &Portal, round: &Round) -> Result<(), Problem> {
     loop {
         let status = may_go_on(portal).await?;
         let round = round.current(city).await?;
-        let now = Timestamp::now();
-        let changes = match round.stage(now) {
+        let calendar = Calendar::of(&status);
+        let Calendar { now, confirmed } = calendar;
+        let changes = match round.stage(confirmed) {
             Stage::Planned => return Ok(()),
             Stage::Open if !portal.vault.is_final(&round).await? => return Ok(()),
+            // A restore has reopened a counted round, and the shard seals no open round before its end.
+            Stage::Open => vec![set(idea_round::STATUS, idea_round::Status::Closed)],
             Stage::Cancelled if !round.twin.has(idea_round::CANCELLED_AT) => {
+                if !is_settled(calendar) {
+                    return Err(Problem::Busy);
+                }
                 vec![set_time(idea_round::CANCELLED_AT, now)]
             }
-            Stage::Cancelled if round.twin.is_abandoned(now) => return destroy_secrets(portal, &round).await,
+            Stage::Cancelled if round.twin.is_abandoned(confirmed) => return destroy_secrets(portal, &round).await,
             Stage::Cancelled => return Ok(()),
             Stage::Counted => return end_counted(portal, &round, &status).await,
-            Stage::Open | Stage::Counting if round.fingerprint().is_empty() => {
+            Stage::Counting if round.fingerprint().is_empty() => {
                 custody::with_key(portal, &round).await?;
                 continue;
             }
-            Stage::Open | Stage::Counting if !round.twin.is_sealed() => vec![set_time(idea_round::SEALED_AT, now)],
-            Stage::Open | Stage::Counting if portal.vault.is_final(&round).await? => {
+            Stage::Counting if !round.twin.is_sealed() => vec![set_time(idea_round::SEALED_AT, now)],
+            Stage::Counting if portal.vault.is_final(&round).await? => {
                 result(&round, &keep_published(portal, &round, &status).await?)
             }
-            Stage::Open | Stage::Counting => result(&round, &count(portal, &round, &status).await?),
+            Stage::Counting => result(&round, &count(portal, &round, &status).await?),
         };
         city.patch_unchanged(&round.twin, changes).await?;
         sleep(WRITE_PAUSE).await;
@@ -168,7 +181,7 @@ async fn keep_published(portal: &Portal, round: &Round, status: &ClusterStatus) 
     let count = portal.vault.count(round).await?;
     let mut count = count.ok_or_else(|| portal.vault.missing(round, VOTE_OUTCOME))?;
     // Another portal may have ended the round just now.
-    let is_counted = round.current(&portal.city).await?.stage(Timestamp::now()) == Stage::Counted;
+    let is_counted = round.current(&portal.city).await?.stage(portal.city.now()) == Stage::Counted;
     if is_counted || status.restores.is_empty() {
         return Ok(count.outcome);
     }

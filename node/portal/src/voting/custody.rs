@@ -51,7 +51,7 @@ pub(crate) async fn run(portal: &Portal) -> Infallible {
         sleep(POLL_PAUSE).await;
         // Failures are logged, and the next poll tries again.
         let Ok(rounds) = portal.city.all::<Round>().await else { continue };
-        for round in rounds.iter().filter(|round| needs_key(round)) {
+        for round in rounds.iter().filter(|round| needs_key(round, portal.city.now())) {
             let last = checks.get(&round.id);
             if last.is_some_and(|last| last.fingerprint == round.fingerprint() && last.time.elapsed() < CHECK_PAUSE) {
                 continue;
@@ -64,8 +64,7 @@ pub(crate) async fn run(portal: &Portal) -> Infallible {
     }
 }
 
-fn needs_key(round: &Round) -> bool {
-    let now = Timestamp::now();
+fn needs_key(round: &Round, now: Timestamp) -> bool {
     match round.stage(now) {
         Stage::Open | Stage::Counting => true,
         Stage::Cancelled => !round.twin.is_abandoned(now),
@@ -77,7 +76,7 @@ async fn check(portal: &Portal, round: &Round, last: Option<KeyState>) -> Result
     town::ask(portal).await?;
     let round = round.current(&portal.city).await?;
     let state = secure(portal, &round).await?;
-    let is_running = matches!(round.stage(Timestamp::now()), Stage::Open | Stage::Counting);
+    let is_running = matches!(round.stage(portal.city.now()), Stage::Open | Stage::Counting);
     if !is_running || portal.vault.is_final(&round).await? {
         return Ok(state);
     }

@@ -8,6 +8,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use kvarter_kit::calendar::Calendar;
 use kvarter_records::Record;
 use kvarter_records::kinds::{self, report};
 use tokio::time::sleep;
@@ -30,6 +31,7 @@ const LIFETIME_S: i64 = 365 * DAY_S;
 #[derive(Clone, Default)]
 struct Owner {
     id: String,
+    registered_s: i64,
     photo_ids: Vec<String>,
     has_links: bool,
     is_closed: bool,
@@ -50,6 +52,7 @@ impl Listed for Owner {
             has_links: !record.text(report::PHOTO_LINKS).is_empty(),
             is_closed: !report.is_open(),
             closed_at_s: record.time(report::CLOSED_AT).map(Timestamp::as_second),
+            registered_s: record.registered_at().as_second(),
             id: report.id,
         })
     }
@@ -61,8 +64,9 @@ impl Owner {
     }
 
     /// A report's name and its photos' ids follow from one key, so a report of this name began with photos.
-    fn has_erased(&self, photo: &str) -> bool {
-        self.photo_ids.is_empty() || (self.names(photo) && !self.has_links)
+    fn has_erased(&self, photo: &str, terms: Terms) -> bool {
+        let may_be_hidden = terms.unconfirmed_s.is_some_and(|time_s| self.registered_s + terms.links_kept_s <= time_s);
+        self.photo_ids.is_empty() || (self.names(photo) && !self.has_links && !may_be_hidden)
     }
 }
 
@@ -76,24 +80,31 @@ enum Fate {
 
 #[derive(Clone, Copy)]
 struct Terms {
-    now_s: i64,
+    confirmed_s: i64,
+    /// The cluster's time while that is unconfirmed.
+    unconfirmed_s: Option<i64>,
+    /// How long the cluster keeps `photoLinks`.
+    links_kept_s: i64,
     /// How long the cluster keeps a closed report.
     kept_s: i64,
 }
 
-fn fate(photo: &str, owner: Option<&Owner>, noted_s: Option<i64>, Terms { now_s, kept_s }: Terms) -> Fate {
-    if owner.is_some_and(|owner| owner.has_erased(photo)) {
+fn fate(photo: &str, owner: Option<&Owner>, noted_s: Option<i64>, terms: Terms) -> Fate {
+    let Terms { confirmed_s, kept_s, .. } = terms;
+    if owner.is_some_and(|owner| owner.has_erased(photo, terms)) {
         return Fate::Delete;
     }
     let is_named = owner.is_some_and(|owner| owner.names(photo));
-    if !is_named && noted_s.is_some_and(|end_s| end_s <= now_s) {
+    if !is_named && noted_s.is_some_and(|end_s| end_s <= confirmed_s) {
         return Fate::Delete;
     }
     match owner {
         Some(Owner { is_closed: true, closed_at_s: Some(closed_at_s), .. }) => Fate::Expire(closed_at_s + kept_s),
-        Some(Owner { is_closed: true, .. }) => Fate::Expire(noted_s.unwrap_or(i64::MAX).min(now_s + kept_s)),
-        _ if is_named => Fate::Keep,
-        _ => Fate::Expire(noted_s.unwrap_or(now_s + LIFETIME_S)),
+        Some(Owner { is_closed: false, .. }) if is_named => Fate::Keep,
+        // No retention begins at a time that may be wrong.
+        _ if terms.unconfirmed_s.is_some() => noted_s.map_or(Fate::Keep, Fate::Expire),
+        Some(Owner { is_closed: true, .. }) => Fate::Expire(noted_s.unwrap_or(i64::MAX).min(confirmed_s + kept_s)),
+        _ => Fate::Expire(noted_s.unwrap_or(confirmed_s + LIFETIME_S)),
     }
 }
 
@@ -122,14 +133,11 @@ async fn sweep(portal: &Portal) -> Result<(), Problem> {
     let is_orphan = |(report, photo): &(&str, &str)| owners.get(report).is_none_or(|owner| !owner.names(photo));
     let mut orphans = files.iter().filter_map(|file| parts_of(file)).filter(is_orphan).count() as i64;
     portal.metrics.orphaned_photos.set(orphans);
-    let may_destroy = async || {
+    let current_terms = async || {
         let status = town::may_destroy(portal, Report::KIND).await?;
-        if status.cluster == listed_in { Ok(()) } else { Err(Problem::Busy) }
+        if status.cluster == listed_in { terms_of(portal, Calendar::of(&status)).await } else { Err(Problem::Busy) }
     };
-    may_destroy().await?;
-    let kept_days = city.kinds().await?.named(Report::KIND).ok_or(Problem::NotFound)?.kept_days;
-    let kept_days = if kept_days == 0 { KEPT_DAYS_DEFAULT } else { kept_days };
-    let terms = Terms { now_s: Timestamp::now().as_second(), kept_s: i64::from(kept_days) * DAY_S };
+    let terms = current_terms().await?;
     for file in &files {
         let Some((report, photo)) = parts_of(file) else { continue };
         let noted = notes.remove(file).unwrap_or_default();
@@ -141,7 +149,7 @@ async fn sweep(portal: &Portal) -> Result<(), Problem> {
                 let Ok(name) = record::name_of(report) else { continue };
                 sleep(DELETE_PAUSE).await;
                 let owner = city.current_twin(&name).await?.as_ref().and_then(Owner::of);
-                may_destroy().await?;
+                let terms = current_terms().await?;
                 if fate(photo, owner.as_ref(), noted_s, terms) == Fate::Delete {
                     store.erase(file).await?;
                     replace_notes(store, file, &noted, None).await?;
@@ -155,6 +163,19 @@ async fn sweep(portal: &Portal) -> Result<(), Problem> {
         replace_notes(store, &withdrawn, &noted, None).await?;
     }
     Ok(())
+}
+
+async fn terms_of(portal: &Portal, calendar: Calendar) -> Result<Terms, Problem> {
+    let kinds = portal.city.kinds().await?;
+    let kept_days = kinds.named(Report::KIND).ok_or(Problem::NotFound)?.kept_days;
+    let kept_days = if kept_days == 0 { KEPT_DAYS_DEFAULT } else { kept_days };
+    let links = kinds.attribute(Report::KIND, report::PHOTO_LINKS.key.name);
+    Ok(Terms {
+        confirmed_s: calendar.confirmed.as_second(),
+        unconfirmed_s: portal.town.unconfirmed_time.latest().map(Timestamp::as_second),
+        links_kept_s: links.map_or(0, |links| i64::from(links.personal_days) * DAY_S),
+        kept_s: i64::from(kept_days) * DAY_S,
+    })
 }
 
 /// By the photo's file. A restore or a second portal can leave several for one photo.
@@ -184,7 +205,7 @@ async fn replace_notes(store: &Store, file: &str, noted: &[i64], wanted: Option<
 mod tests {
     use super::*;
 
-    const TERMS: Terms = Terms { now_s: 1_000, kept_s: 30 };
+    const TERMS: Terms = Terms { confirmed_s: 1_000, unconfirmed_s: None, links_kept_s: 5_000, kept_s: 30 };
 
     fn open() -> Owner {
         Owner { photo_ids: vec!["1f".into()], has_links: true, ..Owner::default() }
@@ -217,5 +238,16 @@ mod tests {
         let closed = Owner { is_closed: true, ..open() };
         assert_eq!(fate("1f", Some(&closed), Some(LIFETIME_S), TERMS), Fate::Expire(1_030));
         assert_eq!(fate("1f", Some(&closed), Some(1_010), TERMS), Fate::Expire(1_010));
+    }
+
+    #[test]
+    fn an_unconfirmed_time_deletes_no_photo_but_an_erasure_does() {
+        let jumped = Terms { unconfirmed_s: Some(5_000), ..TERMS };
+        let hidden = Owner { has_links: false, ..open() };
+        assert_eq!(fate("1f", Some(&hidden), None, jumped), Fate::Keep);
+        assert_eq!(fate("1f", None, Some(1_001), jumped), Fate::Expire(1_001));
+        assert_eq!(fate("1f", None, None, jumped), Fate::Keep);
+        let erased = Owner { registered_s: 900, ..hidden };
+        assert_eq!(fate("1f", Some(&erased), None, jumped), Fate::Delete);
     }
 }
