@@ -66,7 +66,7 @@ def connector(district: str, folder: Path) -> Iterator[subprocess.Popen[bytes]]:
     set_clock(folder, START - 2 * MINUTE)
     clock = {"FAKETIME_TIMESTAMP_FILE": str(folder / "clock"), "FAKETIME_NO_CACHE": "1", "TZ": "UTC"}
     environment = os.environ | clock | {"LD_PRELOAD": str(libraries[0]), "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
-    options = ["--district", district.split("/")[1], "--network", "127.0.0.1"]
+    options = ["--district", district.split("/")[1], "--network", "127.0.0.1", "--own-clock"]
     for kind, rules in MAPPINGS.items():
         (folder / f"{kind}.yaml").write_text(f"kind: {kind}\n{COMMON}{rules}")
         options += ["--mapping", str(folder / f"{kind}.yaml")]

@@ -32,6 +32,9 @@ pub(crate) struct CommonArguments {
     /// Find devices by the value of this label, such as `deveui`, instead of by their names. Implies --no-register
     #[arg(long, value_name = "LABEL", global = true)]
     pub(crate) id_label: Option<String>,
+    /// For simulations: use this machine's clock also if it differs from the cluster's time, and raise no alarm
+    #[arg(long, global = true)]
+    pub(crate) own_clock: bool,
 }
 
 fn label(text: &str) -> Result<(String, String), String> {

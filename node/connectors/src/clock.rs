@@ -9,7 +9,7 @@ use crate::observation::{Message, Observation};
 /// Of the notices about wrong times.
 pub(crate) const SUBJECT: &str = "a wrong clock";
 /// The cluster refuses a reading that is further ahead.
-const AHEAD: SignedDuration = SignedDuration::from_mins(10);
+pub(crate) const AHEAD: SignedDuration = SignedDuration::from_mins(10);
 /// Ten years. A clock that has lost its time starts at an epoch such as 1970, 1980, 2000 or 2012.
 const BEHIND: SignedDuration = SignedDuration::from_hours(10 * 365 * 24);
 

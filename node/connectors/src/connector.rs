@@ -138,7 +138,7 @@ pub(crate) async fn serve(
     context: &Context,
 ) -> anyhow::Result<()> {
     let Directory { client, gateway, health, .. } = *directory;
-    let (intake, submissions) = Intake::new();
+    let (intake, submissions) = Intake::new(client.clock().clone());
     let (orders_tx, orders) = mpsc::channel(ORDERS_MAX);
     let lease = Lease(context.lease.clone());
     let releases_at_stop = connector.describe().releases_at_stop;

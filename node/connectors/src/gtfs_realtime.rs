@@ -198,7 +198,7 @@ impl Connector for GtfsRealtime {
 impl GtfsRealtime {
     /// Waits for the commits, so that answers do not pile up while the cluster is away.
     async fn report(&mut self, feed: &FeedMessage, trips: &Trips, kit: &Kit<'_>) -> anyhow::Result<()> {
-        let changes = self.fleet.read(feed, trips, Timestamp::now().as_second());
+        let changes = self.fleet.read(feed, trips, kit.intake.now().as_second());
         match changes.problem {
             Some(problem) => kit.health.fail(problem),
             None => kit.health.succeed(),

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::convert::Infallible;
 use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use jiff::Timestamp;
 use kvarter_api::v1::{Device, ReadingRejectionReason, Value};
-use kvarter_api::{AddError, Client, DeviceName, Gateway};
+use kvarter_api::{AddError, Client, ClusterClock, DeviceName, Gateway};
 use kvarter_kit::{log, printable, through_outages};
 use kvarter_records::kinds::connector::{self, Status};
 use kvarter_records::{Record, named_values, set, set_time};
@@ -42,6 +42,7 @@ pub(crate) struct Health {
 
 #[derive(Default)]
 struct State {
+    clock: ClusterClock,
     /// How the connector's twin is registered.
     twin: Device,
     source: String,
@@ -83,7 +84,8 @@ impl Health {
     ) -> anyhow::Result<Self> {
         let labels = labels.into_iter().collect();
         let twin = Device { name: name.to_string(), kind: KIND.to_owned(), labels, ..Device::default() };
-        let state = State { twin, source: printable(source, TEXT_BYTES), ..State::default() };
+        let state =
+            State { clock: client.clock().clone(), twin, source: printable(source, TEXT_BYTES), ..State::default() };
         let health = Self { name: name.clone(), state: Arc::new(Mutex::new(state)) };
         health.attach(client, gateway).await.with_context(|| {
             format!(
@@ -140,7 +142,7 @@ impl Health {
     pub(crate) fn count_accepted(&self) {
         let mut state = self.state();
         state.accepted += 1;
-        state.last_accepted = Some(Timestamp::now());
+        state.last_accepted = Some(kvarter_kit::time::of(&state.clock));
         if state.accepted == 1 {
             log("the first message is stored");
         }
@@ -256,7 +258,8 @@ impl Health {
     }
 
     async fn commit(&self, gateway: &Gateway, values: Vec<(String, Value)>) -> anyhow::Result<()> {
-        let readings = gateway.report(&self.name, SystemTime::from(Timestamp::now()), values).await?.await?;
+        let now = self.state().clock.now();
+        let readings = gateway.report(&self.name, now, values).await?.await?;
         match readings.iter().find_map(|reading| reading.rejection) {
             Some(ReadingRejectionReason::UnknownDevice) => {
                 bail!("the connector's twin {} was retired", self.name.short())
@@ -286,7 +289,11 @@ impl State {
     fn list(&mut self, origin: &str, reason: &str) -> bool {
         let index = self.refusals.iter().position(|refusal| refusal.origin == origin);
         let before = index.and_then(|index| self.refusals.remove(index));
-        let refusal = LastRefusal { time: Timestamp::now(), origin: origin.to_owned(), reason: reason.to_owned() };
+        let refusal = LastRefusal {
+            time: kvarter_kit::time::of(&self.clock),
+            origin: origin.to_owned(),
+            reason: reason.to_owned(),
+        };
         self.refusals.push_front(refusal);
         self.refusals.truncate(REFUSALS_KEPT);
         before.is_none_or(|before| before.reason != reason)

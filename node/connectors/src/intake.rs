@@ -7,7 +7,7 @@ use std::time::SystemTime;
 use futures::future::try_join;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{Kind, ReadingRejectionReason, Value};
-use kvarter_api::{ApiError, Commit, DeviceName, ReportError};
+use kvarter_api::{ApiError, ClusterClock, Commit, DeviceName, ReportError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 
 use crate::directory::Directory;
@@ -43,6 +43,7 @@ pub(crate) struct Outcome {
 pub(crate) struct Intake {
     submissions: mpsc::Sender<Submission>,
     room: Arc<Semaphore>,
+    clock: ClusterClock,
 }
 
 pub(crate) struct Submission {
@@ -66,14 +67,19 @@ struct Reported {
 }
 
 impl Intake {
-    pub(crate) fn new() -> (Self, mpsc::Receiver<Submission>) {
+    pub(crate) fn new(clock: ClusterClock) -> (Self, mpsc::Receiver<Submission>) {
         let (submissions, submissions_rx) = mpsc::channel(MESSAGES_MAX);
-        (Self { submissions, room: Arc::new(Semaphore::new(IN_FLIGHT_BYTES_MAX)) }, submissions_rx)
+        (Self { submissions, room: Arc::new(Semaphore::new(IN_FLIGHT_BYTES_MAX)), clock }, submissions_rx)
+    }
+
+    /// The cluster's time. It would refuse or misplace readings with the time of a wrong clock.
+    pub(crate) fn now(&self) -> Timestamp {
+        kvarter_kit::time::of(&self.clock)
     }
 
     /// Waits while too much is in flight. Dropping the receipt does not withdraw the message.
     pub(crate) async fn submit(&self, message: Message) -> Receipt {
-        let arrived = Timestamp::now();
+        let arrived = self.now();
         let room = Arc::clone(&self.room).acquire_many_owned(room_for(&message)).await;
         let room = room.expect("the semaphore is never closed");
         let (receipt, receipt_rx) = oneshot::channel();
@@ -86,7 +92,7 @@ impl Intake {
     pub(crate) fn offer(&self, message: Message) -> bool {
         let Ok(room) = Arc::clone(&self.room).try_acquire_many_owned(room_for(&message)) else { return false };
         let (receipt, _unread) = oneshot::channel();
-        self.submissions.try_send(Submission { message, arrived: Timestamp::now(), receipt, room }).is_ok()
+        self.submissions.try_send(Submission { message, arrived: self.now(), receipt, room }).is_ok()
     }
 
     /// Whether all messages are committed.

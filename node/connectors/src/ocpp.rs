@@ -301,7 +301,7 @@ async fn pass_orders(
         tokio::select! {
             Some(order) = orders.recv() => {
                 confirm_unsent(&order, gateway);
-                central.stations.deliver(order);
+                central.stations.deliver(order, central.intake.now());
             }
             Some(completion) = completions.recv() => match completion {
                 Completion::Command(command, result) => gateway.complete(&command, result).await?,

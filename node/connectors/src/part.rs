@@ -114,6 +114,9 @@ impl<C: Connector> ConnectorPart<C> {
 
     async fn connect(self, context: &Context, has_started: &Cell<bool>) -> anyhow::Result<()> {
         let client = context.connection.connect_for_outages(OUTAGE_MAX).await?;
+        if self.common.own_clock {
+            client.clock().keep_machine_time();
+        }
         client.gate_writes(context.lease.clone());
         tokio::select! {
             ended = Box::pin(self.start(&client, context, has_started)) => ended,

@@ -197,7 +197,7 @@ impl<P: Provider> Connector for Polling<P> {
 
 impl<P: Provider> Outside for Running<'_, P> {
     fn now_s(&self) -> i64 {
-        Timestamp::now().as_second()
+        self.kit.intake.now().as_second()
     }
 
     fn random(&self) -> u64 {

@@ -122,6 +122,8 @@ impl Fleet {
 
     pub(super) fn read(&mut self, feed: &FeedMessage, trips: &Trips, now_s: i64) -> Changes {
         let mut refused = BTreeMap::<Cause, BTreeSet<&str>>::new();
+        // After the time was set back, such a report would outrank all new ones.
+        self.tracks.retain(|_, track| track.at_s - now_s <= AGE_MAX_S);
         let mut entries = Vec::new();
         let feed_s = feed_time_s(feed).unwrap_or(now_s);
         for vehicle in feed.entity.iter().filter(|it| !it.is_deleted()).filter_map(|it| it.vehicle.as_deref()) {

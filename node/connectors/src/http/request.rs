@@ -8,7 +8,6 @@ use http::header::{ALLOW, AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, ORIGIN,
 use http::{HeaderValue, Method, Request, StatusCode};
 use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
 use hyper::body::{Body as _, Incoming};
-use jiff::Timestamp;
 use kvarter_kit::guard::{RateLimit, Tokens};
 use percent_encoding::percent_decode_str;
 use serde_json::{Value as Json, json};
@@ -118,7 +117,7 @@ impl Endpoint {
     }
 
     async fn post(&self, topic: &str, body: &[u8]) -> Result<Response, Problem> {
-        let Converted { mut message, wrong_clock } = self.mapping.convert(topic, body, Timestamp::now());
+        let Converted { mut message, wrong_clock } = self.mapping.convert(topic, body, self.intake.now());
         wrong_clock.iter().for_each(|notice| self.health.keep_notice(clock::SUBJECT, notice));
         if body.is_empty() {
             message = Message::refused(topic, "it has no body".to_owned());
@@ -172,7 +171,7 @@ impl Endpoint {
         let committing = async {
             let mut receipts = Vec::with_capacity(messages.len());
             for mut message in messages {
-                if let Some(notice) = clock::correct(&mut message, Timestamp::now()) {
+                if let Some(notice) = clock::correct(&mut message, self.intake.now()) {
                     self.health.keep_notice(clock::SUBJECT, &notice);
                 }
                 receipts.push(self.intake.submit(message).await);

@@ -8,7 +8,6 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
-use jiff::Timestamp;
 use kvarter_api::v1::{Priority, Value};
 use kvarter_api::{DesiredSetting, DeviceCommand};
 use kvarter_kit::random;
@@ -133,7 +132,7 @@ impl Station {
     /// `None`: a device has ended its round.
     fn next_step(&self, probe_at: Instant, uplink: &Uplink<'_>) -> Option<Step> {
         let now = Instant::now();
-        let day = day_of(Timestamp::now());
+        let day = day_of(uplink.intake.now());
         let has_lease = uplink.lease.is_held();
         let mut units = self.units.borrow_mut();
         heed_partners(&mut units);
@@ -263,8 +262,7 @@ impl Served {
     }
 
     /// `values` are what it sets.
-    pub(super) fn accept_command(&mut self, command: DeviceCommand, values: Held) {
-        let now = SystemTime::from(Timestamp::now());
+    pub(super) fn accept_command(&mut self, command: DeviceCommand, values: Held, now: SystemTime) {
         let Ok(left) = command.deadline.duration_since(now) else { return };
         self.commands.retain(|open| open.deadline > now);
         let steered = Command { id: command.id.clone(), values, deadline: Instant::now() + left };

@@ -247,7 +247,9 @@ impl<'a> Stations<'a> {
             Some(_) if values.is_empty() => {
                 self.uplink.complete(command, Err("Modbus carries only commands that set an attribute".to_owned()));
             }
-            Some(member) => member.change(|served| served.accept_command(command, values)),
+            Some(member) => {
+                member.change(|served| served.accept_command(command, values, self.uplink.intake.now().into()))
+            }
         }
     }
 }

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use kvarter_api::v1::Priority;
 use kvarter_api::{Delivery, DesiredSetting, DeviceCommand, DeviceName};
 use kvarter_conventions::Backoff;
-use kvarter_kit::random;
+use kvarter_kit::{random, time};
 use tokio::time::Instant;
 
 use super::holds::{Draft, Hold, Holds, Subject};
@@ -117,7 +117,7 @@ impl<'a> Outbox<'a> {
     }
 
     fn accept_command(&mut self, command: DeviceCommand) {
-        let now = SystemTime::from(Timestamp::now());
+        let now = self.directory.client.clock().now();
         while self.commands.front().is_some_and(|first| first.deadline <= now) {
             let expired = self.commands.pop_front().expect("it has a first one");
             self.finish_command(expired, Err(self.expiry_reason()));
@@ -146,7 +146,8 @@ impl<'a> Outbox<'a> {
         recipient.releases.retain(|release| settings.iter().all(|it| it.attribute != release.attribute));
         let is_told = |setting: &DesiredSetting| setting.is_released && self.mapping.can_release(&setting.attribute);
         recipient.releases.extend(settings.into_iter().filter(is_told));
-        let has_news = recipient.holds.update(holds, self.mapping.down_rules(), Timestamp::now());
+        let has_news =
+            recipient.holds.update(holds, self.mapping.down_rules(), time::of(self.directory.client.clock()));
         for lane in &mut recipient.lanes {
             if has_news && matches!(lane.stage, Stage::Paused(_)) {
                 *lane = Lane::default();
@@ -241,7 +242,7 @@ impl<'a> Outbox<'a> {
     }
 
     fn command_message(&self, command: &DeviceCommand) -> Result<Expiring, Refusal> {
-        let now = Timestamp::now();
+        let now = time::of(self.directory.client.clock());
         let deadline = timestamp(command.deadline);
         if deadline <= now {
             return Err(self.expiry_reason());
@@ -260,7 +261,7 @@ impl<'a> Outbox<'a> {
 
     /// `None` if nothing can be published now.
     fn holds_message(&mut self, device: &DeviceName, subject: Subject) -> Option<Result<Expiring, Refusal>> {
-        let now = Timestamp::now();
+        let now = time::of(self.directory.client.clock());
         let ended = self.devices.get_mut(device)?.holds.remove_ended(now);
         if !ended.is_empty() {
             self.refuse(device, &format!("the hold of {} ended before it could be sent", ended.join(", ")));
@@ -300,7 +301,8 @@ impl<'a> Outbox<'a> {
     fn publish(&mut self, id: u16, (downlink, deadline): Expiring, message: InFlight) -> Turn {
         self.in_flight.insert(id, message);
         self.free_at = Instant::now() + self.mapping.down_pause();
-        let left_s = deadline.map(|deadline| deadline.duration_since(Timestamp::now()).as_secs().max(1));
+        let left_s =
+            deadline.map(|deadline| deadline.duration_since(time::of(self.directory.client.clock())).as_secs().max(1));
         let expiry_s = left_s.map(|left_s| u32::try_from(left_s).unwrap_or(u32::MAX));
         let Downlink { topic, message } = downlink;
         Turn::Publish(Outgoing::Publish { id, topic, payload: message.to_string().into(), expiry_s })
@@ -327,7 +329,7 @@ impl<'a> Outbox<'a> {
         };
         self.count(device, &result.as_ref().copied().map_err(named));
         let Some(recipient) = self.devices.get_mut(device) else { return };
-        recipient.holds.settle(subject, result.is_ok(), Timestamp::now());
+        recipient.holds.settle(subject, result.is_ok(), time::of(self.directory.client.clock()));
         let lane = &mut recipient.lanes[subject as usize];
         if result.is_ok() {
             *lane = Lane::default();

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
 use futures::future::try_join;
-use jiff::Timestamp;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _, BufReader};
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
@@ -197,7 +196,7 @@ impl Session<'_> {
 
     fn convert(&self, publish: &Publish) -> Message {
         let topic = &publish.topic;
-        let now = Timestamp::now();
+        let now = self.intake.now();
         let Converted { mut message, mut wrong_clock } = match &publish.payload {
             _ if self.mapping.ignores_topic(topic) => return self.mapping.convert(topic, &[], now).message,
             _ if !self.mapping.matches(topic) => {

@@ -57,11 +57,11 @@ impl StationLink {
 
     fn arrival(&self, call: &StationCall) -> Arrival {
         if self.central.arguments.simulated_time {
-            return Arrival::uncorrected(Timestamp::now());
+            return Arrival::uncorrected(self.central.intake.now());
         }
         let clock = &mut self.station.state().clock;
         let lead_before = clock.lead;
-        let arrival = clock.on_call(&call.action, &call.payload, Timestamp::now());
+        let arrival = clock.on_call(&call.action, &call.payload, self.central.intake.now());
         if arrival.is_corrected() && clock.lead != lead_before {
             let lead_min = clock.lead.as_mins();
             let notice = format!("that of {} is off by {lead_min} minutes, so its times are corrected", self.id);
@@ -71,7 +71,7 @@ impl StationLink {
     }
 
     async fn answer(&self, request: StationRequest) -> anyhow::Result<Json> {
-        let now = || call::time(Timestamp::now());
+        let now = || call::time(self.central.intake.now());
         Ok(match request {
             StationRequest::Boot => json!({ "status": "Accepted", "currentTime": now(), "interval": HEARTBEAT_S }),
             StationRequest::Heartbeat => {
@@ -176,7 +176,7 @@ impl StationLink {
         let address = station::address(&self.id, number);
         let mut state = self.station.state();
         let outlet = state.outlet(number);
-        let now = Timestamp::now();
+        let now = self.central.intake.now();
         if self.central.arguments.simulated_time {
             // With the time of the last power, a lower limit would seem to be exceeded.
             let delay = SignedDuration::from_millis(report.limit.is_some().into());
@@ -197,7 +197,7 @@ impl StationLink {
             None => None,
         };
         let mut session = before.clone();
-        session.apply(message, status.map(|status| status == TokenStatus::Accepted), Timestamp::now());
+        session.apply(message, status.map(|status| status == TokenStatus::Accepted), self.central.intake.now());
         let is_repeat = message.stage != Stage::Updated && session == before;
         match session.outlet().filter(|outlet| *outlet > 0) {
             _ if is_repeat => {}

@@ -242,6 +242,10 @@ impl Counter {
         Counted { count: Some(self.advance(wh, step, occasion, now)), refusal }
     }
 
+    pub(super) fn times_mut(&mut self) -> impl Iterator<Item = &mut Timestamp> {
+        self.newest.iter_mut().chain(&mut self.followed).map(|count| &mut count.time).chain(&mut self.started)
+    }
+
     /// The count that a reading continues.
     fn before(&self, time: Timestamp, occasion: Occasion) -> Option<Count> {
         let newest = self.newest?;

@@ -7,7 +7,6 @@ use futures::stream::{SplitSink, SplitStream};
 use futures::{SinkExt as _, StreamExt as _};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
-use jiff::Timestamp;
 use serde_json::Value as Json;
 use tokio::net::TcpStream;
 use tokio::sync::{Mutex, Notify, mpsc};
@@ -70,9 +69,9 @@ pub(super) async fn serve(tcp: TcpStream, central: Arc<Central>) {
     let (sink, stream) = WebSocket::from_raw_socket(TokioIo::new(upgraded), Role::Server, Some(config)).await.split();
     let station = central.stations.named(&id);
     if central.is_shared {
-        station.state().forget_progress(Timestamp::now());
+        station.state().forget_progress(central.intake.now());
     }
-    let connection = station.connect();
+    let connection = station.connect(central.intake.now());
     central.health.note(format_args!("{id} has connected with {}", version.subprotocol()));
     let link = StationLink { central, station, id, version, answered: Notify::new(), sink: Mutex::new(sink) };
     let (calls, calls_rx) = mpsc::channel(FRAMES_QUEUED);
@@ -112,7 +111,7 @@ impl StationLink {
             };
             let Some(message) = received? else { return Ok(()) };
             pings.on_frame(message.is_pong());
-            self.station.on_frame();
+            self.station.on_frame(self.central.intake.now());
             if !message.is_text() && !message.is_binary() {
                 continue;
             }

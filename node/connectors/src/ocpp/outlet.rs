@@ -30,6 +30,8 @@ const RESTATE_PAUSE: SignedDuration = SignedDuration::from_mins(3);
 /// It gets a time that is this much earlier, so that a change which is on its way is newer.
 const RESTATE_LAG: SignedDuration = SignedDuration::from_secs(30);
 const MILLISECOND: SignedDuration = SignedDuration::from_millis(1);
+/// Assumed for a reading with a wrong time. It is longer than the usual intervals of meter values.
+const UNKNOWN_AGE: SignedDuration = SignedDuration::from_hours(1);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct OutletReport {
@@ -182,6 +184,17 @@ impl Outlet {
         observations
     }
 
+    /// Readings are dated after the last ones. If those are from before the time was set back, the cluster would refuse all.
+    fn forget_future(&mut self, now: Timestamp) {
+        let StandingState { since, stored, unconfirmed_until, .. } = &mut self.standing;
+        let own = [since, stored, unconfirmed_until, &mut self.bookkeeping.time, &mut self.observed];
+        for time in own.into_iter().flatten().chain(self.counter.times_mut()) {
+            if *time > now + crate::clock::AHEAD {
+                *time = now - UNKNOWN_AGE;
+            }
+        }
+    }
+
     /// What has no time gets `now`.
     pub(super) fn observe(
         &mut self,
@@ -189,6 +202,7 @@ impl Outlet {
         mut report: OutletReport,
         now: Timestamp,
     ) -> Vec<Result<Observation, Refusal>> {
+        self.forget_future(now);
         let stated = report.time.unwrap_or(now);
         let mut timed = Vec::new();
         let mut refusals = Vec::new();

@@ -47,10 +47,10 @@ impl Pings {
 
 pub(super) async fn report_offline(central: &Central, directory: &Directory<'_>) -> anyhow::Result<Infallible> {
     let started = Instant::now();
-    let started_at = Timestamp::now();
+    let started_at = central.intake.now();
     loop {
         sleep(SWEEP_PAUSE).await;
-        let now = SystemTime::from(Timestamp::now());
+        let now = SystemTime::from(central.intake.now());
         let gone = central.stations.take_gone(started.elapsed() >= RETURN_TIMEOUT);
         let mut twins: Vec<DeviceName> = gone.iter().flat_map(|station| station.twins().into_values()).collect();
         if central.is_shared {

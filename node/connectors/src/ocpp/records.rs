@@ -156,7 +156,7 @@ impl Records {
                 let token = record.get(TOKEN).map(plain);
                 let Some(token) = token.filter(|token| !token.is_empty()) else { continue };
                 let status = list.by_token.entry(token).or_insert(TokenStatus::Invalid);
-                *status = status_of(&record).max(*status);
+                *status = status_of(&record, kvarter_kit::time::of(self.client.clock())).max(*status);
             }
         }
         Ok(list)
@@ -245,10 +245,10 @@ fn plain(token: &str) -> String {
     token.replace([' ', ':', '-'], "").to_lowercase()
 }
 
-fn status_of(token: &Record<'_, ChargingToken>) -> TokenStatus {
+fn status_of(token: &Record<'_, ChargingToken>, now: Timestamp) -> TokenStatus {
     if token.has(STATUS) && !token.is(STATUS, Status::Active) {
         TokenStatus::Blocked
-    } else if token.time(EXPIRES_AT).is_some_and(|end| end <= Timestamp::now()) {
+    } else if token.time(EXPIRES_AT).is_some_and(|end| end <= now) {
         TokenStatus::Expired
     } else {
         TokenStatus::Accepted

@@ -106,10 +106,10 @@ impl Stations {
 
     /// A command waits for its station until its deadline. Desired values only prompt a look at the twin.
     /// A release waits until the station has followed it.
-    pub(super) fn deliver(&self, order: Order) {
+    pub(super) fn deliver(&self, order: Order, now: Timestamp) {
         let Some((station, outlet)) = self.at(&order.address) else { return };
         match order.delivery {
-            Delivery::Command(command) => station.state().open_commands().push_back((outlet, command)),
+            Delivery::Command(command) => station.state().open_commands(now).push_back((outlet, command)),
             Delivery::Desired { settings, .. } => {
                 match settings.into_iter().find(|setting| setting.attribute == LIMIT) {
                     Some(limit) if limit.is_released => drop(station.state().releases.insert(outlet, limit)),
@@ -129,22 +129,22 @@ impl Station {
     }
 
     /// Ends the connection before, which a mobile network often leaves open. The result is cancelled by the next one.
-    pub(super) fn connect(&self) -> CancellationToken {
+    pub(super) fn connect(&self, now: Timestamp) -> CancellationToken {
         let mut state = self.state();
         for outlet in state.outlets.values_mut() {
-            outlet.reconnect(Timestamp::now());
+            outlet.reconnect(now);
         }
         if let Some(before) = &state.connection {
             before.cancel();
         }
         state.is_reported_offline = false;
-        state.heard_at = Some(Timestamp::now());
+        state.heard_at = Some(now);
         state.connection.insert(CancellationToken::new()).clone()
     }
 
-    pub(super) fn on_frame(&self) {
+    pub(super) fn on_frame(&self, now: Timestamp) {
         let mut state = self.state();
-        state.heard_at = Some(Timestamp::now());
+        state.heard_at = Some(now);
         if std::mem::take(&mut state.is_asked) {
             self.changed.notify_one();
         }
@@ -154,8 +154,8 @@ impl Station {
         self.state().outlets.iter().filter_map(|(number, outlet)| Some((*number, outlet.twin.clone()?))).collect()
     }
 
-    pub(super) fn next_command(&self) -> Option<(u32, DeviceCommand)> {
-        self.state().open_commands().pop_front()
+    pub(super) fn next_command(&self, now: Timestamp) -> Option<(u32, DeviceCommand)> {
+        self.state().open_commands(now).pop_front()
     }
 
     /// A command's arguments stay in history, so a remote start has no driver's token. OCPP 1.6 allows 20 characters.
@@ -219,8 +219,8 @@ impl StationState {
         }
     }
 
-    fn open_commands(&mut self) -> &mut VecDeque<(u32, DeviceCommand)> {
-        let now = SystemTime::from(Timestamp::now());
+    fn open_commands(&mut self, now: Timestamp) -> &mut VecDeque<(u32, DeviceCommand)> {
+        let now = SystemTime::from(now);
         self.commands.retain(|(_, command)| command.deadline > now);
         &mut self.commands
     }

@@ -9,7 +9,6 @@ use std::convert::Infallible;
 use std::time::{Duration, SystemTime};
 
 use anyhow::Context as _;
-use jiff::Timestamp;
 use kvarter_api::DeviceCommand;
 use kvarter_api::v1::Value;
 use kvarter_kit::random;
@@ -88,7 +87,7 @@ impl<'a> Steering<'a> {
             }
             // Commands wait for the cluster, since they need the twin.
             let Some(pause) = pause else { continue };
-            while let Some((outlet, command)) = station.next_command() {
+            while let Some((outlet, command)) = station.next_command(self.link.central.intake.now()) {
                 let result = match self.execute(outlet, &command).await {
                     Ok(()) => Ok(()),
                     Err(SteeringError::Refused(refusal)) => Err(refusal),
@@ -186,7 +185,7 @@ impl<'a> Steering<'a> {
         let refused = |reason: &str| SteeringError::Refused(reason.to_owned());
         let twin = timeout(COMMAND_READ_TIMEOUT, self.link.twin(outlet)).await;
         let twin = twin.map_err(|_elapsed| refused("its connector cannot reach the cluster"))??;
-        if command.deadline <= SystemTime::from(Timestamp::now()) {
+        if command.deadline <= SystemTime::from(self.link.central.intake.now()) {
             return Err(refused("its deadline has passed"));
         }
         let call = match command.action.as_str() {

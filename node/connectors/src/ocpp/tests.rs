@@ -148,7 +148,7 @@ fn a_station_is_gone_once_for_each_outage_but_not_when_it_replaces_its_connectio
     let stations = station::Stations::default();
     let station = stations.named("CP");
     assert_eq!([false, true, true].map(|includes_unseen| stations.take_gone(includes_unseen).len()), [0, 1, 0]);
-    let [replaced, current] = [station.connect(), station.connect()];
+    let [replaced, current] = [station.connect(now()), station.connect(now())];
     assert!(replaced.is_cancelled() && stations.take_gone(true).is_empty());
     current.cancel();
     assert_eq!(stations.take_gone(false).len(), 1);
@@ -163,6 +163,17 @@ fn an_outlet_that_may_have_been_at_another_server_goes_on_from_its_twin() {
     state.forget_progress(now());
     assert!(!state.outlet(1).is_restored);
     assert_eq!(state.outlet(1).twin, Some(name));
+}
+
+#[test]
+fn readings_have_the_present_time_again_after_it_was_set_back() {
+    let mut outlet = Outlet::default();
+    let register = |wh: u32| json!({ "evseId": 1, "meterValue": [{ "sampledValue": [{ "value": wh }] }] });
+    let (number, report) =
+        StationRequest::parse("MeterValues", &register(1_000), arrival()).unwrap().into_reports().remove(0);
+    outlet.observe(&station::address("CP", number), report, now() + SignedDuration::from_hours(9_000));
+    let observations = observe(&mut outlet, "MeterValues", &register(2_000));
+    assert_eq!(observations.iter().filter_map(|observation| observation.time).max(), Some(now()));
 }
 
 #[test]

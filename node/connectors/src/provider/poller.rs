@@ -98,7 +98,8 @@ impl<'a, P: Provider, O: Outside> Poller<'a, P, O> {
 
     async fn call_due(&mut self) {
         for dataset in self.provider.datasets() {
-            if self.schedule(dataset).due_s <= self.outside.now_s() {
+            let now_s = self.outside.now_s();
+            if self.schedule(dataset).is_due(now_s) {
                 self.call(dataset).await;
             }
         }

@@ -25,6 +25,9 @@ pub(super) struct Schedule {
     pub(super) due_s: i64,
     /// Before this, the provider's rules allow no call. 0: there has been none.
     allowed_s: i64,
+    /// When these times were set.
+    #[serde(default)]
+    planned_s: i64,
     /// Consecutive calls without a usable answer.
     failures: u32,
     /// When the first of them ended.
@@ -62,6 +65,11 @@ impl Schedule {
         }
     }
 
+    /// A plan from a clock that was ahead no longer counts.
+    pub(super) fn is_due(&self, now_s: i64) -> bool {
+        self.due_s <= now_s || self.planned_s > now_s + MINUTE_S
+    }
+
     /// For a start that cannot know when the last call was.
     pub(super) fn delay_first_call(&mut self, moment: Moment) {
         self.due_s = self.due_s.max(moment.now_s + moment.test_pause_s.unwrap_or(PAUSE_MIN_S));
@@ -90,6 +98,7 @@ impl Schedule {
     }
 
     fn plan(&mut self, wanted_s: i64, asked_s: Option<i64>, moment: Moment) {
+        self.planned_s = moment.now_s;
         let earliest_s = moment.now_s + moment.test_pause_s.unwrap_or(PAUSE_MIN_S);
         self.allowed_s = earliest_s.max(asked_s.unwrap_or(0).min(moment.now_s + WAIT_MAX_S));
         if moment.test_pause_s.is_some() {
@@ -142,5 +151,12 @@ mod tests {
         let mut schedule = Schedule::default();
         schedule.fail("busy".to_owned(), Some(i64::MAX), Moment { now_s: 600, random: 0, test_pause_s: None });
         assert_eq!(schedule.due_s, 600 + DAY_S);
+    }
+
+    #[test]
+    fn a_call_is_due_when_the_clock_was_set_back() {
+        let mut schedule = Schedule::default();
+        schedule.succeed(2 * DAY_S, None, Moment { now_s: DAY_S, random: 0, test_pause_s: None });
+        assert_eq!([DAY_S - HOUR_S, DAY_S - 1, 3 * DAY_S].map(|now_s| schedule.is_due(now_s)), [true, false, true]);
     }
 }

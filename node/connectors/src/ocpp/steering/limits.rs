@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use jiff::{SignedDuration, Timestamp};
+use jiff::SignedDuration;
 use kvarter_api::v1::Twin;
 use tokio::time::timeout;
 
@@ -68,8 +68,8 @@ impl Steering<'_> {
             self.settle("a charging profile", followed)?;
         }
         let next_end = link.station.state().allowances.values().filter_map(Allowance::next_end).min();
-        let until_end =
-            next_end.map(|end| (end.duration_since(Timestamp::now()) + END_GRACE).max(SignedDuration::ZERO));
+        let until_end = next_end
+            .map(|end| (end.duration_since(self.link.central.intake.now()) + END_GRACE).max(SignedDuration::ZERO));
         Ok(Some(until_end.map_or(POLL_PAUSE, |pause| pause.unsigned_abs().min(POLL_PAUSE))))
     }
 
@@ -134,7 +134,7 @@ impl Steering<'_> {
             version: self.link.version,
             outlet,
             transaction: state.outlets.get(&outlet).and_then(|outlet| outlet.transaction.clone()),
-            now: Timestamp::now(),
+            now: self.link.central.intake.now(),
             clock_lead: state.clock.lead,
         }
     }
