@@ -9,6 +9,7 @@ use std::time::Duration;
 use jiff::tz::TimeZone;
 use kvarter_api::{Client, DeviceName};
 use kvarter_edge::record::{Alarm, Severity, State, alarms, word};
+use kvarter_kit::calendar::Calendar;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use kvarter_languages::Source;
@@ -122,10 +123,11 @@ impl Call for AlarmCall {
                 list(&alarms, client, output).await
             }
             Self::Acknowledge { name, note } => {
-                change(client, output, &name, set(alarm::ACKNOWLEDGED_AT, time::now().as_second() as f64), &note).await
+                let now_s = Calendar::read(client).await?.now.as_second();
+                change(client, output, &name, set(alarm::ACKNOWLEDGED_AT, now_s as f64), &note).await
             }
             Self::Shelve { name, time, note } => {
-                let until_s = time::now().as_second() + i64::try_from(time.as_secs())?;
+                let until_s = Calendar::read(client).await?.now.as_second() + i64::try_from(time.as_secs())?;
                 change(client, output, &name, set(alarm::SHELVED_UNTIL, until_s as f64), &note).await
             }
             Self::Watch { selection } => watch(client, output, &selection).await,
@@ -160,7 +162,9 @@ async fn change(client: &Client, output: Output, name: &str, new_time: Change, n
     let full = DeviceName::from_typed(&format!("{CITY}/{name}")).map_err(|_malformed| missing())?;
     let read = async || match client.twin(&full, Duration::ZERO).await {
         Err(error) if error.is_not_found() => Err(missing()),
-        answer => Alarm::of(&answer?.twin.unwrap_or_default(), time::now().as_second()).ok_or_else(missing),
+        answer => {
+            Alarm::of(&answer?.twin.unwrap_or_default(), time::of(client.clock()).as_second()).ok_or_else(missing)
+        }
     };
     read().await?;
     let mut said = vec![new_time];

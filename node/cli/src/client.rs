@@ -168,10 +168,11 @@ impl NewCredential {
             Some(profile) => Given::TokenSha256(profile.digest().into()),
             None => Given::CertificatePem(read_certificate(&self.certificate.unwrap_or_default())?),
         };
+        let now = time::of(client.clock());
         let request = AddCredentialRequest {
             subject: self.name.clone(),
             credential: Some(credential),
-            expire_time: self.valid.map(|valid| time::now().checked_add(valid)).transpose()?.map(time::to_message),
+            expire_time: self.valid.map(|valid| now.checked_add(valid)).transpose()?.map(time::to_message),
             replaces_after: grace.map(TryInto::try_into).transpose()?,
         };
         let (added, profile) = match (client.add_credential(request).await, profile) {

@@ -11,6 +11,7 @@ use anyhow::ensure;
 use clap::builder::NonEmptyStringValueParser;
 use kvarter_api::{Client, DeviceName};
 use kvarter_edge::record::records;
+use kvarter_kit::calendar::Calendar;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use kvarter_model::CITY;
@@ -130,7 +131,7 @@ impl Call for InboxCommand {
                 report
             }
             Self::Reopen(report) => {
-                changes.extend(reopening_by_staff(time::now()));
+                changes.extend(reopening_by_staff(Calendar::read(client).await?.now));
                 report
             }
         };

@@ -181,7 +181,7 @@ impl Call for WithLanguages<'_, IncidentCommand> {
             IncidentCommand::Open { playbook, district, at } => open(client, output, &playbook, &district, at).await,
             IncidentCommand::Take(chosen) => {
                 let incident = chosen.read_unclosed(client).await?;
-                record::write(client, &incident, set_time(incident::TAKEN_AT, time::now())).await?;
+                record::write(client, &incident, set_time(incident::TAKEN_AT, time::of(client.clock()))).await?;
                 confirm(output, incident.local_name(), "you have the lead")
             }
             IncidentCommand::Approve(step) => step.decide(client, output, true).await,

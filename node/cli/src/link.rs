@@ -7,6 +7,7 @@ use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{PatchDesiredRequest, Twin};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::last_part;
+use kvarter_kit::calendar::Calendar;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use kvarter_model::CITY;
@@ -95,7 +96,7 @@ impl CreateArguments {
         let secret = secret::digits()?;
         let digest = digest(&secret);
         let name = DeviceName::new(CITY, &record_name(&digest))?;
-        let expires = time::now().checked_add(self.validity)?;
+        let expires = Calendar::read(client).await?.now.checked_add(self.validity)?;
         let url = format!("{portal}/go/{secret}");
         let content =
             [assignment, set(link::DIGEST, &digest), set_time(link::EXPIRES_AT, expires), set(link::PORTAL, &portal)];
@@ -138,7 +139,7 @@ async fn list(client: &Client, links: &[Link], output: Output) -> anyhow::Result
     }
     for (link, author) in links.iter().zip(authors) {
         let name = link.name.short();
-        let status = link.status(time::now());
+        let status = link.status(time::of(client.clock()));
         let (sort, whose) = match &link.assignment {
             Assignment::Vehicle(vehicle) => ("vehicle", vehicle.short()),
             Assignment::Crew(crew) => ("crew", crew.clone()),

@@ -74,7 +74,7 @@ impl ReportArguments {
         let language = town.language(languages, self.language.as_deref())?;
         let currency = town.currency(self.currency.as_deref(), self.rate)?;
         let title = self.town.as_deref().or(town.title.as_deref());
-        let now = time::now().to_zoned(time::city_zone(client).await?);
+        let now = time::city_now(client).await?;
         let period = match self.year {
             Some(first) => Period::year(first, now)?,
             None => Period::month(self.month, now)?,

@@ -155,7 +155,7 @@ async fn grant(mut binding: RoleBinding, until: Option<&str>, client: &Client, o
     let zone = time::city_zone(client).await?;
     if let Some(until) = until {
         let end = match kvarter_kit::parse_relative_time(until) {
-            Some(duration) => time::now().checked_add(duration)?,
+            Some(duration) => time::of(client.clock()).checked_add(duration)?,
             None => time::parse(until, &zone)
                 .map_err(|error| anyhow::anyhow!("--until: {error}, or a duration such as 8h"))?,
         };

@@ -3,7 +3,7 @@
 use kvarter_api::v1::Twin;
 use kvarter_api::{ApiError, Client, DistrictName, TwinSelection};
 use kvarter_kit::or_empty;
-use kvarter_kit::time::now;
+use kvarter_kit::time::{self, now};
 use kvarter_model::CITY;
 use kvarter_records::Record;
 pub use kvarter_records::alarm::State;
@@ -156,7 +156,7 @@ impl Alarm {
 /// All alarms, cleared ones of the last weeks included: those first that need somebody most.
 pub async fn alarms(client: &Client) -> Result<Vec<Alarm>, ApiError> {
     let twins = records(client, ALARM).await?;
-    let now_s = now().as_second();
+    let now_s = time::of(client.clock()).as_second();
     let mut alarms: Vec<_> = twins.iter().filter_map(|twin| Alarm::of(twin, now_s)).collect();
     alarms.sort_by_key(|alarm| (alarm.state, std::cmp::Reverse((alarm.severity, alarm.raised_s))));
     Ok(alarms)

@@ -91,7 +91,7 @@ impl ReadingsOptions {
     /// Returns the report, for programs and for people. A dry run changes nothing.
     pub async fn import(&self, client: &Client, dry_run: bool) -> anyhow::Result<(Json, String)> {
         let sheet = self.open()?;
-        let now = time::now().to_zoned(time::city_zone(client).await?);
+        let now = time::city_now(client).await?;
         let devices = Devices::list(client, self.district.clone()).await?;
         let mut table = Table::read(&sheet, self, &devices, &now)?;
         counters::join_history(client, &mut table, self.start_reading).await?;

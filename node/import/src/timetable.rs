@@ -21,6 +21,7 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use kvarter_api::{Client, DistrictName};
+use kvarter_kit::calendar::Calendar;
 use serde_json::Value as Json;
 
 use feed::Feed;
@@ -37,7 +38,11 @@ pub async fn import(
     name: &DistrictName,
     dry_run: bool,
 ) -> anyhow::Result<(Json, String)> {
-    let feed = Feed::read(file, selection, jiff::Timestamp::now())?;
+    // Timetables that are over by this time are replaced. Nodes of earlier releases confirm none.
+    let status = client.cluster_status().await?;
+    let calendar = Calendar::of(&status);
+    let present = if status.calendar.is_some() { calendar.confirmed } else { calendar.now };
+    let feed = Feed::read(file, selection, present)?;
     let mut twins = Twins::new(feed, name).with_context(|| file.display().to_string())?;
     cluster::fit_to_kinds(client, &mut twins).await?;
     let district = cluster::read_district(client, name).await?;

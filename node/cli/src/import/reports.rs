@@ -58,7 +58,7 @@ pub(crate) struct ReportsArguments {
 
 impl ReportsArguments {
     pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
-        let (reports, remarks) = self.file.read(time::now().to_zoned(time::city_zone(client).await?))?;
+        let (reports, remarks) = self.file.read(time::city_now(client).await?)?;
         remarks.iter().try_for_each(|remark| output.note(remark))?;
         let categories = Categories::read(client).await?;
         let sender = Sender { client, codes: self.codes_of(&reports, &categories)? };

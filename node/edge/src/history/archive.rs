@@ -171,7 +171,7 @@ impl Archive {
     }
 }
 
-/// Zero for a time in the future, as after the clock was set back.
+/// A file that was opened while the clock was far ahead counts as old. It would otherwise stay open until that time.
 fn age(opened: Timestamp, now: Timestamp) -> Duration {
-    Duration::from_secs(u64::try_from(now.seconds - opened.seconds).unwrap_or(0))
+    Duration::from_secs(now.seconds.abs_diff(opened.seconds))
 }

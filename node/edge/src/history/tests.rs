@@ -205,6 +205,15 @@ fn sealed(dir: &Path, feed: Vec<FeedMessage>) -> HistoryFile {
 }
 
 #[test]
+fn a_file_from_the_future_is_sealed() {
+    let dir = TempDir::new().expect("a directory");
+    let mut archive = archive(dir.path(), 1_000_000);
+    let moved = FeedMessage { shard: SHARD, next: Some(at(9, u32::MAX)), ..FeedMessage::default() };
+    archive.take(moved, time(90_000)).expect("taken");
+    assert_eq!(archive.seal_old(time(1_000)).expect("sealed").len(), 1);
+}
+
+#[test]
 fn a_file_is_sealed_when_it_is_old_also_when_it_only_moved_on() {
     let dir = TempDir::new().expect("a directory");
     let mut archive = archive(dir.path(), 1_000_000);

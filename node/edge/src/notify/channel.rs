@@ -4,7 +4,6 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use kvarter_conventions::Backoff;
-use kvarter_kit::time::now;
 use kvarter_model::CITY;
 use kvarter_records::link::is_same_crew;
 use tokio::sync::watch;
@@ -127,7 +126,7 @@ impl<'a> Channel<'a> {
                 return Ok(());
             };
             let sent = tokio::select! {
-                sent = self.send(&notice) => sent,
+                sent = self.send(&notice, view.now_s()) => sent,
                 () = end_of_outage(views.clone()), if notice.raised_outage().is_some() => {
                     self.ledger.withdraw_outage(&notice);
                     continue;
@@ -149,7 +148,7 @@ impl<'a> Channel<'a> {
             self.receiver.topic == Topic::Alarms && !self.receiver.format().is_some_and(Format::tracks_alarms);
         is_paced
             && view.outage.is_none()
-            && view.latest().is_some_and(|it| self.pace.must_wait(&it.alarms, now().as_second()))
+            && view.latest().is_some_and(|it| self.pace.must_wait(&it.alarms, view.now_s()))
     }
 
     fn next_notice(&mut self, view: &View, role: &Role) -> Option<Notice> {
@@ -188,7 +187,7 @@ impl<'a> Channel<'a> {
 
     fn changes(&mut self, view: &View, role: &Role) -> Vec<Change> {
         let severity = self.receiver.severity;
-        let mut changes = Vec::from_iter(self.ledger.outage_change(view.outage.as_ref(), now().as_second()));
+        let mut changes = Vec::from_iter(self.ledger.outage_change(view.outage.as_ref(), view.now_s()));
         // During an outage every notifier repeats the alerts that it knows, so it has to resolve them, too.
         let has_repeated_alerts =
             matches!(self.receiver.format(), Some(Format::Alertmanager)) && self.ledger.known(Alarm::OUTAGE).is_some();
@@ -196,12 +195,12 @@ impl<'a> Channel<'a> {
         match role {
             Role::Holder => {
                 if let Some(alarms) = view.latest().and_then(|it| self.relevant(it)) {
-                    changes.extend(self.ledger.changes(&alarms, severity, now().as_second()));
+                    changes.extend(self.ledger.changes(&alarms, severity, view.now_s()));
                 }
             }
             Role::Standby { delivered } => {
                 if let Some(alarms) = view.snapshot(delivered).and_then(|it| self.relevant(it)) {
-                    self.ledger.adopt(&alarms, severity, now().as_second());
+                    self.ledger.adopt(&alarms, severity, view.now_s());
                 }
             }
         }
@@ -229,10 +228,10 @@ impl<'a> Channel<'a> {
         )
     }
 
-    async fn send(&mut self, notice: &Notice) -> anyhow::Result<()> {
-        self.receiver.send(notice, &self.ledger, self.glossary).await?;
+    async fn send(&mut self, notice: &Notice, now_s: i64) -> anyhow::Result<()> {
+        self.receiver.send(notice, &self.ledger, self.glossary, now_s).await?;
         self.sent = Some(Instant::now());
-        self.pace.note_message(now().as_second());
+        self.pace.note_message(now_s);
         self.ledger.pending = None;
         notice.changes.iter().for_each(|change| self.ledger.confirm(change));
         let count = notice.changes.len();

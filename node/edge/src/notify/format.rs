@@ -26,6 +26,13 @@ pub(super) enum Format {
     Alertmanager,
 }
 
+/// The time by the clocks of the notifier and the cluster. Either may be wrong, and must not end an alert.
+#[derive(Clone, Copy)]
+pub(super) struct Present {
+    pub(super) earliest_s: i64,
+    pub(super) latest_s: i64,
+}
+
 impl Format {
     pub(super) fn new(name: Option<&str>, routing_key: Option<String>) -> anyhow::Result<Self> {
         Ok(match (name.unwrap_or("kvarter"), routing_key) {
@@ -55,7 +62,13 @@ impl Format {
     }
 
     /// The requests for a notice, in order. `ledger` has what was delivered before it.
-    pub(super) fn bodies(&self, notice: &Notice, ledger: &Ledger, wording: Wording<'_>, now_s: i64) -> Vec<Value> {
+    pub(super) fn bodies(
+        &self,
+        notice: &Notice,
+        ledger: &Ledger,
+        wording: Wording<'_>,
+        present: Present,
+    ) -> Vec<Value> {
         match self {
             Self::Kvarter => vec![json!({ "id": notice.id, "text": notice.text, "news": notice.changes })],
             Self::Slack => vec![slack(notice)],
@@ -63,7 +76,7 @@ impl Format {
             Self::PagerDuty { routing_key } => {
                 notice.changes.iter().flat_map(|change| pagerduty(change, routing_key, wording)).collect()
             }
-            Self::Alertmanager => vec![alertmanager(notice, ledger, wording, now_s)],
+            Self::Alertmanager => vec![alertmanager(notice, ledger, wording, present)],
         }
     }
 }
@@ -134,13 +147,13 @@ fn pagerduty(change: &Change, routing_key: &str, wording: Wording<'_>) -> Vec<Va
 
 /// API v2: all alerts that fire after the notice, and those that it resolves. Labels are the identity of an alert, so
 /// a change of severity resolves one alert and fires another.
-fn alertmanager(notice: &Notice, before: &Ledger, wording: Wording<'_>, now_s: i64) -> Value {
+fn alertmanager(notice: &Notice, before: &Ledger, wording: Wording<'_>, present: Present) -> Value {
     let labels = |alarm: &Alarm| json!({ "alertname": alarm.rule, "alarm": alarm.name, "severity": alarm.severity, "source": alarm.source });
     let alert = |alarm: &Alarm, ends_s: i64| {
         let mut alert = json!({
             "labels": labels(alarm),
             "annotations": { "summary": wording.one_line(alarm), "state": alarm.state, "note": alarm.note },
-            "startsAt": time(alarm.raised_s.min(now_s)),
+            "startsAt": time(alarm.raised_s.min(present.earliest_s)),
             "endsAt": time(ends_s),
         });
         if let Some(link) = wording.link(alarm) {
@@ -152,10 +165,10 @@ fn alertmanager(notice: &Notice, before: &Ledger, wording: Wording<'_>, now_s: i
     notice.changes.iter().for_each(|change| after.confirm(change));
     let is_resolved = |alarm: &&Alarm| after.known(&alarm.name).is_none_or(|now| labels(now) != labels(alarm));
     // Alertmanager ignores an end that is in the future by its own clock.
-    let end_s = |alarm: &Alarm| alarm.raised_s.clamp(now_s - CLOCK_ERROR_MAX_S, now_s);
+    let end_s = |alarm: &Alarm| alarm.raised_s.clamp(present.earliest_s - CLOCK_ERROR_MAX_S, present.earliest_s);
     let resolved = before.open().filter(is_resolved).map(|alarm| alert(alarm, end_s(alarm)));
     let lifetime_s = |alarm: &Alarm| if alarm.name == Alarm::SAMPLE { SAMPLE_LIFETIME_S } else { ALERT_LIFETIME_S };
-    resolved.chain(after.open().map(|alarm| alert(alarm, now_s + lifetime_s(alarm)))).collect()
+    resolved.chain(after.open().map(|alarm| alert(alarm, present.latest_s + lifetime_s(alarm)))).collect()
 }
 
 #[cfg(test)]
@@ -171,7 +184,7 @@ mod tests {
     fn bodies_after(ledger: &Ledger, format: &Format, notice: &Notice) -> Vec<Value> {
         let glossary = Glossary::new(Some("https://kvarter.example".to_owned()));
         let wording = Wording { language: language("en"), glossary: &glossary };
-        format.bodies(&wording.complete(notice.clone()), ledger, wording, 100)
+        format.bodies(&wording.complete(notice.clone()), ledger, wording, Present { earliest_s: 100, latest_s: 9_000 })
     }
 
     fn bodies(format: &Format, notice: &Notice) -> Vec<Value> {
@@ -240,7 +253,7 @@ mod tests {
         let body = &bodies_after(&ledger, &Format::Alertmanager, &notice)[0];
         assert_eq!(body[0]["generatorURL"], "https://kvarter.example/alarms/ends");
         let brief = |alert: &Value| json!([alert["labels"]["alarm"], alert["labels"]["severity"], alert["endsAt"]]);
-        let (ended, later) = (time(100 - CLOCK_ERROR_MAX_S), time(100 + ALERT_LIFETIME_S));
+        let (ended, later) = (time(100 - CLOCK_ERROR_MAX_S), time(9_000 + ALERT_LIFETIME_S));
         let expected = json!([
             ["ends", "high", ended],
             ["grows", "high", ended],

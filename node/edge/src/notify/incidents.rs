@@ -14,7 +14,7 @@ use kvarter_api::v1::{Twin, Value};
 use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_control::playbook::{SERVICE, Step};
 use kvarter_conventions::last_part;
-use kvarter_kit::time::now;
+use kvarter_kit::time;
 use kvarter_records::Record;
 use kvarter_records::kinds::{Incident, incident, incident_step, operations};
 
@@ -39,7 +39,7 @@ pub(super) async fn alarms(client: &Client) -> Result<Vec<Alarm>, ApiError> {
     let steps = if incidents.is_empty() { Vec::new() } else { records(client, "incident_step").await? };
     let is_automatic = service.value("mode").and_then(Value::text) == Some("automatic");
     let checked_s = is_automatic.then(|| Record::of(&service).get(operations::CHECKED_UNTIL).unwrap_or_default());
-    Ok(combine(alarms, &incidents, &steps, checked_s, now().as_second()))
+    Ok(combine(alarms, &incidents, &steps, checked_s, time::of(client.clock()).as_second()))
 }
 
 /// The name of the incident that `alarm` stands for, or whose message it is.

@@ -8,8 +8,7 @@ use std::collections::BTreeMap;
 use kvarter_api::v1::{ErrorReason, PatchDesiredRequest, Priority, Twin};
 use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_kit::mail::host_name;
-use kvarter_kit::printable;
-use kvarter_kit::time::now;
+use kvarter_kit::{printable, time};
 use kvarter_model::CITY;
 use kvarter_records::kinds::receiver::Status;
 use kvarter_records::kinds::{self, receiver};
@@ -99,7 +98,7 @@ impl Lease {
     fn is_available(&self, now_s: i64) -> bool {
         // A holder whose clock is ahead must not block the others.
         let is_expired = (now_s - self.renewed_s).abs() > LEASE_S;
-        let has_had_its_turn = !self.error.is_empty() && now_s - self.acquired_s > FAILING_TURN_S;
+        let has_had_its_turn = !self.error.is_empty() && (now_s - self.acquired_s).abs() > FAILING_TURN_S;
         self.status != Some(Status::Served) || is_expired || has_had_its_turn
     }
 
@@ -124,7 +123,7 @@ impl Lease {
         outcome: &Outcome,
     ) -> Result<Role, ApiError> {
         let standby = Role::Standby { delivered: self.delivered.clone() };
-        let Some(next) = self.next(notifier, outcome, now().as_second()) else { return Ok(standby) };
+        let Some(next) = self.next(notifier, outcome, time::of(client.clock()).as_second()) else { return Ok(standby) };
         if next == *self {
             return Ok(Role::Holder);
         }

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::format::Format;
+use super::format::{Format, Present};
 use super::glossary::Glossary;
 use super::ledger::Ledger;
 use super::notice::{Change, Event, Notice};
@@ -94,10 +94,13 @@ impl Receiver {
         notice: &Notice,
         ledger: &Ledger,
         glossary: &watch::Sender<Glossary>,
+        cluster_s: i64,
     ) -> anyhow::Result<()> {
         match &self.destination {
             Destination::Webhook { webhook, format } => {
-                let bodies = format.bodies(notice, ledger, self.wording(&glossary.borrow()), now().as_second());
+                let own_s = now().as_second();
+                let present = Present { earliest_s: own_s.min(cluster_s), latest_s: own_s.max(cluster_s) };
+                let bodies = format.bodies(notice, ledger, self.wording(&glossary.borrow()), present);
                 for body in bodies {
                     webhook.post(&body, &notice.id).await?;
                 }
@@ -124,7 +127,7 @@ impl Receiver {
             changes.push(Change::ended(&alarm, now().as_second()));
         }
         let notice = self.wording(&glossary.borrow()).complete(Notice::new(changes));
-        self.send(&notice, &Ledger::default(), glossary).await
+        self.send(&notice, &Ledger::default(), glossary, now().as_second()).await
     }
 
     /// A line of `--json` output about this receiver.

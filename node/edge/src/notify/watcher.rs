@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use kvarter_api::{ApiError, Client, ConnectError, ProfileError};
+use kvarter_api::{ApiError, Client, ClusterClock, ConnectError, ProfileError};
 use kvarter_kit::ConnectionArguments;
 use kvarter_records::kinds::receiver::Status;
 use serde_json::json;
@@ -51,6 +51,7 @@ pub(super) struct View {
     /// By the name of the receiver's record.
     roles: BTreeMap<String, Role>,
     pub(super) outage: Option<Alarm>,
+    clock: ClusterClock,
 }
 
 pub(super) struct Watcher<'a> {
@@ -78,6 +79,11 @@ impl Snapshot {
 }
 
 impl View {
+    /// The cluster's time.
+    pub(super) fn now_s(&self) -> i64 {
+        kvarter_kit::time::of(&self.clock).as_second()
+    }
+
     pub(super) fn latest(&self) -> Option<&Snapshot> {
         self.snapshots.front().map(Arc::as_ref)
     }
@@ -187,7 +193,10 @@ impl<'a> Watcher<'a> {
             }
         }
         self.log_new_standby_roles(&roles)?;
-        self.view.send_modify(|view| view.advance(snapshot, roles));
+        self.view.send_modify(|view| {
+            view.clock = client.clock().clone();
+            view.advance(snapshot, roles);
+        });
         Ok(())
     }
 

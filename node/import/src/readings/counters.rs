@@ -66,7 +66,7 @@ async fn surroundings(client: &Client, series: &Series) -> anyhow::Result<Surrou
     };
     let before = client.twin_history(request).await?.initial.and_then(Stored::of);
     let mut surroundings = Surroundings { before, ..Surroundings::default() };
-    let mut pages = HistoryPages::raw(client, &series.device, &series.attribute, start, time::now());
+    let mut pages = HistoryPages::raw(client, &series.device, &series.attribute, start, time::of(client.clock()));
     while surroundings.after.is_none()
         && let Some(page) = pages.next().await?
     {
