@@ -91,11 +91,13 @@ impl Authority {
         Ok(self.identity.trusted == self.identity.certificate || now >= begin + HEARD_OF_MAX.as_secs())
     }
 
-    /// A new authority, which also trusts this one and earlier ones while they are valid.
+    /// A new authority, which also trusts this one and earlier ones. `now` may be wrong, so it drops only those that had
+    /// also expired when this one was made.
     pub(crate) fn followed(&self, now: Moment) -> anyhow::Result<Self> {
         let Self { mut identity } = Self::new(now)?;
+        let (begin, _) = validity(&parse(&self.identity.certificate)?.parse_x509()?);
         for certificate in self.identity.trusted.split_inclusive(PEM_END) {
-            if validity(&parse(certificate)?.parse_x509()?).1 > now {
+            if validity(&parse(certificate)?.parse_x509()?).1 > now.min(begin) {
                 identity.trusted += certificate;
             }
         }
@@ -139,6 +141,10 @@ fn params(subject: &str, now: Moment, age_max: Duration) -> anyhow::Result<Certi
 fn is_due(certificate: &str, now: Moment) -> anyhow::Result<bool> {
     let (from, to) = validity(&parse(certificate)?.parse_x509()?);
     Ok(now >= from + (to - from) / 3 * 2)
+}
+
+fn is_from_future(certificate: &str, now: Moment) -> anyhow::Result<bool> {
+    Ok(now < validity(&parse(certificate)?.parse_x509()?).0)
 }
 
 fn validity(certificate: &X509Certificate<'_>) -> (Moment, Moment) {
@@ -205,7 +211,16 @@ mod tests {
         assert!(second.identity.trusted.ends_with(&first.identity.trusted));
         assert!(!second.vouches(&held, &node(&[]), NOW).unwrap());
         assert!(second.vouches(&second.issue(&node(&[]), NOW).unwrap(), &node(&[]), NOW).unwrap());
-        let third = second.followed(NOW + 3_651 * DAYS).unwrap();
-        assert_eq!(third.identity.trusted, third.identity.certificate, "the others are over");
+    }
+
+    #[test]
+    fn one_wrong_clock_drops_no_authority() {
+        let first = Authority::new(NOW).unwrap();
+        let trusts_first = |later: &Authority| later.identity.trusted.contains(&first.identity.certificate);
+        let second = first.followed(NOW + 4_000 * DAYS).unwrap();
+        assert!(trusts_first(&second));
+        assert!(is_from_future(&second.identity.certificate, NOW).unwrap());
+        assert!(trusts_first(&second.followed(NOW + DAYS).unwrap()));
+        assert!(!trusts_first(&second.followed(NOW + 4_001 * DAYS).unwrap()));
     }
 }

@@ -98,7 +98,9 @@ impl CertsArguments {
             (format!("client-{client}"), holder)
         });
         let holders = std::iter::once(("node".to_owned(), node)).chain(clients);
-        certificates::keep(&secrets, holders, self.renewal, certificates::now()?).await
+        let now = certificates::now()?;
+        kubernetes.check_clock(now.try_into()?).await?;
+        certificates::keep(&secrets, holders, self.renewal, now).await
     }
 }
 

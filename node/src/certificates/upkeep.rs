@@ -1,8 +1,9 @@
 //! Maintains stored certificates: creates missing ones, and renews those that are due.
 
 use anyhow::bail;
+use kvarter_kit::log;
 
-use super::{Authority, Holder, Identity, Moment};
+use super::{Authority, Holder, Identity, Moment, is_from_future};
 
 /// The role of the authority itself.
 pub(crate) const AUTHORITY: &str = "authority";
@@ -48,6 +49,7 @@ pub(crate) async fn keep(
             }
         }
     };
+    warn_if_from_future(AUTHORITY, &authority.identity, "--renew-authority", now)?;
     if held.as_ref() != Some(&authority.identity) {
         store.write(AUTHORITY, &authority.identity, version).await?;
     }
@@ -60,9 +62,20 @@ pub(crate) async fn keep(
             None if !may_issue => bail!("{role} must wait for the new authority: call again in ten minutes"),
             _ => authority.issue(&holder, now)?,
         };
+        warn_if_from_future(&role, &identity, "--renew", now)?;
         if held.as_ref() != Some(&identity) {
             store.write(&role, &identity, version).await?;
         }
+    }
+    Ok(())
+}
+
+/// It is not replaced unasked, since the wrong clock may be the present one.
+fn warn_if_from_future(role: &str, identity: &Identity, option: &str, now: Moment) -> anyhow::Result<()> {
+    if is_from_future(&identity.certificate, now)? {
+        log(format_args!(
+            "warning: the certificate of {role} is not valid yet: if this machine's clock is right, run this with {option}"
+        ));
     }
     Ok(())
 }

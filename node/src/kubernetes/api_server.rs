@@ -7,8 +7,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
-use reqwest::header::CONTENT_TYPE;
+use anyhow::{Context, bail, ensure};
+use jiff::fmt::rfc2822::DateTimeParser;
+use reqwest::header::{CONTENT_TYPE, DATE};
 use reqwest::redirect::Policy;
 use reqwest::{Method, StatusCode};
 use rustls::ClientConfig;
@@ -21,6 +22,7 @@ use super::trust::Trust;
 /// The pod's service account is mounted here.
 const ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 const CALL_MAX: Duration = Duration::from_secs(10);
+const CLOCK_TOLERANCE_S: u64 = 300;
 
 /// The API server, called with the pod's service account.
 pub(crate) struct Kubernetes {
@@ -62,6 +64,14 @@ impl Kubernetes {
         })
     }
 
+    /// Fails if the API server has another time. Certificates from a wrong clock would replace valid ones in all pods.
+    pub(crate) async fn check_clock(&self, now_s: i64) -> anyhow::Result<()> {
+        let answer =
+            self.client.get(format!("https://{}/version", self.address)).bearer_auth(&self.token).send().await?;
+        // Also a refusal has a date, unless a proxy removes it.
+        answer.headers().get(DATE).map_or(Ok(()), |date| check_date(date.as_bytes(), now_s))
+    }
+
     /// `None` if there is no such object.
     pub(crate) async fn read(&self, path: &str) -> anyhow::Result<Option<Json>> {
         let (status, answer) = self.call(Method::GET, path, None).await?;
@@ -92,6 +102,16 @@ impl Kubernetes {
         let answer = serde_json::from_slice(&answer.bytes().await?).context(url)?;
         Ok((status, answer))
     }
+}
+
+fn check_date(date: &[u8], now_s: i64) -> anyhow::Result<()> {
+    let time = DateTimeParser::new().parse_timestamp(date).context("the API server's date cannot be read")?;
+    let difference_s = time.as_second().abs_diff(now_s);
+    ensure!(
+        difference_s <= CLOCK_TOLERANCE_S,
+        "nothing was changed: this machine's clock is {difference_s} s from that of the API server; synchronise them"
+    );
+    Ok(())
 }
 
 fn told(status: StatusCode, answer: Json, path: &str) -> anyhow::Result<Json> {
@@ -145,5 +165,11 @@ mod tests {
         for part in ["POST /secrets HTTP/1.1\r\n", "authorization: Bearer t0ken\r\n", r#"{"kind":"Secret"}"#] {
             assert!(request.contains(part), "{part}: {request}");
         }
+    }
+
+    #[test]
+    fn a_clock_must_agree_with_that_of_the_api_server() {
+        let agrees = |offset_s: i64| check_date(b"Fri, 15 Jan 2027 08:00:00 GMT", 1_800_000_000 + offset_s).is_ok();
+        assert_eq!([-301, -300, 300, 301].map(agrees), [false, true, true, false]);
     }
 }
