@@ -173,7 +173,7 @@ async fn a_crew_gets_each_change_of_its_own_work_orders_once_across_restarts() {
 async fn messages_are_spaced_only_during_a_storm_and_none_is_lost() {
     let setup = Setup::new("kvarter", &[]).await;
     let mut channel = setup.channel();
-    let mut member = Alarm { raised_s: now().as_second(), ..alarm("member") };
+    let mut member = Alarm { raised_s: kvarter_kit::time::now().as_second(), ..alarm("member") };
     member.routing.incident = "city/incident-1".to_owned();
     member.routing.is_muted = true;
     let mut alarms = vec![member; 20];
