@@ -4,7 +4,7 @@
 //! facts were written. Facts about an unknown device, stream or command are ignored.
 
 use bytes::Bytes;
-use kvarter_cluster::{DamagedBytes, LogIndex, Page, PageId, StateMachine};
+use kvarter_cluster::{DamagedBytes, LogIndex, Page, PageId, StateMachine, Timestamp};
 use prost::Message;
 
 use crate::ShardState;
@@ -53,6 +53,10 @@ impl StateMachine for ShardState {
 
     fn read_by_all(&self) -> Option<LogIndex> {
         self.services().map(|service| LogIndex(service.cursor.index)).min()
+    }
+
+    fn last_time(&self) -> Option<Timestamp> {
+        self.header().map(|header| Timestamp(header.time_us))
     }
 
     fn apply(&mut self, index: LogIndex, entry: &Self::Entry) {

@@ -149,7 +149,9 @@ pub struct Decider<'a> {
     limits: &'a Limits,
     now: Timestamp,
     /// What was due by this time may be deleted, erased or counted.
-    confirmed: Timestamp,
+    pub(crate) confirmed: Timestamp,
+    /// When this leadership began.
+    pub(crate) led_since_us: i64,
     /// The applied state with the facts of this batch, except for readings.
     scratch: ShardState,
     /// Kinds by their index in the state, cached for readings.
@@ -177,6 +179,7 @@ impl<'a> Decider<'a> {
             limits,
             now,
             confirmed: now,
+            led_since_us: now.0,
             scratch,
             kinds: Vec::new(),
             touched: touched::TouchedDevices::default(),
@@ -187,11 +190,6 @@ impl<'a> Decider<'a> {
             caller: String::new(),
             effects: Vec::new(),
         }
-    }
-
-    /// Destroys only what was due by `confirmed`, instead of by shard time.
-    pub(crate) fn confirm_until(&mut self, confirmed: Timestamp) {
-        self.confirmed = confirmed.min(self.now);
     }
 
     /// Decides the next request. `None`: it is a read, which [`crate::Reader`] answers, or it is empty.

@@ -9,7 +9,7 @@ use std::time::Duration;
 use kvarter_access::Target;
 use kvarter_cluster::{LogIndex, PageTable, Timestamp};
 
-use crate::{Class, DeviceNumber, Epoch, StreamId, message};
+use crate::{DeviceNumber, Epoch, StreamId, message};
 
 pub(crate) mod changes;
 pub(crate) mod commands;
@@ -252,15 +252,10 @@ impl ShardState {
         self.twins.iter().filter_map(|(_, page)| page.due_us()).min()
     }
 
-    /// Desired values past their end, by device. The content of records ends by `confirmed`.
-    pub(crate) fn wishes_due(
-        &self,
-        now: Timestamp,
-        confirmed: Timestamp,
-    ) -> impl Iterator<Item = (DeviceNumber, &Wish)> {
+    /// Desired values past their end, by device.
+    pub(crate) fn wishes_due(&self, now: Timestamp) -> impl Iterator<Item = (DeviceNumber, &Wish)> {
         self.twins_due(now).flat_map(move |(device, twin)| {
-            let time = if twin.identity.class == Class::Record { confirmed } else { now };
-            let due = twin.wishes.all().iter().filter(move |wish| wish.is_over(time.0));
+            let due = twin.wishes.all().iter().filter(move |wish| wish.is_over(now.0));
             due.map(move |wish| (device, wish))
         })
     }

@@ -23,8 +23,6 @@ use crate::{Clock, Timestamp};
 /// The time on which the clocks of the nodes agree. It jumps, also back, when they are set.
 pub struct Calendar {
     wall: Arc<dyn Clock>,
-    /// About when this node last ran, if it did. It stands in for the cluster's record.
-    last_run: Option<Timestamp>,
     state: Mutex<State>,
 }
 
@@ -36,8 +34,8 @@ impl Clock for Calendar {
 
 impl Calendar {
     pub(crate) fn new(wall: Arc<dyn Clock>, last_run: Option<Timestamp>) -> Self {
-        let state = Mutex::new(State::new(wall.now().0, Instant::now()));
-        Self { wall, last_run, state }
+        let state = Mutex::new(State::new(wall.now().0, last_run.map(|time| time.0), Instant::now()));
+        Self { wall, state }
     }
 
     /// What was due by this time may be deleted, erased or counted. It is never after the cluster's time, and is zero
@@ -76,7 +74,8 @@ impl Calendar {
 
     /// The true time is not before this one.
     pub(crate) fn earliest(&self) -> Option<Timestamp> {
-        self.record().map(|record| Timestamp(record.earliest_us)).or(self.last_run)
+        let state = self.state.lock();
+        state.record.map(|record| record.earliest_us).or(state.last_run_us).map(Timestamp)
     }
 
     pub(crate) fn record(&self) -> Option<TimeRecord> {
@@ -92,15 +91,9 @@ impl Calendar {
         self.state.lock().witnesses_min = members.min(2);
     }
 
-    /// Begins a record for a cluster that has none, once enough clocks are known. The last run counts only if it is
-    /// earlier, since programs without a record believed any clock.
-    pub(crate) fn begin_record(&self, clocks_us: &[i64]) {
-        let mut state = self.state.lock();
-        if state.record.is_none() && clocks_us.len() >= state.witnesses_min {
-            let shown = Timestamp(clocks::vote(clocks_us, self.last_run.unwrap_or_default().0).time_us);
-            let begin = self.last_run.unwrap_or(shown).min(shown);
-            state.record = Some(TimeRecord::confirmed_at(begin.0));
-        }
+    /// For a cluster without a record. `stored` is the time of its data, which a restored node has without having run.
+    pub(crate) fn begin_record(&self, clocks_us: &[i64], stored: Option<Timestamp>) {
+        self.state.lock().begin_record(clocks_us, stored.map(|time| time.0));
     }
 
     /// Follows what the clocks show now, this node's own first.

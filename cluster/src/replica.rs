@@ -23,7 +23,7 @@ use crate::peer::snapshot::Snapshot;
 use crate::ports::storage::{in_no_hurry, off_threads};
 use crate::raft::{self, Applied, LogId, SnapshotMeta, StoredMembership, Types};
 use crate::state::state_hash;
-use crate::{DamagedBytes, LogIndex, ShardId, StateMachine, Storage};
+use crate::{DamagedBytes, LogIndex, ShardId, StateMachine, Storage, Timestamp};
 use content::{AnyContent, Pages, Payloads};
 pub(crate) use content::{AnyState, Content, Recents};
 
@@ -139,6 +139,10 @@ impl Replica {
     pub(crate) fn hash(&self) -> (LogIndex, u128) {
         let (applied, state) = self.content.state();
         (applied, state_hash(&state.pages()))
+    }
+
+    pub(crate) fn last_time(&self) -> Option<Timestamp> {
+        self.content.last_time()
     }
 
     pub(crate) fn read_by_all(&self) -> Option<LogIndex> {

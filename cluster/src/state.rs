@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use crate::{LogIndex, Page, PageId};
+use crate::{LogIndex, Page, PageId, Timestamp};
 
 /// The state that a shard replicates. `Clone` creates a view and must be cheap: keep all data in [`crate::PageTable`]s.
 pub trait StateMachine: Clone + Default + Send + Sync + 'static {
@@ -20,6 +20,11 @@ pub trait StateMachine: Clone + Default + Send + Sync + 'static {
     /// The last entry that all readers with a cursor in this state have read; `None`: there are no such readers.
     /// Retention keeps later entries up to twice as long as others.
     fn read_by_all(&self) -> Option<LogIndex> {
+        None
+    }
+
+    /// The time of the last entry, if entries have one.
+    fn last_time(&self) -> Option<Timestamp> {
         None
     }
 

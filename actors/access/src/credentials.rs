@@ -1,5 +1,7 @@
 //! Adds and revokes tokens, sessions and certificates. Only digests are stored, never a secret.
 
+use std::collections::BTreeSet;
+
 use crate::{ChangeError, Credential, Identity, Policy, Proof, Refusal};
 
 /// Credentials of a cluster, including revoked certificates. Every change writes the whole policy.
@@ -41,6 +43,9 @@ impl Policy {
             known.proof() == Proof::Certificate || !known.has_ended(confirmed_us.saturating_sub(ENDED_KEPT_US))
         };
         self.credentials.retain(|_, known| is_kept(known));
+        let ends = self.credentials.values().filter_map(|credential| credential.until_us);
+        let used: BTreeSet<i64> = ends.chain(self.revoked_us.values().copied()).collect();
+        self.immediate_us.retain(|time_us| used.contains(time_us));
     }
 
     /// Adds a credential, and returns its id. Adding it again changes nothing.
@@ -91,6 +96,9 @@ impl Policy {
         let end_us =
             if end_us > now_us { earlier_us.map_or(end_us, |earlier_us| earlier_us.min(end_us)) } else { end_us };
         self.revoked_us.insert(subject.to_owned(), end_us);
+        if end_us <= now_us {
+            self.note_immediate(end_us);
+        }
     }
 
     /// Refuses the credential of `identity` from now on. It may be a certificate that the policy does not have yet.
@@ -98,6 +106,22 @@ impl Policy {
         let unknown =
             || Credential { subject: identity.subject.clone(), proof: identity.proof, ..Credential::default() };
         self.credentials.entry(identity.credential.clone()).or_insert_with(unknown).revoke(now_us);
+        self.note_immediate(now_us);
+    }
+
+    fn note_immediate(&mut self, time_us: i64) {
+        if !self.immediate_us.contains(&time_us) {
+            self.immediate_us.push(time_us);
+        }
+    }
+
+    /// Whether a revocation with this time is in force.
+    pub(crate) fn is_in_force(&self, revoked_us: i64, now_us: i64) -> bool {
+        revoked_us <= now_us || self.immediate_us.contains(&revoked_us)
+    }
+
+    pub(crate) fn is_revoked(&self, credential: &Credential, now_us: i64) -> bool {
+        credential.is_revoked && credential.until_us.is_some_and(|until_us| self.is_in_force(until_us, now_us))
     }
 }
 

@@ -65,10 +65,11 @@ impl Policy {
     }
 
     pub fn admit(&self, identity: &Identity, now_us: i64) -> Result<(), Refusal> {
-        let revoked_us = self.revoked_us.get(&identity.subject).filter(|revoked_us| **revoked_us <= now_us);
+        let revoked_us =
+            self.revoked_us.get(&identity.subject).filter(|revoked_us| self.is_in_force(**revoked_us, now_us));
         match self.credentials.get(&identity.credential) {
             // Whoever has a revoked key may have had it signed under another name, too.
-            Some(credential) if credential.has_ended(now_us) && credential.is_revoked => Err(Refusal::Revoked),
+            Some(credential) if self.is_revoked(credential, now_us) => Err(Refusal::Revoked),
             Some(credential) if credential.has_ended(now_us) => Err(Refusal::Expired),
             Some(credential) if credential.subject == identity.subject => Ok(()),
             _ if revoked_us.is_some_and(|revoked_us| identity.login_us <= *revoked_us) => Err(Refusal::Revoked),
@@ -85,7 +86,7 @@ impl Policy {
     }
 
     fn has_revoked(&self, subject: &str, now_us: i64) -> bool {
-        self.credentials.values().any(|it| it.subject == subject && it.is_revoked && it.has_ended(now_us))
+        self.credentials.values().any(|it| it.subject == subject && self.is_revoked(it, now_us))
     }
 
     /// The rights of an admitted caller.

@@ -241,3 +241,20 @@ fn an_erased_person_has_no_name_no_role_and_no_session() {
     assert_eq!(policy.rights(&stored, NOW_US), Rights::default());
     assert_eq!(policy.erase("anna@example.org", NOW_US), None);
 }
+
+#[test]
+fn a_revocation_stays_in_force_when_the_clocks_are_set_back() {
+    let certificate = |subject: &str| Identity {
+        subject: subject.to_owned(),
+        proof: Proof::Certificate.into(),
+        credential: subject.to_owned(),
+        ..Identity::default()
+    };
+    let mut policy = Policy::default();
+    policy.revoke_one(&certificate("client:one"), NOW_US + 1);
+    policy.revoke_all("client:all", None, NOW_US + 2, NOW_US + 2);
+    policy.revoke_all("client:with-grace", None, NOW_US + 3, NOW_US);
+    policy.forget_ended(NOW_US);
+    let is_admitted = |subject| policy.admit(&certificate(subject), NOW_US).is_ok();
+    assert_eq!(["client:one", "client:all", "client:with-grace"].map(is_admitted), [false, false, true]);
+}

@@ -254,7 +254,7 @@ texts:
   clocks_behind:
     en: 'the clocks have jumped back by over a day, so the cluster ignores them and nothing is deleted or counted: correct them, or run `kvarter cluster time confirm`'
   holds_ended_early:
-    en: 'holds of {attribute:attribute} ended early because the clocks were ahead: set them again if they are still needed'
+    en: 'holds of {attribute:attribute} ended early because the clocks jumped ahead: set them again if they are still needed'
   clock_off:
     en: 'its clock is far from those of the others, so it leads no shards: synchronise the clock'
   backup_old:

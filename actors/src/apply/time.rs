@@ -83,8 +83,10 @@ impl Correction {
         let mut corrected = twin.clone();
         corrected.identity.registered_us = self.past(twin.identity.registered_us);
         corrected.session_us = self.past(twin.session_us);
-        // The sweep limits the personal values of records to their lifetime.
         if twin.identity.class == Class::Record {
+            // Other ends are those of personal values, which the sweep limits to their lifetime.
+            let holds = twin.wishes.all().iter().filter(|wish| wish.set_us != 0);
+            holds.for_each(|wish| corrected.wishes.put(self.of_wish(wish.clone())));
             return corrected;
         }
         let of_release = |release: &Release| Release { end_us: self.past(release.end_us), ..release.clone() };

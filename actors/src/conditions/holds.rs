@@ -1,4 +1,4 @@
-//! Holds of people that ended early, because the clocks were ahead.
+//! Holds of people that ended early, because the clocks jumped ahead.
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;

@@ -38,6 +38,11 @@ impl Decider<'_> {
         }
     }
 
+    pub(super) fn is_personal(&self, device: DeviceNumber, wish: &Wish) -> bool {
+        let kind = self.scratch.device(device).and_then(|twin| record_kind(twin, self.catalog));
+        kind.is_some_and(|kind| kind.is_personal(wish.attribute.to_message()))
+    }
+
     pub(super) fn has_personal(&self, twin: TwinRef<'_>) -> bool {
         record_kind(twin, self.catalog).is_some_and(Kind::has_personal)
     }

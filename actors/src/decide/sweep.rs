@@ -26,12 +26,9 @@ impl Decider<'_> {
                 self.forget_command(device, id);
             }
         }
-        let ended: Vec<_> = self
-            .scratch
-            .wishes_due(self.now, self.confirmed)
-            .take(facts_max)
-            .map(|(at, wish)| (at, wish.clone()))
-            .collect();
+        let due = self.scratch.wishes_due(self.now);
+        let ended = due.filter(|(device, wish)| wish.is_over(self.confirmed.0) || !self.is_personal(*device, wish));
+        let ended: Vec<_> = ended.take(facts_max).map(|(device, wish)| (device, wish.clone())).collect();
         for (device, wish) in ended {
             self.end_wish(device, &wish);
         }

@@ -3,11 +3,13 @@
 use kvarter_cluster::Timestamp;
 
 use crate::decide::Decider;
-use crate::message::{self, fact};
+use crate::message::{self, ExpiredHold, fact};
 use crate::state::twins::Twin;
 use crate::state::wishes::{Place, Wish};
 use crate::version::TURN_BACK_VERSION;
 use crate::{Class, DeviceNumber};
+
+const SWEEP_DELAY_MAX_US: i64 = 5 * 60 * 1_000_000;
 
 impl Decider<'_> {
     /// Continues from an earlier time. No other fact may follow in this batch.
@@ -24,15 +26,22 @@ impl Decider<'_> {
 
     /// [`Wish::set_us`] for a value that is set now. One that an undo brings back keeps its own.
     pub(super) fn set_us(&self, device: DeviceNumber, wish: &Wish) -> i64 {
-        let is_hold = wish.is_order() && wish.until_us.is_some() && self.with_noted_holds(device).is_some();
-        if is_hold && wish.set_us == 0 { self.now.0 } else { wish.set_us }
+        let is_hold = wish.is_order() && wish.until_us.is_some() && !self.is_personal(device, wish);
+        if is_hold && wish.set_us == 0 && self.catalog.knows(TURN_BACK_VERSION) { self.now.0 } else { wish.set_us }
     }
 
     /// The holds of people among the `ended` values whose time is over. None replaces one that has ended early.
-    pub(super) fn expired_holds(&self, device: DeviceNumber, ended: &[&Place]) -> Vec<message::ExpiredHold> {
+    pub(super) fn expired_holds(&self, device: DeviceNumber, ended: &[&Place]) -> Vec<ExpiredHold> {
         let Some(twin) = self.with_noted_holds(device) else { return Vec::new() };
         let expired = ended.iter().filter_map(|place| twin.wishes.at(place)?.expired(self.now.0));
-        expired.filter(|hold| twin.expired_holds.early().all(|early| early.attribute != hold.attribute)).collect()
+        let new = expired.filter(|hold| twin.expired_holds.early().all(|early| early.attribute != hold.attribute));
+        let found_early_us = |hold: &ExpiredHold| if self.has_skipped(hold.until_us) { self.now.0 } else { 0 };
+        new.map(|hold| ExpiredHold { found_early_us: found_early_us(&hold), ..hold }).collect()
+    }
+
+    /// Whether the clocks have jumped over this time. The leader would otherwise have swept soon after it.
+    fn has_skipped(&self, time_us: i64) -> bool {
+        (self.led_since_us..self.now.0.saturating_sub(SWEEP_DELAY_MAX_US)).contains(&time_us)
     }
 
     fn with_noted_holds(&self, device: DeviceNumber) -> Option<&Twin> {

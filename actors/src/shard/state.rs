@@ -421,7 +421,8 @@ impl<'a> DecisionContext<'a> {
 
     fn decider(&self) -> Decider<'a> {
         let mut decider = Decider::new(self.state, self.catalog, self.limits, self.time());
-        decider.confirm_until(self.confirmed);
+        decider.confirmed = self.confirmed.min(self.time());
+        decider.led_since_us = self.since_us;
         decider
     }
 }

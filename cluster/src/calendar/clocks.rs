@@ -6,6 +6,8 @@ use crate::NodeId;
 
 /// Clocks further from the median are wrong, microseconds. Receivers of commands tolerate the same difference.
 pub(super) const FAR_US: u64 = 500_000;
+/// Synchronisation may set a good clock back by this much.
+const STEP_BACK_MAX_US: i64 = 60 * 1_000_000;
 
 /// The nodes whose clocks are far from the median, given how far each is ahead of one of them, microseconds.
 ///
@@ -33,13 +35,14 @@ pub(super) struct Vote {
 }
 
 /// The first clock with which a majority agrees. Without one, the earliest that is not before `earliest_us`, or else the
-/// earliest of all.
+/// latest.
 pub(super) fn vote(clocks_us: &[i64], earliest_us: i64) -> Vote {
     let all = || clocks_us.iter().copied();
     let not_before = |time_us: i64| all().filter(move |clock_us| clock_us.saturating_add_unsigned(FAR_US) >= time_us);
     let agreeing = |time_us: i64| all().filter(|clock_us| clock_us.abs_diff(time_us) <= FAR_US).count();
     let majority = all().find(|clock_us| agreeing(*clock_us) * 2 > clocks_us.len());
-    let time_us = majority.or(not_before(earliest_us).min()).or(all().min()).expect("a node knows its own clock");
+    let possible = not_before(earliest_us.saturating_sub(STEP_BACK_MAX_US));
+    let time_us = majority.or(possible.min()).or(all().max()).expect("a node knows its own clock");
     Vote { time_us, is_split: majority.is_none(), witnesses: not_before(time_us).count() }
 }
 

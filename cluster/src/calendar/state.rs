@@ -34,13 +34,23 @@ pub(super) struct State {
     pub(super) vote: Vote,
     /// The meta group's record, continued until `at`. `None`: it was not read yet.
     pub(super) record: Option<TimeRecord>,
+    /// About when this node last ran, if it did. It stands in for the record.
+    pub(super) last_run_us: Option<i64>,
     /// The clocks that must show a time: two, or one in a cluster of one node.
     pub(super) witnesses_min: usize,
 }
 
 impl State {
-    pub(super) fn new(wall_us: i64, at: Instant) -> Self {
-        Self { time_us: wall_us, at, trust: Trust::Provisional, vote: Vote::default(), record: None, witnesses_min: 2 }
+    pub(super) fn new(wall_us: i64, last_run_us: Option<i64>, at: Instant) -> Self {
+        Self {
+            time_us: wall_us,
+            at,
+            trust: Trust::Provisional,
+            vote: Vote::default(),
+            record: None,
+            last_run_us,
+            witnesses_min: 2,
+        }
     }
 
     /// The node's own clock, unless that is far from the cluster's time.
@@ -58,13 +68,23 @@ impl State {
         }
     }
 
+    /// Begins a record once enough clocks agree. What the node has stored counts only if it is earlier, since programs
+    /// without a record believed any clock.
+    pub(super) fn begin_record(&mut self, clocks_us: &[i64], stored_us: Option<i64>) {
+        let Vote { time_us, is_split, witnesses } = vote(clocks_us, i64::MIN);
+        if self.record.is_none() && !is_split && witnesses >= self.witnesses_min {
+            let known_us = self.last_run_us.or(stored_us).unwrap_or(time_us);
+            self.record = Some(TimeRecord::confirmed_at(known_us.min(time_us)));
+        }
+    }
+
     /// `clocks_us` has the node's own clock first.
     pub(super) fn compare(&mut self, clocks_us: &[i64], at: Instant) {
         let passed_us = self.passed_us(at);
         self.time_us = self.time_us.saturating_add(passed_us);
         self.at = at;
         let Some(record) = &mut self.record else {
-            self.vote = vote(clocks_us, i64::MIN);
+            self.vote = vote(clocks_us, self.last_run_us.unwrap_or(i64::MIN));
             self.time_us = self.vote.time_us;
             return;
         };

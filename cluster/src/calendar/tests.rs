@@ -20,7 +20,7 @@ impl Node {
     /// A node that starts after the whole cluster was off for `off_s`.
     fn after(off_s: i64) -> Self {
         let at = Instant::now();
-        let mut state = State::new(0, at);
+        let mut state = State::new(0, None, at);
         state.record = Some(TimeRecord::confirmed_at(BEGIN_S * SECOND_US));
         Self { state, at, true_s: BEGIN_S + off_s }
     }
@@ -57,6 +57,20 @@ fn a_jump_that_other_clocks_contradict_is_not_believed() {
 fn of_two_clocks_the_earlier_counts_unless_it_is_before_the_record() {
     assert_eq!(Node::after(60).run(1, &[YEAR, 0]), (0, 0), "both clocks have reached that time");
     assert_eq!(Node::after(0).run(DAY, &[-HOUR, 0]), (0, -DAY), "only one has");
+    assert_eq!(Node::after(0).run(1, &[YEAR, -2]).0, -2);
+    assert_eq!(Node::after(0).run(1, &[-20 * HOUR, -100]).0, -100);
+}
+
+#[test]
+fn the_first_record_needs_clocks_that_agree_and_begins_no_later_than_the_stored_data() {
+    let begun = |clocks_s: [i64; 2], last_run_us, stored_us| {
+        let mut state = State::new(0, last_run_us, Instant::now());
+        state.begin_record(&clocks_s.map(|clock_s| clock_s * SECOND_US), stored_us);
+        state.record.map(|record| record.confirmed_us / SECOND_US)
+    };
+    assert_eq!(begun([YEAR, DAY], Some(YEAR * SECOND_US), None), None);
+    assert_eq!(begun([DAY, DAY], Some(YEAR * SECOND_US), None), Some(DAY));
+    assert_eq!(begun([YEAR, YEAR], None, Some(DAY * SECOND_US)), Some(DAY));
 }
 
 #[test]

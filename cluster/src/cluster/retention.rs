@@ -33,9 +33,9 @@ impl Samples {
         wire::AppliedSamples { samples: samples.collect() }.encode_to_vec()
     }
 
-    /// The time of the last sample.
-    pub(super) fn newest(&self) -> Timestamp {
-        self.0.last().map(|sample| sample.at).unwrap_or_default()
+    /// Forgets the samples of a time that was ahead. Their entries then count as new.
+    pub(super) fn forget_after(&mut self, now: Timestamp) {
+        self.0.retain(|sample| sample.at <= now);
     }
 
     /// Adds a sample, unless the last one is too recent or, after the clock went back, in the future. Returns whether

@@ -15,7 +15,8 @@ const RECORD_AGE_US: u64 = 60 * 1_000_000;
 /// A person confirms the time that the clocks show, to within this.
 const CONFIRMATION_TOLERANCE: Duration = Duration::from_mins(10);
 
-pub(super) async fn keep_record(core: Arc<Core>) {
+/// `stored_time` is the latest time in the shards with which the node has started.
+pub(super) async fn keep_record(core: Arc<Core>, stored_time: Option<Timestamp>) {
     // The local replica may be months old.
     while core.meta_door.read().await.is_err() {
         tokio::time::sleep(INTERVAL).await;
@@ -26,7 +27,7 @@ pub(super) async fn keep_record(core: Arc<Core>) {
         let meta = core.meta.meta();
         calendar.set_members(meta.nodes.len());
         match meta.time {
-            None => calendar.begin_record(&core.peers.clocks_us()),
+            None => calendar.begin_record(&core.peers.clocks_us(), stored_time),
             Some(stored) if adopted != meta.time => calendar.adopt(stored),
             Some(_) => {}
         }

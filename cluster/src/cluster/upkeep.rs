@@ -34,7 +34,8 @@ pub(super) fn start(core: &Arc<Core>) {
     core.spawn(retain(Arc::clone(core)));
     core.spawn(spread_leaders(Arc::clone(core)));
     core.spawn(follow_on_a_wrong_clock(Arc::clone(core)));
-    core.spawn(timekeeping::keep_record(Arc::clone(core)));
+    let stored_time = handles(core).iter().filter_map(|shard| shard.replica.last_time()).max();
+    core.spawn(timekeeping::keep_record(Arc::clone(core), stored_time));
     core.spawn(moves::drive(Arc::clone(core)));
     core.spawn(naming::tell_where(Arc::clone(core)));
     core.spawn(succession::succeed(Arc::clone(core)));
@@ -109,7 +110,9 @@ async fn retain(core: Arc<Core>) {
         // Running time always counts, so that erased values leave the files also while a jump waits.
         let elapsed = seen.elapsed();
         seen += elapsed;
-        limits.now = later(limits.now, elapsed).max(core.peers.calendar.confirmed());
+        let recorded = core.peers.calendar.record().map(|record| Timestamp(record.earliest_us));
+        limits.now = recorded.unwrap_or(later(limits.now, elapsed));
+        scrub_from = scrub_from.min(later(limits.now, age));
         if scrub_from <= limits.now {
             scrub_from = scrubbing::scrub_if_due(&core, limits.now).await;
         }
@@ -127,16 +130,15 @@ async fn retain(core: Arc<Core>) {
         if limits.is_disk_full {
             limits.over = groups.iter().map(ShardHandle::id).collect();
         }
-        retain_group(&core.meta, &mut limits).await;
+        retain_group(&core.meta, &limits).await;
         for group in groups {
-            retain_group(&group, &mut limits).await;
+            retain_group(&group, &limits).await;
         }
     }
 }
 
 /// The limits of retention.
 struct Limits {
-    /// Never earlier than any group's last sample.
     now: Timestamp,
     age: Duration,
     entries_max: u64,
@@ -145,13 +147,13 @@ struct Limits {
     is_disk_full: bool,
 }
 
-async fn retain_group(group: &ShardHandle, limits: &mut Limits) {
+async fn retain_group(group: &ShardHandle, limits: &Limits) {
     let applied = group.applied();
     let mut samples = Samples::decode(&group.log.samples()).unwrap_or_else(|error| {
         tracing::error!(shard = %group.id(), %error, "the samples of the log's age are unreadable, and start again");
         Samples::default()
     });
-    limits.now = limits.now.max(samples.newest());
+    samples.forget_after(limits.now);
     if samples.add(limits.now, applied, limits.age.saturating_mul(READERS_WAIT)) {
         group.log.note_samples(samples.encode());
     }

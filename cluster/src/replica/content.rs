@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
 
-use crate::{DamagedBytes, LogIndex, Page, PageId, StateMachine, View};
+use crate::{DamagedBytes, LogIndex, Page, PageId, StateMachine, Timestamp, View};
 
 /// Decoded entries that are kept for readers, and their payload bytes.
 const RECENT_ENTRIES_MAX: usize = 1024;
@@ -49,6 +49,7 @@ pub(crate) trait AnyContent: Any + Send + Sync {
     /// Replaces the state with one of the same type, from [`AnyContent::restore`] or [`AnyContent::state`].
     fn replace(&self, index: LogIndex, state: Arc<dyn AnyState>);
     fn read_by_all(&self) -> Option<LogIndex>;
+    fn last_time(&self) -> Option<Timestamp>;
 }
 
 /// The published view, and the newest decoded entries for the feed.
@@ -147,5 +148,9 @@ impl<S: StateMachine> AnyContent for Content<S> {
 
     fn read_by_all(&self) -> Option<LogIndex> {
         self.view().state.read_by_all()
+    }
+
+    fn last_time(&self) -> Option<Timestamp> {
+        self.view().state.last_time()
     }
 }

@@ -118,6 +118,10 @@ impl Access {
         self.cluster.ports().clock.now().0
     }
 
+    pub(crate) fn confirmed_us(&self) -> i64 {
+        self.cluster.confirmed_time().0
+    }
+
     pub(crate) fn uses(&self) -> &Uses {
         &self.uses
     }
@@ -139,7 +143,7 @@ impl Access {
                 return Err(AccessError::NeedsUpgrade { is_held: meta.is_version_held() });
             }
             let (mut policy, now_us) = (read(meta, &self.configured), self.now_us());
-            policy.forget_ended(self.cluster.confirmed_time().0);
+            policy.forget_ended(self.confirmed_us());
             let result = change(&mut policy, now_us)?;
             policy.note_page_key(&page_key, now_us);
             let stored = policy.without_configured();

@@ -11,7 +11,7 @@ impl Shard {
     fn jump(&mut self, by_us: i64) {
         self.now.0 += by_us;
         self.commit(|decider| {
-            decider.confirm_until(Timestamp(NOW_US));
+            decider.confirmed = Timestamp(NOW_US);
             decider.begin_leadership(NodeId(1));
             decider.sweep(100)
         });
@@ -54,6 +54,32 @@ fn holds_keep_their_true_ends_and_those_that_ended_early_are_named() {
     assert_eq!(shard.early_ends(), 1);
     shard.hold_lamp(0, 1);
     assert_eq!((shard.hours_held(0), shard.early_ends()), (Some(1), 0));
+}
+
+#[test]
+fn a_hold_whose_end_a_running_leader_skips_is_named_at_once() {
+    let mut shard = Shard::with_lamps(2);
+    shard.hold_lamp(0, 1);
+    shard.hold_lamp(1, 2);
+    shard.now.0 += 2 * HOUR_US;
+    shard.commit(|decider| {
+        decider.led_since_us = NOW_US;
+        decider.sweep(100)
+    });
+    assert_eq!((shard.hours_held(1), shard.early_ends()), (None, 1));
+}
+
+#[test]
+fn a_hold_on_a_record_follows_the_time_like_any_other() {
+    let mut shard = Shard::with("work_order", &["a/order"]);
+    let hold = desiring("a/order", "status", ValueRef::Text("open"), Priority::Operator);
+    let hold = message::PatchDesired { for_ms: 3_600_000, ..hold };
+    shard.patch(hold.clone());
+    shard.jump(YEAR_US);
+    assert_eq!(shard.hours_held(0), None);
+    shard.patch(hold);
+    shard.turn_back();
+    assert_eq!(shard.hours_held(0), Some(1));
 }
 
 #[test]

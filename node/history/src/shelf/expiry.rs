@@ -36,10 +36,10 @@ impl Shelf {
         // The newest file stays: it says where to continue.
         while let Some(index) = self.first_detailed()
             && index + 1 < self.segments.len()
-            && (self.bytes() > bounds.bytes || self.committed_us(index) < oldest_us)
+            && (self.bytes() > bounds.bytes || self.committed_us(index, bounds) < oldest_us)
         {
-            ended_early += usize::from(self.committed_us(index) >= oldest_us);
-            self.reduce(index, sums)?;
+            ended_early += usize::from(self.committed_us(index, bounds) >= oldest_us);
+            self.reduce(index, bounds, sums)?;
         }
         // From the newest sums, so that a clock that is wrong by years ends none while there is time to make a backup.
         let newest_sums_us = self.expired_us().unwrap_or(0).min(bounds.confirmed_us);
@@ -58,8 +58,8 @@ impl Shelf {
     pub fn prune_without_sums(&mut self, bounds: Bounds) -> Result<usize, HistoryError> {
         let oldest_us = self.oldest_kept_us(bounds);
         let mut ended_early = 0;
-        while self.segments.len() > 1 && (self.bytes() > bounds.bytes || self.committed_us(0) < oldest_us) {
-            ended_early += usize::from(self.committed_us(0) >= oldest_us);
+        while self.segments.len() > 1 && (self.bytes() > bounds.bytes || self.committed_us(0, bounds) < oldest_us) {
+            ended_early += usize::from(self.committed_us(0, bounds) >= oldest_us);
             self.delete_oldest()?;
         }
         Ok(ended_early)
@@ -70,9 +70,10 @@ impl Shelf {
         before(newest_us.min(bounds.confirmed_us), bounds.age)
     }
 
-    /// When a file ended. One that a wrong clock has dated in the future is no younger than those after it.
-    fn committed_us(&self, index: usize) -> i64 {
-        self.segments[index..].iter().map(|segment| segment.committed_us).min().unwrap_or(0)
+    /// When a file ended. One that a wrong clock has dated in the future counts as old as the next one that is not.
+    fn committed_us(&self, index: usize, bounds: Bounds) -> i64 {
+        let mut times_us = self.segments[index..].iter().map(|segment| segment.committed_us);
+        times_us.find(|time_us| *time_us <= bounds.confirmed_us).unwrap_or(self.segments[index].committed_us)
     }
 
     fn delete_oldest(&mut self) -> Result<(), HistoryError> {
@@ -120,8 +121,8 @@ impl Shelf {
     }
 
     /// Replaces a file with its sums, merged with those just before it. Nothing is deleted until they are on the disk.
-    fn reduce(&mut self, index: usize, sums: Sums<'_>) -> Result<(), HistoryError> {
-        let expired = Segment { committed_us: self.committed_us(index), ..self.segments[index].clone() };
+    fn reduce(&mut self, index: usize, bounds: Bounds, sums: Sums<'_>) -> Result<(), HistoryError> {
+        let expired = Segment { committed_us: self.committed_us(index, bounds), ..self.segments[index].clone() };
         let older_us = self.segments[..index].iter().nth_back(1).map_or(i64::MIN, |older| older.committed_us);
         let open = self.segments[..index].last().filter(|earlier| earlier.can_take(&expired, older_us)).cloned();
         let mut rows = SeriesRows::new();

@@ -127,7 +127,7 @@ impl Access {
         let changed = self.change_document(DOCUMENT, |meta| {
             let mut erasures = Erasures::of(meta);
             change(&mut erasures);
-            erasures.keep_limits(self.cluster.confirmed_time().0);
+            erasures.keep_limits(self.confirmed_us());
             Ok((erasures.encode_to_vec(), ()))
         });
         changed.await

@@ -92,6 +92,13 @@ pub(super) async fn revoke(
         let mut meant = known(policy, uses);
         meant.retain(|it| it.subject == subject && (request.id.is_empty() || it.credential == request.id));
         let valid: Vec<_> = meant.iter().filter(|identity| policy.admit(identity, now_us).is_ok()).cloned().collect();
+        // What has expired only by an unconfirmed time may become valid again.
+        let confirmed_us = caller.access().confirmed_us();
+        for identity in &meant {
+            if policy.admit(identity, now_us) == Err(Refusal::Expired) {
+                policy.revoke_one(identity, confirmed_us);
+            }
+        }
         if request.id.is_empty() {
             policy.revoke_all(&subject, None, now_us, now_us);
         } else {
