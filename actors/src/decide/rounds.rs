@@ -124,7 +124,7 @@ impl Decider<'_> {
 
     /// What was due by this time may be counted or destroyed.
     fn due_until_s(&self) -> i64 {
-        self.now.0 / 1_000_000
+        self.confirmed.0 / 1_000_000
     }
 
     /// Portals of earlier releases end a round by their own clocks. They seal it before they touch its boxes or its key.
