@@ -2,45 +2,46 @@
 //! from one seed.
 //!
 //! Start at [`simulate`]. The nodes run `cluster`, `actors`, and the server's gateway sessions and history as in
-//! production; only the interfaces to the outside differ (`ports`, and the cluster's own disk in memory). Gateways with
-//! lamps (`gateway`) and people (`desk`) use the city while `nemesis` causes faults. Then all faults are undone, and
-//! every shard must serve at every node. `judge` compares the clients' records (`history`) with the feeds, and with each
-//! node's files of history (`shelves`). The same seed produces the same trace. Checkpoints are written and logs are
-//! truncated meanwhile, so that replicas install snapshots and copy history. Deliberately not here: the rest of the
-//! public API, the clients' HTTP/2 and TLS, and processes whose timers are paused.
+//! production, each as a `process` on one of the `hosts`. Only the interfaces to the outside differ: `ports`, `network`,
+//! and the cluster's own disk in memory. Gateways with lamps (`gateway`) and people (`desk`) use the city while
+//! `nemesis` causes faults. Then all faults are undone, and every shard must serve at every node. `judge` compares the
+//! clients' records (`history`) with the feeds, and with each node's files of history (`shelves`).
+//!
+//! The same seed produces the same trace. Checkpoints are written and logs are truncated meanwhile, so that replicas
+//! install snapshots and copy history. Deliberately not here: the rest of the public API, and the clients' HTTP/2 and
+//! TLS.
 
 mod call;
 mod context;
 mod desk;
 mod gateway;
 mod history;
+mod hosts;
 mod judge;
 mod nemesis;
+mod network;
 mod node;
 mod ports;
+mod process;
 mod shelves;
 mod tls;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::mem::ManuallyDrop;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_actors::ShardState;
 use kvarter_cluster::ShardId;
 use serde::Serialize;
-use turmoil::{Builder, Sim};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::check::{ReplicaHash, Violation, Violations};
-use context::{Context, Disk, NODES, Phase, SHARDS, StoreCounts, host};
+use context::{Context, Disk, NODES, Phase, SHARDS, StoreCounts};
+use hosts::Hosts;
 use judge::{Replicas, has_evidence, judge, pages};
 use nemesis::Nemesis;
 
-/// Time step in which all hosts run in turn.
-const TICK: Duration = Duration::from_millis(1);
 const FORMING_MAX: Duration = Duration::from_secs(60);
 /// Duration of the phase with faults.
 const LOAD_TIME: Duration = Duration::from_secs(10);
@@ -53,8 +54,6 @@ const READING_MAX: Duration = Duration::from_secs(10);
 const RECORDING_MAX: Duration = Duration::from_secs(10);
 /// A multiple of the number of lists in which tokio keeps tasks.
 const TASK_IDS: u64 = 64;
-/// Ticks between two expensive checks.
-const LOOK_TICKS: u32 = 50;
 
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Outcome {
@@ -110,7 +109,10 @@ fn simulate_on(seed: u64, disk: Disk) -> Outcome {
     align_task_ids();
     let ctx = Context::new(seed, disk);
     let mut nemesis = Nemesis::new(ctx.random(1));
-    let played = Play::new(&ctx, seed).play(&mut nemesis);
+    let mut hosts = Hosts::start_all(&ctx, ctx.random(2));
+    let played = play(&mut hosts, &mut nemesis);
+    let simulated_s = hosts.elapsed.as_secs_f64();
+    drop(hosts);
     let mut violations = match &played {
         Ok(replicas) => judge(&ctx.history.lock(), replicas),
         Err(reason) => broken_off(&ctx, reason),
@@ -123,7 +125,7 @@ fn simulate_on(seed: u64, disk: Disk) -> Outcome {
     let trace = ctx.trace.lock().clone();
     Outcome {
         seed,
-        simulated_s: Duration::from_micros(ctx.time.elapsed_us().unsigned_abs()).as_secs_f64(),
+        simulated_s,
         operations: history.answered(),
         faults: nemesis.made().clone(),
         snapshots: ctx.snapshots_installed(),
@@ -155,124 +157,51 @@ fn broken_off(ctx: &Context, reason: &str) -> Violations {
     violations
 }
 
-/// A simulation in progress.
-struct Play<'a> {
-    ctx: &'a Arc<Context>,
-    sim: ManuallyDrop<Sim<'a>>,
-    elapsed: Duration,
-    /// After a panic, a host's runtime can no longer be dropped.
-    is_panicked: bool,
-}
-
-impl Drop for Play<'_> {
-    fn drop(&mut self) {
-        if !self.is_panicked {
-            // The replacement is never used, since its owner ends here.
-            drop(ManuallyDrop::into_inner(std::mem::replace(&mut self.sim, ManuallyDrop::new(Builder::new().build()))));
-        }
+/// Runs all phases.
+fn play(hosts: &mut Hosts<'_>, nemesis: &mut Nemesis) -> Result<Replicas, String> {
+    let ctx = hosts.ctx;
+    let are_connected = |ctx: &Context| ctx.gateways.lock().iter().all(|gateway| gateway.is_connected);
+    hosts.until(FORMING_MAX, "the cluster is not formed", are_connected)?;
+    ctx.enter(Phase::Load);
+    let end = hosts.elapsed + LOAD_TIME;
+    while hosts.elapsed < end {
+        nemesis.step(hosts);
+        hosts.tick()?;
     }
-}
-
-impl<'a> Play<'a> {
-    fn new(ctx: &'a Arc<Context>, seed: u64) -> Self {
-        let mut sim = Builder::new()
-            .rng_seed(seed)
-            .enable_random_order()
-            .tick_duration(TICK)
-            .min_message_latency(nemesis::LATENCY_MIN)
-            .max_message_latency(nemesis::LATENCY_MAX)
-            .tcp_capacity(1024)
-            .build();
-        for node in 1..=NODES {
-            let ctx = Arc::clone(ctx);
-            sim.host(host(node), move || node::run(Arc::clone(&ctx), node));
-        }
-        Self { ctx, sim: ManuallyDrop::new(sim), elapsed: Duration::ZERO, is_panicked: false }
-    }
-
-    fn tick(&mut self) -> Result<(), String> {
-        self.elapsed += TICK;
-        self.ctx.time.set_elapsed_us(i64::try_from(self.elapsed.as_micros()).expect("a simulation is short"));
-        let sim = &mut *self.sim;
-        match catch_unwind(AssertUnwindSafe(|| sim.step())) {
-            Ok(stepped) => stepped.map_err(|error| error.to_string())?,
-            Err(_panic) => {
-                self.is_panicked = true;
-                return Err("a panic ended it".to_owned());
-            }
+    nemesis.heal(hosts);
+    ctx.enter(Phase::Healed);
+    let served_everywhere = usize::try_from(NODES * u64::from(SHARDS)).expect("few shards");
+    hosts.until(SERVING_MAX, "a shard does not serve at a node", |ctx| ctx.served.lock().len() == served_everywhere)?;
+    // Faults may have kept the cluster down for most of the load, which therefore continues.
+    hosts.until(LOAD_TIME, "clients have had too few answers", |ctx| has_evidence(&ctx.history.lock()))?;
+    ctx.enter(Phase::Quiet);
+    hosts.until(QUIET_MAX, "the city is not quiet, or its replicas differ", is_quiet)?;
+    let replicas = replicas(ctx);
+    ctx.enter(Phase::Reading);
+    hosts.until(READING_MAX, "the feeds are not read", |ctx| {
+        let history = ctx.history.lock();
+        let is_current = |(shard, applied): (&u32, &u64)| {
+            let subscribed = history.subscribed.get(shard).and_then(|feed| feed.last());
+            let feed = history.feeds.get(&(1, *shard)).and_then(|feed| feed.iter().rfind(|one| one.0 <= *applied));
+            subscribed.map(|last| last.0) >= feed.map(|last| last.0)
         };
-        let nodes = self.ctx.nodes.lock();
-        match nodes.iter().find_map(|(id, node)| Some((id, node.disk.failure()?))) {
-            Some((node, reason)) => Err(format!("the disk of node-{node} failed: {reason}")),
-            None => Ok(()),
+        history.feeds.len() == served_everywhere && replicas.applied.iter().all(is_current)
+    })?;
+    ctx.enter(Phase::Recording);
+    hosts.until(RECORDING_MAX, "a node's files of history have a gap", |ctx| {
+        ctx.history.lock().recorded.len() == served_everywhere
+    })?;
+    // Services still write occasionally. Entries after the comparison of the replicas are left out.
+    let mut history = ctx.history.lock();
+    for (shard, applied) in &replicas.applied {
+        let of_nodes = history.feeds.iter_mut().filter(|((_, of), _)| of == shard).map(|(_, feed)| feed);
+        of_nodes.for_each(|feed| feed.retain(|(index, _)| index <= applied));
+        if let Some(feed) = history.subscribed.get_mut(shard) {
+            feed.retain(|(index, _)| index <= applied);
         }
     }
-
-    /// Runs until `holds`, which is checked regularly. If that takes longer than `limit`, the error contains `what`.
-    fn until(&mut self, limit: Duration, what: &str, holds: impl Fn(&Context) -> bool) -> Result<(), String> {
-        let end = self.elapsed + limit;
-        while !holds(self.ctx) {
-            if self.elapsed >= end {
-                return Err(format!("after {limit:?}, {what}"));
-            }
-            for _ in 0..LOOK_TICKS {
-                self.tick()?;
-            }
-        }
-        Ok(())
-    }
-
-    fn play(&mut self, nemesis: &mut Nemesis) -> Result<Replicas, String> {
-        let are_connected = |ctx: &Context| ctx.gateways.lock().iter().all(|gateway| gateway.is_connected);
-        self.until(FORMING_MAX, "the cluster is not formed", are_connected)?;
-        self.ctx.enter(Phase::Load);
-        let end = self.elapsed + LOAD_TIME;
-        while self.elapsed < end {
-            nemesis.step(&mut self.sim, self.ctx);
-            self.tick()?;
-        }
-        nemesis.heal(&mut self.sim, self.ctx);
-        self.ctx.enter(Phase::Healed);
-        let served_everywhere = usize::try_from(NODES * u64::from(SHARDS)).expect("few shards");
-        self.until(SERVING_MAX, "a shard does not serve at a node", |ctx| {
-            ctx.served.lock().len() == served_everywhere
-        })?;
-        // Faults may have kept the cluster down for most of the load, which therefore continues.
-        self.until(LOAD_TIME, "clients have had too few answers", |ctx| has_evidence(&ctx.history.lock()))?;
-        self.ctx.enter(Phase::Quiet);
-        // By then every earlier call is answered or abandoned.
-        let answered = self.elapsed + call::DEADLINE;
-        while self.elapsed <= answered {
-            self.tick()?;
-        }
-        self.until(QUIET_MAX, "the city is not quiet, or its replicas differ", is_quiet)?;
-        let replicas = replicas(self.ctx);
-        self.ctx.enter(Phase::Reading);
-        self.until(READING_MAX, "the feeds are not read", |ctx| {
-            let history = ctx.history.lock();
-            let is_current = |(shard, applied): (&u32, &u64)| {
-                let subscribed = history.subscribed.get(shard).and_then(|feed| feed.last());
-                let feed = history.feeds.get(&(1, *shard)).and_then(|feed| feed.iter().rfind(|one| one.0 <= *applied));
-                subscribed.map(|last| last.0) >= feed.map(|last| last.0)
-            };
-            history.feeds.len() == served_everywhere && replicas.applied.iter().all(is_current)
-        })?;
-        self.ctx.enter(Phase::Recording);
-        self.until(RECORDING_MAX, "a node's files of history have a gap", |ctx| {
-            ctx.history.lock().recorded.len() == served_everywhere
-        })?;
-        // Services still write occasionally. Entries after the comparison of the replicas are left out.
-        let mut history = self.ctx.history.lock();
-        for (shard, applied) in &replicas.applied {
-            let of_nodes = history.feeds.iter_mut().filter(|((_, of), _)| of == shard).map(|(_, feed)| feed);
-            of_nodes.for_each(|feed| feed.retain(|(index, _)| index <= applied));
-            if let Some(feed) = history.subscribed.get_mut(shard) {
-                feed.retain(|(index, _)| index <= applied);
-            }
-        }
-        drop(history);
-        Ok(replicas)
-    }
+    drop(history);
+    Ok(replicas)
 }
 
 /// Whether clients have finished, commands have ended, and all replicas of each shard are at the same index.
@@ -287,7 +216,8 @@ fn is_quiet(ctx: &Context) -> bool {
         let mut cities = nodes.values().filter_map(|node| node.city.as_ref());
         cities.any(|city| city.counters(ShardId(shard)).is_none_or(|counters| counters.commands_open > 0))
     };
-    ctx.gateways.lock().iter().all(|gateway| gateway.is_done(ctx))
+    nodes.values().all(|node| node.calls == 0)
+        && ctx.gateways.lock().iter().all(|gateway| gateway.is_done(ctx))
         && (1..=SHARDS).all(|shard| is_alike(shard) && !has_open(shard))
 }
 

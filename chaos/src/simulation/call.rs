@@ -7,7 +7,7 @@ use kvarter_actors::{CallContext, City};
 use kvarter_cluster::ShardId;
 
 /// After this time, a client gets an unknown outcome.
-pub(super) const DEADLINE: Duration = Duration::from_secs(3);
+const DEADLINE: Duration = Duration::from_secs(3);
 
 pub(super) async fn call(city: &City, shard: ShardId, request: Request) -> Result<Reply, Failure> {
     let request = message::ShardRequest { shard: shard.0, request: Some(request), ..Default::default() };

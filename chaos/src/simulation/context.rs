@@ -12,14 +12,15 @@ use kvarter_actors::City;
 use kvarter_cluster::{Execution, LogIndex, MemoryStorage, Ports, ShardId, Storage, TlsIdentity, VERSION_MAX};
 use kvarter_server::Config;
 use kvarter_server::test_harness::TestNode;
-use parking_lot::Mutex;
+use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use tempfile::TempDir;
 
 use super::gateway::{self, Gateway};
 use super::history::History;
-use super::ports::{SeededRandom, SimulatedNetwork, SkewedClock, Time};
+use super::network::Network;
+use super::ports::{SeededRandom, SkewedClock, Time};
 use super::shelves;
 use super::tls::Authority;
 
@@ -82,6 +83,8 @@ pub(super) struct SimulatedNode {
     dir: TempDir,
     tls: TlsIdentity,
     lives: u64,
+    /// Calls of its desks that wait for an answer.
+    pub(super) calls: u32,
     /// Present while it runs.
     pub(super) city: Option<City>,
 }
@@ -90,6 +93,7 @@ pub(super) struct Context {
     seed: u64,
     disk: Disk,
     pub(super) time: Time,
+    pub(super) network: Network,
     phase: Mutex<Phase>,
     pub(super) nodes: Mutex<BTreeMap<u64, SimulatedNode>>,
     pub(super) gateways: Mutex<Vec<Gateway>>,
@@ -113,6 +117,15 @@ pub(super) fn host(node: u64) -> String {
     format!("node-{node}")
 }
 
+fn address(node: u64) -> String {
+    format!("{}:{PEER_PORT}", host(node))
+}
+
+/// Any node but this one.
+pub(super) fn another(node: u64, random: &mut StdRng) -> u64 {
+    1 + (node + random.random_range(0..NODES - 1)) % NODES
+}
+
 impl Context {
     pub(super) fn new(seed: u64, disk: Disk) -> Arc<Self> {
         let (time, authority) = (Time::default(), Authority::new());
@@ -122,6 +135,7 @@ impl Context {
             dir: tempfile::tempdir().expect("the machine has a temporary directory"),
             tls: authority.identity(node),
             lives: 0,
+            calls: 0,
             city: None,
         };
         let nodes = (1..=NODES).map(|id| (id, node(id))).collect();
@@ -131,6 +145,7 @@ impl Context {
             seed,
             disk,
             time,
+            network: Network::new(StdRng::seed_from_u64(seed)),
             phase: Mutex::new(Phase::Forming),
             nodes: Mutex::new(nodes),
             gateways: Mutex::new(gateways),
@@ -143,6 +158,10 @@ impl Context {
             installed: Mutex::default(),
             values: Mutex::new(0),
         })
+    }
+
+    pub(super) fn node(&self, node: u64) -> MappedMutexGuard<'_, SimulatedNode> {
+        MutexGuard::map(self.nodes.lock(), |nodes| nodes.get_mut(&node).expect("the simulation has this node"))
     }
 
     pub(super) fn phase(&self) -> Phase {
@@ -176,7 +195,7 @@ impl Context {
     }
 
     pub(super) fn history_dir(&self, node: u64, shard: ShardId) -> PathBuf {
-        TestNode::history_dir(self.nodes.lock()[&node].dir.path(), shard)
+        TestNode::history_dir(self.node(node).dir.path(), shard)
     }
 
     pub(super) fn has_compaction(&self, node: u64) -> bool {
@@ -189,6 +208,7 @@ impl Context {
 
     /// Records that an incarnation of `node`, and its `city`, has ended.
     pub(super) fn end_life(&self, node: u64, city: Option<&City>) {
+        self.node(node).calls = 0;
         self.compactions.lock().remove(&node);
         *self.installed.lock() += city.map_or(0, installed);
     }
@@ -219,15 +239,14 @@ impl Context {
 
     /// Begins a new incarnation of `node`.
     pub(super) fn begin_life(&self, node: u64) -> Life {
-        let mut nodes = self.nodes.lock();
-        let staged = nodes.get_mut(&node).expect("only nodes of this ctx run");
+        let mut staged = self.node(node);
         staged.lives += 1;
         let life = node * 1_000 + staged.lives;
         let storage = (self.disk)(staged.disk.clone());
         let ports = Ports {
             clock: Arc::new(staged.clock.clone()),
             random: Arc::new(SeededRandom::new(self.random(life).random())),
-            transport: Arc::new(SimulatedNetwork),
+            transport: self.network.interface(node, address(node)),
             storage,
             execution: Execution::CallersRuntime,
         };
@@ -257,7 +276,6 @@ pub(super) fn lamp_name(district: &str, gateway: usize) -> String {
 }
 
 fn config(node: u64) -> Config {
-    let address = |node: u64| format!("{}:{PEER_PORT}", host(node));
     let initial: Vec<_> = (1..=NODES).map(|id| format!("{{ id = {id}, peer_address = '{}' }}", address(id))).collect();
     let text = format!(
         "id = {node}

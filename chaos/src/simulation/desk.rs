@@ -24,13 +24,14 @@ const LEVEL_NAME: &str = "minimumLevel";
 const FILLING_WRITES: u32 = 32;
 
 /// Uses `city` while clients work.
-pub(super) async fn run(ctx: Arc<Context>, city: City, name: String, mut random: StdRng) {
+pub(super) async fn run(ctx: Arc<Context>, city: City, node: u64, name: String, mut random: StdRng) {
     let mut orders = 0;
     loop {
         ctx.until(|ctx| matches!(ctx.phase(), Phase::Load | Phase::Healed)).await;
         let devices = Context::devices(&city);
         if !devices.is_empty() {
             let (shard, device) = devices[random.random_range(0..devices.len())].clone();
+            ctx.node(node).calls += 1;
             match random.random_range(0..10) {
                 0..5 => {
                     write(&ctx, &city, shard, &device).await;
@@ -42,6 +43,7 @@ pub(super) async fn run(ctx: Arc<Context>, city: City, name: String, mut random:
                     order(&ctx, &city, shard, &device, format!("{name}-{orders}"), timeout_ms).await;
                 }
             }
+            ctx.node(node).calls -= 1;
         }
         tokio::time::sleep(Duration::from_millis(random.random_range(5..100))).await;
     }

@@ -8,13 +8,10 @@ use kvarter_cluster::ShardId;
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
-use turmoil::Sim;
 
-use super::context::{Context, NODES, SHARDS, host};
-
-/// Latency between two nodes without a fault.
-pub(super) const LATENCY_MIN: Duration = Duration::from_millis(1);
-pub(super) const LATENCY_MAX: Duration = Duration::from_millis(8);
+use super::context::{Context, NODES, SHARDS, another};
+use super::hosts::Hosts;
+use super::network::Link;
 
 /// Concurrent faults.
 const ACTIVE_MAX: usize = 2;
@@ -37,9 +34,10 @@ pub(super) enum Fault {
     WrongClock(u64, i64),
     /// Each sync takes this long.
     SlowDisk(u64, Duration),
-    /// For the others, the node behaves like a paused process: it sends and answers nothing until the fault is over,
-    /// then everything arrives at once. Its timers and its disk continue.
+    /// All messages to and from the node arrive only after the fault. Its timers and its disk continue.
     Stall(u64),
+    /// The process does not run, as after SIGSTOP. Then it finds all its timers expired and all messages waiting.
+    Pause(u64),
 }
 
 /// Only one fault of each class is active at a time, so that none undoes another.
@@ -49,6 +47,7 @@ enum Class {
     Network,
     Clock,
     Disk,
+    Pause,
 }
 
 impl Fault {
@@ -58,6 +57,7 @@ impl Fault {
             Self::Cut { .. } | Self::Isolate(_) | Self::Hold(..) | Self::Slow(..) | Self::Stall(_) => Class::Network,
             Self::WrongClock(..) => Class::Clock,
             Self::SlowDisk(..) => Class::Disk,
+            Self::Pause(_) => Class::Pause,
         }
     }
 
@@ -74,12 +74,13 @@ impl Fault {
             Self::WrongClock(..) => "wrong clock",
             Self::SlowDisk(..) => "slow disk",
             Self::Stall(_) => "stall",
+            Self::Pause(_) => "pause",
         }
     }
 
     fn draw(class: Class, random: &mut StdRng) -> Self {
         let node = random.random_range(1..=NODES);
-        let other = 1 + (node + random.random_range(0..NODES - 1)) % NODES;
+        let other = another(node, random);
         match class {
             Class::Death => match random.random_range(0..6) {
                 0..3 => Self::PowerCut(vec![node]),
@@ -95,6 +96,7 @@ impl Fault {
                 _ => Self::Slow(node, other, Duration::from_millis(random.random_range(30..400))),
             },
             Class::Clock => Self::WrongClock(node, random.random_range(-3_000_000..3_000_000)),
+            Class::Pause => Self::Pause(node),
             Class::Disk => Self::SlowDisk(node, Duration::from_millis(random.random_range(20..400))),
         }
     }
@@ -102,7 +104,7 @@ impl Fault {
     fn time(&self, random: &mut StdRng) -> Duration {
         Duration::from_millis(match self.class() {
             Class::Death => random.random_range(200..3_000),
-            Class::Network => random.random_range(300..6_000),
+            Class::Network | Class::Pause => random.random_range(300..6_000),
             Class::Clock | Class::Disk => random.random_range(1_000..8_000),
         })
     }
@@ -112,7 +114,9 @@ impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::PowerCut(nodes) => write!(f, "{}: {nodes:?}", self.name()),
-            Self::Kill(node) | Self::Isolate(node) | Self::Stall(node) => write!(f, "{}: {node}", self.name()),
+            Self::Kill(node) | Self::Isolate(node) | Self::Stall(node) | Self::Pause(node) => {
+                write!(f, "{}: {node}", self.name())
+            }
             Self::Cut { from, to, .. } => write!(f, "{}: {from} to {to}", self.name()),
             Self::Hold(one, other) => write!(f, "{}: {one} and {other}", self.name()),
             Self::Slow(one, other, time) => write!(f, "{}: {one} and {other}, {time:?}", self.name()),
@@ -134,10 +138,6 @@ fn others(node: u64) -> impl Iterator<Item = u64> {
     (1..=NODES).filter(move |other| *other != node)
 }
 
-fn later(from_us: i64, by: Duration) -> i64 {
-    from_us + i64::try_from(by.as_micros()).expect("a simulation is short")
-}
-
 impl Nemesis {
     pub(super) fn new(random: StdRng) -> Self {
         Self { random, active: Vec::new(), next_us: 0, next_compaction_us: 0, made: BTreeMap::new() }
@@ -149,29 +149,28 @@ impl Nemesis {
     }
 
     /// Ends and begins faults that are due.
-    pub(super) fn step(&mut self, sim: &mut Sim<'_>, ctx: &Context) {
+    pub(super) fn step(&mut self, hosts: &mut Hosts<'_>) {
+        let ctx = hosts.ctx;
         let now_us = ctx.time.elapsed_us();
-        let (ended, active) = std::mem::take(&mut self.active).into_iter().partition(|(ends_us, _)| *ends_us <= now_us);
-        self.active = active;
-        for (_, fault) in ended as Vec<(i64, Fault)> {
-            undo(&fault, sim, ctx);
+        for (_, fault) in self.active.extract_if(.., |(ends_us, _)| *ends_us <= now_us) {
+            undo(&fault, hosts);
         }
         self.compact(now_us, ctx);
         if self.next_us > now_us {
             return;
         }
-        self.next_us = later(now_us, Duration::from_millis(self.random.random_range(200..1_500)));
-        let classes = [Class::Death, Class::Death, Class::Network, Class::Network, Class::Clock, Class::Disk]
-            .into_iter()
-            .filter(|class| self.active.iter().all(|(_, fault)| fault.class() != *class))
-            .collect::<Vec<_>>();
+        self.next_us = ctx.time.after(Duration::from_millis(self.random.random_range(200..1_500)));
+        let classes =
+            [Class::Death, Class::Death, Class::Network, Class::Network, Class::Clock, Class::Disk, Class::Pause]
+                .into_iter()
+                .filter(|class| self.active.iter().all(|(_, fault)| fault.class() != *class))
+                .collect::<Vec<_>>();
         if self.active.len() < ACTIVE_MAX
             && let Some(class) = classes.choose(&mut self.random)
         {
             let fault = Fault::draw(*class, &mut self.random);
-            self.make(&fault, sim, ctx);
-            *self.made.entry(fault.name()).or_default() += 1;
-            self.active.push((later(now_us, fault.time(&mut self.random)), fault));
+            let time = fault.time(&mut self.random);
+            self.begin(fault, time, hosts);
         }
     }
 
@@ -181,7 +180,7 @@ impl Nemesis {
         if self.next_compaction_us > now_us {
             return;
         }
-        self.next_compaction_us = later(now_us, Duration::from_millis(self.random.random_range(300..2_000)));
+        self.next_compaction_us = ctx.time.after(Duration::from_millis(self.random.random_range(300..2_000)));
         for node in 1..=NODES {
             for shard in (0..=SHARDS).map(ShardId) {
                 if self.random.random_bool(0.7) {
@@ -192,62 +191,48 @@ impl Nemesis {
         *self.made.entry("compaction").or_default() += 1;
     }
 
-    pub(super) fn heal(&mut self, sim: &mut Sim<'_>, ctx: &Context) {
+    pub(super) fn heal(&mut self, hosts: &mut Hosts<'_>) {
         for (_, fault) in std::mem::take(&mut self.active) {
-            undo(&fault, sim, ctx);
+            undo(&fault, hosts);
         }
     }
 
-    fn make(&mut self, fault: &Fault, sim: &mut Sim<'_>, ctx: &Context) {
-        ctx.note(&fault.to_string());
-        match fault {
-            Fault::PowerCut(nodes) => nodes.iter().for_each(|node| self.crash(*node, sim, ctx, true)),
-            Fault::Kill(node) => self.crash(*node, sim, ctx, false),
-            Fault::Cut { from, to, is_one_way: true } => sim.partition_oneway(host(*from), host(*to)),
-            Fault::Cut { from, to, is_one_way: false } => sim.partition(host(*from), host(*to)),
-            Fault::Isolate(node) => others(*node).for_each(|other| sim.partition(host(*node), host(other))),
-            Fault::Hold(one, other) => sim.hold(host(*one), host(*other)),
-            Fault::Slow(one, other, time) => sim.set_link_latency(host(*one), host(*other), *time),
-            Fault::WrongClock(node, ahead_us) => ctx.nodes.lock()[node].clock.set_ahead_us(*ahead_us),
-            Fault::SlowDisk(node, time) => ctx.nodes.lock()[node].disk.set_sync_time(*time),
-            Fault::Stall(node) => others(*node).for_each(|other| sim.hold(host(*node), host(other))),
-        }
-    }
-
-    fn crash(&mut self, node: u64, sim: &mut Sim<'_>, ctx: &Context, is_power_cut: bool) {
-        sim.crash(host(node));
-        let city = {
-            let staged = &mut ctx.nodes.lock();
-            let staged = staged.get_mut(&node).expect("faults are made on nodes of the ctx");
-            staged.disk = if is_power_cut { staged.disk.crash(self.random.random()) } else { staged.disk.kill() };
-            staged.city.take()
-        };
-        ctx.end_life(node, city.as_ref());
-        drop(city);
-        // Gateways of this node switch to another one.
-        for gateway in ctx.gateways.lock().iter_mut().filter(|gateway| gateway.home == node) {
-            gateway.home = 1 + (node + self.random.random_range(0..NODES - 1)) % NODES;
-        }
-        for home in ctx.subscriptions.lock().values_mut().filter(|home| **home == node) {
-            *home = 1 + (node + self.random.random_range(0..NODES - 1)) % NODES;
-        }
+    fn begin(&mut self, fault: Fault, time: Duration, hosts: &mut Hosts<'_>) {
+        make(&fault, hosts);
+        *self.made.entry(fault.name()).or_default() += 1;
+        self.active.push((hosts.ctx.time.after(time), fault));
     }
 }
 
-fn undo(fault: &Fault, sim: &mut Sim<'_>, ctx: &Context) {
+fn make(fault: &Fault, hosts: &mut Hosts<'_>) {
+    let ctx = hosts.ctx;
+    ctx.note(&fault.to_string());
+    match *fault {
+        Fault::PowerCut(ref nodes) => nodes.iter().for_each(|node| hosts.cut_power(*node)),
+        Fault::Kill(node) => hosts.kill(node),
+        Fault::Cut { from, to, is_one_way: true } => ctx.network.set_one_way(from, to, Link::Cut),
+        Fault::Cut { from, to, is_one_way: false } => ctx.network.set(from, to, Link::Cut),
+        Fault::Isolate(node) => others(node).for_each(|other| ctx.network.set(node, other, Link::Cut)),
+        Fault::Hold(one, other) => ctx.network.set(one, other, Link::Held),
+        Fault::Slow(one, other, time) => ctx.network.set(one, other, Link::Slow(time)),
+        Fault::Stall(node) => others(node).for_each(|other| ctx.network.set(node, other, Link::Held)),
+        Fault::WrongClock(node, ahead_us) => ctx.node(node).clock.set_ahead_us(ahead_us),
+        Fault::SlowDisk(node, time) => ctx.node(node).disk.set_sync_time(time),
+        Fault::Pause(node) => hosts.set_paused(node, true),
+    }
+}
+
+fn undo(fault: &Fault, hosts: &mut Hosts<'_>) {
+    let ctx = hosts.ctx;
     ctx.note(&format!("over: {fault}"));
-    match fault {
-        Fault::PowerCut(nodes) => nodes.iter().for_each(|node| sim.bounce(host(*node))),
-        Fault::Kill(node) => sim.bounce(host(*node)),
-        Fault::Cut { from, to, .. } => sim.repair(host(*from), host(*to)),
-        Fault::Isolate(node) => others(*node).for_each(|other| sim.repair(host(*node), host(other))),
-        Fault::Hold(one, other) => sim.release(host(*one), host(*other)),
-        Fault::Slow(one, other, _) => {
-            sim.set_link_latency(host(*one), host(*other), LATENCY_MIN);
-            sim.set_link_max_message_latency(host(*one), host(*other), LATENCY_MAX);
+    match *fault {
+        Fault::PowerCut(ref nodes) => nodes.iter().for_each(|node| hosts.start(*node)),
+        Fault::Kill(node) => hosts.start(node),
+        Fault::Cut { .. } | Fault::Isolate(_) | Fault::Hold(..) | Fault::Slow(..) | Fault::Stall(_) => {
+            ctx.network.repair()
         }
-        Fault::WrongClock(node, _) => ctx.nodes.lock()[node].clock.set_ahead_us(0),
-        Fault::SlowDisk(node, _) => ctx.nodes.lock()[node].disk.set_sync_time(Duration::ZERO),
-        Fault::Stall(node) => others(*node).for_each(|other| sim.release(host(*node), host(other))),
+        Fault::WrongClock(node, _) => ctx.node(node).clock.set_ahead_us(0),
+        Fault::SlowDisk(node, _) => ctx.node(node).disk.set_sync_time(Duration::ZERO),
+        Fault::Pause(node) => hosts.set_paused(node, false),
     }
 }

@@ -3,7 +3,9 @@
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use futures::StreamExt as _;
 use futures::future::LocalBoxFuture;
+use futures::stream::FuturesUnordered;
 use kvarter_actors::{City, ShardState};
 use kvarter_cluster::{LogIndex, ShardId};
 use kvarter_languages::{Languages, Source};
@@ -23,30 +25,30 @@ const FILLING_PAUSE: Duration = Duration::from_millis(250);
 static LANGUAGES: LazyLock<Languages> = LazyLock::new(|| Source { built_in: &[], town: None }.read().0);
 
 /// One incarnation of `node`, until its host crashes.
-pub(super) async fn run(ctx: Arc<Context>, node: u64) -> turmoil::Result {
+pub(super) async fn run(ctx: Arc<Context>, node: u64) {
     let Life { number: life, config, version_max, identity, ports, dir } = ctx.begin_life(node);
     let server = match Box::pin(TestNode::start(config, version_max, identity, ports, &dir, *LANGUAGES)).await {
         Ok(server) => server,
         Err(error) => {
             ctx.accuse(format!("node-{node} does not start: {:#}", anyhow::Error::new(error)));
-            return Ok(());
+            return;
         }
     };
     let city = server.city.clone();
     let replicas = (1..=SHARDS).filter_map(|shard| city.cluster().shard(ShardId(shard)));
     ctx.stores.lock().restarts += replicas.filter(|replica| replica.first_index().0 > 1).count() as u64;
     ctx.note(&format!("node-{node} is open"));
-    ctx.nodes.lock().get_mut(&node).expect("it began a life").city = Some(city.clone());
+    ctx.node(node).city = Some(city.clone());
     let mut random = ctx.random(life + 500_000);
     let mut client_random = || rand::SeedableRng::seed_from_u64(random.random());
-    let mut clients: Vec<LocalBoxFuture<'_, ()>> = Vec::new();
+    let mut clients: FuturesUnordered<LocalBoxFuture<'_, ()>> = FuturesUnordered::new();
     for number in 0..GATEWAYS {
         let random: StdRng = client_random();
         clients.push(Box::pin(gateway::run(Arc::clone(&ctx), &server, node, number, random)));
     }
     for desk in 1..=DESKS {
         let name = format!("order-{life}-{desk}");
-        clients.push(Box::pin(desk::run(Arc::clone(&ctx), city.clone(), name, client_random())));
+        clients.push(Box::pin(desk::run(Arc::clone(&ctx), city.clone(), node, name, client_random())));
     }
     for shard in (1..=SHARDS).map(ShardId) {
         clients.push(Box::pin(subscribe(Arc::clone(&ctx), city.clone(), node, shard)));
@@ -57,8 +59,7 @@ pub(super) async fn run(ctx: Arc<Context>, node: u64) -> turmoil::Result {
     }
     clients.push(Box::pin(compact(Arc::clone(&ctx), city.clone(), node)));
     clients.push(Box::pin(desk::probe(Arc::clone(&ctx), city.clone(), node)));
-    futures::future::join_all(clients).await;
-    Ok(())
+    while clients.next().await.is_some() {}
 }
 
 /// Serves the subscriber of `shard` from its cursor, whenever it uses this node.

@@ -1,20 +1,16 @@
-//! The interfaces of a simulated node to the outside: clock, randomness and network. Its storage is the cluster's own
+//! The interfaces of a simulated node to the outside: clock and randomness. Its storage is the cluster's own
 //! [`MemoryStorage`].
 //!
 //! [`MemoryStorage`]: kvarter_cluster::MemoryStorage
 
-use std::io;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Duration;
 
-use futures::StreamExt as _;
-use futures::stream::BoxStream;
-use kvarter_cluster::{ByteStream, Clock, Random, Timestamp, Transport};
+use kvarter_cluster::{Clock, Random, Timestamp};
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
-use turmoil::net::{TcpListener, TcpStream};
 
 /// Start time of simulations: 2026-06-01 00:00 UTC, microseconds since 1970.
 const BEGIN_US: i64 = 1_780_272_000_000_000;
@@ -34,8 +30,13 @@ impl Time {
         BEGIN_US + self.elapsed_us()
     }
 
-    pub(super) fn set_elapsed_us(&self, elapsed_us: i64) {
-        self.0.store(elapsed_us, Ordering::Relaxed);
+    pub(super) fn advance(&self, by: Duration) {
+        self.0.store(self.after(by), Ordering::Relaxed);
+    }
+
+    /// What [`Time::elapsed_us`] returns when `time` has passed.
+    pub(super) fn after(&self, time: Duration) -> i64 {
+        self.elapsed_us() + i64::try_from(time.as_micros()).expect("a simulation is short")
     }
 }
 
@@ -73,25 +74,5 @@ impl SeededRandom {
 impl Random for SeededRandom {
     fn next_u64(&self) -> u64 {
         self.0.lock().random()
-    }
-}
-
-/// The simulated TCP of the calling host. TLS and HTTP/2 run on it as usual.
-pub(super) struct SimulatedNetwork;
-
-#[async_trait::async_trait]
-impl Transport for SimulatedNetwork {
-    async fn listen(&self, address: SocketAddr) -> io::Result<BoxStream<'static, Box<dyn ByteStream>>> {
-        let listener = TcpListener::bind(address).await?;
-        let accepted = futures::stream::unfold(listener, |listener| async move {
-            // It fails only if the host has ended.
-            let (stream, _) = listener.accept().await.ok()?;
-            Some((Box::new(stream) as Box<dyn ByteStream>, listener))
-        });
-        Ok(accepted.boxed())
-    }
-
-    async fn connect(&self, address: &str) -> io::Result<Box<dyn ByteStream>> {
-        Ok(Box::new(TcpStream::connect(address).await?))
     }
 }
