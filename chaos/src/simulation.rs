@@ -7,9 +7,9 @@
 //! `nemesis` causes faults. Then all faults are undone, and every shard must serve at every node. `judge` compares the
 //! clients' records (`history`) with the feeds, and with each node's files of history (`shelves`).
 //!
-//! The same seed produces the same trace. Checkpoints are written and logs are truncated meanwhile, so that replicas
-//! install snapshots and copy history. Deliberately not here: the rest of the public API, and the clients' HTTP/2 and
-//! TLS.
+//! The same seed produces the same trace. Some clusters first live through a `past`. Checkpoints are written and logs
+//! are truncated during the faults, so that replicas install snapshots and copy history. Deliberately not here: the rest
+//! of the public API, and the clients' HTTP/2 and TLS.
 
 mod call;
 mod context;
@@ -21,6 +21,7 @@ mod judge;
 mod nemesis;
 mod network;
 mod node;
+mod past;
 mod ports;
 mod process;
 mod shelves;
@@ -39,7 +40,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use crate::check::{ReplicaHash, Violation, Violations};
 use context::{Context, Disk, NODES, Phase, SHARDS, StoreCounts};
 use hosts::Hosts;
-use judge::{Replicas, has_evidence, judge, pages};
+use judge::{Evidence, Replicas, judge, pages};
 use nemesis::Nemesis;
 
 const FORMING_MAX: Duration = Duration::from_secs(60);
@@ -59,6 +60,8 @@ const TASK_IDS: u64 = 64;
 pub(crate) struct Outcome {
     pub(crate) seed: u64,
     pub(crate) simulated_s: f64,
+    /// The cluster was restored and had a node replaced before its faults.
+    pub(crate) is_aged: bool,
     /// Number of answered calls.
     pub(crate) operations: u64,
     pub(crate) faults: BTreeMap<&'static str, u64>,
@@ -83,11 +86,12 @@ impl Outcome {
 impl fmt::Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let verdict = if self.is_passed() { "holds" } else { "BROKEN" };
+        let age = if self.is_aged { "aged" } else { "new" };
         let faults: u64 = self.faults.values().sum();
         let StoreCounts { checkpoints, restarts } = self.stores;
         write!(
             f,
-            "seed {:>6}  {:>6.1} s  {:>5} operations  {faults:>2} faults  {checkpoints:>3} checkpoints  \
+            "seed {:>6}  {age:<4}  {:>6.1} s  {:>5} operations  {faults:>2} faults  {checkpoints:>3} checkpoints  \
              {restarts:>2} restarts  {:>2} snapshots  {verdict}  {}",
             self.seed, self.simulated_s, self.operations, self.snapshots, self.trace_hash
         )?;
@@ -126,6 +130,7 @@ fn simulate_on(seed: u64, disk: Disk) -> Outcome {
     Outcome {
         seed,
         simulated_s,
+        is_aged: ctx.is_aged(),
         operations: history.answered(),
         faults: nemesis.made().clone(),
         snapshots: ctx.snapshots_installed(),
@@ -160,8 +165,11 @@ fn broken_off(ctx: &Context, reason: &str) -> Violations {
 /// Runs all phases.
 fn play(hosts: &mut Hosts<'_>, nemesis: &mut Nemesis) -> Result<Replicas, String> {
     let ctx = hosts.ctx;
-    let are_connected = |ctx: &Context| ctx.gateways.lock().iter().all(|gateway| gateway.is_connected);
-    hosts.until(FORMING_MAX, "the cluster is not formed", are_connected)?;
+    connect_gateways(hosts)?;
+    if ctx.is_aged() {
+        past::live_through(hosts, ctx.random(3))?;
+    }
+    let before = Evidence::of(&ctx.history.lock());
     ctx.enter(Phase::Load);
     let end = hosts.elapsed + LOAD_TIME;
     while hosts.elapsed < end {
@@ -173,7 +181,9 @@ fn play(hosts: &mut Hosts<'_>, nemesis: &mut Nemesis) -> Result<Replicas, String
     let served_everywhere = usize::try_from(NODES * u64::from(SHARDS)).expect("few shards");
     hosts.until(SERVING_MAX, "a shard does not serve at a node", |ctx| ctx.served.lock().len() == served_everywhere)?;
     // Faults may have kept the cluster down for most of the load, which therefore continues.
-    hosts.until(LOAD_TIME, "clients have had too few answers", |ctx| has_evidence(&ctx.history.lock()))?;
+    hosts.until(LOAD_TIME, "clients have had too few answers", |ctx| {
+        Evidence::of(&ctx.history.lock()).is_enough_since(&before)
+    })?;
     ctx.enter(Phase::Quiet);
     hosts.until(QUIET_MAX, "the city is not quiet, or its replicas differ", is_quiet)?;
     let replicas = replicas(ctx);
@@ -202,6 +212,13 @@ fn play(hosts: &mut Hosts<'_>, nemesis: &mut Nemesis) -> Result<Replicas, String
     }
     drop(history);
     Ok(replicas)
+}
+
+/// Runs until all gateways have connected to a cluster that has just started.
+fn connect_gateways(hosts: &mut Hosts<'_>) -> Result<(), String> {
+    hosts.ctx.gateways.lock().iter_mut().for_each(|gateway| gateway.is_connected = false);
+    let are_connected = |ctx: &Context| ctx.gateways.lock().iter().all(|gateway| gateway.is_connected);
+    hosts.until(FORMING_MAX, "the cluster is not formed", are_connected)
 }
 
 /// Whether clients have finished, commands have ended, and all replicas of each shard are at the same index.

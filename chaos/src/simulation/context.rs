@@ -16,10 +16,12 @@ use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use tempfile::TempDir;
+use tokio::sync::Notify;
 
 use super::gateway::{self, Gateway};
 use super::history::History;
 use super::network::Network;
+use super::past::{BACKUP_DIR, Backup};
 use super::ports::{SeededRandom, SkewedClock, Time};
 use super::shelves;
 use super::tls::Authority;
@@ -28,6 +30,8 @@ pub(super) const NODES: u64 = 3;
 pub(super) const SHARDS: u32 = 3;
 /// In one of this many seeds, the cluster has the previous version until node 1 restarts.
 const UPGRADE_SEEDS: u64 = 4;
+/// In one of this many seeds, the cluster has a past.
+const AGED_SEEDS: u64 = 3;
 /// One for each shard.
 pub(super) const DISTRICTS: [&str; 3] = ["centrum", "havn", "vest"];
 /// More than nodes, so that some share one.
@@ -52,6 +56,8 @@ pub(super) enum Phase {
     Quiet,
     /// Nothing new is written; feeds are read from their beginning.
     Reading,
+    /// Nothing new is written, and a node takes a backup.
+    BackingUp,
     /// Writes that are not judged push all earlier history into files. Then these are read.
     Recording,
 }
@@ -76,12 +82,13 @@ pub(crate) struct StoreCounts {
     pub(crate) restarts: u64,
 }
 
-/// A node over all its incarnations.
+/// A node over all its incarnations. The simulation calls it by its first id.
 pub(super) struct SimulatedNode {
+    /// Its present id in the cluster.
+    pub(super) id: u64,
     pub(super) clock: SkewedClock,
     pub(super) disk: MemoryStorage,
     dir: TempDir,
-    tls: TlsIdentity,
     lives: u64,
     /// Calls of its desks that wait for an answer.
     pub(super) calls: u32,
@@ -89,17 +96,32 @@ pub(super) struct SimulatedNode {
     pub(super) city: Option<City>,
 }
 
+impl SimulatedNode {
+    pub(super) fn wipe(&mut self) {
+        self.disk = MemoryStorage::new();
+        self.dir = empty_dir();
+    }
+}
+
+fn empty_dir() -> TempDir {
+    tempfile::tempdir().expect("the machine has a temporary directory")
+}
+
 pub(super) struct Context {
     seed: u64,
     disk: Disk,
+    authority: Authority,
     pub(super) time: Time,
     pub(super) network: Network,
     phase: Mutex<Phase>,
+    phase_changed: Notify,
     pub(super) nodes: Mutex<BTreeMap<u64, SimulatedNode>>,
     pub(super) gateways: Mutex<Vec<Gateway>>,
     /// The node that serves the subscriber of each shard.
     pub(super) subscriptions: Mutex<BTreeMap<u32, u64>>,
     pub(super) history: Mutex<History>,
+    /// Empty until it is taken.
+    pub(super) backup: Mutex<Backup>,
     /// Node and shard of successful writes after all faults were undone.
     pub(super) served: Mutex<BTreeSet<(u64, u32)>>,
     /// The events, line by line; identical for two runs of one seed.
@@ -128,12 +150,12 @@ pub(super) fn another(node: u64, random: &mut StdRng) -> u64 {
 
 impl Context {
     pub(super) fn new(seed: u64, disk: Disk) -> Arc<Self> {
-        let (time, authority) = (Time::default(), Authority::new());
+        let time = Time::default();
         let node = |node: u64| SimulatedNode {
+            id: node,
             clock: SkewedClock::new(time.clone()),
             disk: MemoryStorage::new(),
-            dir: tempfile::tempdir().expect("the machine has a temporary directory"),
-            tls: authority.identity(node),
+            dir: empty_dir(),
             lives: 0,
             calls: 0,
             city: None,
@@ -144,13 +166,16 @@ impl Context {
         Arc::new(Self {
             seed,
             disk,
+            authority: Authority::new(),
             time,
             network: Network::new(StdRng::seed_from_u64(seed)),
             phase: Mutex::new(Phase::Forming),
+            phase_changed: Notify::new(),
             nodes: Mutex::new(nodes),
             gateways: Mutex::new(gateways),
             subscriptions: Mutex::new((1..=SHARDS).zip((1..=NODES).cycle()).collect()),
             history: Mutex::default(),
+            backup: Mutex::default(),
             served: Mutex::default(),
             trace: Mutex::default(),
             stores: Mutex::default(),
@@ -170,7 +195,18 @@ impl Context {
 
     pub(super) fn enter(&self, phase: Phase) {
         *self.phase.lock() = phase;
+        self.phase_changed.notify_waiters();
         self.note(&format!("{phase:?}"));
+    }
+
+    pub(super) async fn until_phase(&self, phase: Phase) {
+        while self.phase() != phase {
+            self.phase_changed.notified().await;
+        }
+    }
+
+    pub(super) fn is_aged(&self) -> bool {
+        self.seed.is_multiple_of(AGED_SEEDS)
     }
 
     pub(super) fn note(&self, what: &str) {
@@ -187,8 +223,7 @@ impl Context {
     /// Makes `node` write a checkpoint of `shard` and truncate its log, up to what the shard's subscriber has received
     /// and some node has in its files of history. Other nodes may then have to copy those files.
     pub(super) fn compact(&self, node: u64, shard: ShardId) {
-        let history = self.history.lock();
-        let given = history.subscribed.get(&shard.0).and_then(|feed| feed.last()).map_or(0, |last| last.0);
+        let given = self.history.lock().cursor(shard.0);
         let filed = (1..=NODES).map(|node| shelves::complete_until(&self.history_dir(node, shard))).max().unwrap_or(0);
         let upto = if shard == ShardId::META { LogIndex(u64::MAX) } else { LogIndex(given.min(filed)) };
         self.compactions.lock().entry(node).or_default().push_back((shard, upto));
@@ -246,14 +281,18 @@ impl Context {
         let ports = Ports {
             clock: Arc::new(staged.clock.clone()),
             random: Arc::new(SeededRandom::new(self.random(life).random())),
-            transport: self.network.interface(node, address(node)),
+            transport: self.network.interface(node, address(staged.id)),
             storage,
             execution: Execution::CallersRuntime,
         };
         let dir = staged.dir.path().to_owned();
         let is_older = self.seed.is_multiple_of(UPGRADE_SEEDS) && node == 1 && staged.lives == 1;
         let version_max = if is_older { VERSION_MAX - 1 } else { VERSION_MAX };
-        Life { number: life, config: config(node), version_max, identity: staged.tls.clone(), ports, dir }
+        let mut config = config(staged.id);
+        if staged.id == node && !self.backup.lock().is_empty() {
+            config.cluster.restore_from = BACKUP_DIR.to_owned();
+        }
+        Life { number: life, config, version_max, identity: self.authority.identity(staged.id), ports, dir }
     }
 
     /// The devices of all gateways' districts with their shards, as far as this city knows them.
@@ -277,6 +316,7 @@ pub(super) fn lamp_name(district: &str, gateway: usize) -> String {
 
 fn config(node: u64) -> Config {
     let initial: Vec<_> = (1..=NODES).map(|id| format!("{{ id = {id}, peer_address = '{}' }}", address(id))).collect();
+    let members: Vec<_> = (1..=NODES).map(address).collect();
     let text = format!(
         "id = {node}
         zone = 'zone-{node}'
@@ -291,6 +331,7 @@ fn config(node: u64) -> Config {
         telemetry.log_filter = 'off'
         [cluster]
         initial = [{initial}]
+        join = {members:?}
         shards = {SHARDS}
         election_timeout_min_ms = 500
         election_timeout_max_ms = 1000",

@@ -51,7 +51,7 @@ pub(super) async fn run(ctx: Arc<Context>, city: City, node: u64, name: String, 
 
 /// After all faults are undone, writes to each shard through `city` until that succeeds.
 pub(super) async fn probe(ctx: Arc<Context>, city: City, node: u64) {
-    ctx.until(|ctx| ctx.phase() == Phase::Healed).await;
+    ctx.until_phase(Phase::Healed).await;
     for (shard, device) in Context::devices(&city) {
         while !ctx.served.lock().contains(&(node, shard.0)) {
             if write(&ctx, &city, shard, &device).await {

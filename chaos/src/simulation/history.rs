@@ -92,6 +92,8 @@ pub(super) struct History {
     pub(super) executed: BTreeSet<String>,
     /// The feed that one subscriber of each shard received, also across failures of the nodes that served it.
     pub(super) subscribed: BTreeMap<u32, Feed>,
+    /// The index after which the log of each shard continued when it was restored.
+    pub(super) restored: BTreeMap<u32, u64>,
     /// Each node's feed, by node and shard.
     pub(super) feeds: BTreeMap<(u64, u32), Feed>,
     /// The first index of feeds that lack their beginning.
@@ -108,6 +110,12 @@ impl History {
         let registers = self.registers.values();
         let operations: usize = registers.map(|register| register.writes.len() + register.reads.len()).sum();
         (self.totals.len() + operations + self.issued.len()) as u64
+    }
+
+    /// The index after which the subscriber of `shard` continues.
+    pub(super) fn cursor(&self, shard: u32) -> u64 {
+        let received = self.subscribed.get(&shard).and_then(|feed| Some(feed.last()?.0));
+        received.max(self.restored.get(&shard).copied()).unwrap_or(0)
     }
 
     pub(super) fn sent_to(&self, shard: u32) -> impl Iterator<Item = &SentReading> {

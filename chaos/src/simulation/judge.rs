@@ -86,14 +86,31 @@ pub(super) fn judge(history: &History, replicas: &Replicas) -> Violations {
     found
 }
 
-/// Whether clients have had enough answers for a verdict.
-pub(super) fn has_evidence(history: &History) -> bool {
-    let writes: usize = history.registers.values().map(|register| register.applied().count()).sum();
-    let reads: usize = history.registers.values().map(|register| register.reads.len()).sum();
-    history.totals.len() as u64 >= ACKNOWLEDGEMENTS_MIN
-        && writes as u64 >= WRITES_MIN
-        && reads as u64 >= READS_MIN
-        && accepted_commands(history) >= COMMANDS_MIN
+/// How many answers of each kind clients have had.
+pub(super) struct Evidence {
+    acknowledgements: u64,
+    writes: u64,
+    reads: u64,
+    commands: u64,
+}
+
+impl Evidence {
+    pub(super) fn of(history: &History) -> Self {
+        Self {
+            acknowledgements: history.totals.len() as u64,
+            writes: history.registers.values().map(|register| register.applied().count() as u64).sum(),
+            reads: history.registers.values().map(|register| register.reads.len() as u64).sum(),
+            commands: accepted_commands(history),
+        }
+    }
+
+    /// Whether the answers since `before` are enough for a verdict.
+    pub(super) fn is_enough_since(&self, before: &Self) -> bool {
+        self.acknowledgements >= before.acknowledgements + ACKNOWLEDGEMENTS_MIN
+            && self.writes >= before.writes + WRITES_MIN
+            && self.reads >= before.reads + READS_MIN
+            && self.commands >= before.commands + COMMANDS_MIN
+    }
 }
 
 fn accepted_commands(history: &History) -> u64 {
@@ -129,12 +146,23 @@ fn check_feeds<'h>(history: &'h History, replicas: &Replicas, shard: u32, found:
     if let Some(place) = feed.windows(2).position(|pair| pair[0].0 >= pair[1].0) {
         found.broken(format!("the feed of shard {shard} goes back behind index {}", feed[place].0));
     }
-    let mut state = ShardState::default();
-    feed.iter().for_each(|(index, facts)| state.apply(LogIndex(*index), facts));
+    let state = replay(feed, history.restored.get(&shard).copied());
     if replicas.pages.get(&shard) != Some(&pages(&state)) {
         found.broken(format!("the feed of shard {shard} does not make the state that its replicas have"));
     }
     feed
+}
+
+/// The state that `feed` produces, with a restore at the index `restored`.
+fn replay(feed: &Feed, mut restored: Option<u64>) -> ShardState {
+    let mut state = ShardState::default();
+    for (index, facts) in feed {
+        if let Some(restored) = restored.take_if(|restored| *restored < *index) {
+            state.inherit(LogIndex(restored));
+        }
+        state.apply(LogIndex(*index), facts);
+    }
+    state
 }
 
 /// The writes to each device's level in a feed, in order.

@@ -14,7 +14,7 @@ use rand::RngExt as _;
 use rand::rngs::StdRng;
 
 use super::context::{Context, DISTRICTS, GATEWAYS, Life, Phase, SHARDS, lamp_name};
-use super::{desk, gateway, shelves};
+use super::{desk, gateway, past, shelves};
 
 /// Number of concurrent desks at a node.
 const DESKS: u64 = 2;
@@ -59,6 +59,7 @@ pub(super) async fn run(ctx: Arc<Context>, node: u64) {
     }
     clients.push(Box::pin(compact(Arc::clone(&ctx), city.clone(), node)));
     clients.push(Box::pin(desk::probe(Arc::clone(&ctx), city.clone(), node)));
+    clients.push(Box::pin(past::administer(&ctx, &server, node)));
     while clients.next().await.is_some() {}
 }
 
@@ -67,7 +68,7 @@ async fn subscribe(ctx: Arc<Context>, city: City, node: u64, shard: ShardId) {
     let is_home = |ctx: &Context| ctx.subscriptions.lock()[&shard.0] == node;
     loop {
         ctx.until(is_home).await;
-        let cursor = ctx.history.lock().subscribed.get(&shard.0).and_then(|feed| Some(feed.last()?.0)).unwrap_or(0);
+        let cursor = ctx.history.lock().cursor(shard.0);
         let mut feed = city.feed(shard, LogIndex(cursor));
         while is_home(&ctx) {
             let next = tokio::select! {
@@ -103,7 +104,7 @@ async fn compact(ctx: Arc<Context>, city: City, node: u64) {
 
 /// Reads the feed of `shard` from its beginning, in the phase for reading.
 async fn read_feed(ctx: Arc<Context>, city: City, node: u64, shard: ShardId) {
-    ctx.until(|ctx| ctx.phase() == Phase::Reading).await;
+    ctx.until_phase(Phase::Reading).await;
     let (Some(handle), Some(view)) = (city.cluster().shard(shard), city.view(shard)) else { return };
     let begin = handle.first_index().0;
     let mut reader = handle.feed::<ShardState>(LogIndex(begin.saturating_sub(1)));
@@ -126,9 +127,9 @@ async fn read_feed(ctx: Arc<Context>, city: City, node: u64, shard: ShardId) {
 
 /// Reads the node's own history of the shard of `district`, once its files have all entries that are judged.
 async fn read_history(ctx: Arc<Context>, city: City, node: u64, district: &str) {
-    ctx.until(|ctx| ctx.phase() == Phase::Recording).await;
+    ctx.until_phase(Phase::Recording).await;
     let shard = city.shard_of(district).expect("the district has served at this node");
-    let last = ctx.history.lock().subscribed.get(&shard.0).and_then(|feed| Some(feed.last()?.0)).unwrap_or(0);
+    let last = ctx.history.lock().cursor(shard.0);
     let dir = ctx.history_dir(node, shard);
     while shelves::complete_until(&dir) < last {
         desk::fill_history(&ctx, &city, shard, &lamp_name(district, 0)).await;

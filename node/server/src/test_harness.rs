@@ -36,7 +36,8 @@ pub struct TestNode {
 
 impl TestNode {
     /// Returns when the node serves. Logs and checkpoints are in `config.data_dir` of the ports' storage; all other
-    /// files are in the real directory `dir`.
+    /// files are in the real directory `dir`. `cluster.restore_from` is a directory of that storage, with the shards'
+    /// backups.
     pub async fn start(
         mut config: Config,
         version_max: u32,
@@ -45,7 +46,9 @@ impl TestNode {
         dir: &Path,
         languages: Languages,
     ) -> Result<Self, NodeError> {
-        let settings = ClusterConfig { version_max, ..config.for_cluster(identity, None) };
+        let backup_dir = &config.cluster.restore_from;
+        let restore_from = (!backup_dir.is_empty()).then(|| PathBuf::from(backup_dir));
+        let settings = ClusterConfig { version_max, ..config.for_cluster(identity, restore_from) };
         config.data_dir = dir.to_owned();
         let telemetry = Telemetry::start(&config.telemetry, &config.who())?;
         let history = History::new(dir.join(HISTORY), config.history.clone(), languages);
@@ -83,6 +86,11 @@ impl TestNode {
     pub fn api_as(&self, client: &str) -> Router {
         let session = Session { client: client.to_owned(), control: true, identity: String::new(), is_personal: false };
         self.api.clone().layer(Extension(session))
+    }
+
+    /// The name and content of the file in which a backup gets the rows that are only in memory.
+    pub async fn unwritten_history(&self, shard: ShardId) -> anyhow::Result<Option<(String, Vec<u8>)>> {
+        self.history.unwritten(shard).await
     }
 
     /// The directory with the history of `shard`, for a node that was started with `dir`.

@@ -27,7 +27,7 @@ pub(in crate::simulation) struct Gateway {
     number: usize,
     /// The node that it uses.
     pub(in crate::simulation) home: u64,
-    /// Its lamps were attached at least once.
+    /// Its lamps were attached at least once in this cluster.
     pub(in crate::simulation) is_connected: bool,
     /// Empty until a node has opened it.
     stream: String,

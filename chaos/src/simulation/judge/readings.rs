@@ -29,20 +29,20 @@ pub(super) fn check_readings(history: &History, shard: u32, feed: &Feed, nodes: 
 /// Those that gateways have sent, in the order of the feed.
 fn readings_of(feed: &Feed) -> Vec<FoundReading> {
     let mut names = BTreeMap::new();
-    // Services report values about themselves.
-    let mut services = BTreeSet::new();
+    // Services report values about themselves, and about records such as alarms.
+    let mut others = BTreeSet::new();
     let mut readings = Vec::new();
     for fact in feed.iter().flat_map(|(_, facts)| &facts.facts) {
         match &fact.fact {
-            Some(Fact::DeviceRegistered(registered)) if registered.class == Class::Service as u32 => {
-                services.insert(registered.device);
+            Some(Fact::DeviceRegistered(registered)) if registered.class != Class::Device as u32 => {
+                others.insert(registered.device);
             }
             Some(Fact::DeviceRegistered(registered)) => {
                 names.insert(registered.device, registered.name.clone());
             }
             Some(Fact::ReadingsReported(reported)) => {
                 let reported = reported.readings.iter().flat_map(Readings::iter);
-                for reading in reported.filter(|it| it.attribute != REASON && !services.contains(&it.device.0)) {
+                for reading in reported.filter(|it| it.attribute != REASON && !others.contains(&it.device.0)) {
                     let device = names.get(&reading.device.0).cloned();
                     let observation = Observation {
                         device: device.unwrap_or_else(|| format!("device {}", reading.device.0)),

@@ -10,7 +10,7 @@ use tokio::time::sleep;
 
 use super::query::catch_up;
 use super::replica::Replica;
-use super::{History, RETRY_PAUSE};
+use super::{History, RETRY_PAUSE, run_blocking};
 
 /// Pauses for which a backup waits while a file is being written.
 const WRITE_PAUSES_MAX: usize = 30;
@@ -42,7 +42,8 @@ impl History {
             return Ok(None);
         }
         let name = file_name((draft.first(), draft.last()));
-        Ok(Some((name, spawn_blocking(move || draft.to_file()).await??)))
+        let content = run_blocking(&replica.city, move || draft.to_file()).await.context("the node stops")??;
+        Ok(Some((name, content)))
     }
 }
 
