@@ -109,6 +109,10 @@ pub(crate) enum Violation {
     RegisterWentBack { device: String, at: FeedPosition, before: FeedPosition },
     #[error("{device}: at {at} a read shows {shown:?}, the last write was {written}")]
     RegisterShowsWrongValue { device: String, at: FeedPosition, shown: Option<u64>, written: u64 },
+    #[error("shard {shard} has dated a fact {ahead_us} µs in the future")]
+    FactInFuture { shard: u32, ahead_us: i64 },
+    #[error("node {node} would have deleted what was due {ahead_us} µs in the future")]
+    FutureConfirmed { node: u64, ahead_us: i64 },
     #[error("shard {shard} took no write for {waited_s} s")]
     ShardNotServing { shard: u32, waited_s: u64 },
     #[error("feed of shard {shard}: {reader} has index {other_index:?} where node 1 has {index:?}")]

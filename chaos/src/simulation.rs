@@ -40,7 +40,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use crate::check::{ReplicaHash, Violation, Violations};
 use context::{Context, Disk, NODES, Phase, SHARDS, StoreCounts};
 use hosts::Hosts;
-use judge::{Evidence, Replicas, judge, pages};
+use judge::{Evidence, Replicas, check_clocks, is_time_right, judge, pages};
 use nemesis::Nemesis;
 
 const FORMING_MAX: Duration = Duration::from_secs(60);
@@ -48,6 +48,8 @@ const FORMING_MAX: Duration = Duration::from_secs(60);
 const LOAD_TIME: Duration = Duration::from_secs(10);
 /// After the last fault, every shard must serve at every node within this time.
 const SERVING_MAX: Duration = Duration::from_secs(20);
+/// After that, no effect of a wrong clock may last longer than this.
+const CORRECTION_MAX: Duration = Duration::from_secs(20);
 /// By then clients must have finished, commands ended, and replicas converged.
 const QUIET_MAX: Duration = Duration::from_secs(30);
 const READING_MAX: Duration = Duration::from_secs(10);
@@ -157,6 +159,7 @@ fn align_task_ids() {
 fn broken_off(ctx: &Context, reason: &str) -> Violations {
     let mut violations = Violations::default();
     let history = ctx.history.lock();
+    check_clocks(&history, &mut violations);
     history.broken.iter().for_each(|what| violations.broken(what.clone()));
     violations.add(Violation::DrillAborted { reason: reason.to_owned() });
     violations
@@ -172,7 +175,7 @@ fn play(hosts: &mut Hosts<'_>, nemesis: &mut Nemesis) -> Result<Replicas, String
     let before = Evidence::of(&ctx.history.lock());
     ctx.enter(Phase::Load);
     let end = hosts.elapsed + LOAD_TIME;
-    while hosts.elapsed < end {
+    while hosts.elapsed < end || nemesis.is_clock_far_off() {
         nemesis.step(hosts);
         hosts.tick()?;
     }
@@ -180,6 +183,7 @@ fn play(hosts: &mut Hosts<'_>, nemesis: &mut Nemesis) -> Result<Replicas, String
     ctx.enter(Phase::Healed);
     let served_everywhere = usize::try_from(NODES * u64::from(SHARDS)).expect("few shards");
     hosts.until(SERVING_MAX, "a shard does not serve at a node", |ctx| ctx.served.lock().len() == served_everywhere)?;
+    hosts.until(CORRECTION_MAX, "a node or a shard has a wrong time", |ctx| is_time_right(&ctx.history.lock()))?;
     // Faults may have kept the cluster down for most of the load, which therefore continues.
     hosts.until(LOAD_TIME, "clients have had too few answers", |ctx| {
         Evidence::of(&ctx.history.lock()).is_enough_since(&before)

@@ -20,6 +20,7 @@ fn the_kept_seeds_hold_and_a_seed_repeats_itself() {
     assert!(told.iter().any(|told| count(told, "restarts") > 0), "no replica ever started from a checkpoint");
     assert!(told.iter().any(|told| told.contains("  aged  ")), "no cluster had a past");
     assert!(told.iter().any(|told| told.contains(" pause: ")), "no process was ever paused");
+    assert!(told.iter().any(|told| told.contains("wrong clock at boot")), "no node booted with a wrong clock");
     let again = play(seeds[0]);
     let differs = told[0].lines().zip(again.lines()).find(|(one, other)| one != other);
     assert_eq!(differs, None);

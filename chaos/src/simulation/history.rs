@@ -73,6 +73,20 @@ pub(super) struct ArrivedCommand {
     pub(super) deadline_us: i64,
 }
 
+/// How far a time was ahead of the true one when it was seen.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct TimeError {
+    pub(super) highest_us: i64,
+    pub(super) latest_us: i64,
+}
+
+impl TimeError {
+    pub(super) fn note(&mut self, ahead_us: i64) {
+        self.highest_us = self.highest_us.max(ahead_us);
+        self.latest_us = ahead_us;
+    }
+}
+
 /// Entries of a shard's feed, oldest first.
 pub(super) type Feed = Vec<(u64, Arc<Facts>)>;
 
@@ -100,6 +114,12 @@ pub(super) struct History {
     pub(super) begins: BTreeMap<(u64, u32), u64>,
     /// The readings in each node's files of history, by node and shard.
     pub(super) recorded: BTreeMap<(u64, u32), Vec<FoundReading>>,
+    /// The times of each shard's facts, when its subscriber received them.
+    pub(super) shard_times: BTreeMap<u32, TimeError>,
+    /// The time by which each node works.
+    pub(super) node_times: BTreeMap<u64, TimeError>,
+    /// The time by which each node deletes.
+    pub(super) confirmed_times: BTreeMap<u64, TimeError>,
     /// Answers that no client may get.
     pub(super) broken: Vec<String>,
 }

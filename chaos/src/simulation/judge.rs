@@ -3,6 +3,7 @@
 //! The feed is the reference: it must be the same on every node and produce the nodes' state. Then every promise is
 //! checked against it.
 
+mod clocks;
 mod readings;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,6 +19,7 @@ use crate::check::{
     CommandAudit, Deed, DeliveredCommand, Deliveries, FeedPosition, IssueOutcome, IssuedCommand, RegisterHistory,
     RegisterRead, ReplicaHash, Violation, Violations, WriteOutcome, check_registers, check_replicas, is_end,
 };
+pub(super) use clocks::{check_clocks, is_time_right};
 use readings::check_readings;
 
 /// Minimum evidence of each kind for a valid verdict.
@@ -59,6 +61,7 @@ pub(super) struct Replicas {
 
 pub(super) fn judge(history: &History, replicas: &Replicas) -> Violations {
     let mut found = Violations::default();
+    check_clocks(history, &mut found);
     history.broken.iter().for_each(|what| found.broken(what.clone()));
     let placed = (1..=replicas.shards).map(|shard| (shard, (1..=replicas.nodes).collect())).collect();
     found.append(check_replicas(&replicas.hashes, &placed));

@@ -16,6 +16,16 @@ use super::network::Link;
 /// Concurrent faults.
 const ACTIVE_MAX: usize = 2;
 
+/// The largest error that the clock of a running node gets.
+pub(super) const SKEW_MAX_US: i64 = 3_000_000;
+const HOUR_US: i64 = 3_600 * 1_000_000;
+const DAY_US: i64 = 24 * HOUR_US;
+/// Errors of clocks at boot: local time for UTC, dates beyond the retention of history, and an empty battery.
+const BOOT_ERRORS_US: [i64; 6] =
+    [2 * HOUR_US, -2 * HOUR_US, 100 * DAY_US, 100 * DAY_US + 2 * HOUR_US, 365 * DAY_US, -9_000 * DAY_US];
+/// The share of simulations in which a node boots with a wrong clock.
+const WRONG_BOOT_CHANCE: f64 = 0.4;
+
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Fault {
     /// These nodes lose power: what was not synced is lost or torn.
@@ -32,6 +42,8 @@ pub(super) enum Fault {
     Slow(u64, u64, Duration),
     /// The node's clock is ahead by this many microseconds.
     WrongClock(u64, i64),
+    /// The same for a node that is about to boot, by hours or years.
+    BootClock(u64, i64),
     /// Each sync takes this long.
     SlowDisk(u64, Duration),
     /// All messages to and from the node arrive only after the fault. Its timers and its disk continue.
@@ -55,7 +67,7 @@ impl Fault {
         match self {
             Self::PowerCut(_) | Self::Kill(_) => Class::Death,
             Self::Cut { .. } | Self::Isolate(_) | Self::Hold(..) | Self::Slow(..) | Self::Stall(_) => Class::Network,
-            Self::WrongClock(..) => Class::Clock,
+            Self::WrongClock(..) | Self::BootClock(..) => Class::Clock,
             Self::SlowDisk(..) => Class::Disk,
             Self::Pause(_) => Class::Pause,
         }
@@ -63,7 +75,7 @@ impl Fault {
 
     fn name(&self) -> &'static str {
         match self {
-            Self::PowerCut(nodes) if nodes.len() > 1 => "power cut of all",
+            Self::PowerCut(nodes) if nodes.len() as u64 == NODES => "power cut of all",
             Self::PowerCut(_) => "power cut",
             Self::Kill(_) => "kill",
             Self::Cut { is_one_way: true, .. } => "one-way cut",
@@ -72,6 +84,7 @@ impl Fault {
             Self::Hold(..) => "held link",
             Self::Slow(..) => "slow link",
             Self::WrongClock(..) => "wrong clock",
+            Self::BootClock(..) => "wrong clock at boot",
             Self::SlowDisk(..) => "slow disk",
             Self::Stall(_) => "stall",
             Self::Pause(_) => "pause",
@@ -95,7 +108,7 @@ impl Fault {
                 4 => Self::Stall(node),
                 _ => Self::Slow(node, other, Duration::from_millis(random.random_range(30..400))),
             },
-            Class::Clock => Self::WrongClock(node, random.random_range(-3_000_000..3_000_000)),
+            Class::Clock => Self::WrongClock(node, random.random_range(-SKEW_MAX_US..SKEW_MAX_US)),
             Class::Pause => Self::Pause(node),
             Class::Disk => Self::SlowDisk(node, Duration::from_millis(random.random_range(20..400))),
         }
@@ -120,7 +133,9 @@ impl fmt::Display for Fault {
             Self::Cut { from, to, .. } => write!(f, "{}: {from} to {to}", self.name()),
             Self::Hold(one, other) => write!(f, "{}: {one} and {other}", self.name()),
             Self::Slow(one, other, time) => write!(f, "{}: {one} and {other}, {time:?}", self.name()),
-            Self::WrongClock(node, ahead_us) => write!(f, "{}: {node} is {ahead_us} µs ahead", self.name()),
+            Self::WrongClock(node, ahead_us) | Self::BootClock(node, ahead_us) => {
+                write!(f, "{}: {node} is {ahead_us} µs ahead", self.name())
+            }
             Self::SlowDisk(node, time) => write!(f, "{}: {node}, {time:?}", self.name()),
         }
     }
@@ -130,6 +145,8 @@ pub(super) struct Nemesis {
     random: StdRng,
     active: Vec<(i64, Fault)>,
     next_us: i64,
+    /// Turns until the one in which a node boots with a wrong clock, if one is to come.
+    turns_to_wrong_boot: Option<u32>,
     next_compaction_us: i64,
     made: BTreeMap<&'static str, u64>,
 }
@@ -139,8 +156,16 @@ fn others(node: u64) -> impl Iterator<Item = u64> {
 }
 
 impl Nemesis {
-    pub(super) fn new(random: StdRng) -> Self {
-        Self { random, active: Vec::new(), next_us: 0, next_compaction_us: 0, made: BTreeMap::new() }
+    pub(super) fn new(mut random: StdRng) -> Self {
+        let turns_to_wrong_boot = random.random_bool(WRONG_BOOT_CHANCE).then(|| random.random_range(1..5));
+        Self {
+            random,
+            turns_to_wrong_boot,
+            active: Vec::new(),
+            next_us: 0,
+            next_compaction_us: 0,
+            made: BTreeMap::new(),
+        }
     }
 
     /// Number of faults by kind.
@@ -160,6 +185,11 @@ impl Nemesis {
             return;
         }
         self.next_us = ctx.time.after(Duration::from_millis(self.random.random_range(200..1_500)));
+        let is_wrong_boot = self.turns_to_wrong_boot == Some(0);
+        self.turns_to_wrong_boot = self.turns_to_wrong_boot.and_then(|turns| turns.checked_sub(1));
+        if is_wrong_boot {
+            return self.boot_with_wrong_clock(hosts);
+        }
         let classes =
             [Class::Death, Class::Death, Class::Network, Class::Network, Class::Clock, Class::Disk, Class::Pause]
                 .into_iter()
@@ -172,6 +202,36 @@ impl Nemesis {
             let time = fault.time(&mut self.random);
             self.begin(fault, time, hosts);
         }
+    }
+
+    /// A node returns from a power cut with a wrong clock. Mostly all nodes have lost power and another one is late, so
+    /// that two clocks disagree without a majority. The clock is corrected before or after the third node starts.
+    fn boot_with_wrong_clock(&mut self, hosts: &mut Hosts<'_>) {
+        self.heal(hosts);
+        let node = self.random.random_range(1..=NODES);
+        let outage = Duration::from_millis(self.random.random_range(200..1_000));
+        if self.random.random_bool(0.75) {
+            let late = another(node, &mut self.random);
+            let delay = self.repair_time();
+            self.begin(Fault::PowerCut(others(late).collect()), outage, hosts);
+            self.begin(Fault::PowerCut(vec![late]), outage + delay, hosts);
+        } else {
+            self.begin(Fault::PowerCut(vec![node]), outage, hosts);
+        }
+        let ahead_us = *BOOT_ERRORS_US.choose(&mut self.random).expect("there are errors");
+        let delay = self.repair_time();
+        self.begin(Fault::BootClock(node, ahead_us), outage + delay, hosts);
+    }
+
+    /// Long enough for an election, and sometimes for nodes to accept a new time.
+    fn repair_time(&mut self) -> Duration {
+        let millis = if self.random.random_bool(0.25) { 12_000..15_000 } else { 3_000..6_000 };
+        Duration::from_millis(self.random.random_range(millis))
+    }
+
+    /// Whether a node has booted with a wrong clock that is not corrected yet.
+    pub(super) fn is_clock_far_off(&self) -> bool {
+        self.active.iter().any(|(_, fault)| matches!(fault, Fault::BootClock(..)))
     }
 
     /// Occasionally makes most nodes write checkpoints and truncate their logs. A replica that still needs them must
@@ -216,7 +276,9 @@ fn make(fault: &Fault, hosts: &mut Hosts<'_>) {
         Fault::Hold(one, other) => ctx.network.set(one, other, Link::Held),
         Fault::Slow(one, other, time) => ctx.network.set(one, other, Link::Slow(time)),
         Fault::Stall(node) => others(node).for_each(|other| ctx.network.set(node, other, Link::Held)),
-        Fault::WrongClock(node, ahead_us) => ctx.node(node).clock.set_ahead_us(ahead_us),
+        Fault::WrongClock(node, ahead_us) | Fault::BootClock(node, ahead_us) => {
+            ctx.node(node).clock.set_ahead_us(ahead_us)
+        }
         Fault::SlowDisk(node, time) => ctx.node(node).disk.set_sync_time(time),
         Fault::Pause(node) => hosts.set_paused(node, true),
     }
@@ -231,7 +293,7 @@ fn undo(fault: &Fault, hosts: &mut Hosts<'_>) {
         Fault::Cut { .. } | Fault::Isolate(_) | Fault::Hold(..) | Fault::Slow(..) | Fault::Stall(_) => {
             ctx.network.repair()
         }
-        Fault::WrongClock(node, _) => ctx.node(node).clock.set_ahead_us(0),
+        Fault::WrongClock(node, _) | Fault::BootClock(node, _) => ctx.node(node).clock.set_ahead_us(0),
         Fault::SlowDisk(node, _) => ctx.node(node).disk.set_sync_time(Duration::ZERO),
         Fault::Pause(node) => hosts.set_paused(node, false),
     }

@@ -20,6 +20,7 @@ use super::{desk, gateway, past, shelves};
 const DESKS: u64 = 2;
 /// Long enough for history to read the new entries.
 const FILLING_PAUSE: Duration = Duration::from_millis(250);
+const WATCH_INTERVAL: Duration = Duration::from_millis(100);
 
 /// No client of a simulation reads a text.
 static LANGUAGES: LazyLock<Languages> = LazyLock::new(|| Source { built_in: &[], town: None }.read().0);
@@ -60,6 +61,7 @@ pub(super) async fn run(ctx: Arc<Context>, node: u64) {
     clients.push(Box::pin(compact(Arc::clone(&ctx), city.clone(), node)));
     clients.push(Box::pin(desk::probe(Arc::clone(&ctx), city.clone(), node)));
     clients.push(Box::pin(past::administer(&ctx, &server, node)));
+    clients.push(Box::pin(watch_time(&ctx, &city, node)));
     while clients.next().await.is_some() {}
 }
 
@@ -78,8 +80,11 @@ async fn subscribe(ctx: Arc<Context>, city: City, node: u64, shard: ShardId) {
             };
             match next {
                 Ok(entries) => {
-                    let entries = entries.into_iter().map(|entry| (entry.index.0, entry.facts));
-                    ctx.history.lock().subscribed.entry(shard.0).or_default().extend(entries);
+                    let mut history = ctx.history.lock();
+                    for entry in entries {
+                        history.shard_times.entry(shard.0).or_default().note(entry.facts.time_us - ctx.time.now_us());
+                        history.subscribed.entry(shard.0).or_default().push((entry.index.0, entry.facts));
+                    }
                 }
                 Err(failure) => {
                     ctx.note(&format!("the feed of {shard} at node-{node}: {}", failure.message));
@@ -88,6 +93,21 @@ async fn subscribe(ctx: Arc<Context>, city: City, node: u64, shard: ShardId) {
                 }
             }
         }
+    }
+}
+
+/// Compares the node's times with the true one.
+async fn watch_time(ctx: &Context, city: &City, node: u64) {
+    loop {
+        tokio::time::sleep(WATCH_INTERVAL).await;
+        let true_us = ctx.time.now_us();
+        let mut history = ctx.history.lock();
+        history.node_times.entry(node).or_default().note(city.cluster().ports().clock.now().0 - true_us);
+        history
+            .confirmed_times
+            .entry(node)
+            .or_default()
+            .note(city.cluster().confirmed_time().0.saturating_sub(true_us));
     }
 }
 
