@@ -159,7 +159,7 @@ fn align_task_ids() {
 fn broken_off(ctx: &Context, reason: &str) -> Violations {
     let mut violations = Violations::default();
     let history = ctx.history.lock();
-    check_clocks(&history, &mut violations);
+    violations.append(check_clocks(&history));
     history.broken.iter().for_each(|what| violations.broken(what.clone()));
     violations.add(Violation::DrillAborted { reason: reason.to_owned() });
     violations
@@ -178,6 +178,9 @@ fn play(hosts: &mut Hosts<'_>, nemesis: &mut Nemesis) -> Result<Replicas, String
     while hosts.elapsed < end || nemesis.is_clock_far_off() {
         nemesis.step(hosts);
         hosts.tick()?;
+    }
+    if check_clocks(&ctx.history.lock()).count > 0 {
+        return Err("a wrong clock was believed".to_owned());
     }
     nemesis.heal(hosts);
     ctx.enter(Phase::Healed);

@@ -36,6 +36,7 @@ const AGED_SEEDS: u64 = 3;
 pub(super) const DISTRICTS: [&str; 3] = ["centrum", "havn", "vest"];
 /// More than nodes, so that some share one.
 pub(super) const GATEWAYS: usize = 4;
+const REST_CHANCE: f64 = 0.8;
 const PEER_PORT: u16 = 7001;
 /// How often a host checks whether it has something to do.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
@@ -115,6 +116,8 @@ pub(super) struct Context {
     pub(super) network: Network,
     phase: Mutex<Phase>,
     phase_changed: Notify,
+    /// No fault begins or ends about now.
+    pub(super) is_calm: Mutex<bool>,
     pub(super) nodes: Mutex<BTreeMap<u64, SimulatedNode>>,
     pub(super) gateways: Mutex<Vec<Gateway>>,
     /// The node that serves the subscriber of each shard.
@@ -171,6 +174,7 @@ impl Context {
             network: Network::new(StdRng::seed_from_u64(seed)),
             phase: Mutex::new(Phase::Forming),
             phase_changed: Notify::new(),
+            is_calm: Mutex::new(false),
             nodes: Mutex::new(nodes),
             gateways: Mutex::new(gateways),
             subscriptions: Mutex::new((1..=SHARDS).zip((1..=NODES).cycle()).collect()),
@@ -203,6 +207,12 @@ impl Context {
         while self.phase() != phase {
             self.phase_changed.notified().await;
         }
+    }
+
+    /// Whether a client skips its next operation. Operations cost most of a simulation's CPU time, and find most when a
+    /// fault begins or ends.
+    pub(super) fn rests(&self, random: &mut StdRng) -> bool {
+        *self.is_calm.lock() && random.random_bool(REST_CHANCE)
     }
 
     pub(super) fn is_aged(&self) -> bool {

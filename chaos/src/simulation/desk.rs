@@ -29,7 +29,7 @@ pub(super) async fn run(ctx: Arc<Context>, city: City, node: u64, name: String, 
     loop {
         ctx.until(|ctx| matches!(ctx.phase(), Phase::Load | Phase::Healed)).await;
         let devices = Context::devices(&city);
-        if !devices.is_empty() {
+        if !devices.is_empty() && !ctx.rests(&mut random) {
             let (shard, device) = devices[random.random_range(0..devices.len())].clone();
             ctx.node(node).calls += 1;
             match random.random_range(0..10) {

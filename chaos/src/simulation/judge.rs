@@ -60,8 +60,7 @@ pub(super) struct Replicas {
 }
 
 pub(super) fn judge(history: &History, replicas: &Replicas) -> Violations {
-    let mut found = Violations::default();
-    check_clocks(history, &mut found);
+    let mut found = check_clocks(history);
     history.broken.iter().for_each(|what| found.broken(what.clone()));
     let placed = (1..=replicas.shards).map(|shard| (shard, (1..=replicas.nodes).collect())).collect();
     found.append(check_replicas(&replicas.hashes, &placed));

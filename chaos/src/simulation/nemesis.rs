@@ -15,6 +15,8 @@ use super::network::Link;
 
 /// Concurrent faults.
 const ACTIVE_MAX: usize = 2;
+/// Clients work at their full rate for this long before and after a fault begins or ends.
+const BURST_US: u64 = 150_000;
 
 /// The largest error that the clock of a running node gets.
 pub(super) const SKEW_MAX_US: i64 = 3_000_000;
@@ -145,6 +147,8 @@ pub(super) struct Nemesis {
     random: StdRng,
     active: Vec<(i64, Fault)>,
     next_us: i64,
+    /// When a fault last began or ended.
+    changed_us: i64,
     /// Turns until the one in which a node boots with a wrong clock, if one is to come.
     turns_to_wrong_boot: Option<u32>,
     next_compaction_us: i64,
@@ -163,6 +167,7 @@ impl Nemesis {
             turns_to_wrong_boot,
             active: Vec::new(),
             next_us: 0,
+            changed_us: 0,
             next_compaction_us: 0,
             made: BTreeMap::new(),
         }
@@ -179,7 +184,9 @@ impl Nemesis {
         let now_us = ctx.time.elapsed_us();
         for (_, fault) in self.active.extract_if(.., |(ends_us, _)| *ends_us <= now_us) {
             undo(&fault, hosts);
+            self.changed_us = now_us;
         }
+        *ctx.is_calm.lock() = self.is_calm(now_us);
         self.compact(now_us, ctx);
         if self.next_us > now_us {
             return;
@@ -202,6 +209,13 @@ impl Nemesis {
             let time = fault.time(&mut self.random);
             self.begin(fault, time, hosts);
         }
+    }
+
+    fn is_calm(&self, now_us: i64) -> bool {
+        let may_begin = self.active.len() < ACTIVE_MAX || self.turns_to_wrong_boot == Some(0);
+        let ends_us = self.active.iter().map(|(ends_us, _)| *ends_us);
+        let mut changes_us = ends_us.chain([self.changed_us]).chain(may_begin.then_some(self.next_us));
+        changes_us.all(|change_us| change_us.abs_diff(now_us) > BURST_US)
     }
 
     /// A node returns from a power cut with a wrong clock. Mostly all nodes have lost power and another one is late, so
@@ -252,6 +266,7 @@ impl Nemesis {
     }
 
     pub(super) fn heal(&mut self, hosts: &mut Hosts<'_>) {
+        *hosts.ctx.is_calm.lock() = false;
         for (_, fault) in std::mem::take(&mut self.active) {
             undo(&fault, hosts);
         }
@@ -259,6 +274,7 @@ impl Nemesis {
 
     fn begin(&mut self, fault: Fault, time: Duration, hosts: &mut Hosts<'_>) {
         make(&fault, hosts);
+        self.changed_us = hosts.ctx.time.elapsed_us();
         *self.made.entry(fault.name()).or_default() += 1;
         self.active.push((hosts.ctx.time.after(time), fault));
     }

@@ -25,7 +25,7 @@ use super::{connect_gateways, is_quiet};
 /// On the simulated disk of a node that is restored.
 pub(super) const BACKUP_DIR: &str = "/backup";
 /// Duration of the load before the backup, and of that after the restore.
-const LOAD_TIME: Duration = Duration::from_millis(700);
+const LOAD_TIME: Duration = Duration::from_millis(400);
 /// Between the backup and the restore. Gateways can still resume their streams then.
 const OUTAGE_MAX: Duration = Duration::from_secs(6 * 3_600);
 /// Long enough for subscribers to get the last entries, and for requested checkpoints.

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use super::simulate_on;
 use lying_disk::LyingDisk;
 
-/// Passes with correct disks.
-const SEED: u64 = 5;
+/// It cuts the power of all nodes, and passes with correct disks.
+const SEED: u64 = 1;
 
 /// Set to the seed in the process that runs the simulation. That process may abort, because the Raft library panics if
 /// a log has lost entries.

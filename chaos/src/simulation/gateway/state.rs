@@ -100,7 +100,7 @@ impl Gateway {
         if ctx.phase() >= Phase::Reading {
             return messages;
         }
-        let is_load = matches!(ctx.phase(), Phase::Load | Phase::Healed);
+        let is_load = matches!(ctx.phase(), Phase::Load | Phase::Healed) && !ctx.rests(random);
         let mut acknowledgements = Vec::new();
         let mut batch = Vec::new();
         for (alias, lamp) in (0..).zip(&mut self.lamps) {

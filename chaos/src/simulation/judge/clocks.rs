@@ -11,7 +11,8 @@ use crate::simulation::nemesis::SKEW_MAX_US;
 const TOLERANCE_US: i64 = 2 * SKEW_MAX_US;
 
 /// Needs only the clients' records, so it also explains a simulation that did not reach its end.
-pub(in crate::simulation) fn check_clocks(history: &History, found: &mut Violations) {
+pub(in crate::simulation) fn check_clocks(history: &History) -> Violations {
+    let mut found = Violations::default();
     for (shard, error) in &history.shard_times {
         if error.highest_us > TOLERANCE_US {
             found.add(Violation::FactInFuture { shard: *shard, ahead_us: error.highest_us });
@@ -22,6 +23,7 @@ pub(in crate::simulation) fn check_clocks(history: &History, found: &mut Violati
             found.add(Violation::FutureConfirmed { node: *node, ahead_us: error.highest_us });
         }
     }
+    found
 }
 
 /// Whether the latest facts of all shards, and all nodes, have the true time.
@@ -43,8 +45,7 @@ mod tests {
             assert_eq!(is_time_right(&history), ahead_us == 0);
         }
         history.confirmed_times.entry(3).or_default().note(-60_000_000);
-        let mut found = Violations::default();
-        check_clocks(&history, &mut found);
+        let found = check_clocks(&history);
         let ahead_us = 60_000_000;
         assert_eq!(
             found.first,
