@@ -8,6 +8,7 @@
 //!   nodes
 //! - `cluster/local_replicas.rs`, `cluster/opening.rs`: which groups are open here, and how one is opened
 //! - `cluster/moves.rs`: changes of the groups' members
+//! - `cluster/progress.rs`: detection of work that hangs
 //! - `cluster/upkeep.rs`, `cluster/retention.rs`: checkpoints, retention, distribution of leaders
 //! - `cluster/scrubbing.rs`: removal of old data from the files
 //! - `cluster/timekeeping.rs`: the meta group's record of the time
@@ -21,6 +22,7 @@ mod local_replicas;
 mod moves;
 mod naming;
 mod opening;
+mod progress;
 mod quorum;
 mod retention;
 mod scrubbing;
@@ -43,6 +45,7 @@ use tokio::sync::watch;
 
 pub(crate) use self::core::Core;
 pub use self::disk::DiskState;
+pub use self::progress::Pulse;
 use crate::checkpoint::CheckpointError;
 use crate::log::LogError;
 use crate::meta::{MetaError, MetaView, VERSION_MAX};

@@ -230,6 +230,10 @@ impl Peers {
         self.own_report.write().drained = is_drained;
     }
 
+    pub(crate) fn set_stalled(&self, is_stalled: bool) {
+        self.own_report.write().stalled = is_stalled;
+    }
+
     pub(crate) fn complain(&self, complaints: Vec<String>) {
         self.own_report.write().complaints = complaints;
     }

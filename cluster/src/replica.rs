@@ -177,6 +177,10 @@ impl Replica {
         self.position.lock().checkpoint.unwrap_or_default()
     }
 
+    pub(crate) fn is_writing_checkpoint(&self) -> bool {
+        self.writing.try_lock().is_err()
+    }
+
     /// Size of the last checkpoint.
     pub(crate) fn checkpoint_bytes(&self) -> u64 {
         self.position.lock().checkpoint_bytes

@@ -14,7 +14,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use futures::FutureExt as _;
-use kvarter_cluster::{Cluster, MemoryStorage, ShardId, Storage, StorageOperation};
+use kvarter_cluster::{Cluster, MemoryStorage, NodeId, ShardId, Storage, StorageOperation};
 use kvarter_testing::eventually;
 use parking_lot::{Condvar, Mutex};
 
@@ -179,6 +179,23 @@ async fn a_node_whose_disk_hangs_leads_nothing_and_ends_when_it_hangs_too_long()
     fleet.propose(SHARD, "without it").await;
     fleet.start(leader).await;
     fleet.agrees(SHARD).await;
+    fleet.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_whose_application_hangs_leads_nothing() {
+    let (mut fleet, leader) = settled(on_blocking_disks(3, 1)).await;
+    fleet.stop(leader).await;
+    let starting = fleet.starting(leader);
+    // Its tasks run only within `block_on`.
+    let application = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    tokio::task::block_in_place(|| {
+        fleet.started(leader, application.block_on(starting).unwrap());
+        application.block_on(fleet.preferred_leader(SHARD));
+    });
+    let is_replaced_by = |node: &u64| fleet.leads(*node, SHARD) && fleet.node(*node).is_stalled(NodeId(leader));
+    eventually("another node leads", async || others(leader).iter().any(is_replaced_by)).await;
+    application.shutdown_background();
     fleet.stop_all().await;
 }
 

@@ -8,7 +8,8 @@ use anyhow::Context;
 
 use kvarter_languages::Source;
 use kvarter_server::config::SAMPLE;
-use kvarter_server::{Config, Node, NodeError, StopSignals};
+use kvarter_server::{Config, Liveness, Node, NodeError, StopSignals};
+use tokio::task::JoinSet;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -68,7 +69,12 @@ pub(crate) fn run(arguments: &NodeArguments, languages: &Source) -> anyhow::Resu
     std::panic::set_hook(Box::new(tell_panic));
     let ended = crate::arguments::runtime()?.block_on(async {
         let signals = StopSignals::listen(arguments.stop_with_stdin).context("cannot install signal handlers")?;
-        anyhow::Ok(Node::run(config, languages.load(), kvarter_export::address::csv, signals).await)
+        let liveness = Liveness::default();
+        let watched = liveness.clone();
+        // A task, since a long start blocks this thread.
+        let mut feeding = JoinSet::new();
+        feeding.spawn(kvarter_kit::watchdog::feed(move || watched.is_alive()));
+        anyhow::Ok(Node::run(config, languages.load(), kvarter_export::address::csv, liveness, signals).await)
     })?;
     let Err(error) = ended else { return Ok(ExitCode::SUCCESS) };
     let code = exit_code(&error).map_or(ExitCode::FAILURE, ExitCode::from);

@@ -235,6 +235,8 @@ texts:
     en: 'does not answer, so the alarms of {districts:district} do not change: {cause:detail}'
   node_gone:
     en: 'does not answer: start it again; if its disk is lost, let another node join'
+  node_hangs:
+    en: 'it hangs, and hands over the shards that it leads: restart it, unless systemd or Kubernetes does so'
   complaint:
     en: '{nodes:name}: {complaint:text}'
   certificate_ends:

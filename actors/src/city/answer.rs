@@ -59,6 +59,10 @@ impl Inner {
             }
         }
         let Some(led) = self.led.get(shard) else { return Here::NotHere(request) };
+        if self.cluster.is_stalled(self.cluster.node()) && self.is_cut_off(shard) {
+            // Raft hangs, and so cannot tell this node that it was deposed.
+            return Here::NotHere(request);
+        }
         let catalog_min = match &request.request {
             Some(Request::CountDevices(count)) => Some(count.documents_version),
             // A newly formed cluster first has to get its first documents, the built-in kinds.

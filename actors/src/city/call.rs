@@ -159,7 +159,8 @@ impl Inner {
     pub(super) fn other_replicas(&self, shard: ShardId) -> Vec<NodeId> {
         let meta = self.cluster.meta();
         let mut nodes: Vec<_> = self.replicas_elsewhere(&meta, shard).collect();
-        nodes.sort_by_key(|node| (!self.cluster.is_reachable(*node), self.cluster.is_drained(*node)));
+        let is_silent = |node| !self.cluster.is_reachable(node) || self.cluster.is_stalled(node);
+        nodes.sort_by_key(|node| (is_silent(*node), self.cluster.is_drained(*node)));
         nodes
     }
 

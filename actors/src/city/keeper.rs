@@ -144,7 +144,9 @@ impl Inner {
             stop: stop.clone(),
             _in_use: self.tasks.token(),
         });
-        let (actor, mut ended) = match ShardActor::spawn(None, ShardActor, Arc::clone(&ctx)).await {
+        // It outlives the actor, since an end that hangs would block the next leadership.
+        let pulse = self.cluster.pulse(format!("the actor of {}", handle.id()));
+        let (actor, mut ended) = match ShardActor::spawn(None, ShardActor(pulse.clone()), Arc::clone(&ctx)).await {
             Ok(spawned) => spawned,
             Err(error) => {
                 tracing::error!(shard = %handle.id(), %error, "the shard's actor did not start");

@@ -16,6 +16,8 @@ pub(super) const RULES: [&str; 4] = [GONE, COMPLAINT, RESTORE, BACKUP];
 
 /// A node may take this long to start again.
 const NODE_GONE_S: u32 = 15;
+/// A process that was suspended seems stalled to itself for a moment.
+const STALL_S: u32 = 1;
 
 pub(super) fn conditions(cluster: &Cluster) -> Vec<Condition> {
     let mut conditions = Vec::new();
@@ -25,6 +27,9 @@ pub(super) fn conditions(cluster: &Cluster) -> Vec<Condition> {
             let text = text::NODE_GONE;
             let condition = Condition::new(GONE, "high", &node.to_string(), text);
             conditions.push(Condition { lasting_s: NODE_GONE_S, ..condition });
+        } else if cluster.is_stalled(*node) {
+            let condition = Condition::new(GONE, "high", &node.to_string(), text::NODE_HANGS);
+            conditions.push(Condition { lasting_s: STALL_S, ..condition });
         }
         cluster.complaints(*node).into_iter().for_each(|it| complaints.entry(it).or_default().push(node.to_string()));
     }

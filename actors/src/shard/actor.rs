@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use kvarter_cluster::{LogIndex, NodeId, ProposeError};
+use kvarter_cluster::{LogIndex, NodeId, ProposeError, Pulse};
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use tokio::sync::oneshot;
 use tokio::task::AbortHandle;
@@ -47,7 +47,8 @@ pub(crate) enum ShardMessage {
     },
 }
 
-pub(crate) struct ShardActor;
+/// Its pulse beats with each message, of which a sweep is one.
+pub(crate) struct ShardActor(pub(crate) Pulse);
 
 pub(crate) struct Leading {
     ctx: Arc<ShardContext>,
@@ -103,6 +104,7 @@ impl Actor for ShardActor {
         message: ShardMessage,
         leading: &mut Leading,
     ) -> Result<(), ActorProcessingErr> {
+        self.0.beat();
         match message {
             ShardMessage::Submit(submission) => leading.write(Event::Submitted(submission)),
             ShardMessage::GatherOver => leading.write(Event::GatherOver),

@@ -18,6 +18,7 @@ use tokio_util::task::TaskTracker;
 use tonic::transport::Server;
 
 use super::opening::Opening;
+use super::progress::{self, Pulses};
 use super::{
     ClusterConfig, DiskState, Shards, StartError, Who, disk, formation, identity, joining, naming, retention, upkeep,
 };
@@ -52,6 +53,7 @@ pub(crate) struct Core {
     pub(crate) shards: watch::Sender<Shards>,
     pub(super) disk: watch::Sender<DiskState>,
     pub(super) is_scrub_put_off: AtomicBool,
+    pub(super) pulses: Pulses,
     pub(crate) tasks: TaskTracker,
     pub(crate) stop: CancellationToken,
     /// Set once the node hands over its leaderships for good.
@@ -111,7 +113,7 @@ impl Core {
             groups: Arc::clone(&groups),
             meta: Arc::clone(&meta_door),
             handler,
-            application,
+            application: application.clone(),
         };
         tasks.spawn(serve_peers(service, connections, Arc::clone(&peer_tls), stop.clone()));
         if let Who::Name(_) = config.who {
@@ -153,6 +155,7 @@ impl Core {
             shards: watch::Sender::new(BTreeMap::new()),
             disk: watch::Sender::new(disk),
             is_scrub_put_off: AtomicBool::new(false),
+            pulses: Pulses::default(),
             tasks,
             stop,
             draining: CancellationToken::new(),
@@ -166,6 +169,7 @@ impl Core {
             return Err(error);
         }
         upkeep::start(&core);
+        progress::start(&core, &application);
         Ok(core)
     }
 

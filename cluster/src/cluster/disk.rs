@@ -107,8 +107,8 @@ pub(super) async fn watch_room(core: Arc<Core>) {
     }
 }
 
-/// Watches the syncs, for [`Core::disk`]: hands over leaderships while the disk is unfit or the node is drained, and
-/// ends the process when a sync hangs.
+/// Watches the syncs, for [`Core::disk`]: hands over leaderships while the disk is unfit or the node is drained or
+/// has stalled, and ends the process when a sync hangs.
 pub(super) async fn watch_syncs(core: Arc<Core>) {
     loop {
         let pending = core.log.sync_pending();
@@ -123,7 +123,8 @@ pub(super) async fn watch_syncs(core: Arc<Core>) {
             }
             std::mem::replace(&mut disk.is_hanging, is_hanging) != is_hanging
         });
-        let is_fit = core.disk.borrow().is_fit() && !core.peers.is_drained(core.node());
+        let is_disk_fit = core.disk.borrow().is_fit();
+        let is_fit = is_disk_fit && !core.peers.is_drained(core.node()) && !core.pulses.has_stalled_recently();
         core.peers.set_fit(is_fit);
         if !is_fit {
             // A Raft core that waits for the disk handles no requests.

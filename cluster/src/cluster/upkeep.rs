@@ -206,12 +206,13 @@ pub(super) async fn hand_over(group: &ShardHandle, to: NodeId) {
 }
 
 /// Whether a node may get a leadership now: it answers, is fit to lead, and its clock is close to the others'. If this
-/// node's own clock is wrong, an unfit node may get it too, as the better choice.
+/// node's own clock is wrong or it has stalled, an unfit node may get it too, as the better choice.
 pub(super) fn may_lead(core: &Core) -> impl Fn(NodeId) -> bool {
     let far = far_clocks(&core.peers.clocks_ahead());
     let own_is_far = far.contains(&core.node());
     move |node| {
-        let is_fit = || core.peers.is_fit(node) || own_is_far;
+        let is_better = || (own_is_far || core.peers.is_stalled(core.node())) && !core.peers.is_stalled(node);
+        let is_fit = || core.peers.is_fit(node) || is_better();
         core.peers.is_reachable(node) && !far.contains(&node) && is_fit()
     }
 }

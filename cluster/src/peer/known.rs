@@ -179,6 +179,11 @@ impl Peers {
         self.reported(node, |report| report.drained)
     }
 
+    /// Whether `node` makes no progress, according to its last report.
+    pub(crate) fn is_stalled(&self, node: NodeId) -> bool {
+        self.reported(node, |report| report.stalled)
+    }
+
     /// Problems of `node`, according to its last report.
     pub(crate) fn complaints(&self, node: NodeId) -> Vec<String> {
         self.reported(node, |report| report.complaints.clone())

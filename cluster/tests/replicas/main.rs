@@ -6,6 +6,7 @@
 mod backups;
 mod disks;
 mod fleet;
+mod hangs;
 mod members;
 mod names;
 mod outages;

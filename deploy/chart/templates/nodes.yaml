@@ -71,7 +71,8 @@ spec:
         - {name: peers, containerPort: 7401}
         - {name: admin, containerPort: 7402}
         readinessProbe: {httpGet: {path: /readyz, port: admin}, periodSeconds: 2, failureThreshold: 1}
-        livenessProbe: {httpGet: {path: /livez, port: admin}, periodSeconds: 10, failureThreshold: 6}
+        # It fails while the node makes no progress. A node that starts passes it, and an overloaded one may answer late.
+        livenessProbe: {httpGet: {path: /livez, port: admin}, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6}
         resources: {{ toYaml .Values.resources | nindent 10 }}
         volumeMounts:
         - {name: data, mountPath: /data}

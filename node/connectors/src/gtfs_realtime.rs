@@ -180,7 +180,7 @@ impl Connector for GtfsRealtime {
                     timetable = timetable.refreshed().await?;
                     match timetable.trips() {
                         Ok(trips) => self.report(&feed, trips, &kit).await?,
-                        Err(problem) => kit.health.fail(problem),
+                        Err(problem) => kit.health.fail_at_source(problem),
                     }
                 }
                 Err(failure) => {
@@ -200,7 +200,7 @@ impl GtfsRealtime {
     async fn report(&mut self, feed: &FeedMessage, trips: &Trips, kit: &Kit<'_>) -> anyhow::Result<()> {
         let changes = self.fleet.read(feed, trips, kit.intake.now().as_second());
         match changes.problem {
-            Some(problem) => kit.health.fail(problem),
+            Some(problem) => kit.health.fail_at_source(problem),
             None => kit.health.succeed(),
         }
         let mut receipts = Vec::new();

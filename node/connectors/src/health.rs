@@ -10,6 +10,7 @@ use anyhow::{Context as _, bail, ensure};
 use jiff::Timestamp;
 use kvarter_api::v1::{Device, ReadingRejectionReason, Value};
 use kvarter_api::{AddError, Client, ClusterClock, DeviceName, Gateway};
+use kvarter_kit::part::WorkStatus;
 use kvarter_kit::{log, printable, through_outages};
 use kvarter_records::kinds::connector::{self, Status};
 use kvarter_records::{Record, named_values, set, set_time};
@@ -38,6 +39,7 @@ const LINES_MAX: usize = 10;
 pub(crate) struct Health {
     name: DeviceName,
     state: Arc<Mutex<State>>,
+    work: WorkStatus,
 }
 
 #[derive(Default)]
@@ -81,12 +83,13 @@ impl Health {
         name: &DeviceName,
         labels: BTreeMap<String, String>,
         source: &str,
+        work: WorkStatus,
     ) -> anyhow::Result<Self> {
         let labels = labels.into_iter().collect();
         let twin = Device { name: name.to_string(), kind: KIND.to_owned(), labels, ..Device::default() };
         let state =
             State { clock: client.clock().clone(), twin, source: printable(source, TEXT_BYTES), ..State::default() };
-        let health = Self { name: name.clone(), state: Arc::new(Mutex::new(state)) };
+        let health = Self { name: name.clone(), state: Arc::new(Mutex::new(state)), work };
         health.attach(client, gateway).await.with_context(|| {
             format!(
                 "the connector cannot use its twin {}. It needs the role `gateway` for that twin and its devices",
@@ -125,10 +128,23 @@ impl Health {
     /// The source works.
     pub(crate) fn succeed(&self) {
         self.state().error = None;
+        self.work.succeed();
     }
 
-    /// The source does not work. Raises an alarm if it lasts for two minutes.
+    /// The source does not work, perhaps only from this server. A standby may get the connector if that lasts.
     pub(crate) fn fail(&self, error: impl Display) {
+        self.work.fail(&error);
+        self.show(error);
+    }
+
+    /// The source answers, with a fault that another server would get too.
+    pub(crate) fn fail_at_source(&self, error: impl Display) {
+        self.work.succeed();
+        self.show(error);
+    }
+
+    /// Raises an alarm if it lasts for two minutes.
+    fn show(&self, error: impl Display) {
         let error = printable(&error.to_string(), TEXT_BYTES);
         if self.state().error.replace(error.clone()).as_ref() != Some(&error) {
             log(error);

@@ -133,8 +133,9 @@ impl<C: Connector> ConnectorPart<C> {
         town::adopt(client).await?;
         warn_of_admin(client, "a connector", "gateway").await;
         let (gateway, deliveries) = Gateway::open_with(client, hand_back).await?;
+        let labels = common.labels(&description);
         let health =
-            Health::register(client, &gateway, &twin, common.labels(&description), &description.source).await?;
+            Health::register(client, &gateway, &twin, labels, &description.source, context.work.clone()).await?;
         let mut directory = Directory::new(client, &gateway, &health);
         directory.is_shared = server.is_some();
         directory.doubts_offline = directory.is_shared && description.has_availability;

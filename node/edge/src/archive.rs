@@ -14,6 +14,7 @@ use std::time::Duration;
 use anyhow::Context;
 use kvarter_api::v1::{FeedFilter, FeedMessage, Position, SubscribeRequest};
 use kvarter_api::{ApiError, Client, Subscription};
+use kvarter_kit::part::unless_stuck;
 use kvarter_kit::town::log_refusals;
 use kvarter_kit::{log, through_outages, time};
 use kvarter_records::parts;
@@ -30,6 +31,8 @@ use crate::town;
 const MESSAGES_MAX: usize = 32;
 /// How often the age of files is checked.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+/// A writer that takes no message from its full queue for this long hangs.
+const WRITE_TIMEOUT: Duration = Duration::from_mins(2);
 /// Has the id of the cluster whose feed the files continue.
 const CLUSTER_FILE: &str = "cluster";
 
@@ -128,7 +131,7 @@ impl<F: Fn(&SealedFile) -> io::Result<()> + Clone + Send + 'static> Archiver<'_,
         let mut writing = tokio::task::spawn_blocking(move || write(archive, inputs, on_sealed));
         let is_restored = || ![cluster, ""].contains(&&*self.client.cluster_id());
         let end = tokio::select! {
-            end = pass_on(&mut feed, is_restored, &inputs_tx) => end,
+            end = pass_on(&mut feed, is_restored, &inputs_tx) => end?,
             () = stop => End::Stopped,
             failed = &mut writing => return Err(failed?.err().unwrap_or_else(|| anyhow::anyhow!("the writer ended by itself"))),
         };
@@ -173,8 +176,12 @@ fn follow_restore(dir: &Path, cluster: &str, firsts: &[Position], archive: &mut 
     town::write_id(&file, cluster)
 }
 
-/// Passes on messages of the feed until it fails, or comes from another cluster.
-async fn pass_on(feed: &mut Subscription, is_restored: impl Fn() -> bool, inputs: &mpsc::Sender<WriterInput>) -> End {
+/// Passes on messages of the feed until it fails, or comes from another cluster. An error: the writer hangs.
+async fn pass_on(
+    feed: &mut Subscription,
+    is_restored: impl Fn() -> bool,
+    inputs: &mpsc::Sender<WriterInput>,
+) -> anyhow::Result<End> {
     let mut ticks = interval(LOOK_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -184,14 +191,14 @@ async fn pass_on(feed: &mut Subscription, is_restored: impl Fn() -> bool, inputs
                     message.facts.retain(|fact| !parts::is_renewal(fact));
                     WriterInput::Message(Box::new(message))
                 }
-                Err(error) => return End::Failed(error),
+                Err(error) => return Ok(End::Failed(error)),
             },
             _ = ticks.tick() => WriterInput::Tick,
         };
         if is_restored() {
-            return End::Restored;
+            return Ok(End::Restored);
         }
-        if inputs.send(next).await.is_err() {
+        if unless_stuck(WRITE_TIMEOUT, inputs.send(next)).await?.is_err() {
             // The writer reports its own error.
             std::future::pending::<()>().await;
         }

@@ -129,7 +129,7 @@ fn compare_roles(needed: &[Right], caller: &Caller, has_profile: bool, found: &m
     found.excess = held.into_iter().filter(|own| !needed.iter().any(|right| right.includes(own))).collect();
 }
 
-async fn probe(part: &PlannedPart, client: Option<Client>) -> Vec<Fault> {
+pub(crate) async fn probe(part: &PlannedPart, client: Option<Client>) -> Vec<Fault> {
     let probing = match (part.sort.read)(part.settings.clone()) {
         Ok(read) => read.probe(client),
         Err(faults) => return faults,

@@ -3,6 +3,9 @@
 //! It never waits. Calls run in tasks that send it their answers, and it polls the part's thread. So neither a silent
 //! cluster nor a blocked part delays it.
 
+mod failover;
+mod probe;
+mod pulse;
 mod restarts;
 mod thread;
 mod twin_client;
@@ -16,7 +19,10 @@ use kvarter_kit::{log, random};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
 
+use self::failover::{Failover, HeldBy, PartCourse, PartState};
+use self::probe::StandbyProbe;
 use self::restarts::Restarts;
 use self::thread::PartThread;
 pub(crate) use self::thread::Slot;
@@ -40,14 +46,22 @@ pub(crate) enum KeeperMessage {
     Leave,
 }
 
-pub(crate) struct KeeperActor;
+pub(crate) struct KeeperActor {
+    /// It cancels this when only a new process can run its part.
+    pub(crate) restart: CancellationToken,
+}
 
 pub(crate) struct Keeper {
     myself: ActorRef<KeeperMessage>,
     part: PlannedPart,
     slot: Slot,
     thread: Option<PartThread>,
+    /// The last thread got that far.
+    has_read_settings: bool,
     restarts: Restarts,
+    failover: Failover,
+    course: PartCourse,
+    probe: StandbyProbe,
     lease: Lease,
     /// It holds the lease, but its term was over at the last step.
     has_lapsed: bool,
@@ -94,7 +108,11 @@ impl Actor for KeeperActor {
             part,
             slot,
             thread: None,
+            has_read_settings: false,
             restarts: Restarts::default(),
+            failover: Failover::default(),
+            course: PartCourse::Run,
+            probe: StandbyProbe::default(),
             has_lapsed: false,
             access: Access::Unknown,
             counted_from: None,
@@ -114,15 +132,19 @@ impl Actor for KeeperActor {
         }
         let now = Instant::now();
         match message {
-            KeeperMessage::Tick => keeper.send_later(async {
-                sleep(TICK).await;
-                KeeperMessage::Tick
-            }),
+            KeeperMessage::Tick => {
+                keeper.check_pulse(now);
+                keeper.send_later(async {
+                    sleep(TICK).await;
+                    KeeperMessage::Tick
+                });
+            }
             KeeperMessage::Answered(answer) => keeper.on_answer(answer, now),
             KeeperMessage::Replace(part) => {
                 keeper.stop_thread(STOP_GRACE, now);
                 keeper.client = Arc::new(TwinClient::new(&part));
                 keeper.restarts = Restarts::default();
+                keeper.failover = Failover::default();
                 keeper.lease.on_settings(&part.settings_digest);
                 keeper.part = *part;
             }
@@ -132,6 +154,10 @@ impl Actor for KeeperActor {
             }
         }
         keeper.step(now);
+        if keeper.needs_new_process() && !self.restart.is_cancelled() {
+            keeper.log("still hangs, and no standby has taken it, so the process ends");
+            self.restart.cancel();
+        }
         if keeper.has_left() {
             myself.stop(None);
         }
@@ -150,24 +176,93 @@ impl Keeper {
             self.stop_thread(LOSS_GRACE, now);
         }
         self.poll_thread(now);
+        self.set_course(now);
         if self.intent(now) == Intent::Acquire && self.may_start(now) {
             self.start_thread(now);
         }
-        let is_failing = self.thread.is_none() && (self.restarts.has_failed(now) || self.slot.is_taken());
-        if let Some(call) = self.lease.next_call(self.intent(now), is_failing, now, wall_s()) {
+        let is_down = self.thread.is_none() && (self.restarts.has_failed(now) || self.slot.is_taken());
+        let is_failing = is_down || self.failover.keeps_failing(now);
+        if let Some(call) = self.lease.next_call(self.intent(now), is_failing, now, self.client.now_s()) {
             let client = Arc::clone(&self.client);
             self.send_later(async move { KeeperMessage::Answered(client.call(call).await) });
         }
     }
 
     fn intent(&self, now: Instant) -> Intent {
-        if self.thread.is_some() || self.slot.is_taken() {
-            Intent::Keep
-        } else if self.is_leaving {
-            Intent::Leave
-        } else {
-            self.restarts.intent(now)
+        match self.course {
+            _ if self.thread.is_some() => Intent::Keep,
+            _ if self.is_leaving => Intent::Leave,
+            PartCourse::Yield => Intent::Yield,
+            PartCourse::Withdraw => Intent::Leave,
+            PartCourse::Run if !self.slot.is_taken() => self.restarts.intent(now),
+            PartCourse::Run | PartCourse::Wait | PartCourse::RestartProcess => Intent::Keep,
         }
+    }
+
+    /// Abandons a thread that hangs. That fences it, so its lease may go to a standby at once.
+    fn check_pulse(&mut self, now: Instant) {
+        let timeout = self.failover.hang_timeout(self.has_directory(), now);
+        let Some(thread) = &mut self.thread else { return };
+        self.has_read_settings = thread.has_read_settings();
+        let Some(silence) = thread.check_pulse(timeout) else { return };
+        self.thread = None;
+        self.failover.on_hang(now);
+        self.on_failure(&format!("it hangs, and has made no progress for {} s", silence.as_secs()), now);
+    }
+
+    fn set_course(&mut self, now: Instant) {
+        let holder = self.holder(now);
+        let state = self.poll_state(holder, now);
+        let was_failing = self.failover.keeps_failing(now);
+        let course = self.failover.decide(state, holder, now);
+        if !was_failing && let Some(cause) = self.work_failure(now) {
+            self.lease.on_failing_work(&cause, self.client.now_s());
+        }
+        if course == PartCourse::Yield && self.course != PartCourse::Yield {
+            self.log("keeps failing here, so a standby may try it");
+            self.stop_thread(STOP_GRACE, now);
+        }
+        self.course = course;
+    }
+
+    fn holder(&self, now: Instant) -> HeldBy {
+        if self.lease.has_standby(now) {
+            HeldBy::ThisWithStandby
+        } else if self.lease.is_holder() || is_everywhere(&self.part) {
+            HeldBy::ThisAlone
+        } else if self.lease.is_vacant(now) {
+            HeldBy::Nobody
+        } else {
+            HeldBy::Other
+        }
+    }
+
+    fn poll_state(&mut self, holder: HeldBy, now: Instant) -> PartState {
+        let fails_elsewhere = matches!(holder, HeldBy::Other | HeldBy::Nobody) && self.lease.is_part_failing();
+        match &self.thread {
+            Some(_) if self.work_failure(now).is_some() => PartState::Failing,
+            None if self.slot.is_taken() => PartState::Blocked,
+            None if fails_elsewhere && self.probe.poll(&self.part, now) => PartState::Unfit,
+            None if self.restarts.is_crashing(now) => PartState::Crashing,
+            Some(_) | None => PartState::Sound,
+        }
+    }
+
+    /// Only of a part that could move, and not during an outage of the cluster.
+    fn work_failure(&self, now: Instant) -> Option<String> {
+        if is_everywhere(&self.part) || !self.lease.may_write(now) {
+            return None;
+        }
+        self.thread.as_ref()?.work_failure()
+    }
+
+    fn has_directory(&self) -> bool {
+        !self.part.needs.directories.is_empty()
+    }
+
+    /// Not for what may be a dead mount: each new process would hang on it too, and interrupt all other parts.
+    fn needs_new_process(&self) -> bool {
+        self.course == PartCourse::RestartProcess && self.has_read_settings && !self.has_directory()
     }
 
     fn may_start(&self, now: Instant) -> bool {
@@ -185,7 +280,7 @@ impl Keeper {
 
     /// A lease that cannot be freed expires.
     fn has_left(&self) -> bool {
-        let cannot_free = self.slot.is_taken() || matches!(self.access, Access::Refused | Access::Unreachable);
+        let cannot_free = matches!(self.access, Access::Refused | Access::Unreachable);
         self.is_leaving && self.thread.is_none() && (cannot_free || self.lease.has_left())
     }
 
@@ -216,19 +311,16 @@ impl Keeper {
     }
 
     fn on_failure(&mut self, cause: &str, now: Instant) {
-        self.restarts.on_failure(self.lease.has_standby(now), now, random());
+        self.restarts.on_failure(now, random());
         if !self.lease.may_write(now) {
             // That is a move, and no failure: a connector may learn of its successor from its broker.
             self.log(format_args!("ended without its lease: {cause}"));
             return;
         }
         if self.access != Access::Refused && self.counted_from.is_some_and(|from| now >= from) {
-            self.lease.on_failure(cause, wall_s());
+            self.lease.on_failure(cause, self.client.now_s());
         }
         self.log(format_args!("failed: {cause}"));
-        if self.intent(now) == Intent::Yield {
-            self.log("keeps failing here, so a standby may try it");
-        }
     }
 
     fn on_answer(&mut self, answer: Answer, now: Instant) {
@@ -283,8 +375,4 @@ impl Keeper {
     fn log(&self, line: impl Display) {
         log(format_args!("{}: {line}", self.part.settings.name));
     }
-}
-
-fn wall_s() -> i64 {
-    kvarter_kit::time::now().as_second()
 }

@@ -40,9 +40,9 @@ pub(crate) enum Intent {
     Acquire,
     /// Renews a lease that it holds, and acquires none.
     Keep,
-    /// Frees the lease of a part that keeps failing here, and stands by. The part must have ended.
+    /// Frees the lease of a part that keeps failing here, and stands by. The part must have ended or be fenced.
     Yield,
-    /// Frees the lease, and removes this process from the twin. The part must have ended.
+    /// Frees the lease, and removes this process from the twin. The part must have ended or be fenced.
     Leave,
 }
 
@@ -154,6 +154,15 @@ impl Lease {
         self.is_holder && self.roster.has_standby(now)
     }
 
+    /// Whether it knows that no process has a valid lease.
+    pub(crate) fn is_vacant(&self, now: Instant) -> bool {
+        self.is_current && self.is_available(now)
+    }
+
+    pub(crate) fn is_part_failing(&self) -> bool {
+        self.content.status == Some(Status::Failing)
+    }
+
     /// Whether the twin has nothing of this process any more.
     pub(crate) fn has_left(&self) -> bool {
         self.sent.is_none() && !self.is_named() && !self.roster.lists_own(!self.is_everywhere)
@@ -169,6 +178,12 @@ impl Lease {
     pub(crate) fn on_failure(&mut self, cause: &str, wall_s: i64) {
         let count = self.unwritten.count + 1;
         self.unwritten = Failures { count, cause: printable(cause, FAILURE_BYTES_MAX), at_s: wall_s };
+    }
+
+    /// A failure that the part retries without a restart. The next write has it.
+    pub(crate) fn on_failing_work(&mut self, cause: &str, wall_s: i64) {
+        self.unwritten.cause = printable(cause, FAILURE_BYTES_MAX);
+        self.unwritten.at_s = wall_s;
     }
 
     /// The call to make now. There is no further one before its answer. `wall_s` is only stored, and decides nothing.
@@ -324,7 +339,7 @@ impl Lease {
         } else if self.is_named() {
             next.holder.clear();
         }
-        if self.unwritten.count > 0 {
+        if self.unwritten.count > 0 || status == Some(FAILING) && !self.unwritten.cause.is_empty() {
             next.restarts += self.unwritten.count;
             next.last_failure.clone_from(&self.unwritten.cause);
             next.failed_s = self.unwritten.at_s;

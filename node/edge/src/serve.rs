@@ -1,12 +1,15 @@
 //! `kvarter edge`: gives the supervisor the parts of the file, again after each reload, until a signal stops it.
 
+mod guard;
+
 use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::Context as _;
-use kvarter_kit::{counted, log, stop_signal};
+use anyhow::{Context as _, anyhow};
+use kvarter_kit::{counted, log, stop_signal, watchdog};
 use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::plan::{Plan, PlanSource};
@@ -28,11 +31,15 @@ struct Stamp {
 pub async fn serve(source: &PlanSource, server: String, is_watching: bool) -> anyhow::Result<()> {
     let stop = stop_signal().context("cannot install signal handlers")?;
     let hangups = signal(SignalKind::hangup()).context("cannot install signal handlers")?;
+    let mut watchdogs = JoinSet::new();
+    watchdogs.spawn(watchdog::feed(|| true));
+    watchdogs.spawn(guard::start().context("cannot start a thread")?);
     let plan = source.read()?;
     log(format_args!("{} has {} for {server}", source.file.display(), counted(plan.parts.len(), "part")));
     let supervisor = Supervisor::start(server).await?;
     let ended = tokio::select! {
         ended = follow(source, plan, &supervisor, hangups, is_watching) => ended,
+        () = supervisor.needs_restart() => Err(anyhow!("a part hangs: start `kvarter edge` again")),
         () = stop => Ok(()),
     };
     supervisor.stop().await;

@@ -17,6 +17,7 @@ use kvarter_kit::{log, random};
 use ractor::{Actor, ActorId, ActorProcessingErr, ActorRef, SpawnErr, SupervisionEvent};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
 
 use crate::keeper::{KeeperActor, KeeperMessage, Slot, is_everywhere};
 use crate::plan::PlannedPart;
@@ -28,13 +29,20 @@ const KEEPER_PAUSE: Duration = Duration::from_secs(5);
 pub struct Supervisor {
     actor: ActorRef<RootMessage>,
     task: JoinHandle<()>,
+    restart: CancellationToken,
 }
 
 impl Supervisor {
     /// Starts without parts. `server` is this server's name in their twins.
     pub async fn start(server: String) -> anyhow::Result<Self> {
-        let (actor, task) = Box::pin(RootActor::spawn(None, RootActor, server)).await?;
-        Ok(Self { actor, task })
+        let restart = CancellationToken::new();
+        let (actor, task) = Box::pin(RootActor::spawn(None, RootActor { restart: restart.clone() }, server)).await?;
+        Ok(Self { actor, task, restart })
+    }
+
+    /// Returns when a part hangs that only a new process can run.
+    pub async fn needs_restart(&self) {
+        self.restart.cancelled().await;
     }
 
     /// Stops the parts that are not among `parts`, and waits for their end. Then has those restarted whose fingerprint has
@@ -60,11 +68,14 @@ enum RootMessage {
     Stop,
 }
 
-struct RootActor;
+struct RootActor {
+    restart: CancellationToken,
+}
 
 struct Root {
     myself: ActorRef<RootMessage>,
     server: String,
+    restart: CancellationToken,
     children: Vec<Child>,
     /// By the name of the part. Those of removed parts stay, since their threads may be blocked.
     slots: BTreeMap<String, Slot>,
@@ -83,7 +94,7 @@ impl Actor for RootActor {
     type Arguments = String;
 
     async fn pre_start(&self, myself: ActorRef<RootMessage>, server: String) -> Result<Root, ActorProcessingErr> {
-        Ok(Root { myself, server, children: Vec::new(), slots: BTreeMap::new() })
+        Ok(Root { myself, server, restart: self.restart.clone(), children: Vec::new(), slots: BTreeMap::new() })
     }
 
     async fn handle(
@@ -153,7 +164,8 @@ impl Root {
     async fn start_keeper(&mut self, part: PlannedPart) -> Result<(), SpawnErr> {
         let slot = self.slots.entry(part.settings.name.clone()).or_default().clone();
         let arguments = (part.clone(), slot, self.server.clone());
-        let spawned = KeeperActor::spawn_linked(None, KeeperActor, arguments, self.myself.get_cell());
+        let actor = KeeperActor { restart: self.restart.clone() };
+        let spawned = KeeperActor::spawn_linked(None, actor, arguments, self.myself.get_cell());
         let (keeper, task) = Box::pin(spawned).await?;
         self.children.push(Child { part, keeper, task });
         Ok(())

@@ -29,6 +29,7 @@ pub mod tls;
 pub mod town;
 pub mod unit;
 mod value_json;
+pub mod watchdog;
 
 pub use connection::ConnectionArguments;
 pub use duration::{parse_duration, parse_relative_time};

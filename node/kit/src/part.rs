@@ -3,9 +3,11 @@
 //! `kvarter edge` supervises many parts, and a part's own command runs one through [`run_alone`]. Deliberately not here:
 //! leases, restarts and the file `edge.toml`, which are in `node/edge`.
 
+mod fence;
 mod options;
 pub mod place;
 mod typed;
+mod work;
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -18,9 +20,11 @@ use kvarter_api::v1::AccessScope;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+pub use self::fence::{Fence, FencedStream};
 pub use self::options::{did_you_mean, options_as_keys, parse_options};
 pub use self::typed::parse_typed;
-use crate::{ConnectionArguments, stop_signal};
+pub use self::work::{WorkStatus, unless_stuck};
+use crate::{ConnectionArguments, stop_signal, watchdog};
 
 /// The settings of a part, with the files that they name already read. Each start reads them anew.
 pub trait Part {
@@ -75,6 +79,7 @@ pub struct Context {
     pub stop: CancellationToken,
     /// Whether this process may write as the part. Always true for a part that runs everywhere or alone.
     pub lease: watch::Receiver<bool>,
+    pub work: WorkStatus,
 }
 
 /// What is wrong with the settings of a part, or with what they name.
@@ -141,10 +146,11 @@ pub fn run_alone(part: Box<dyn Part>, connection: ConnectionArguments) -> anyhow
         let signal = stop_signal().context("cannot install signal handlers")?;
         let stop = CancellationToken::new();
         let (_always, lease) = watch::channel(true);
-        let mut running = part.run(Context { connection, stop: stop.clone(), lease });
+        let mut running = part.run(Context { connection, stop: stop.clone(), lease, work: WorkStatus::default() });
         tokio::select! {
             ended = &mut running => return ended,
             () = signal => stop.cancel(),
+            never = watchdog::feed(|| true) => match never {},
         }
         running.await
     });

@@ -1,7 +1,7 @@
 //! The HTTP port for probes and monitoring: `/livez`, `/readyz` and `/metrics`. Plain text, no TLS, no secrets.
 //!
 //! It answers from the start of the process to its end, so a node that is replaying or draining is alive but not ready.
-//! Liveness depends on the event loop alone: a node must not be killed for a fault that a restart does not fix.
+//! Liveness depends on this node's own progress alone: it must not be killed for a fault that a restart does not fix.
 
 use std::convert::Infallible;
 use std::fmt;
@@ -19,6 +19,7 @@ use tokio::sync::watch;
 use tokio_stream::wrappers::TcpListenerStream;
 
 use crate::api::accepted;
+use crate::liveness::Liveness;
 use crate::telemetry::MetricsPage;
 
 /// Concurrent connections; further ones wait in the listener's backlog.
@@ -49,15 +50,25 @@ impl fmt::Display for Readiness {
 }
 
 /// Answers until it is dropped.
-pub(crate) async fn serve(listener: TcpListener, readiness: watch::Receiver<Readiness>, page: MetricsPage) {
+pub(crate) async fn serve(
+    listener: TcpListener,
+    readiness: watch::Receiver<Readiness>,
+    liveness: Liveness,
+    page: MetricsPage,
+) {
     let connections = TcpListenerStream::new(listener).filter_map(accepted);
-    let serve_one = |connection| serve_connection(connection, readiness.clone(), page.clone());
+    let serve_one = |connection| serve_connection(connection, readiness.clone(), liveness.clone(), page.clone());
     connections.for_each_concurrent(CONNECTIONS_MAX, serve_one).await;
 }
 
-async fn serve_connection(stream: TcpStream, readiness: watch::Receiver<Readiness>, page: MetricsPage) {
+async fn serve_connection(
+    stream: TcpStream,
+    readiness: watch::Receiver<Readiness>,
+    liveness: Liveness,
+    page: MetricsPage,
+) {
     let service = service_fn(|request: Request<hyper::body::Incoming>| {
-        let response = answer(request.method(), request.uri().path(), *readiness.borrow(), &page);
+        let response = answer(request.method(), request.uri().path(), *readiness.borrow(), liveness.is_alive(), &page);
         std::future::ready(Ok::<_, Infallible>(response))
     });
     let served = http1::Builder::new()
@@ -70,11 +81,12 @@ async fn serve_connection(stream: TcpStream, readiness: watch::Receiver<Readines
     }
 }
 
-fn answer(method: &Method, path: &str, readiness: Readiness, page: &MetricsPage) -> Response {
+fn answer(method: &Method, path: &str, readiness: Readiness, is_alive: bool, page: &MetricsPage) -> Response {
     if !matches!(*method, Method::GET | Method::HEAD) {
         return (StatusCode::METHOD_NOT_ALLOWED, "only GET and HEAD are supported\n").into_response();
     }
     let (status, text) = match path {
+        "/livez" | "/readyz" if !is_alive => (StatusCode::SERVICE_UNAVAILABLE, "stalled\n".to_owned()),
         "/livez" => (StatusCode::OK, "alive\n".to_owned()),
         "/readyz" if readiness == Readiness::Ready => (StatusCode::OK, format!("{readiness}\n")),
         "/readyz" => (StatusCode::SERVICE_UNAVAILABLE, format!("{readiness}\n")),
@@ -117,7 +129,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("bound");
         let address = listener.local_addr().expect("an address");
         let mut tasks = JoinSet::new();
-        tasks.spawn(serve(listener, readiness, telemetry.page()));
+        tasks.spawn(serve(listener, readiness, Liveness::default(), telemetry.page()));
         for (now, code) in [(Readiness::Starting, "503"), (Readiness::Ready, "200"), (Readiness::Draining, "503")] {
             state.send_replace(now);
             let ready = get(address, "/readyz").await;
@@ -127,5 +139,12 @@ mod tests {
         assert!(get(address, "/metrics").await.contains("target_info"));
         assert!(get(address, "/").await.starts_with("HTTP/1.1 404"));
         tasks.shutdown().await;
+    }
+
+    #[tokio::test]
+    async fn a_node_that_stalls_is_neither_alive_nor_ready() {
+        let telemetry = Telemetry::start(&config(String::new()), &Who::Id(NodeId(1))).expect("started");
+        let status = |path| answer(&Method::GET, path, Readiness::Ready, false, &telemetry.page()).status().as_u16();
+        assert_eq!(["/livez", "/readyz", "/metrics"].map(status), [503, 503, 200]);
     }
 }

@@ -13,6 +13,7 @@ mod complaints;
 pub mod config;
 mod door;
 mod history;
+mod liveness;
 mod map;
 mod memory;
 mod metrics;
@@ -29,4 +30,5 @@ mod wording;
 #[cfg(fuzzing)]
 pub use api::fuzz_gateway;
 pub use config::Config;
+pub use liveness::Liveness;
 pub use node::{Node, NodeError, StopSignals};

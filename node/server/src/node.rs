@@ -28,6 +28,7 @@ use crate::audit::{Audit, AuditLog};
 use crate::config::Config;
 use crate::door::Door;
 use crate::history::History;
+use crate::liveness::Liveness;
 use crate::page::PagePort;
 use crate::telemetry::{Telemetry, TelemetryError};
 use crate::tls::TlsError;
@@ -103,7 +104,12 @@ impl Node {
     /// `write_csv` makes the files that the page serves. It is a client's code, which the node does not know.
     ///
     /// Needs rustls' process-wide provider and a multi-threaded tokio runtime.
-    pub async fn start(config: Config, languages: Languages, write_csv: WriteCsv) -> Result<Self, NodeError> {
+    pub async fn start(
+        config: Config,
+        languages: Languages,
+        write_csv: WriteCsv,
+        liveness: Liveness,
+    ) -> Result<Self, NodeError> {
         let telemetry = Telemetry::start(&config.telemetry, &config.who())?;
         let identity = tls::load(&config.tls, &config.who())?;
         warn_of_settings(&config, &identity);
@@ -111,7 +117,7 @@ impl Node {
         let (mut background, mut finishing) = (JoinSet::new(), JoinSet::new());
         let stop_finishing = CancellationToken::new();
         let listener = listen("admin.listen", config.admin.listen).await?;
-        background.spawn(admin::serve(listener, readiness_seen.clone(), telemetry.page()));
+        background.spawn(admin::serve(listener, readiness_seen.clone(), liveness.clone(), telemetry.page()));
         tracing::info!(node = %config.who(), zone = config.zone, data = %config.data_dir.display(), "starting");
 
         let restored = backup::staging::prepare(&config).await.map_err(|reason| NodeError::Restore { reason })?;
@@ -127,6 +133,7 @@ impl Node {
         if restored.is_some() {
             backup::staging::finish(&config.data_dir, &cluster).map_err(|reason| NodeError::Restore { reason })?;
         }
+        liveness.follow(&cluster);
         let node = cluster.node();
         let audit = Audit::new(audit, Arc::clone(&cluster));
         finishing.spawn(audit.clone().keep(stop_finishing.clone()));
@@ -205,11 +212,12 @@ impl Node {
         config: Config,
         languages: Languages,
         write_csv: WriteCsv,
+        liveness: Liveness,
         mut signals: StopSignals,
     ) -> Result<(), NodeError> {
         let is_named = matches!(config.who(), Who::Name(_));
         let mut node = tokio::select! {
-            node = Box::pin(Self::start(config, languages, write_csv)) => node?,
+            node = Box::pin(Self::start(config, languages, write_csv, liveness)) => node?,
             name = signals.next() => {
                 // It serves no clients yet, and its files are consistent at any moment.
                 tracing::info!(signal = name, "stopped while starting");

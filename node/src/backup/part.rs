@@ -12,13 +12,16 @@ use kvarter_api::Client;
 use kvarter_conventions::portal_store::VOTES;
 use kvarter_conventions::{duration_text, parse_duration};
 use kvarter_kit::calendar::Calendar;
-use kvarter_kit::part::{Context, Fault, Grant, Needs, Part, Settings, Sort, parse_options, place};
-use kvarter_kit::{ConnectionArguments, log, random, through_outages};
+use kvarter_kit::part::{Context, Fault, Grant, Needs, Part, Settings, Sort, parse_options, place, unless_stuck};
+use kvarter_kit::{log, random, through_outages};
 use kvarter_server::backup::{Progress, Recovery, Vault, Wanted, has_backups};
 use tokio::time::{Instant, sleep};
 
 use super::schedule::Schedule;
 use super::{BackupOptions, note_failure, summary};
+
+/// For one read or write of a backup. The whole backup may take any time.
+const STEP_TIMEOUT: Duration = Duration::from_mins(5);
 
 #[derive(Debug, clap::Args)]
 struct RegularBackup {
@@ -70,7 +73,7 @@ impl Part for RegularBackup {
 
     fn run(self: Box<Self>, context: Context) -> LocalBoxFuture<'static, anyhow::Result<()>> {
         Box::pin(async move {
-            match context.stop.run_until_cancelled(Box::pin(self.serve(&context.connection))).await {
+            match context.stop.run_until_cancelled(Box::pin(self.serve(&context))).await {
                 Some(Err(error)) => Err(error),
                 Some(Ok(never)) => match never {},
                 None => Ok(()),
@@ -114,7 +117,8 @@ impl RegularBackup {
         faults
     }
 
-    async fn serve(&self, connection: &ConnectionArguments) -> anyhow::Result<Infallible> {
+    async fn serve(&self, context: &Context) -> anyhow::Result<Infallible> {
+        let Context { connection, work, .. } = context;
         let client = connection.connect().await?;
         kvarter_kit::warn_of_admin(&client, "a backup", "backup").await;
         let status = through_outages(|| client.cluster_status()).await?;
@@ -124,9 +128,13 @@ impl RegularBackup {
             loop {
                 sleep(pause).await;
                 let began = Instant::now();
-                match Box::pin(self.back_up(&client)).await {
-                    Ok(()) => pause = schedule.after_success(began.elapsed()),
+                match unless_stuck(STEP_TIMEOUT, Box::pin(self.back_up(&client))).await? {
+                    Ok(()) => {
+                        work.succeed();
+                        pause = schedule.after_success(began.elapsed());
+                    }
                     Err(error) => {
+                        work.fail(&error);
                         pause = schedule.after_failure(random());
                         let shown = duration_text(Duration::from_secs(pause.as_secs().max(1)));
                         log(format_args!("failed, next attempt in {shown}: {error:#}"));

@@ -17,7 +17,8 @@ use crate::table::Table;
 const DISTRICTS_SHOWN_MAX: usize = 6;
 
 pub(super) fn is_healthy(status: &ClusterStatus) -> bool {
-    status.nodes.iter().all(|node| node.reachable) && status.shards.iter().all(|shard| shard.leader.is_some())
+    status.nodes.iter().all(|node| node.reachable && !node.stalled)
+        && status.shards.iter().all(|shard| shard.leader.is_some())
 }
 
 pub(crate) fn status_text(status: &ClusterStatus, parts: &[ShownPart]) -> String {
@@ -95,7 +96,11 @@ fn recovery_text(status: &ClusterStatus) -> String {
 }
 
 fn state_text(node: &NodeStatus) -> String {
-    let reach = if node.reachable { "reachable" } else { "UNREACHABLE" };
+    let reach = match (node.reachable, node.stalled) {
+        (true, false) => "reachable",
+        (true, true) => "STALLED",
+        (false, _) => "UNREACHABLE",
+    };
     let stays = match node.state() {
         State::Leaving => ", leaving",
         State::Lost => ", disk lost",
@@ -129,7 +134,8 @@ pub(super) fn shard_name(shard: u32) -> String {
 pub(super) fn status_json(status: &ClusterStatus, parts: Option<&[ShownPart]>) -> Json {
     let parts = parts.map(|all| all.iter().map(|part| parts::json(part, now())).collect::<Vec<_>>());
     let nodes = status.nodes.iter().map(|node| {
-        fields!(node: id, name, zone, api_address, peer_address, reachable, drained, complaints, replicas, shards_led;
+        fields!(node: id, name, zone, api_address, peer_address, reachable, stalled, drained, complaints, replicas,
+            shards_led;
             "release": (!node.release.is_empty()).then_some(&node.release),
             "leaving": node.state() == State::Leaving,
             "lost": node.state() == State::Lost,

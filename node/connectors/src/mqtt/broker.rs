@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
 use kvarter_api::DeviceName;
+use kvarter_kit::part::FencedStream;
 use kvarter_kit::random;
 use kvarter_kit::text_file::read_secret;
 use kvarter_kit::tls::{self, KeyPair, Socket};
@@ -190,6 +191,7 @@ impl Broker {
     async fn open(&self, request: &Connect, version: Version) -> anyhow::Result<Link> {
         let tcp = TcpStream::connect((self.host.as_str(), self.port)).await.context("cannot connect")?;
         tcp.set_nodelay(true)?;
+        let tcp = FencedStream::new(tcp);
         let mut socket: Box<dyn Socket> = match self.tls()? {
             Some(tls) => {
                 let secured = tls.connect(ServerName::try_from(self.host.clone())?, tcp).await;

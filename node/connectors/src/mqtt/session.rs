@@ -190,7 +190,7 @@ impl Session<'_> {
             self.publisher.change(Outbox::repeat_waiting);
             self.health.succeed();
         } else {
-            self.health.fail(format_args!("{} says that the source is offline", publish.topic));
+            self.health.fail_at_source(format_args!("{} says that the source is offline", publish.topic));
         }
     }
 

@@ -1,6 +1,6 @@
 //! One run of a part, on a thread and a runtime of its own. Start at [`PartThread::start`].
 //!
-//! A thread cannot be killed. One that blocks is abandoned with its lease closed, and keeps the part's [`Slot`].
+//! A thread cannot be killed. One that blocks is abandoned with its lease and fence closed, and keeps the part's [`Slot`].
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -9,18 +9,19 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail};
-use kvarter_kit::part::{Context, Fault, Placement};
+use kvarter_kit::part::{Context, Fault, Fence, Placement, WorkStatus};
 use kvarter_kit::{label_log, log};
 use tokio::runtime::Runtime;
 use tokio::sync::{Semaphore, oneshot, watch};
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
+use super::pulse::{PulseWatch, ThreadPulse};
 use crate::lease::LOSS_GRACE;
 use crate::plan::PlannedPart;
 
 /// As for a main thread, on which the part's own command runs it. An overflow would abort the whole process.
-const STACK_BYTES: usize = 8 << 20;
+pub(super) const STACK_BYTES: usize = 8 << 20;
 /// Time for a thread to end after its part should have been dropped.
 const END_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -40,10 +41,11 @@ impl Slot {
     }
 }
 
-/// Dropping it closes the part's lease, and drops the part.
+/// Dropping it closes the part's lease and fence, and drops the part.
 pub(super) struct PartThread {
     handle: JoinHandle<()>,
     limits: Limits,
+    watch: PulseWatch,
     failure_rx: oneshot::Receiver<String>,
     failure: Option<String>,
 }
@@ -54,6 +56,9 @@ struct Limits {
     deadlines: watch::Sender<Deadlines>,
     lease: watch::Sender<bool>,
     stop: CancellationToken,
+    fence: Fence,
+    pulse: ThreadPulse,
+    work: WorkStatus,
 }
 
 /// `None`: never.
@@ -74,6 +79,8 @@ impl PartThread {
         let shared = limits.clone();
         let spawned = builder.spawn(move || {
             label_log(&part.settings.name);
+            shared.fence.enter();
+            shared.pulse.enter();
             let mut runtime = None;
             let ended = catch_unwind(AssertUnwindSafe(|| run(&part, &shared, &mut runtime)));
             match ended.unwrap_or_else(|panic| Err(anyhow!("panicked: {}", message_of(&*panic)))) {
@@ -87,7 +94,23 @@ impl PartThread {
             drop(runtime);
             drop(permit);
         });
-        Ok(Self { handle: spawned.context("cannot start a thread")?, limits, failure_rx, failure: None })
+        let handle = spawned.context("cannot start a thread")?;
+        Ok(Self { handle, limits, watch: PulseWatch::default(), failure_rx, failure: None })
+    }
+
+    /// Call it once in each tick. Returns for how long the thread has been silent, if it hangs.
+    pub(super) fn check_pulse(&mut self, timeout: Duration) -> Option<Duration> {
+        let pulse = &self.limits.pulse;
+        self.watch.check(pulse.beats(), || pulse.cpu_ticks());
+        self.watch.hang(timeout)
+    }
+
+    pub(super) fn has_read_settings(&self) -> bool {
+        self.limits.pulse.beats() > 0
+    }
+
+    pub(super) fn work_failure(&self) -> Option<String> {
+        self.limits.work.failure()
     }
 
     pub(super) fn set_term_end(&self, term_end: Option<Instant>) {
@@ -122,6 +145,7 @@ impl PartThread {
 
 impl Drop for PartThread {
     fn drop(&mut self) {
+        self.limits.fence.close();
         let now = Instant::now();
         self.set_term_end(Some(now));
         self.stop(now);
@@ -133,12 +157,14 @@ fn run(planned: &PlannedPart, limits: &Limits, runtime: &mut Option<Runtime>) ->
     let part = (planned.sort.read)(planned.settings.clone()).map_err(|faults| anyhow!(described(&faults)))?;
     let runtime = runtime.insert(part.needs().runtime().context("cannot start a runtime")?);
     let connection = planned.connection.clone();
-    let context = Context { connection, stop: limits.stop.clone(), lease: limits.lease.subscribe() };
+    let context =
+        Context { connection, stop: limits.stop.clone(), lease: limits.lease.subscribe(), work: limits.work.clone() };
     runtime.block_on(async {
         tokio::select! {
             // A process that was suspended closes the lease before its part goes on.
             biased;
             () = limits.enforce(planned.needs.placement) => return Ok(()),
+            never = limits.pulse.beat() => match never {},
             ended = part.run(context) => ended?,
         }
         if !limits.stop.is_cancelled() {
@@ -151,7 +177,14 @@ fn run(planned: &PlannedPart, limits: &Limits, runtime: &mut Option<Runtime>) ->
 impl Limits {
     fn new(term_end: Option<Instant>) -> Self {
         let deadlines = watch::Sender::new(Deadlines { term_end, drop_at: None });
-        Self { deadlines, lease: watch::Sender::new(true), stop: CancellationToken::new() }
+        Self {
+            deadlines,
+            lease: watch::Sender::new(true),
+            stop: CancellationToken::new(),
+            fence: Fence::default(),
+            pulse: ThreadPulse::default(),
+            work: WorkStatus::default(),
+        }
     }
 
     fn change(&self, change: impl FnOnce(&mut Deadlines)) {
@@ -198,7 +231,7 @@ fn earlier(one: Option<Instant>, other: Option<Instant>) -> Option<Instant> {
     one.into_iter().chain(other).min()
 }
 
-fn described(faults: &[Fault]) -> String {
+pub(super) fn described(faults: &[Fault]) -> String {
     let line = |Fault { key, cause }: &Fault| if key.is_empty() { cause.clone() } else { format!("`{key}`: {cause}") };
     faults.iter().map(line).collect::<Vec<_>>().join("; ")
 }
@@ -210,7 +243,12 @@ fn message_of(panic: &(dyn Any + Send)) -> &str {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::{Barrier, mpsc};
+
     use futures::FutureExt as _;
+    use kvarter_kit::part::FencedStream;
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::net::{TcpListener, TcpStream};
 
     use super::*;
     use crate::lease::TERM;
@@ -238,6 +276,35 @@ mod tests {
         assert!(!*limits.lease.borrow());
         limits.change(|deadlines| deadlines.term_end = Some(Instant::now() + TERM));
         assert!(*limits.lease.borrow());
+    }
+
+    #[tokio::test]
+    async fn a_part_that_wakes_after_it_was_abandoned_reaches_no_plant() {
+        let plant = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = plant.local_addr().unwrap();
+        let hang = Arc::new(Barrier::new(2));
+        let (written_tx, written) = mpsc::channel();
+        let dir = tempfile::tempdir().unwrap();
+        let in_part = Arc::clone(&hang);
+        let part = planned("pumps", &unreachable_cluster(&dir), move |_| {
+            let hang = Arc::clone(&in_part);
+            let written_tx = written_tx.clone();
+            Box::pin(async move {
+                let mut old = FencedStream::new(TcpStream::connect(address).await?);
+                let new = TcpStream::connect(address).await?;
+                old.write_u8(1).await?;
+                hang.wait();
+                let late = [old.write_u8(2).await, FencedStream::new(new).write_u8(3).await];
+                Ok(written_tx.send(late.map(|write| write.is_ok()))?)
+            })
+        });
+        let thread = PartThread::start(&part, &Slot::default(), None).unwrap();
+        let (mut connection, _) = plant.accept().await.unwrap();
+        assert_eq!(connection.read_u8().await.unwrap(), 1);
+        drop((thread, part));
+        assert_eq!(connection.read(&mut [0]).await.unwrap(), 0, "the plant is free for a successor");
+        hang.wait();
+        assert_eq!(written.recv(), Ok([false, false]));
     }
 
     async fn failure_of(run: fn() -> anyhow::Result<()>) -> String {

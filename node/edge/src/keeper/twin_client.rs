@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use kvarter_api::v1::{Device, ErrorReason, RegistrationOutcome};
 use kvarter_api::{ApiError, Client, ClientConfig, DeviceName};
-use kvarter_kit::ConnectionArguments;
+use kvarter_kit::{ConnectionArguments, time};
 use tokio::sync::OnceCell;
 use tokio::task::JoinSet;
 
@@ -33,6 +33,11 @@ impl TwinClient {
     /// Connects at its first call.
     pub(super) fn new(part: &PlannedPart) -> Self {
         Self { connection: part.connection.clone(), new_twin: new_twin(part), connected: OnceCell::new() }
+    }
+
+    /// For the times in the twin, which decide nothing about the lease.
+    pub(super) fn now_s(&self) -> i64 {
+        time::now().as_second()
     }
 
     pub(super) async fn call(&self, call: Call) -> Answer {

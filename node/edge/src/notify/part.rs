@@ -152,7 +152,8 @@ mod tests {
         let _predecessor = Store::open(dir.path()).await.unwrap();
         let stop = CancellationToken::new();
         let connection = ConnectionArguments::of_profile(dir.path().join("client.toml"));
-        let context = Context { connection, stop: stop.clone(), lease: watch::channel(true).1 };
+        let context =
+            Context { connection, stop: stop.clone(), lease: watch::channel(true).1, work: Default::default() };
         let mut running = notifier("", dir.path()).run(context);
         assert!(futures::poll!(&mut running).is_pending());
         stop.cancel();

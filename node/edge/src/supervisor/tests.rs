@@ -141,6 +141,37 @@ async fn a_blocked_part_does_not_keep_the_process_from_ending() {
     barrier.wait();
 }
 
+/// Whether the supervisor asks for a new process within ten minutes after a part with these directories has hung.
+async fn restarts_after_hang(directories: Vec<&'static str>) -> bool {
+    let dir = tempfile::tempdir().unwrap();
+    let barrier = Arc::new(Barrier::new(2));
+    let began = CancellationToken::new();
+    let shared = (Arc::clone(&barrier), began.clone());
+    let mut part = planned("bins", &unreachable_cluster(&dir), move |_| {
+        let (barrier, began) = shared.clone();
+        Box::pin(async move {
+            began.cancel();
+            barrier.wait();
+            Ok(())
+        })
+    });
+    part.needs.directories = directories;
+    let supervisor = supervising(vec![part]).await;
+    began.cancelled().await;
+    tokio::time::pause();
+    let restarts = tokio::time::timeout(Duration::from_mins(10), supervisor.needs_restart()).await.is_ok();
+    supervisor.stop().await;
+    barrier.wait();
+    tokio::time::resume();
+    restarts
+}
+
+#[tokio::test]
+async fn a_part_that_hangs_without_a_standby_ends_its_process_unless_a_mount_may_be_the_cause() {
+    assert!(restarts_after_hang(Vec::new()).await);
+    assert!(!restarts_after_hang(vec!["dir"]).await);
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_part_that_runs_once_does_not_start_without_its_lease() {
     let events = Events::new();

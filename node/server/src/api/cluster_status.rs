@@ -8,6 +8,7 @@ use kvarter_actors::City;
 use kvarter_api::v1::node_status::State;
 use kvarter_api::v1::{Calendar, ClusterStatus, DistrictStatus, NodeStatus, ShardStatus};
 use kvarter_cluster::{Cluster, Jump, NodeId, NodeRecord, Phase, ShardId, ShardRecord};
+use kvarter_control::kinds::alarm::text;
 use prost_types::Timestamp;
 
 use crate::api::conversion::timestamp;
@@ -37,11 +38,12 @@ pub(super) async fn of(city: &City, rights: &Rights) -> ClusterStatus {
             api_address: node.api_address.clone(),
             peer_address: node.peer_address.clone(),
             reachable,
+            stalled: reachable && cluster.is_stalled(node.id),
             shards_led: led.get(&node.id.0).copied().unwrap_or_default(),
             state: state(node).into(),
             replicas: u32::try_from(meta.replicas_on(node.id)).unwrap_or(u32::MAX),
             drained: cluster.is_drained(node.id),
-            complaints: if sees_all { cluster.complaints(node.id) } else { Vec::new() },
+            complaints: if sees_all { complaints(cluster, node.id) } else { Vec::new() },
             name: node.name.clone(),
             release: cluster.release(node.id),
             clock_offset: cluster.clock_offset_us(node.id).map(signed_duration),
@@ -109,6 +111,12 @@ fn shard_status(cluster: &Cluster, shard: ShardId, record: Option<&ShardRecord>,
 fn ago(cluster: &Cluster, time: Duration) -> Timestamp {
     let now = cluster.ports().clock.now().0;
     timestamp(now.saturating_sub(i64::try_from(time.as_micros()).unwrap_or(i64::MAX)))
+}
+
+/// A node that hangs cannot add that complaint itself.
+fn complaints(cluster: &Cluster, node: NodeId) -> Vec<String> {
+    let hang = cluster.is_stalled(node).then(|| text::NODE_HANGS.to_owned());
+    hang.into_iter().chain(cluster.complaints(node)).collect()
 }
 
 fn state(node: &NodeRecord) -> State {

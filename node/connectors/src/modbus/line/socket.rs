@@ -5,15 +5,16 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, ready};
 
+use kvarter_kit::part::FencedStream;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
 #[derive(Clone, Debug)]
-pub(super) struct Socket(Arc<Mutex<TcpStream>>);
+pub(super) struct Socket(Arc<Mutex<FencedStream>>);
 
 impl Socket {
     pub(super) fn new(stream: TcpStream) -> Self {
-        Self(Arc::new(Mutex::new(stream)))
+        Self(Arc::new(Mutex::new(FencedStream::new(stream))))
     }
 
     /// Whether it is open, and nothing has arrived since the last reply. Otherwise it must not be used again.
@@ -21,7 +22,7 @@ impl Socket {
         self.stream().try_read(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
     }
 
-    fn stream(&self) -> MutexGuard<'_, TcpStream> {
+    fn stream(&self) -> MutexGuard<'_, FencedStream> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
