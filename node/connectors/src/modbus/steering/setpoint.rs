@@ -189,6 +189,8 @@ impl Setpoint {
         let is_own = match self.stage {
             Stage::Lapsing | Stage::Free => false,
             _ if self.own.contains(&order.value) => true,
+            // The plant has rounded or limited it.
+            Stage::Written if view.model.has_about(&self.attribute, &self.value, view.registers) => true,
             // An earlier run has written it, or the control has moved.
             _ => self.writes(view).is_ok_and(|taken| view.differences(&taken).is_empty()),
         };
@@ -201,7 +203,6 @@ impl Setpoint {
         let may_be_own = match self.stage {
             // The order of an earlier run has our revert time, which is the first write.
             Stage::Unknown => !view.model.is_timed(value) || writes.first().is_some_and(|it| view.contains(it)),
-            Stage::Written => view.model.has_about(&self.attribute, &self.value, view.registers),
             _ => false,
         };
         if !may_be_own && self.foreign_order(view).is_some_and(|order| order.restricts) {
@@ -352,6 +353,11 @@ impl Setpoint {
         if self.waits_for_other_bits(&taken, view) {
             self.releasing.at = view.now + CHECK_PAUSE;
             return None;
+        }
+        if self.stage == Stage::Written {
+            // A repeated release must also recognise a rounded value.
+            let shown = self.shown_order(view);
+            self.own.extend(shown);
         }
         self.stage = Stage::Releasing;
         self.replaced = [view.differences(&writes), taken].concat();

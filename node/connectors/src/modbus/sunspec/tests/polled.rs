@@ -20,6 +20,8 @@ struct Roof {
     /// With their offsets in model 123.
     writes: Vec<(usize, Vec<u16>)>,
     powers: Vec<Json>,
+    /// What the plant stores in place of a written limit.
+    rounded_limit: Option<i32>,
     now: Instant,
 }
 
@@ -27,7 +29,7 @@ impl Roof {
     fn new() -> Self {
         let now = Instant::now();
         let twin = polled_device("solar", "format: sunspec\ndown: {}", now);
-        Self { plant: inverter(), twin, fault: None, writes: Vec::new(), powers: Vec::new(), now }
+        Self { plant: inverter(), twin, fault: None, writes: Vec::new(), powers: Vec::new(), rounded_limit: None, now }
     }
 
     fn limited() -> Self {
@@ -75,6 +77,9 @@ impl Roof {
             DeviceRequest::Write(write) => {
                 self.twin.finish_write(&write, Ok(()), self.now);
                 self.writes.extend(self.plant.write(123, &[write]));
+                if let Some(limit) = self.rounded_limit {
+                    self.plant.set(123, &[(3, limit)]);
+                }
             }
             DeviceRequest::Read(block) => {
                 let result = match (self.plant.read(block), &self.fault) {
@@ -180,4 +185,17 @@ fn an_equal_limit_is_taken_over_only_with_the_connectors_revert_time() {
         roof.run(10);
         assert_eq!(roof.limit(), limit);
     }
+}
+
+#[test]
+fn a_rounded_limit_is_released_before_it_has_settled() {
+    let mut roof = Roof::new();
+    roof.rounded_limit = Some(3_900);
+    roof.hold(40.0);
+    roof.run(2);
+    assert_eq!(roof.limit(), 39);
+    roof.rounded_limit = None;
+    roof.release();
+    roof.run(10);
+    assert_eq!(roof.limit(), 100);
 }
