@@ -26,6 +26,8 @@ use crate::backup::town::{self, Town};
 const LOOK_PAUSE: Duration = Duration::from_secs(5);
 /// Nobody has to know of shorter failures: what is missing is copied later.
 const FAILING_MAX: Duration = Duration::from_secs(10 * 60);
+/// Between two checks for duplicates. The cluster from which this one was restored may still upload a file each hour.
+const SWEEP_PAUSE: Duration = Duration::from_secs(60 * 60);
 
 const TOWNS: &str = "towns";
 
@@ -49,9 +51,23 @@ impl History {
         if place.is_empty() || self.0.settings.days == 0 {
             return;
         }
-        let (mut store, mut copied) = (None, Copied::new());
+        let mut store: Option<Vault> = None;
+        let mut copied = Copied::new();
+        let mut swept_at = Instant::now();
         loop {
             sleep(LOOK_PAUSE).await;
+            if let Some(store) = &store
+                && swept_at.elapsed() >= SWEEP_PAUSE
+            {
+                swept_at = Instant::now();
+                if let Err(error) = sweep_inherited(&city, store).await {
+                    tracing::warn!(
+                        place,
+                        error = format!("{error:#}"),
+                        "copied history was not checked for duplicates"
+                    );
+                }
+            }
             let outcome = self.upload_new(&city, &mut store, &mut copied).await;
             let mut failing_since = self.0.failing_since.lock();
             match outcome {
@@ -123,16 +139,7 @@ impl History {
                 store.put(&copy, content).await?;
                 stored.push(copy);
             }
-            for name in inherited::replaced(&stored) {
-                // The store's credentials may allow no deleting, which must not stop the copies.
-                if let Err(error) = store.delete(&name).await {
-                    tracing::warn!(
-                        name,
-                        error = format!("{error:#}"),
-                        "copied history has duplicates: delete this file"
-                    );
-                }
-            }
+            delete_replaced(store, &stored).await;
             after = end + LEFT_OUT;
         }
         Ok(Some(after))
@@ -173,6 +180,32 @@ impl History {
             *last = end;
         }
         Ok(())
+    }
+}
+
+/// Deletes the duplicates in the ancestors' folders of the shards that this node leads.
+async fn sweep_inherited(city: &City, store: &Vault) -> anyhow::Result<()> {
+    let cluster = city.cluster();
+    let ancestors = Town::of(&cluster.meta().documents).ancestors;
+    for ancestor in ancestors {
+        for shard in ancestor.ends.into_keys() {
+            let shard = ShardId(shard);
+            if cluster.leader(shard).is_some_and(|(leader, _)| leader == cluster.node()) {
+                let folder = format!("{}/{}", ancestor.cluster, folder(shard));
+                let stored = store.list(&folder).await?;
+                delete_replaced(store, &stored).await;
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn delete_replaced(store: &Vault, stored: &[String]) {
+    for name in inherited::replaced(stored) {
+        // The store's credentials may allow no deleting, which must not stop the copies.
+        if let Err(error) = store.delete(&name).await {
+            tracing::warn!(name, error = format!("{error:#}"), "copied history has duplicates: delete this file");
+        }
     }
 }
 
@@ -239,5 +272,15 @@ mod tests {
         assert_eq!(next(19), Some(("11-20.parquet".to_owned(), 9)));
         assert_eq!(next(30), None);
         assert_eq!((last_of(&names), last_of(&[])), (30, 0));
+    }
+
+    #[tokio::test]
+    async fn a_restored_file_is_deleted_once_the_earlier_cluster_has_uploaded_a_longer_one() {
+        let store = Vault::open_plain("memory:///").unwrap();
+        for name in ["old/11-15.restored.parquet", "old/11-20.parquet"] {
+            store.put(name, vec![1]).await.unwrap();
+            delete_replaced(&store, &store.list("old").await.unwrap()).await;
+            assert_eq!(store.list("old").await.unwrap(), [name]);
+        }
     }
 }
