@@ -17,6 +17,8 @@ const DELETIONS_AT_ONCE: usize = 16;
 
 const POSTPONED: &str = "warning: the deletion of old backups is left to a later one, since another backup is running, \
     or was killed in the last five minutes";
+const OVERTAKEN: &str = "warning: another backup was taken during this one, and may keep erased or damaged data of \
+    earlier ones: repeat the backup with --full";
 const UNKNOWN_NEEDS: &str = "warning: the files of expired backups stay until each damaged manifest has expired, or you \
     have deleted it";
 
@@ -53,11 +55,17 @@ impl Cleanup<'_> {
         }
         let old: Vec<_> = inventory.manifests.extract_if(.., |it| expired.contains(&it.number())).collect();
         inventory.damaged.retain(|damaged| !expired.contains(&damaged.number));
+        let mut notes = Vec::new();
+        if self.sweep == Sweep::All
+            && inventory.manifests.iter().any(|it| it.town() == self.objects.town && it.number() > self.taken)
+        {
+            notes.push(OVERTAKEN.to_owned());
+        }
         if !inventory.damaged.is_empty() {
-            return Ok(vec![UNKNOWN_NEEDS.to_owned()]);
+            notes.push(UNKNOWN_NEEDS.to_owned());
+            return Ok(notes);
         }
 
-        let mut notes = Vec::new();
         let mut unneeded = &pieces(&old) - &pieces(&inventory.manifests);
         if self.sweep != Sweep::Nothing {
             unneeded.extend(self.find_unnamed(&inventory.manifests, &mut notes).await?);

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use kvarter_actors::kind_changes::{KindChange, KindChanges};
 use kvarter_actors::{Catalog, Kind};
 use kvarter_conventions::upgrade::HOLD_KIND;
+use prost::Message as _;
 
 use super::later::Documents;
 use super::time;
@@ -50,6 +51,21 @@ pub(super) fn go_back(
         sentences.push(format!("warning: check the kind `{name}`, which may differ from that of the time: {reason}"));
     }
     Ok(sentences)
+}
+
+/// The `documents` of a backup without the changes of kinds that it copied although they are after `until_us`.
+/// `copying_us` is the time that the backup took. The result is a baseline for [`go_back`].
+pub(super) fn baseline(documents: &Documents, copying_us: &RangeInclusive<i64>, until_us: i64) -> Documents {
+    let mut baseline = documents.clone();
+    let mut recorded = KindChanges::of(documents);
+    while let Some(change) = recorded.changes.pop_if(|it| it.time_us > until_us && copying_us.contains(&it.time_us)) {
+        match change.before {
+            Some(before) => baseline.insert(change.key, before),
+            None => baseline.remove(&change.key),
+        };
+    }
+    baseline.insert(KindChanges::DOCUMENT.to_owned(), recorded.encode_to_vec().into());
+    baseline
 }
 
 enum PastKind {
@@ -124,6 +140,16 @@ mod tests {
             let (kind, sentence) = restored(earlier, next, 25);
             assert_eq!(kind, fountain("later"));
             assert!(sentence.contains("`fountain`") && sentence.contains(reason), "{sentence}");
+        }
+    }
+
+    #[test]
+    fn a_change_during_a_backup_is_undone_unless_its_date_is_wrong() {
+        let first = changed(&Documents::new(), "first", 5);
+        for (changed_us, until_us, expected) in [(12, 10, "first"), (12, 12, "second"), (999, 10, "second")] {
+            let copied = changed(&first, "second", changed_us);
+            let earlier = baseline(&copied, &(10..=14), until_us);
+            assert_eq!(restored(&earlier, copied, until_us), (fountain(expected), String::new()));
         }
     }
 }

@@ -417,12 +417,14 @@ fn go_back(
     match choice.earlier.as_ref().zip(earlier) {
         Some((before, saved)) if main.began_us > until_us => {
             later::correct_dates(documents, &saved.documents, before)?;
-            kinds::go_back(documents, &saved.documents, &(before.began_us..=main.copied_us()), until_us)
+            let baseline = kinds::baseline(&saved.documents, &(before.began_us..=before.copied_us()), until_us);
+            kinds::go_back(documents, &baseline, &(before.began_us..=main.copied_us()), until_us)
         }
         _ => {
             let saved = documents.clone();
             later::correct_dates(documents, &saved, main)?;
-            Ok(Vec::new())
+            let copying_us = main.began_us..=main.copied_us();
+            kinds::go_back(documents, &kinds::baseline(&saved, &copying_us, until_us), &copying_us, until_us)
         }
     }
 }

@@ -19,6 +19,7 @@ use super::manifest::Piece;
 use super::{Vault, time, timeline};
 use crate::history::rows;
 
+pub(super) const FOLDER_PREFIX: &str = "shard-";
 /// A state is reused for a day, so that later backups do not have what was erased since.
 const REUSED_MAX_US: i64 = 24 * 3_600 * 1_000_000;
 /// Entries up to this size never cause a new state, however short the old one is.
@@ -42,7 +43,7 @@ pub(super) struct State {
 }
 
 pub(super) fn folder(shard: u32) -> String {
-    format!("shard-{shard}")
+    format!("{FOLDER_PREFIX}{shard}")
 }
 
 /// Whether a backup could have written a piece of this name.

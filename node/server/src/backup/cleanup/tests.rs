@@ -108,3 +108,26 @@ async fn a_backup_that_has_finished_meanwhile_stops_the_deletion() {
     assert!(!place.cleanup(0).delete(Vec::from_iter(pieces(&[unknown])), &[2].into()).await.unwrap());
     assert_eq!(place.vault.list("").await.unwrap().len(), 4);
 }
+
+#[tokio::test]
+async fn a_full_backup_warns_if_a_later_one_has_finished_first() {
+    let place = TestPlace::new();
+    place.back_up(3).await;
+    place.back_up(2).await;
+    assert_eq!(place.clean(0).await, (8, OVERTAKEN.to_owned()));
+}
+
+#[tokio::test]
+async fn a_symlink_loop_is_foreign_only_among_manifests_and_pieces() {
+    let place = TestPlace::new();
+    place.back_up(2).await;
+    for (target, link) in [(".", "manifests/loop"), ("loop", "shard-1/loop"), ("shard-2", "shard-2")] {
+        std::os::unix::fs::symlink(target, place.directory.path().join(link)).unwrap();
+    }
+    let mut inventory = BackupInventory::default();
+    assert_eq!(place.cleanup(0).run(&mut inventory).await.unwrap(), [foreign_note("shard-1/loop")]);
+    assert_eq!(inventory.notes(), [foreign_note("manifests/loop")]);
+    for folder in ["shard-2", ""] {
+        place.vault.list(folder).await.unwrap_err();
+    }
+}

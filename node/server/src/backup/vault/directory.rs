@@ -8,9 +8,18 @@ use std::path::Path;
 use anyhow::Context as _;
 
 use super::Object;
+use crate::backup::manifest::{self, MANIFESTS};
+use crate::backup::state;
 
 /// The files at or below `path`, with names relative to `root`. Follows links, and blocks.
+///
+/// If `path` is a folder of manifests or pieces, a foreign entry that cannot be read is listed as an empty file.
 pub(super) fn objects(root: &Path, path: &Path) -> anyhow::Result<Vec<Object>> {
+    let folder = path.strip_prefix(root)?.to_string_lossy();
+    walk(root, path, folder == MANIFESTS || folder.starts_with(state::FOLDER_PREFIX))
+}
+
+fn walk(root: &Path, path: &Path, tolerates_foreign: bool) -> anyhow::Result<Vec<Object>> {
     let named = || path.display().to_string();
     let metadata = match std::fs::metadata(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
@@ -21,7 +30,15 @@ pub(super) fn objects(root: &Path, path: &Path) -> anyhow::Result<Vec<Object>> {
     if metadata.is_dir() {
         let entries: io::Result<Vec<_>> = std::fs::read_dir(path).and_then(Iterator::collect);
         for entry in entries.with_context(named)? {
-            found.extend(objects(root, &entry.path())?);
+            let name = format!("{name}/{}", entry.file_name().to_string_lossy());
+            match walk(root, &entry.path(), false) {
+                Err(_unreadable)
+                    if tolerates_foreign && manifest::number_of(&name).is_none() && !state::is_piece(&name) =>
+                {
+                    found.push(Object { name, bytes: 0, modified_us: 0 });
+                }
+                below => found.extend(below?),
+            }
         }
     } else if metadata.is_file() && !is_unfinished(&name) {
         let modified_us = metadata.mtime().saturating_mul(1_000_000).saturating_add(metadata.mtime_nsec() / 1_000);
