@@ -35,9 +35,9 @@ impl TwinClient {
         Self { connection: part.connection.clone(), new_twin: new_twin(part), connected: OnceCell::new() }
     }
 
-    /// For the times in the twin, which decide nothing about the lease.
+    /// The cluster's time, with which alarms compare the times in the twin. It decides nothing about the lease.
     pub(super) fn now_s(&self) -> i64 {
-        time::now().as_second()
+        self.connected.get().map_or_else(time::now, |connected| time::of(connected.client.clock())).as_second()
     }
 
     pub(super) async fn call(&self, call: Call) -> Answer {
