@@ -39,6 +39,8 @@ const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Assumed maximum difference between the clocks of the gateway and the cluster.
 const CLOCK_BOUND: Duration = Duration::from_secs(60);
 const CLOCK_CALL_PAUSE: Duration = Duration::from_secs(4);
+/// While the clocks agree. Both may be wrong, and only the cluster's be corrected.
+const CLOCK_CALL_PAUSE_MAX: Duration = Duration::from_secs(30);
 /// `CommandAcknowledgement.detail`
 const DETAIL_BYTES_MAX: usize = 256;
 /// See `Reading.attribute`. It is sent instead of `Reading.uncertain`, since a stream may resume on a node before
@@ -357,14 +359,16 @@ impl State {
     }
 }
 
-/// Makes calls while the machine's clock differs from the cluster's time, since a stream has no further metadata. The
-/// client then learns when that time is corrected, and the node keeps its alarm.
+/// Makes calls to learn the cluster's time, since a stream has no further metadata. They are more frequent while the
+/// machine's clock differs, so that the node keeps its alarm.
 async fn compare_clocks(client: &Client) {
+    let mut called = Instant::now();
     loop {
         sleep(EXPIRY_INTERVAL).await;
-        if client.clock().correction().is_some() {
+        if client.clock().correction().is_some() || called.elapsed() >= CLOCK_CALL_PAUSE_MAX {
             // The stream reports outages.
             drop(Box::pin(client.caller()).await);
+            called = Instant::now();
             sleep(CLOCK_CALL_PAUSE).await;
         }
     }

@@ -17,6 +17,7 @@ mod series;
 mod tariff;
 mod weather;
 
+use std::cell::Cell;
 use std::fmt::Display;
 use std::path::PathBuf;
 
@@ -106,6 +107,8 @@ pub(crate) struct Polling<P> {
 struct Running<'a, P> {
     polling: &'a Polling<P>,
     kit: Kit<'a>,
+    /// The last call got no answer. Any other problem would occur on every server.
+    is_unreachable: Cell<bool>,
 }
 
 impl PollingArguments {
@@ -189,7 +192,7 @@ impl<P: Provider> Connector for Polling<P> {
         kit.orders.close();
         let cache = Cache::new(&self.arguments.cache, &kit.twin.short().to_string(), self.provider.source());
         let stop = kit.stop.clone();
-        let running = Running { polling: &self, kit };
+        let running = Running { polling: &self, kit, is_unreachable: Cell::new(false) };
         let test_pause_s = self.arguments.poll_every.map(i64::from);
         Poller::new(&self.provider, &running, cache, test_pause_s).run(&stop).await.context("the connector has ended")
     }
@@ -205,7 +208,9 @@ impl<P: Provider> Outside for Running<'_, P> {
     }
 
     async fn call(&self, request: &Request, last_modified: Option<&str>) -> Result<Answer, Failure> {
-        self.polling.fetcher.fetch(request, last_modified, self.now_s()).await
+        let answer = self.polling.fetcher.fetch(request, last_modified, self.now_s()).await;
+        self.is_unreachable.set(answer.as_ref().is_err_and(|failure| !failure.is_answered));
+        answer
     }
 
     async fn report(&self, fields: Vec<Field>) -> anyhow::Result<Vec<Refusal>> {
@@ -214,7 +219,13 @@ impl<P: Provider> Outside for Running<'_, P> {
     }
 
     fn set_problems(&self, problems: &[String]) {
-        if problems.is_empty() { self.kit.health.succeed() } else { self.kit.health.fail(problems.join("; ")) }
+        if problems.is_empty() {
+            self.kit.health.succeed();
+        } else if self.is_unreachable.get() {
+            self.kit.health.fail(problems.join("; "));
+        } else {
+            self.kit.health.fail_at_source(problems.join("; "));
+        }
     }
 
     fn log(&self, line: &str) {

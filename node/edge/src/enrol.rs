@@ -26,7 +26,7 @@ use self::steps::{Enrolled, Wanted};
 use crate::credential::{self, TokenDigest, subject_of};
 use crate::plan::{PlanSource, Right};
 use crate::record::records;
-use crate::twin::twin_name;
+use crate::twin::{dated, twin_name};
 
 /// The nodes may be starting or being upgraded at the same time.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
@@ -105,7 +105,8 @@ impl Enrolment {
     }
 
     async fn register(&self, twin: &Device) -> anyhow::Result<()> {
-        let registered = once_started(|| self.client.register(vec![twin.clone()])).await.map_err(explained)?;
+        let registered =
+            once_started(|| self.client.register(vec![dated(twin, &self.client)])).await.map_err(explained)?;
         match registered.iter().find(|registration| !registration.error.is_empty()) {
             Some(refused) => bail!("{}", refused.error),
             None => Ok(()),

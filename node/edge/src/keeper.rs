@@ -3,6 +3,7 @@
 //! It never waits. Calls run in tasks that send it their answers, and it polls the part's thread. So neither a silent
 //! cluster nor a blocked part delays it.
 
+mod directories;
 mod failover;
 mod probe;
 mod pulse;
@@ -21,6 +22,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
+use self::directories::DirectoryProbe;
 use self::failover::{Failover, HeldBy, PartCourse, PartState};
 use self::probe::StandbyProbe;
 use self::restarts::Restarts;
@@ -62,6 +64,7 @@ pub(crate) struct Keeper {
     failover: Failover,
     course: PartCourse,
     probe: StandbyProbe,
+    directories: DirectoryProbe,
     lease: Lease,
     /// It holds the lease, but its term was over at the last step.
     has_lapsed: bool,
@@ -113,6 +116,7 @@ impl Actor for KeeperActor {
             failover: Failover::default(),
             course: PartCourse::Run,
             probe: StandbyProbe::default(),
+            directories: DirectoryProbe::default(),
             has_lapsed: false,
             access: Access::Unknown,
             counted_from: None,
@@ -154,7 +158,7 @@ impl Actor for KeeperActor {
             }
         }
         keeper.step(now);
-        if keeper.needs_new_process() && !self.restart.is_cancelled() {
+        if keeper.needs_new_process(now) && !self.restart.is_cancelled() {
             keeper.log("still hangs, and no standby has taken it, so the process ends");
             self.restart.cancel();
         }
@@ -213,6 +217,8 @@ impl Keeper {
     fn set_course(&mut self, now: Instant) {
         let holder = self.holder(now);
         let state = self.poll_state(holder, now);
+        let works = state == PartState::Sound && holder != HeldBy::Nobody && !self.lease.is_part_failing();
+        self.failover.set_working(works, now);
         let was_failing = self.failover.keeps_failing(now);
         let course = self.failover.decide(state, holder, now);
         if !was_failing && let Some(cause) = self.work_failure(now) {
@@ -261,8 +267,10 @@ impl Keeper {
     }
 
     /// Not for what may be a dead mount: each new process would hang on it too, and interrupt all other parts.
-    fn needs_new_process(&self) -> bool {
-        self.course == PartCourse::RestartProcess && self.has_read_settings && !self.has_directory()
+    fn needs_new_process(&mut self, now: Instant) -> bool {
+        self.course == PartCourse::RestartProcess
+            && self.has_read_settings
+            && (!self.has_directory() || self.directories.poll(&self.part, now))
     }
 
     fn may_start(&self, now: Instant) -> bool {

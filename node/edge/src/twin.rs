@@ -1,9 +1,9 @@
 //! A part's twin: its name, and its content as keepers read and write it. What they write is decided in `lease`.
 
-use kvarter_api::DeviceName;
 use kvarter_api::v1::{Device, PatchDesiredRequest, Twin};
+use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::name_part;
-use kvarter_kit::time::now;
+use kvarter_kit::time;
 use kvarter_records::kinds::part::Status;
 use kvarter_records::kinds::{self, part};
 pub(crate) use kvarter_records::rows::part::Instances as Instance;
@@ -30,8 +30,7 @@ pub(crate) fn twin_name(part: &str) -> String {
 /// The twin of a part that has not run yet. It has no `holder`, so registering it again frees no lease.
 pub(crate) fn new_twin(planned: &PlannedPart) -> Device {
     let name = &planned.settings.name;
-    let content =
-        [set(part::STATUS, Status::Waiting), set(part::SORT, planned.sort.table), set_time(part::RENEWED_AT, now())];
+    let content = [set(part::STATUS, Status::Waiting), set(part::SORT, planned.sort.table)];
     let alias = planned.settings.table.get("name").and_then(toml::Value::as_str);
     let alias = alias.map(|alias| (parts::ALIAS_LABEL.to_owned(), name_part(alias)));
     let labels = std::iter::once((parts::LABEL.to_owned(), name.clone())).chain(alias).collect();
@@ -39,7 +38,15 @@ pub(crate) fn new_twin(planned: &PlannedPart) -> Device {
     Device { labels, title: Some(name.clone()), ..new_record::<kinds::Part>(&twin_name(name), content) }
 }
 
-/// The attributes of the kind `part` that keepers change. Times are seconds since 1970, and only for people.
+/// A [`new_twin`] as it is registered: with the cluster's time, from which its alarm counts.
+pub(crate) fn dated(twin: &Device, client: &Client) -> Device {
+    let mut twin = twin.clone();
+    let (attribute, value) = set_time(part::RENEWED_AT, time::of(client.clock()));
+    twin.properties.insert(attribute.to_owned(), value);
+    twin
+}
+
+/// The attributes of the kind `part` that keepers change. Times are seconds since 1970, by the cluster's time.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Content {
     pub(crate) version: u64,

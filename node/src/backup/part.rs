@@ -128,7 +128,7 @@ impl RegularBackup {
             loop {
                 sleep(pause).await;
                 let began = Instant::now();
-                match unless_stuck(STEP_TIMEOUT, Box::pin(self.back_up(&client))).await? {
+                match work.attempt(unless_stuck(STEP_TIMEOUT, Box::pin(self.back_up(&client)))).await? {
                     Ok(()) => {
                         work.succeed();
                         pause = schedule.after_success(began.elapsed());

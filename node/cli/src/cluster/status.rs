@@ -4,7 +4,7 @@ use jiff::tz::TimeZone;
 use kvarter_api::v1::node_status::State;
 use kvarter_api::v1::{ClusterStatus, ListLocalReplicasResponse, NodeStatus, ReplicaStatus, ShardStatus};
 use kvarter_conventions::short;
-use kvarter_kit::time::now;
+use kvarter_kit::calendar::Calendar;
 use serde_json::{Value as Json, json};
 
 use super::parts::{self, ShownPart};
@@ -54,13 +54,14 @@ pub(crate) fn status_text(status: &ClusterStatus, parts: &[ShownPart]) -> String
         let (name, replicas, districts) = (shard_name(shard.shard), replicas_text(shard), first_of(&names));
         shards.row([&name, &leader, &replicas, &shard.term, &shard.applied_index, &districts]);
     }
+    let now = Calendar::of(status).now;
     let mut paragraphs = vec![summary];
     paragraphs.extend(troubles);
-    paragraphs.extend(parts.iter().filter_map(|part| part.trouble(now())));
+    paragraphs.extend(parts.iter().filter_map(|part| part.trouble(now)));
     paragraphs.extend([nodes.to_string(), shards.to_string()]);
     if !parts.is_empty() {
         let zone = TimeZone::get(&status.time_zone).unwrap_or(TimeZone::UTC);
-        paragraphs.push(parts::table(parts, now(), &zone).to_string());
+        paragraphs.push(parts::table(parts, now, &zone).to_string());
     }
     paragraphs.extend(version_text(status));
     paragraphs.push(recovery_text(status));
@@ -132,7 +133,8 @@ pub(super) fn shard_name(shard: u32) -> String {
 
 /// `parts` are `None` if they could not be read.
 pub(super) fn status_json(status: &ClusterStatus, parts: Option<&[ShownPart]>) -> Json {
-    let parts = parts.map(|all| all.iter().map(|part| parts::json(part, now())).collect::<Vec<_>>());
+    let now = Calendar::of(status).now;
+    let parts = parts.map(|all| all.iter().map(|part| parts::json(part, now)).collect::<Vec<_>>());
     let nodes = status.nodes.iter().map(|node| {
         fields!(node: id, name, zone, api_address, peer_address, reachable, stalled, drained, complaints, replicas,
             shards_led;

@@ -8,6 +8,7 @@ use kvarter_api::{ApiError, Client};
 use kvarter_edge::enrol::{RUNS_OTHERWISE, RUNS_WITHOUT_TABLE};
 use kvarter_edge::plan::{Plan, PlannedPart, Right};
 use kvarter_edge::record::records;
+use kvarter_kit::calendar::Calendar;
 use kvarter_kit::failure::explained_if_of_a_call;
 use kvarter_kit::time;
 use kvarter_records::kinds::{self, receiver};
@@ -82,7 +83,7 @@ impl Facts {
         );
         let parts_in_file = |plan: Plan| plan.parts.iter().map(PartInFile::of).collect();
         Ok(Self {
-            now: time::now(),
+            now: Calendar::of(&status).now,
             status,
             sees_complaints: may_read,
             bindings,

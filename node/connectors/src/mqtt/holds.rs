@@ -101,12 +101,14 @@ impl Entry {
 impl Holds {
     /// Takes a delivery, and returns whether it has news. The attributes that it lacks stay as they are.
     pub(super) fn update(&mut self, holds: Vec<Hold>, rules: DownRules, now: Timestamp) -> bool {
+        // A repeat is more than one interval away only after the time has jumped back.
+        let is_due = |repeat_at: Timestamp| repeat_at <= now || repeat_at > now + rules.repeat_after;
         let mut has_news = false;
         for hold in holds {
             let known = self.0.get(&hold.attribute).filter(|known| !hold.is_news_after(&known.hold, rules));
             has_news |= known.is_none();
             let progress = match known.map_or(Progress::New, |known| known.progress) {
-                Progress::Taken { repeat_at, .. } if !hold.is_released && repeat_at <= now => Progress::Repeated,
+                Progress::Taken { repeat_at, .. } if !hold.is_released && is_due(repeat_at) => Progress::Repeated,
                 progress => progress,
             };
             self.0.insert(hold.attribute.clone(), Entry { hold, progress });

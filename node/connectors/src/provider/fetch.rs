@@ -47,11 +47,13 @@ pub(super) struct Answer {
 pub(crate) struct Failure {
     pub(crate) reason: String,
     pub(crate) retry_at_s: Option<i64>,
+    /// The server has sent a status, so this machine reaches it.
+    pub(super) is_answered: bool,
 }
 
 impl From<String> for Failure {
     fn from(reason: String) -> Self {
-        Self { reason, retry_at_s: None }
+        Self { reason, retry_at_s: None, is_answered: false }
     }
 }
 
@@ -104,7 +106,11 @@ impl Fetcher {
             }
             status => explain(status, ""),
         };
-        Err(Failure { reason, retry_at_s: retry_at_s(response.headers(), Timestamp::now().as_second()) })
+        Err(Failure {
+            reason,
+            retry_at_s: retry_at_s(response.headers(), Timestamp::now().as_second()),
+            is_answered: true,
+        })
     }
 
     pub(super) async fn fetch(
@@ -113,13 +119,17 @@ impl Fetcher {
         last_modified: Option<&str>,
         now_s: i64,
     ) -> Result<Answer, Failure> {
-        let failure = |reason: String, retry_at_s| Failure { reason: request.without_token(&reason), retry_at_s };
+        let failure = |reason: String, retry_at_s| Failure {
+            reason: request.without_token(&reason),
+            retry_at_s,
+            is_answered: true,
+        };
         let last_modified = last_modified.filter(|_| request.is_conditional);
         let mut call = self.client.get(request.url.clone()).header(ACCEPT_ENCODING, "gzip");
         if let Some(time) = last_modified {
             call = call.header(IF_MODIFIED_SINCE, time);
         }
-        let response = call.send().await.map_err(|error| failure(cause(error), None))?;
+        let response = call.send().await.map_err(|error| request.without_token(&cause(error)))?;
         let status = response.status();
         let headers = response.headers().clone();
         let body = read_body(response).await.map(|body| request.without_token(&body));

@@ -1,7 +1,7 @@
 //! Where a part that fails or hangs should run. Pure. Start at [`Failover::decide`].
 //!
 //! A cause that all servers share must not move the part round and round. So a standby whose probe fails leaves the
-//! part's twin, and a process that has yielded waits ever longer before it does so again.
+//! part's twin, and a process that has yielded does so again only after the part has worked, and ever more rarely.
 
 #[cfg(test)]
 mod tests;
@@ -16,6 +16,8 @@ const FAILING_DELAY: Duration = Duration::from_secs(30);
 /// A standby that stays listed for this long after that has passed its probe.
 const STANDBY_DELAY: Duration = Duration::from_secs(30);
 const YIELD_PAUSE: Backoff = Backoff { first: Duration::from_mins(15), max: Duration::from_hours(6) };
+/// A part has recovered after this time without a failure. A new holder needs minutes to report some failures.
+const RECOVERY: Duration = Duration::from_mins(15);
 /// Yields and hangs are forgotten after this time without another.
 const MEMORY: Duration = Duration::from_hours(12);
 /// A process that may fail with the part leaves an available lease to others for this long.
@@ -71,6 +73,9 @@ pub(super) struct Failover {
     failing_with_standby: Since,
     available: Since,
     stranded: Since,
+    working: Since,
+    /// It has yielded, and the part has worked on no server since.
+    awaits_recovery: bool,
     is_yielding: bool,
     yields: Recurrence,
     hangs: Recurrence,
@@ -85,12 +90,13 @@ impl Failover {
         self.available.set(holder == HeldBy::Nobody, now);
         self.stranded.set(state == PartState::Blocked && is_needed_here, now);
 
-        let has_yielded = self.yields.is_within(YIELD_PAUSE, now);
+        let has_yielded = self.awaits_recovery || self.yields.is_within(YIELD_PAUSE, now);
         let should_move = state == PartState::Crashing || self.failing_with_standby.has_lasted(STANDBY_DELAY, now);
         if !has_standby {
             self.is_yielding = false;
         } else if should_move && !has_yielded {
             self.is_yielding = true;
+            self.awaits_recovery = true;
             self.yields.add(now);
         }
         match (state, holder) {
@@ -102,6 +108,14 @@ impl Failover {
             (PartState::Unfit, _) => PartCourse::Withdraw,
             (_, HeldBy::Nobody) if has_yielded => PartCourse::Wait,
             _ => PartCourse::Run,
+        }
+    }
+
+    /// Whether the part runs without a failure, here or on another server.
+    pub(super) fn set_working(&mut self, works: bool, now: Instant) {
+        self.working.set(works, now);
+        if self.working.has_lasted(RECOVERY, now) {
+            self.awaits_recovery = false;
         }
     }
 

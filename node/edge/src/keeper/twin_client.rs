@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 
 use crate::lease::{Answer, Call};
 use crate::plan::PlannedPart;
-use crate::twin::{Content, new_twin};
+use crate::twin::{Content, dated, new_twin};
 
 /// For a call with its retries: time for a second node if one hangs, and for another renewal within the term.
 const CALL_DEADLINE: Duration = Duration::from_secs(4);
@@ -64,7 +64,7 @@ impl TwinClient {
     }
 
     async fn create(&self, client: &Client) -> anyhow::Result<Answer> {
-        let registration = client.register(vec![self.new_twin.clone()]).await?.pop();
+        let registration = client.register(vec![dated(&self.new_twin, client)]).await?.pop();
         let registration = registration.context("the answer has no outcome")?;
         Ok(match registration.outcome() {
             RegistrationOutcome::Registered => Answer::Conflict,

@@ -12,6 +12,8 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// An attempt that fails sooner does not interrupt a lasting failure.
+const ATTEMPT_GRACE: Duration = Duration::from_secs(5);
 
 /// Tells a supervisor of failures that the part retries by itself. If they last, a standby may get the part.
 #[derive(Clone, Default)]
@@ -22,9 +24,19 @@ impl WorkStatus {
         self.0.send_replace(None);
     }
 
-    /// Holds until the next success.
+    /// Holds until the next success, or a long [`attempt`](Self::attempt).
     pub fn fail(&self, cause: impl Display) {
         self.0.send_replace(Some(format!("{cause:#}")));
+    }
+
+    /// Runs `work`, and withdraws an earlier failure if it takes long, so that the supervisor lets it finish.
+    pub async fn attempt<T>(&self, work: impl Future<Output = T>) -> T {
+        let mut work = Box::pin(work);
+        if let Ok(done) = timeout(ATTEMPT_GRACE, &mut work).await {
+            return done;
+        }
+        self.succeed();
+        work.await
     }
 
     pub fn failure(&self) -> Option<String> {
@@ -58,6 +70,16 @@ mod tests {
     use super::*;
 
     const MINUTE: Duration = Duration::from_secs(60);
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_long_attempt_withdraws_a_failure() {
+        let status = WorkStatus::default();
+        status.fail("no space");
+        status.attempt(sleep(ATTEMPT_GRACE / 2)).await;
+        assert_eq!(status.failure().as_deref(), Some("no space"));
+        timeout(MINUTE, status.attempt(sleep(MINUTE * 2))).await.unwrap_err();
+        assert_eq!(status.failure(), None);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn slow_work_may_take_any_time_but_work_that_stands_still_fails() {

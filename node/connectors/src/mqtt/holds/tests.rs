@@ -60,6 +60,13 @@ fn repeats_and_renewals_do_not_fill_the_queue_of_a_sleeping_device() {
 }
 
 #[test]
+fn a_value_is_repeated_after_the_time_has_jumped_back() {
+    let mut holds = Holds::default();
+    let sent = [24 * HOUR_S, 0, 60, HOUR_S].map(|now_s| deliver(&mut holds, &[of_person(80.0)], LORAWAN, now_s).len());
+    assert_eq!(sent, [1, 1, 0, 1]);
+}
+
+#[test]
 fn a_renewal_is_sent_if_messages_have_the_end() {
     let rules = DownRules { states_end: true, ..LORAWAN };
     let mut holds = Holds::default();

@@ -54,10 +54,23 @@ fn a_dead_broker_moves_nothing() {
 }
 
 #[test]
-fn a_common_cause_that_no_probe_finds_is_tried_ever_more_rarely() {
+fn a_common_cause_that_no_probe_finds_is_tried_once_on_each_server() {
     for state in [Failing, Crashing] {
         assert_eq!(events(&[state; 2], 15 * 60).len(), 2);
-        assert!(events(&[state; 2], DAY_S).len() <= 16);
+        assert_eq!(events(&[state; 2], DAY_S).len(), 2);
+    }
+}
+
+#[test]
+fn a_server_yields_again_only_after_the_part_has_worked() {
+    for (worked, course) in [(RECOVERY / 2, PartCourse::Run), (RECOVERY, PartCourse::Yield)] {
+        let now = Instant::now();
+        let mut failover = Failover::default();
+        assert_eq!(failover.decide(Crashing, HeldBy::ThisWithStandby, now), PartCourse::Yield);
+        failover.decide(Sound, HeldBy::Other, now);
+        failover.set_working(true, now);
+        failover.set_working(true, now + worked);
+        assert_eq!(failover.decide(Crashing, HeldBy::ThisWithStandby, now + MEMORY), course);
     }
 }
 
