@@ -15,7 +15,7 @@ use crate::state::wishes::Wish;
 /// Every write of a lease sets one of these, in all releases.
 const OF_LEASES: [AttributeKey; 2] = [receiver::DELIVERED.key, part::LEASE_HOLDER.key];
 
-/// What the edge registers, also for a part that exists.
+/// What the edge may register, also for a part that exists.
 const OF_ENROLMENT: [AttributeKey; 3] = [part::STATUS.key, part::SORT.key, part::RENEWED_AT.key];
 
 /// People can also make these records by hand, with any content.
@@ -40,8 +40,8 @@ impl Decider<'_> {
         change: &RecordChange<'_>,
         record: &message::DeviceRegistration,
     ) -> Result<(), String> {
-        let has_its_form = record.properties.len() == OF_ENROLMENT.len()
-            && OF_ENROLMENT.iter().all(|key| record.properties.contains_key(key.name));
+        let has_its_form = record.properties.contains_key(part::SORT.key.name)
+            && record.properties.keys().all(|name| OF_ENROLMENT.iter().any(|key| key.name == name.as_str()));
         let is_enrolment = change.kind.name == kinds::Part::NAME && (change.known.is_none() || has_its_form);
         if is_enrolment { Ok(()) } else { self.check_owner(change) }
     }
