@@ -40,7 +40,7 @@ impl Decider<'_> {
         change: &RecordChange<'_>,
         record: &message::DeviceRegistration,
     ) -> Result<(), String> {
-        let has_its_form = record.properties.contains_key(part::SORT.key.name)
+        let has_its_form = record.properties.contains_key(part::RENEWED_AT.key.name)
             && record.properties.keys().all(|name| OF_ENROLMENT.iter().any(|key| key.name == name.as_str()));
         let is_enrolment = change.kind.name == kinds::Part::NAME && (change.known.is_none() || has_its_form);
         if is_enrolment { Ok(()) } else { self.check_owner(change) }

@@ -48,7 +48,7 @@ fn the_notifier_and_the_edge_write_their_records_with_a_persons_credential() {
         let request = edit(&shard, lease);
         assert_eq!(error(&mut shard, request), "", "{kind}");
     }
-    for content in ["status=waiting,sort=portal", "status=waiting,sort=portal,renewedAt=5"] {
+    for content in ["renewedAt=5", "status=waiting,sort=portal,renewedAt=5"] {
         let enrolment = register([record(NAME, "part", content)]);
         assert_eq!(error(&mut Shard::with("part", &[NAME]), enrolment), "");
     }
