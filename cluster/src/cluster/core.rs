@@ -71,18 +71,17 @@ impl Core {
         stop: CancellationToken,
     ) -> Result<Arc<Self>, StartError> {
         let mut identity = identity::open(&config.data_dir, &config.who, &ports)?;
-        let disk = in_place(&*ports.storage, || disk::prepare(&*ports.storage, &config))
-            .map_err(|source| StartError::Disk { path: config.data_dir.clone(), source })?;
-        let log = in_place(&*ports.storage, || {
-            LogStore::open(Arc::clone(&ports.storage), &config.data_dir.join("log"), config.retention_bytes)
-                .map(Arc::new)
-        })?;
+        let disk_error = |source| StartError::Disk { path: config.data_dir.clone(), source };
+        let disk = in_place(&*ports.storage, || disk::prepare(&*ports.storage, &config)).map_err(disk_error)?;
+        let log_directory = config.data_dir.join("log");
+        let open_log = || LogStore::open(Arc::clone(&ports.storage), &log_directory, config.retention_bytes);
+        let log = Arc::new(in_place(&*ports.storage, open_log)?);
         let state_directory = config.data_dir.join("state");
         in_place(&*ports.storage, || CheckpointStore::drop_unfinished(&*ports.storage, &state_directory))
-            .map_err(|source| StartError::Disk { path: config.data_dir.clone(), source })?;
+            .map_err(disk_error)?;
         log.purge_files(disk.is_full)?;
         if identity.cluster.is_some() && !log.has_vote(ShardId::META) {
-            return Err(LogError::Gone { path: config.data_dir.join("log").display().to_string() }.into());
+            return Err(LogError::Gone { path: log_directory.display().to_string() }.into());
         }
         // Durable before this process contacts a peer. The log is locked by now, and all space that can be freed on the
         // disk is free.
