@@ -12,14 +12,15 @@ use lying_disk::LyingDisk;
 const SEED: u64 = 1;
 
 /// Set to the seed in the process that runs the simulation. That process may abort, because the Raft library panics if
-/// a log has lost entries.
+/// a log has lost entries or a vote.
 const IS_CHILD: &str = "KVARTER_SIMULATE_WITH_LYING_DISKS";
 
-const LOSSES: [&str; 4] = [
+const LOSSES: [&str; 5] = [
     "acknowledged, but not in the feed",
     "readings, but shard",
     "is not linearizable",
     "follower log reversion is not allowed",
+    "must be greater than the leader id of last_log_id",
 ];
 
 #[test]
