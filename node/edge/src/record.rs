@@ -141,7 +141,12 @@ impl Alarm {
 
     /// One line for the terminal, such as `harbour/cabinet-3 and 1 device behind it (harbour/lamp-9): reports nothing`.
     pub fn summary(&self) -> String {
+        // The cause of a node's complaint is the beginning of its text.
+        if self.rule == "cluster" {
+            return self.description.replace(char::is_control, " ");
+        }
         let who = match self.member_count {
+            _ if self.rule == "hold_ended_early" => self.source.clone(),
             0 => self.source.clone(),
             1 => format!("{} and 1 device behind it", self.source),
             count => format!("{} and {count} devices behind it", self.source),

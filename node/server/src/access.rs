@@ -118,6 +118,11 @@ impl Access {
         self.cluster.ports().clock.now().0
     }
 
+    /// The time by which certificates end. As in TLS, a jump that waits ends none.
+    pub(crate) fn certificate_time_us(&self) -> i64 {
+        if self.cluster.calendar().jump().is_some() { self.confirmed_us() } else { self.now_us() }
+    }
+
     pub(crate) fn confirmed_us(&self) -> i64 {
         self.cluster.confirmed_time().0
     }

@@ -63,7 +63,9 @@ pub(crate) async fn watch(
         };
         let mut complaints = found.complaints(cluster.ports().clock.now().0 / 1_000_000);
         complaints.extend(audit.complaints());
-        complaints.extend(client_clocks.complaints(cluster.ports().clock.now().0));
+        if found.jump.is_none() {
+            complaints.extend(client_clocks.complaints(cluster.ports().clock.now().0));
+        }
         complaints.extend(history.refusal_to_copy());
         if complaints != told {
             tracing::warn!(?complaints, "the problems of this node have changed");
@@ -100,16 +102,18 @@ impl Findings {
         // Early enough to do something about it.
         let filling_bytes = self.disk.total_bytes / 100 * 2 * u64::from(self.free_min_percent);
         let is_filling = !self.disk.is_full && self.disk.free_bytes < filling_bytes;
+        // After a jump, the clock that differs may be the right one, and a renewal would get wrong dates.
+        let trusts_time = self.jump.is_none();
         let all = [
             (is_filling, alarm_text::DISK_FILLING),
             (self.disk.is_full, alarm_text::DISK_FULL),
             (self.disk.is_hanging, alarm_text::DISK_HANGS),
             (self.is_memory_short, alarm_text::MEMORY_SHORT),
-            (self.is_clock_wrong, alarm_text::CLOCK_OFF),
+            (trusts_time && self.is_clock_wrong, alarm_text::CLOCK_OFF),
             (self.are_clocks_split, alarm_text::CLOCKS_DISAGREE),
             (matches!(self.jump, Some(Jump::Forward { .. })), alarm_text::CLOCKS_JUMPED),
             (self.jump == Some(Jump::Back), alarm_text::CLOCKS_BEHIND),
-            ((1..now + CERTIFICATE_LEFT_MIN_S).contains(&self.certificate_end), &certificate_ends),
+            (trusts_time && (1..now + CERTIFICATE_LEFT_MIN_S).contains(&self.certificate_end), &certificate_ends),
             (self.latest_backup.is_some_and(|latest| now - latest > BACKUP_AGE_MAX_S), alarm_text::BACKUP_OLD),
             (self.latest_backup.is_some_and(|latest| latest - now > BACKUP_AHEAD_MAX_S), alarm_text::BACKUP_AHEAD),
             (self.is_copying_late, alarm_text::HISTORY_NOT_COPIED),
@@ -154,5 +158,12 @@ mod tests {
         let ending = |left| Findings { certificate_end: NOW + left, ..well() }.complaints(NOW);
         assert_eq!(ending(CERTIFICATE_LEFT_MIN_S), [""; 0]);
         assert_eq!(ending(0), ["its certificate expires at 2027-01-15T08:00:00Z: renew it"]);
+    }
+
+    #[test]
+    fn after_a_jump_no_single_clock_or_certificate_is_blamed() {
+        let jump = Some(Jump::Forward { wait: Duration::MAX });
+        let found = Findings { jump, is_clock_wrong: true, certificate_end: NOW, ..well() };
+        assert_eq!(found.complaints(NOW), [alarm_text::CLOCKS_JUMPED]);
     }
 }

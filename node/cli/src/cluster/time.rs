@@ -39,8 +39,11 @@ impl Call for TimeCommand {
     async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let Self::Confirm { yes } = self;
         let shown = time::show(Timestamp::now(), &time::shown_zone(client, output).await);
-        let question = format!("What has expired will be deleted for good. Is it {shown} now?");
-        let advice = format!("nothing was changed: add --yes if it is {shown} now");
+        if !yes {
+            output.note(text(&client.cluster_status().await?, Timestamp::now()))?;
+        }
+        let question = "What has expired will be deleted for good. Do the nodes show the right date and time?";
+        let advice = "nothing was changed: add --yes if the nodes show the right date and time, or else correct them";
         ensure!(yes || output::is_confirmed(question, advice)?, "nothing was changed");
         let now = Timestamp::now();
         client.confirm_time(now.into()).await?;

@@ -90,13 +90,24 @@ fn nodes(facts: &Facts) -> Checked<'_> {
         node.complaints.retain(|complaint| !has_check(complaint));
     }
     let has_stopped = status.shards.iter().any(|shard| shard.stopped_since.is_some());
-    let level = if has_stopped { Critical } else { Warning };
+    let level = if has_stopped || waiting_since(facts).is_some() { Critical } else { Warning };
     let mut findings: Vec<Finding> = troubles(&status).into_iter().map(|trouble| level.of(trouble)).collect();
     if let Some(restore) = status.unconfirmed_restore() {
         findings.push(Critical.of(if restore.holds_orders { text::RESTORE_HOLDS_ORDERS } else { text::RESTORE_WAITS }));
     }
     findings.extend(facts.sees_complaints.clone().err());
     Ok(findings)
+}
+
+/// The confirmed time, while a jump of the clocks waits.
+fn waiting_since(facts: &Facts) -> Option<Timestamp> {
+    let calendar = facts.status.calendar?;
+    calendar.jump_wait.and(calendar.confirmed_time).map(time::from_message)
+}
+
+/// Nothing should be renewed because of a time that is not confirmed.
+fn time_left(end: Timestamp, facts: &Facts) -> SignedDuration {
+    end.duration_since(waiting_since(facts).unwrap_or(facts.now))
 }
 
 fn complaints(facts: &Facts, is_meant: fn(&str) -> bool) -> Checked<'_> {
@@ -261,7 +272,7 @@ fn receivers(facts: &Facts) -> Checked<'_> {
 
 fn authority(facts: &Facts) -> Checked<'_> {
     let end = *facts.authority_end.as_ref()?;
-    let level = match end.duration_since(facts.now) {
+    let level = match time_left(end, facts) {
         left if left < CREDENTIAL_LEFT_MIN => Critical,
         left if left < AUTHORITY_LEFT_MIN => Warning,
         _ => return Ok(Vec::new()),
@@ -278,7 +289,7 @@ fn credentials(facts: &Facts) -> Checked<'_> {
         let last = last_ends.entry(client).or_insert(own);
         *last = own.max(*last);
     }
-    last_ends.retain(|_, (end, _)| end.duration_since(facts.now) < CREDENTIAL_LEFT_MIN);
+    last_ends.retain(|_, (end, _)| time_left(*end, facts) < CREDENTIAL_LEFT_MIN);
     let findings = last_ends.into_iter().map(|(client, (end, proof))| {
         let end = facts.show(end);
         Warning.of(if proof == CredentialType::Certificate {

@@ -93,7 +93,7 @@ impl Boundary {
 
     async fn caller(&self, request: &Request<()>, call: &Arc<AuditedCall>) -> Result<Caller, Status> {
         let (policy, now_us) = (self.access.policy(), self.access.now_us());
-        let (identity, certificate_end_us) = authenticate(request, &policy, now_us)?;
+        let (identity, certificate_end_us) = authenticate(request, &policy, self.access.certificate_time_us())?;
         call.identify(&identity);
         policy.admit(&identity, now_us).map_err(|refusal| refused(&identity, refusal))?;
         self.access.uses().note(&identity, address(request), certificate_end_us, now_us);

@@ -60,7 +60,7 @@ impl PolicyAdmission {
     }
 
     fn identity(&self, session: &Session) -> Result<Identity, Refusal> {
-        let identity = of_session(session, &self.access.policy(), self.access.now_us());
+        let identity = of_session(session, &self.access.policy(), self.access.certificate_time_us());
         identity.map_err(|status| Refusal::SessionEnded(status.message().to_owned()))
     }
 }
