@@ -131,6 +131,8 @@ class Cluster:
             "FAKETIME_CACHE_DURATION": "1",
             "FAKETIME_DONT_FAKE_MONOTONIC": "1",
             "NO_FAKE_STAT": "1",
+            # glibc otherwise keeps large freed buffers in each of its arenas, which would hide a leak.
+            "MALLOC_MMAP_THRESHOLD_": "131072",
             "KVARTER_BACKUP_KEY": os.urandom(32).hex(),
             "KVARTER_NODE__DISK__BALLAST_BYTES": "0",
             # Idle nodes then use less CPU time, and a busy machine causes no elections.
