@@ -270,11 +270,11 @@ pub(crate) async fn follow_leadership(
         if !was_ready {
             published.send_if_modified(|known| std::mem::replace(known, seen) != seen);
         }
-        let voters = metrics.borrow_watched().membership_config.voter_ids().count();
         let confirm = async {
             if !leads || was_ready {
                 std::future::pending::<()>().await;
             }
+            let voters = raft.server_metrics().borrow_watched().membership_config.voter_ids().count();
             // Decisions need a state in which the blank entry of this term is applied.
             while !knows_time(voters) || raft.ensure_linearizable(ReadPolicy::ReadIndex).await.is_err() {
                 tokio::time::sleep(CONFIRM_INTERVAL).await;
