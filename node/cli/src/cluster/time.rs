@@ -43,7 +43,7 @@ impl Call for TimeCommand {
             output.note(text(&client.cluster_status().await?, Timestamp::now()))?;
         }
         let question = "What has expired will be deleted for good. Do the nodes show the right date and time?";
-        let advice = "nothing was changed: add --yes if the nodes show the right date and time, or else correct them";
+        let advice = "nothing was changed: if the nodes show the right time, add --yes to delete what has expired";
         ensure!(yes || output::is_confirmed(question, advice)?, "nothing was changed");
         let now = Timestamp::now();
         client.confirm_time(now.into()).await?;
@@ -84,7 +84,7 @@ fn text(status: &ClusterStatus, own_clock: Timestamp) -> String {
             "if the time is right, run `kvarter cluster time confirm`; if not, correct it within {wait}"
         ));
     }
-    let mut table = Table::new(&["CLOCK OF", "SHOWS", "DIFFERENCE"]);
+    let mut table = Table::new(&["CLOCK OF", "SHOWS", "AGAINST CLUSTER TIME"]);
     let nodes = status.nodes.iter().map(|node| (name(node), offset(node).and_then(|it| now.checked_add(it).ok())));
     for (owner, clock) in nodes.chain([("this machine".to_owned(), Some(own_clock))]) {
         match clock {
@@ -97,7 +97,7 @@ fn text(status: &ClusterStatus, own_clock: Timestamp) -> String {
 
 fn difference(offset: SignedDuration) -> String {
     if offset.abs() <= TOLERANCE {
-        return "none".to_owned();
+        return "equal".to_owned();
     }
     format!("{} {}", roughly(offset.abs()), if offset.is_positive() { "AHEAD" } else { "BEHIND" })
 }
