@@ -7,6 +7,7 @@
 mod backoff;
 pub mod citizens;
 mod daylight;
+mod drill;
 mod duration;
 mod foreign_id;
 mod holidays;
@@ -19,6 +20,7 @@ pub mod upgrade;
 
 pub use backoff::{Backoff, jittered};
 pub use daylight::{Crossing, Horizon, SolarDay};
+pub use drill::{DRILL_LABEL, is_drill_district, is_in_drill_district};
 pub use duration::{duration_text, parse_duration};
 pub use foreign_id::{ID_LABEL, NAME_PART_BYTES_MAX, ascii_letters, name_part};
 pub use holidays::Country;
