@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::time::Instant;
+
 use super::Core;
 use crate::meta::TIME_VERSION;
 use crate::wire::meta_change::Change;
@@ -22,6 +24,7 @@ pub(super) async fn keep_record(core: Arc<Core>, stored_time: Option<Timestamp>)
         tokio::time::sleep(INTERVAL).await;
     }
     let calendar = &core.peers.calendar;
+    let mut applied = core.meta.replica.applied();
     let mut adopted = None;
     loop {
         let meta = core.meta.meta();
@@ -38,8 +41,14 @@ pub(super) async fn keep_record(core: Arc<Core>, stored_time: Option<Timestamp>)
             renew(&core, meta.time).await;
         }
         // A record that is adopted late loses running time.
-        drop(tokio::time::timeout(INTERVAL, core.meta_view.subscribe().wait_for(|meta| meta.time != adopted)).await);
-        tokio::task::yield_now().await;
+        let deadline = Instant::now() + INTERVAL;
+        while core.meta.meta().time == adopted {
+            match tokio::time::timeout_at(deadline, applied.changed()).await {
+                Ok(Ok(())) => {}
+                Ok(Err(_closed)) => return,
+                Err(_elapsed) => break,
+            }
+        }
     }
 }
 
