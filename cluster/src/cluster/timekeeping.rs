@@ -14,6 +14,8 @@ use crate::{MetaError, Timestamp};
 const INTERVAL: Duration = Duration::from_millis(500);
 /// The stored record is renewed when it is this old. A crash loses as much running time.
 const RECORD_AGE_US: u64 = 60 * 1_000_000;
+/// Fewer failed renewals in a row may be a change of leader. A warning follows each run of this many.
+const FAILURES_PER_WARNING: u64 = 20;
 /// A person confirms the time that the clocks show, to within this.
 const CONFIRMATION_TOLERANCE: Duration = Duration::from_mins(10);
 
@@ -26,6 +28,7 @@ pub(super) async fn keep_record(core: Arc<Core>, stored_time: Option<Timestamp>)
     let calendar = &core.peers.calendar;
     let mut applied = core.meta.replica.applied();
     let mut adopted = None;
+    let mut failures: u64 = 0;
     loop {
         let meta = core.meta.meta();
         calendar.set_members(meta.nodes.len());
@@ -37,8 +40,18 @@ pub(super) async fn keep_record(core: Arc<Core>, stored_time: Option<Timestamp>)
         adopted = meta.time;
         calendar.compare(&core.peers.clocks_us());
         let leads = core.meta.leadership().borrow().is_ready;
-        if leads && meta.version() >= TIME_VERSION {
-            renew(&core, meta.time).await;
+        if leads
+            && meta.version() >= TIME_VERSION
+            && let Err(error) = renew(&core, meta.time).await
+        {
+            failures += 1;
+            if failures.is_multiple_of(FAILURES_PER_WARNING) {
+                tracing::warn!(%error, failures, "the record of the time cannot be stored");
+            } else {
+                tracing::debug!(%error, "the record of the time will be stored later");
+            }
+        } else {
+            failures = 0;
         }
         // A record that is adopted late loses running time.
         let deadline = Instant::now() + INTERVAL;
@@ -52,15 +65,13 @@ pub(super) async fn keep_record(core: Arc<Core>, stored_time: Option<Timestamp>)
     }
 }
 
-async fn renew(core: &Core, stored: Option<TimeRecord>) {
-    let Some(record) = core.peers.calendar.record() else { return };
+async fn renew(core: &Core, stored: Option<TimeRecord>) -> Result<(), MetaError> {
+    let Some(record) = core.peers.calendar.record() else { return Ok(()) };
     if stored.is_some_and(|stored| stored.earliest_us.abs_diff(record.earliest_us) < RECORD_AGE_US) {
-        return;
+        return Ok(());
     }
     let recorded = TimeRecorded { record: Some(record), replaces: stored, is_confirmation: false };
-    if let Err(error) = core.meta_door.change(Change::TimeRecorded(recorded)).await {
-        tracing::debug!(%error, "the record of the time will be stored later");
-    }
+    core.meta_door.change(Change::TimeRecorded(recorded)).await.map(drop)
 }
 
 pub(super) async fn confirm(core: &Core, time: Timestamp) -> Result<(), MetaError> {
