@@ -365,7 +365,7 @@ pub(crate) async fn probe(peers: Arc<Peers>) {
             }
         });
         let answers = futures::future::join_all(probes).await;
-        peers.calendar.compare(&peers.clocks_us());
+        peers.compare_clocks();
         peers.standing.hear_round(&answers, Instant::now());
     }
 }

@@ -38,7 +38,7 @@ pub(super) async fn keep_record(core: Arc<Core>, stored_time: Option<Timestamp>)
             Some(_) => {}
         }
         adopted = meta.time;
-        calendar.compare(&core.peers.clocks_us());
+        core.peers.compare_clocks();
         let leads = core.meta.leadership().borrow().is_ready;
         if leads
             && meta.version() >= TIME_VERSION
@@ -75,9 +75,8 @@ async fn renew(core: &Core, stored: Option<TimeRecord>) -> Result<(), MetaError>
 }
 
 pub(super) async fn confirm(core: &Core, time: Timestamp) -> Result<(), MetaError> {
-    let calendar = &core.peers.calendar;
-    calendar.compare(&core.peers.clocks_us());
-    let shown = calendar.shown();
+    core.peers.compare_clocks();
+    let shown = core.peers.calendar.shown();
     if Duration::from_micros(shown.0.abs_diff(time.0)) > CONFIRMATION_TOLERANCE {
         let reason = format!(
             "the clocks of the nodes differ from yours by more than {} minutes: correct the wrong ones first",

@@ -146,6 +146,14 @@ impl Peers {
         self.clocks().into_iter().map(|(_, clock_us)| clock_us).collect()
     }
 
+    /// Lets the calendar follow the clocks, and returns what they showed.
+    pub(crate) fn compare_clocks(&self) -> Vec<(NodeId, i64)> {
+        let clocks = self.clocks();
+        let clocks_us: Vec<_> = clocks.iter().map(|(_, clock_us)| *clock_us).collect();
+        self.calendar.compare(&clocks_us);
+        clocks
+    }
+
     /// How far the clocks of the nodes are ahead of this one's, microseconds; this node's own is zero.
     pub(crate) fn clocks_ahead(&self) -> BTreeMap<NodeId, i64> {
         let clocks = self.clocks();
@@ -161,9 +169,8 @@ impl Peers {
     /// Whether this node may begin to lead a group with so many voters. An election can end before the first probe, and
     /// the node's own clock would then get into the log unchecked.
     pub(crate) fn knows_time(&self, voters: usize) -> bool {
-        let clocks_us = self.clocks_us();
-        self.calendar.compare(&clocks_us);
-        clocks_us.len() >= voters.min(2) && !self.is_clock_wrong()
+        let clocks = BTreeMap::from_iter(self.compare_clocks());
+        clocks.len() >= voters.min(2) && !far_clocks(&clocks).contains(&self.own.node())
     }
 
     /// A part of the last report of `node`, which may be this one; the default if it is not known.
