@@ -41,9 +41,15 @@ impl Calendar {
     /// What was due by this time may be deleted, erased or counted. It is never after the cluster's time, and is zero
     /// for the first moments of a process.
     pub fn confirmed(&self) -> Timestamp {
+        self.now_and_confirmed().1
+    }
+
+    /// The cluster's time and [`Self::confirmed`], from one reading of the clock.
+    pub fn now_and_confirmed(&self) -> (Timestamp, Timestamp) {
         let state = self.state.lock();
         let at = Instant::now();
-        Timestamp(state.confirmed_us(state.now_us(self.wall.now().0, at), at))
+        let now_us = state.now_us(self.wall.now().0, at);
+        (Timestamp(now_us), Timestamp(state.confirmed_us(now_us, at)))
     }
 
     /// The cluster's time, if stored times after it are known to be wrong. `None` at a start, and just after a jump.

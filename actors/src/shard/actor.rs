@@ -157,8 +157,9 @@ impl Leading {
                 // The first entry may turn the time back.
                 self.time = ShardTime::default();
             }
-            let now = self.time.now(self.ctx.now(), view.state.time(), at);
             let calendar = self.ctx.city.cluster.calendar();
+            let (cluster_time, confirmed) = calendar.now_and_confirmed();
+            let now = self.time.now(cluster_time, view.state.time(), at);
             let mut turns_back_to = None;
             if matches!(event, Event::Begin | Event::Sweep) && catalog.knows(TURN_BACK_VERSION) {
                 turns_back_to = calendar.settled().filter(|time| is_far_ahead(now, *time));
@@ -172,7 +173,7 @@ impl Leading {
                 catalog: &catalog,
                 limits: &self.ctx.city.limits,
                 now,
-                confirmed: calendar.confirmed(),
+                confirmed,
                 turns_back_to,
                 since_us: self.since_us,
                 at,
