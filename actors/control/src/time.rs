@@ -8,8 +8,9 @@ pub const DAY_S: f64 = 24.0 * HOUR_S;
 /// After a longer gap in event time, what happened in it is unknown.
 pub const UNOBSERVED_MAX: Duration = Duration::from_mins(30);
 
-/// Shards accept readings that are this far ahead, seconds. Services of the city get them with that time.
-pub const READING_LEAD_MAX_S: f64 = 600.0;
+/// Shards accept readings that are this far ahead. Services of the city get them with that time.
+pub const READING_LEAD_MAX_US: i64 = 10 * 60 * 1_000_000;
+pub const READING_LEAD_MAX_S: f64 = READING_LEAD_MAX_US as f64 / 1e6;
 
 /// Microseconds since 1970.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -18,13 +18,10 @@ use crate::state::page;
 use crate::state::recent::{self, Observation};
 use crate::version::{GUARDS_VERSION, WITHDRAWALS_VERSION};
 use crate::{AttributeNumber, DeviceNumber, StreamId};
-use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, Plausibility, Value, ValueRef};
+use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, Plausibility, READING_LEAD_MAX_US, Value, ValueRef};
 
 /// 2000-01-01 UTC; no correct clock of a device or a node was ever earlier.
 pub(super) const CLOCK_MIN_US: i64 = 946_684_800 * 1_000_000;
-
-/// How far a device's clock may be ahead of the shard's.
-const AHEAD_MAX_US: i64 = 10 * 60 * 1_000_000;
 
 impl From<ValueError> for Rejection {
     fn from(error: ValueError) -> Self {
@@ -314,7 +311,7 @@ fn validate<'r, 'k>(
     let attribute = kind.and_then(|kind| kind.attribute(number)).ok_or(Rejection::UnknownAttribute)?;
     let value = reading.value.ok_or(Rejection::WrongType)?;
     let checked = attribute.check(value)?;
-    if !(CLOCK_MIN_US..=now_us.saturating_add(AHEAD_MAX_US)).contains(&reading.observed_us) {
+    if !(CLOCK_MIN_US..=now_us.saturating_add(READING_LEAD_MAX_US)).contains(&reading.observed_us) {
         return Err(Rejection::AbsurdTime);
     }
     let has_interlocks = kind.is_some_and(|kind| !kind.interlocks.is_empty());
