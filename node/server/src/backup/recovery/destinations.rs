@@ -1,0 +1,141 @@
+//! Writes what a [`Recovery`] brings back: to a node, to the portal's store and to a directory for settings.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::DirBuilder;
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::Path;
+
+use anyhow::{Context as _, bail, ensure};
+use futures::TryStreamExt as _;
+use kvarter_cluster::{LEFT_OUT, LogIndex, MetaBackup, ShardId, backup_file};
+use kvarter_conventions::portal_store::{self, TOWN, VOTES};
+use kvarter_history::{file_name, range};
+
+use super::{Recovery, is_of_shard};
+use crate::backup::Vault;
+use crate::backup::files::{File, Part};
+use crate::backup::sources::town_of;
+use crate::backup::staging::{self, AUDIT, HISTORY, Staging};
+use crate::backup::state::State;
+use crate::backup::town::Ancestor;
+use crate::history;
+
+impl Recovery {
+    /// Refuses a data directory that is in use, and one with data unless that is to be moved aside.
+    pub fn check_node(data_dir: &Path, replaces: bool) -> anyhow::Result<()> {
+        staging::check(data_dir, replaces)
+    }
+
+    /// Keeps a node from starting before it is filled. With other empty nodes, it would form an empty cluster.
+    pub fn reserve_node(&self, data_dir: &Path) -> anyhow::Result<()> {
+        Staging::begin(data_dir, &self.town.origin).map(drop)
+    }
+
+    /// Lets the node of `data_dir` start from this state. It can be repeated, also after it was interrupted.
+    pub(in crate::backup) async fn stage(&mut self, data_dir: &Path) -> anyhow::Result<Staging> {
+        let staging = Staging::begin(data_dir, &self.town.origin)?;
+        let mut ancestor = Ancestor { cluster: self.choice.main().cluster.clone(), ends: BTreeMap::new() };
+        let shards: Vec<u32> = self.choice.shards.keys().copied().filter(|shard| *shard != ShardId::META.0).collect();
+        for shard in shards {
+            let state = self.state(shard).await?;
+            staging.write(&backup_file(ShardId(shard)), &state.bytes)?;
+            self.stage_history(&staging, shard, &state).await?;
+            ancestor.ends.insert(shard, state.end.0);
+        }
+        let mut town = self.town.clone();
+        town.ancestors.push(ancestor);
+        let mut meta = MetaBackup::decode(self.meta.clone())?;
+        town.store_in(&mut meta.documents);
+        staging.write(&backup_file(ShardId::META), &meta.encode())?;
+        let path = |file: &File| format!("{AUDIT}/{}", file.path);
+        let mut files = self.files(Part::Audit);
+        files.retain(|file| !staging.has(&path(file)));
+        self.each_file(Part::Audit, files, |file, content| staging.write(&path(file), &content)).await?;
+        Ok(staging)
+    }
+
+    /// Lets a stopped node start from this state. Returns where its earlier data is now, if it had any.
+    pub async fn fill_node(&mut self, data_dir: &Path, now_us: i64) -> anyhow::Result<Option<std::path::PathBuf>> {
+        let staging = self.stage(data_dir).await?;
+        let replaced = staging::move_aside(data_dir, now_us)?;
+        staging.commit()?;
+        Ok(replaced)
+    }
+
+    /// The files up to the end of the state. The last one is made to reach the entry at which the restored log begins.
+    async fn stage_history(&mut self, staging: &Staging, shard: u32, state: &State) -> anyhow::Result<()> {
+        let manifest = &self.choice.shards[&shard];
+        let cut_us = self.wanted.until_us.filter(|until_us| *until_us <= manifest.began_us);
+        let is_whole = self.lists.get(&Part::History).is_some_and(|list| list.failure.is_none());
+        let folder = history::folder(ShardId(shard));
+        let entries = |file: &File| range(Path::new(&file.path)).unwrap_or_default();
+        let mut files = self.files(Part::History);
+        files.retain(|file| is_of_shard(file, shard) && entries(file).0 <= state.end.0);
+        // After a failure the list is an older one, and what follows it is a gap.
+        let last = files.pop_if(|last| is_whole || entries(last).1 >= state.end.0);
+        let cut = match (cut_us, last.as_ref().map(entries)) {
+            (Some(cut_us), Some((first, last))) if last > state.end.0 => {
+                Some(state.cut_of_history(cut_us, LogIndex(first), &self.catalog)?)
+            }
+            _ => None,
+        };
+        let path = |file: &File| format!("{HISTORY}/{}", file.path);
+        files.retain(|file| !staging.has(&path(file)));
+        self.each_file(Part::History, files, |file, content| staging.write(&path(file), &content)).await?;
+        self.each_file(Part::History, Vec::from_iter(last), |file, content| {
+            let (first, _) = entries(file);
+            let content = match &cut {
+                Some(cut) => cut.apply(content.into())?,
+                None => content,
+            };
+            staging.write(&format!("{HISTORY}/{folder}/{}", file_name((first, state.end.0 + LEFT_OUT))), &content)
+        })
+        .await
+    }
+
+    /// Refuses the store of another town, unless it is empty or `replaces`.
+    pub async fn check_portal_store(&self, place: &str, replaces: bool) -> anyhow::Result<()> {
+        if replaces || !(place.contains("://") || Path::new(place).exists()) {
+            return Ok(());
+        }
+        let store = Vault::open_plain(place)?;
+        if let Some(town) = town_of(&store).await?.filter(|town| *town != self.town.id)
+            && store.objects("").await?.len() > 1
+        {
+            bail!("{place} has files of the town {town}: name another store, or give it to this town with --replace");
+        }
+        Ok(())
+    }
+
+    /// Adds the files that the store lacks, unless they were deleted on purpose. It deletes nothing.
+    pub async fn fill_portal_store(&mut self, place: &str) -> anyhow::Result<()> {
+        if !place.contains("://") {
+            std::fs::create_dir_all(place).with_context(|| place.to_owned())?;
+            // It will have the keys of votes.
+            DirBuilder::new().recursive(true).mode(0o700).create(Path::new(place).join(VOTES))?;
+        }
+        let store = Vault::open_plain(place)?;
+        store.put(TOWN, self.town.id.clone().into_bytes()).await?;
+        let present: BTreeSet<_> = store.objects("").await?.into_iter().map(|object| object.name).collect();
+        let mut files = self.portal_files();
+        files.retain(|file| !present.contains(&file.path) && !present.contains(&portal_store::tombstone(&file.path)));
+        let mut damaged = Vec::new();
+        let mut contents = Box::pin(self.objects().read(Part::Portal, files));
+        while let Some((file, content)) = contents.try_next().await? {
+            match content {
+                Some(content) => store.put(&file.path, content).await?,
+                None => damaged.push(file),
+            }
+        }
+        drop(contents);
+        self.note_damage(Part::Portal, &damaged);
+        Ok(())
+    }
+
+    /// Writes each file below `directory`, under the path that it had. Only the owner can read them.
+    pub async fn fill_settings(&mut self, directory: &Path) -> anyhow::Result<()> {
+        ensure!(self.lists.contains_key(&Part::Settings), "the backup has no settings");
+        let write = |file: &File, content: Vec<u8>| staging::write_file(&directory.join(&file.path), &content);
+        self.each_file(Part::Settings, self.files(Part::Settings), write).await
+    }
+}
