@@ -1,11 +1,12 @@
 //! Brings one plant to its holds, and hands it back when they end. Pure.
 //!
-//! It writes only in a *round*, which follows a poll: first releases, then the timer, then values. After a release or a
+//! It writes only in a *round*, which follows a poll; `round.rs` chooses the writes. After a release or a
 //! value it asks for the next poll, which shows what the plant has made of it. `desired.rs` has what the cluster wants,
 //! and `setpoint.rs` how far each attribute has come. `overdue.rs` writes releases and feeds when polls fail.
 
 mod desired;
 mod overdue;
+mod round;
 mod setpoint;
 
 use std::collections::VecDeque;
@@ -17,8 +18,8 @@ use self::desired::Desired;
 pub(super) use self::desired::{Command, Hold};
 use self::overdue::Attempts;
 pub(super) use self::overdue::Overdue;
-use self::setpoint::{CHECK_PAUSE, Setpoint, Stage, View};
-use super::model::{Held, Model, Timer};
+use self::setpoint::{Setpoint, Stage};
+use super::model::{Held, Timer};
 use super::register::{Registers, Write};
 use crate::observation::Refusal;
 
@@ -89,14 +90,6 @@ struct Job {
     writes: VecDeque<Write>,
     /// That of a write after which the job has gone on.
     failure: Option<Refusal>,
-}
-
-/// What the plant is to follow now.
-#[derive(Default)]
-struct Plan {
-    held: Held,
-    /// The first of them that has to be written.
-    job: Option<Job>,
 }
 
 impl Job {
@@ -263,217 +256,6 @@ impl Steering {
     pub(super) fn problem(&self) -> Option<&Refusal> {
         let lasting = self.feed_problem.as_ref().filter(|(_, failures)| *failures >= FEED_FAILURES);
         self.setpoints.iter().find_map(|setpoint| setpoint.problem.as_ref()).or(lasting.map(|(problem, _)| problem))
-    }
-
-    /// Begins a round with the poll that began at `polled_at`.
-    pub(super) fn observe(&mut self, model: &dyn Model, registers: Registers, polled_at: Instant, now: Instant) {
-        let may_have_rebooted = std::mem::take(&mut self.may_have_rebooted) || self.has_lapsed(now);
-        if self.setpoints.is_empty() {
-            return;
-        }
-        for setpoint in &mut self.setpoints {
-            setpoint.observe(View { model, registers: &registers, now }, may_have_rebooted);
-        }
-        self.outdated_at = None;
-        self.attempts = Attempts::after_poll(now);
-        self.round = Some(Round { registers, polled_at, is_overdue: false, has_fed: false, job: None });
-    }
-
-    /// The next write, whose result goes to [`Steering::finish`]. `None` ends the round.
-    pub(super) fn next_write(&mut self, model: &dyn Model, now: Instant) -> Option<Write> {
-        let mut round = self.round.take()?;
-        let view = View { model, registers: &round.registers, now };
-        let job = match round.job.take() {
-            Some(job) => job,
-            None if round.is_overdue => self.next_overdue_job(view, round.has_fed)?,
-            None => self.next_job(view, round.has_fed)?,
-        };
-        let write = job.writes.front().cloned();
-        self.budget.writes += u32::from(job.is_budgeted);
-        self.round = Some(Round { job: Some(job), ..round });
-        self.touch(now);
-        write
-    }
-
-    /// Call it before [`Steering::finish`] if the plant has refused the write, which wears nothing.
-    pub(super) fn refund_write(&mut self) {
-        let job = self.round.as_ref().and_then(|round| round.job.as_ref());
-        self.budget.writes = self.budget.writes.saturating_sub(u32::from(job.is_some_and(|job| job.is_budgeted)));
-    }
-
-    /// An error: it is perhaps written.
-    pub(super) fn finish(&mut self, mut result: Result<(), Refusal>, now: Instant) {
-        self.touch(now);
-        let is_releasing = self.is_releasing();
-        let Some(mut round) = self.round.take() else { return };
-        let Some(mut job) = round.job.take() else { return };
-        let Some(write) = job.writes.pop_front() else { return };
-        if round.is_overdue && result.is_err() {
-            return self.fail_overdue_round(now);
-        }
-        // A write that was probably needless must not hold up the rest of a release.
-        if is_releasing && result.is_err() && round.registers.contains(&write) {
-            if !job.setpoint.is_some_and(|index| self.setpoints[index].believes_poll()) {
-                job.failure = result.err();
-            }
-            result = Ok(());
-        }
-        // A watchdog's bit may share its register with the next write.
-        if round.registers.words(write.block()).is_some() {
-            round.registers.insert(write.first, &write.words);
-        }
-        match (job.setpoint, result) {
-            (_, Ok(())) if !job.writes.is_empty() => self.round = Some(Round { job: Some(job), ..round }),
-            (Some(index), result) => {
-                self.setpoints[index].finish(job.failure.map_or(result, Err), now);
-                // A value starts a revert time.
-                if !is_releasing {
-                    self.fed_at.get_or_insert(now);
-                }
-                self.check_at = Some(now);
-            }
-            (None, Ok(())) => {
-                self.feed_at = self.timer.map_or(now, |timer| round.polled_at + timer.interval);
-                self.fed_at = Some(now);
-                self.feed_problem = None;
-                self.round = Some(Round { has_fed: true, ..round });
-            }
-            (None, Err(cause)) => self.fail_feed(&cause, now),
-        }
-    }
-
-    /// Overdue releases do not count, or the timer would never confirm the release of a dead plant.
-    fn touch(&mut self, now: Instant) {
-        if !self.is_releasing() || self.round.as_ref().is_some_and(|round| !round.is_overdue) {
-            self.touched_at = now;
-        }
-    }
-
-    /// Without a job, it sets the time of the next poll.
-    fn next_job(&mut self, view: View<'_>, has_fed: bool) -> Option<Job> {
-        let plan = loop {
-            let was_spent = self.is_spent;
-            let plan = self.plan(view);
-            if !self.complete_command(view.now) && self.is_spent == was_spent {
-                break plan;
-            }
-        };
-        if let Some(job) = self.next_release(&plan.held, view) {
-            return Some(job);
-        }
-        let timer = self.timer.filter(|_| self.may_feed(&plan.held, view));
-        // A poll that comes shortly before the feed's time saves another one.
-        if timer.is_some_and(|timer| !has_fed && view.now + timer.interval / 4 >= self.feed_at) {
-            let mut kept = plan.held.clone();
-            kept.retain(|attribute, value| self.setpoints.iter().any(|it| it.attribute == *attribute && it.has(value)));
-            if let Some(job) = self.feed(&kept, view) {
-                return Some(job);
-            }
-            if !kept.is_empty() {
-                self.fail_feed("its register cannot be read", view.now);
-                return None;
-            }
-        }
-        if let Some(mut job) = plan.job {
-            let setpoint = &mut self.setpoints[job.setpoint?];
-            setpoint.take(&plan.held[&setpoint.attribute], job.writes.make_contiguous(), view);
-            return Some(job);
-        }
-        if timer.is_none() {
-            self.fed_at = None;
-            self.feed_problem = None;
-        }
-        let checks = self.setpoints.iter().filter_map(|setpoint| setpoint.check_at(view.now));
-        self.check_at = checks.chain(timer.map(|_| self.feed_at)).min();
-        None
-    }
-
-    fn feed(&mut self, kept: &Held, view: View<'_>) -> Option<Job> {
-        let writes = view.model.feed(kept, self.beat, view.registers);
-        if writes.is_empty() {
-            return None;
-        }
-        self.beat = self.beat.wrapping_add(1);
-        Some(Job::new(None, writes))
-    }
-
-    /// Leaves out the holds that must not or cannot be written. They are handed back, so no old value stays.
-    fn plan(&mut self, view: View<'_>) -> Plan {
-        let mut plan = Plan::default();
-        for (index, setpoint) in self.setpoints.iter_mut().enumerate() {
-            let Some(Hold { value, is_persons, .. }) = setpoint.hold.clone() else { continue };
-            if self.is_spent && !is_persons {
-                continue;
-            }
-            if !setpoint.has(&value) {
-                if !self.has_lease || !setpoint.may_take(view.now) {
-                    continue;
-                }
-                let writes = match setpoint.needed_for(&value, view) {
-                    Ok(writes) => writes,
-                    Err(refusal) => {
-                        setpoint.problem = Some(refusal);
-                        continue;
-                    }
-                };
-                let writes_left = self.budget.writes_max.saturating_sub(self.budget.writes);
-                if writes.is_empty() {
-                    setpoint.take(&value, &writes, view);
-                } else if !is_persons && writes.len() > writes_left as usize {
-                    self.is_spent = true;
-                    continue;
-                } else if plan.job.is_none() {
-                    plan.job = Some(Job { is_budgeted: !is_persons, ..Job::new(Some(index), writes) });
-                }
-            }
-            plan.held.insert(setpoint.attribute.clone(), value);
-        }
-        plan
-    }
-
-    /// Returns whether the command in force has ended.
-    fn complete_command(&mut self, now: Instant) -> bool {
-        let Some(Command { values, .. }) = self.desired.open.first() else { return false };
-        let mut set = self.setpoints.iter().filter(|setpoint| values.contains_key(&setpoint.attribute));
-        let is_kept = |setpoint: &Setpoint| setpoint.stage == Stage::Kept && setpoint.has(&values[&setpoint.attribute]);
-        let result = match set.clone().find_map(|setpoint| setpoint.problem.clone()) {
-            Some(problem) => Err(problem),
-            None if set.all(is_kept) => Ok(()),
-            None => return false,
-        };
-        let id = self.desired.complete(result.is_ok());
-        self.answers.push(Answer::Completed(id, result));
-        self.follow_desired(now);
-        true
-    }
-
-    fn next_release(&mut self, held: &Held, view: View<'_>) -> Option<Job> {
-        (0..self.setpoints.len()).find_map(|index| {
-            if held.contains_key(&self.setpoints[index].attribute) || !self.is_in_charge(&self.setpoints[index]) {
-                return None;
-            }
-            let writes = self.setpoints[index].release(held, view)?;
-            Some(Job::new(Some(index), writes))
-        })
-    }
-
-    /// A plant may refuse remote control while its watchdog has run out, so that is fed before a value is written.
-    /// Not so if only the timer can hand the plant back, since it would go on with an old value if the new one failed.
-    fn may_feed(&self, held: &Held, view: View<'_>) -> bool {
-        self.setpoints.iter().any(|setpoint| {
-            let Some(value) = held.get(&setpoint.attribute).filter(|value| view.model.is_timed(value)) else {
-                return false;
-            };
-            let release = || view.model.release(&setpoint.attribute, &Held::new(), view.registers);
-            (setpoint.has(value) && setpoint.stage != Stage::Written) || release().is_ok_and(|it| !it.is_empty())
-        })
-    }
-
-    /// No value is written while the timer does not work.
-    fn fail_feed(&mut self, cause: &str, now: Instant) {
-        let earlier = self.feed_problem.as_ref().map_or(0, |(_, failures)| *failures);
-        self.feed_problem = Some((format!("its timer cannot be fed: {cause}"), earlier.saturating_add(1)));
-        self.check_at = Some(now + CHECK_PAUSE);
     }
 
     /// Whether this process may have to write it.
