@@ -10,6 +10,7 @@ mod daylight;
 mod drill;
 mod duration;
 mod foreign_id;
+pub mod health;
 mod holidays;
 mod name;
 mod place;

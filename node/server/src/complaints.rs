@@ -6,6 +6,7 @@ use std::time::Duration;
 use kvarter_actors::City;
 use kvarter_actors::alarm_text;
 use kvarter_cluster::{DiskState, Jump};
+use kvarter_conventions::health::{BACKUP_AGE_MAX_S, BACKUP_AHEAD_MAX_S, CERTIFICATE_LEFT_MIN_S};
 use prost_types::Timestamp;
 use tokio::sync::watch;
 
@@ -17,12 +18,6 @@ use crate::{backup, memory};
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Used once half of the memory is in use: a hundred thousand devices can be registered in a second.
 const INTERVAL_SHORT: Duration = Duration::from_millis(100);
-/// A certificate should be renewed this long before it expires.
-const CERTIFICATE_LEFT_MIN_S: i64 = 14 * 24 * 3600;
-/// Once there are backups, the latest should be younger than this.
-const BACKUP_AGE_MAX_S: i64 = 24 * 3600;
-/// A backup that is dated further ahead was noted while the clocks were wrong.
-const BACKUP_AHEAD_MAX_S: i64 = 5 * 60;
 
 /// Checks the node, and reports to `city` when memory is short. `certificate_end` is in seconds since 1970, 0
 /// while unknown. The disk is full below `free_min_percent`.

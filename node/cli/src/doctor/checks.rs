@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{CredentialState, CredentialType, NodeStatus};
+use kvarter_conventions::health::{BACKUP_AGE_MAX_S, BACKUP_AHEAD_MAX_S, CERTIFICATE_LEFT_MIN_S};
 use kvarter_kit::{printable, time};
 use kvarter_records::kinds::alarm::text;
 use kvarter_records::kinds::{connector, receiver};
@@ -17,13 +18,10 @@ use crate::role::OPEN_TO_CERTIFICATES;
 
 /// With fewer replicas, a shard stops when one node fails.
 const REPLICAS_MIN: usize = 3;
-/// Nodes raise an alarm after the same time.
-const BACKUP_AGE_MAX: SignedDuration = SignedDuration::from_hours(24);
-/// A backup or rehearsal that is dated further ahead was noted while the clocks were wrong.
-const AHEAD_MAX: SignedDuration = SignedDuration::from_mins(5);
+const BACKUP_AGE_MAX: SignedDuration = SignedDuration::from_secs(BACKUP_AGE_MAX_S);
+const AHEAD_MAX: SignedDuration = SignedDuration::from_secs(BACKUP_AHEAD_MAX_S);
 const REHEARSAL_AGE_MAX: SignedDuration = SignedDuration::from_hours(183 * 24);
-/// Nodes report their own certificates as early.
-const CREDENTIAL_LEFT_MIN: SignedDuration = SignedDuration::from_hours(14 * 24);
+const CREDENTIAL_LEFT_MIN: SignedDuration = SignedDuration::from_secs(CERTIFICATE_LEFT_MIN_S);
 /// A new authority has to reach every server and client first.
 const AUTHORITY_LEFT_MIN: SignedDuration = SignedDuration::from_hours(90 * 24);
 /// After this time without a renewal, no notifier serves a receiver.
