@@ -46,9 +46,17 @@ pub(super) fn described(claim: &str, preview: &SchedulePreview, next: Option<&Sc
     }
     let mut lines = vec![format!("{} {claim}", schedule.name)];
     lines.extend(rows.iter().filter(|(_, text)| !text.is_empty()).map(|(name, text)| format!("  {name:<8} {text}")));
-    lines.extend(preview.errors.iter().map(|one| format!("error: {}", error(one))));
+    lines.extend(preview.errors.iter().map(stored_error));
     lines.extend(preview.warnings.iter().map(|warning| format!("warning: {}", warning.message)));
     lines.join("\n")
+}
+
+/// A new schedule whose days are past is refused, but a stored one has simply ended.
+fn stored_error(finding: &ScheduleFinding) -> String {
+    match finding.code() {
+        ScheduleFindingCode::NeverOn => "warning: it will not be on again: change its days, or remove it".to_owned(),
+        _ => format!("error: {}", error(finding)),
+    }
 }
 
 pub(super) fn with_state(stored: &StoredSchedule, preview: &SchedulePreview) -> String {
@@ -246,4 +254,17 @@ pub(super) fn findings_json(findings: &[ScheduleFinding]) -> Json {
 
 fn switching_json(switching: &ScheduleSwitching) -> Json {
     json!({ "time": json::time(switching.time.as_ref()), "on": switching.on })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_expired_schedule_is_shown_without_an_error() {
+        let finding = ScheduleFinding { code: ScheduleFindingCode::NeverOn.into(), ..ScheduleFinding::default() };
+        let preview = SchedulePreview { errors: vec![finding], ..SchedulePreview::default() };
+        let text = described("is off", &preview, None);
+        assert!(text.contains("warning: it will not be on again") && !text.contains("error"), "{text}");
+    }
 }
