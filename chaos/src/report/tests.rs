@@ -1,0 +1,84 @@
+//! Verdicts, escaping and long runs, in all three formats.
+use super::*;
+
+const MISS: &str = "After kv2 was killed, harbour took no writes for 1.4 s.";
+
+fn failed() -> Report {
+    let outage = ExpectationResult {
+        key: "outage",
+        title: "longest outage",
+        limit_ms: Some(1_000.0),
+        measured_ms: Some(1_400.0),
+        miss: Some(MISS.to_owned()),
+    };
+    let unlimited = ExpectationResult { key: "recovery", title: "recovery", limit_ms: None, miss: None, ..outage };
+    let fault = FaultResult {
+        title: "kill kv2".to_owned(),
+        effect: Some("the process ended".to_owned()),
+        outage_ms: Some(1_400.0),
+        recovery_ms: Some(3_000.0),
+        ..FaultResult::default()
+    };
+    Report {
+        outcome: Outcome::Failed,
+        faults: vec![fault],
+        expectations: vec![outage, unlimited],
+        seconds: vec![Second { readings: 100, readings_p99_ms: Some(10.0), ..Second::default() }; 10],
+        ..Report::default()
+    }
+}
+
+#[test]
+fn only_expectations_with_a_limit_are_counted_and_marked() {
+    let text = failed().to_string();
+    assert!(text.ends_with(&format!("{MISS}\nFailed: 1 of 1 expectation missed.")), "{text}");
+    assert!(text.contains("✗ 1.4 s") && !text.contains("✗ 3 s") && !text.contains('✓'), "{text}");
+    assert!(junit(&failed()).contains(r#"tests="3" failures="1" errors="0""#));
+    assert!(page(&[failed()]).contains(MISS));
+}
+
+#[test]
+fn only_a_run_that_passed_looks_green() {
+    for outcome in [Outcome::Passed, Outcome::Failed, Outcome::NotRun, Outcome::Incomplete] {
+        let report = Report { outcome, ..Report::default() };
+        assert_eq!(junit(&report).contains(r#"failures="0" errors="0""#), outcome == Outcome::Passed);
+        let page = page(&[report]);
+        assert_eq!(page.contains("verdict passed"), outcome == Outcome::Passed);
+        assert!(!page.contains("<figure") && !page.contains("<table"));
+    }
+}
+
+#[test]
+fn the_text_of_users_stays_text() {
+    let text = "<x a=\"&\">\u{1b}\0\u{ffff}";
+    let mut report = Report { name: text.into(), reason: Some(text.into()), script: text.into(), ..failed() };
+    report.faults[0].title = text.into();
+    assert!(!report.to_string().contains('\u{1b}'));
+    for markup in [junit(&report), page(&[report, failed()])] {
+        assert!(markup.contains("&lt;x a=&quot;&amp;&quot;&gt;"));
+        assert!(!markup.contains("<x") && !markup.contains(['\u{1b}', '\0', '\u{ffff}']));
+    }
+}
+
+#[test]
+fn long_cells_are_wrapped_for_a_terminal() {
+    let mut report = failed();
+    report.faults[0].title = "blå ".repeat(60);
+    let text = report.to_string();
+    assert!(text.lines().all(|line| line.chars().count() <= 100), "{text}");
+    assert_eq!(text.matches("blå").count(), 60);
+}
+
+#[test]
+fn the_page_of_a_long_run_is_small_and_keeps_peaks_dips_and_gaps() {
+    let mut report = failed();
+    report.seconds.resize(4 * 3_600, report.seconds[0]);
+    report.seconds[5_001].readings_p99_ms = Some(1_000.0);
+    report.seconds[7_001].readings = 0;
+    report.seconds[9_000..9_100].fill(Second::default());
+    let page = page(&[report]);
+    for point in ["L5001.5 0.0", "L7001.5 100.0", "M9100 100.0"] {
+        assert!(page.contains(point), "{point}");
+    }
+    assert!(page.len() < 60_000, "{}", page.len());
+}
