@@ -20,6 +20,8 @@ mod city_twins;
 mod computation;
 mod district_actor;
 mod district_twins;
+#[cfg(test)]
+mod drill_tests;
 mod event_time;
 mod instance;
 mod listed_twins;

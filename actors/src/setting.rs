@@ -1,14 +1,27 @@
 //! The settings of a twin, with the safe state of its kind as the default.
 
 use kvarter_control::{Mode, Value, ValueRef};
+use kvarter_conventions::is_in_drill_district;
 
 use crate::TwinRef;
-use crate::kind::{Kind, STATUS};
+use crate::kind::{Class, Kind, STATUS};
 
 /// The desired value in force, or the kind's safe state.
 pub(crate) fn value<'a>(kind: &'a Kind, twin: Option<TwinRef<'a>>, name: &str) -> Option<&'a Value> {
     let attribute = kind.attribute_named(name)?;
-    twin.and_then(|twin| twin.in_force(attribute.number)).or_else(|| kind.safe_state.get(name))
+    let Some(twin) = twin else { return kind.safe_state.get(name) };
+    twin.in_force(attribute.number).or_else(|| default(kind, twin.name(), name))
+}
+
+/// The kind's safe state, in the district of `twin_name`. No service of a drill district is automatic by default, since
+/// it would override the drill's own desired values.
+pub(crate) fn default<'a>(kind: &'a Kind, twin_name: &str, name: &str) -> Option<&'a Value> {
+    let value = kind.safe_state.get(name)?;
+    let is_mode = kind.class == Class::Service && name == Mode::ATTRIBUTE;
+    if is_mode && is_in_drill_district(twin_name) && Mode::named(Some(value.as_ref())) == Mode::Automatic {
+        return None;
+    }
+    Some(value)
 }
 
 /// The mode of a service's twin.

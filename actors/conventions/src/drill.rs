@@ -16,6 +16,16 @@ pub fn is_in_drill_district(name: &str) -> bool {
     is_drill_district(district_of(name).unwrap_or_else(|| district_of_short(name)))
 }
 
+/// The warning for a person who registers a device in the district `id`, if that is reserved.
+pub fn drill_district_warning(id: &str) -> Option<String> {
+    is_drill_district(id).then(|| {
+        format!(
+            "the district `{id}` is reserved for drills: its devices raise no alarms, and count in no city-wide \
+             services, gains or open data; choose another district for real devices"
+        )
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

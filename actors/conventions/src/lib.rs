@@ -21,7 +21,7 @@ pub mod upgrade;
 
 pub use backoff::{Backoff, jittered};
 pub use daylight::{Crossing, Horizon, SolarDay};
-pub use drill::{DRILL_LABEL, is_drill_district, is_in_drill_district};
+pub use drill::{DRILL_LABEL, drill_district_warning, is_drill_district, is_in_drill_district};
 pub use duration::{duration_text, parse_duration};
 pub use foreign_id::{ID_LABEL, NAME_PART_BYTES_MAX, ascii_letters, name_part};
 pub use holidays::Country;

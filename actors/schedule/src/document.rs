@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use kvarter_control::{Identity, resolve};
-use kvarter_conventions::{DeviceName, Point};
+use kvarter_conventions::{DeviceName, Point, is_in_drill_district};
 use kvarter_model::{CITY, check_labels};
 use serde::{Deserialize, Serialize};
 
@@ -105,12 +105,13 @@ impl Document {
         serde_json::to_string(self).expect("its keys are texts")
     }
 
-    /// Whether a schedule of `district` steers the device.
+    /// Whether a schedule of `district` steers the device. One of the city selects in drill districts only by name.
     pub fn selects(&self, district: &str, device: &Identity<'_>) -> bool {
         let own = device.name.split_once('/').filter(|(its, _)| *its == district).map(|(_, name)| name);
         let is_named = |name: &String| name == device.name || Some(name.as_str()) == own;
+        let is_open_to_city = !self.devices.is_empty() || !is_in_drill_district(device.name);
         device.kind == self.kind
-            && (district == CITY || own.is_some())
+            && (own.is_some() || district == CITY && is_open_to_city)
             && (self.devices.is_empty() || self.devices.iter().any(is_named))
             && self.labels.iter().all(|(key, value)| device.labels.get(key) == Some(value))
     }
@@ -239,5 +240,22 @@ mod tests {
                 "{district} {document}"
             );
         }
+    }
+
+    #[test]
+    fn a_schedule_of_the_city_selects_in_a_drill_district_only_by_name() {
+        let labels = BTreeMap::new();
+        let pump = Identity {
+            name: "drill-0/p-1",
+            kind: "pump",
+            location: None,
+            labels: &labels,
+            registered: Time(0),
+            version: 1,
+        };
+        let selects = |district, document| Document::parse(document).unwrap().selects(district, &pump);
+        assert!(!selects("city", r#"{"kind":"pump"}"#));
+        assert!(selects("city", r#"{"kind":"pump","devices":["drill-0/p-1"]}"#));
+        assert!(selects("drill-0", r#"{"kind":"pump"}"#));
     }
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use fnv::FnvHashMap;
 use kvarter_cluster::{LogIndex, Timestamp};
 
-use super::{Expected, RulesByKind, Scan, is_suspect, references};
+use super::{Expected, RulesByKind, Scan, is_suspect, may_have_alarms, references};
 use crate::state::changes::devices_on;
 use crate::state::{ShardState, TwinRef};
 use crate::{Catalog, Class, DeviceNumber, Kind, StreamId};
@@ -115,6 +115,9 @@ impl Notes {
 
     /// A twin's group and [`Note::since_us`]. `None`: it can have no condition while it stays as it is.
     fn classify(&mut self, twin: TwinRef<'_>, kinds: &RulesByKind<'_>) -> Option<(Group, i64)> {
+        if !may_have_alarms(twin) {
+            return None;
+        }
         let rules = kinds.get(twin.kind())?;
         if is_suspect(twin, rules) {
             return Some((Group::SUSPECT, 0));

@@ -6,6 +6,7 @@ use kvarter_control::Kind as _;
 use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::{Idea, Report, ReportComment, ReportFollower};
 use kvarter_conventions::citizens::{IDEAS_MAX, NEW_IDEAS_MAX, REPORT_RECORDS_MAX};
+use kvarter_conventions::is_drill_district;
 
 use crate::discarded::{discarded, with_status};
 use crate::message::Condition;
@@ -19,7 +20,7 @@ pub(super) fn conditions(state: &ShardState, catalog: &Catalog, records_max: usi
     let mut conditions = Vec::new();
     for district in header.districts_with_records() {
         let count = header.count_of(Class::Record, district) as usize;
-        if is_nearly_full(count, records_max) {
+        if is_nearly_full(count, records_max) && !is_drill_district(district) {
             let count = count - discarded(state, catalog, district).len();
             let text = text::records_nearly_full(count, records_max);
             conditions.extend(condition("records_nearly_full", district, count, records_max, &text));

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use fnv::FnvHashMap;
 use kvarter_cluster::LogIndex;
 use kvarter_control::{AttributeKey, Definition, Time, Value};
+use kvarter_conventions::is_in_drill_district;
 
 use crate::city::FeedEntry;
 use crate::message::{self, fact};
@@ -114,6 +115,9 @@ pub(super) fn sources(service: &Definition, twins: &[ListedTwin<'_>], catalog: &
 }
 
 fn source(device: u32, name: &str, kind: &str, catalog: &Catalog) -> Option<(DeviceNumber, Source)> {
+    if is_in_drill_district(name) {
+        return None;
+    }
     Some((DeviceNumber(device), (name.into(), Arc::clone(catalog.kind(kind)?))))
 }
 
@@ -158,5 +162,12 @@ mod tests {
         router.read(registered, &entries[entries.len() - 2..], shard.applied(), &shard.catalog);
         assert_eq!(speeds(&mut router, &congestion, registered), [10.0, 20.0]);
         assert_eq!(speeds(&mut router, &other, LogIndex(registered.0 + 1)), [20.0]);
+    }
+
+    #[test]
+    fn a_device_of_a_drill_district_is_no_source() {
+        let catalog = Catalog::built_in();
+        assert!(source(0, "a/road", "traffic_flow_sensor", &catalog).is_some());
+        assert!(source(0, "drill-0/road", "traffic_flow_sensor", &catalog).is_none());
     }
 }

@@ -1,5 +1,5 @@
 //! Gathers the twins for one run of a city-wide service. Those of a local replica are read in place, and the others are
-//! copied from another node.
+//! copied from another node. Twins of drill districts are left out.
 //!
 //! A run waits for other nodes, and a view that it held meanwhile would keep every page that changes. So it keeps only the
 //! numbers of local twins, and takes a view while it reads them. They then have their newest values.
@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use kvarter_cluster::{ShardHandle, ShardId, View};
 use kvarter_control::Lookups;
+use kvarter_conventions::is_in_drill_district;
 use tokio::time::timeout;
 
 use crate::city::Inner;
@@ -97,6 +98,7 @@ impl ShardTwins {
         let in_place = in_place.filter(|twin| is_listed_by_kind(*twin, skips_closed));
         let mut twins: Vec<_> =
             in_place.map(ListedTwin::InPlace).chain(self.copies.iter().map(ListedTwin::Copied)).collect();
+        twins.retain(|twin| !is_in_drill_district(twin.name()));
         if skips_closed {
             // Older programs have closed records without giving them an end.
             twins.retain(|twin| !twin.is_closed(catalog));
@@ -122,7 +124,8 @@ impl CityTwins {
         }
         if !self.lookups.names.is_empty() || !self.lookups.areas.is_empty() {
             twins.retain(|twin| !self.lookups.names.contains(twin.name()));
-            twins.extend(self.looked_up.iter().map(ListedTwin::Copied));
+            let looked_up = self.looked_up.iter().filter(|twin| !is_in_drill_district(&twin.name));
+            twins.extend(looked_up.map(ListedTwin::Copied));
             let mut seen = BTreeSet::new();
             twins.retain(|twin| seen.insert(twin.name()));
         }

@@ -7,7 +7,7 @@ use kvarter_conventions::district_of_short;
 
 use crate::service::{quality, role};
 use crate::state::wishes::{Bound, SAFE_STATE, Wish};
-use crate::{Attribute, Catalog, DeviceNumber, Priority, ShardState, TwinRef};
+use crate::{Attribute, Catalog, DeviceNumber, Priority, ShardState, TwinRef, setting};
 
 /// The devices of a district by kind. Some may be retired by now.
 pub(crate) type Members = BTreeMap<String, BTreeSet<DeviceNumber>>;
@@ -101,6 +101,6 @@ impl Twins for DistrictTwins<'_> {
     }
 
     fn default_value(&self, kind: &str, attribute: &str) -> Option<ValueRef<'_>> {
-        self.catalog.kind(kind)?.safe_state.get(attribute).map(Value::as_ref)
+        setting::default(self.catalog.kind(kind)?, self.service, attribute).map(Value::as_ref)
     }
 }

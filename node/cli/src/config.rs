@@ -70,7 +70,7 @@ impl Call for ConfigCommand {
     async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         match self {
             Self::Export => {
-                let services = of_services(&client.services(None, Duration::ZERO).await?);
+                let services = of_services(&client.town_services().await?);
                 let schedules = portable::export(client).await?;
                 let settings = Settings { services, schedules, roles: roles(client).await? };
                 let own = own_kinds(client.stored_kinds().await?);

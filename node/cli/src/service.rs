@@ -141,10 +141,11 @@ impl Call for ServiceCommand {
     async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         match self {
             Self::List { district, districts } => {
-                let services = client.services(district.as_ref(), Duration::ZERO).await?;
+                let mut services = client.services(district.as_ref(), Duration::ZERO).await?;
                 if output.is_json() {
                     services.iter().try_for_each(|service| output.json(&json::twin(service)))?;
                 } else {
+                    services.retain(|service| district.is_some() || !service.is_in_drill_district());
                     let text = list::text(&services, &Kinds::new(client.kinds().await?), districts);
                     output.line(match subjects::has_scope(client).await? {
                         true if services.is_empty() => NONE_VISIBLE.to_owned(),
@@ -198,7 +199,7 @@ async fn find(service: &str, client: &Client) -> anyhow::Result<Option<(Vec<Stri
         };
     }
     let kind = kind_name(service);
-    let of_kind = client.services(None, Duration::ZERO).await?.into_iter().filter_map(|twin| twin.device);
+    let of_kind = client.town_services().await?.into_iter().filter_map(|twin| twin.device);
     let names: Vec<_> = of_kind.filter(|device| device.kind == kind).map(|device| device.name).collect();
     Ok(if names.is_empty() { None } else { Some((names, client.kind(&kind).await?)) })
 }

@@ -201,8 +201,12 @@ impl ShowArguments {
     }
 }
 
+/// Without those of drill districts.
 pub(super) async fn twins_of(client: &Client, kind: &str) -> anyhow::Result<Vec<Twin>> {
-    Ok(client.twins(TwinSelection { kind: Some(kind.to_owned()), ..TwinSelection::default() }).collect().await?)
+    let selection = TwinSelection { kind: Some(kind.to_owned()), ..TwinSelection::default() };
+    let mut twins = client.twins(selection).collect().await?;
+    twins.retain(|twin| !twin.is_in_drill_district());
+    Ok(twins)
 }
 
 fn attribute(kinds: &[Kind], key: AttributeKey) -> anyhow::Result<&Attribute> {

@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use kvarter_api::v1::{AttributeCondition, Comparison, Device, Kind, KindClass, Point, Route, Twin, TwinFilter};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
-use kvarter_conventions::{ID_LABEL, NAME_PART_BYTES_MAX, last_part, name_part, short};
+use kvarter_conventions::{
+    DRILL_LABEL, ID_LABEL, NAME_PART_BYTES_MAX, is_in_drill_district, last_part, name_part, short,
+};
 use kvarter_kit::{or_empty, printable, through_outages};
 use kvarter_records::kinds::connector;
 use tokio::time::Instant;
@@ -247,6 +249,7 @@ fn label_of<'d>(device: &'d Device, label: &str) -> Option<&'d str> {
 }
 
 /// The devices of a district or the city that pass `filter`, each with what `keep` finds in its twin.
+/// The city does not include a drill's copies of its devices.
 pub(crate) async fn list<T>(
     client: &Client,
     district: Option<&str>,
@@ -262,13 +265,21 @@ pub(crate) async fn list<T>(
     let listing = async || {
         let mut pages = client.twins(selection.clone());
         let mut devices = Vec::new();
-        while let Some(page) = pages.next().await? {
+        while let Some(mut page) = pages.next().await? {
+            if district.is_none() {
+                page.retain(|twin| !twin.device.as_ref().is_some_and(is_drill_copy));
+            }
             devices
                 .extend(page.iter().filter_map(|twin| Some((twin.device.as_ref()?.name.parse().ok()?, keep(twin)?))));
         }
         Ok(devices)
     };
     or_empty(through_outages(listing).await)
+}
+
+/// A copy may have the labels of its original, but no route. Drills of connectors have other devices in these districts.
+fn is_drill_copy(device: &Device) -> bool {
+    is_in_drill_district(&device.name) && device.labels.contains_key(DRILL_LABEL) && device.route.is_none()
 }
 
 /// Lists write an id such as a DevEUI in capitals, or with colons.

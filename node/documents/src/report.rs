@@ -19,12 +19,12 @@ pub(crate) mod tests;
 mod words;
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use anyhow::bail;
 use jiff::civil::Date;
 use kvarter_api::v1::{Device, DistrictStatus, KindClass, ListGainsRequest};
 use kvarter_api::{Client, DeviceName, SERVICES_MAX};
+use kvarter_conventions::is_in_drill_district;
 use kvarter_kit::progress::Progress;
 use kvarter_kit::time;
 
@@ -77,7 +77,7 @@ async fn add_services(client: &Client, report: &mut Report) -> anyhow::Result<BT
     let end = report.period.borders()[report.period.day_count()];
     let mut later = BTreeSet::new();
     let mut counting: Vec<(usize, String)> = Vec::new();
-    for twin in client.services(None, Duration::ZERO).await? {
+    for twin in client.town_services().await? {
         let Some(Device { name, kind, .. }) = &twin.device else { continue };
         if twin.register_time.is_some_and(|registered| time::from_message(registered) >= end) {
             later.insert(name.clone());
@@ -91,7 +91,8 @@ async fn add_services(client: &Client, report: &mut Report) -> anyhow::Result<BT
         }
     }
     let running = counting.len();
-    let districts = client.cluster_status().await?.districts;
+    let mut districts = client.cluster_status().await?.districts;
+    districts.retain(|district| !is_in_drill_district(&district.name));
     let retired = absent(report, &districts, &counting);
     counting.extend(retired);
     let request = ListGainsRequest {

@@ -7,7 +7,7 @@ import { bordersOf, periodOf } from "./gains/calendar.js";
 import { Detail, ReadStatus, attributeOf, kinds, usePolled } from "./parts.js";
 import { sum } from "./rules.js";
 import { servicesOf } from "./services.js";
-import { districtOf, readCurrency } from "./town.js";
+import { districtOf, isInDrillDistrict, readCurrency } from "./town.js";
 import { html, signal } from "./vendor/preact.js";
 import { currencySign, locale, t, translated, unit } from "./words.js";
 
@@ -93,7 +93,7 @@ async function findRetired({ span, kindNames, district, running, isAsked }, stop
   if (kindNames.length === 0 || !mayEverywhere("read")) return { byKind: {} };
   /** @type {ClusterStatus} */
   const { districts = [] } = await read("ClusterAdmin/GetClusterStatus", {}, stop);
-  const chosen = districts.filter((one) => !district || districtOf(one) === district);
+  const chosen = districts.filter((one) => !isInDrillDistrict(one.name) && (!district || districtOf(one) === district));
   const namesOf = (/** @type {string} */ kind) => chosen.map(({ name }) => `${name}/devices/${kind.replaceAll("_", "-")}`).filter((name) => !running.includes(name));
   const absent = kindNames.flatMap(namesOf);
   if (absent.length > ABSENT_MAX && !isAsked) return { byKind: null };

@@ -10,10 +10,18 @@ const INTERVAL_MS = 60_000;
 /** By the id of the district. That of `city` names the town. `null` until they are read. */
 export const districtTitles = signal(/** @type {Map<string, string> | null} */ (null));
 
-/** `{district}/{device}` of the twins of some kinds, from the map: a list would have to look at every device. @param {(kind: string) => boolean} isWanted */
+/** Whether a name, short or in full, is that of a drill district or of a twin in one. @param {string} name */
+export function isInDrillDistrict(name) {
+  return /^(districts\/)?drill-\d+(\/|$)/.test(name);
+}
+
+/**
+ * `{district}/{device}` of the twins of some kinds outside of drill districts, from the map: a list would have to look at every device.
+ * @param {(kind: string) => boolean} isWanted
+ */
 export function namesOf(isWanted) {
   const all = city.peek();
-  return all.twinsOf(isWanted).map((device) => all.names[device]);
+  return all.twinsOf(isWanted).map((device) => all.names[device]).filter((name) => !isInDrillDistrict(name));
 }
 
 /** @param {{name: string}} device */

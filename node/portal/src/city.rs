@@ -255,7 +255,7 @@ impl Calls {
         self.observe(async {
             match self.client.twin(name, Duration::ZERO).await {
                 Err(error) if error.is_not_found() => Ok(None),
-                answer => Ok(answer?.twin),
+                answer => Ok(answer?.twin.filter(|twin| !twin.is_in_drill_district())),
             }
         })
         .await
@@ -280,7 +280,9 @@ impl Calls {
             }
             let kinds = self.kinds().await?;
             for twin in &page {
-                value.extend(T::of(twin).and_then(|one| one.with_rows(twin, kinds.named(T::KIND))));
+                if !twin.is_in_drill_district() {
+                    value.extend(T::of(twin).and_then(|one| one.with_rows(twin, kinds.named(T::KIND))));
+                }
                 pause += LIST_PAUSE_PER_TWIN;
             }
             if value.len() > LISTED_MAX {

@@ -128,3 +128,19 @@ fn a_twin_that_is_looked_up_by_name_replaces_the_one_of_its_shard() {
         assert_eq!(identities.map(|it| (it.name, it.version)).collect::<Vec<_>>(), [("a/near", 1), ("a/named", 2)]);
     });
 }
+
+#[test]
+fn twins_of_drill_districts_are_neither_listed_nor_looked_up() {
+    let lamp = |name: &str| message::Twin { name: name.into(), ..Default::default() };
+    let copies = vec![lamp("a/listed"), lamp("drill-0/listed")];
+    let twins = CityTwins {
+        shards: vec![ShardTwins { listing: Listing::Followed, replica: None, numbers: Vec::new(), copies }],
+        lookups: Lookups { names: ["drill-0/named".into()].into(), ..Default::default() },
+        looked_up: vec![lamp("drill-0/named")],
+        own: Vec::new(),
+    };
+    twins.read(&Catalog::default(), SERVICE, |twins| {
+        let names: Vec<_> = twins.of_kind("").into_iter().map(|id| twins.identity(id).name).collect();
+        assert_eq!(names, ["a/listed"]);
+    });
+}

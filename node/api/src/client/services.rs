@@ -59,6 +59,13 @@ impl Client {
         Ok(services)
     }
 
+    /// As [`Client::services`] of all districts but those of drills. The read is linearizable.
+    pub async fn town_services(&self) -> Result<Vec<Twin>, ApiError> {
+        let mut services = self.services(None, Duration::ZERO).await?;
+        services.retain(|service| !service.is_in_drill_district());
+        Ok(services)
+    }
+
     /// Checks the inputs of the request's first services; call again for the others. It may take six deadlines.
     pub async fn check_inputs(&self, request: CheckInputsRequest) -> Result<Vec<InputCheck>, ApiError> {
         at_least_one(request.services.len(), self.call(None, request).await?.checks)

@@ -125,17 +125,21 @@ impl Overview {
         self.twins.iter().map(Instance)
     }
 
+    fn town_instances(&self) -> impl Iterator<Item = Instance<'_>> {
+        self.twins.iter().filter(|twin| !twin.is_in_drill_district()).map(Instance)
+    }
+
     fn service(&self, kind: &str) -> Option<Service> {
         let kind = self.kinds.named(kind).filter(|kind| kind.class() == KindClass::Service)?;
         Some(Service::of(kind, &kvarter_services::all()))
     }
 
     fn names_of(&self, kind: &str) -> Vec<String> {
-        self.instances().filter(|instance| instance.kind() == kind).map(Instance::name).collect()
+        self.town_instances().filter(|instance| instance.kind() == kind).map(Instance::name).collect()
     }
 
     fn select_all(&self) -> Vec<Selection> {
-        let kinds: BTreeSet<&str> = self.instances().map(Instance::kind).collect();
+        let kinds: BTreeSet<&str> = self.town_instances().map(Instance::kind).collect();
         kinds.into_iter().filter_map(|kind| Some((self.service(kind)?, self.names_of(kind)))).collect()
     }
 
@@ -157,7 +161,8 @@ impl Overview {
             // Its twin appears a moment after its first device.
             for kind in service.runs_with.iter().filter(|kind| self.kinds.named(kind).is_some()) {
                 let selection = TwinSelection { kind: Some((*kind).to_owned()), ..TwinSelection::default() };
-                let devices = client.twins(selection).collect().await?;
+                let mut devices = client.twins(selection).collect().await?;
+                devices.retain(|device| !device.is_in_drill_district());
                 names.extend(devices.iter().map(|device| twin_name(&service, &Instance(device).name())));
             }
         }

@@ -2,6 +2,7 @@
 
 use kvarter_api::v1::{Device, Point};
 use kvarter_api::{Client, DeviceName};
+use kvarter_conventions::{DRILL_LABEL, drill_district_warning};
 use kvarter_import::value::{self, parse_kind_name};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
@@ -55,6 +56,9 @@ impl Registration {
             }
             let values = device.properties.iter().map(|(name, value)| (name.as_str(), value));
             warnings = references::warnings(&self.device, &kind, values, client).await?;
+        }
+        if !device.labels.contains_key(DRILL_LABEL) {
+            warnings.extend(drill_district_warning(self.device.district()));
         }
         let changed = client.register_all(vec![device]).await?.map_err(|refused| anyhow::anyhow!(refused.reason))?;
         let outcome = if changed == 0 { "unchanged" } else { "registered" };

@@ -44,8 +44,11 @@ pub(super) async fn follow(
     }
 }
 
-/// The description has everything whose change needs a message.
+/// The description has everything whose change needs a message. Work orders of drill districts get none.
 pub(super) fn read(twin: &Twin) -> Option<Alarm> {
+    if twin.is_in_drill_district() {
+        return None;
+    }
     let record = twin.device.as_ref()?;
     let content = Record::of(twin);
     let name = short(&record.name);

@@ -1,6 +1,7 @@
 // A field that chooses a district, or names a new one.
 import { maySome } from "../access.js";
 import { useRead } from "../parts.js";
+import { isInDrillDistrict } from "../town.js";
 import { html, useState } from "../vendor/preact.js";
 import { districtTitle, locale, t } from "../words.js";
 
@@ -21,7 +22,7 @@ export function DistrictField({ value, onChange, permission, none, mayBeNew = fa
   const { data } = useRead("ClusterAdmin/GetClusterStatus", {}, 30_000);
   const [isNew, setNew] = useState(false);
   const known = /** @type {ClusterStatus} */ (data ?? {}).districts?.map(({ name }) => name.split("/")[1]) ?? [];
-  const offered = known.filter((district) => district !== "city" && maySome(permission, { district }));
+  const offered = known.filter((district) => district !== "city" && !isInDrillDistrict(district) && maySome(permission, { district }));
   const districts = [...new Set(value && !isNew ? [...offered, value] : offered)];
   districts.sort((one, other) => districtTitle(one).localeCompare(districtTitle(other), locale()));
   const choose = (/** @type {any} */ event) => {

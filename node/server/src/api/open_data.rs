@@ -9,6 +9,7 @@ use kvarter_api::v1::{
     Device, GetPublishedHistoryRequest, GetTwinHistoryRequest, GetTwinRequest, HistoryPoint, ListPublishedTwinsRequest,
     ListTwinsRequest, ListTwinsResponse, Quality, ReportedAttribute, Twin, TwinHistory, Value,
 };
+use kvarter_conventions::is_in_drill_district;
 use tonic::{Request, Response, Status};
 
 use crate::api::caller::Caller;
@@ -33,7 +34,7 @@ impl OpenDataService for OpenData {
             page_token: request.page_token,
             ..ListTwinsRequest::default()
         };
-        let mut page = twins::list::list(&publication.reader, list).await?;
+        let mut page = twins::list::without_drills(&publication.reader, list).await?;
         page.twins = page.twins.into_iter().map(|twin| publication.open_part(twin)).collect();
         Ok(Response::new(page))
     }
@@ -46,6 +47,9 @@ impl OpenDataService for OpenData {
         let publication = Publication::read(&caller, data_set).await?;
         if !publication.attributes.contains(&attribute) {
             return Err(status::not_found(format!("`{attribute}` is not published")));
+        }
+        if is_in_drill_district(&name) {
+            return Err(status::not_found("devices of drill districts are not published"));
         }
         if border_times.is_empty() {
             return Err(status::invalid("border_times", "absent"));

@@ -56,7 +56,7 @@ impl TrialService for Trials {
         let Ok(kind) = record::kind(&caller) else { return Ok(Response::new(ListTrialsResponse::default())) };
         let selection = Selection::from_public(&request.parent, kind, None, None, &caller.catalog())?;
         let list::Page { twins, next_page_token, .. } =
-            list::page(&caller, &selection, &request.page_token, size).await?;
+            list::page(&caller, &selection.without_drills(), &request.page_token, size).await?;
         let mut trials = Vec::new();
         for twin in &twins {
             let stored = TrialRecord::of(twin, caller.time_zone())?;

@@ -42,7 +42,8 @@ impl Bulk {
         let wave_size = wave::size_from_public(request.wave_size)?;
         Ok(Self {
             caller,
-            selection: Selection::from_public(&request.parent, request.kind, request.filter, None, &catalog)?,
+            selection: Selection::from_public(&request.parent, request.kind, request.filter, None, &catalog)?
+                .without_drills(),
             order,
             key: key.ok_or_else(|| status::invalid("request_id", "it is not `[A-Za-z0-9-]{1,64}`"))?,
             wave_size,

@@ -46,7 +46,7 @@ pub(super) async fn select(caller: &Caller, mut plan: OrderPlan) -> Result<Selec
     let plan = completed(plan, &catalog)?;
     let mut selected = Selected { command: command(&plan, &catalog)?, ..Selected::default() };
     if names.is_empty() {
-        selected.add_matching(caller, &selection(&plan, &catalog)?).await?;
+        selected.add_matching(caller, &selection(&plan, &catalog)?.without_drills()).await?;
     } else if plan.parent.is_empty() && plan.filter.is_none() {
         selected.add_listed(caller, &names, &plan.kind).await?;
     } else {

@@ -192,6 +192,8 @@ async fn select_wave(caller: &Caller, record: &mut Record) -> Result<(), Status>
         plan = OrderPlan { parent: "districts/-".to_owned(), filter: Some(filter), ..plan };
     }
     let selection = plan::selection(&plan, &caller.catalog())?;
+    // An undo finds the order's values wherever they are.
+    let selection = if record.checkpoint.is_restoring { selection } else { selection.without_drills() };
     let page = list::page(caller, &selection, token, record.checkpoint.wave_size()).await?;
     let mut devices = Vec::new();
     for twin in &page.twins {

@@ -63,7 +63,7 @@ pub(super) async fn read(caller: &Caller, names: &[String]) -> Result<BTreeMap<S
     Ok(batch::read(caller, &names, None).await?.0)
 }
 
-/// The first `count` twins of `district`, or of all for `-`. An empty `kind` is any.
+/// The first `count` twins of `district`, or of all but drill districts for `-`. An empty `kind` is any.
 pub(super) async fn first(
     caller: &Caller,
     district: &str,
@@ -73,6 +73,7 @@ pub(super) async fn first(
 ) -> Result<Vec<message::Twin>, Status> {
     let parent = DistrictName::in_full(district);
     let selection = Selection::from_public(&parent, kind.to_owned(), Some(filter.clone()), None, &caller.catalog())?;
+    let selection = selection.without_drills();
     let mut twins = Vec::new();
     let mut page_token = String::new();
     loop {

@@ -112,7 +112,7 @@ async fn read(caller: &Caller, parent: &str, kind: &str, twins: &mut Vec<Twin>) 
         ..ListTwinsRequest::default()
     };
     while twins.len() < end {
-        let page = match list::list(caller, request.clone()).await {
+        let page = match list::without_drills(caller, request.clone()).await {
             // A district begins with its first device.
             Err(status) if status.code() == Code::NotFound => return Ok(true),
             page => page?,

@@ -5,7 +5,7 @@ use kvarter_actors::{Catalog, DeviceNumber};
 use kvarter_api::ANSWER_BYTES_MAX;
 use kvarter_api::v1::{KindClass, ListTwinsRequest, ListTwinsResponse, ReadConsistency, Twin, TwinFilter};
 use kvarter_cluster::ShardId;
-use kvarter_conventions::DistrictName;
+use kvarter_conventions::{DistrictName, is_in_drill_district};
 use prost::Message as _;
 use tokio::time::Instant;
 use tonic::Status;
@@ -29,6 +29,7 @@ pub(crate) struct Selection {
     class: KindClass,
     filter: Option<message::TwinFilter>,
     consistency: message::Consistency,
+    skips_drills: bool,
 }
 
 impl Selection {
@@ -46,7 +47,12 @@ impl Selection {
         }
         let filter = filter::from_public(filter, &kind, catalog, "filter")?;
         let consistency = twin::consistency_from_public(consistency);
-        Ok(Self { district, kind, class: KindClass::Unspecified, filter, consistency })
+        Ok(Self { district, kind, class: KindClass::Unspecified, filter, consistency, skips_drills: false })
+    }
+
+    /// Leaves out drill districts, unless the parent is one.
+    pub(crate) fn without_drills(self) -> Self {
+        Self { skips_drills: self.district.is_none(), ..self }
     }
 
     /// The same on every node for the same selection; page tokens are checked against it.
@@ -91,15 +97,21 @@ pub(crate) async fn page(caller: &Caller, selection: &Selection, page_token: &st
     let begun = Instant::now();
     let (until, enough) = (begun + caller.deadline(), begun + caller.deadline() / 2);
     let mut bytes = 0;
+    let mut has_met_drill = false;
     let mut page = Page { twins: Vec::new(), next_page_token: String::new(), age_ms: 0 };
     while let Some(at) = next {
-        let limit = size.saturating_sub(u32::try_from(page.twins.len()).unwrap_or(u32::MAX));
-        if limit == 0 || bytes > PAGE_BYTES_MAX || Instant::now() > enough {
+        let room = size.saturating_sub(u32::try_from(page.twins.len()).unwrap_or(u32::MAX));
+        if room == 0 || bytes > PAGE_BYTES_MAX || Instant::now() > enough {
             break;
         }
+        // A nearly full page would otherwise need a call for each twin that it skips.
+        let limit = if has_met_drill { PAGE_SIZE_MAX } else { room };
         let list = message::ListTwins { from_device: at.device.0, limit, ..selection.request() };
         let remaining = until.saturating_duration_since(Instant::now());
-        let listed = caller.with_deadline(remaining).ask(at.shard, list).await?;
+        let mut listed = caller.with_deadline(remaining).ask(at.shard, list).await?;
+        if selection.skips_drills {
+            has_met_drill |= skip_drills(&mut listed, room as usize);
+        }
         bytes += listed.encoded_len();
         page.age_ms = page.age_ms.max(listed.age_ms);
         page.twins.extend(listed.twins);
@@ -109,13 +121,38 @@ pub(crate) async fn page(caller: &Caller, selection: &Selection, page_token: &st
     Ok(page)
 }
 
+/// Keeps the first `room` twins outside of drill districts. Returns whether there was one inside.
+fn skip_drills(listed: &mut message::TwinsListed, room: usize) -> bool {
+    let count = listed.twins.len();
+    listed.twins.retain(|twin| !is_in_drill_district(&twin.name));
+    let has_skipped = listed.twins.len() < count;
+    if let Some(surplus) = listed.twins.get(room) {
+        listed.next_device = Some(surplus.device);
+        listed.twins.truncate(room);
+    }
+    has_skipped
+}
+
 pub(crate) async fn list(caller: &Caller, request: ListTwinsRequest) -> Result<ListTwinsResponse, Status> {
+    list_narrowed(caller, request, std::convert::identity).await
+}
+
+/// See [`Selection::without_drills`].
+pub(crate) async fn without_drills(caller: &Caller, request: ListTwinsRequest) -> Result<ListTwinsResponse, Status> {
+    list_narrowed(caller, request, Selection::without_drills).await
+}
+
+async fn list_narrowed(
+    caller: &Caller,
+    request: ListTwinsRequest,
+    narrow: fn(Selection) -> Selection,
+) -> Result<ListTwinsResponse, Status> {
     let ListTwinsRequest { parent, page_size, page_token, kind, consistency, filter, class } = request;
     let page_size = status::checked_size("page_size", page_size, PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
     let catalog = caller.catalog();
     let class = KindClass::try_from(class).map_err(|error| status::invalid("class", error.to_string()))?;
     let selection = Selection { class, ..Selection::from_public(&parent, kind, filter, consistency, &catalog)? };
-    let Page { twins, next_page_token, age_ms } = page(caller, &selection, &page_token, page_size).await?;
+    let Page { twins, next_page_token, age_ms } = page(caller, &narrow(selection), &page_token, page_size).await?;
     let twins =
         twins.into_iter().map(|found| twin::to_public(found, &catalog, &caller.wording(), caller.now_s())).collect();
     Ok(ListTwinsResponse { twins, next_page_token, age_ms })
@@ -176,5 +213,18 @@ mod tests {
         assert!(first(&[ShardId(1)], 7, Some(token(2, 5))).is_err());
         let begin = first(&[ShardId(1), ShardId(2)], 7, Some(token(2, 5)));
         assert_eq!(begin.expect("a begin"), Some(token(2, 5)));
+    }
+
+    #[test]
+    fn a_page_without_drills_continues_at_the_first_twin_that_did_not_fit() {
+        let names = ["drill-0/a", "quay/b", "drill-1/c", "quay/d"];
+        let twin = |(name, device): (&str, u32)| message::Twin { name: name.into(), device, ..Default::default() };
+        for (room, kept, next_device) in [(1, vec![1], Some(3)), (2, vec![1, 3], None)] {
+            let twins = names.into_iter().zip(0..).map(twin).collect();
+            let mut listed = message::TwinsListed { twins, ..Default::default() };
+            assert!(skip_drills(&mut listed, room));
+            assert_eq!(listed.twins.iter().map(|twin| twin.device).collect::<Vec<_>>(), kept);
+            assert_eq!(listed.next_device, next_device);
+        }
     }
 }
