@@ -1,6 +1,7 @@
 //! `kvarter kubernetes`: tasks of the chart's pods before and beside the nodes.
 
 mod api_server;
+mod process;
 mod trust;
 
 use std::io::Write;
@@ -33,6 +34,8 @@ authority, reissues all certificates.")]
     Certs(CertsArguments),
     /// Create the keys of `kvarter edge` in a Secret; a key that exists is never replaced
     Keys(KeysArguments),
+    /// Print the state of the node in this container as JSON; drills also use it to kill and pause that node
+    Process(process::ProcessArguments),
     /// Write the zone of this pod's machine to a file; the file is empty if the machine has no zone
     Zone {
         /// Name of the machine
@@ -72,11 +75,12 @@ impl KubernetesCommand {
     pub(super) fn run(self) -> anyhow::Result<ExitCode> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         runtime.block_on(async {
-            let kubernetes = Kubernetes::of_this_pod()?;
             match self {
-                Self::Certs(arguments) => arguments.run(&kubernetes).await?,
-                Self::Keys(arguments) => arguments.run(&kubernetes).await?,
+                Self::Certs(arguments) => arguments.run(&Kubernetes::of_this_pod()?).await?,
+                Self::Keys(arguments) => arguments.run(&Kubernetes::of_this_pod()?).await?,
+                Self::Process(arguments) => arguments.run()?,
                 Self::Zone { machine, file } => {
+                    let kubernetes = Kubernetes::of_this_pod()?;
                     let found = kubernetes.read(&format!("/api/v1/nodes/{machine}")).await?;
                     let found = found.with_context(|| format!("there is no machine {machine}"))?;
                     let zone = found["metadata"]["labels"][ZONE].as_str().unwrap_or_default();

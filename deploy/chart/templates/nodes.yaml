@@ -16,6 +16,8 @@ spec:
     spec:
       {{- include "kvarter.pod" . | nindent 6 }}
       serviceAccountName: {{ $name }}-nodes
+      # Drills kill and pause a node from within its pod. As process 1, it would ignore these signals.
+      shareProcessNamespace: true
       topologySpreadConstraints:
       - maxSkew: 1
         topologyKey: kubernetes.io/hostname
