@@ -36,7 +36,7 @@ node/export        | export      | ractor RAFT                | api conventions 
 node/edge          | edge        | RAFT                       | api control conventions kit languages model records services
 node/portal        | portal      | ractor RAFT                | api control conventions features kit languages login model records routing voting
 simulator/city     | simulator   | ractor RAFT                | api conventions features geo routing
-simulator/bench    | bench       | ractor RAFT                | api connectors kit local records routing simulator
+simulator/bench    | bench       | ractor RAFT                | api connectors conventions import kit local model records routing simulator
 node/server        | server      | RAFT                       | access actors api cluster control conventions history languages page records schedule services trial
 node/cli           | cli         | ractor RAFT maud           | access api connectors control conventions documents edge export geo import kit languages login model records schedule services voting
 node               | node        | RAFT                       | access actors api cli cluster connectors control conventions edge export import kit languages local portal records server services simulator

@@ -9,6 +9,7 @@ mod geojson;
 mod geometry;
 mod hashes;
 mod heading;
+mod inventory;
 mod layout;
 mod list;
 mod name;
@@ -37,6 +38,7 @@ use crate::value;
 use columns::Mapping;
 pub use export::Export;
 pub(crate) use heading::{Heading, plain};
+pub use inventory::read_inventory;
 use list::List;
 pub use pass::Purpose;
 use pass::{Cluster, Outcome};
@@ -44,7 +46,7 @@ pub use preview::run as read_list;
 pub use summary::Summary;
 use survey::Survey;
 
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 pub struct ListOptions {
     /// CSV, a workbook (.xlsx, .xls, .ods) or GeoJSON
     file: PathBuf,

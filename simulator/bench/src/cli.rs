@@ -12,6 +12,7 @@ mod run;
 mod scale;
 mod schedules;
 mod streets;
+mod town;
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -42,6 +43,7 @@ enum Command {
     Run(run::RunArgs),
     FastForward(fast_forward::FastForwardArgs),
     Load(load::LoadArgs),
+    Town(town::TownArgs),
     Compare(compare::CompareArgs),
     Scale(scale::ScaleArgs),
     Memory(memory::MemoryArgs),
@@ -78,6 +80,7 @@ impl Cli {
             Command::Run(args) => args.run().await,
             Command::FastForward(args) => args.run().await,
             Command::Load(args) => args.run().await,
+            Command::Town(args) => Box::pin(args.run()).await,
             Command::Compare(args) => args.run().await,
             Command::Scale(args) => args.run().await,
             Command::Memory(args) => args.run().await,

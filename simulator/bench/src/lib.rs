@@ -2,9 +2,12 @@
 //! services.
 //!
 //! Start at [`Load`] for load on a cluster, at [`merit`] for the benefit of a service, at [`cli`] for all measurements.
+//! [`Copies`] add the load of a town's own devices.
 //! The played city comes from `kvarter-simulator`. Nothing here knows the inside of a node.
 pub mod cli;
 mod compare;
+mod copies;
+mod drill_districts;
 mod fidelity;
 mod load;
 mod memory;
@@ -18,8 +21,11 @@ mod scale;
 mod schedules;
 mod towns;
 
+pub use copies::{Copies, ModelSource, TalliedAttributes, Tally, TownModel};
+pub use drill_districts::{count_real_devices, drill_device, drill_districts, require_no_drill, retire_drill_devices};
 pub use load::{
-    Bits, Ledger, Load, LoadError, LoadOutcome, LoadPlan, LoadProgress, LoadReport, PlanError, Serial, Turns,
+    Bits, CommandDeliveries, Ledger, Load, LoadError, LoadOutcome, LoadPlan, LoadProgress, LoadReport, LoadSecond,
+    PlanError, Serial, Turns,
 };
 pub use page::{Axis, Page, Plot};
 pub use resources::Usage;

@@ -19,6 +19,7 @@ mod study;
 mod turns;
 
 use std::collections::BTreeSet;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,11 +29,14 @@ use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 
+use crate::copies::{Copies, CopyGateway};
 pub(crate) use calls::CallReport;
+pub use commands::CommandDeliveries;
 use commands::{CommandReport, Commands};
 use course::{Course, Pace, Phase};
-use gateway::{LaneOutcome, LoadGateway};
-use heard::{Heard, LoadSecond};
+use gateway::LoadGateway;
+use heard::Heard;
+pub use heard::LoadSecond;
 pub use ledger::{Bits, Ledger};
 pub(crate) use payload::Payload;
 pub use plan::{LoadPlan, PlanError};
@@ -65,6 +69,7 @@ pub struct Load {
     warm_up: Duration,
     reads: Option<Reads>,
     commands: Option<Commands>,
+    copies: Vec<CopyGateway>,
 }
 
 impl Load {
@@ -85,7 +90,32 @@ impl Load {
             shards.extend(of_devices);
             gateways.push(gateway);
         }
-        Ok(Self { plan, gateways, shards, warm_up: Duration::ZERO, reads: None, commands: None })
+        Ok(Self { gateways, shards, ..Self::empty(plan) })
+    }
+
+    /// A load without other devices than `copies`.
+    pub(crate) fn of_copies(copies: Copies, duration: Duration) -> Self {
+        Self::empty(LoadPlan::new("drill", 0, 0.0, duration)).with_copies(copies)
+    }
+
+    fn empty(plan: LoadPlan) -> Self {
+        Self {
+            plan,
+            gateways: Vec::new(),
+            shards: BTreeSet::new(),
+            warm_up: Duration::ZERO,
+            reads: None,
+            commands: None,
+            copies: Vec::new(),
+        }
+    }
+
+    /// Also runs `copies`, whose readings count with those of the plan.
+    #[must_use]
+    pub fn with_copies(mut self, copies: Copies) -> Self {
+        self.shards.extend(copies.shards().values());
+        self.copies.extend(copies.gateways);
+        self
     }
 
     /// Excludes the latencies of readings due within `warm_up` from the report, except from its list of seconds.
@@ -137,10 +167,14 @@ impl Load {
         let phase = Phase { records_per_request, records_max, ..one_by_one(self.plan.lane_rate()) };
         let course = Course::begin(phase, stop);
         let mut tasks = JoinSet::new();
-        // The gateways send at different times, as in a real city.
-        let turn = Duration::from_secs_f64(f64::from(records_per_request) / self.plan.readings_per_s);
         for (number, gateway) in (0..).zip(self.gateways) {
+            // The gateways send at different times, as in a real city.
+            let turn = Duration::from_secs_f64(f64::from(records_per_request) / self.plan.readings_per_s);
             tasks.spawn(gateway.run(course.beside(number * turn)));
+        }
+        let mut copying = JoinSet::new();
+        for gateway in self.copies {
+            copying.spawn(gateway.run(course.clone()));
         }
         let mut reading = JoinSet::new();
         if let Some(reads) = self.reads {
@@ -152,24 +186,23 @@ impl Load {
             let course = course.apart(one_by_one(commands.commands_per_s));
             ordering.spawn(commands.run(course));
         }
-        let mut gateways: Vec<LaneOutcome> = Vec::new();
+        let mut sending = pin!(async { (tasks.join_all().await, copying.join_all().await) });
         let mut ticks = interval(PROGRESS_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        loop {
+        let (gateways, copies) = loop {
             tokio::select! {
-                ended = tasks.join_next() => match ended {
-                    Some(outcome) => gateways.push(outcome.expect("a lane does not panic and is not aborted")),
-                    None => break,
-                },
+                outcomes = &mut sending => break outcomes,
                 _ = ticks.tick() => {
-                    let Heard { sent, answered, .. } = *course.heard();
-                    progress(LoadProgress { elapsed: course.elapsed(), sent, acknowledged: answered });
+                    let elapsed = course.elapsed();
+                    let second = course.heard().last_second(elapsed);
+                    let Heard { sent, answered, disconnects, .. } = *course.heard();
+                    progress(LoadProgress { elapsed, sent, acknowledged: answered, second, disconnects });
                 }
             }
-        }
-        let mut outcome = LoadOutcome::new(gateways, &self.plan, self.shards.len(), &mut course.heard());
+        };
+        let mut outcome = LoadOutcome::new(gateways, copies, &self.plan, self.shards.len(), &mut course.heard());
         outcome.reads = reading.join_all().await.pop();
-        outcome.commands = ordering.join_all().await.pop();
+        (outcome.commands, outcome.deliveries) = ordering.join_all().await.pop().unzip();
         outcome
     }
 }

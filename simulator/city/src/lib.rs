@@ -49,4 +49,4 @@ pub use replay::bins::{RecordedBins, RecordedBinsError};
 pub use replay::{FileTally, ReplayError, ReplaySpan, files as recorded};
 pub use signal::{Shape, Signal, SimulatedKind, TimedReading, Value};
 pub use streets::{LoadedStreets, RoadClass, StreetFigures, StreetMap, StreetMapError};
-pub use world::{CityOptions, SimulatedBin, WatchedPart, World};
+pub use world::{CityOptions, SampleTown, SimulatedBin, WatchedPart, World};

@@ -7,6 +7,7 @@ mod fleet;
 mod live;
 mod part;
 mod registration;
+mod samples;
 mod utilities;
 
 use std::ops::Range;
@@ -31,6 +32,7 @@ use crate::signal::{Signal, SimulatedKind, TimedReading};
 use crate::streets::StreetMap;
 pub use fleet::SimulatedBin;
 pub use part::WatchedPart;
+pub use samples::SampleTown;
 
 /// The signals that lamps report in a replay.
 const LAMP_SIGNALS: [Signal; 2] = [Signal::LuminaireDimmingLevel, Signal::LuminaireActivePower];

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context as _, ensure};
 use csv::StringRecord;
 use jiff::tz::TimeZone;
+use kvarter_api::DeviceName;
 use kvarter_api::v1::{Device, Kind, KindClass};
 use kvarter_conventions::ID_LABEL;
 use kvarter_geo::Crs;
@@ -164,12 +165,17 @@ impl List {
         }
     }
 
-    pub(super) fn entry(&self, row: &StringRecord, layout: &Layout) -> Result<Entry, Refusal> {
+    /// Also returns the row's id if the name differs from it.
+    pub(super) fn name<'r>(&self, row: &'r StringRecord) -> Result<(DeviceName, Option<&'r str>), Refusal> {
         let district = match self.columns.cell(row, Field::District) {
             "" => &self.district,
             district => district,
         };
-        let (name, foreign_id) = device_name(self.columns.cell(row, Field::Id), district).map_err(Refusal::row)?;
+        device_name(self.columns.cell(row, Field::Id), district).map_err(Refusal::row)
+    }
+
+    pub(super) fn entry(&self, row: &StringRecord, layout: &Layout) -> Result<Entry, Refusal> {
+        let (name, foreign_id) = self.name(row)?;
         let places = PlaceReader { columns: &self.columns, numbers: &self.numbers, crs: &self.crs };
         let located = places.read(row, layout.geometry().is_some())?;
         let kind = layout.kind.name.clone();

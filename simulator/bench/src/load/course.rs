@@ -74,7 +74,7 @@ impl Phase {
     }
 
     /// Number of records that are due by `elapsed`; constant after the end.
-    fn due_count(&self, elapsed: Duration) -> u64 {
+    pub(super) fn due_count(&self, elapsed: Duration) -> u64 {
         match self.pace {
             Pace::Saturating => u64::MAX,
             Pace::Once { records } => records,
@@ -104,7 +104,7 @@ pub(crate) struct Request {
 /// One client's view of a load. Clones share the records and the recorder.
 #[derive(Clone, Debug)]
 pub(crate) struct Course {
-    pub(super) phase: Phase,
+    pub(crate) phase: Phase,
     start: Instant,
     /// Delay of its records relative to the phase's schedule.
     later: Duration,
@@ -186,6 +186,24 @@ impl Course {
     /// Returns if the course is stopped before its end.
     pub(super) async fn stopped(&self) {
         self.stop.cancelled().await;
+    }
+
+    /// Returns at this time from the start.
+    pub(crate) async fn reached(&self, time: Duration) {
+        // Even a sleep of no time waits for the timer's next tick.
+        if let Some(left) = time.checked_sub(self.elapsed()) {
+            sleep(left).await;
+        }
+    }
+
+    /// Returns when the course is stopped, or its duration is over.
+    pub(crate) async fn ended(&self) {
+        self.stop.run_until_cancelled(self.reached(self.phase.duration)).await;
+    }
+
+    /// Records whether each of some records was accepted that were `due` by a schedule of their own.
+    pub(crate) fn answered_since(&self, due: Duration, answers: impl Iterator<Item = bool>) {
+        self.heard().answered(&self.phase, (Group(0), self.elapsed()), answers.map(|is_accepted| (due, is_accepted)));
     }
 
     /// All records of `request` are durable, in the Raft group `group`, or one of several.

@@ -1,4 +1,5 @@
 //! One gateway stream under load: sends readings that are due, and concurrently receives their outcomes.
+use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,14 +36,15 @@ pub(crate) struct LoadGateway {
 #[derive(Debug)]
 struct Book {
     ledger: Ledger,
-    /// In order, beginning with sequence 1.
-    batches: Vec<Batch>,
+    /// Those that are not fully answered.
+    batches: BTreeMap<BatchSequence, Batch>,
     answered: u64,
     detached: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Batch {
+    sequence: BatchSequence,
     request: Request,
     first: Serial,
 }
@@ -66,7 +68,7 @@ impl LoadGateway {
     ) -> Result<(Self, Vec<u32>), EnrollError> {
         let options = GatewayOptions { events_max: EVENTS_MAX };
         let (stream, events, shards) = open_attached(client, options, ledger.devices()).await?;
-        let book = Book { ledger, batches: Vec::new(), answered: 0, detached: 0 };
+        let book = Book { ledger, batches: BTreeMap::new(), answered: 0, detached: 0 };
         Ok((Self { stream, events, payload, attribute, is_one_by_one: false, book }, shards))
     }
 
@@ -99,8 +101,8 @@ impl LoadGateway {
                 let serials = (first.0..first.0 + u64::from(request.records)).map(Serial);
                 let readings = serials.map(|serial| payload.reading(turns, serial, attribute)).collect();
                 // The events contain the reason for the end of a stream.
-                stream.send(readings).await.ok()?;
-                Some(Batch { request, first })
+                let sequence = stream.send(readings).await.ok()?;
+                Some(Batch { sequence, request, first })
             };
             let mut sending = pin!(send_next(Serial(0)));
             let mut give_up = None;
@@ -151,7 +153,7 @@ impl Book {
     }
 
     fn enter(&mut self, batch: Batch) {
-        self.batches.push(batch);
+        self.batches.insert(batch.sequence, batch);
         for _ in 0..batch.request.records {
             self.ledger.send();
         }
@@ -168,9 +170,10 @@ impl Book {
     }
 
     fn acknowledge(&mut self, acknowledgement: &BatchAcknowledgement, course: &Course) {
-        let BatchSequence(sequence) = acknowledgement.sequence;
-        let place = usize::try_from(sequence - 1).expect("as many batches as were sent");
-        let Batch { request, first } = self.batches[place];
+        let Batch { sequence, request, first } = self.batches[&acknowledgement.sequence];
+        if acknowledgement.is_complete {
+            self.batches.remove(&sequence);
+        }
         self.answered += acknowledgement.readings.len() as u64;
         let group = Group(acknowledgement.shard.unwrap_or_default());
         let answers = acknowledgement.readings.iter().map(|reading| {

@@ -26,7 +26,7 @@ pub struct LoadSecond {
 /// All times are relative to the start of the load.
 #[derive(Debug, Default)]
 pub(crate) struct Heard {
-    pub(super) sent: u64,
+    pub(crate) sent: u64,
     pub(super) answered: u64,
     pub(crate) accepted: u64,
     /// Records that were accepted after the warm-up and before the end.
@@ -38,12 +38,15 @@ pub(crate) struct Heard {
     /// Requests without an answer.
     pub(crate) errors: u64,
     pub(crate) last_error: Option<String>,
-    seconds: Vec<Second>,
+    pub(super) disconnects: u64,
+    seconds: Seconds,
     groups: BTreeMap<Group, Silence>,
 }
 
+/// Only the current second has a histogram.
 #[derive(Debug)]
-struct Second {
+struct Seconds {
+    complete: Vec<LoadSecond>,
     latencies: Latencies,
     rejected: u64,
     disconnects: u64,
@@ -69,7 +72,7 @@ impl Heard {
         silence.heard = now;
         self.last_answer = self.last_answer.max(now);
         let is_measured = (phase.warm_up..phase.duration).contains(&now);
-        let second = second(&mut self.seconds, now);
+        let second = self.seconds.advance(now);
         for (due, is_accepted) in answers {
             let latency = now.saturating_sub(due);
             second.latencies.record(latency);
@@ -90,19 +93,19 @@ impl Heard {
     }
 
     pub(super) fn disconnected(&mut self, now: Duration) {
-        second(&mut self.seconds, now).disconnects += 1;
+        self.disconnects += 1;
+        self.seconds.advance(now).disconnects += 1;
     }
 
     /// Includes seconds without answers.
     pub(super) fn seconds(&self) -> Vec<LoadSecond> {
-        let summary = |(until_s, second): (u32, &Second)| LoadSecond {
-            until_s,
-            acknowledged: second.latencies.count(),
-            rejected: second.rejected,
-            disconnects: second.disconnects,
-            latency: second.latencies.summary(),
-        };
-        (1..).zip(&self.seconds).map(summary).collect()
+        let current = Some(self.seconds.current()).filter(|second| second.acknowledged + second.disconnects > 0);
+        self.seconds.complete.iter().copied().chain(current).collect()
+    }
+
+    /// The last second that is complete at `now`; all zero during the first.
+    pub(super) fn last_second(&mut self, now: Duration) -> LoadSecond {
+        self.seconds.advance(now).complete.last().copied().unwrap_or_default()
     }
 
     /// Resets the longest silences to those that last at `now`.
@@ -129,12 +132,32 @@ impl Heard {
     }
 }
 
-fn second(seconds: &mut Vec<Second>, now: Duration) -> &mut Second {
-    let place = usize::try_from(now.as_secs()).expect("a load ends before memory does");
-    while seconds.len() <= place {
-        seconds.push(Second { latencies: Latencies::coarse(), rejected: 0, disconnects: 0 });
+impl Default for Seconds {
+    fn default() -> Self {
+        Self { complete: Vec::new(), latencies: Latencies::coarse(), rejected: 0, disconnects: 0 }
     }
-    &mut seconds[place]
+}
+
+impl Seconds {
+    /// Completes the seconds that have ended by `now`.
+    fn advance(&mut self, now: Duration) -> &mut Self {
+        while (self.complete.len() as u64) < now.as_secs() {
+            self.complete.push(self.current());
+            let complete = std::mem::take(&mut self.complete);
+            *self = Self { complete, ..Self::default() };
+        }
+        self
+    }
+
+    fn current(&self) -> LoadSecond {
+        LoadSecond {
+            until_s: u32::try_from(self.complete.len() + 1).unwrap_or(u32::MAX),
+            acknowledged: self.latencies.count(),
+            rejected: self.rejected,
+            disconnects: self.disconnects,
+            latency: self.latencies.summary(),
+        }
+    }
 }
 
 #[cfg(test)]
@@ -158,6 +181,7 @@ mod tests {
         assert_eq!(counts, [(1, 2), (2, 0), (3, 0)]);
         assert_eq!((seconds[0].rejected, seconds[2].disconnects), (1, 1));
         assert!((seconds[0].latency.p50_ms - 7.0).abs() < 0.1);
+        assert_eq!(heard.last_second(ms(3_001)), seconds[2]);
     }
 
     #[test]

@@ -2,6 +2,9 @@
 use std::time::Duration;
 
 use kvarter_api::v1;
+use kvarter_conventions::is_in_drill_district;
+
+use crate::drill_device;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct LoadPlan {
@@ -18,6 +21,8 @@ pub struct LoadPlan {
     pub linger: Duration,
     /// Prefix of the districts' names, so that different loads on a cluster do not share devices.
     pub district_prefix: String,
+    /// Prefix of the devices' names, so that different loads can share districts.
+    pub device_prefix: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -41,7 +46,16 @@ impl LoadPlan {
     pub fn new(district_prefix: &str, devices: u32, readings_per_s: f64, duration: Duration) -> Self {
         let district_prefix = district_prefix.to_owned();
         let linger = Duration::from_millis(5);
-        Self { devices, districts: Self::DISTRICTS, readings_per_s, duration, gateways: 3, linger, district_prefix }
+        Self {
+            devices,
+            districts: Self::DISTRICTS,
+            readings_per_s,
+            duration,
+            gateways: 3,
+            linger,
+            district_prefix,
+            device_prefix: "d".to_owned(),
+        }
     }
 
     pub fn check(&self) -> Result<(), PlanError> {
@@ -63,7 +77,12 @@ impl LoadPlan {
     }
 
     fn device(&self, number: u32) -> String {
-        format!("districts/{}-{}/devices/d-{number}", self.district_prefix, number % self.districts)
+        format!(
+            "districts/{}-{}/devices/{}-{number}",
+            self.district_prefix,
+            number % self.districts,
+            self.device_prefix
+        )
     }
 
     pub(super) fn device_names(&self) -> impl Iterator<Item = String> + '_ {
@@ -71,7 +90,7 @@ impl LoadPlan {
     }
 
     pub(super) fn registrations(&self) -> impl Iterator<Item = v1::Device> + '_ {
-        self.device_names().map(|name| v1::Device { name, kind: Self::KIND.to_owned(), ..v1::Device::default() })
+        self.device_names().map(|name| registration(&name, Self::KIND))
     }
 
     pub(super) fn lane_rate(&self) -> f64 {
@@ -85,6 +104,14 @@ impl LoadPlan {
     }
 }
 
+/// A device of a load. In a drill district it has the drill label.
+pub(super) fn registration(name: &str, kind: &str) -> v1::Device {
+    if is_in_drill_district(name) {
+        return drill_device(name, kind);
+    }
+    v1::Device { name: name.to_owned(), kind: kind.to_owned(), ..v1::Device::default() }
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -93,6 +120,13 @@ mod tests {
 
     fn plan() -> LoadPlan {
         LoadPlan { districts: 32, ..LoadPlan::new("load", 1_000, 100.0, Duration::from_secs(1)) }
+    }
+
+    #[test]
+    fn only_devices_in_drill_districts_have_the_label() {
+        let drill = LoadPlan { district_prefix: "drill".to_owned(), device_prefix: "x".to_owned(), ..plan() };
+        assert_eq!(drill.registrations().next(), Some(drill_device("districts/drill-0/devices/x-0", "probe")));
+        assert!(plan().registrations().all(|device| device.labels.is_empty()));
     }
 
     #[test]

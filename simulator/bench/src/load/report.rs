@@ -1,4 +1,5 @@
 //! The results of a load, for people and programs.
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
@@ -8,13 +9,18 @@ use serde::Serialize;
 
 use super::gateway::LaneOutcome;
 use super::heard::Heard;
-use super::{CallReport, CommandReport, Ledger, LoadPlan, LoadSecond};
+use super::{CallReport, CommandDeliveries, CommandReport, Ledger, LoadPlan, LoadSecond};
+use crate::copies::{CopyOutcome, Tally};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct LoadProgress {
     pub elapsed: Duration,
     pub sent: u64,
     pub acknowledged: u64,
+    /// The last complete second; all zero during the first.
+    pub second: LoadSecond,
+    /// Connections that the streams of the plan have lost so far.
+    pub disconnects: u64,
 }
 
 #[derive(Clone, Debug)]
@@ -31,6 +37,10 @@ pub struct LoadOutcome {
     pub reads: Option<CallReport>,
     /// Results of commands, if the load had any.
     pub commands: Option<CommandReport>,
+    pub deliveries: Option<CommandDeliveries>,
+    /// The accepted readings of copies, by full name; a copy without any has no entry. The feed must have each of them
+    /// once. It may also have unanswered ones.
+    pub copies: BTreeMap<String, Tally>,
 }
 
 /// A rate counts as reached from this share of it, because the last readings are acknowledged slightly after the end.
@@ -49,7 +59,7 @@ pub struct LoadReport {
     pub unanswered: u64,
     /// Number of shards with devices of the load.
     pub shards: usize,
-    /// From the start to the last acknowledgement.
+    /// From the start to the last acknowledgement; with copies, whose readings may be rare, at least to the end.
     pub elapsed_s: f64,
     /// The requested readings per second.
     pub asked_per_s: f64,
@@ -82,13 +92,23 @@ impl fmt::Display for LoadReport {
 
 impl LoadOutcome {
     /// Only results of readings; reads and commands are added later.
-    pub(super) fn new(gateways: Vec<LaneOutcome>, plan: &LoadPlan, shards: usize, heard: &mut Heard) -> Self {
-        let totals: StreamTotals = gateways.iter().map(|gateway| gateway.totals).sum();
+    pub(super) fn new(
+        gateways: Vec<LaneOutcome>,
+        copies: Vec<CopyOutcome>,
+        plan: &LoadPlan,
+        shards: usize,
+        heard: &mut Heard,
+    ) -> Self {
+        let of_copies = copies.iter().map(|gateway| gateway.totals);
+        let totals: StreamTotals = gateways.iter().map(|gateway| gateway.totals).chain(of_copies).sum();
+        let asked_per_s = plan.readings_per_s + copies.iter().map(|gateway| gateway.asked_per_s).sum::<f64>();
         let (seconds, latencies) = (heard.seconds(), std::mem::take(&mut heard.latencies));
-        let elapsed_s = heard.last_answer.as_secs_f64();
+        let elapsed_s =
+            copies.iter().map(|gateway| gateway.duration).fold(heard.last_answer, Duration::max).as_secs_f64();
         let acknowledged = totals.acknowledged as f64;
-        let failures: Vec<String> =
+        let mut failures: Vec<String> =
             gateways.iter().filter_map(|gateway| gateway.failure.as_ref()).map(ToString::to_string).collect();
+        failures.extend(copies.iter().filter_map(|gateway| gateway.failure.clone()));
         let rate_per_s = if elapsed_s > 0.0 { acknowledged / elapsed_s } else { 0.0 };
         let report = LoadReport {
             sent: totals.sent,
@@ -99,11 +119,11 @@ impl LoadOutcome {
             unanswered: totals.sent - totals.acknowledged,
             shards,
             elapsed_s,
-            asked_per_s: plan.readings_per_s,
+            asked_per_s,
             rate_per_s,
-            is_rate_reached: rate_per_s.max(steady_rate_per_s(&seconds, plan)) >= REACHED * plan.readings_per_s,
+            is_rate_reached: rate_per_s.max(steady_rate_per_s(&seconds, plan)) >= REACHED * asked_per_s,
             latency: latencies.summary(),
-            disconnects: seconds.iter().map(|second| second.disconnects).sum(),
+            disconnects: heard.disconnects,
             errors: gateways.iter().map(|gateway| gateway.detached).sum::<u64>() + failures.len() as u64,
         };
         Self {
@@ -114,6 +134,8 @@ impl LoadOutcome {
             latencies,
             reads: None,
             commands: None,
+            deliveries: None,
+            copies: copies.into_iter().flat_map(|gateway| gateway.tallies).collect(),
         }
     }
 }

@@ -104,6 +104,8 @@ async fn the_commands_of_a_load_are_delivered_once_each_and_obeyed() {
     let outcome = load.run(&CancellationToken::new(), Duration::from_secs(30), |_| {}).await;
 
     let commands = outcome.commands.unwrap();
+    let deliveries = outcome.deliveries.unwrap();
+    assert_eq!([deliveries.due, deliveries.latencies.count()], [commands.delivered; 2]);
     assert_eq!(
         (commands.accepted.answered, commands.accepted.errors, commands.delivered),
         (200, 0, 200),
