@@ -225,6 +225,8 @@ pub struct Telemetry {
 pub struct Drill {
     /// 0: none.
     pub poison_number: f64,
+    /// Empty: none.
+    pub hang_file: PathBuf,
 }
 
 impl Drill {

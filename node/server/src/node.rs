@@ -3,6 +3,7 @@
 //! Start: telemetry, admin port, cluster, city, API, page. Drain: readiness off, clients asked to move, leaders transferred,
 //! streams ended, API, city, cluster, telemetry. Every stage of a drain has a time limit, so a node always ends.
 
+mod hang;
 mod readiness;
 mod signal;
 
@@ -190,6 +191,7 @@ impl Node {
         background.spawn(tls::follow(config.tls.clone(), config.who(), identity, renew, certificate_end));
         tracing::info!(%node, api = config.api.address, admin = %config.admin.listen, "serving");
         background.spawn(readiness::follow(Arc::clone(&cluster), readiness.clone()));
+        hang::allow(&config.drill.hang_file, &mut background);
         Ok(Self {
             drain_max: config.drain_max(),
             readiness,
