@@ -74,7 +74,7 @@ impl Client {
         Self::reach_any_node(Self::new(config, None)?).await
     }
 
-    /// For tests in paused time: like [`Client::connect`], with a stream from `open` in place of each TCP connection.
+    /// For tests and drills: like [`Client::connect`], with a stream from `open` in place of each TCP connection.
     #[doc(hidden)]
     pub async fn connect_with<S: hyper::rt::Read + hyper::rt::Write + Send + Unpin + 'static>(
         config: ClientConfig,
@@ -106,11 +106,22 @@ impl Client {
     /// A client with the same configuration that calls only the node at `address` (`host:port`). Makes no connection
     /// yet.
     pub fn only(&self, address: &str) -> Result<Self, ConnectError> {
-        let (endpoints, tls) = (vec![address.to_owned()], self.endpoints().tls());
-        let config = ClientConfig { endpoints, tls, routes_to_leaders: false, ..self.config().clone() };
-        let only = Self::new(config, self.endpoints().streams().as_ref())?;
-        only.keep_to_town(&self.town());
-        Ok(only)
+        let endpoints = vec![address.to_owned()];
+        self.derive(ClientConfig { endpoints, routes_to_leaders: false, ..self.config().clone() })
+    }
+
+    /// A client with the same configuration that shares no connection with this one. Makes no connection yet.
+    #[must_use]
+    pub fn separate(&self) -> Self {
+        // Only a client within a node cannot be made again, and it has no connections.
+        self.derive(self.config().clone()).unwrap_or_else(|_within| self.clone())
+    }
+
+    fn derive(&self, config: ClientConfig) -> Result<Self, ConnectError> {
+        let config = ClientConfig { tls: self.endpoints().tls(), ..config };
+        let derived = Self::new(config, self.endpoints().streams().as_ref())?;
+        derived.keep_to_town(&self.town());
+        Ok(derived)
     }
 
     /// Uses `tls`, such as a renewed certificate, for new connections of this client and all its clones. Current calls

@@ -29,6 +29,7 @@ mod tests;
 use std::path::PathBuf;
 
 use kvarter_api::{Client, DistrictName};
+use kvarter_conventions::{drill_district_warning, last_part};
 use kvarter_geo::Crs;
 use kvarter_kit::time;
 
@@ -97,6 +98,9 @@ impl<'c> ListImport<'c> {
             cluster.check_room(district, *class, *new).await?;
         }
         let mut summary = Summary::new(&survey, &filled);
+        let districts =
+            std::collections::BTreeSet::from_iter(survey.new_twins.keys().map(|(district, _)| district.to_string()));
+        summary.warnings.extend(districts.iter().filter_map(|it| drill_district_warning(last_part(it))));
         if let Some(references) = &survey.references {
             let twins = async |names: Vec<String>| anyhow::Ok(cluster.twins(names.iter()).await?);
             summary.warnings.extend(references.warnings(twins, list.row_word).await?);

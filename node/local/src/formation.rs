@@ -59,6 +59,11 @@ impl Nodes {
         Ok(Self { clients: clients.collect::<Result<_, _>>()? })
     }
 
+    /// Each of `clients` must call only one node.
+    pub fn of(clients: Vec<Client>) -> Self {
+        Self { clients }
+    }
+
     /// One client per node, in the order of the addresses.
     pub fn clients(&self) -> &[Client] {
         &self.clients

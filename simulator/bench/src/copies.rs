@@ -18,7 +18,7 @@ use std::sync::Arc;
 use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
 use kvarter_api::{Client, DeviceName, v1};
-use kvarter_conventions::{is_in_drill_district, last_part};
+use kvarter_conventions::last_part;
 use kvarter_records::catalog::Kinds;
 use kvarter_simulator::{Draw, SampleTown, register_each};
 
@@ -90,7 +90,7 @@ impl Copies {
         for (number, share) in (0..).zip(shares) {
             let devices = CopiedDevices::new(share, village.clone());
             let reconnect_pause = gateway::first_reconnect(gateways, Draw::planted(!seed, number));
-            opened.push(CopyGateway::open(client, devices, reconnect_pause).await?);
+            opened.push(CopyGateway::open(&client.separate(), devices, reconnect_pause).await?);
         }
         Ok(Self { gateways: opened, shards, tallied })
     }
@@ -104,10 +104,6 @@ impl Copies {
     pub fn tallied(&self) -> TalliedAttributes {
         self.tallied.clone()
     }
-
-    pub fn is_copy(full_name: &str) -> bool {
-        is_in_drill_district(full_name) && number_of(full_name).is_some()
-    }
 }
 
 fn number_of(name: &str) -> Option<u32> {
@@ -118,13 +114,19 @@ fn registration(copy: &CopiedDevice) -> v1::Device {
     drill_device(copy.name.as_str(), &copy.behaviour.kind)
 }
 
-/// How many copies a drill district takes. Fails if the cluster cannot host copies.
-pub(crate) fn district_room(status: &v1::ClusterStatus) -> anyhow::Result<u32> {
+/// Fails if the cluster would count the devices of a drill for its town.
+pub fn require_isolation(status: &v1::ClusterStatus) -> anyhow::Result<()> {
     ensure!(
         status.cluster_version >= ISOLATION_VERSION,
         "the cluster's version is below {ISOLATION_VERSION}, so copies would count in the town's services and \
          notifications: finish the upgrade to release 0.2.0 first"
     );
+    Ok(())
+}
+
+/// How many copies a drill district takes. Fails if the cluster cannot host copies.
+pub(crate) fn district_room(status: &v1::ClusterStatus) -> anyhow::Result<u32> {
+    require_isolation(status)?;
     let needed = OTHER_DEVICES + DISTRICT_COPIES_MIN;
     let allowed = status.district_devices_max;
     ensure!(allowed >= needed, "copies need a `district_devices_max` of at least {needed}; the cluster has {allowed}");

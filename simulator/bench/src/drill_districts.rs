@@ -84,27 +84,34 @@ pub(crate) async fn ensure_district(client: &Client, number: usize) -> anyhow::R
     }
 }
 
-/// Retires the twins in drill districts that have the drill label, and returns their number. Safe to repeat.
-pub async fn retire_drill_devices(client: &Client) -> anyhow::Result<usize> {
-    let mut retired = 0;
+/// Retires the labelled twins in drill districts and the work orders there, and deletes the kinds that were added for them.
+/// Safe to repeat.
+pub async fn remove_drill_devices(client: &Client, added_kinds: &[String]) -> anyhow::Result<()> {
     let mut attempts = 1;
-    loop {
-        match retire_labelled(client, &mut retired).await {
-            Err(ApiError::NotApplied { .. } | ApiError::Unknown { .. }) if attempts < RETIRE_ATTEMPTS => attempts += 1,
-            ended => return ended.map(|()| retired).context("drill devices remain: run `kvarter-chaos heal`"),
+    while let Err(error) = retire_all(client).await {
+        if attempts == RETIRE_ATTEMPTS || matches!(error, ApiError::Rejected { .. }) {
+            return Err(error).context("drill devices remain");
         }
+        attempts += 1;
     }
+    for kind in added_kinds {
+        or_empty(client.delete_kind(kind).await).with_context(|| format!("the kind `{kind}` remains"))?;
+    }
+    Ok(())
 }
 
-async fn retire_labelled(client: &Client, retired: &mut usize) -> Result<(), ApiError> {
-    let filter = v1::TwinFilter { labels: drill_labels(), ..v1::TwinFilter::default() };
-    let mut pages = client.twins(TwinSelection { filter, ..TwinSelection::default() });
-    while let Some(twins) = pages.next().await? {
-        let devices = twins.into_iter().filter_map(|twin| twin.device);
-        let names = devices.filter(is_of_drill).filter_map(|device| device.name.parse().ok()).collect();
-        let mut outcomes = pin!(client.retire_each(names));
-        while let Some((_, outcome)) = outcomes.next().await {
-            *retired += usize::from(outcome?);
+async fn retire_all(client: &Client) -> Result<(), ApiError> {
+    let districts = client.cluster_status().await?.districts;
+    for district in districts.iter().filter(|it| is_in_drill_district(&it.name)).filter_map(|it| it.name.parse().ok()) {
+        let mut pages = client.twins(TwinSelection { district: Some(district), ..TwinSelection::default() });
+        while let Some(twins) = or_empty(pages.next().await)? {
+            let devices = twins.into_iter().filter_map(|twin| twin.device);
+            // Services write work orders about copies.
+            let own = devices.filter(|device| is_of_drill(device) || device.kind == "work_order");
+            let mut outcomes = pin!(client.retire_each(own.filter_map(|device| device.name.parse().ok()).collect()));
+            while let Some((_, outcome)) = outcomes.next().await {
+                outcome?;
+            }
         }
     }
     Ok(())

@@ -21,8 +21,8 @@ mod scale;
 mod schedules;
 mod towns;
 
-pub use copies::{Copies, ModelSource, TalliedAttributes, Tally, TownModel};
-pub use drill_districts::{count_real_devices, drill_device, drill_districts, require_no_drill, retire_drill_devices};
+pub use copies::{Copies, ModelSource, TalliedAttributes, Tally, TownModel, require_isolation};
+pub use drill_districts::{count_real_devices, drill_device, drill_districts, remove_drill_devices, require_no_drill};
 pub use load::{
     Bits, CommandDeliveries, Ledger, Load, LoadError, LoadOutcome, LoadPlan, LoadProgress, LoadReport, LoadSecond,
     PlanError, Serial, Turns,

@@ -67,6 +67,7 @@ pub struct Load {
     gateways: Vec<LoadGateway>,
     shards: BTreeSet<u32>,
     warm_up: Duration,
+    progress_interval: Duration,
     reads: Option<Reads>,
     commands: Option<Commands>,
     copies: Vec<CopyGateway>,
@@ -81,7 +82,8 @@ impl Load {
         let first_observed_us = wall_clock().as_microsecond();
         let mut opening = JoinSet::new();
         for number in 0..plan.gateways {
-            let (client, ledger) = (client.clone(), Ledger::new(plan.lane_devices(number), first_observed_us));
+            let client = if plan.shares_connections { client.clone() } else { client.separate() };
+            let ledger = Ledger::new(plan.lane_devices(number), first_observed_us);
             opening.spawn(async move { LoadGateway::open(&client, ledger, (Payload::Number, attribute)).await });
         }
         let (mut gateways, mut shards) = (Vec::new(), BTreeSet::new());
@@ -104,6 +106,7 @@ impl Load {
             gateways: Vec::new(),
             shards: BTreeSet::new(),
             warm_up: Duration::ZERO,
+            progress_interval: PROGRESS_INTERVAL,
             reads: None,
             commands: None,
             copies: Vec::new(),
@@ -122,6 +125,11 @@ impl Load {
     #[must_use]
     pub fn with_warm_up(self, warm_up: Duration) -> Self {
         Self { warm_up, ..self }
+    }
+
+    #[must_use]
+    pub fn with_progress_interval(self, progress_interval: Duration) -> Self {
+        Self { progress_interval, ..self }
     }
 
     /// Also reads twins of the devices, linearizably, at this rate.
@@ -151,7 +159,7 @@ impl Load {
     }
 
     /// Sends for the plan's duration or until `stop`, then waits up to `patience` for missing acknowledgements. Reports
-    /// to `progress` about every second.
+    /// to `progress` by default every second.
     pub async fn run(
         self,
         stop: &CancellationToken,
@@ -187,7 +195,7 @@ impl Load {
             ordering.spawn(commands.run(course));
         }
         let mut sending = pin!(async { (tasks.join_all().await, copying.join_all().await) });
-        let mut ticks = interval(PROGRESS_INTERVAL);
+        let mut ticks = interval(self.progress_interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         let (gateways, copies) = loop {
             tokio::select! {

@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::{Context as _, ensure};
+use anyhow::ensure;
 use clap::Args;
 use kvarter_api::{Client, ClientConfig, Profile};
-use kvarter_kit::{OUTAGE_MAX, counted, or_empty, parse_duration};
+use kvarter_kit::{OUTAGE_MAX, counted, parse_duration};
 use serde::Serialize;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use super::{ConnectionArgs, stop_token};
 use crate::copies::district_room;
 use crate::{Copies, Load, LoadOutcome, LoadProgress, LoadReport, ModelSource, TownModel};
-use crate::{require_no_drill, retire_drill_devices};
+use crate::{remove_drill_devices, require_no_drill};
 
 /// Longest wait for acknowledgements at the end.
 const END_TIMEOUT: Duration = Duration::from_secs(30);
@@ -89,7 +89,8 @@ impl TownArgs {
         let mut tasks = JoinSet::new();
         let stop = stop_token(None, &mut tasks)?;
         let code = self.measure(&client, &model, &stop).await.and_then(|outcome| self.show(&model, &outcome));
-        if let Err(error) = clean_up(&client, &added_kinds).await {
+        log("retiring the copies");
+        if let Err(error) = remove_drill_devices(&client, &added_kinds).await {
             log(&format!("error: {error:#}"));
             return code.and(Ok(ExitCode::FAILURE));
         }
@@ -141,17 +142,6 @@ impl TownArgs {
         let is_clean = report.errors == 0 && report.unanswered == 0 && report.rejected == 0;
         Ok(if is_clean { ExitCode::SUCCESS } else { ExitCode::FAILURE })
     }
-}
-
-async fn clean_up(client: &Client, added_kinds: &[String]) -> anyhow::Result<()> {
-    log("retiring the copies");
-    let retired = retire_drill_devices(client).await?;
-    log(&format!("retired {}", counted(retired, "device")));
-    for kind in added_kinds {
-        let deleted = or_empty(client.delete_kind(kind).await);
-        deleted.with_context(|| format!("the kind `{kind}` remains: run `kvarter kind delete {kind}`"))?;
-    }
-    Ok(())
 }
 
 fn log(line: &str) {

@@ -3,8 +3,10 @@ use std::sync::Arc;
 
 use kvarter_simulator::mixed;
 
+use kvarter_conventions::is_in_drill_district;
+
 use super::behaviour::Behaviour;
-use super::{Copies, number_of};
+use super::number_of;
 
 /// The attributes that copies report themselves. The feed also has the values that services derive for them.
 #[derive(Clone, Debug, Default)]
@@ -14,7 +16,7 @@ impl TalliedAttributes {
     /// False for a device that is no copy.
     pub fn contains(&self, full_name: &str, attribute: &str) -> bool {
         let Some(behaviour) = number_of(full_name).and_then(|number| self.0.get(number as usize)) else { return false };
-        Copies::is_copy(full_name) && behaviour.sources.iter().any(|source| source.attribute.name == attribute)
+        is_in_drill_district(full_name) && behaviour.sources.iter().any(|source| source.attribute.name == attribute)
     }
 }
 

@@ -17,6 +17,8 @@ pub struct LoadPlan {
     pub duration: Duration,
     /// Number of concurrent gateway streams; at least 1.
     pub gateways: u32,
+    /// Otherwise each gateway has connections of its own, as separate programs do.
+    pub shares_connections: bool,
     /// Readings that become due within this time are sent in one batch.
     pub linger: Duration,
     /// Prefix of the districts' names, so that different loads on a cluster do not share devices.
@@ -52,6 +54,7 @@ impl LoadPlan {
             readings_per_s,
             duration,
             gateways: 3,
+            shares_connections: true,
             linger,
             district_prefix,
             device_prefix: "d".to_owned(),
