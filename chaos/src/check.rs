@@ -7,6 +7,7 @@
 //! of holds with what their devices were told. `recovery` compares a restored town with the one that was backed up.
 //! `edge` judges the moves of a part, and what its pump was told meanwhile.
 mod commands;
+mod copies;
 mod edge;
 mod feed;
 mod hand_back;
@@ -23,6 +24,7 @@ pub(crate) use commands::{
     CLOCK_BOUND_US, CommandAudit, CommandCounts, Deed, DeliveredCommand, DeliveredDesired, Deliveries, IssueOutcome,
     IssuedCommand, Receipt, is_end,
 };
+pub(crate) use copies::check_copies;
 pub(crate) use edge::{PartMove, check_edge};
 pub(crate) use feed::{FeedAudit, FeedPosition};
 pub(crate) use hand_back::{Ending, HoldEnd, PlantHistory, PlantOrder, check_hand_back, check_watchdogs};
@@ -113,8 +115,6 @@ pub(crate) enum Violation {
     FactInFuture { shard: u32, ahead_us: i64 },
     #[error("node {node} would have deleted what was due {ahead_us} µs in the future")]
     FutureConfirmed { node: u64, ahead_us: i64 },
-    #[error("shard {shard} took no write for {waited_s} s")]
-    ShardNotServing { shard: u32, waited_s: u64 },
     #[error("feed of shard {shard}: {reader} has index {other_index:?} where node 1 has {index:?}")]
     FeedsDiffer { shard: u32, reader: String, index: Option<u64>, other_index: Option<u64> },
     #[error("{device} is not linearizable: {what}")]

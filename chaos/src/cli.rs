@@ -1,8 +1,11 @@
-//! The command line. `drill` runs drills, `stage` prepares their environment; small commands are here.
+//! The command line. `run` runs scripts, after `plan` has checked them; small commands are here.
 mod drill;
 mod load;
+mod plan;
+mod run;
 mod simulate;
 mod stage;
+mod step;
 mod witness;
 
 use std::io::Write;
@@ -11,10 +14,17 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 use kvarter_local::Fleet;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
+use crate::drill::say;
 use crate::journal::Journal;
+use crate::run_directory::RunDirectory;
+use crate::script::{BUILT_IN, Script};
+use crate::target::Target;
 use drill::DrillArgs;
+use run::RunArgs;
 use simulate::SimulateArgs;
 use stage::StageCommand;
 use witness::WitnessArgs;
@@ -28,14 +38,14 @@ fn print(result: &(impl std::fmt::Display + serde::Serialize), is_json: bool) ->
     Ok(writeln!(std::io::stdout(), "{text}")?)
 }
 
-/// Injects faults into a Kvarter cluster on this machine, and checks that its promises hold.
+/// Injects faults into a Kvarter cluster, and checks that its promises hold.
 ///
-/// Start a cluster with `kvarter dev --idle`, and run these commands in the same directory: they find it without
-/// further options.
+/// Start with `kvarter-chaos run storm-night`, which needs no cluster. `drill`, `kill` and `stage` are for the cluster of
+/// `kvarter dev --idle`, and find it when you run them in its directory.
 #[derive(Debug, Parser)]
 #[command(name = "kvarter-chaos", version, max_term_width = 100)]
 struct Cli {
-    /// File in which `kvarter dev` lists the processes of the nodes
+    /// File in which `kvarter dev` lists the processes of the nodes, for `drill`, `kill` and `heal`
     #[arg(long, global = true, value_name = "FILE", default_value = ".kvarter/dev/fleet.json")]
     fleet: PathBuf,
     #[command(subcommand)]
@@ -44,25 +54,36 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    /// Run a script: a load, faults on a timeline, and expectations
+    ///
+    /// It starts a throw-away cluster, unless you name an existing one. The promises are always checked. Ctrl-C undoes the
+    /// faults and still reports.
+    Run(RunArgs),
+    /// List the built-in scripts, or print one to copy
+    Scripts {
+        /// The script to print
+        name: Option<String>,
+    },
     /// Kill the process of one node with SIGKILL, and do nothing else
     Kill {
         /// Number of the node
         #[arg(long)]
         node: u64,
     },
-    /// Inject faults under load, then check every promise that they could have broken
+    /// Run built-in scripts on the cluster of `kvarter dev`, without their expectations
     ///
     /// Measures how long it takes after each fault until all shards accept writes again. At the end, each acknowledged
     /// reading must be in the feed exactly once, and in its twin. Each accepted command must have ended, with its
     /// effect once and in time. Desired attributes must be linearizable, and replicas at the same index must have the
-    /// same state hash. The exit code is 1 if a promise was broken, or if there was too little data to check it.
+    /// same state hash. The exit code is 1 if a promise was broken, or if there was too little data to check it, and
+    /// 2 if a drill that you named was skipped.
     Drill(DrillArgs),
     /// Put load on a cluster while another program injects faults, then check every promise that they could have broken
     ///
-    /// The cluster can be anywhere: a client profile is enough. Send SIGTERM when the faults are over and repaired. The
+    /// The cluster can be anywhere: a client profile is enough. Send SIGTERM or Ctrl-C when the faults are over and repaired. The
     /// exit codes are those of `drill`.
     Witness(WitnessArgs),
-    /// Undo the faults that an interrupted drill has left
+    /// Undo the faults and retire the devices that killed runs have left, on any cluster
     Heal,
     /// Prepare separate disks, networks and clocks for the nodes, which some faults need; requires root
     #[command(subcommand)]
@@ -76,15 +97,21 @@ enum Command {
 
 pub fn run() -> ExitCode {
     let cli = Cli::parse();
-    // Simulated nodes have many faults, so they log warnings all the time.
-    let default = if matches!(cli.command, Command::Simulate(_)) { "off" } else { "warn,kvarter_chaos=info" };
+    let default = match cli.command {
+        // Simulated nodes have many faults, so they log warnings all the time.
+        Command::Simulate(_) => "off",
+        // The timeline shows the progress, except that of named steps.
+        Command::Run(_) | Command::Heal => {
+            "error,kvarter_chaos=warn,kvarter_chaos::drill::recovery=info,kvarter_chaos::drill::edge=info"
+        }
+        _ => "warn,kvarter_chaos=info",
+    };
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_unset| EnvFilter::new(default));
     tracing_subscriber::fmt().with_env_filter(filter).with_target(false).with_writer(std::io::stderr).init();
     match cli.run() {
         Ok(code) => code,
         Err(error) => {
-            // If standard error is closed, the error cannot be reported.
-            drop(writeln!(std::io::stderr(), "error: {error:#}"));
+            say(format_args!("error: {error:#}"));
             ExitCode::FAILURE
         }
     }
@@ -95,17 +122,15 @@ impl Cli {
     fn run(self) -> anyhow::Result<ExitCode> {
         let fleet = &self.fleet;
         match self.command {
-            Command::Kill { node } => run_on_a_fleet(fleet, async |_| {
+            Command::Run(arguments) => arguments.run(),
+            Command::Scripts { name } => show_scripts(name.as_deref()),
+            Command::Kill { node } => {
                 let killed = Fleet::open(fleet)?.kill(node)?;
                 writeln!(std::io::stdout(), "killed process {} of node {node}", killed.pid)?;
                 Ok(ExitCode::SUCCESS)
-            }),
-            Command::Drill(arguments) => run_on_a_fleet(fleet, async |_| arguments.run(fleet).await),
-            Command::Heal => run_on_a_fleet(fleet, async |journal| {
-                let undone = journal.heal().await?;
-                writeln!(std::io::stdout(), "{} faults were undone", undone.len())?;
-                Ok(ExitCode::SUCCESS)
-            }),
+            }
+            Command::Drill(arguments) => arguments.run(fleet),
+            Command::Heal => heal(fleet),
             Command::Stage(command) => command.run(),
             Command::Simulate(arguments) => arguments.run(),
             Command::Witness(arguments) => arguments.run(),
@@ -113,18 +138,58 @@ impl Cli {
     }
 }
 
+fn show_scripts(name: Option<&str>) -> anyhow::Result<ExitCode> {
+    let mut out = std::io::stdout();
+    if let Some(name) = name {
+        write!(out, "{}", Script::built_in(name)?.text)?;
+    } else {
+        for (name, _) in BUILT_IN.into_iter().flatten() {
+            writeln!(out, "{name:<22}{}", Script::built_in(name)?.name)?;
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
 #[tokio::main]
-async fn run_on_a_fleet(
-    fleet: &Path,
-    command: impl AsyncFnOnce(&Journal) -> anyhow::Result<ExitCode>,
-) -> anyhow::Result<ExitCode> {
-    let journal = Journal::of(Fleet::at(fleet).data_dir());
+async fn heal(fleet: &Path) -> anyhow::Result<ExitCode> {
+    let mut results = vec![Journal::of(Fleet::at(fleet).data_dir()).heal().await];
+    for directory in RunDirectory::abandoned()? {
+        results.push(directory.close().await);
+    }
+    let undone: Vec<_> = results.iter().flatten().flatten().collect();
+    undone.iter().for_each(|undo| say(format_args!("done: {undo}")));
+    writeln!(std::io::stdout(), "{} faults were undone", undone.len())?;
+    let errors: Vec<_> = results.into_iter().filter_map(Result::err).collect();
+    errors.iter().for_each(|error| say(format_args!("error: {error:#}")));
+    Ok(if errors.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+/// Runs `work` with a token that Ctrl-C, SIGTERM and SIGHUP cancel. A later Ctrl-C abandons it.
+async fn interruptible<T>(work: impl AsyncFnOnce(&CancellationToken) -> anyhow::Result<T>) -> anyhow::Result<T> {
+    let interrupt = CancellationToken::new();
+    let stop = kvarter_kit::stop_signal()?;
+    let mut hangups = signal(SignalKind::hangup())?;
+    let listening = async {
+        tokio::select! {
+            () = stop => {}
+            _ = hangups.recv() => {}
+        }
+        say("stopping: faults are undone and promises checked; another Ctrl-C ends at once");
+        interrupt.cancel();
+        // Wrappers such as `timeout` send their signal twice.
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        tokio::signal::ctrl_c().await
+    };
     tokio::select! {
-        outcome = Box::pin(command(&journal)) => outcome,
-        _ = tokio::signal::ctrl_c() => match journal.heal().await {
-            Ok(_) => Err(anyhow::anyhow!("interrupted")),
-            Err(error) => Err(error.context("interrupted, and some faults cannot be undone")),
-        },
+        ended = Box::pin(work(&interrupt)) => ended,
+        _ = listening => anyhow::bail!("interrupted again; run `kvarter-chaos heal` to undo what is left"),
+    }
+}
+
+/// For `drill` and `witness`, whose result does not depend on it.
+async fn retire(target: &Target) {
+    if let Err(error) = kvarter_bench::remove_drill_devices(&target.client, &[]).await {
+        tracing::warn!(error = format!("{error:#}"), "the drill's devices were not retired");
     }
 }
 

@@ -4,11 +4,15 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
+use kvarter_bench::remove_drill_devices;
 use kvarter_kit::file::replace_file;
 use kvarter_local::NodeProcess;
 use serde::{Deserialize, Serialize};
 
-use crate::stage::{ClockShift, Clocks, DiskSwap, Disks, Filler, Networks, Throttle};
+use crate::remote::{Action, Node, Remote};
+use crate::stage::{ClockShift, Clocks, DiskSwap, Disks, Filler, Networks, Throttle, hang_file, remove_if_there};
+use crate::target::Target;
+use crate::user_command::UserCommand;
 
 const FILE: &str = "chaos-journal.json";
 
@@ -34,6 +38,14 @@ pub(crate) enum Undo {
     KeepSwapped { node: u64 },
     /// Reconnect a network link.
     Plug { cable: String },
+    /// Let a node continue that hangs.
+    EndHang { node: u64 },
+    /// Continue a stopped process on another machine.
+    ResumeRemote { remote: Remote, node: Node },
+    /// A script's own undo.
+    Run { command: UserCommand },
+    /// Retire the drill's devices, and delete the kinds that it has added.
+    RemoveDevices { remote: Remote, kinds: Vec<String> },
 }
 
 /// The journal of the cluster in one data directory.
@@ -48,7 +60,7 @@ impl Journal {
     }
 
     /// What must be undone, in the order in which it was done.
-    fn open(&self) -> anyhow::Result<Vec<Undo>> {
+    pub(crate) fn open(&self) -> anyhow::Result<Vec<Undo>> {
         let undos = match std::fs::read(self.file()) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
             read => read.map_err(anyhow::Error::from).and_then(|text| Ok(serde_json::from_slice(&text)?)),
@@ -63,23 +75,33 @@ impl Journal {
         self.write(&noted)
     }
 
-    /// Undoes everything, the last first, even if some of it fails, and returns what was undone. What cannot be undone
-    /// stays in the journal; the error contains all failures.
+    /// Undoes everything, and returns what that was, the last first.
     pub(crate) async fn heal(&self) -> anyhow::Result<Vec<Undo>> {
-        let mut left = self.open()?;
-        let (mut undone, mut failures) = (Vec::new(), Vec::new());
-        for undo in left.clone().into_iter().rev() {
-            match undo.carry_out(&self.data).await {
-                Ok(()) => {
-                    left.retain(|noted| *noted != undo);
-                    self.write(&left)?;
-                    undone.push(undo);
-                }
-                Err(error) => failures.push(format!("cannot {undo}: {error:#}")),
+        let mut undos = self.open()?;
+        self.undo(&undos).await?;
+        undos.reverse();
+        Ok(undos)
+    }
+
+    /// Carries out `undos`, the last first, even if some fail. Those stay in the journal; the error names them all.
+    pub(crate) async fn undo(&self, undos: &[Undo]) -> anyhow::Result<()> {
+        let mut failures = Vec::new();
+        for undo in undos.iter().rev() {
+            if let Err(error) = Box::pin(undo.carry_out(&self.data)).await.and_then(|()| self.forget(undo)) {
+                failures.push(format!("cannot {undo}: {error:#}"));
             }
         }
         ensure!(failures.is_empty(), "{}; to try again, run `kvarter-chaos heal`", failures.join("; "));
-        Ok(undone)
+        Ok(())
+    }
+
+    /// Removes one entry, since an overlapping fault may have noted the same.
+    fn forget(&self, undo: &Undo) -> anyhow::Result<()> {
+        let mut noted = self.open()?;
+        if let Some(index) = noted.iter().position(|other| other == undo) {
+            noted.remove(index);
+        }
+        self.write(&noted)
     }
 
     fn write(&self, undos: &[Undo]) -> anyhow::Result<()> {
@@ -111,6 +133,12 @@ impl Undo {
             Self::SwapBack { node } => DiskSwap::of(data, *node).swap_back(),
             Self::KeepSwapped { node } => DiskSwap::of(data, *node).keep(),
             Self::Plug { cable } => Networks::plug(cable).await,
+            Self::EndHang { node } => remove_if_there(&hang_file(data, *node)),
+            Self::ResumeRemote { remote, node } => remote.act(node, Action::Resume).await,
+            Self::Run { command } => command.run().await,
+            Self::RemoveDevices { remote, kinds } => {
+                remove_drill_devices(&Target::remote(remote).await?.client, kinds).await
+            }
         }
     }
 }
@@ -127,6 +155,10 @@ impl fmt::Display for Undo {
             Self::SwapBack { node } => write!(f, "restore the disk of node {node}"),
             Self::KeepSwapped { node } => write!(f, "keep the current disk of node {node}"),
             Self::Plug { cable } => write!(f, "reconnect {cable}"),
+            Self::EndHang { node } => write!(f, "end the hang of node {node}"),
+            Self::ResumeRemote { remote, node } => write!(f, "resume {} of {remote}", node.name),
+            Self::Run { command } => write!(f, "run {command}"),
+            Self::RemoveDevices { remote, .. } => write!(f, "retire the drill's devices in {remote}"),
         }
     }
 }

@@ -37,6 +37,9 @@ pub(crate) struct Report {
     pub(crate) expectations: Vec<ExpectationResult>,
     pub(crate) promises: Vec<PromiseResult>,
     pub(crate) shards: Vec<ShardTimeline>,
+    /// The commands of the load, and those of them that never reached their device.
+    pub(crate) commands: u64,
+    pub(crate) commands_failed: u64,
     /// One for each second.
     pub(crate) seconds: Vec<Second>,
     /// What a reader must know besides, such as devices that could not be retired.
@@ -140,6 +143,15 @@ pub(crate) struct Second {
     pub(crate) readings_p50_ms: Option<f64>,
     pub(crate) readings_p99_ms: Option<f64>,
     pub(crate) commands_p99_ms: Option<f64>,
+}
+
+impl Report {
+    /// Of a run that begins now.
+    pub(crate) fn begin(name: String) -> Self {
+        let command =
+            crate::tool::quoted(&Vec::from_iter(std::env::args_os().map(|word| word.to_string_lossy().into_owned())));
+        Self { name, begin_time: format!("{:.0}", kvarter_simulator::wall_clock()), command, ..Self::default() }
+    }
 }
 
 impl Outage {

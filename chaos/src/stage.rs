@@ -6,14 +6,13 @@
 mod clocks;
 mod disks;
 mod filler;
+mod launcher;
 mod networks;
 mod poison;
 mod swap;
 mod throttle;
 
-use std::fmt::Write;
 use std::io;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
@@ -23,8 +22,9 @@ use rustix::process::geteuid;
 pub(crate) use clocks::{ClockShift, Clocks};
 pub(crate) use disks::Disks;
 pub(crate) use filler::{Filler, Room};
+pub(crate) use launcher::Launcher;
 pub(crate) use networks::{CutOff, Networks};
-pub(crate) use poison::POISON_NUMBER;
+pub(crate) use poison::{POISON_NUMBER, setting as poison_setting};
 pub(crate) use swap::{DiskSwap, copy_running};
 pub(crate) use throttle::Throttle;
 
@@ -50,18 +50,18 @@ pub(crate) async fn make(data: &Path, nodes: u64, disk_bytes_max: u64) -> anyhow
     if disks.is_none() {
         Disks::of(&data).make(nodes, disk_bytes_max).await?;
     }
+    let mut launcher = Launcher::new(nodes);
     let networks = networks::host_unable().await;
     if networks.is_none() {
         Networks::of(&data).make(nodes).await?;
+        launcher.enter_networks();
     }
-    let library = Clocks::library();
-    let clocks = library.is_none().then(|| "libfaketime (Debian's package faketime) is not installed".to_owned());
+    let clocks = Clocks::host_unable();
     if clocks.is_none() {
-        Clocks::of(&data).make(nodes)?;
+        Clocks::of(&data).make(nodes, &mut launcher)?;
     }
-    let launcher = data.join(LAUNCHER);
-    on(&launcher, std::fs::write(&launcher, script(&data, networks.is_none(), library.as_deref())))?;
-    on(&launcher, std::fs::set_permissions(&launcher, std::fs::Permissions::from_mode(0o755)))?;
+    launcher.set(|_| poison_setting());
+    let launcher = launcher.write(&data)?;
     let parts = [("disks", disks), ("networks", networks), ("clocks", clocks), ("poison", None)];
     Ok(StageParts { launcher, parts })
 }
@@ -74,7 +74,7 @@ pub(crate) async fn remove(data: &Path) -> anyhow::Result<()> {
     remove_if_there(&data.join(LAUNCHER))
 }
 
-fn remove_if_there(file: &Path) -> anyhow::Result<()> {
+pub(crate) fn remove_if_there(file: &Path) -> anyhow::Result<()> {
     match std::fs::remove_file(file) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         removed => on(file, removed),
@@ -86,28 +86,6 @@ fn on<T>(path: &Path, done: io::Result<T>) -> anyhow::Result<T> {
     done.with_context(|| format!("cannot use {}", path.display()))
 }
 
-/// A script that enters the environment of node `$1`, and becomes the remaining command line.
-fn script(data: &Path, has_networks: bool, clock_library: Option<&Path>) -> String {
-    let mut script = "#!/bin/sh\nnode=$1; shift\n".to_owned();
-    let mut prefix = String::new();
-    if has_networks {
-        // Only the network namespace: in its own mount namespace, a node would keep disks mounted that must be
-        // unmounted.
-        prefix += &format!("nsenter --net={} ", Networks::namespace_file("$node"));
-    }
-    if let Some(library) = clock_library {
-        let (library, file) = (library.display(), Clocks::file_pattern(data));
-        write!(
-            prefix,
-            "env LD_PRELOAD={library} FAKETIME_TIMESTAMP_FILE=\"{file}\" FAKETIME_CACHE_DURATION=1 \
-             FAKETIME_DONT_FAKE_MONOTONIC=1 "
-        )
-        .expect("a string takes what is written to it");
-    }
-    script += &format!("exec {prefix}env {} \"$@\"\n", poison::setting());
-    script
-}
-
 /// Whether the process of `node` was started with `setting`, `NAME=value`, in its environment.
 fn has_setting(node: &NodeProcess, setting: &str) -> bool {
     let environment = std::fs::read(format!("/proc/{}/environ", node.pid)).unwrap_or_default();
@@ -117,6 +95,19 @@ fn has_setting(node: &NodeProcess, setting: &str) -> bool {
 /// Whether the code of `node` for a device panics on [`POISON_NUMBER`].
 pub(crate) fn can_be_poisoned(node: &NodeProcess) -> bool {
     has_setting(node, &poison::setting())
+}
+
+/// While it exists, a node with [`hang_setting`] hangs.
+pub(crate) fn hang_file(data: &Path, node: u64) -> PathBuf {
+    data.join(format!("node{node}.hang"))
+}
+
+pub(crate) fn hang_setting(data: &Path, node: u64) -> String {
+    format!("KVARTER_NODE__DRILL__HANG_FILE={}", hang_file(data, node).display())
+}
+
+pub(crate) fn can_hang(data: &Path, node: &NodeProcess) -> bool {
+    has_setting(node, &hang_setting(data, node.id))
 }
 
 /// Why this process cannot use `tools` as root; `None` if it can.
@@ -154,17 +145,6 @@ mod tests {
         assert!(!launcher.exists());
         std::fs::create_dir(&launcher).unwrap();
         assert!(remove_if_there(&launcher).unwrap_err().to_string().contains(LAUNCHER));
-    }
-
-    #[test]
-    fn a_launcher_puts_nodes_where_the_host_can() {
-        let data = Path::new("/d");
-        assert!(
-            script(data, false, None).ends_with("\nexec env KVARTER_NODE__DRILL__POISON_NUMBER=33.312345 \"$@\"\n")
-        );
-        let all = script(data, true, Some(Path::new("/lib/faketime.so")));
-        assert!(all.contains("exec nsenter --net=/run/netns/kvarter-$node env LD_PRELOAD=/lib/faketime.so "), "{all}");
-        assert!(all.contains("FAKETIME_TIMESTAMP_FILE=\"/d/node$node.clock\""), "{all}");
     }
 
     #[test]

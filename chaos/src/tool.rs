@@ -6,7 +6,8 @@ use tokio::process::Command;
 
 /// Runs a tool to its end, and returns its standard output.
 pub(crate) async fn run(tool: &mut Command) -> anyhow::Result<String> {
-    let ran = tool.stdin(Stdio::null()).kill_on_drop(true).output().await;
+    // In its own group, so that Ctrl-C does not end it halfway.
+    let ran = tool.process_group(0).stdin(Stdio::null()).kill_on_drop(true).output().await;
     let words = std::iter::once(tool.as_std().get_program()).chain(tool.as_std().get_args());
     let command = words.map(|word| word.to_string_lossy()).collect::<Vec<_>>().join(" ");
     let output = ran.with_context(|| command.clone())?;
@@ -18,6 +19,15 @@ pub(crate) async fn run(tool: &mut Command) -> anyhow::Result<String> {
 pub(crate) fn is_installed(tool: &str) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path).any(|directory| directory.join(tool).is_file())
+}
+
+/// A command line from which a shell reads exactly these words.
+pub(crate) fn quoted(words: &[String]) -> String {
+    let is_plain =
+        |word: &str| !word.is_empty() && word.chars().all(|it| it.is_alphanumeric() || "-_./:=@,".contains(it));
+    let quote =
+        |word: &String| if is_plain(word) { word.clone() } else { format!("'{}'", word.replace('\'', r"'\''")) };
+    words.iter().map(quote).collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]

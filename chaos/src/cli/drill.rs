@@ -1,4 +1,4 @@
-//! `kvarter-chaos drill`: runs one drill or several.
+//! `kvarter-chaos drill`: runs built-in scripts on the cluster of `kvarter dev`, with the load of the command line.
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -6,13 +6,19 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
-use kvarter_api::Client;
+use kvarter_api::Profile;
 use kvarter_kit::parse_duration;
 use kvarter_local::Fleet;
+use tokio_util::sync::CancellationToken;
 
 use super::load::LoadArgs;
-use crate::drill::{Drill, EdgeDrill, EdgeRound, Recovery};
-use crate::suite::{DRILLS, Suite, SuiteOutcome, SuiteRow};
+use super::step;
+use crate::drill::{Drill, EdgeRound};
+use crate::journal::Journal;
+use crate::report::{Outcome, Report, page};
+use crate::script::{Between, DRILLS, Script, Text, TimeRange};
+use crate::suite::{Suite, SuiteOutcome, SuiteRow};
+use crate::target::Target;
 
 /// Selects every drill.
 const ALL: &str = "all";
@@ -42,87 +48,101 @@ pub(super) struct DrillArgs {
 }
 
 fn names() -> impl Iterator<Item = PossibleValue> {
-    let drills = DRILLS.iter().map(|drill| PossibleValue::new(drill.name).help(drill.how));
-    let recoveries = Recovery::ALL.map(|drill| PossibleValue::new(drill.name()).help(drill.how()));
-    let edge = PossibleValue::new(EdgeDrill::NAME).help(EdgeDrill::HOW);
-    drills.chain(recoveries).chain([edge, PossibleValue::new(ALL).help("every drill, in about 30 minutes")])
+    let how = |name| Script::built_in(name).map(|script| script.name).unwrap_or_default();
+    let drills = DRILLS.iter().map(move |(name, _)| PossibleValue::new(name).help(how(name)));
+    drills.chain([PossibleValue::new(ALL).help("every drill, in about 30 minutes")])
 }
 
 impl DrillArgs {
+    #[tokio::main]
     pub(super) async fn run(self, fleet: &Path) -> anyhow::Result<ExitCode> {
         let begin = Instant::now();
-        let drills: Vec<_> = DRILLS.iter().filter(|drill| self.wants(drill.name)).collect();
+        let rows = super::interruptible(async |interrupt| self.run_each(fleet, interrupt).await).await?;
+        let suite = Suite::new(rows, begin.elapsed());
+        match &suite.rows[..] {
+            [row] => super::print(row, self.json)?,
+            _ => super::print(&suite, self.json)?,
+        }
+        let is_skipped =
+            |row: &SuiteRow| matches!(row.outcome, SuiteOutcome::Skipped { .. }) && self.has_name(row.name);
+        let outcome = if suite.rows.iter().any(is_skipped) && !suite.rows.iter().any(SuiteRow::has_failed) {
+            Outcome::NotRun
+        } else if suite.is_passed {
+            Outcome::Passed
+        } else {
+            Outcome::Failed
+        };
+        Ok(ExitCode::from(outcome as u8))
+    }
+
+    fn has_name(&self, drill: &str) -> bool {
+        self.names.iter().any(|name| name == drill)
+    }
+
+    async fn run_each(&self, fleet: &Path, interrupt: &CancellationToken) -> anyhow::Result<Vec<SuiteRow>> {
         let mut rows = Vec::new();
-        if !drills.is_empty() {
-            let fleet = Fleet::open(fleet)?;
-            let client = self.load.connect().await?;
-            for drill in drills {
-                tracing::info!(drill = drill.name, "begins");
-                let outcome = self.carry_out(*drill, &client, &fleet).await;
-                rows.push(SuiteRow { name: drill.name, how: drill.how, outcome });
-                self.write_page(&rows, begin)?;
+        let mut reports = Vec::new();
+        let mut target = None;
+        for (name, _) in DRILLS.iter().filter(|(name, _)| self.has_name(name) || self.has_name(ALL)) {
+            tracing::info!(drill = name, "begins");
+            let script = self.script(name)?;
+            let mut report = Report::begin((*name).to_owned());
+            let outcome = if let Some(named) = &script.step {
+                match step::unable(*named.get_ref()) {
+                    Some(reason) => Ok(SuiteOutcome::Skipped { reason }),
+                    None => step::run(*named.get_ref(), &self.edge_rounds, interrupt, &mut report).await,
+                }
+            } else {
+                let target = match &mut target {
+                    Some(target) => target,
+                    none => none.insert(Target::local(Fleet::open(fleet)?, &Profile::load(&self.load.profile)?).await?),
+                };
+                self.run_timeline(&script, target, interrupt, &mut report).await
+            };
+            let outcome = outcome.unwrap_or_else(|error| SuiteOutcome::Broken { reason: format!("{error:#}") });
+            if let SuiteOutcome::Skipped { reason } | SuiteOutcome::Broken { reason } = &outcome {
+                report.reason = Some(reason.clone());
+            }
+            rows.push(SuiteRow { name, how: script.name, outcome });
+            reports.push(report);
+            // After each drill, so that one that breaks the cluster does not lose the earlier results.
+            if let Some(file) = &self.report {
+                std::fs::write(file, page(&reports)).with_context(|| format!("cannot write {}", file.display()))?;
+            }
+            if interrupt.is_cancelled() && rows.iter().any(SuiteRow::has_failed) {
+                break;
             }
         }
-        for drill in Recovery::ALL.into_iter().filter(|drill| self.wants(drill.name())) {
-            tracing::info!(drill = drill.name(), "begins");
-            let outcome = match Box::pin(drill.run()).await {
-                Ok(report) => SuiteOutcome::Restored(report),
-                Err(error) => SuiteOutcome::Broken { reason: format!("{error:#}") },
-            };
-            rows.push(SuiteRow { name: drill.name(), how: drill.how(), outcome });
-            self.write_page(&rows, begin)?;
-        }
-        if self.wants(EdgeDrill::NAME) {
-            tracing::info!(drill = EdgeDrill::NAME, "begins");
-            let outcome = self.carry_out_edge().await;
-            rows.push(SuiteRow { name: EdgeDrill::NAME, how: EdgeDrill::HOW, outcome });
-            self.write_page(&rows, begin)?;
-        }
-        let has_failed = if let [row] = &rows[..] {
-            super::print(row, self.json)?;
-            row.has_failed()
-        } else {
-            let suite = Suite::new(rows, begin.elapsed());
-            super::print(&suite, self.json)?;
-            !suite.is_passed
-        };
-        Ok(if has_failed { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+        Ok(rows)
     }
 
-    fn wants(&self, drill: &str) -> bool {
-        self.names.iter().any(|name| name == drill || name == ALL)
+    /// Without its expectations, which are for its own load.
+    fn script(&self, name: &str) -> anyhow::Result<Script> {
+        let mut script = Script::built_in(name)?;
+        script.expect.clear();
+        for fault in script.faults.iter_mut().map(toml::Spanned::get_mut) {
+            fault.times = self.rounds.map(Between).or(fault.times);
+            fault.duration = self.time.map(|time| Text(TimeRange { min: time, max: time })).or(fault.duration);
+        }
+        Ok(script)
     }
 
-    /// Called after each drill, so that a drill that breaks the cluster does not lose the earlier results.
-    fn write_page(&self, rows: &[SuiteRow], begin: Instant) -> anyhow::Result<()> {
-        let Some(page) = &self.report else { return Ok(()) };
-        let html = Suite::new(rows.to_vec(), begin.elapsed()).page();
-        std::fs::write(page, html).with_context(|| format!("cannot write {}", page.display()))
-    }
-
-    async fn carry_out_edge(&self) -> SuiteOutcome {
-        if let Some(reason) = EdgeDrill::unable() {
-            return SuiteOutcome::Skipped { reason };
+    async fn run_timeline(
+        &self,
+        script: &Script,
+        target: &Target,
+        interrupt: &CancellationToken,
+        report: &mut Report,
+    ) -> anyhow::Result<SuiteOutcome> {
+        let workload = self.load.workload();
+        let steps = &script.timeline(target.nodes.len(), workload.seed)?;
+        if let Some((_, reason)) = target.first_impossible(steps).await? {
+            return Ok(SuiteOutcome::Skipped { reason });
         }
-        match Box::pin(EdgeDrill::run(&self.edge_rounds)).await {
-            Ok(report) => SuiteOutcome::Moved(report),
-            Err(error) => SuiteOutcome::Broken { reason: format!("{error:#}") },
-        }
-    }
-
-    async fn carry_out(&self, mut drill: Drill, client: &Client, fleet: &Fleet) -> SuiteOutcome {
-        drill.rounds = self.rounds.unwrap_or(drill.rounds);
-        if !drill.time.is_zero() {
-            drill.time = self.time.unwrap_or(drill.time);
-        }
-        let load = self.load.plan();
-        match drill.fault.unable(fleet) {
-            Ok(Some(reason)) => SuiteOutcome::Skipped { reason },
-            Err(error) => SuiteOutcome::Broken { reason: format!("{error:#}") },
-            Ok(None) => match Box::pin(drill.run(client, fleet, load)).await {
-                Ok(report) => SuiteOutcome::Ran(Box::new(report)),
-                Err(error) => SuiteOutcome::Broken { reason: format!("{error:#}") },
-            },
-        }
+        let journal = &Journal::of(target.fleet().context("the cluster is not on this machine")?.data_dir());
+        let drill = Drill { script, steps, target, journal, may_lose_majority: true, interrupt };
+        let ran = Box::pin(drill.run(&workload, report)).await;
+        super::retire(target).await;
+        Ok(SuiteOutcome::Ran(Box::new(ran?)))
     }
 }

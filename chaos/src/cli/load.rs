@@ -1,13 +1,10 @@
 //! The load during a drill, and the cluster that it calls.
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::Args;
-use kvarter_api::{Client, Profile, ProfileError};
-use kvarter_bench::LoadPlan;
+use kvarter_api::Profile;
 
-/// The drill ends the load; this is longer than any drill.
-const DURATION: Duration = Duration::from_secs(7 * 86_400);
+use crate::drill::Workload;
 
 #[derive(Debug, Args)]
 pub(super) struct LoadArgs {
@@ -22,15 +19,18 @@ pub(super) struct LoadArgs {
     streams: u32,
     /// Client profile: TOML with `endpoints`, `ca`, `certificate` and `key`; `kvarter dev` writes one
     #[arg(long, value_name = "FILE", default_value = Profile::DEFAULT_FILE, env = "KVARTER_PROFILE")]
-    profile: PathBuf,
+    pub(super) profile: PathBuf,
 }
 
 impl LoadArgs {
-    pub(super) async fn connect(&self) -> Result<Client, ProfileError> {
-        Profile::load(&self.profile)?.connect().await
-    }
-
-    pub(super) fn plan(&self) -> LoadPlan {
-        LoadPlan { gateways: self.streams, ..LoadPlan::new("drill", self.devices, self.rate, DURATION) }
+    pub(super) fn workload(&self) -> Workload {
+        Workload {
+            probes: self.devices,
+            readings_per_s: self.rate,
+            commands_per_s: 0.0,
+            gateways: self.streams,
+            model: None,
+            seed: 0,
+        }
     }
 }

@@ -1,13 +1,14 @@
 //! `kvarter-chaos witness`: a drill that causes no faults itself.
 use std::process::ExitCode;
 
+use anyhow::ensure;
 use clap::Args;
 use rustix::process::{Pid, Signal, kill_process};
-use tokio::signal::unix::{SignalKind, signal};
-use tokio_util::sync::CancellationToken;
 
 use super::load::LoadArgs;
 use crate::drill::witness;
+use crate::remote::Remote;
+use crate::target::Target;
 
 #[derive(Debug, Args)]
 pub(super) struct WitnessArgs {
@@ -26,19 +27,21 @@ impl WitnessArgs {
     pub(super) async fn run(self) -> anyhow::Result<ExitCode> {
         if self.end {
             // The command of a container is its process 1.
+            let command = std::fs::read_to_string("/proc/1/cmdline").unwrap_or_default();
+            let mut words = command.split('\0');
+            let is_witness =
+                words.next().is_some_and(|it| it.ends_with("kvarter-chaos")) && words.any(|it| it == "witness");
+            ensure!(is_witness, "process 1 is not a witness; outside of its container, end one with Ctrl-C or SIGTERM");
             kill_process(Pid::INIT, Signal::TERM)?;
             return Ok(ExitCode::SUCCESS);
         }
-        let mut signals = signal(SignalKind::terminate())?;
-        let end = CancellationToken::new();
-        let client = self.load.connect().await?;
-        let witnessing = witness(&client, self.load.plan(), &end);
-        let listening = async {
-            signals.recv().await;
-            end.cancel();
+        let target = Target::remote(&Remote::Profile(self.load.profile.clone())).await?;
+        let witnessing = async |end: &_| {
+            let report = witness(&target, &self.load.workload(), end).await;
+            super::retire(&target).await;
+            report
         };
-        let (report, ()) = tokio::join!(Box::pin(witnessing), listening);
-        let report = report?;
+        let report = super::interruptible(witnessing).await?;
         super::print(&report, self.json)?;
         Ok(if report.is_passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
     }

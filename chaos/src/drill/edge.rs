@@ -10,7 +10,7 @@ use std::fmt;
 
 use anyhow::ensure;
 use kvarter_api::Client;
-use kvarter_bench::Ledger;
+use kvarter_bench::{Ledger, drill_districts};
 use kvarter_simulator::wall_clock;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
@@ -55,10 +55,6 @@ pub(crate) struct EdgeReport {
 }
 
 impl EdgeDrill {
-    pub(crate) const NAME: &str = "edge";
-    pub(crate) const HOW: &str = "a town with its own cluster, broker and three edge processes: the one that runs the \
-        MQTT connector is killed, cut off, frozen and stopped; then the cluster is down while a hold ends";
-
     /// What this machine lacks for the drill; `None` if nothing.
     pub(crate) fn unable() -> Option<String> {
         Broker::program().is_none().then(|| "mosquitto is not installed".to_owned())
@@ -67,7 +63,7 @@ impl EdgeDrill {
     /// Runs the `chosen` rounds, or all if there are none. Fails only if it cannot begin. A drill that does not pass
     /// leaves its directory, with the logs.
     pub(crate) async fn run(chosen: &[EdgeRound]) -> anyhow::Result<EdgeReport> {
-        let mut drill = Self { site: Site::create(Self::NAME)?, report: EdgeReport::default() };
+        let mut drill = Self { site: Site::create("edge")?, report: EdgeReport::default() };
         let ended = Box::pin(drill.run_under_load(chosen)).await;
         let Self { mut site, mut report } = drill;
         for error in [ended, site.stop().await].into_iter().filter_map(Result::err) {
@@ -118,9 +114,8 @@ impl EdgeDrill {
         // The checkers name what has not arrived.
         drop(until(DRAIN_MAX, have_arrived).await);
 
-        let mut probe = Probe::open(client).await?;
-        subscriber.follow(vec![probe.turns()]).await;
-        let ends = probe.mark_ends(DRAIN_MAX).await?;
+        let probe = Probe::start(client, &drill_districts(client).await?, &subscriber).await?;
+        let (ends, _) = probe.finish().await?;
         let shards = ends.len() as u64;
         let read = subscriber.finish(ends).await;
         self.report.violations.append(read.failure());

@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use kvarter_api::v1::Twin;
 use kvarter_api::{Client, TwinSelection};
-use kvarter_bench::{Ledger, LoadPlan};
+use kvarter_bench::{Ledger, LoadOutcome, LoadPlan};
 use tokio::time::{Instant, sleep};
 
 use super::health::Health;
+use super::micros;
 use super::probe::Probe;
 use super::report::{Checked, Verdict};
 use super::steering::SteeringHistory;
 use super::subscriber::{Subscriber, number};
-use super::{DRAIN_MAX, micros};
-use crate::check::{TwinObservation, Violations, check_registers, check_replicas, check_twins};
+use crate::check::{TwinObservation, Violations, check_copies, check_registers, check_replicas, check_twins};
 
 /// Maximum time until replicas are seen at one index. While the city keeps writing, that depends on chance.
 const REPLICAS_MAX: Duration = Duration::from_secs(60);
@@ -22,13 +22,16 @@ const REPLICAS_INTERVAL: Duration = Duration::from_millis(100);
 pub(super) async fn examine(
     client: &Client,
     subscriber: Subscriber,
-    mut probe: Probe,
-    ledgers: &mut Vec<Ledger>,
+    probe: Probe,
+    load: &mut LoadOutcome,
     history: &SteeringHistory,
 ) -> anyhow::Result<(Checked, Verdict)> {
-    let ends = probe.mark_ends(DRAIN_MAX).await?;
-    ledgers.push(probe.into_ledger());
-    let (readings_min, shards) = (ledgers.len() as u64, ends.len() as u64);
+    let LoadOutcome { ledgers, copies, .. } = load;
+    let (ends, of_probe) = probe.finish().await?;
+    ledgers.extend(of_probe);
+    let shards = ends.len() as u64;
+    // More than the last readings of the probes.
+    let readings_min = shards + 1;
     tracing::info!("reading the feed to its end");
     let begin = subscriber.begin.clone();
     let read = subscriber.finish(ends.clone()).await;
@@ -38,7 +41,9 @@ pub(super) async fn examine(
     let mut log = again.failure();
     log.append(read.commands.compare(&again.commands));
     log.append(again.feed.conclude(ledgers, readings_min, shards));
+    log.append(check_copies(copies, &again.copies));
     let mut feed = read.failure();
+    feed.append(check_copies(copies, &read.copies));
     feed.append(read.feed.conclude(ledgers, readings_min, shards));
     let commands_min = history.operators as u64;
     let (commands, command_counts) = read.commands.conclude(&history.issued, &history.deliveries, commands_min);
@@ -48,7 +53,7 @@ pub(super) async fn examine(
     tracing::info!("comparing the replicas");
     let replicas = compare_replicas(&Health::now(client).await?, &ends.keys().copied().collect()).await?;
     let checked = Checked {
-        readings: ledgers.iter().map(Ledger::accepted_count).sum(),
+        readings: ledgers.iter().map(Ledger::accepted_count).chain(copies.values().map(|tally| tally.count)).sum(),
         facts,
         twins: ledgers.iter().map(|ledger| ledger.devices().len() as u64).sum(),
         shards,

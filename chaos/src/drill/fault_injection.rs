@@ -1,62 +1,64 @@
 //! Injects one fault into some nodes: causes it, checks that it took effect, and undoes it if it does not end on its
 //! own.
 //!
-//! Each fault is a [`Fault`] in a file of its own. Everything to undo is written to the journal first. `wire` speaks to
-//! nodes below the client crate.
+//! Each fault is a [`Fault`] in a file of its own, and a line in `kinds`. Everything to undo is written to the journal first.
+//! `wire` speaks to nodes below the client crate.
 mod assault;
 mod clock;
+mod command;
 mod damage;
+mod delay;
 mod double;
 mod full_disk;
 mod hand_back;
+mod hang;
 mod hung_disk;
 mod kill;
 mod kill_writers;
+mod kinds;
 mod partition;
 mod pause;
 mod power_cut;
+mod reconnect;
 mod slow_disk;
 mod wire;
 
-pub(crate) use assault::{Garbage, Overload, Panics, Poison, Streams};
-pub(crate) use clock::WrongClock;
-pub(crate) use damage::DamagedDisk;
-pub(crate) use double::Double;
-pub(crate) use full_disk::FullDisk;
-pub(crate) use hand_back::HandBack;
-pub(crate) use hung_disk::HungDisk;
-pub(crate) use kill::Kill;
-pub(crate) use kill_writers::KillWriters;
-pub(crate) use partition::Partition;
-pub(crate) use pause::Pause;
-pub(crate) use power_cut::PowerCut;
-pub(crate) use slow_disk::SlowDisk;
-
-use std::collections::BTreeMap;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::time::Duration;
 
-use anyhow::{anyhow, bail, ensure};
+use anyhow::{bail, ensure};
 use async_trait::async_trait;
 use kvarter_bench::Ledger;
-use kvarter_local::{Fleet, NodeProcess};
-use tokio::time::{Instant, sleep, sleep_until};
+use kvarter_local::NodeProcess;
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
+use tokio_util::sync::CancellationToken;
 
 use super::health::{LOOK_INTERVAL, until};
 use super::{Context, Drill};
 use crate::check::Violations;
-use crate::journal::{Journal, Undo};
+use crate::journal::Undo;
+use crate::remote::Node;
+use crate::script::Step;
 use crate::stage::Disks;
+pub(crate) use kinds::{COMMAND, FaultKind, Reach};
 
 /// An affected process must have ended or stopped within this time; otherwise the fault had no effect.
 const EFFECT_MAX: Duration = Duration::from_secs(5);
+/// Within this time, the other nodes must lead the shards of one that is disabled.
+const TAKE_OVER_MAX: Duration = Duration::from_secs(8);
 
 /// A fault in progress.
 pub(crate) struct FaultInjection<'a> {
-    drill: &'a Drill,
-    round: u32,
+    drill: &'a Drill<'a>,
+    pub(super) step: &'a Step<'a>,
     ctx: Context<'a>,
+    pub(super) victims: Vec<Node>,
+    /// Their processes before the fault, if they are on this machine.
     struck: Vec<NodeProcess>,
+    undos: RefCell<Vec<Undo>>,
+    effect: RefCell<Option<String>>,
 }
 
 /// Results of a fault that has ended.
@@ -75,31 +77,21 @@ pub(crate) struct Aftermath {
     pub(super) ledgers: Vec<Ledger>,
 }
 
-/// A fault that drills inject. Each is a file here, and a line in `DRILLS`.
 #[async_trait(?Send)]
 pub(crate) trait Fault: Debug + Sync {
-    /// What the host, or the cluster as it was started, lacks for this fault; `None` if nothing.
-    fn unable(&self, _fleet: &Fleet) -> anyhow::Result<Option<String>> {
-        Ok(None)
-    }
-
     /// Whether the nodes' histories are compared in the end, too. That takes time, and a node whose disk was lost has all
     /// of its history only after the next full hour.
     fn concerns_history(&self) -> bool {
         false
     }
 
-    /// What must be undone on `node`.
-    fn undos(&self, _round: u32, _node: &NodeProcess) -> Vec<Undo> {
-        Vec::new()
-    }
-
-    /// Causes the fault.
+    /// What must not be interrupted, since it could take effect after its undo.
     async fn begin(&self, _injection: &FaultInjection<'_>) -> anyhow::Result<()> {
         Ok(())
     }
 
-    /// Checks that the fault takes effect, and returns when it is time to undo it.
+    /// The rest, until it is time to undo it. It shows its effect by `saw`, or by counting acts. An error after `saw` is a
+    /// failure of the cluster.
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath>;
 
     /// Checks what must hold once it is undone.
@@ -108,70 +100,112 @@ pub(crate) trait Fault: Debug + Sync {
     }
 }
 
-/// Names the first node without its own `what`, which a fault needs.
-fn lacking(fleet: &Fleet, what: &str, has: impl Fn(&NodeProcess) -> bool) -> anyhow::Result<Option<String>> {
-    let node = fleet.nodes()?.into_iter().find(|node| !has(node));
-    Ok(node.map(|node| format!("node {} has no {what} of its own; see `stage make`", node.id)))
-}
-
-/// The same for faults of disks.
-fn lacking_disk(fleet: &Fleet) -> anyhow::Result<Option<String>> {
-    let has_disk = |node: &NodeProcess| Disks::of(fleet.data_dir()).is_mounted(node.id).unwrap_or(false);
-    match Disks::host_unable() {
-        None => lacking(fleet, "disk", has_disk),
-        unable => Ok(unable),
-    }
-}
-
 impl<'a> FaultInjection<'a> {
-    /// Causes the fault of `drill` on all `victims`, ids of nodes, at the same time.
-    pub(super) async fn make(drill: &'a Drill, round: u32, ctx: Context<'a>, victims: &[u64]) -> anyhow::Result<Self> {
-        let struck = victims.iter().map(|node| ctx.fleet.node(*node)).collect::<Result<Vec<_>, _>>()?;
-        let strike = Self { drill, round, ctx, struck };
-        strike.journal().note(strike.struck.iter().flat_map(|node| drill.fault.undos(round, node)))?;
-        let hit = drill.fault.begin(&strike).await;
-        if hit.is_err() {
-            heal_after(hit, &strike.journal()).await?;
-        }
-        Ok(strike)
+    pub(super) fn new(
+        drill: &'a Drill<'a>,
+        step: &'a Step<'a>,
+        ctx: Context<'a>,
+        victims: Vec<Node>,
+    ) -> anyhow::Result<Self> {
+        let struck = match ctx.target.fleet() {
+            Some(fleet) => victims.iter().map(|node| fleet.node(node.id)).collect::<Result<_, _>>()?,
+            None => Vec::new(),
+        };
+        Ok(Self { drill, step, ctx, victims, struck, undos: RefCell::default(), effect: RefCell::default() })
     }
 
-    /// Checks that the fault took effect, and undoes it if that is up to this program: killed processes are restarted
-    /// by their supervisor. A fault with a duration is undone after it.
-    pub(super) async fn undo(&self) -> anyhow::Result<Aftermath> {
-        let aftermath = heal_after(self.drill.fault.outlast(self).await, &self.journal()).await?;
-        self.drill.fault.check_undone(self)?;
+    /// Returns when it is time to undo the fault, or at `stop`.
+    pub(super) async fn cause(&self, stop: &CancellationToken) -> anyhow::Result<Aftermath> {
+        let fault = self.step.kind.fault;
+        fault.begin(self).await?;
+        let aftermath = stop.run_until_cancelled(fault.outlast(self)).await.transpose()?.unwrap_or_default();
+        if aftermath.acts > 0 {
+            self.saw(format!("{} checked", kvarter_kit::counted(aftermath.acts, "reaction")));
+        }
         Ok(aftermath)
     }
 
-    fn journal(&self) -> Journal {
-        Journal::of(self.ctx.fleet.data_dir())
+    /// Killed processes are restarted by their supervisor.
+    pub(super) async fn undo(&self) -> anyhow::Result<()> {
+        self.drill.journal.undo(&self.undos.take()).await?;
+        self.step.kind.fault.check_undone(self)
+    }
+
+    pub(super) fn title(&self) -> String {
+        self.step.title(&Vec::from_iter(self.victims.iter().map(|node| node.name.clone())))
+    }
+
+    pub(super) fn effect(&self) -> Option<String> {
+        self.effect.borrow().clone()
+    }
+
+    pub(super) fn shards_led(&self) -> usize {
+        self.ctx.observer.leaders().values().filter(|leader| self.ids().contains(leader)).count()
+    }
+
+    fn ids(&self) -> BTreeSet<u64> {
+        self.victims.iter().map(|node| node.id).collect()
+    }
+
+    /// Records how the fault was seen to take effect, unless it has been seen already.
+    fn saw(&self, effect: impl Into<String>) {
+        self.effect.borrow_mut().get_or_insert_with(|| {
+            let effect = effect.into();
+            self.ctx.say(format_args!("{}: {effect}", self.title()));
+            effect
+        });
+    }
+
+    fn note(&self, undo: Undo) -> anyhow::Result<()> {
+        self.drill.journal.note([undo.clone()])?;
+        self.undos.borrow_mut().push(undo);
+        Ok(())
+    }
+
+    fn note_each(&self, undo: impl Fn(u64) -> Undo) -> anyhow::Result<()> {
+        self.victims.iter().try_for_each(|node| self.note(undo(node.id)))
     }
 
     fn disks(&self) -> Disks {
-        Disks::of(self.ctx.fleet.data_dir())
+        Disks::of(self.ctx.fleet().data_dir())
     }
 
-    /// Waits for as long as the fault lasts. By then other nodes must lead all shards.
-    async fn taken_over(&self) -> anyhow::Result<Aftermath> {
-        let begin = Instant::now();
-        let end = begin + self.drill.time;
-        while Instant::now() < end && self.require_taken_over().await.is_err() {
-            sleep(LOOK_INTERVAL).await;
-        }
-        let taken_over = Some(begin.elapsed());
-        sleep_until(end).await;
-        self.require_taken_over().await?;
-        Ok(Aftermath { taken_over, ..Aftermath::default() })
-    }
-
-    async fn require_taken_over(&self) -> anyhow::Result<()> {
-        for NodeProcess { id, .. } in &self.struck {
-            if let Some(shard) = self.ctx.health.not_taken_over(*id).await? {
-                bail!("{}: nobody took over shard {shard} from node {id}", self.drill.name);
+    /// Waits for as long as the fault lasts, and records the first effect that `find` returns meanwhile.
+    async fn watch(&self, find: impl AsyncFn() -> Option<String>) {
+        let end = Instant::now() + self.step.duration;
+        let finding = async {
+            loop {
+                match find().await {
+                    Some(effect) => return effect,
+                    None => sleep(LOOK_INTERVAL).await,
+                }
             }
+        };
+        if let Ok(effect) = timeout_at(end, finding).await {
+            self.saw(effect);
+            sleep_until(end).await;
         }
-        Ok(())
+    }
+
+    fn are_victims_down(&self) -> bool {
+        self.ctx.observer.down(&self.ids()).is_superset(&self.ids())
+    }
+
+    /// Waits for as long as the fault lasts. If it is long and leaves a majority, other nodes must lead all shards by then.
+    async fn taken_over(&self) -> Aftermath {
+        let begin = Instant::now();
+        let end = begin + self.step.duration;
+        while Instant::now() < end && self.shards_led() > 0 {
+            sleep_until(end.min(Instant::now() + LOOK_INTERVAL)).await;
+        }
+        let mut aftermath =
+            Aftermath { taken_over: (self.shards_led() == 0).then(|| begin.elapsed()), ..Aftermath::default() };
+        sleep_until(end).await;
+        let leaves_majority = self.victims.len() == 1 && self.ctx.target.nodes.len() > 2;
+        if leaves_majority && self.step.duration >= TAKE_OVER_MAX && self.shards_led() > 0 {
+            aftermath.violations.broken(format!("{}: nobody took over its shards", self.title()));
+        }
+        aftermath
     }
 
     /// Waits until each process has ended or was replaced by another one.
@@ -180,7 +214,7 @@ impl<'a> FaultInjection<'a> {
     }
 
     fn has_successor(&self, node: &NodeProcess) -> bool {
-        self.ctx.fleet.node(node.id).is_ok_and(|now| now.pid != node.pid)
+        self.ctx.fleet().node(node.id).is_ok_and(|now| now.pid != node.pid)
     }
 
     /// With an empty directory, the node would have started as a new one.
@@ -195,38 +229,5 @@ impl<'a> FaultInjection<'a> {
             None => Ok(()),
         };
         until(EFFECT_MAX, look).await
-    }
-}
-
-/// Undoes everything in the journal after `done`. If both failed, the error contains both, with the cause first.
-async fn heal_after<T>(done: anyhow::Result<T>, journal: &Journal) -> anyhow::Result<T> {
-    match (done, journal.heal().await) {
-        (done, Ok(_undone)) => done,
-        (Ok(_), Err(left)) => Err(left),
-        (Err(cause), Err(left)) => Err(anyhow!("{cause:#}; and then: {left:#}")),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn a_strike_that_fails_and_can_not_be_undone_tells_both() {
-        let data = tempfile::tempdir().unwrap();
-        let journal = Journal::of(data.path());
-        let failed = || anyhow!("disk full").context("node 2 was not struck");
-        let alone = heal_after::<()>(Err(failed()), &journal).await.unwrap_err();
-        assert_eq!(format!("{alone:#}"), "node 2 was not struck: disk full");
-        // A directory in its place keeps the file from being written.
-        std::fs::create_dir(data.path().join("node2.clock")).unwrap();
-        journal.note([Undo::SetClock { node: 2 }]).unwrap();
-        let both = heal_after::<()>(Err(failed()), &journal).await.unwrap_err().to_string();
-        assert!(
-            both.starts_with("node 2 was not struck: disk full; and then: cannot correct the clock of node 2"),
-            "{both}"
-        );
-        let undoing = heal_after(Ok(()), &journal).await.unwrap_err().to_string();
-        assert!(undoing.starts_with("cannot correct the clock of node 2"), "{undoing}");
     }
 }

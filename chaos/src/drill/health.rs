@@ -16,7 +16,7 @@ use crate::check::ReplicaHash;
 pub(super) const LOOK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Repeats `look` until it succeeds. After `patience`, returns its last error.
-pub(super) async fn until<T>(
+pub(crate) async fn until<T>(
     patience: Duration,
     mut look: impl AsyncFnMut() -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
@@ -65,14 +65,16 @@ impl<'a> Health<'a> {
         self.ids.iter().copied().zip(self.nodes.clients())
     }
 
-    pub(super) fn nodes(&self) -> usize {
-        self.nodes.clients().len()
+    /// For the other nodes, over the same connections.
+    pub(super) fn without(&self, absent: &BTreeSet<u64>) -> Self {
+        let present = self.numbered().filter(|(id, _)| !absent.contains(id));
+        let (ids, clients) = present.map(|(id, client)| (id, client.clone())).unzip();
+        Self { client: self.client, ids, nodes: Nodes::of(clients) }
     }
 
-    /// Waits until every node answers, reaches the others, and knows a leader of every shard. Returns the shards.
-    pub(super) async fn wait_until_whole(&self, patience: Duration) -> anyhow::Result<BTreeSet<u32>> {
-        let status = self.nodes.formed(patience).await?;
-        Ok(status.shards.iter().map(|shard| shard.shard).filter(|shard| *shard != 0).collect())
+    /// Waits until every node answers, reaches the others, and knows a leader of every shard.
+    pub(super) async fn wait_until_whole(&self, patience: Duration) -> anyhow::Result<ClusterStatus> {
+        Ok(self.nodes.formed(patience).await?)
     }
 
     /// Waits until every node has applied, in every shard, everything that any node has applied by now.
@@ -84,7 +86,7 @@ impl<'a> Health<'a> {
         }
         let look = async || {
             let replicas = self.replicas(false).await?;
-            let behind = replicas.iter().find(|replica| replica.applied_index < furthest[&replica.shard]);
+            let behind = replicas.iter().find(|replica| Some(&replica.applied_index) < furthest.get(&replica.shard));
             behind.map_or(Ok(()), |behind| bail!("node {} is behind in shard {}", behind.node, behind.shard))
         };
         until(patience, look).await
@@ -109,30 +111,9 @@ impl<'a> Health<'a> {
     }
 
     /// Whether any other node reaches `node`.
-    pub(super) async fn is_reached(&self, node: u64) -> anyhow::Result<bool> {
-        let reaches = |status: ClusterStatus| status.nodes.into_iter().find(|seen| seen.id == node && seen.reachable);
-        Ok(self.seen_by_others(node, reaches).await?.is_some())
-    }
-
-    /// A shard that, according to the other nodes, is led by `node` or has no leader; `None` if there is none.
-    pub(super) async fn not_taken_over(&self, node: u64) -> anyhow::Result<Option<u32>> {
-        let is_left = |leader: Option<u64>| leader.is_none_or(|leader| leader == node);
-        let left = |status: ClusterStatus| status.shards.into_iter().find(|shard| is_left(shard.leader));
-        Ok(self.seen_by_others(node, left).await?.map(|shard| shard.shard))
-    }
-
-    /// Asks the nodes other than `node` in turn for their view of the cluster; returns the first result of `find`.
-    async fn seen_by_others<T>(
-        &self,
-        node: u64,
-        find: impl Fn(ClusterStatus) -> Option<T>,
-    ) -> anyhow::Result<Option<T>> {
-        for (_, client) in self.numbered().filter(|(id, _)| *id != node) {
-            if let Some(found) = find(client.cluster_status().await?) {
-                return Ok(Some(found));
-            }
-        }
-        Ok(None)
+    pub(super) async fn is_reached(&self, node: u64) -> bool {
+        let statuses = self.without(&[node].into()).nodes.ask(async |other| other.cluster_status().await).await;
+        statuses.iter().flat_map(|status| &status.nodes).any(|seen| seen.id == node && seen.reachable)
     }
 
     /// All nodes' reports about their replicas, requested concurrently. The meta group is shard 0 if it is listed.

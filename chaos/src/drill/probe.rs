@@ -1,34 +1,49 @@
-//! One device in each shard that reports continuously, to measure when each shard accepts writes again.
-use std::collections::BTreeMap;
+//! One device in each shard that reports all the time, to measure outages. Each has its own stream, which follows its leader.
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::bail;
-use kvarter_api::{Client, GatewayOptions};
-use kvarter_bench::{AnsweredRound, Ledger, LoadPlan, Rounds, Serial, Turns};
-use kvarter_simulator::{open_attached, register};
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
+use anyhow::{Context, ensure};
+use kvarter_api::Client;
+use kvarter_bench::{Ledger, LoadPlan, Rounds, Serial};
+use kvarter_simulator::register;
+use parking_lot::Mutex;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::device;
+use super::subscriber::Subscriber;
+use super::{DRAIN_MAX, device};
 
-/// Between two rounds of readings: the resolution of a measured outage.
-const ROUND_INTERVAL: Duration = Duration::from_millis(20);
-/// Unanswered rounds before the probe pauses, so that a long outage does not fill the stream's window.
-const ROUNDS_OPEN_MAX: u64 = 500;
+/// Between two readings: the resolution of a measured outage.
+const READING_INTERVAL: Duration = Duration::from_millis(50);
+/// Unanswered readings before a device pauses, so that a long outage does not fill the stream's window.
+const OPEN_MAX: u64 = 50;
+/// A shorter wait is latency. Only the longest of those in each such interval is kept.
+pub(super) const OUTAGE_MIN: Duration = Duration::from_millis(250);
 
-/// One device for each shard, in the same order.
 pub(super) struct Probe {
-    rounds: Rounds,
-    /// The shard of each device.
-    shards: Vec<u32>,
+    /// By shard.
+    waits: BTreeMap<u32, Arc<Mutex<Waits>>>,
+    stop: CancellationToken,
+    devices: JoinSet<anyhow::Result<(u32, Ledger)>>,
 }
 
-/// Result of a measurement: when each shard acknowledged a reading that was sent after its start.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Outage {
-    pub(super) waited: Duration,
-    pub(super) served_after: BTreeMap<u32, Option<Duration>>,
+/// A time in which a reading waited, and its shard acknowledged none.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Wait {
+    pub(super) begin: Instant,
+    pub(super) end: Instant,
+}
+
+/// Of one shard.
+#[derive(Debug, Default)]
+struct Waits {
+    ended: Vec<Wait>,
+    /// When the unanswered readings were sent.
+    open: VecDeque<Instant>,
+    /// When the last answered one was sent, and answered.
+    last: Option<Wait>,
 }
 
 /// The last reading of a shard. In the feed, everything acknowledged earlier comes before it.
@@ -38,131 +53,95 @@ pub(super) struct EndMark {
     pub(super) observed_us: i64,
 }
 
-impl Outage {
-    /// The shard that was last to accept a write, and the time until then.
-    pub(super) fn longest(&self) -> Option<(u32, Duration)> {
-        let waited = |served_after: Option<Duration>| served_after.unwrap_or(self.waited);
-        self.served_after.iter().map(|(shard, after)| (*shard, waited(*after))).max_by_key(|(_, after)| *after)
-    }
-
-    /// A shard that accepted no write during the whole measurement.
-    pub(super) fn not_serving(&self) -> Option<(u32, Duration)> {
-        let silent = self.served_after.iter().find(|(_, after)| after.is_none())?;
-        Some((*silent.0, self.waited))
+impl Wait {
+    pub(super) fn duration(&self) -> Duration {
+        self.end - self.begin
     }
 }
 
+impl Waits {
+    fn current(&self, now: Instant) -> Option<Wait> {
+        let sent = *self.open.front()?;
+        Some(Wait { begin: self.last.map_or(sent, |last| last.end.max(sent)), end: now })
+    }
+
+    fn acknowledge(&mut self, now: Instant) {
+        let Some(wait) = self.current(now) else { return };
+        self.last = self.open.pop_front().map(|sent| Wait { begin: sent, end: now });
+        match self.ended.last_mut() {
+            Some(kept) if now - kept.begin < OUTAGE_MIN => *kept = std::cmp::max_by_key(*kept, wait, Wait::duration),
+            _ => self.ended.push(wait),
+        }
+    }
+}
+
+/// One drill district of each shard, as `districts/{district}`. `shards` has the shard of each drill district.
+pub(super) fn district_by_shard(shards: &[u32]) -> BTreeMap<u32, String> {
+    shards.iter().enumerate().map(|(number, shard)| (*shard, format!("districts/drill-{number}"))).collect()
+}
+
 impl Probe {
-    /// Registers a device in as many districts as a load has by default, and keeps one for each shard.
-    pub(super) async fn open(client: &Client) -> anyhow::Result<Self> {
-        let devices: Vec<String> =
-            (0..LoadPlan::DISTRICTS).map(|number| format!("districts/drill-{number}/devices/probe")).collect();
-        register(client, devices.iter().map(|name| device(name, LoadPlan::KIND)).collect()).await?;
-        let (finder, _, shards) = open_attached(client, GatewayOptions::default(), &devices).await?;
-        finder.close(ROUND_INTERVAL).await;
-        let of_shard: BTreeMap<u32, String> = shards.into_iter().zip(devices).collect();
-        let (shards, devices): (Vec<u32>, Vec<String>) = of_shard.into_iter().unzip();
-        let (rounds, _) = Rounds::attach(client, devices).await?;
-        Ok(Self { rounds, shards })
-    }
-
-    /// The readings that its devices will send.
-    pub(super) fn turns(&self) -> Arc<Turns> {
-        Arc::clone(self.rounds.ledger().turns())
-    }
-
-    /// One district of each shard, `districts/{district}`.
-    pub(super) fn districts(&self) -> Vec<String> {
-        let district = |device: &String| device.split_once("/devices/").map(|(district, _)| district.to_owned());
-        self.rounds.ledger().devices().iter().filter_map(district).collect()
-    }
-
-    /// Sends rounds until every shard has acknowledged a reading sent from now on, for `patience` at most.
-    pub(super) async fn measure(&mut self, patience: Duration) -> anyhow::Result<Outage> {
-        let begin = Instant::now();
-        let first_round = self.rounds.sent();
-        let mut outage =
-            Outage { waited: patience, served_after: self.shards.iter().map(|shard| (*shard, None)).collect() };
-        let open_max = ROUNDS_OPEN_MAX * self.shards.len() as u64;
-        let mut ticks = interval(ROUND_INTERVAL);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        while outage.not_serving().is_some() {
-            tokio::select! {
-                _ = ticks.tick(), if self.rounds.open() < open_max => {
-                    self.rounds.send().await?;
-                }
-                answer = self.rounds.next() => {
-                    let AnsweredRound { round, readings } = answer?;
-                    for reading in readings.iter().filter(|reading| reading.is_accepted && round >= first_round) {
-                        let served_after = outage.served_after.entry(self.shards[reading.turn]).or_default();
-                        served_after.get_or_insert_with(|| begin.elapsed());
-                    }
-                }
-                () = sleep_until(begin + patience) => break,
-            }
+    /// `shards` has the shard of each drill district.
+    pub(super) async fn start(client: &Client, shards: &[u32], subscriber: &Subscriber) -> anyhow::Result<Self> {
+        let mut probe = Self { waits: BTreeMap::new(), stop: CancellationToken::new(), devices: JoinSet::new() };
+        for (shard, district) in district_by_shard(shards) {
+            let name = format!("{district}/devices/probe");
+            register(client, vec![device(&name, LoadPlan::KIND)]).await?;
+            let (rounds, _) = Rounds::attach(client, vec![name]).await?;
+            subscriber.follow(vec![Arc::clone(rounds.ledger().turns())]).await;
+            let reporting = report(rounds, Arc::clone(probe.waits.entry(shard).or_default()), probe.stop.clone());
+            probe.devices.spawn(async move { Ok((shard, reporting.await?)) });
         }
-        Ok(outage)
+        Ok(probe)
     }
 
-    /// Sends rounds until `end`. Returns the longest time from a reading to its acknowledgement, with its shard.
-    pub(super) async fn watch(&mut self, end: &CancellationToken) -> anyhow::Result<(u32, Duration)> {
-        let first_round = self.rounds.sent();
-        let mut sent = Vec::new();
-        let mut longest = (0, Duration::ZERO);
-        let open_max = ROUNDS_OPEN_MAX * self.shards.len() as u64;
-        let mut ticks = interval(ROUND_INTERVAL);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        while !end.is_cancelled() || self.rounds.open() > 0 {
-            tokio::select! {
-                _ = ticks.tick(), if !end.is_cancelled() && self.rounds.open() < open_max => {
-                    sent.push(Instant::now());
-                    self.rounds.send().await?;
-                }
-                answer = self.rounds.next() => {
-                    let AnsweredRound { round, readings } = answer?;
-                    let sent = round.checked_sub(first_round).and_then(|turn| sent.get(usize::try_from(turn).ok()?));
-                    let waited = sent.map_or(Duration::ZERO, Instant::elapsed);
-                    if let Some(reading) = readings.first()
-                        && waited > longest.1
-                    {
-                        longest = (self.shards[reading.turn], waited);
-                    }
-                }
-                () = end.cancelled(), if !end.is_cancelled() => {}
-            }
+    /// A shard that has acknowledged no reading that was sent after `time`.
+    pub(super) fn not_serving_since(&self, time: Instant) -> Option<u32> {
+        let silent = self.waits.iter().find(|(_, waits)| waits.lock().last.is_none_or(|last| last.begin < time));
+        silent.map(|(shard, _)| *shard)
+    }
+
+    /// The waits that ended after `time` or still last, with their shards.
+    pub(super) fn waits_since(&self, time: Instant) -> Vec<(u32, Wait)> {
+        let mut found = Vec::new();
+        for (shard, waits) in &self.waits {
+            let waits = waits.lock();
+            let ended = &waits.ended[waits.ended.partition_point(|wait| wait.end <= time)..];
+            found.extend(ended.iter().copied().chain(waits.current(Instant::now())).map(|wait| (*shard, wait)));
         }
-        Ok(longest)
+        found
     }
 
-    /// Waits for all missing acknowledgements, then sends a last round and returns it by shard once it is acknowledged.
-    pub(super) async fn mark_ends(&mut self, patience: Duration) -> anyhow::Result<BTreeMap<u32, EndMark>> {
-        let give_up = Instant::now() + patience;
-        self.settle(give_up).await?;
-        let first = self.rounds.ledger().sent();
-        self.rounds.send().await?;
-        self.settle(give_up).await?;
-        let ledger = self.rounds.ledger();
-        let marks = (first..).map(Serial).zip(&self.shards).zip(ledger.devices()).map(|((serial, shard), device)| {
-            (*shard, EndMark { device: device.clone(), observed_us: ledger.observed_us(serial) })
-        });
-        Ok(marks.collect())
+    /// Sends a last reading to each shard, and returns these and the devices' records once all are acknowledged.
+    pub(super) async fn finish(self) -> anyhow::Result<(BTreeMap<u32, EndMark>, Vec<Ledger>)> {
+        self.stop.cancel();
+        let ended = timeout(DRAIN_MAX, self.devices.join_all()).await.context("a shard does not answer its probe")?;
+        let mark = |(shard, ledger): (u32, Ledger)| {
+            let observed_us = ledger.observed_us(Serial(ledger.sent() - 1));
+            ((shard, EndMark { device: ledger.devices()[0].clone(), observed_us }), ledger)
+        };
+        ended.into_iter().map(|device| device.map(mark)).collect()
     }
+}
 
-    pub(super) fn into_ledger(self) -> Ledger {
-        self.rounds.into_ledger()
-    }
-
-    async fn settle(&mut self, give_up: Instant) -> anyhow::Result<()> {
-        while self.rounds.open() > 0 {
-            tokio::select! {
-                answer = self.rounds.next() => drop(answer?),
-                () = sleep_until(give_up) => {
-                    bail!("{} readings of the probe are not acknowledged", self.rounds.open());
-                }
+async fn report(mut rounds: Rounds, waits: Arc<Mutex<Waits>>, stop: CancellationToken) -> anyhow::Result<Ledger> {
+    let mut ticks = interval(READING_INTERVAL);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
+    let mut has_sent_last = false;
+    while !has_sent_last || rounds.open() > 0 {
+        tokio::select! {
+            _ = ticks.tick(), if !has_sent_last && rounds.open() < OPEN_MAX => {
+                has_sent_last = stop.is_cancelled();
+                waits.lock().open.push_back(Instant::now());
+                rounds.send().await?;
             }
+            answer = rounds.next() => for reading in answer?.readings {
+                ensure!(reading.is_accepted, "a valid reading of a probe was rejected");
+                waits.lock().acknowledge(Instant::now());
+            },
         }
-        Ok(())
     }
+    Ok(rounds.into_ledger())
 }
 
 #[cfg(test)]
@@ -170,12 +149,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_longest_outage_is_that_of_the_last_shard() {
-        let ms = Duration::from_millis;
-        let served_after = BTreeMap::from([(1, Some(ms(4))), (2, Some(ms(900))), (3, Some(ms(5)))]);
-        let mut outage = Outage { waited: ms(9_000), served_after };
-        assert_eq!((outage.longest(), outage.not_serving()), (Some((2, ms(900))), None));
-        outage.served_after.insert(3, None);
-        assert_eq!((outage.longest(), outage.not_serving()), (Some((3, ms(9_000))), Some((3, ms(9_000)))));
+    fn an_outage_lasts_from_the_first_unanswered_reading_to_the_next_answer() {
+        let begin = Instant::now();
+        let at = |ms| begin + Duration::from_millis(ms);
+        let mut waits = Waits { open: [0, 50, 100, 150, 200].map(at).into(), ..Waits::default() };
+        for ms in [5, 60, 1_100, 1_101] {
+            waits.acknowledge(at(ms));
+        }
+        let kept: Vec<_> = waits.ended.iter().map(|wait| wait.duration().as_millis()).collect();
+        assert_eq!(kept, [10, 1_000, 1]);
+        assert_eq!(waits.current(at(9_000)), Some(Wait { begin: at(1_101), end: at(9_000) }));
     }
 }

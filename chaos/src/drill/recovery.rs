@@ -54,32 +54,10 @@ struct Moment {
 }
 
 impl Recovery {
-    pub(crate) const ALL: [Self; 2] = [Self::TotalLoss, Self::Interrupted];
-
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::TotalLoss => "total-loss",
-            Self::Interrupted => "interrupted-recovery",
-        }
-    }
-
-    pub(crate) fn how(self) -> &'static str {
-        match self {
-            Self::TotalLoss => {
-                "a town with its own cluster and load loses all nodes and the portal's store; an empty cluster starts by \
-                 mistake; then it is restored to a wrong time, and to the right one"
-            }
-            Self::Interrupted => {
-                "a town with its own cluster and load is backed up, lost and restored, with SIGKILL of the backup and of the \
-                 restore half-way"
-            }
-        }
-    }
-
     /// Fails only if it cannot begin. A drill that does not pass leaves its directory, with the logs.
     pub(crate) async fn run(self) -> anyhow::Result<RecoveryReport> {
         ensure!(tool::is_installed("curl"), "it needs curl, to visit the portal");
-        let site = Site::create(self.name())?;
+        let site = Site::create("recovery")?;
         let mut run = RecoveryRun { drill: self, site, report: RecoveryReport::default() };
         let ended = Box::pin(run.lose_and_restore()).await;
         let RecoveryRun { mut site, mut report, .. } = run;

@@ -1,4 +1,4 @@
-//! The results of a drill, for programs (JSON) and people (a table).
+//! The results of `kvarter-chaos drill` and `witness`, for programs (JSON) and people (a table).
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
@@ -6,10 +6,7 @@ use std::time::Duration;
 use kvarter_bench::LoadReport;
 use serde::Serialize;
 
-use super::fault_injection::Aftermath;
-use super::probe::Outage;
-use super::trial::Trial;
-use crate::check::{CommandCounts, RegisterCounts, Violation, Violations};
+use crate::check::{CommandCounts, RegisterCounts, Violations};
 
 /// Violations of each checker in the table; the JSON has more.
 const SHOWN_MAX: usize = 10;
@@ -21,7 +18,7 @@ pub(crate) struct StrikeRecord {
     pub(crate) nodes: Vec<u64>,
     /// Shards that these nodes led.
     pub(crate) shards_led: usize,
-    /// From the fault until every shard had acknowledged a reading sent after it, in milliseconds. If all nodes are
+    /// The longest time without writes in a shard, from the fault to the recovery, in milliseconds. If all nodes are
     /// killed, this includes the pause before their supervisor restarts them.
     pub(crate) outage_ms: u64,
     /// The last shard to recover.
@@ -38,17 +35,6 @@ pub(crate) struct StrikeRecord {
     /// The last message of a process that was refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) said: Option<String>,
-}
-
-impl StrikeRecord {
-    /// `leaders` has the leader of each shard before the fault.
-    pub(super) fn new(round: u32, nodes: Vec<u64>, leaders: &[u64], outage: &Outage, aftermath: Aftermath) -> Self {
-        let Aftermath { taken_over, acts, figures, said, violations: _, ledgers: _ } = aftermath;
-        let (slowest_shard, longest) = outage.longest().unwrap_or_default();
-        let (outage_ms, taken_over_ms) = (millis(longest), taken_over.map(millis));
-        let shards_led = leaders.iter().filter(|leader| nodes.contains(leader)).count();
-        Self { round, nodes, shards_led, outage_ms, slowest_shard, taken_over_ms, acts, figures, said }
-    }
 }
 
 impl fmt::Display for StrikeRecord {
@@ -128,24 +114,15 @@ pub(crate) struct DrillReport {
 
 impl DrillReport {
     /// A drill with fewer faults than `expected` does not pass.
-    pub(super) fn new(expected: usize, strikes: Vec<StrikeRecord>, trial: Trial) -> Self {
-        let Trial { load, checked, mut verdict, ledgers: _ } = trial;
+    pub(super) fn new(
+        expected: usize,
+        strikes: Vec<StrikeRecord>,
+        load: LoadReport,
+        checked: Checked,
+        mut verdict: Verdict,
+    ) -> Self {
         let availability = verdict.entry("availability").or_default();
         availability.require("availability", "strikes", strikes.len() as u64, expected as u64);
-        // Readings of failed streams are neither acknowledged nor refused: the load itself failed.
-        if load.errors > 0 {
-            let reason = format!("{} gateway streams or devices of the load failed", load.errors);
-            availability.add(Violation::DrillAborted { reason });
-        }
-        // A gateway that is blocked or refused permanently must be noticed even if others work.
-        for (count, violation) in [
-            (load.unanswered, Violation::ReadingsUnanswered { count: load.unanswered }),
-            (load.rejected, Violation::ValidReadingsRejected { count: load.rejected }),
-        ] {
-            if count > 0 {
-                availability.add(violation);
-            }
-        }
         let is_passed = verdict.values().all(|violations| violations.count == 0);
         let mut outages: Vec<u64> = strikes.iter().map(|strike| strike.outage_ms).collect();
         outages.sort_unstable();
@@ -194,14 +171,14 @@ impl fmt::Display for DrillReport {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::check::Violation;
 
     /// The report of a drill that should inject three faults, with these outages.
     fn report(outages_ms: &[u64], load: LoadReport, verdict: Verdict) -> DrillReport {
         let strike =
             |outage_ms: &u64| StrikeRecord { nodes: vec![1], outage_ms: *outage_ms, ..StrikeRecord::default() };
         let checked = Checked { readings: 7, facts: 9, twins: 5, shards: 2, ..Checked::default() };
-        let trial = Trial { load, checked, verdict, ledgers: Vec::new() };
-        DrillReport::new(3, outages_ms.iter().map(strike).collect(), trial)
+        DrillReport::new(3, outages_ms.iter().map(strike).collect(), load, checked, verdict)
     }
 
     #[test]
@@ -230,34 +207,12 @@ mod tests {
     }
 
     #[test]
-    fn shards_that_struck_nodes_led_are_counted() {
-        let outage = Outage { waited: Duration::ZERO, served_after: BTreeMap::new() };
-        let led = |nodes: &[u64]| {
-            StrikeRecord::new(1, nodes.to_vec(), &[1, 3, 1, 2], &outage, Aftermath::default()).shards_led
-        };
-        assert_eq!((led(&[1]), led(&[3, 2])), (2, 2));
-    }
-
-    #[test]
-    fn readings_without_an_answer_and_valid_ones_that_are_rejected_fail_the_drill() {
-        let judge = |load| report(&[1, 2, 3], load, Verdict::default());
-        let served = LoadReport { sent: 9, stored: 6, late: 2, duplicate: 1, ..LoadReport::default() };
-        assert!(judge(served.clone()).is_passed);
-        let unanswered = judge(LoadReport { unanswered: 1, ..served.clone() });
-        let rejected = judge(LoadReport { rejected: 2, ..served });
-        assert_eq!(unanswered.verdict["availability"].first, [Violation::ReadingsUnanswered { count: 1 }]);
-        assert_eq!(rejected.verdict["availability"].first, [Violation::ValidReadingsRejected { count: 2 }]);
-        assert!(!unanswered.is_passed && !rejected.is_passed);
-    }
-
-    #[test]
-    fn missing_strikes_broken_streams_and_violations_fail_the_drill() {
+    fn missing_strikes_and_violations_fail_the_drill() {
         let too_few = report(&[1, 2], LoadReport::default(), Verdict::default());
-        let broken = report(&[1, 2, 3], LoadReport { errors: 1, ..LoadReport::default() }, Verdict::default());
         let mut found = Violations::default();
         found.add(Violation::ReadingLost { device: "d".to_owned(), observed_us: 5 });
         let lost = report(&[1, 2, 3], LoadReport::default(), Verdict::from([("feed", found)]));
-        for report in [too_few, broken, lost] {
+        for report in [too_few, lost] {
             assert!(!report.is_passed && report.to_string().ends_with("FAILED"), "{report}");
         }
     }

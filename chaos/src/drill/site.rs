@@ -9,8 +9,8 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use kvarter_api::{Client, Profile};
-use kvarter_local::{Fleet, Signal, signal, start_logged};
+use kvarter_api::{Client, ClientConfig, Profile};
+use kvarter_local::{Fleet, NodeProcess, Signal, signal, start_logged};
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
@@ -34,28 +34,38 @@ const DEV_LOG: &str = "dev.log";
 /// Short, since a restore of a small town writes its files within a second.
 const KILL_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
-pub(super) struct Site {
+pub(crate) struct Site {
     /// `kvarter dev`, while it runs. Its nodes and its portal end with it.
     dev: Option<Child>,
-    directory: TempDir,
+    /// Stops `kvarter dev` if this program is killed.
+    guard: Option<Child>,
+    directory: PathBuf,
+    /// Deletes the directory, unless that is the caller's.
+    temporary: Option<TempDir>,
     program: PathBuf,
 }
 
 impl Site {
-    /// Uses the program `kvarter` beside this one, or else the one on the path.
     pub(super) fn create(drill: &str) -> anyhow::Result<Self> {
-        let beside = std::env::current_exe()?.with_file_name("kvarter");
-        let program = if beside.is_file() { beside } else { PathBuf::from("kvarter") };
-        Ok(Self { dev: None, directory: TempDir::with_prefix(format!("kvarter-{drill}-"))?, program })
+        let temporary = TempDir::with_prefix(format!("kvarter-{drill}-"))?;
+        let site = Self::within(temporary.path().to_owned());
+        Ok(Self { temporary: Some(temporary), ..site })
+    }
+
+    /// Uses the program `kvarter` beside this one, or else the one on the path.
+    pub(crate) fn within(directory: PathBuf) -> Self {
+        let beside = std::env::current_exe().map(|own| own.with_file_name("kvarter"));
+        let program = beside.ok().filter(|beside| beside.is_file()).unwrap_or_else(|| PathBuf::from("kvarter"));
+        Self { dev: None, guard: None, directory, temporary: None, program }
     }
 
     /// Leaves the directory in place.
     pub(super) fn keep(self) -> PathBuf {
-        self.directory.keep()
+        self.temporary.map_or(self.directory, TempDir::keep)
     }
 
     pub(super) fn path(&self, name: &str) -> PathBuf {
-        self.directory.path().join(name)
+        self.directory.join(name)
     }
 
     /// All files below a directory; none if it is missing.
@@ -69,7 +79,7 @@ impl Site {
             command.env_remove(name);
         }
         command.env("KVARTER_PROFILE", self.fleet().client_profile()).env("KVARTER_BACKUP_KEY", BACKUP_KEY);
-        command.args(arguments).current_dir(self.directory.path()).stdin(Stdio::null()).kill_on_drop(true);
+        command.args(arguments).current_dir(&self.directory).stdin(Stdio::null()).kill_on_drop(true);
         command
     }
 
@@ -114,12 +124,13 @@ impl Site {
         curl.args(["--output", "page"]).args(options).arg(format!("{}{page}", portal.trim()));
         // An empty answer creates no file.
         std::fs::write(self.path("page"), "")?;
-        tool::run(curl.current_dir(self.directory.path())).await?;
+        tool::run(curl.current_dir(&self.directory)).await?;
         Ok(std::fs::read(self.path("page"))?)
     }
 
     pub(super) async fn connect(&self) -> anyhow::Result<Client> {
-        Ok(Profile::load(&self.fleet().client_profile())?.connect().await?)
+        let config = Profile::load(&self.fleet().client_profile())?.client_config()?;
+        Ok(Client::connect(ClientConfig { resume_deadline: RECOVERY_MAX, ..config }).await?)
     }
 
     /// Starts three nodes and the portal on whatever data there is, and waits until the portal serves.
@@ -137,18 +148,44 @@ impl Site {
 
     /// Starts `kvarter dev` with a variable for its nodes or its portal, and does not wait for them.
     pub(super) fn launch(&mut self, variable: &str, value: impl AsRef<OsStr>) -> anyhow::Result<()> {
-        let mut dev = self.command(&["dev", "--idle", "--data", DATA]);
-        self.dev = Some(start_logged(dev.env(variable, value), &self.path(DEV_LOG))?);
+        self.spawn(self.dev_command().env(variable, value))
+    }
+
+    pub(crate) fn dev_command(&self) -> Command {
+        self.command(&["dev", "--idle", "--data", DATA])
+    }
+
+    /// Starts a [`Site::dev_command`]. Ctrl-C does not reach it, since an interrupted drill still checks the cluster.
+    pub(crate) fn spawn(&mut self, dev: &mut Command) -> anyhow::Result<()> {
+        let dev = start_logged(dev.process_group(0), &self.path(DEV_LOG));
+        let dev = dev.context("cannot start `kvarter`, which must be beside this program or on the path")?;
+        let mut guard = Command::new("sh");
+        guard.args(["-c", "read -r _; kill $0", &dev.id().context("it was not waited for")?.to_string()]);
+        self.guard = Some(start_logged(guard.stdin(Stdio::piped()).process_group(0), &self.path(DEV_LOG))?);
+        self.dev = Some(dev);
         Ok(())
     }
 
+    /// Waits until `count` nodes have a process.
+    pub(crate) async fn processes(&mut self, count: u64) -> anyhow::Result<Vec<NodeProcess>> {
+        let fleet = self.fleet();
+        let started =
+            async || Some(fleet.nodes()?).filter(|nodes| nodes.len() as u64 == count).context("nodes are missing");
+        let dev = self.dev.as_mut().context("the cluster was not started")?;
+        tokio::select! {
+            nodes = until(RECOVERY_MAX, started) => nodes,
+            _ = dev.wait() => bail!("`kvarter dev` has ended: {}", std::fs::read_to_string(self.path(DEV_LOG))?.trim()),
+        }
+    }
+
     /// Kills the nodes, and waits until `kvarter dev` has ended.
-    pub(super) async fn stop(&mut self) -> anyhow::Result<()> {
+    pub(crate) async fn stop(&mut self) -> anyhow::Result<()> {
         let Some(mut dev) = self.dev.take() else { return Ok(()) };
+        let _guard = self.guard.take();
         if dev.try_wait()?.is_some() {
             bail!("`kvarter dev` has ended by itself: see {DEV_LOG}");
         }
-        for node in self.fleet().nodes()? {
+        for node in self.fleet().nodes().unwrap_or_default().iter().filter(|node| node.exists()) {
             node.kill()?;
         }
         signal(dev.id().context("it was not waited for")?, Signal::TERM)?;
@@ -166,7 +203,7 @@ impl Site {
         Ok(std::fs::remove_dir_all(self.path(STORE))?)
     }
 
-    pub(super) fn fleet(&self) -> Fleet {
+    pub(crate) fn fleet(&self) -> Fleet {
         Fleet::at(&self.path(DATA).join(Fleet::FILE))
     }
 }

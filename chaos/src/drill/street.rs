@@ -1,5 +1,6 @@
 //! A district with devices for every service, to check that a service processes each reading exactly once, even if its
 //! node fails between reading and deciding.
+use std::ops::Range;
 use std::time::Duration;
 
 use kvarter_actors::READINGS_HEARD;
@@ -10,7 +11,6 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::steering::Run;
 use super::{DRAIN_MAX, device};
 use crate::check::{Violation, Violations};
 
@@ -21,26 +21,28 @@ const HEARD: [(&str, &str, &str); 4] = [
     ("lighting", "traffic_flow_sensor", "intensity"),
     ("parking-guidance", "garage", "occupiedSpotNumber"),
 ];
+/// Apart from the copies, whose readings its services would count too.
+const DISTRICT: &str = "districts/drill-9999";
 /// The lighting service needs a lamp.
 const LAMP: &str = "luminaire";
 
-const READING_INTERVAL: Duration = Duration::from_millis(20);
+const READING_INTERVAL: Duration = Duration::from_millis(100);
 /// For all services together; each stores its count within seconds.
 const HEARD_MAX: Duration = Duration::from_secs(90);
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(super) struct Street {
     client: Client,
-    district: String,
     stop: CancellationToken,
-    devices: JoinSet<anyhow::Result<(&'static str, StreamTotals)>>,
+    /// Each with its service, and the range of that service's count that its readings make up.
+    devices: JoinSet<anyhow::Result<(String, Range<u64>)>>,
 }
 
 impl Street {
     /// Registers the devices, which report until [`Street::finish`].
-    pub(super) async fn open(client: &Client, run: &Run) -> anyhow::Result<Self> {
-        let (district, stop) = (format!("districts/{}street", run.prefix()), CancellationToken::new());
-        let name = |kind: &str| format!("{district}/devices/{}", kind.replace('_', "-"));
+    pub(super) async fn open(client: &Client) -> anyhow::Result<Self> {
+        let stop = CancellationToken::new();
+        let name = |kind: &str| format!("{DISTRICT}/devices/{}", kind.replace('_', "-"));
         let kinds = HEARD.map(|(_, kind, _)| kind).into_iter().chain([LAMP]);
         register(client, kinds.map(|kind| device(&name(kind), kind)).collect()).await?;
         let mut devices = JoinSet::new();
@@ -49,10 +51,13 @@ impl Street {
             let number = known.iter().find(|known| known.name == attribute).map_or(0, |known| known.number);
             // One stream each, so that totals are for one attribute.
             let (stream, events, _) = open_attached(client, GatewayOptions::default(), &[name(kind)]).await?;
+            let service = format!("{DISTRICT}/devices/{service}");
+            // The service may remain from the drill before.
+            let before = heard(client, &service).await?;
             let reporting = report(stream, events, number, stop.clone());
-            devices.spawn(async move { Ok((service, reporting.await?)) });
+            devices.spawn(async move { Ok((service, before..before + reporting.await?.stored)) });
         }
-        Ok(Self { client: client.clone(), district, stop, devices })
+        Ok(Self { client: client.clone(), stop, devices })
     }
 
     /// Returns how many readings were stored for services, and reports services that processed more or fewer.
@@ -61,9 +66,12 @@ impl Street {
         let give_up = Instant::now() + HEARD_MAX;
         let (mut all, mut found) = (0, Violations::default());
         while let Some(reported) = self.devices.join_next().await {
-            let (service, StreamTotals { stored, .. }) = reported??;
-            let service = format!("{}/devices/{service}", self.district);
-            let heard = self.heard(&service, stored, give_up).await?;
+            let (service, counts) = reported??;
+            while heard(&self.client, &service).await? < counts.end && Instant::now() < give_up {
+                sleep(LOOK_INTERVAL).await;
+            }
+            let stored = counts.end - counts.start;
+            let heard = heard(&self.client, &service).await?.saturating_sub(counts.start);
             if heard != stored {
                 found.add(Violation::ServiceMiscounted { service, heard, stored });
             }
@@ -72,22 +80,16 @@ impl Street {
         found.require("services", "readings", all, 1);
         Ok((all, found))
     }
+}
 
-    /// The readings that `service` has processed, once they reach `stored`, or at `give_up`.
-    async fn heard(&self, service: &str, stored: u64, give_up: Instant) -> anyhow::Result<u64> {
-        loop {
-            let twin = self.client.twin(&service.parse()?, Duration::ZERO).await?.twin.unwrap_or_default();
-            let heard = twin.reported.into_iter().find(|reported| reported.attribute == READINGS_HEARD);
-            let heard = match heard.and_then(|heard| heard.value?.kind) {
-                Some(value::Kind::Integer(heard)) => heard.unsigned_abs(),
-                _ => 0,
-            };
-            if heard >= stored || Instant::now() >= give_up {
-                return Ok(heard);
-            }
-            sleep(LOOK_INTERVAL).await;
-        }
-    }
+/// The readings that `service` has processed.
+async fn heard(client: &Client, service: &str) -> anyhow::Result<u64> {
+    let twin = kvarter_kit::or_empty(client.twin(&service.parse()?, Duration::ZERO).await)?.twin.unwrap_or_default();
+    let heard = twin.reported.into_iter().find(|reported| reported.attribute == READINGS_HEARD);
+    Ok(match heard.and_then(|heard| heard.value?.kind) {
+        Some(value::Kind::Integer(heard)) => heard.unsigned_abs(),
+        _ => 0,
+    })
 }
 
 /// Reports an attribute until `stop`, never with the same value twice in a row.

@@ -8,15 +8,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_api::v1::{Fact, FeedMessage, Position, SubscribeRequest, fact, value};
-use kvarter_api::{ApiError, Client, ClientConfig, Subscription};
-use kvarter_bench::{LoadPlan, Turns};
+use kvarter_api::{ApiError, Client, Subscription};
+use kvarter_bench::{LoadPlan, TalliedAttributes, Tally, Turns};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
+use super::micros;
 use super::probe::EndMark;
 use super::steering::Run;
-use super::{RECOVERY_MAX, micros};
 use crate::check::{CommandAudit, FeedAudit, FeedPosition, Violation, Violations};
 
 /// If the feed has no reading of the drill's devices for this long, it does not reach its end, whatever else the city
@@ -37,9 +37,13 @@ enum Order {
     End(BTreeMap<u32, EndMark>),
 }
 
+#[derive(Default)]
 pub(super) struct Read {
     pub(super) feed: FeedAudit,
     pub(super) commands: CommandAudit,
+    /// By device.
+    pub(super) copies: BTreeMap<String, Tally>,
+    tallied: TalliedAttributes,
     followed: Vec<Arc<Turns>>,
     run: Run,
     /// How many more readings may occur a second time, if they are then marked as late.
@@ -50,8 +54,8 @@ pub(super) struct Read {
 
 impl Subscriber {
     /// Reads everything committed from now on; for commands, only those of `run`.
-    pub(super) async fn open(client: &Client, run: Run) -> anyhow::Result<Self> {
-        Self::begin(client, Read::new(run), SubscribeRequest::default()).await
+    pub(super) async fn open(client: &Client, run: Run, tallied: TalliedAttributes) -> anyhow::Result<Self> {
+        Self::begin(client, Read { tallied, ..Read::new(run) }, SubscribeRequest::default()).await
     }
 
     /// The same for readings from a broker, of which `late_repeats_max` may occur a second time, marked as late.
@@ -62,15 +66,13 @@ impl Subscriber {
 
     /// Reads again what `read` has read, from `begin` on.
     pub(super) async fn open_again(client: &Client, read: &Read, begin: Vec<Position>) -> anyhow::Result<Self> {
-        let mut again = Read::new(read.run.clone());
+        let mut again = Read { tallied: read.tallied.clone(), ..Read::new(read.run.clone()) };
         again.follow(read.followed.clone());
         Self::begin(client, again, SubscribeRequest { cursors: begin, ..SubscribeRequest::default() }).await
     }
 
     async fn begin(client: &Client, read: Read, request: SubscribeRequest) -> anyhow::Result<Self> {
-        // As patient as the drill itself, so that an outage does not end the subscription.
-        let config = ClientConfig { resume_deadline: RECOVERY_MAX, ..client.config().clone() };
-        let subscription = Client::connect(config).await?.subscribe(request).await?;
+        let subscription = client.separate().subscribe(request).await?;
         let begin = subscription.cursors();
         let (orders, orders_rx) = mpsc::channel(1);
         let mut reading = JoinSet::new();
@@ -98,8 +100,7 @@ impl Subscriber {
 
 impl Read {
     fn new(run: Run) -> Self {
-        let (feed, commands) = (FeedAudit::default(), CommandAudit::default());
-        Self { feed, commands, followed: Vec::new(), run, late_repeats_left: 0, failure: None }
+        Self { run, ..Self::default() }
     }
 
     /// A violation if the subscription failed.
@@ -181,6 +182,13 @@ impl Read {
         }
         self.feed.fact(shard, at);
         match &fact.fact {
+            Some(fact::Fact::AttributeReported(reported))
+                if self.tallied.contains(&fact.device, &reported.attribute) =>
+            {
+                let observed_us = reported.observe_time.as_ref().map_or(0, micros);
+                self.copies.entry(fact.device.clone()).or_default().add(&reported.attribute, observed_us);
+                true
+            }
             Some(fact::Fact::AttributeReported(reported)) if reported.attribute == LoadPlan::ATTRIBUTE => {
                 let Some(observed) = reported.observe_time else { return false };
                 if reported.late && self.late_repeats_left > 0 && self.feed.has_shown(&fact.device, micros(&observed)) {

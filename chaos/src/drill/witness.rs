@@ -2,20 +2,18 @@
 use std::fmt;
 use std::time::Duration;
 
+use anyhow::Context as _;
 use kvarter_api::{ApiError, Client, DeviceName};
-use kvarter_bench::LoadPlan;
 use kvarter_simulator::{register, setting};
 use serde::Serialize;
-use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::health::Health;
-use super::probe::Probe;
-use super::report::DrillReport;
-use super::subscriber::Subscriber;
-use super::trial::{Findings, try_under_load};
-use super::{RECOVERY_MAX, device, wait_until_loaded};
+use super::probe::district_by_shard;
+use super::report::{DrillReport, millis};
+use super::{Context, Findings, RECOVERY_MAX, Trial, Workload, device, summary};
+use crate::target::Target;
 
 const CALL_PAUSE: Duration = Duration::from_millis(50);
 /// A call that is safe to repeat counts as failed after this time without an answer. Gateway streams have the same
@@ -36,7 +34,7 @@ pub(crate) struct Calls {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(crate) struct WitnessReport {
-    /// Longest time from a reading to its acknowledgement; each shard received one every 20 ms.
+    /// Longest time in which a reading waited, and its shard acknowledged none.
     longest_wait_ms: u64,
     slowest_shard: u32,
     calls: Calls,
@@ -62,23 +60,29 @@ impl fmt::Display for WitnessReport {
 }
 
 /// Runs the cluster under `load` until `end`, by which all faults must be repaired, then runs the checkers.
-pub(crate) async fn witness(client: &Client, load: LoadPlan, end: &CancellationToken) -> anyhow::Result<WitnessReport> {
-    let health = Health::now(client).await?;
-    let mut seen = WitnessReport::default();
-    let watching =
-        async |probe: &mut Probe, mut acknowledged: watch::Receiver<u64>, _: &Subscriber, _: &mut Findings| {
-            let callers = callers(client, &probe.districts()).await?;
-            wait_until_loaded(&mut acknowledged).await?;
+pub(crate) async fn witness(
+    target: &Target,
+    load: &Workload,
+    end: &CancellationToken,
+) -> anyhow::Result<WitnessReport> {
+    let preparing = Box::pin(Trial::prepare(target, load, Duration::ZERO));
+    let trial = end.run_until_cancelled(preparing).await.context("ended before the start")??;
+    let callers = callers(&target.client, &Vec::from_iter(district_by_shard(&trial.districts).into_values())).await?;
+    let mut calls = Calls::default();
+    let watching = async |ctx: Context<'_>| {
+        let watched = async {
+            ctx.wait_until_loaded().await?;
             tracing::info!("faults may begin");
-            let (waited, calls) = tokio::join!(probe.watch(end), call(client, &callers, end));
-            let (shard, waited) = waited?;
-            seen.longest_wait_ms = u64::try_from(waited.as_millis()).unwrap_or(u64::MAX);
-            (seen.slowest_shard, seen.calls) = (shard, calls);
-            Health::now(client).await?.wait_until_whole(RECOVERY_MAX).await.map(drop)
+            calls = call(ctx.client, &callers, end).await;
+            Health::now(ctx.client).await?.wait_until_whole(RECOVERY_MAX).await
         };
-    let trial = Box::pin(try_under_load(client, &health, load, Duration::ZERO, watching)).await?;
-    seen.report = DrillReport::new(0, Vec::new(), trial);
-    Ok(seen)
+        Findings { incomplete: watched.await.err().map(|error| format!("{error:#}")), ..Findings::default() }
+    };
+    let result = Box::pin(trial.run(watching)).await;
+    let longest = summary::longest(&result.waits).map(|(shard, wait)| (shard, millis(wait.duration())));
+    let (slowest_shard, longest_wait_ms) = longest.unwrap_or_default();
+    let report = DrillReport { outage_worst_ms: longest_wait_ms, ..summary::released(0, result) };
+    Ok(WitnessReport { longest_wait_ms, slowest_shard, calls, report })
 }
 
 /// A device in each district.

@@ -4,9 +4,10 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use anyhow::Context;
 use kvarter_local::NodeProcess;
 
-use super::{has_setting, on, remove_if_there};
+use super::{Launcher, has_setting, on, remove_if_there};
 
 /// Where distributions install the library for multi-threaded programs.
 const LIBRARY_DIRS: [&str; 4] = [
@@ -44,13 +45,23 @@ impl Clocks {
         Self { data: data.to_owned() }
     }
 
-    /// The library that reads the files, if the host has it.
-    pub(super) fn library() -> Option<PathBuf> {
-        LIBRARY_DIRS.iter().map(|dir| Path::new(dir).join(LIBRARY)).find(|place| place.is_file())
+    /// Why this host cannot give each node its own clock; `None` if it can.
+    pub(crate) fn host_unable() -> Option<String> {
+        Self::library().err().map(|missing| missing.to_string())
     }
 
-    /// Creates the files of nodes 1 to `nodes`, with correct clocks.
-    pub(super) fn make(&self, nodes: u64) -> anyhow::Result<()> {
+    fn library() -> anyhow::Result<PathBuf> {
+        let found = LIBRARY_DIRS.iter().map(|dir| Path::new(dir).join(LIBRARY)).find(|place| place.is_file());
+        found.context("libfaketime (Debian's package faketime) is not installed")
+    }
+
+    /// Creates the files of nodes 1 to `nodes` with correct clocks, and has the nodes read them.
+    pub(crate) fn make(&self, nodes: u64, launcher: &mut Launcher) -> anyhow::Result<()> {
+        let library = Self::library()?;
+        launcher.set(|_| format!("LD_PRELOAD={}", library.display()));
+        launcher.set(|node| format!("FAKETIME_TIMESTAMP_FILE={}", self.file(node).display()));
+        launcher.set(|_| "FAKETIME_CACHE_DURATION=1".to_owned());
+        launcher.set(|_| "FAKETIME_DONT_FAKE_MONOTONIC=1".to_owned());
         (1..=nodes).try_for_each(|node| self.set(node, ClockShift::default()))
     }
 
@@ -73,11 +84,6 @@ impl Clocks {
         let maps = std::fs::read_to_string(format!("/proc/{}/maps", node.pid)).unwrap_or_default();
         let file = self.data.canonicalize().unwrap_or_else(|_gone| self.data.clone()).join(file_name(node.id));
         has_setting(node, &format!("FAKETIME_TIMESTAMP_FILE={}", file.display())) && maps.contains(LIBRARY)
-    }
-
-    /// The file of node `$node`, as a pattern for a shell.
-    pub(super) fn file_pattern(data: &Path) -> String {
-        data.join("node$node.clock").display().to_string()
     }
 
     fn file(&self, node: u64) -> PathBuf {

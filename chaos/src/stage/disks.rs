@@ -56,7 +56,7 @@ impl Disks {
 
     /// Creates and mounts missing disks of nodes 1 to `nodes`. A disk of `bytes_max` only takes up the space that is
     /// written.
-    pub(super) async fn make(&self, nodes: u64, bytes_max: u64) -> anyhow::Result<()> {
+    pub(crate) async fn make(&self, nodes: u64, bytes_max: u64) -> anyhow::Result<()> {
         for node in 1..=nodes {
             let (image, directory) = (self.image(node), self.directory(node));
             on(&directory, std::fs::create_dir_all(&directory))?;
@@ -75,7 +75,7 @@ impl Disks {
     }
 
     /// Unmounts and deletes all disks with their content, whoever created them.
-    pub(super) async fn remove(&self) -> anyhow::Result<()> {
+    pub(crate) async fn remove(&self) -> anyhow::Result<()> {
         for node in self.nodes()? {
             if self.is_mounted(node)? {
                 self.unmount(node).await?;

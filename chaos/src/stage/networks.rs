@@ -121,12 +121,12 @@ impl Networks {
     /// Whether the process of `node` is in its own network.
     pub(crate) fn has(node: &NodeProcess) -> bool {
         let inode = |file: String| std::fs::metadata(file).ok().map(|metadata| metadata.ino());
-        let own = inode(Self::namespace_file(&node.id.to_string()));
+        let own = inode(Self::namespace_file(node.id));
         own.is_some() && inode(format!("/proc/{}/ns/net", node.pid)) == own
     }
 
-    /// The file for entering a node's namespace; `node` is a number, or a script's variable.
-    pub(super) fn namespace_file(node: &str) -> String {
+    /// The file for entering a node's namespace.
+    pub(super) fn namespace_file(node: u64) -> String {
         format!("/run/netns/kvarter-{node}")
     }
 

@@ -7,7 +7,7 @@ const VARIABLE: &str = "KVARTER_NODE__DRILL__POISON_NUMBER";
 pub(crate) const POISON_NUMBER: f64 = 33.312_345;
 
 /// The environment variable that the launcher sets for a node.
-pub(super) fn setting() -> String {
+pub(crate) fn setting() -> String {
     format!("{VARIABLE}={POISON_NUMBER}")
 }
 

@@ -14,7 +14,7 @@ use tokio::process::Command;
 
 use super::disks::{BALLAST, Disks};
 use super::on;
-use crate::fault::Damage;
+use crate::damage::Damage;
 use crate::tool::run;
 
 /// The original content, in the node's directory.

@@ -21,9 +21,22 @@ use super::{Aftermath, Context};
 use crate::check::Violations;
 use crate::drill::health::Leaderships;
 
-/// A load with its own devices, in few districts, so that they can be created quickly on a busy cluster.
-fn load_plan(name: &str, devices: u32, readings_per_s: f64, gateways: u32, duration: Duration) -> LoadPlan {
-    LoadPlan { districts: 32, gateways, ..LoadPlan::new(name, devices, readings_per_s, duration) }
+/// A load with its own devices, in the drill's districts.
+fn load_plan(
+    ctx: Context<'_>,
+    name: &str,
+    devices: u32,
+    readings_per_s: f64,
+    gateways: u32,
+    duration: Duration,
+) -> LoadPlan {
+    let districts = u32::try_from(ctx.districts.len()).expect("drill districts are few");
+    LoadPlan {
+        districts,
+        gateways,
+        device_prefix: name.to_owned(),
+        ..LoadPlan::new("drill", devices, readings_per_s, duration)
+    }
 }
 
 /// Runs an assault, and checks that every node's process has survived it.
@@ -31,7 +44,7 @@ async fn unharmed(
     ctx: Context<'_>,
     assault: impl Future<Output = anyhow::Result<Aftermath>>,
 ) -> anyhow::Result<Aftermath> {
-    let before = ctx.fleet.nodes()?;
+    let before = ctx.fleet().nodes()?;
     let mut aftermath = assault.await?;
     ctx.judge_unharmed(&before, &mut aftermath.violations)?;
     Ok(aftermath)
@@ -40,7 +53,7 @@ async fn unharmed(
 impl Context<'_> {
     /// Checks that none of the processes `before` has ended or was restarted.
     pub(super) fn judge_unharmed(self, before: &[NodeProcess], violations: &mut Violations) -> anyhow::Result<()> {
-        let now = self.fleet.nodes()?;
+        let now = self.fleet().nodes()?;
         for node in before.iter().filter(|node| !now.contains(node) || !node.exists()) {
             violations.broken(format!("process {} of node {} has ended", node.pid, node.id));
         }
@@ -50,7 +63,7 @@ impl Context<'_> {
     /// Memory of each node without file pages, in bytes.
     fn memory(self) -> anyhow::Result<Vec<(u64, u64)>> {
         let of_node = |node: NodeProcess| Ok((node.id, Usage::of(node.pid)?.anonymous_bytes));
-        self.fleet.nodes()?.into_iter().map(of_node).collect()
+        self.fleet().nodes()?.into_iter().map(of_node).collect()
     }
 
     /// Checks that every shard has the same leader and term as `before`.

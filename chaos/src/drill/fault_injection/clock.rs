@@ -6,11 +6,11 @@ use anyhow::{Context, ensure};
 use async_trait::async_trait;
 use kvarter_api::Client;
 use kvarter_kit::calendar::Calendar;
-use kvarter_local::{Fleet, NodeProcess};
+use kvarter_local::NodeProcess;
 use kvarter_simulator::wall_clock;
 use tokio::time::{Instant, sleep_until};
 
-use super::{Aftermath, Fault, FaultInjection, lacking};
+use super::{Aftermath, Fault, FaultInjection};
 use crate::drill::health::until;
 use crate::journal::Undo;
 use crate::stage::{ClockShift, Clocks};
@@ -28,28 +28,22 @@ pub(crate) struct WrongClock;
 
 #[async_trait(?Send)]
 impl Fault for WrongClock {
-    fn unable(&self, fleet: &Fleet) -> anyhow::Result<Option<String>> {
-        lacking(fleet, "clock", |node| Clocks::of(fleet.data_dir()).is_read_by(node))
-    }
-
-    fn undos(&self, _round: u32, node: &NodeProcess) -> Vec<Undo> {
-        vec![Undo::SetClock { node: node.id }]
-    }
-
     async fn begin(&self, injection: &FaultInjection<'_>) -> anyhow::Result<()> {
+        injection.note_each(|node| Undo::SetClock { node })?;
         // The effect begins later than the call, and measurements start with the effect.
-        set_clocks(injection, ClockFault::of_round(injection.round).first()).await
+        set_clocks(injection, ClockFault::of_round(injection.step.round).first()).await
     }
 
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
-        match ClockFault::of_round(injection.round) {
+        injection.saw(format!("its clock was {}", ClockFault::of_round(injection.step.round).first()));
+        match ClockFault::of_round(injection.step.round) {
             ClockFault::Off(shift) => {
-                let aftermath = injection.taken_over().await?;
+                let aftermath = injection.taken_over().await;
                 prove_clocks(injection, shift).await?;
                 Ok(aftermath)
             }
             ClockFault::Jumping => {
-                jump_until(injection, Instant::now() + injection.drill.time).await?;
+                jump_until(injection, Instant::now() + injection.step.duration).await?;
                 Ok(Aftermath::default())
             }
         }
@@ -85,7 +79,7 @@ impl ClockFault {
 
 /// Sets the clocks of the affected nodes, and returns once each reports the new time.
 async fn set_clocks(injection: &FaultInjection<'_>, shift: ClockShift) -> anyhow::Result<()> {
-    let clocks = Clocks::of(injection.ctx.fleet.data_dir());
+    let clocks = Clocks::of(injection.ctx.fleet().data_dir());
     injection.struck.iter().try_for_each(|node| clocks.set(node.id, shift))?;
     prove_clocks(injection, shift).await
 }
@@ -103,7 +97,7 @@ async fn prove_clocks(injection: &FaultInjection<'_>, shift: ClockShift) -> anyh
 }
 
 async fn jump_until(injection: &FaultInjection<'_>, end: Instant) -> anyhow::Result<()> {
-    let mut shift = ClockFault::of_round(injection.round).first();
+    let mut shift = ClockFault::of_round(injection.step.round).first();
     let mut next = Instant::now() + JUMP_INTERVAL;
     while next < end {
         sleep_until(next).await;

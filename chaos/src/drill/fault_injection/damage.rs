@@ -7,9 +7,9 @@ use async_trait::async_trait;
 use kvarter_local::NodeProcess;
 
 use super::{Aftermath, Fault, FaultInjection};
+use crate::damage::Damage;
 use crate::drill::RECOVERY_MAX;
 use crate::drill::health::until;
-use crate::fault::Damage;
 use crate::journal::Undo;
 use crate::stage::DiskSwap;
 
@@ -22,15 +22,12 @@ pub(crate) struct DamagedDisk;
 
 #[async_trait(?Send)]
 impl Fault for DamagedDisk {
-    fn undos(&self, round: u32, node: &NodeProcess) -> Vec<Undo> {
-        let node = node.id;
-        vec![if Damage::of_round(round).is_refused() { Undo::SwapBack { node } } else { Undo::KeepSwapped { node } }]
-    }
-
     /// Kills the affected nodes once a replacement for each disk is available.
     async fn begin(&self, injection: &FaultInjection<'_>) -> anyhow::Result<()> {
+        let is_refused = Damage::of_round(injection.step.round).is_refused();
+        injection.note_each(|node| if is_refused { Undo::SwapBack { node } } else { Undo::KeepSwapped { node } })?;
         for node in &injection.struck {
-            if Damage::of_round(injection.round) == Damage::ForeignDisk {
+            if Damage::of_round(injection.step.round) == Damage::ForeignDisk {
                 injection.swap(node.id).form_foreign(node).await?;
             }
         }
@@ -40,13 +37,13 @@ impl Fault for DamagedDisk {
     /// Replaces the disks of the killed nodes before their supervisor restarts them, and waits for the required
     /// outcome.
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
-        let damage = Damage::of_round(injection.round);
+        let damage = Damage::of_round(injection.step.round);
         injection.wait_until_gone().await?;
         for node in &injection.struck {
             injection.swap(node.id).swap(damage)?;
             injection.require_down(node)?;
-            tracing::info!(node = node.id, %damage, "the node finds another disk");
         }
+        injection.saw(format!("it was killed, and got {damage}"));
         let mut aftermath = Aftermath::default();
         for node in &injection.struck {
             let successor = injection.successor(node).await?;
@@ -66,7 +63,7 @@ impl FaultInjection<'_> {
     pub(super) async fn successor(&self, node: &NodeProcess) -> anyhow::Result<NodeProcess> {
         let look = async || {
             ensure!(self.has_successor(node), "node {} did not start again", node.id);
-            Ok(self.ctx.fleet.node(node.id)?)
+            Ok(self.ctx.fleet().node(node.id)?)
         };
         until(RECOVERY_MAX, look).await
     }
@@ -77,15 +74,15 @@ impl FaultInjection<'_> {
         let mut was_reached = false;
         let look = async || {
             let has_ended = !process.exists() || self.has_successor(process);
-            was_reached |= !has_ended && self.ctx.health.is_reached(id).await?;
+            was_reached |= !has_ended && self.ctx.health.is_reached(id).await;
             ensure!(has_ended, "node {id} should have exited, but did not");
             Ok(())
         };
         until(END_MAX, look).await?;
         if was_reached {
-            aftermath.violations.broken(format!("node {id} was admitted with {}", Damage::of_round(self.round)));
+            aftermath.violations.broken(format!("node {id} was admitted with {}", Damage::of_round(self.step.round)));
         }
-        let log = std::fs::read_to_string(self.ctx.fleet.node_log(id));
+        let log = std::fs::read_to_string(self.ctx.fleet().node_log(id));
         aftermath.said = log.ok().as_deref().and_then(last_line);
         if aftermath.said.is_none() {
             aftermath.violations.broken(format!("node {id} exited without an error message"));
@@ -94,7 +91,7 @@ impl FaultInjection<'_> {
     }
 
     fn swap(&self, node: u64) -> DiskSwap {
-        DiskSwap::of(self.ctx.fleet.data_dir(), node)
+        DiskSwap::of(self.ctx.fleet().data_dir(), node)
     }
 }
 

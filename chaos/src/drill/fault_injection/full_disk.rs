@@ -6,11 +6,11 @@ use anyhow::ensure;
 use async_trait::async_trait;
 use kvarter_api::v1::ErrorReason;
 use kvarter_api::{ApiError, Client, ClientConfig};
-use kvarter_local::{Fleet, NodeProcess};
+use kvarter_local::NodeProcess;
 use kvarter_simulator::wall_clock;
 use tokio::time::{Instant, sleep_until};
 
-use super::{Aftermath, Fault, FaultInjection, lacking_disk};
+use super::{Aftermath, Fault, FaultInjection};
 use crate::drill::{RECOVERY_MAX, device};
 use crate::journal::Undo;
 use crate::stage::{Filler, Room};
@@ -24,15 +24,8 @@ pub(crate) struct FullDisk;
 
 #[async_trait(?Send)]
 impl Fault for FullDisk {
-    fn unable(&self, fleet: &Fleet) -> anyhow::Result<Option<String>> {
-        lacking_disk(fleet)
-    }
-
-    fn undos(&self, _round: u32, node: &NodeProcess) -> Vec<Undo> {
-        vec![Undo::Empty { node: node.id }]
-    }
-
     async fn begin(&self, injection: &FaultInjection<'_>) -> anyhow::Result<()> {
+        injection.note_each(|node| Undo::Empty { node })?;
         injection.struck.iter().try_for_each(|node| match injection.room() {
             Room::Little => injection.filler(node).fill(Room::Little),
             // After the process has ended, because it would recreate its ballast.
@@ -44,20 +37,21 @@ impl Fault for FullDisk {
         let begin = Instant::now();
         let aftermath = match (injection.room(), injection.struck.as_slice()) {
             (Room::Nothing, [node]) => injection.outlast_without_room(node).await?,
-            (_, [_one]) => injection.taken_over().await?,
+            (_, [_one]) => injection.taken_over().await,
             (_, all) => {
                 sleep_until(begin + NOTICED_WITHIN).await;
                 let mut aftermath = Aftermath::default();
                 for node in all {
                     injection.knock(node, &mut aftermath).await?;
                 }
-                sleep_until(begin + injection.drill.time).await;
+                sleep_until(begin + injection.step.duration).await;
                 aftermath
             }
         };
         for node in &injection.struck {
             ensure!(injection.filler(node).is_full()?, "the disk of node {} was filled, and has room", node.id);
         }
+        injection.saw("the disk was full");
         Ok(aftermath)
     }
 }
@@ -70,7 +64,7 @@ impl FaultInjection<'_> {
         self.require_down(node)?;
         let successor = self.successor(node).await?;
         self.ctx.health.wait_until_whole(RECOVERY_MAX).await?;
-        let mut aftermath = self.taken_over().await?;
+        let mut aftermath = self.taken_over().await;
         if self.filler(node).has_ballast() {
             aftermath.violations.broken(format!("node {} kept its ballast on a disk without room", node.id));
         }
@@ -98,10 +92,10 @@ impl FaultInjection<'_> {
     }
 
     fn filler(&self, node: &NodeProcess) -> Filler {
-        Filler::of(self.ctx.fleet.data_dir(), node.id)
+        Filler::of(self.ctx.fleet().data_dir(), node.id)
     }
 
     fn room(&self) -> Room {
-        if self.struck.len() == 1 && self.round.is_multiple_of(2) { Room::Nothing } else { Room::Little }
+        if self.struck.len() == 1 && self.step.round.is_multiple_of(2) { Room::Nothing } else { Room::Little }
     }
 }

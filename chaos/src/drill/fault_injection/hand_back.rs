@@ -15,17 +15,21 @@ use anyhow::{Context as _, ensure};
 use async_trait::async_trait;
 use futures::future::try_join_all;
 use kvarter_api::DeviceName;
+use kvarter_local::NodeProcess;
 use kvarter_simulator::wall_clock;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use self::holds::{Hold, Holder};
 use self::modbus::{ModbusPlants, WATCHDOG};
 use self::plants::Plants;
-use super::{Aftermath, Fault, FaultInjection, Kill, Partition, Pause};
+use super::partition::Partition;
+use super::pause::Pause;
+use super::{Aftermath, Fault, FaultInjection};
 use crate::check::{Ending, HoldEnd, PlantHistory, PlantOrder, check_hand_back, check_watchdogs};
 use crate::drill::RECOVERY_MAX;
 use crate::drill::health::until;
 use crate::stage::CutOff;
+use crate::target::Need;
 
 /// From setting the holds that expire until the first holds end. Their pumps must be taken by then.
 const LEAD: Duration = Duration::from_secs(5);
@@ -93,12 +97,12 @@ struct Outage {
 #[async_trait(?Send)]
 impl Fault for HandBack {
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
-        let disturbance = Disturbance::of_round(injection.round);
+        let disturbance = Disturbance::of_round(injection.step.round);
         let district = district_of_victim(injection).await?;
         let run = format!("{:x}", wall_clock().as_millisecond());
         let begin = Instant::now();
         let mut modbus_holds = plan(&format!("{district}/devices/modbus-{run}"))?;
-        let mut modbus = ModbusPlants::prepare(injection.ctx.fleet, &run, &mut modbus_holds, begin).await?;
+        let mut modbus = ModbusPlants::prepare(injection.ctx.fleet(), &run, &mut modbus_holds, begin).await?;
         let mut holds = plan(&format!("{district}/devices/pump-{run}"))?;
         let names: Vec<_> = holds.iter().map(|hold| hold.pump.clone()).collect();
         let grpc_count = holds.len();
@@ -206,30 +210,29 @@ async fn disturb(
 ) -> anyhow::Result<Outage> {
     let mut outage = Outage { reachable: Instant::now(), dead: None };
     match disturbance {
-        Disturbance::LeaderKilled => strike(injection, &Kill).await?,
+        Disturbance::LeaderKilled => kill(injection, &injection.struck).await?,
         Disturbance::LeaderCutOff => {
             let partition = Partition(CutOff::Peers);
-            let has_stage = partition.unable(injection.ctx.fleet)?.is_none();
-            let fault: &dyn Fault = if has_stage { &partition } else { &Pause };
+            let has_links = injection.ctx.target.lacks(Need::Links).await?.is_none();
+            let fault: &dyn Fault = if has_links { &partition } else { &Pause };
             strike(injection, fault).await?;
         }
         Disturbance::GatewayCutOff => {
-            pumps.grpc.cut_off(injection.drill.time).await;
+            pumps.grpc.cut_off(injection.step.duration).await;
             outage.reachable = Instant::now();
         }
         Disturbance::GatewayRestarted => {
             pumps.grpc.stop().await?;
             pumps.modbus.kill().await?;
             let killed = Instant::now();
-            sleep(injection.drill.time.max(WATCHDOG + WATCHDOG_MARGIN)).await;
+            sleep(injection.step.duration.max(WATCHDOG + WATCHDOG_MARGIN)).await;
             outage.dead = Some(killed..Instant::now());
             pumps.modbus.start()?;
             pumps.grpc.start().await?;
             outage.reachable = Instant::now();
         }
         Disturbance::AllKilled => {
-            let struck = injection.ctx.fleet.nodes()?;
-            strike(&FaultInjection { struck, ..*injection }, &Kill).await?;
+            kill(injection, &injection.ctx.fleet().nodes()?).await?;
             injection.ctx.health.wait_until_whole(RECOVERY_MAX).await?;
             outage.reachable = Instant::now();
         }
@@ -239,10 +242,15 @@ async fn disturb(
 
 /// Causes the fault of another drill, and undoes it.
 async fn strike(injection: &FaultInjection<'_>, fault: &dyn Fault) -> anyhow::Result<()> {
-    injection.journal().note(injection.struck.iter().flat_map(|node| fault.undos(injection.round, node)))?;
     fault.begin(injection).await?;
     fault.outlast(injection).await?;
-    injection.journal().heal().await.map(drop)
+    injection.undo().await
+}
+
+/// `processes` includes those of the victims.
+async fn kill(injection: &FaultInjection<'_>, processes: &[NodeProcess]) -> anyhow::Result<()> {
+    processes.iter().try_for_each(NodeProcess::kill)?;
+    injection.wait_until_gone().await
 }
 
 /// From the earliest time at which a hold may have ended.

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use async_trait::async_trait;
-use kvarter_local::{Fleet, NodeProcess};
+use kvarter_local::NodeProcess;
 use tokio::time::sleep;
 
-use super::{Aftermath, Fault, FaultInjection, lacking_disk};
+use super::{Aftermath, Fault, FaultInjection};
 use crate::journal::Undo;
 
 /// The system itself releases a disk that hangs this much longer than it should.
@@ -18,24 +18,18 @@ pub(crate) struct HungDisk;
 
 #[async_trait(?Send)]
 impl Fault for HungDisk {
-    fn unable(&self, fleet: &Fleet) -> anyhow::Result<Option<String>> {
-        lacking_disk(fleet)
-    }
-
-    fn undos(&self, _round: u32, node: &NodeProcess) -> Vec<Undo> {
-        vec![Undo::Thaw { node: node.id }]
-    }
-
     async fn begin(&self, injection: &FaultInjection<'_>) -> anyhow::Result<()> {
+        injection.note_each(|node| Undo::Thaw { node })?;
         for node in &injection.struck {
-            injection.disks().freeze_for(node.id, injection.drill.time + FREEZE_SLACK).await?;
+            injection.disks().freeze_for(node.id, injection.step.duration + FREEZE_SLACK).await?;
         }
         Ok(())
     }
 
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
         prove_frozen(injection).await?;
-        sleep(injection.drill.time).await;
+        injection.saw("a write to the disk hung");
+        sleep(injection.step.duration).await;
         // It must still hang at the end.
         prove_frozen(injection).await?;
         Ok(Aftermath::default())

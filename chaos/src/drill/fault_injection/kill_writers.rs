@@ -4,15 +4,16 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use kvarter_bench::{Ledger, LoadPlan, Rounds};
+use kvarter_local::NodeProcess;
 use kvarter_simulator::register;
 use tokio::time::timeout;
 
-use super::{Aftermath, Context, Fault, FaultInjection, Kill};
+use super::{Aftermath, Context, Fault, FaultInjection};
 use crate::drill::{RECOVERY_MAX, device};
 
 /// Clients for each node, one after the other.
 const WRITERS: u32 = 5;
-/// Devices of each, in as many districts.
+/// Devices of each.
 const DEVICES: u32 = 32;
 /// Acknowledged readings before a client ends.
 const ACKNOWLEDGED_MIN: u64 = 2_000;
@@ -29,14 +30,16 @@ impl Fault for KillWriters {
     }
 
     async fn begin(&self, injection: &FaultInjection<'_>) -> anyhow::Result<()> {
-        Kill.begin(injection).await
+        Ok(injection.struck.iter().try_for_each(NodeProcess::kill)?)
     }
 
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
-        let mut aftermath = Kill.outlast(injection).await?;
+        injection.wait_until_gone().await?;
+        injection.saw("the process ended");
+        let mut aftermath = Aftermath::default();
         let nodes: Vec<_> = injection.struck.iter().map(|node| node.id.to_string()).collect();
         for number in 1..=WRITERS {
-            let name = format!("writer-{}-{}-{number}", injection.round, nodes.join("-"));
+            let name = format!("writer-{}-{}-{}-{number}", injection.step.line, injection.step.round, nodes.join("-"));
             aftermath.ledgers.push(timeout(RECOVERY_MAX, write(injection.ctx, &name)).await??);
             aftermath.acts += 1;
         }
@@ -46,7 +49,7 @@ impl Fault for KillWriters {
 
 /// Reports until enough is acknowledged, then drops the connection with all that has no answer yet.
 async fn write(ctx: Context<'_>, name: &str) -> anyhow::Result<Ledger> {
-    let devices: Vec<_> = (0..DEVICES).map(|number| format!("districts/drill-{number}/devices/{name}")).collect();
+    let devices: Vec<_> = (0..DEVICES).map(|number| ctx.device_name(number, name)).collect();
     register(ctx.client, devices.iter().map(|name| device(name, LoadPlan::KIND)).collect()).await?;
     let (mut rounds, _) = Rounds::attach(ctx.client, devices).await?;
     ctx.subscriber.follow(vec![Arc::clone(rounds.ledger().turns())]).await;

@@ -1,36 +1,45 @@
-//! The network loses everything between a node and others for some time.
+//! Nothing passes between some nodes and the others: the runner's proxies hold it back, or the links of a stage are down.
 
 use async_trait::async_trait;
-use kvarter_local::{Fleet, NodeProcess};
 
-use super::{Aftermath, Fault, FaultInjection, lacking};
+use super::{Aftermath, Fault, FaultInjection};
 use crate::journal::Undo;
 use crate::stage::{CutOff, Networks};
+use crate::target::Impairment;
 
-/// Names those from whom the node is cut off.
+/// Names those from whom the nodes are cut off.
 #[derive(Debug)]
-pub(crate) struct Partition(pub(crate) CutOff);
+pub(super) struct Partition(pub(super) CutOff);
 
 #[async_trait(?Send)]
 impl Fault for Partition {
-    fn unable(&self, fleet: &Fleet) -> anyhow::Result<Option<String>> {
-        lacking(fleet, "network", Networks::has)
-    }
-
-    fn undos(&self, _round: u32, node: &NodeProcess) -> Vec<Undo> {
-        Networks::cables(node.id, self.0).into_iter().map(|cable| Undo::Plug { cable }).collect()
-    }
-
     async fn begin(&self, injection: &FaultInjection<'_>) -> anyhow::Result<()> {
-        for cable in injection.struck.iter().flat_map(|node| Networks::cables(node.id, self.0)) {
+        for cable in self.cables(injection) {
+            injection.note(Undo::Plug { cable: cable.clone() })?;
             Networks::pull(&cable).await?;
         }
         Ok(())
     }
 
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
-        let is_pulled = |node: &NodeProcess| Networks::cables(node.id, self.0).iter().all(|it| Networks::is_pulled(it));
-        injection.wait_until(is_pulled).await?;
-        injection.taken_over().await
+        let impaired =
+            injection.ctx.target.network.impair(Impairment::Partition(Vec::from_iter(injection.ids()), self.0));
+        let is_lost = async || injection.are_victims_down().then(|| "it became unreachable".to_owned());
+        let (aftermath, ()) = tokio::join!(injection.taken_over(), injection.watch(is_lost));
+        // Nobody notices a short one.
+        if impaired.hits() > 0 {
+            injection.saw(format!("{} packets were held back", impaired.hits()));
+        } else if self.cables(injection).iter().any(|cable| Networks::is_pulled(cable)) {
+            injection.saw("its links were down");
+        }
+        Ok(aftermath)
+    }
+}
+
+impl Partition {
+    /// None without a stage.
+    fn cables(&self, injection: &FaultInjection<'_>) -> Vec<String> {
+        let staged = injection.struck.iter().filter(|node| Networks::has(node));
+        staged.flat_map(|node| Networks::cables(node.id, self.0)).collect()
     }
 }

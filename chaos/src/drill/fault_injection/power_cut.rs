@@ -1,9 +1,9 @@
 //! The file system of a node's disk loses what was not synced, then the process is killed.
 
 use async_trait::async_trait;
-use kvarter_local::{Fleet, NodeProcess};
+use kvarter_local::NodeProcess;
 
-use super::{Aftermath, Fault, FaultInjection, lacking_disk};
+use super::{Aftermath, Fault, FaultInjection};
 use crate::journal::Undo;
 
 #[derive(Debug)]
@@ -11,15 +11,8 @@ pub(crate) struct PowerCut;
 
 #[async_trait(?Send)]
 impl Fault for PowerCut {
-    fn unable(&self, fleet: &Fleet) -> anyhow::Result<Option<String>> {
-        lacking_disk(fleet)
-    }
-
-    fn undos(&self, _round: u32, node: &NodeProcess) -> Vec<Undo> {
-        vec![Undo::PowerOn { node: node.id }]
-    }
-
     async fn begin(&self, injection: &FaultInjection<'_>) -> anyhow::Result<()> {
+        injection.note_each(|node| Undo::PowerOn { node })?;
         let victims: Vec<_> = injection.struck.iter().map(|node| node.id).collect();
         injection.disks().cut(&victims).await?;
         // A node whose disk fails exits on its own, perhaps before this.
@@ -29,6 +22,7 @@ impl Fault for PowerCut {
 
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
         injection.wait_until_gone().await?;
+        injection.saw("the disk and the process stopped");
         Ok(Aftermath::default())
     }
 

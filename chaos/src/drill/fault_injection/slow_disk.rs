@@ -1,7 +1,6 @@
 //! A node's disk accepts only a few writes per second for some time.
 
 use async_trait::async_trait;
-use kvarter_local::{Fleet, NodeProcess};
 use tokio::time::{Instant, sleep_until};
 
 use super::{Aftermath, Fault, FaultInjection};
@@ -13,15 +12,8 @@ pub(crate) struct SlowDisk;
 
 #[async_trait(?Send)]
 impl Fault for SlowDisk {
-    fn unable(&self, _fleet: &Fleet) -> anyhow::Result<Option<String>> {
-        Ok(Throttle::host_unable())
-    }
-
-    fn undos(&self, _round: u32, node: &NodeProcess) -> Vec<Undo> {
-        vec![Undo::Release { node: node.id }]
-    }
-
     async fn begin(&self, injection: &FaultInjection<'_>) -> anyhow::Result<()> {
+        injection.note_each(|node| Undo::Release { node })?;
         for node in &injection.struck {
             Throttle::of(node.id).slow(node, &injection.disks().directory(node.id))?;
         }
@@ -29,10 +21,11 @@ impl Fault for SlowDisk {
     }
 
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
-        let end = Instant::now() + injection.drill.time;
+        let end = Instant::now() + injection.step.duration;
         for node in &injection.struck {
             Throttle::of(node.id).prove(&injection.disks().directory(node.id)).await?;
         }
+        injection.saw("writes to the disk were slow");
         sleep_until(end).await;
         Ok(Aftermath::default())
     }

@@ -14,9 +14,9 @@ use crate::check::{RegisterHistory, RegisterRead, RegisterWrite, WriteOutcome};
 const WRITE_PAUSE: Duration = Duration::from_millis(200);
 const READ_PAUSE: Duration = Duration::from_millis(100);
 /// Degrees between two values.
-const STEP: f64 = 0.001;
-/// Limited by the attribute's maximum.
-const VALUES_MAX: u64 = 24_000;
+const STEP: f64 = 0.000_1;
+/// Limited by the attribute's maximum, and more than the longest drill writes.
+const VALUES_MAX: u64 = 240_000;
 
 pub(super) struct Register {
     pub(super) client: Client,

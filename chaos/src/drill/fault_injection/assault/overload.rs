@@ -65,21 +65,21 @@ pub(crate) struct Overload;
 #[async_trait(?Send)]
 impl Fault for Overload {
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
-        unharmed(injection.ctx, flood(injection.ctx, factor_of_round(injection.round))).await
+        unharmed(injection.ctx, flood(injection.ctx, factor_of_round(injection.step.round))).await
     }
 }
 
 async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<Aftermath> {
     let leaders = ctx.health.leaderships().await?;
     register(ctx.client, vec![device(WISHED, "building")]).await?;
-    let capacity = find_capacity(ctx.client, factor).await?;
+    let capacity = find_capacity(ctx, factor).await?;
     // At this point the node holds all that it keeps of its log in memory, even if it was started just before.
     let at_capacity = ctx.memory()?;
 
     let stop = CancellationToken::new();
     let asked = capacity * f64::from(factor);
     // Before the flood, which would crowd out the registration.
-    let load = Load::prepare(ctx.client, load_plan("flood", DEVICES, asked, LANES * factor.min(4), FLOOD)).await?;
+    let load = Load::prepare(ctx.client, load_plan(ctx, "flood", DEVICES, asked, LANES * factor.min(4), FLOOD)).await?;
     let callers = call_in_flood(ctx.client.config(), factor, &stop).await?;
     let flooding = async {
         let flooded = send(load, FLOOD).await;
@@ -133,10 +133,10 @@ async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<Aftermath> {
 }
 
 /// Successful readings per second during the flood of calls.
-async fn find_capacity(client: &Client, factor: u32) -> anyhow::Result<f64> {
+async fn find_capacity(ctx: Context<'_>, factor: u32) -> anyhow::Result<f64> {
     let stop = CancellationToken::new();
-    let load = Load::prepare(client, load_plan("flood", DEVICES, ENDLESS_PER_S, LANES, SEARCH)).await?;
-    let callers = call_in_flood(client.config(), factor, &stop).await?;
+    let load = Load::prepare(ctx.client, load_plan(ctx, "flood", DEVICES, ENDLESS_PER_S, LANES, SEARCH)).await?;
+    let callers = call_in_flood(ctx.client.config(), factor, &stop).await?;
     let found = send(load, SEARCH).await;
     stop.cancel();
     callers.join_all().await;

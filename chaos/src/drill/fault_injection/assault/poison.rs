@@ -15,7 +15,6 @@ use anyhow::{Context as _, bail, ensure};
 use async_trait::async_trait;
 use kvarter_api::v1::{CommandState, Reading, ReadingOutcome, reading, value};
 use kvarter_api::{Client, DeviceName, GatewayEvent, GatewayEvents, GatewayOptions, GatewayStream};
-use kvarter_local::Fleet;
 use kvarter_simulator::{open_attached, register, wall_clock};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -23,11 +22,10 @@ use tokio_util::sync::CancellationToken;
 use super::{Aftermath, Context, unharmed};
 use crate::check::{IssuedCommand, Violations};
 use crate::drill::device;
-use crate::drill::fault_injection::{Fault, FaultInjection, lacking};
+use crate::drill::fault_injection::{Fault, FaultInjection};
 use crate::drill::health::until;
 use crate::drill::steering::{Manner, Operator, Run, Steering};
 use crate::stage::POISON_NUMBER;
-use crate::stage::can_be_poisoned;
 use neighbours::{Sensors, judge_waits};
 pub(crate) use supervision::Panics;
 
@@ -49,10 +47,6 @@ pub(crate) struct Poison;
 
 #[async_trait(?Send)]
 impl Fault for Poison {
-    fn unable(&self, fleet: &Fleet) -> anyhow::Result<Option<String>> {
-        lacking(fleet, "`drill.poison_number`", can_be_poisoned)
-    }
-
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
         unharmed(injection.ctx, Box::pin(administer(injection.ctx))).await
     }

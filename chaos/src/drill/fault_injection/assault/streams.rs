@@ -7,6 +7,7 @@ mod idlers;
 
 use std::time::Duration;
 
+use anyhow::Context as _;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::future::try_join_all;
@@ -28,7 +29,7 @@ use crate::drill::RECOVERY_MAX;
 use crate::drill::fault_injection::wire::{self, CONNECT};
 use crate::drill::fault_injection::{Fault, FaultInjection};
 use crate::drill::proxy::Proxy;
-use crate::fault::Victims;
+use crate::script::busiest_leader;
 
 /// How long gateways send over connections that are cut repeatedly.
 const CUTTING: Duration = Duration::from_secs(12);
@@ -81,11 +82,9 @@ async fn lose_connections(ctx: Context<'_>, aftermath: &mut Aftermath) -> anyhow
     let proxies = try_join_all(config.endpoints.iter().map(|address| Proxy::open(address.clone()))).await?;
     let endpoints = proxies.iter().map(|proxy| proxy.address().to_owned()).collect();
     let gateway = Client::connect(ClientConfig { endpoints, ..config.clone() }).await?;
-    let load = Load::prepare(&gateway, load_plan("cut", DEVICES, READINGS_PER_S, LANES, CUTTING)).await?;
+    let load = Load::prepare(&gateway, load_plan(ctx, "cut", DEVICES, READINGS_PER_S, LANES, CUTTING)).await?;
     ctx.subscriber.follow(load.turns()).await;
-    let leaders = ctx.health.leaders().await?;
-    let nodes: Vec<u64> = ctx.fleet.nodes()?.iter().map(|node| node.id).collect();
-    let victim = Victims::BusiestLeader.choose(0, &nodes, &leaders);
+    let victim = busiest_leader(&ctx.health.leaders().await?).context("no shard has a leader")?;
     let cutting = async {
         let begin = Instant::now();
         let (mut cuts, mut is_dead) = (0_u64, false);
@@ -95,9 +94,7 @@ async fn lose_connections(ctx: Context<'_>, aftermath: &mut Aftermath) -> anyhow
             cuts += 1;
             if !is_dead && begin.elapsed() >= DEATH {
                 is_dead = true;
-                for node in &victim {
-                    ctx.fleet.kill(*node)?;
-                }
+                ctx.fleet().kill(victim)?;
             }
         }
         anyhow::Ok(cuts)

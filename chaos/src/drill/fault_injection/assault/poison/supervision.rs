@@ -15,11 +15,10 @@ use kvarter_api::v1::{
     ActorStatus, CommandState, DesiredValue, PatchDesiredRequest, Priority, Reading, Value, reading,
 };
 use kvarter_api::{Client, DeviceName, GatewayEvents, GatewayOptions, GatewayStream, TwinSelection};
-use kvarter_local::Fleet;
 use kvarter_simulator::{open_attached, register, wall_clock};
 use tokio::time::Instant;
 
-use super::{Aftermath, Context, DISTRICT, Poison, Poisoned, WHOLESOME, judge_ends, observe, unharmed};
+use super::{Aftermath, Context, DISTRICT, Poisoned, WHOLESOME, judge_ends, observe, unharmed};
 use crate::drill::device;
 use crate::drill::fault_injection::{Fault, FaultInjection};
 use crate::drill::health::until;
@@ -43,10 +42,6 @@ pub(crate) struct Panics;
 
 #[async_trait(?Send)]
 impl Fault for Panics {
-    fn unable(&self, fleet: &Fleet) -> anyhow::Result<Option<String>> {
-        Poison.unable(fleet)
-    }
-
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
         unharmed(injection.ctx, Box::pin(administer(injection.ctx))).await
     }

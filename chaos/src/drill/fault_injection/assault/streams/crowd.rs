@@ -23,7 +23,7 @@ const OPENING_MAX: usize = 200;
 const PATIENCE: Duration = Duration::from_secs(120);
 
 pub(super) async fn gather(ctx: Context<'_>, api: &[Channel]) -> anyhow::Result<Aftermath> {
-    let name = |number: u32| format!("districts/drill-{}/devices/crowd-{number}", number % LoadPlan::DISTRICTS);
+    let name = |number: u32| ctx.device_name(number, "crowd");
     let devices = (0..STREAMS).map(|number| device(&name(number), LoadPlan::KIND));
     register(ctx.client, devices.collect()).await?;
     let mut connections = Vec::new();

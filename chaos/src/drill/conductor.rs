@@ -1,0 +1,255 @@
+//! Starts each step of a timeline when it is due, and measures how long the cluster takes to recover from it.
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use anyhow::ensure;
+use futures::future::join_all;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, sleep_until};
+use tokio_util::sync::CancellationToken;
+
+use super::fault_injection::{Aftermath, FaultInjection, Reach};
+use super::health::until;
+use super::trial::CALM;
+use super::{Context, Drill, Findings, RECOVERY_MAX};
+use crate::remote::Node;
+use crate::report::{clock, span};
+use crate::script::{DURATION_MAX, Layout, Step};
+
+/// How long a step waits for its role to be filled, as during an election.
+const CHOICE_MAX: Duration = Duration::from_secs(5);
+const RECOVERY_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// Then the nodes that count for a recovery are chosen again, since another fault may have begun.
+const CATCH_UP_MAX: Duration = Duration::from_secs(2);
+
+pub(super) struct StepResult {
+    pub(super) title: String,
+    pub(super) line: usize,
+    pub(super) round: u32,
+    pub(super) victims: Vec<Node>,
+    pub(super) shards_led: usize,
+    pub(super) begin: Instant,
+    pub(super) end: Instant,
+    pub(super) recovered: Option<Instant>,
+    /// How it was seen to take effect.
+    pub(super) effect: Option<String>,
+    pub(super) aftermath: Aftermath,
+}
+
+/// A step that has begun, and from which the cluster has not recovered.
+struct Active {
+    disabled: BTreeSet<u64>,
+    is_undone: bool,
+    has_overlapped: bool,
+}
+
+struct Conductor<'a> {
+    drill: &'a Drill<'a>,
+    ctx: Context<'a>,
+    layout: &'a Layout,
+    /// Undoes all faults, and lets no further one begin.
+    stop: CancellationToken,
+    /// The indexes of the steps that are not over.
+    unfinished: watch::Sender<BTreeSet<usize>>,
+    active: RefCell<BTreeMap<usize, Active>>,
+    findings: RefCell<Findings>,
+}
+
+/// Returns when the script's time is over, all faults are undone, and the cluster has recovered or failed to.
+pub(super) async fn conduct(drill: &Drill<'_>, ctx: Context<'_>, layout: &Layout) -> Findings {
+    let conductor = Conductor {
+        drill,
+        ctx,
+        layout,
+        stop: CancellationToken::new(),
+        unfinished: watch::Sender::new((0..drill.steps.len()).collect()),
+        active: RefCell::default(),
+        findings: RefCell::default(),
+    };
+    ctx.say("the load begins");
+    tokio::select! {
+        () = conductor.run_timeline() => {}
+        _ = async { tokio::join!(ctx.show_status(), conductor.stop_early()) } => {}
+    }
+    let mut findings = conductor.findings.into_inner();
+    findings.steps.sort_by_key(|step| step.begin);
+    findings
+}
+
+impl Conductor<'_> {
+    async fn run_timeline(&self) {
+        let steps = self.drill.steps.iter().enumerate().map(async |(index, step)| {
+            if let Err(error) = self.run_step(index, step).await {
+                self.abandon(format!("The fault in line {} was not caused: {error:#}.", step.line));
+            }
+            self.unfinished.send_if_modified(|unfinished| unfinished.remove(&index));
+        });
+        join_all(steps).await;
+        let end = self.ctx.begin + self.drill.script.duration().unwrap_or_default();
+        // Also after an interrupt, since the checkers need some evidence.
+        sleep(CALM).await;
+        self.stop.run_until_cancelled(sleep_until(end)).await;
+    }
+
+    async fn stop_early(&self) {
+        let overdue = sleep_until(self.ctx.begin + DURATION_MAX + RECOVERY_MAX);
+        let cause = match self.drill.interrupt.run_until_cancelled(overdue).await {
+            Some(()) => "reached the longest duration of a drill",
+            None => "was interrupted",
+        };
+        self.abandon(format!("The run {cause} at {}.", clock(self.ctx.begin.elapsed().as_secs_f64())));
+    }
+
+    /// Ends the drill for a reason that is no failure of the cluster.
+    fn abandon(&self, reason: String) {
+        self.ctx.say(&reason);
+        let Findings { incomplete, notes, .. } = &mut *self.findings.borrow_mut();
+        match incomplete {
+            None => *incomplete = Some(reason),
+            Some(_first) => notes.push(reason),
+        }
+        self.stop.cancel();
+    }
+
+    fn fail(&self, violation: String) {
+        self.ctx.say(&violation);
+        self.findings.borrow_mut().availability.broken(violation);
+        self.stop.cancel();
+    }
+
+    async fn run_step(&self, index: usize, step: &Step<'_>) -> anyhow::Result<()> {
+        let choosing = async {
+            self.wait_until_due(index, step).await?;
+            until(CHOICE_MAX, async || self.choose(step)).await
+        };
+        let Some(victims) = self.stop.run_until_cancelled(choosing).await.transpose()? else { return Ok(()) };
+        let injection = FaultInjection::new(self.drill, step, self.ctx, victims)?;
+        self.activate(index, disabled(step, &injection.victims));
+        let mut result = Box::pin(self.inject(injection)).await;
+        self.active.borrow_mut().entry(index).and_modify(|active| active.is_undone = true);
+        match Box::pin(self.wait_until_recovered(index, result.end)).await {
+            Ok(()) => {
+                result.recovered = Some(Instant::now());
+                let took = span(result.end.elapsed().as_secs_f64() * 1e3);
+                self.ctx.say(format_args!("{}: back to normal after {took}", result.title));
+            }
+            Err(error) => self.fail(format!("no recovery from “{}” within {RECOVERY_MAX:?}: {error:#}", result.title)),
+        }
+        self.record(index, step, result);
+        Ok(())
+    }
+
+    async fn wait_until_due(&self, index: usize, step: &Step<'_>) -> anyhow::Result<()> {
+        if let Some(at) = step.at {
+            sleep_until(self.ctx.begin + at).await;
+            return Ok(());
+        }
+        self.unfinished.subscribe().wait_for(|unfinished| unfinished.first() == Some(&index)).await?;
+        self.ctx.wait_until_loaded().await
+    }
+
+    fn choose(&self, step: &Step<'_>) -> anyhow::Result<Vec<Node>> {
+        let struck = self.disabled_by(|_| true);
+        let down = &self.ctx.observer.down(&struck) | &struck;
+        let layout = Layout { leaders: self.ctx.observer.leaders(), down, ..self.layout.clone() };
+        let victims = layout.choose(step)?;
+        ensure!(
+            self.drill.may_lose_majority || !layout.loses_majority(&disabled(step, &victims), 0),
+            "another node is still away, so a shard would lose its majority; leave more time, or add --allow-majority-loss"
+        );
+        Ok(victims)
+    }
+
+    fn disabled_by(&self, counts: impl Fn(usize) -> bool) -> BTreeSet<u64> {
+        let active = self.active.borrow();
+        active.iter().filter(|(index, _)| counts(**index)).flat_map(|(_, step)| step.disabled.clone()).collect()
+    }
+
+    fn activate(&self, index: usize, disabled: BTreeSet<u64>) {
+        let mut active = self.active.borrow_mut();
+        active.values_mut().for_each(|other| other.has_overlapped = true);
+        let has_overlapped = !active.is_empty();
+        active.insert(index, Active { disabled, is_undone: false, has_overlapped });
+    }
+
+    /// Causes the fault, and undoes it whatever happens.
+    async fn inject(&self, injection: FaultInjection<'_>) -> StepResult {
+        let Step { line, round, .. } = *injection.step;
+        let title = injection.title();
+        let shards_led = injection.shards_led();
+        self.ctx.say(&title);
+        let begin = Instant::now();
+        let caused = injection.cause(&self.stop).await;
+        let effect = injection.effect();
+        match (&caused, &effect) {
+            (Err(error), Some(_)) => self.fail(format!("during “{title}”: {error:#}")),
+            (Err(error), None) => self.abandon(format!("“{title}” in line {line} did not work: {error:#}.")),
+            (Ok(_), None) if !self.stop.is_cancelled() => self.abandon(format!("“{title}” had no effect.")),
+            (Ok(_), _) => {}
+        }
+        match injection.undo().await {
+            Ok(()) => self.ctx.say(format_args!("{title}: over")),
+            Err(error) => self.abandon(format!("“{title}” was not undone: {error:#}.")),
+        }
+        let aftermath = caused.unwrap_or_default();
+        let victims = injection.victims;
+        StepResult {
+            title,
+            line,
+            round,
+            victims,
+            shards_led,
+            begin,
+            end: Instant::now(),
+            recovered: None,
+            effect,
+            aftermath,
+        }
+    }
+
+    /// The limit counts only while no other fault lasts.
+    async fn wait_until_recovered(&self, index: usize, end: Instant) -> anyhow::Result<()> {
+        let backlog = self.ctx.progress.borrow().sent;
+        let mut deadline = end + RECOVERY_MAX;
+        loop {
+            if self.active.borrow().values().any(|step| !step.is_undone) {
+                deadline = Instant::now() + RECOVERY_MAX;
+            }
+            match self.require_recovered(index, end, backlog).await {
+                Err(_not_yet) if Instant::now() < deadline => sleep(RECOVERY_POLL_INTERVAL).await,
+                ended => return ended,
+            }
+        }
+    }
+
+    async fn require_recovered(&self, index: usize, end: Instant, backlog: u64) -> anyhow::Result<()> {
+        self.ctx.require_serving(end)?;
+        ensure!(self.ctx.progress.borrow().acknowledged >= backlog, "readings of the load still wait");
+        let of_others = &self.disabled_by(|other| other != index) - &self.disabled_by(|own| own == index);
+        let health = self.ctx.health.without(&of_others);
+        health.wait_until_whole(Duration::ZERO).await?;
+        health.wait_until_in_step(CATCH_UP_MAX).await
+    }
+
+    fn record(&self, index: usize, step: &Step<'_>, mut result: StepResult) {
+        let has_overlapped = self.active.borrow_mut().remove(&index).is_some_and(|active| active.has_overlapped);
+        let mut findings = self.findings.borrow_mut();
+        let violations = std::mem::take(&mut result.aftermath.violations);
+        // A fault's own checks, such as that no leader changes, assume that it is the only one.
+        if !has_overlapped {
+            findings.violations.append(violations);
+        } else if let Some(first) = violations.first.first() {
+            findings
+                .notes
+                .push(format!("“{}” overlapped with another fault, so this does not count: {first}.", result.title));
+        }
+        findings.ledgers.append(&mut result.aftermath.ledgers);
+        findings.concerns_history |= step.kind.fault.concerns_history();
+        findings.steps.push(result);
+    }
+}
+
+fn disabled(step: &Step<'_>, victims: &[Node]) -> BTreeSet<u64> {
+    if step.kind.reach == Reach::Disables { victims.iter().map(|node| node.id).collect() } else { BTreeSet::new() }
+}

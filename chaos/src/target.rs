@@ -1,0 +1,201 @@
+//! The cluster of a drill: how to call it, and what can be done to its nodes.
+//!
+//! Its nodes are processes on this machine, which `throw_away` may have started, or they are [`Remote`]. All calls pass
+//! through `network`.
+mod network;
+mod throw_away;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::Context;
+use kvarter_api::v1::NodeStatus;
+use kvarter_api::{Client, ClientConfig, Profile};
+use kvarter_conventions::is_drill_district;
+use kvarter_local::{Fleet, NodeProcess, Signal, signal};
+
+use crate::journal::Undo;
+use crate::remote::{Access, Action, Node, Process, Remote};
+use crate::script::{Layout, Step};
+use crate::stage::{self, Clocks, Disks, Networks, Throttle};
+use network::Caller;
+pub(crate) use network::{Impairment, Network};
+
+/// What a fault needs from its target.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Need {
+    Nothing,
+    /// Signals to the nodes' processes.
+    Signals,
+    /// The nodes' files and processes on this machine, as all that follow do.
+    Files,
+    /// Links that can be cut: those of a stage, or proxies.
+    Links,
+    Proxies,
+    Disks,
+    Throttle,
+    Clocks,
+    Poison,
+    Hang,
+}
+
+pub(crate) struct Target {
+    pub(crate) title: String,
+    pub(crate) client: Client,
+    /// For those that a reconnect storm disconnects.
+    pub(crate) gateways: Client,
+    /// In the order of their names.
+    pub(crate) nodes: Vec<Node>,
+    pub(crate) network: Network,
+    control: Control,
+    /// Owns the tunnels.
+    _access: Option<Access>,
+}
+
+enum Control {
+    Local(Fleet),
+    Remote(Remote),
+}
+
+impl Need {
+    /// What this machine lacks to give it to a new cluster.
+    pub(crate) fn lacking_here(self) -> Option<String> {
+        match self {
+            Self::Disks => Disks::host_unable(),
+            Self::Throttle => Throttle::host_unable(),
+            Self::Clocks => Clocks::host_unable(),
+            Self::Links | Self::Proxies if !cfg!(target_os = "linux") => Some("it needs Linux".to_owned()),
+            _ => None,
+        }
+    }
+}
+
+impl Target {
+    /// A cluster of `kvarter dev`.
+    pub(crate) async fn local(fleet: Fleet, profile: &Profile) -> anyhow::Result<Self> {
+        let title = format!("the cluster in {}", fleet.data_dir().display());
+        Self::connect(title, Control::Local(fleet), profile.client_config()?, Network::default()).await
+    }
+
+    pub(crate) async fn remote(remote: &Remote) -> anyhow::Result<Self> {
+        let access = remote.reach().await?;
+        let network = Network::routed(access.routes.clone());
+        let target = Self::connect(remote.to_string(), Control::Remote(remote.clone()), access.config.clone(), network);
+        Ok(Self { _access: Some(access), ..target.await? })
+    }
+
+    async fn connect(title: String, control: Control, config: ClientConfig, network: Network) -> anyhow::Result<Self> {
+        // No outage ends a stream; the drill has its own limits.
+        let config = ClientConfig { resume_deadline: crate::script::DURATION_MAX, ..config };
+        let client = network.connect(Caller::Client, config.clone()).await;
+        let client = client.with_context(|| format!("cannot reach {title}"))?;
+        let gateways = network.connect(Caller::Gateway, config).await?;
+        let mut nodes: Vec<_> = client.cluster_status().await?.nodes.into_iter().map(node).collect();
+        nodes.sort_by(|a, b| a.name.cmp(&b.name));
+        Ok(Self { title, client, gateways, nodes, network, control, _access: None })
+    }
+
+    /// Without leaders and without the districts of drills.
+    pub(crate) async fn layout(&self) -> anyhow::Result<Layout> {
+        let status = self.client.cluster_status().await?;
+        let id = |name: &str| name.trim_start_matches("districts/").to_owned();
+        let mut districts: BTreeMap<_, _> = status.districts.iter().map(|it| (id(&it.name), it.shard)).collect();
+        districts.retain(|district, _| !is_drill_district(district));
+        let replicas = status.shards.into_iter().map(|it| (it.shard, it.replicas.into_iter().collect())).collect();
+        Ok(Layout { nodes: self.nodes.clone(), districts, replicas, ..Layout::default() })
+    }
+
+    pub(crate) fn fleet(&self) -> Option<&Fleet> {
+        match &self.control {
+            Control::Local(fleet) => Some(fleet),
+            Control::Remote(_) => None,
+        }
+    }
+
+    /// A step that it cannot cause, and why.
+    pub(crate) async fn first_impossible<'a>(
+        &self,
+        steps: &'a [Step<'a>],
+    ) -> anyhow::Result<Option<(&'a Step<'a>, String)>> {
+        let mut checked = BTreeSet::new();
+        for step in steps.iter().filter(|step| checked.insert(step.kind.need)) {
+            if let Some(reason) = self.lacks(step.kind.need).await? {
+                return Ok(Some((step, reason)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Why it cannot serve `need`; `None` if it can.
+    pub(crate) async fn lacks(&self, need: Need) -> anyhow::Result<Option<String>> {
+        match (&self.control, need) {
+            (_, Need::Nothing) => Ok(None),
+            (Control::Local(fleet), _) => self.lacks_locally(fleet, need),
+            (Control::Remote(remote), Need::Signals) => {
+                let checked = futures::future::try_join_all(self.nodes.iter().map(|node| remote.check(node))).await;
+                Ok(checked.err().map(|error| format!("{error:#}")))
+            }
+            (Control::Remote(_), _) => {
+                Ok(Some("it needs a cluster on this machine; elsewhere, use your own `run` and `undo`".to_owned()))
+            }
+        }
+    }
+
+    fn lacks_locally(&self, fleet: &Fleet, need: Need) -> anyhow::Result<Option<String>> {
+        let data = fleet.data_dir();
+        let nodes = fleet.nodes()?;
+        let without = |what: &str, has: &dyn Fn(&NodeProcess) -> bool| {
+            let node = nodes.iter().find(|node| !has(node))?;
+            Some(format!("node {} has no {what} of its own; see `stage make`", node.id))
+        };
+        Ok(need.lacking_here().or_else(|| match need {
+            Need::Nothing | Need::Signals | Need::Files | Need::Throttle => None,
+            Need::Links | Need::Proxies if self.network.has_proxies() => None,
+            Need::Links => without("network", &Networks::has),
+            Need::Proxies => Some("it needs a throw-away cluster".to_owned()),
+            Need::Disks => without("disk", &|node| Disks::of(data).is_mounted(node.id).unwrap_or(false)),
+            Need::Clocks => without("clock", &|node| Clocks::of(data).is_read_by(node)),
+            Need::Poison => without("`drill.poison_number`", &stage::can_be_poisoned),
+            Need::Hang if nodes.iter().all(|node| stage::can_hang(data, node)) => None,
+            Need::Hang => Some("it needs a throw-away cluster".to_owned()),
+        }))
+    }
+
+    /// `None` while the node has none.
+    pub(crate) async fn process(&self, node: &Node) -> anyhow::Result<Option<Process>> {
+        match &self.control {
+            Control::Remote(remote) => remote.process(node).await,
+            Control::Local(fleet) => {
+                let process = fleet.node(node.id)?;
+                Ok(process.exists().then(|| Process { id: process.pid.to_string(), is_paused: process.is_paused() }))
+            }
+        }
+    }
+
+    pub(crate) async fn act(&self, node: &Node, action: Action) -> anyhow::Result<()> {
+        let fleet = match &self.control {
+            Control::Remote(remote) => return remote.act(node, action).await,
+            Control::Local(fleet) => fleet,
+        };
+        let sent = match action {
+            Action::Kill => Signal::KILL,
+            Action::Restart => Signal::TERM,
+            Action::Pause => Signal::STOP,
+            Action::Resume => Signal::CONT,
+        };
+        signal(fleet.node(node.id)?.pid, sent).with_context(|| format!("cannot signal {}", node.name))
+    }
+
+    /// What ends a pause of `node`.
+    pub(crate) fn resumption(&self, node: &Node) -> anyhow::Result<Undo> {
+        Ok(match &self.control {
+            Control::Local(fleet) => Undo::Resume { node: node.id, pid: fleet.node(node.id)?.pid },
+            Control::Remote(remote) => Undo::ResumeRemote { remote: remote.clone(), node: node.clone() },
+        })
+    }
+}
+
+fn node(status: NodeStatus) -> Node {
+    let NodeStatus { id, name, zone, api_address, .. } = status;
+    let name = if name.is_empty() { format!("node-{id}") } else { name };
+    Node { id, name, zone, api_address }
+}

@@ -1,0 +1,62 @@
+//! Starts a cluster for one run, with only what the script's faults need.
+use std::collections::BTreeSet;
+
+use anyhow::Context;
+use kvarter_api::Profile;
+use kvarter_local::{Nodes, connected};
+
+use super::{Control, Need, Network, Target};
+use crate::drill::{RECOVERY_MAX, Site};
+use crate::script::ClusterSection;
+use crate::stage::{self, Clocks, Disks, Launcher};
+
+/// A disk's file takes only the space of the data written.
+const DISK_BYTES: u64 = 8 << 30;
+
+impl Target {
+    pub(crate) async fn throw_away(
+        site: &mut Site,
+        cluster: &ClusterSection,
+        needs: &BTreeSet<Need>,
+    ) -> anyhow::Result<Self> {
+        let fleet = site.fleet();
+        let data = fleet.data_dir();
+        let mut nodes = cluster.nodes();
+        let count = nodes.len() as u64;
+        if needs.contains(&Need::Disks) || (needs.contains(&Need::Throttle) && Disks::host_unable().is_none()) {
+            Disks::of(data).make(count, DISK_BYTES).await?;
+        }
+        let mut launcher = Launcher::new(count);
+        if needs.contains(&Need::Clocks) {
+            Clocks::of(data).make(count, &mut launcher)?;
+        }
+        if needs.contains(&Need::Poison) {
+            launcher.set(|_| stage::poison_setting());
+        }
+        if needs.contains(&Need::Hang) {
+            launcher.set(|node| stage::hang_setting(data, node));
+        }
+        let zone = |id| nodes.iter().find(|node| node.id == id).map_or("", |node| &node.zone);
+        launcher.set(|node| format!("KVARTER_NODE__ZONE={}", zone(node)));
+        let mut network = Network::default();
+        if needs.contains(&Need::Links) || needs.contains(&Need::Proxies) {
+            let proxies = network.open_proxies(&fleet, count).await?;
+            let initial: Vec<_> =
+                proxies.iter().map(|(id, at)| format!(r#"{{id={id},peer_address="{at}"}}"#)).collect();
+            launcher.set(|node| format!("KVARTER_NODE__PEER__ADDRESS={}", proxies[&node]));
+            launcher.set(|_| format!("KVARTER_NODE__CLUSTER__INITIAL=[{}]", initial.join(",")));
+        }
+
+        let mut dev = site.dev_command();
+        dev.args(["--nodes", &count.to_string(), "--shards", &cluster.shards.0.to_string()]);
+        site.spawn(dev.arg("--launcher").arg(launcher.write(data)?))?;
+        for (node, process) in nodes.iter_mut().zip(site.processes(count).await?) {
+            node.api_address = process.api_address;
+        }
+        let config = Profile::load(&fleet.client_profile())?.client_config()?;
+        let client = connected(config.clone(), RECOVERY_MAX).await.context("the throw-away cluster does not start")?;
+        Nodes::new(&client, &config.endpoints)?.formed(RECOVERY_MAX).await?;
+        let target = Self::connect("a throw-away cluster".to_owned(), Control::Local(fleet), config, network).await?;
+        Ok(Self { nodes, ..target })
+    }
+}
