@@ -96,7 +96,8 @@ impl Decider<'_> {
         issued_us <= horizon_us
     }
 
-    /// At the limit, expires the closed stream that was unused for the longest time.
+    /// At the limit, expires the closed stream that was unused for the longest time. Streams without devices, such as
+    /// those that drills leave behind, go first.
     fn make_room_for_stream(&mut self) -> Result<(), Failure> {
         let limit = self.limits.streams_max;
         if self.scratch.streams().count() < limit {
@@ -104,7 +105,8 @@ impl Decider<'_> {
         }
         let closed_us = self.now.0.saturating_sub(CLOSED_MIN_US);
         let closed = self.scratch.streams().filter(|(_, stream)| !stream.is_open && stream.state_us <= closed_us);
-        let Some((_, oldest)) = closed.map(|(id, stream)| (stream.used_us, id)).min() else {
+        let ranked = closed.map(|(id, stream)| (!stream.devices.is_empty(), stream.used_us, id));
+        let Some((_, _, oldest)) = ranked.min() else {
             let text = format!("the shard has {limit} streams, its limit");
             return Err(Failure::new(FailureReason::Limit, text));
         };

@@ -20,6 +20,7 @@ use kvarter_kit::{counted, time};
 
 use self::columns::Columns;
 pub use self::span::{Period, Resolution, Span, read_time};
+use crate::drills::is_exported;
 use crate::query::{Query, kind_of, matches};
 
 /// Devices that a warning names.
@@ -155,12 +156,16 @@ impl Export<'_> {
         }
         let mut pages = self.client.twins(selection.clone());
         let mut devices = Vec::new();
-        while let Some(page) = pages.next().await? {
+        let mut has_matches = false;
+        while let Some(mut page) = pages.next().await? {
+            has_matches |= !page.is_empty();
+            page.retain(|twin| is_exported(twin, &selection));
             for device in page.into_iter().filter_map(|twin| twin.device) {
                 devices.push((device.name.parse::<DeviceName>()?, device.kind));
             }
         }
-        ensure!(!devices.is_empty(), matches::none_text(&selection, self.client).await);
+        ensure!(has_matches, matches::none_text(&selection, self.client).await);
+        ensure!(!devices.is_empty(), "only devices of drills match: name their district, or the label drill=true");
         self.select(devices, &self.client.kinds().await?)
     }
 

@@ -4,6 +4,7 @@
 //! of it, so both give the same file. It knows the cluster by its public API alone.
 
 pub mod address;
+mod drills;
 pub mod history;
 pub mod query;
 pub mod twins;

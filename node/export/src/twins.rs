@@ -7,6 +7,8 @@ use kvarter_api::{Client, TwinSelection};
 use kvarter_import::devices::Export;
 use kvarter_kit::time;
 
+use crate::drills::is_exported;
+
 /// An export without twins. `spool` keeps them until they are written.
 pub async fn begin<S: Read + Write + Seek>(spool: S, client: &Client) -> anyhow::Result<Export<S>> {
     Ok(Export::new(client.kinds().await?, time::city_zone(client).await?, spool))
@@ -22,11 +24,12 @@ pub async fn read<S: Read + Write + Seek>(
     if selection.kind.is_none() {
         selection.class = KindClass::Device;
     }
-    let mut pages = client.twins(selection);
+    let mut pages = client.twins(selection.clone());
     while export.count < limit
         && let Some(twins) = pages.next().await?
     {
-        twins.iter().take(limit - export.count).try_for_each(|twin| export.add(twin))?;
+        let exported = twins.iter().filter(|twin| is_exported(twin, &selection));
+        exported.take(limit - export.count).try_for_each(|twin| export.add(twin))?;
     }
     Ok(())
 }

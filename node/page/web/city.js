@@ -24,6 +24,11 @@ const PAUSE_MIN_MS = 500;
 const PAUSE_MAX_MS = 10_000;
 const HALF_EARTH = 20037508.342789244;
 
+/** Whether a name, short or in full, is that of a drill district or of a twin in one. @param {string} name */
+export function isInDrillDistrict(name) {
+  return /^(districts\/)?drill-\d+(\/|$)/.test(name);
+}
+
 /** All devices, by number. */
 export class City {
   constructor() {
@@ -37,6 +42,8 @@ export class City {
     this.kind = new Uint16Array(1024);
     /** 1: its data is recorded or simulated. */
     this.recorded = new Uint8Array(1024);
+    /** 1: it is in a drill district. */
+    this.inDrill = new Uint8Array(1024);
     /** `{district}/{device}` @type {string[]} */
     this.names = [];
     /** @type {string[]} */
@@ -92,6 +99,7 @@ export class City {
       this.state = copy(this.state, new Uint8Array(size));
       this.level = copy(this.level, new Uint8Array(size));
       this.recorded = copy(this.recorded, new Uint8Array(size));
+      this.inDrill = copy(this.inDrill, new Uint8Array(size));
       this.kind = copy(this.kind, new Uint16Array(size));
     }
     this.count = Math.max(this.count, count);
@@ -116,7 +124,10 @@ export class City {
       this.kinds = update.kindNames;
       this.kind.set(update.kinds, update.newFrom);
       const names = update.names.split("\n");
-      for (let place = 0; place < update.kinds.length; place += 1) this.names[update.newFrom + place] = names[place];
+      for (let place = 0; place < update.kinds.length; place += 1) {
+        this.names[update.newFrom + place] = names[place];
+        this.inDrill[update.newFrom + place] = Number(isInDrillDistrict(names[place]));
+      }
     }
     this.behindMs = update.behindMs;
     this.recordedBehindMs = update.recordedBehindMs;
@@ -141,13 +152,17 @@ export function present() {
   return city.value;
 }
 
-/** By kind, without retired devices and closed records. Only devices in contact have a level. */
+/** By kind, without retired devices and closed records. Only devices in contact have a level. Drill districts count only in `inDrills`. */
 export const tallies = computed(() => {
   const all = present();
-  const byKind = all.kinds.map(() => ({ twins: 0, silent: 0, levelSum: 0, levels: 0 }));
+  const byKind = all.kinds.map(() => ({ twins: 0, silent: 0, levelSum: 0, levels: 0, inDrills: 0 }));
   for (let device = 0; device < all.count; device += 1) {
     if (all.state[device] === GONE) continue;
     const tally = byKind[all.kind[device]];
+    if (all.inDrill[device]) {
+      tally.inDrills += 1;
+      continue;
+    }
     tally.twins += 1;
     if (all.isSilent(device)) {
       tally.silent += 1;
@@ -159,8 +174,13 @@ export const tallies = computed(() => {
   return new Map(all.kinds.map((name, index) => [name, byKind[index]]));
 });
 
-/** How many twins each kind has. A kind without any is absent. */
-export const twinCounts = computed(() => new Map([...tallies.value].flatMap(([name, { twins }]) => (twins > 0 ? [[name, twins]] : []))));
+/** How many twins of a kind the town has, without drill districts. @param {string} kind */
+export function townCount(kind) {
+  return tallies.value.get(kind)?.twins ?? 0;
+}
+
+/** How many twins each kind has on the map, with drill districts. A kind without any is absent. */
+export const twinCounts = computed(() => new Map([...tallies.value].flatMap(([name, { twins, inDrills }]) => (twins + inDrills > 0 ? [[name, twins + inDrills]] : []))));
 
 /** How far the clock of a device is behind. @param {number} device -1: of most devices. */
 export function behindMs(device) {

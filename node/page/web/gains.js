@@ -1,13 +1,13 @@
 // Asks the cluster what services gained against their baselines, and adds up districts and periods. Nothing here knows a particular service.
 import { mayEverywhere } from "./access.js";
 import { read, readSlowly } from "./api.js";
-import { deviceNow } from "./city.js";
+import { deviceNow, isInDrillDistrict } from "./city.js";
 import { timeZone } from "./clock.js";
 import { bordersOf, periodOf } from "./gains/calendar.js";
 import { Detail, ReadStatus, attributeOf, kinds, usePolled } from "./parts.js";
 import { sum } from "./rules.js";
 import { servicesOf } from "./services.js";
-import { districtOf, isInDrillDistrict, readCurrency } from "./town.js";
+import { districtOf, readCurrency } from "./town.js";
 import { html, signal } from "./vendor/preact.js";
 import { currencySign, locale, t, translated, unit } from "./words.js";
 

@@ -1,6 +1,6 @@
 // What the town says about itself in records: the titles of its districts, and its currency.
 import { visibility } from "./access.js";
-import { city, isCityAwaited, present } from "./city.js";
+import { city, isCityAwaited, isInDrillDistrict, present } from "./city.js";
 import { getTwins } from "./parts.js";
 import { computed, effect, signal } from "./vendor/preact.js";
 import { full } from "./words.js";
@@ -9,11 +9,6 @@ const INTERVAL_MS = 60_000;
 
 /** By the id of the district. That of `city` names the town. `null` until they are read. */
 export const districtTitles = signal(/** @type {Map<string, string> | null} */ (null));
-
-/** Whether a name, short or in full, is that of a drill district or of a twin in one. @param {string} name */
-export function isInDrillDistrict(name) {
-  return /^(districts\/)?drill-\d+(\/|$)/.test(name);
-}
 
 /**
  * `{district}/{device}` of the twins of some kinds outside of drill districts, from the map: a list would have to look at every device.

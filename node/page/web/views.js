@@ -1,7 +1,7 @@
 // All views, in the order of the menu. A new one is a file in `views/` and a line in `VIEWS`.
 import { maySeeCluster, maySome } from "./access.js";
 import { alarms, isOpen, isSerious } from "./alarms.js";
-import { twinCounts } from "./city.js";
+import { townCount } from "./city.js";
 import { isService, kinds } from "./parts.js";
 import { matchRoute, place } from "./place.js";
 import { mayMakeSchedules, maySeeSchedules } from "./schedules.js";
@@ -84,11 +84,11 @@ function alarmBadge() {
 
 /** @returns {{count: number, tone: Tone}} */
 function incidentBadge() {
-  return { count: twinCounts.value.get("incident") ?? 0, tone: "alarm" };
+  return { count: townCount("incident"), tone: "alarm" };
 }
 
 function workBadge() {
-  return { count: twinCounts.value.get("work_order") ?? 0 };
+  return { count: townCount("work_order") };
 }
 
 function maySeeWork() {

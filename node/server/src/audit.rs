@@ -5,6 +5,7 @@
 
 mod attempts;
 mod copies;
+mod drills;
 mod entry;
 mod files;
 mod log;
@@ -50,7 +51,7 @@ impl Audit {
     }
 
     /// Adds `entry` with the time and this node's id, and does not wait for the disk. Repeated refusals and denials are only
-    /// counted. The entry must name people by pseudonym, and have no secret.
+    /// counted, like most calls of a drill. The entry must name people by pseudonym, and have no secret.
     pub(crate) fn record(&self, entry: Entry) {
         self.log.record(Entry { node: self.cluster.node().0, ..entry });
     }

@@ -390,3 +390,18 @@ fn at_the_limit_the_closed_stream_that_was_used_longest_ago_makes_room() {
     assert_eq!(known, [1, 3, 4]);
     assert_eq!(shard.refusal(open_issued(2, NOW_US + 1)).reason(), FailureReason::StreamExpired);
 }
+
+#[test]
+fn at_the_limit_a_stream_without_devices_makes_room_before_an_older_one_with_devices() {
+    let mut shard = Shard::with_lamps(1);
+    shard.limits.streams_max = 2;
+    let (stream, names) = (StreamId(1).to_message(), vec!["a/lamp-0".to_owned()]);
+    shard.ask(Request::AttachDevices(message::AttachDevices { stream, names }));
+    shard.ask(close_by(1, 1, 0));
+    shard.now.0 += 1;
+    shard.ask(open_issued(2, NOW_US + 1));
+    shard.ask(close_by(2, 1, 0));
+    shard.now.0 += CLOSED_MIN_US;
+    shard.ask(open_issued(3, NOW_US + 2));
+    assert_eq!([1, 2, 3].map(|id| shard.state.stream(StreamId(id)).is_some()), [true, false, true]);
+}

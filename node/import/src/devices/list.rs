@@ -90,7 +90,8 @@ impl List {
         );
         ensure!(
             options.kind.is_some() || columns.has(Field::Kind),
-            "{sheet}: there is no column `kind`: set a kind with --kind, or the column with --map kind=COLUMN"
+            "{sheet}: there is no column `kind`: set a kind with --kind (`kind` in a drill's script), \
+             or the column with --map kind=COLUMN"
         );
         let layouts = kinds.into_iter().map(|kind| (kind.name.clone(), Layout::new(kind, &columns, &wanted)));
         let mut list = Self {
@@ -150,7 +151,9 @@ impl List {
             return Err(Refusal::row(format!("it has {} cells for {count} columns: {next}", row.len())));
         }
         let typed = match self.columns.cell(row, Field::Kind) {
-            "" if self.kind.is_empty() => return Err(Refusal::row("it has no kind: set one with --kind")),
+            "" if self.kind.is_empty() => {
+                return Err(Refusal::row("it has no kind: set one with --kind (`kind` in a drill's script)"));
+            }
             "" => &self.kind,
             typed => typed,
         };

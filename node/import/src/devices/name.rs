@@ -12,7 +12,9 @@ pub(super) fn device_name<'i>(id: &'i str, district: &str) -> Result<(DeviceName
         return Ok((name, None));
     }
     let (district, device) = if district.is_empty() {
-        id.split_once('/').ok_or_else(|| format!("`{id}` has no district: write DISTRICT/DEVICE, or set --district"))?
+        id.split_once('/').ok_or_else(|| {
+            format!("`{id}` has no district: write DISTRICT/DEVICE, or set --district (`district` in a drill's script)")
+        })?
     } else {
         (district, id)
     };
@@ -38,6 +40,6 @@ mod tests {
             assert_eq!(name.short(), expected);
             assert_eq!(foreign.is_some(), !expected.ends_with(id), "{id}");
         }
-        assert!(device_name("lamp-9", "").unwrap_err().contains("--district"));
+        assert!(device_name("lamp-9", "").unwrap_err().contains("--district (`district` in"));
     }
 }

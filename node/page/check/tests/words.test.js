@@ -202,3 +202,12 @@ test("every built-in kind has a system and an icon", async () => {
   assert.ok(names.length > 50);
   assert.deepEqual(missing, []);
 });
+
+test("twins in drill districts are on the map, but not in the town's totals and lists", async () => {
+  const found = await page.evaluate(async () => {
+    const [{ City, city, townCount, twinCounts }, { recordNames }] = await Promise.all([import("/city.js"), import("/records.js")]);
+    city.value = Object.assign(new City(), { count: 2, kinds: ["work_order"], names: ["quay/a", "drill-0/a"], inDrill: Uint8Array.of(0, 1) });
+    return [twinCounts.value.get("work_order"), townCount("work_order"), recordNames("work_order")];
+  });
+  assert.deepEqual(found, [2, 1, ["districts/quay/devices/a"]]);
+});

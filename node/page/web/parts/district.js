@@ -1,7 +1,7 @@
 // A field that chooses a district, or names a new one.
 import { maySome } from "../access.js";
+import { isInDrillDistrict } from "../city.js";
 import { useRead } from "../parts.js";
-import { isInDrillDistrict } from "../town.js";
 import { html, useState } from "../vendor/preact.js";
 import { districtTitle, locale, t } from "../words.js";
 

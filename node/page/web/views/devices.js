@@ -1,7 +1,7 @@
-// Devices as a table, found by name, title, street, kind, state, values and labels. It has all that the map has.
+// Devices as a table, found by name, title, street, kind, state, values and labels.
 import { maySome } from "../access.js";
 import { alarms, alarmsByDevice, isSerious } from "../alarms.js";
-import { GONE, NORMAL, present, twinCounts } from "../city.js";
+import { GONE, NORMAL, isInDrillDistrict, present, twinCounts } from "../city.js";
 import { selectionOf } from "../filter.js";
 import { lookOf } from "../map/looks.js";
 import { isModbus } from "../modbus.js";
@@ -41,11 +41,14 @@ async function listMatches(selection, signal) {
   return { names: twins.map((twin) => short(twin.device.name)), isMore };
 }
 
-/** The devices that the map knows, of a kind and in a district. @param {string} kind @param {string} district */
-function known(kind, district) {
+/**
+ * The devices that the map knows, of a kind and in a district.
+ * @param {string} kind @param {string} district @param {boolean} hasDrills Whether the whole city includes drill districts.
+ */
+function known(kind, district, hasDrills) {
   const all = present();
   const ofKind = all.twinsOf((one) => (kind ? one === kind : isDeviceKind(one)));
-  return district ? ofKind.filter((device) => all.names[device].startsWith(`${district}/`)) : ofKind;
+  return ofKind.filter((device) => (district ? all.names[device].startsWith(`${district}/`) : hasDrills || !all.inDrill[device]));
 }
 
 /** By the values of `state` in the address. @param {number[]} devices @returns {Record<string, number[]>} */
@@ -131,7 +134,8 @@ export function DevicesView() {
   const isKnown = selection !== null && (!filter || matches !== null);
   const isLoading = selection !== null && !isKnown && !error;
   const matching = matches && new Set(matches.names);
-  const candidates = isKnown ? known(selection.kind, district) : [];
+  const hasDrills = isInDrillDistrict(search) || /^\s*drill\s*=/.test(query.get("label") ?? "");
+  const candidates = isKnown ? known(selection.kind, district, hasDrills) : [];
   const groups = byState(matching ? candidates.filter((device) => matching.has(present().names[device])) : candidates);
   const found = Object.hasOwn(groups, state) ? groups[state] : [];
   const visible = found.slice(0, rows);

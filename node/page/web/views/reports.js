@@ -1,6 +1,6 @@
 // The inbox of citizens' reports, beside their map.
 import { maySome } from "../access.js";
-import { present, twinCounts } from "../city.js";
+import { present, townCount, twinCounts } from "../city.js";
 import { CityMap } from "../map.js";
 import { ReadStatus, kinds, usePolled } from "../parts.js";
 import { Tabs } from "../parts/choices.js";
@@ -36,7 +36,7 @@ export function maySeeReports() {
 }
 
 export function reportBadge() {
-  return { count: twinCounts.value.get(KIND) ?? 0 };
+  return { count: townCount(KIND) };
 }
 
 /** @param {{all: Report[], again: () => void}} props */

@@ -13,6 +13,7 @@ use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
 
 use super::attempts::Attempts;
+use super::drills::DrillCalls;
 use super::files::{self, FileIndex, Files};
 use super::{Entry, Outcome};
 use crate::config;
@@ -45,6 +46,7 @@ struct Pending {
     /// By name of the file.
     lines: BTreeMap<String, Vec<u8>>,
     attempts: Attempts,
+    drills: DrillCalls,
     /// Counts the entries that found no room.
     lost: Option<Entry>,
 }
@@ -75,7 +77,7 @@ impl AuditLog {
     pub(super) fn record(&self, entry: Entry) {
         let mut pending = self.pending.lock();
         self.advance(&mut pending);
-        let entry = if entry.is_attempt() { pending.attempts.add(entry) } else { Some(entry) };
+        let entry = if entry.is_attempt() { pending.attempts.add(entry) } else { pending.drills.add(entry) };
         if let Some(entry) = entry {
             self.push(&mut pending, entry);
             self.recorded.notify_one();
@@ -116,10 +118,10 @@ impl AuditLog {
         Ok(())
     }
 
-    /// Like [`Self::write`], and does not wait for the end of the period with the counts of attempts.
+    /// Like [`Self::write`], and does not wait for the end of the period with the counts of calls.
     pub(super) fn write_with_counts(&self) -> io::Result<()> {
         let mut pending = self.pending.lock();
-        for entry in pending.attempts.take_counts() {
+        for entry in pending.attempts.take_counts().into_iter().chain(pending.drills.take_counts()) {
             self.push(&mut pending, entry);
         }
         drop(pending);
@@ -168,7 +170,8 @@ impl AuditLog {
     }
 
     fn advance(&self, pending: &mut Pending) {
-        for entry in pending.attempts.advance(self.now_us()) {
+        let now_us = self.now_us();
+        for entry in pending.attempts.advance(now_us).into_iter().chain(pending.drills.advance(now_us)) {
             self.push(pending, entry);
         }
     }

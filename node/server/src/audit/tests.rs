@@ -9,6 +9,7 @@ use kvarter_cluster::{Clock, Ports, Timestamp};
 use tempfile::TempDir;
 
 use super::attempts::{ALARM_DENIALS_MIN, CALLER_ATTEMPTS_MAX, PERIOD};
+use super::drills::LISTED_MAX;
 use super::files::{FileIndex, Files};
 use super::{AuditFilter, AuditLog, AuditPage, Entry, Outcome, copies, search};
 use crate::config;
@@ -266,4 +267,28 @@ fn ten_years_leave_as_many_files_and_bytes_as_two() {
     };
     let after_two = size_after(2);
     assert_eq!(size_after(8), after_two);
+}
+
+#[test]
+fn only_the_routine_calls_of_a_drill_are_counted() {
+    let harness = Harness::new();
+    let log = harness.open("node", CONFIG);
+    let call = |method: &str, district: &str| {
+        let objects = vec![format!("districts/{district}/devices/lamp")];
+        Entry { method: method.to_owned(), objects, ..change("dim") }
+    };
+    let calls = LISTED_MAX + 5;
+    for _ in 0..calls {
+        log.record(call("PatchDesired", "drill-0"));
+        log.record(call("PatchDesired", "quay"));
+        log.record(call("BatchRegisterDevices", "drill-0"));
+    }
+    log.record(Entry { subject: "client:other".to_owned(), ..call("PatchDesired", "drill-0") });
+    log.record(Entry { outcome: Outcome::Denied, ..call("PatchDesired", "drill-0") });
+    harness.pass(60);
+    log.record(call("PatchDesired", "drill-0"));
+    let (counts, listed): (Vec<_>, Vec<_>) = all(&log).entries.into_iter().partition(|entry| entry.count.is_some());
+    assert_eq!(listed.len(), LISTED_MAX + 2 * calls + 3);
+    assert_eq!((counts.len(), counts[0].count), (1, Some(5)));
+    assert_eq!(counts[0].objects, ["districts/drill-0"]);
 }

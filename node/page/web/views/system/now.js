@@ -1,5 +1,5 @@
 // The tab Now: what a system does at present, and why. Its parts follow from the kinds, so a new service has them too.
-import { tallies, twinCounts } from "../../city.js";
+import { tallies, townCount } from "../../city.js";
 import { attributeOf, kindName } from "../../parts.js";
 import { Row } from "../../parts/layout.js";
 import { chosenDistrict, modeOf, useServices } from "../../services.js";
@@ -37,7 +37,7 @@ function Stock({ system }) {
     <ul class="stock">${system.kinds.map((name) => {
       const silentCount = tallies.value.get(name)?.silent ?? 0;
       const action = html`${silentCount > 0 && html`<a class="small" href=${`/devices?kind=${name}&state=quiet`}>${t("map-out-of-contact", { count: silentCount })}</a>`}
-        <span class="number">${number(twinCounts.value.get(name) ?? 0)}</span>`;
+        <span class="number">${number(townCount(name))}</span>`;
       return html`<${Row} key=${name} icon=${iconOf(name)} title=${kindName(name)} href=${`/devices?kind=${name}`} action=${action} />`;
     })}</ul>
   </section>`;

@@ -1,6 +1,6 @@
 // What needs a person: incidents, serious alarms, services with a problem, other new alarms as far as there is room, and work that nobody has.
 import { acknowledge, alarms, isNew, isOpen, isSerious, lookAtAlarms, mayActOn, openAlarmsOf, ruleTitle } from "../../alarms.js";
-import { twinCounts } from "../../city.js";
+import { townCount } from "../../city.js";
 import { ownName } from "../../holders.js";
 import { Act, InlineForm, ReadStatus, kindName, usePolled } from "../../parts.js";
 import { Card, Empty, Row } from "../../parts/layout.js";
@@ -82,7 +82,7 @@ function WorkRow({ group, device, again, hasActions }) {
 
 /** @param {boolean} isWanted */
 function useUnassignedWork(isWanted) {
-  const workCount = isWanted ? (twinCounts.value.get(KIND) ?? 0) : 0;
+  const workCount = isWanted ? townCount(KIND) : 0;
   const { data, error, again } = usePolled(readWorkOrders, workCount > 0 ? { workCount, closedMax: 0 } : null, WORK_EVERY_MS);
   const work = /** @type {WorkOrder[]} */ (data ?? []).filter((order) => !order.isClosed && !order.assignee);
   return { work, isWorkKnown: workCount === 0 || data !== null, error, again };
