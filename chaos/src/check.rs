@@ -137,6 +137,9 @@ pub(crate) enum Violation {
     ReleaseStillPending { device: String },
     #[error("{what}")]
     Broken { what: String },
+    /// Such as a change of leader, which is a violation only if no other fault explains it.
+    #[error("{what}")]
+    Disturbed { what: String },
     #[error("{count} valid readings of the load were rejected")]
     ValidReadingsRejected { count: u64 },
     #[error("{count} readings of the load were never answered")]
@@ -174,6 +177,17 @@ impl Violations {
         self.add(Violation::Broken { what });
     }
 
+    pub(crate) fn disturbed(&mut self, what: String) {
+        self.add(Violation::Disturbed { what });
+    }
+
+    /// Removes and returns those that another fault can explain.
+    pub(crate) fn excuse_disturbances(&mut self) -> Vec<Violation> {
+        let excused: Vec<_> = self.first.extract_if(.., |it| matches!(it, Violation::Disturbed { .. })).collect();
+        self.count -= excused.len() as u64;
+        excused
+    }
+
     pub(crate) fn append(&mut self, other: Violations) {
         let (others, unkept) = (other.first.len() as u64, other.count);
         for violation in other.first {
@@ -198,6 +212,15 @@ impl Violations {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn another_fault_excuses_no_broken_promise() {
+        let mut violations = Violations::default();
+        violations.disturbed("a leader changed".to_owned());
+        violations.broken("a damaged node was admitted".to_owned());
+        assert_eq!(violations.excuse_disturbances().len(), 1);
+        assert!(violations.count == 1 && matches!(violations.first[..], [Violation::Broken { .. }]));
+    }
 
     #[test]
     fn violations_beyond_the_kept_ones_still_count() {

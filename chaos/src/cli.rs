@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
+use kvarter_bench::{remove_drill_devices, require_no_drill};
 use kvarter_local::Fleet;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
@@ -186,11 +187,15 @@ async fn interruptible<T>(work: impl AsyncFnOnce(&CancellationToken) -> anyhow::
     }
 }
 
-/// For `drill` and `witness`, whose result does not depend on it.
-async fn retire(target: &Target) {
-    if let Err(error) = kvarter_bench::remove_drill_devices(&target.client, &[]).await {
+/// Runs `drill` or `witness`, and then retires its devices. They stay if they cannot be told from those of another run.
+async fn with_clean_up<T>(target: &Target, run: impl Future<Output = T>) -> T {
+    let alone = require_no_drill(&target.client).await;
+    let result = run.await;
+    let removed = if alone.is_ok() { remove_drill_devices(&target.client, &[]).await } else { alone };
+    if let Err(error) = removed {
         tracing::warn!(error = format!("{error:#}"), "the drill's devices were not retired");
     }
+    result
 }
 
 #[cfg(test)]

@@ -2,12 +2,14 @@
 use std::fmt;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use kvarter_bench::remove_drill_devices;
 use kvarter_kit::file::replace_file;
 use kvarter_local::NodeProcess;
 use serde::{Deserialize, Serialize};
+use tokio::time::sleep;
 
 use crate::remote::{Action, Node, Remote};
 use crate::stage::{ClockShift, Clocks, DiskSwap, Disks, Filler, Networks, Throttle, hang_file, remove_if_there};
@@ -15,6 +17,9 @@ use crate::target::Target;
 use crate::user_command::UserCommand;
 
 const FILE: &str = "chaos-journal.json";
+/// For an undo that may have to cross a network.
+const REMOTE_ATTEMPTS: u32 = 3;
+const ATTEMPT_PAUSE: Duration = Duration::from_secs(1);
 
 /// How one fault is undone. Repeating it, or doing it without the fault, changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,12 +92,33 @@ impl Journal {
     pub(crate) async fn undo(&self, undos: &[Undo]) -> anyhow::Result<()> {
         let mut failures = Vec::new();
         for undo in undos.iter().rev() {
-            if let Err(error) = Box::pin(undo.carry_out(&self.data)).await.and_then(|()| self.forget(undo)) {
+            if let Err(error) = Box::pin(self.carry_out(undo)).await.and_then(|()| self.forget(undo)) {
                 failures.push(format!("cannot {undo}: {error:#}"));
             }
         }
-        ensure!(failures.is_empty(), "{}; to try again, run `kvarter-chaos heal`", failures.join("; "));
+        ensure!(
+            failures.is_empty(),
+            "{}; to try again, run `kvarter-chaos heal` after this has ended",
+            failures.join("; ")
+        );
         Ok(())
+    }
+
+    async fn carry_out(&self, undo: &Undo) -> anyhow::Result<()> {
+        // Of two overlapping pauses of a node, the later one resumes it.
+        let is_shared = self.open().is_ok_and(|noted| noted.iter().filter(|other| *other == undo).count() > 1);
+        if is_shared && !matches!(undo, Undo::Run { .. }) {
+            return Ok(());
+        }
+        if matches!(undo, Undo::Run { .. } | Undo::ResumeRemote { .. }) {
+            for _ in 1..REMOTE_ATTEMPTS {
+                if undo.carry_out(&self.data).await.is_ok() {
+                    return Ok(());
+                }
+                sleep(ATTEMPT_PAUSE).await;
+            }
+        }
+        undo.carry_out(&self.data).await
     }
 
     /// Removes one entry, since an overlapping fault may have noted the same.
@@ -168,6 +194,18 @@ mod tests {
     use super::*;
 
     const AHEAD: ClockShift = ClockShift { ahead_s: 600 };
+
+    #[tokio::test]
+    async fn the_last_of_two_equal_faults_undoes_it() {
+        let data = tempfile::tempdir().unwrap();
+        let journal = Journal::of(data.path());
+        journal.note(vec![Undo::EndHang { node: 1 }; 2]).unwrap();
+        std::fs::write(hang_file(data.path(), 1), "").unwrap();
+        for still_hangs in [true, false] {
+            journal.undo(&[Undo::EndHang { node: 1 }]).await.unwrap();
+            assert_eq!(hang_file(data.path(), 1).exists(), still_hangs);
+        }
+    }
 
     #[tokio::test]
     async fn what_was_noted_is_undone_and_struck_off_last_first() {

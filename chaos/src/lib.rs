@@ -5,6 +5,7 @@
 //! (`simulation`). `stage` has disks, networks and clocks that can fail, and `journal` undoes what an aborted drill has left.
 //! The checkers (`check`) are pure, and judge both drills and simulations. A checker with too little evidence fails.
 mod check;
+mod children;
 pub mod cli;
 mod damage;
 mod drill;

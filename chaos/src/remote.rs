@@ -1,7 +1,6 @@
 //! An existing cluster: how a drill reaches it, and how it kills, restarts and pauses its nodes.
 //!
 //! Start at [`RemoteArgs::resolve`]. The runner decides whether a fault is safe, and undoes it.
-mod children;
 mod forward;
 mod kubectl;
 mod kubernetes;

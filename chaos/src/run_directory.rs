@@ -8,6 +8,7 @@ use tempfile::TempDir;
 
 use crate::drill::{RECOVERY_MAX, Site, until};
 use crate::journal::{Journal, Undo};
+use crate::remote::Remote;
 use crate::stage::Disks;
 
 pub(crate) struct RunDirectory {
@@ -30,6 +31,18 @@ impl RunDirectory {
         let entries = std::fs::read_dir(root()?).into_iter().flatten().flatten();
         let runs = entries.filter(|entry| entry.file_name().to_string_lossy().starts_with("run-"));
         runs.filter_map(|entry| Self::lock(entry.path()).transpose()).collect()
+    }
+
+    /// Fails if an earlier run has left something in this cluster. Healing it later would disturb a new run.
+    pub(crate) fn require_healed(cluster: &Remote) -> anyhow::Result<()> {
+        for directory in Self::abandoned()? {
+            let is_there = |undo: &Undo| matches!(undo, Undo::RemoveDevices { remote, .. } if remote == cluster);
+            ensure!(
+                !directory.journal().open()?.iter().any(is_there),
+                "an earlier drill on {cluster} has not cleaned up: run `kvarter-chaos heal`"
+            );
+        }
+        Ok(())
     }
 
     /// `None` if another process has it.

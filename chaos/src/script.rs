@@ -25,7 +25,7 @@ use crate::remote::Node;
 pub(crate) use built_in::{BUILT_IN, DRILLS};
 pub(crate) use entry::FaultEntry;
 pub(crate) use timeline::Step;
-pub(crate) use value::{Between, Text, TimeRange, unknown};
+pub(crate) use value::{Between, Text, TimeRange, Words, unknown};
 use value::{Nodes, Time};
 pub(crate) use victim::{Layout, Victim, busiest_leader};
 
@@ -81,9 +81,11 @@ pub(crate) struct LoadSection {
     /// A client profile, or `target`.
     pub(crate) devices_of: Option<PathBuf>,
     pub(crate) kinds: Vec<PathBuf>,
-    /// For a list without these columns.
+    /// These four are as for `kvarter twin import`.
     pub(crate) kind: Option<String>,
     pub(crate) district: Option<String>,
+    pub(crate) sheet: Option<String>,
+    pub(crate) map: Vec<String>,
     pub(crate) growth: Option<f64>,
     pub(crate) probes: Between<1, 100_000>,
     /// Readings of all probes per second.
@@ -119,6 +121,8 @@ impl Default for LoadSection {
             kinds: Vec::new(),
             kind: None,
             district: None,
+            sheet: None,
+            map: Vec::new(),
             growth: None,
             probes: Between(60),
             rate: Between(100),
@@ -131,8 +135,9 @@ impl Default for LoadSection {
 impl LoadSection {
     fn check(&self) -> anyhow::Result<()> {
         ensure!(self.devices.is_none() || self.devices_of.is_none(), "set either `devices` or `devices_of`");
-        let describes_list = self.kind.is_some() || self.district.is_some();
-        ensure!(self.devices.is_some() || !describes_list, "`kind` and `district` describe the list in `devices`");
+        let describes_list =
+            self.kind.is_some() || self.district.is_some() || self.sheet.is_some() || !self.map.is_empty();
+        ensure!(self.devices.is_some() || !describes_list, "`kind`, `district`, `sheet` and `map` need `devices`");
         let has_model = self.devices.is_some() || self.devices_of.is_some();
         let describes_model = self.growth.is_some() || !self.kinds.is_empty();
         ensure!(has_model || !describes_model, "`growth` and `kinds` need `devices` or `devices_of`");

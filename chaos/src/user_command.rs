@@ -3,16 +3,15 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use rustix::fs::{Access, access};
-use rustix::process::{Pid, Signal, kill_process_group};
 use serde::{Deserialize, Serialize};
-use tokio::process::{Child, Command};
+use tokio::process::Command;
 use tokio::time::timeout;
 
+use crate::children::ProcessGroup;
 use crate::remote::Node;
 use crate::tool::{is_installed, quoted};
 
@@ -27,18 +26,6 @@ pub(crate) struct UserCommand {
     words: Vec<String>,
     directory: PathBuf,
     variables: BTreeMap<String, String>,
-}
-
-/// Ends an unfinished command with all that it has started, so that nothing acts after the undo.
-struct ProcessGroup(Child);
-
-impl Drop for ProcessGroup {
-    fn drop(&mut self) {
-        let group = self.0.id().and_then(|pid| Pid::from_raw(pid.cast_signed()));
-        if let Some(Err(error)) = group.map(|group| kill_process_group(group, Signal::KILL)) {
-            tracing::warn!(%error, "a command cannot be ended");
-        }
-    }
 }
 
 impl UserCommand {
@@ -66,11 +53,15 @@ impl UserCommand {
         let mut output = tempfile::tempfile()?;
         let (program, arguments) = self.words.split_first().context("the command is empty")?;
         let mut command = Command::new(program);
-        command.args(arguments).current_dir(&self.directory).envs(&self.variables).process_group(0);
-        command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output.try_clone()?);
-        let mut group = ProcessGroup(command.spawn().with_context(|| format!("cannot start {self}"))?);
-        let ended = timeout(TIMEOUT, group.0.wait()).await;
-        let status = ended.with_context(|| format!("{self} has not ended within {TIMEOUT:?}"))??;
+        command.args(arguments).current_dir(&self.directory).envs(&self.variables);
+        command.stdout(output.try_clone()?).stderr(output.try_clone()?);
+        // An unfinished command ends with all that it has started, so that nothing acts after the undo.
+        let group = ProcessGroup::around(&mut command)?;
+        let mut child = command.spawn().with_context(|| format!("cannot start {self}"))?;
+        let status = timeout(TIMEOUT, child.wait())
+            .await
+            .with_context(|| format!("{self} has not ended within {TIMEOUT:?}"))??;
+        group.release()?;
         let mut end = Vec::new();
         output.seek(SeekFrom::Start(output.metadata()?.len().saturating_sub(SHOWN_BYTES)))?;
         output.take(SHOWN_BYTES).read_to_end(&mut end)?;

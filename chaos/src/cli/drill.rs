@@ -141,8 +141,7 @@ impl DrillArgs {
         }
         let journal = &Journal::of(target.fleet().context("the cluster is not on this machine")?.data_dir());
         let drill = Drill { script, steps, target, journal, may_lose_majority: true, interrupt };
-        let ran = Box::pin(drill.run(&workload, report)).await;
-        super::retire(target).await;
+        let ran = super::with_clean_up(target, Box::pin(drill.run(&workload, report))).await;
         Ok(SuiteOutcome::Ran(Box::new(ran?)))
     }
 }

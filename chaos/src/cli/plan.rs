@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
 use kvarter_api::{Client, Profile};
-use kvarter_bench::{ModelSource, TownModel, require_isolation, require_no_drill};
+use kvarter_bench::{InventoryFile, ModelSource, TownModel, require_isolation, require_no_drill};
 
 use crate::drill::Workload;
 use crate::report::clock;
@@ -132,7 +132,13 @@ async fn read_model(script: &Script, target: Option<&Client>) -> anyhow::Result<
     let load = script.load();
     let path = |file: &Path| script.directory().join(file);
     let source = match (&load.devices, &load.devices_of) {
-        (Some(list), _) => ModelSource::List { file: path(list), kind: load.kind, district: load.district },
+        (Some(list), _) => ModelSource::List(InventoryFile {
+            file: path(list),
+            kind: load.kind,
+            district: load.district,
+            sheet: load.sheet,
+            map: load.map,
+        }),
         (None, Some(cluster)) if cluster == Path::new(TARGET) => {
             let advice = "a throw-away cluster has no devices: name the client profile of your town in `devices_of`";
             ModelSource::Cluster(target.context(advice)?.clone())

@@ -142,10 +142,14 @@ impl RunArgs {
     }
 
     async fn run_on_existing(&self, script: &Script, remote: Remote, report: &mut Report) -> anyhow::Result<()> {
+        RunDirectory::require_healed(&remote)?;
         let target = Target::remote(&remote).await?;
         let plan = Plan::for_existing(script, report.seed, &target, self.allow_majority_loss).await?;
         let devices = counted(count_real_devices(&target.client).await?, "real device");
-        self.announce(format_args!("{plan}\nThis cluster controls {devices}. The faults affect them too.\n"))?;
+        self.announce(format_args!(
+            "{plan}\nThis cluster controls {devices}. The faults affect the whole cluster.\n\
+             The load's readings use the space of its feed and history, whose oldest data goes first when that is full.\n"
+        ))?;
         if self.dry_run {
             return Ok(());
         }

@@ -36,11 +36,9 @@ impl WitnessArgs {
             return Ok(ExitCode::SUCCESS);
         }
         let target = Target::remote(&Remote::Profile(self.load.profile.clone())).await?;
-        let witnessing = async |end: &_| {
-            let report = witness(&target, &self.load.workload(), end).await;
-            super::retire(&target).await;
-            report
-        };
+        let workload = self.load.workload();
+        let witnessing =
+            async |end: &_| super::with_clean_up(&target, Box::pin(witness(&target, &workload, end))).await;
         let report = super::interruptible(witnessing).await?;
         super::print(&report, self.json)?;
         Ok(if report.is_passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE })

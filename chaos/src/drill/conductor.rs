@@ -27,6 +27,7 @@ pub(super) struct StepResult {
     pub(super) title: String,
     pub(super) line: usize,
     pub(super) round: u32,
+    pub(super) reach: Reach,
     pub(super) victims: Vec<Node>,
     pub(super) shards_led: usize,
     pub(super) begin: Instant,
@@ -198,6 +199,7 @@ impl Conductor<'_> {
             title,
             line,
             round,
+            reach: injection.step.kind.reach,
             victims,
             shards_led,
             begin,
@@ -235,15 +237,13 @@ impl Conductor<'_> {
     fn record(&self, index: usize, step: &Step<'_>, mut result: StepResult) {
         let has_overlapped = self.active.borrow_mut().remove(&index).is_some_and(|active| active.has_overlapped);
         let mut findings = self.findings.borrow_mut();
-        let violations = std::mem::take(&mut result.aftermath.violations);
-        // A fault's own checks, such as that no leader changes, assume that it is the only one.
-        if !has_overlapped {
-            findings.violations.append(violations);
-        } else if let Some(first) = violations.first.first() {
-            findings
-                .notes
-                .push(format!("“{}” overlapped with another fault, so this does not count: {first}.", result.title));
+        let mut violations = std::mem::take(&mut result.aftermath.violations);
+        let title = &result.title;
+        if has_overlapped && let Some(first) = violations.excuse_disturbances().first() {
+            findings.notes.push(format!("“{title}” overlapped with another fault, so this does not count: {first}."));
         }
+        findings.violations.append(violations);
+        findings.notes.extend(result.aftermath.said.iter().map(|said| format!("“{title}”: {said}")));
         findings.ledgers.append(&mut result.aftermath.ledgers);
         findings.concerns_history |= step.kind.fault.concerns_history();
         findings.steps.push(result);

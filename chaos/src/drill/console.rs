@@ -5,12 +5,14 @@ use std::io::Write;
 use std::time::Duration;
 
 use kvarter_bench::LoadSecond;
-use tokio::time::{Instant, interval_at};
+use tokio::time::interval_at;
 
 use super::Context;
 use crate::report::{clock, span};
 
 const STATUS_INTERVAL: Duration = Duration::from_secs(5);
+/// Until the load has reported the second that has just ended.
+const STATUS_DELAY: Duration = Duration::from_millis(200);
 
 pub(crate) fn say(text: impl Display) {
     // A closed terminal must not keep a drill from undoing its faults.
@@ -23,7 +25,7 @@ impl Context<'_> {
     }
 
     pub(super) async fn show_status(self) -> Infallible {
-        let mut ticks = interval_at(Instant::now() + STATUS_INTERVAL, STATUS_INTERVAL);
+        let mut ticks = interval_at(self.begin + STATUS_INTERVAL + STATUS_DELAY, STATUS_INTERVAL);
         loop {
             ticks.tick().await;
             let LoadSecond { acknowledged, latency, .. } = self.progress.borrow().second;

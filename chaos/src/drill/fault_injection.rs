@@ -57,6 +57,7 @@ pub(crate) struct FaultInjection<'a> {
     pub(super) victims: Vec<Node>,
     /// Their processes before the fault, if they are on this machine.
     struck: Vec<NodeProcess>,
+    down_before: BTreeSet<u64>,
     undos: RefCell<Vec<Undo>>,
     effect: RefCell<Option<String>>,
 }
@@ -70,7 +71,7 @@ pub(crate) struct Aftermath {
     pub(super) acts: u64,
     /// Measured values, by name and unit.
     pub(super) figures: BTreeMap<&'static str, f64>,
-    /// The last message of a process that was refused.
+    /// The last message of a process that was refused, or why the fault ended early.
     pub(super) said: Option<String>,
     pub(super) violations: Violations,
     /// Records of the fault injection's own devices, which are judged with the others.
@@ -111,7 +112,17 @@ impl<'a> FaultInjection<'a> {
             Some(fleet) => victims.iter().map(|node| fleet.node(node.id)).collect::<Result<_, _>>()?,
             None => Vec::new(),
         };
-        Ok(Self { drill, step, ctx, victims, struck, undos: RefCell::default(), effect: RefCell::default() })
+        let down_before = ctx.observer.down(&BTreeSet::new());
+        Ok(Self {
+            drill,
+            step,
+            ctx,
+            victims,
+            struck,
+            down_before,
+            undos: RefCell::default(),
+            effect: RefCell::default(),
+        })
     }
 
     /// Returns when it is time to undo the fault, or at `stop`.
@@ -203,7 +214,7 @@ impl<'a> FaultInjection<'a> {
         sleep_until(end).await;
         let leaves_majority = self.victims.len() == 1 && self.ctx.target.nodes.len() > 2;
         if leaves_majority && self.step.duration >= TAKE_OVER_MAX && self.shards_led() > 0 {
-            aftermath.violations.broken(format!("{}: nobody took over its shards", self.title()));
+            aftermath.violations.disturbed(format!("{}: nobody took over its shards", self.title()));
         }
         aftermath
     }

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use super::conductor::StepResult;
 use super::console::node_name;
-use super::fault_injection::Aftermath;
+use super::fault_injection::{Aftermath, Reach};
 use super::probe::{OUTAGE_MIN, Wait};
 use super::report::{Checked, DrillReport, StrikeRecord, millis};
 use super::trial::TrialResult;
@@ -116,10 +116,11 @@ impl TrialResult {
 
     fn fault(&self, step: &StepResult) -> FaultResult {
         let outages = || self.waits_during(step).filter(|(_, wait)| wait.duration() >= OUTAGE_MIN);
+        let named = if step.reach == Reach::Cluster { &[][..] } else { &step.victims };
         FaultResult {
             title: step.title.clone(),
             line: step.line,
-            nodes: step.victims.iter().map(|node| node.name.clone()).collect(),
+            nodes: named.iter().map(|node| node.name.clone()).collect(),
             begin_s: self.since_begin_s(step.begin),
             end_s: self.since_begin_s(step.end),
             effect: step.effect.clone(),

@@ -13,7 +13,7 @@ use tokio::process::{Child, ChildStderr, ChildStdout, Command};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::children::{DEADLINE, ProcessGroup};
+use crate::children::{DEADLINE, ProcessGroup};
 
 /// Limits the calls to the API server while a pod is down.
 const RESTART_PAUSE: Duration = Duration::from_millis(250);

@@ -9,7 +9,8 @@ use rustls_pki_types::pem::PemObject;
 use serde::{Deserialize, Serialize};
 use tokio::process::Command;
 
-use super::{Action, Node, Process, children, client_config};
+use super::{Action, Node, Process, client_config};
+use crate::children;
 
 /// Runs the script in `$1` as root.
 const AS_ROOT: &str = r#"[ "$(id -u)" = 0 ] || exec sudo -n sh -ec "$1"; exec sh -ec "$1""#;

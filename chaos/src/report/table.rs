@@ -152,7 +152,7 @@ pub(super) fn measured(report: &Report, key: &str) -> Cell {
 }
 
 fn outage(report: &Report, ms: Option<f64>) -> Cell {
-    ms.map_or_else(|| Cell::Plain("none".to_owned()), |ms| against_limit(report, "outage", ms))
+    ms.map_or_else(|| Cell::Plain("< 250 ms".to_owned()), |ms| against_limit(report, "outage", ms))
 }
 
 fn against_limit(report: &Report, key: &str, ms: f64) -> Cell {

@@ -39,7 +39,7 @@ use crate::value;
 use columns::Mapping;
 pub use export::Export;
 pub(crate) use heading::{Heading, plain};
-pub use inventory::read_inventory;
+pub use inventory::{InventoryFile, read_inventory};
 use list::List;
 pub use pass::Purpose;
 use pass::{Cluster, Outcome};

@@ -55,7 +55,7 @@ impl Context<'_> {
     pub(super) fn judge_unharmed(self, before: &[NodeProcess], violations: &mut Violations) -> anyhow::Result<()> {
         let now = self.fleet().nodes()?;
         for node in before.iter().filter(|node| !now.contains(node) || !node.exists()) {
-            violations.broken(format!("process {} of node {} has ended", node.pid, node.id));
+            violations.disturbed(format!("process {} of node {} has ended", node.pid, node.id));
         }
         Ok(())
     }
@@ -71,7 +71,7 @@ impl Context<'_> {
         for (shard, now) in self.health.leaderships().await? {
             let before = before.get(&shard);
             if before != Some(&now) {
-                violations.broken(format!("shard {shard} has leader and term {now:?}, and had {before:?}"));
+                violations.disturbed(format!("shard {shard} has leader and term {now:?}, and had {before:?}"));
             }
         }
         Ok(())

@@ -1,45 +1,60 @@
 //! A script's own command, with its undo.
 
-use anyhow::{Context, ensure};
+use std::cell::RefCell;
+use std::time::Duration;
+
+use anyhow::{Context, anyhow, bail};
 use async_trait::async_trait;
+use tokio::time::sleep;
 
 use super::{Aftermath, Fault, FaultInjection};
 use crate::drill::console::node_name;
 use crate::journal::Undo;
+use crate::script::Words;
 use crate::user_command::UserCommand;
 
-const CHECKED: &str = "its check succeeded";
+/// After an interrupt. What a killed command has sent to another machine could take effect after the undo.
+const GRACE: Duration = Duration::from_secs(20);
 
 #[derive(Debug)]
 pub(super) struct Command;
 
 #[async_trait(?Send)]
 impl Fault for Command {
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
-        let FaultInjection { drill, step, ctx, victims, .. } = injection;
-        let [run, undo, check] = [&step.entry.run, &step.entry.undo, &step.entry.check].map(|words| {
-            words.as_ref().map(|words| UserCommand::new(&words.0, drill.script.directory(), victims)).transpose()
-        });
-        let down_before = ctx.observer.down(&injection.ids());
-        injection.note(Undo::Run { command: undo?.context("it has no undo")? })?;
-        run?.context("it has no command")?.run().await?;
-
-        if let Some(check) = check? {
-            injection.watch(async || check.run().await.ok().map(|()| CHECKED.to_owned())).await;
-            if injection.effect().is_none() {
-                // Once more, for its error.
-                check.run().await?;
-                injection.saw(CHECKED);
-            }
-        } else {
-            let find_lost = async || {
-                let lost = &ctx.observer.down(&injection.ids()) - &down_before;
-                let lost = lost.into_iter().find(|node| victims.is_empty() || injection.ids().contains(node))?;
-                Some(format!("{} became unreachable", node_name(&ctx.target.nodes, lost)))
-            };
-            injection.watch(find_lost).await;
-            ensure!(injection.effect().is_some(), "no node became unreachable; to show another effect, add `check`");
+    async fn begin(&self, injection: &FaultInjection<'_>) -> anyhow::Result<()> {
+        let entry = injection.step.entry;
+        let (run, undo) = entry.run.as_ref().zip(entry.undo.as_ref()).context("it lacks `run` or `undo`")?;
+        let run = command(injection, run)?;
+        injection.note(Undo::Run { command: command(injection, undo)? })?;
+        let overdue = async {
+            injection.drill.interrupt.cancelled().await;
+            sleep(GRACE).await;
+        };
+        tokio::select! {
+            ended = run.run() => ended,
+            () = overdue => bail!("it had to be killed, so check that its undo has worked"),
         }
-        Ok(Aftermath::default())
     }
+
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+        let failure = RefCell::new(anyhow!("its check has not ended in time"));
+        injection.watch(async || find_effect(injection).await.map_err(|error| failure.replace(error)).ok()).await;
+        if injection.effect().is_some() { Ok(Aftermath::default()) } else { Err(failure.into_inner()) }
+    }
+}
+
+async fn find_effect(injection: &FaultInjection<'_>) -> anyhow::Result<String> {
+    if let Some(check) = &injection.step.entry.check {
+        command(injection, check)?.run().await?;
+        return Ok("its check succeeded".to_owned());
+    }
+    let victims = injection.ids();
+    let lost = &injection.ctx.observer.down(&victims) - &injection.down_before;
+    let lost = lost.into_iter().find(|node| victims.is_empty() || victims.contains(node));
+    let lost = lost.context("no node became unreachable; to show another effect, add `check`")?;
+    Ok(format!("{} became unreachable", node_name(&injection.ctx.target.nodes, lost)))
+}
+
+fn command(injection: &FaultInjection<'_>, words: &Words) -> anyhow::Result<UserCommand> {
+    UserCommand::new(&words.0, injection.drill.script.directory(), &injection.victims)
 }

@@ -1,12 +1,17 @@
 //! SIGSTOP of a node, and SIGCONT after some time: the process does not notice the pause.
 
+use std::time::Duration;
+
 use anyhow::ensure;
 use async_trait::async_trait;
 use futures::future::join_all;
+use tokio::time::sleep;
 
-use super::{Aftermath, Fault, FaultInjection};
+use super::{Aftermath, EFFECT_MAX, Fault, FaultInjection};
 use crate::drill::until;
 use crate::remote::Action;
+
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(super) struct Pause;
@@ -25,10 +30,33 @@ impl Fault for Pause {
                 let process = injection.ctx.target.process(node).await?;
                 ensure!(process.is_some_and(|process| process.is_paused), "{} is not suspended", node.name);
             }
-            injection.saw("the process was suspended");
             Ok(())
         };
-        let lasting = async { Ok(injection.taken_over().await) };
-        Ok(tokio::try_join!(lasting, until(super::EFFECT_MAX, are_paused))?.0)
+        let seeing = async {
+            until(EFFECT_MAX, are_paused).await?;
+            injection.saw("the process was suspended");
+            anyhow::Ok(())
+        };
+        let lasting = async {
+            tokio::select! {
+                aftermath = injection.taken_over() => Ok(aftermath),
+                () = wait_until_none_is_paused(injection) => {
+                    let said = "it ended early, since a watchdog or another fault ended or resumed the process.";
+                    Ok(Aftermath { said: Some(said.to_owned()), ..Aftermath::default() })
+                }
+            }
+        };
+        Ok(tokio::try_join!(lasting, seeing)?.0)
+    }
+}
+
+async fn wait_until_none_is_paused(injection: &FaultInjection<'_>) {
+    for node in &injection.victims {
+        loop {
+            sleep(POLL_INTERVAL).await;
+            if injection.ctx.target.process(node).await.is_ok_and(|now| now.is_none_or(|now| !now.is_paused)) {
+                break;
+            }
+        }
     }
 }

@@ -28,7 +28,7 @@ async fn read_once(site: &Site) -> anyhow::Result<Inventory> {
         add_twin(&mut inventory, &twin);
         add_files(&mut inventory, site, &twin).await?;
     }
-    let history = site.run(&["twin", "history", "--kind", LoadPlan::KIND, "--csv"]).await?;
+    let history = site.run(&["twin", "history", "--kind", LoadPlan::KIND, "--label", "drill=true", "--csv"]).await?;
     for row in history.lines().skip(1) {
         inventory.add("history", row.to_owned());
     }

@@ -1,6 +1,6 @@
 //! The names and kinds of a list's devices, for programs that need nothing else of them. Calls no cluster.
 
-use std::path::Path;
+use std::path::PathBuf;
 
 use jiff::tz::TimeZone;
 use kvarter_api::v1::Kind;
@@ -10,19 +10,30 @@ use super::ListOptions;
 use super::hashes::Hashes;
 use super::list::List;
 
-/// Gives the name and the kind of each row's device to `each`, or else a sentence with file, row and cause. `kind` and
-/// `district` are for rows without one. Places and properties are not read, so their units need not be known.
+/// A list, with the options of `kvarter twin import` that find its names and kinds.
+#[derive(Clone, Debug, Default)]
+pub struct InventoryFile {
+    pub file: PathBuf,
+    pub kind: Option<String>,
+    pub district: Option<String>,
+    pub sheet: Option<String>,
+    /// Each is `FIELD=COLUMN`.
+    pub map: Vec<String>,
+}
+
+/// Gives the name and the kind of each row's device to `each`, or else a sentence with file, row and cause.
+/// Places and properties are not read, so their units need not be known.
 pub fn read_inventory(
-    file: &Path,
-    kind: Option<&str>,
-    district: Option<&str>,
+    source: &InventoryFile,
     kinds: impl Iterator<Item = Kind>,
     mut each: impl FnMut(Result<(DeviceName, &str), String>) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
     let options = ListOptions {
-        file: file.to_owned(),
-        kind: kind.map(str::to_owned),
-        district: district.map(DistrictName::from_typed).transpose()?,
+        file: source.file.clone(),
+        kind: source.kind.clone(),
+        district: source.district.as_deref().map(DistrictName::from_typed).transpose()?,
+        sheet: source.sheet.clone(),
+        map: source.map.iter().map(|text| text.parse()).collect::<Result<_, String>>().map_err(anyhow::Error::msg)?,
         ..ListOptions::default()
     };
     let without_properties = kinds.map(|kind| Kind { attributes: Vec::new(), ..kind });

@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::ensure;
 use clap::Args;
 use kvarter_api::{Client, ClientConfig, Profile};
+use kvarter_kit::output::is_confirmed;
 use kvarter_kit::{OUTAGE_MAX, counted, parse_duration};
 use serde::Serialize;
 use tokio::task::JoinSet;
@@ -38,7 +39,7 @@ pub(super) struct TownArgs {
     #[arg(required_unless_present = "like")]
     list: Option<PathBuf>,
     /// Copy the devices of the cluster with this client profile, which is only read
-    #[arg(long, value_name = "PROFILE", conflicts_with_all = ["list", "district"])]
+    #[arg(long, value_name = "PROFILE", conflicts_with_all = ["list", "district", "sheet", "map"])]
     like: Option<PathBuf>,
     /// YAML file of a kind that the cluster lacks, which is added for the run; repeat it for more kinds. A name without
     /// a dot or slash is the kind of the rows that have none
@@ -47,6 +48,12 @@ pub(super) struct TownArgs {
     /// District of the rows that have none
     #[arg(long)]
     district: Option<String>,
+    /// Sheet of the workbook; by default the first with a column of ids
+    #[arg(long, value_name = "NAME")]
+    sheet: Option<String>,
+    /// Columns of the fields id, kind and district, if they have other names
+    #[arg(long, value_name = "FIELD=COLUMN", value_delimiter = ',')]
+    map: Vec<String>,
     /// Copies for each device, e.g. 1.5 for a town with 50 % more
     #[arg(long, value_name = "FACTOR", default_value_t = 1.0)]
     growth: f64,
@@ -59,6 +66,9 @@ pub(super) struct TownArgs {
     /// Seed of the values, the jitter and the reconnects
     #[arg(long, default_value_t = 1)]
     seed: u64,
+    /// Do not ask for confirmation if the target has real devices
+    #[arg(long, short)]
+    yes: bool,
     /// Print the result as one line of JSON; progress goes to standard error
     #[arg(long)]
     json: bool,
@@ -83,6 +93,7 @@ impl TownArgs {
         district_room(&client.cluster_status().await?)?;
         let model = self.model(&client).await?;
         model.notes().iter().for_each(|note| log(&format!("note: {note}")));
+        self.confirm(&client, &model).await?;
         require_no_drill(&client).await?;
         let added_kinds = model.missing_kinds(&client).await?;
 
@@ -97,11 +108,32 @@ impl TownArgs {
         code
     }
 
+    async fn confirm(&self, target: &Client, model: &TownModel) -> anyhow::Result<()> {
+        let real = crate::count_real_devices(target).await?;
+        if self.yes || real == 0 {
+            return Ok(());
+        }
+        let controls = format!("the cluster controls {}", counted(real, "real device"));
+        let question = format!(
+            "{controls}; add {} copies with {:.1} readings per second?",
+            model.devices(),
+            model.readings_per_s()
+        );
+        ensure!(is_confirmed(question, format!("{controls}: confirm with --yes"))?, "the load was not confirmed");
+        Ok(())
+    }
+
     async fn model(&self, target: &Client) -> anyhow::Result<TownModel> {
         let (files, mut names): (Vec<_>, Vec<_>) = self.kinds.iter().cloned().partition(|it| it.contains(['.', '/']));
         let source = if let Some(file) = &self.list {
             ensure!(names.len() <= 1, "--kind: rows without a kind can get only one, not {}", names.join(" and "));
-            ModelSource::List { file: file.clone(), kind: names.pop(), district: self.district.clone() }
+            ModelSource::List(crate::InventoryFile {
+                file: file.clone(),
+                kind: names.pop(),
+                district: self.district.clone(),
+                sheet: self.sheet.clone(),
+                map: self.map.clone(),
+            })
         } else {
             ensure!(names.is_empty(), "with --like, --kind takes only YAML files");
             let profile = self.like.as_ref().expect("the parser requires a list or a profile");

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, ensure};
 use kvarter_api::{Client, v1};
 use kvarter_conventions::district_of;
-use kvarter_import::devices::read_inventory;
+use kvarter_import::devices::{InventoryFile, read_inventory};
 use kvarter_kit::{counted, printable, text_file};
 use kvarter_records::catalog::built_in;
 use kvarter_records::conversion::kind_to_public;
@@ -20,8 +20,7 @@ const CAUSE_BYTES_MAX: usize = 512;
 
 #[derive(Clone, Debug)]
 pub enum ModelSource {
-    /// A file as for `kvarter twin import`. `kind` and `district` are for rows without one.
-    List { file: PathBuf, kind: Option<String>, district: Option<String> },
+    List(InventoryFile),
     /// It is only read.
     Cluster(Client),
 }
@@ -69,18 +68,19 @@ impl TownModel {
         let kinds = kinds.into_iter().chain(of_files).chain(of_target).map(|kind| (kind.name.clone(), kind)).collect();
         let mut model = Self { kinds, counts: BTreeMap::new(), devices: 0, notes };
         match source {
-            ModelSource::List { file, kind, district } => model.add_list(file, kind.as_deref(), district.as_deref())?,
+            ModelSource::List(list) => model.add_list(list)?,
             ModelSource::Cluster(client) => model.add_cluster(client).await?,
         }
         model.drop_unused_kinds();
         Ok(model)
     }
 
-    fn add_list(&mut self, file: &Path, kind: Option<&str>, district: Option<&str>) -> anyhow::Result<()> {
+    fn add_list(&mut self, list: &InventoryFile) -> anyhow::Result<()> {
+        let file = &list.file;
         let mut causes = Vec::new();
         let mut refused = 0;
         let mut others = 0;
-        read_inventory(file, kind, district, self.kinds.clone().into_values(), |row| {
+        read_inventory(list, self.kinds.clone().into_values(), |row| {
             match row {
                 Ok((name, kind))
                     if self.kinds[kind].class() != v1::KindClass::Record && is_real(name.as_str(), kind) =>

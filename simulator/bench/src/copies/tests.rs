@@ -25,7 +25,8 @@ async fn model(list: &str) -> anyhow::Result<TownModel> {
     let [file, kind] = ["list.csv", "fountain.yaml"].map(|name| dir.path().join(name));
     std::fs::write(&file, list)?;
     std::fs::write(&kind, FOUNTAIN)?;
-    TownModel::read(&ModelSource::List { file, kind: None, district: Some("park".to_owned()) }, &[kind], None).await
+    let list = crate::InventoryFile { file, district: Some("park".to_owned()), ..Default::default() };
+    TownModel::read(&ModelSource::List(list), &[kind], None).await
 }
 
 fn copies(kind: &v1::Kind, count: u32, seed: u64) -> CopiedDevices {

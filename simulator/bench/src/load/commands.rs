@@ -28,8 +28,6 @@ const ARGUMENT: &str = "open";
 /// Valves are commanded in turn. This many seconds between its commands let each finish the last one.
 const VALVE_PAUSE_S: f64 = 5.0;
 const VALVES_MAX: u32 = 1_000;
-/// Even the lowest rate has a valve in each district, up to this many, so that every shard gets commands.
-const COVERED_DISTRICTS_MAX: u32 = 64;
 /// The cluster's default for `IssueCommandRequest.timeout`.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 /// A stop may overtake a command that became due this shortly before it.
@@ -102,7 +100,9 @@ impl Commands {
         let name = |number: u32| format!("districts/{district_prefix}-{}/devices/valve-{number}", number % districts);
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "not negative, and saturates")]
         let needed = (commands_per_s * VALVE_PAUSE_S).ceil() as u32;
-        let count = needed.clamp(COVERED_DISTRICTS_MAX.min(*districts), VALVES_MAX);
+        // A drill retires its valves afterwards, so it has no more than it needs.
+        let is_drill = kvarter_conventions::is_in_drill_district(&name(0));
+        let count = if is_drill { needed.max(*districts).min(VALVES_MAX) } else { VALVES_MAX };
         let names: Vec<String> = (0..count).map(name).collect();
         register(client, names.iter().map(|name| registration(name, KIND)).collect()).await?;
         let options = GatewayOptions { events_max: EVENTS_MAX };

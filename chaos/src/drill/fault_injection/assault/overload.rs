@@ -73,6 +73,7 @@ async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<Aftermath> {
     let leaders = ctx.health.leaderships().await?;
     register(ctx.client, vec![device(WISHED, "building")]).await?;
     let capacity = find_capacity(ctx, factor).await?;
+    ensure!(capacity > 0.0, "no reading got through the flood of calls; this fault needs optimised programs");
     // At this point the node holds all that it keeps of its log in memory, even if it was started just before.
     let at_capacity = ctx.memory()?;
 
@@ -95,7 +96,7 @@ async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<Aftermath> {
     let goodput = flooded.rate_per_s;
     if goodput < GOODPUT_MIN * capacity {
         violations
-            .broken(format!("{factor} times as much: {goodput:.0} readings/s, {capacity:.0} went through before"));
+            .disturbed(format!("{factor} times as much: {goodput:.0} readings/s, {capacity:.0} went through before"));
     }
     let must_tell = CALLS_PER_FACTOR * factor > QUEUE_MAX;
     if (must_tell && told.refused == 0) || told.refused_bluntly > 0 {

@@ -5,16 +5,16 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use tokio::process::{Child, Command};
 
-pub(super) const DEADLINE: Duration = Duration::from_secs(20);
+pub(crate) const DEADLINE: Duration = Duration::from_secs(20);
 
 /// A process group. Its leader kills it when a pipe from the runner closes, which dropping this also does.
-pub(super) struct ProcessGroup {
+pub(crate) struct ProcessGroup {
     leader: Child,
 }
 
 impl ProcessGroup {
     /// A new group, in which `command` will start.
-    pub(super) fn around(command: &mut Command) -> anyhow::Result<Self> {
+    pub(crate) fn around(command: &mut Command) -> anyhow::Result<Self> {
         let mut leader = Command::new("/bin/sh");
         // A member that prompts on the terminal would otherwise stop the leader too.
         leader.args(["-c", "trap '' HUP TTIN TTOU; read -r line; kill -s KILL 0"]).process_group(0);
@@ -24,14 +24,20 @@ impl ProcessGroup {
         command.process_group(id.try_into()?).stdin(Stdio::null()).kill_on_drop(true);
         Ok(group)
     }
+
+    /// Lets the processes live that a command has left behind on purpose, such as a shared connection of ssh.
+    pub(crate) fn release(mut self) -> std::io::Result<()> {
+        self.leader.start_kill()
+    }
 }
 
 /// Returns the standard output. Errors have `title` instead of the command, which may be a whole script.
-pub(super) async fn run(title: &str, command: &mut Command) -> anyhow::Result<String> {
-    let _group = ProcessGroup::around(command)?;
+pub(crate) async fn run(title: &str, command: &mut Command) -> anyhow::Result<String> {
+    let group = ProcessGroup::around(command)?;
     let ran = tokio::time::timeout(DEADLINE, Box::pin(command.output())).await;
     let ran = ran.with_context(|| format!("{title}: no answer within {DEADLINE:?}"))?;
     let output = ran.with_context(|| format!("cannot start {title}"))?;
+    group.release()?;
     ensure!(output.status.success(), "{title}: {} ({})", String::from_utf8_lossy(&output.stderr).trim(), output.status);
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
