@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
 use crate::drill::say;
-use crate::journal::Journal;
+use crate::journal::{Journal, Undo};
 use crate::run_directory::RunDirectory;
 use crate::script::{BUILT_IN, Script};
 use crate::target::Target;
@@ -159,7 +159,8 @@ async fn heal(fleet: &Path) -> anyhow::Result<ExitCode> {
     }
     let undone: Vec<_> = results.iter().flatten().flatten().collect();
     undone.iter().for_each(|undo| say(format_args!("done: {undo}")));
-    writeln!(std::io::stdout(), "{} faults were undone", undone.len())?;
+    let faults = undone.iter().filter(|undo| !matches!(undo, Undo::RemoveDevices { .. })).count();
+    writeln!(std::io::stdout(), "{faults} {} undone", if faults == 1 { "fault was" } else { "faults were" })?;
     let errors: Vec<_> = results.into_iter().filter_map(Result::err).collect();
     errors.iter().for_each(|error| say(format_args!("error: {error:#}")));
     Ok(if errors.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })

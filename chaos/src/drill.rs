@@ -30,7 +30,7 @@ mod witness;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use anyhow::ensure;
+use anyhow::{Context as _, ensure};
 use kvarter_bench::drill_device as device;
 use tokio_util::sync::CancellationToken;
 
@@ -76,7 +76,8 @@ impl Drill<'_> {
         let held_up_max = self.steps.iter().map(|step| step.duration + step.delay()).max().unwrap_or_default();
         let mut layout = self.target.layout().await?;
         // Not interrupted: an abandoned registration could take effect after the clean-up.
-        let trial = Box::pin(Trial::prepare(self.target, workload, held_up_max)).await?;
+        let trial = Box::pin(Trial::prepare(self.target, workload, held_up_max)).await;
+        let trial = trial.context("the drill cannot begin; check that the cluster is healthy and not overloaded")?;
         ensure!(!self.interrupt.is_cancelled(), "interrupted before the start");
         layout.districts.extend(trial.copied_districts.clone());
         // Only a throw-away cluster without a model gets here with districts that it does not have.

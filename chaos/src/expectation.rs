@@ -131,7 +131,7 @@ impl Measurements<'_> {
             }
             Metric::Latency(flow, _) => {
                 let was =
-                    value.map_or("has no value, since too many never arrived".to_owned(), |it| format!("was {it}"));
+                    value.map_or("is infinite, since too many never arrived".to_owned(), |it| format!("was {it}"));
                 format!("The {title} {was}. {}", self.describe_peak(flow)?)
             }
         })

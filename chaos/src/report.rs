@@ -74,7 +74,7 @@ pub(crate) struct FaultResult {
     pub(crate) nodes: Vec<String>,
     pub(crate) begin_s: f64,
     pub(crate) end_s: f64,
-    /// How it was seen to take effect; `None` if it was not.
+    /// When and how it was seen to take effect; `None` if it was not.
     pub(crate) effect: Option<String>,
     /// The longest outage from its begin until the cluster had recovered; `None` without one.
     pub(crate) outage_ms: Option<f64>,

@@ -26,7 +26,7 @@ pub(crate) use built_in::{BUILT_IN, DRILLS};
 pub(crate) use entry::FaultEntry;
 pub(crate) use timeline::Step;
 pub(crate) use value::{Between, Text, TimeRange, Words, unknown};
-use value::{Nodes, Time};
+use value::{Nodes, Time, one_or_more};
 pub(crate) use victim::{Layout, Victim, busiest_leader};
 
 /// The checkers keep a record of each command, and read the whole feed again at the end.
@@ -80,11 +80,13 @@ pub(crate) struct LoadSection {
     pub(crate) devices: Option<PathBuf>,
     /// A client profile, or `target`.
     pub(crate) devices_of: Option<PathBuf>,
+    #[serde(deserialize_with = "one_or_more")]
     pub(crate) kinds: Vec<PathBuf>,
     /// These four are as for `kvarter twin import`.
     pub(crate) kind: Option<String>,
     pub(crate) district: Option<String>,
     pub(crate) sheet: Option<String>,
+    #[serde(deserialize_with = "one_or_more")]
     pub(crate) map: Vec<String>,
     pub(crate) growth: Option<f64>,
     pub(crate) probes: Between<1, 100_000>,
@@ -138,6 +140,7 @@ impl LoadSection {
         let describes_list =
             self.kind.is_some() || self.district.is_some() || self.sheet.is_some() || !self.map.is_empty();
         ensure!(self.devices.is_some() || !describes_list, "`kind`, `district`, `sheet` and `map` need `devices`");
+        ensure!(self.kind.as_ref().is_none_or(|kind| !kind.contains('.')), "`kind` is a name; files belong in `kinds`");
         let has_model = self.devices.is_some() || self.devices_of.is_some();
         let describes_model = self.growth.is_some() || !self.kinds.is_empty();
         ensure!(has_model || !describes_model, "`growth` and `kinds` need `devices` or `devices_of`");
@@ -159,7 +162,9 @@ impl Script {
     pub(crate) fn parse(file: &Path, text: &str) -> anyhow::Result<Self> {
         let mut script: Self = toml::from_str(text).map_err(|error| {
             let line = line_at(text, error.span().unwrap_or_default().start);
-            anyhow!("{}:{line}: {}", file.display(), error.message().trim())
+            let is_single_table = text.lines().nth(line - 1).is_some_and(|it| it.trim_start().starts_with("[fault]"));
+            let cause = if is_single_table { "write [[fault]], with two brackets" } else { error.message().trim() };
+            anyhow!("{}:{line}: {cause}", file.display())
         })?;
         script.file = file.to_owned();
         script.text = text.to_owned();

@@ -93,7 +93,7 @@ impl RunArgs {
         if self.seed.is_none() {
             report.command = format!("{} --seed {}", report.command, report.seed);
         }
-        if !self.dry_run {
+        if !self.dry_run || self.report.is_some() || self.junit.is_some() {
             self.junit.iter().chain([&self.page_file()]).try_for_each(|file| self.require_writable(file))?;
         }
         match (&script.step, self.remote.resolve().await?) {

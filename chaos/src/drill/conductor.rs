@@ -9,16 +9,19 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::fault_injection::{Aftermath, FaultInjection, Reach};
+use super::fault_injection::{Aftermath, Effect, FaultInjection, Reach};
 use super::health::until;
 use super::trial::CALM;
 use super::{Context, Drill, Findings, RECOVERY_MAX};
 use crate::remote::Node;
 use crate::report::{clock, span};
 use crate::script::{DURATION_MAX, Layout, Step};
+use crate::target::Need;
 
 /// How long a step waits for its role to be filled, as during an election.
 const CHOICE_MAX: Duration = Duration::from_secs(5);
+/// Longer than peers take to miss a node.
+const LATENESS_MAX: Duration = Duration::from_secs(4);
 const RECOVERY_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Then the nodes that count for a recovery are chosen again, since another fault may have begun.
 const CATCH_UP_MAX: Duration = Duration::from_secs(2);
@@ -33,8 +36,7 @@ pub(super) struct StepResult {
     pub(super) begin: Instant,
     pub(super) end: Instant,
     pub(super) recovered: Option<Instant>,
-    /// How it was seen to take effect.
-    pub(super) effect: Option<String>,
+    pub(super) effect: Option<Effect>,
     pub(super) aftermath: Aftermath,
 }
 
@@ -234,6 +236,18 @@ impl Conductor<'_> {
         health.wait_until_in_step(CATCH_UP_MAX).await
     }
 
+    /// A note if a fault was seen so late that it may not have overlapped as the script says.
+    fn lateness(&self, step: &Step<'_>, result: &StepResult) -> Option<String> {
+        let due = step.at?;
+        let seen = result.effect.as_ref()?.seen - self.ctx.begin;
+        // The others are caused at once, even if their effect is known only at their end.
+        let may_be_slow = matches!(step.kind.need, Need::Nothing | Need::Signals);
+        (may_be_slow && seen > due + LATENESS_MAX).then(|| {
+            let [due, seen] = [due, seen].map(|time| clock(time.as_secs_f64()));
+            format!("“{}” was due at {due}, but was not seen until {seen}, so it may have begun late.", result.title)
+        })
+    }
+
     fn record(&self, index: usize, step: &Step<'_>, mut result: StepResult) {
         let has_overlapped = self.active.borrow_mut().remove(&index).is_some_and(|active| active.has_overlapped);
         let mut findings = self.findings.borrow_mut();
@@ -244,6 +258,7 @@ impl Conductor<'_> {
         }
         findings.violations.append(violations);
         findings.notes.extend(result.aftermath.said.iter().map(|said| format!("“{title}”: {said}")));
+        findings.notes.extend(self.lateness(step, &result));
         findings.ledgers.append(&mut result.aftermath.ledgers);
         findings.concerns_history |= step.kind.fault.concerns_history();
         findings.steps.push(result);

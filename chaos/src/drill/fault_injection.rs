@@ -59,7 +59,14 @@ pub(crate) struct FaultInjection<'a> {
     struck: Vec<NodeProcess>,
     down_before: BTreeSet<u64>,
     undos: RefCell<Vec<Undo>>,
-    effect: RefCell<Option<String>>,
+    effect: RefCell<Option<Effect>>,
+}
+
+/// How and when a fault was seen to take effect.
+#[derive(Clone, Debug)]
+pub(super) struct Effect {
+    pub(super) how: String,
+    pub(super) seen: Instant,
 }
 
 /// Results of a fault that has ended.
@@ -146,7 +153,7 @@ impl<'a> FaultInjection<'a> {
         self.step.title(&Vec::from_iter(self.victims.iter().map(|node| node.name.clone())))
     }
 
-    pub(super) fn effect(&self) -> Option<String> {
+    pub(super) fn effect(&self) -> Option<Effect> {
         self.effect.borrow().clone()
     }
 
@@ -163,7 +170,7 @@ impl<'a> FaultInjection<'a> {
         self.effect.borrow_mut().get_or_insert_with(|| {
             let effect = effect.into();
             self.ctx.say(format_args!("{}: {effect}", self.title()));
-            effect
+            Effect { how: effect, seen: Instant::now() }
         });
     }
 

@@ -15,7 +15,7 @@ use super::report::{Checked, DrillReport, StrikeRecord, millis};
 use super::trial::TrialResult;
 use crate::check::{Violation, Violations};
 use crate::expectation::{Measurements, NEVER};
-use crate::report::{FaultResult, Leadership, Outage, Outcome, PromiseResult, Report, Second, ShardTimeline};
+use crate::report::{FaultResult, Leadership, Outage, Outcome, PromiseResult, Report, Second, ShardTimeline, clock};
 use crate::script::{Layout, Script};
 
 const EXAMPLES_MAX: usize = 10;
@@ -30,6 +30,10 @@ pub(super) fn fill(report: &mut Report, script: &Script, layout: &Layout, result
     report.promises = result.promises();
     report.reason.clone_from(&findings.incomplete);
     report.notes.extend_from_slice(&findings.notes);
+    if let count @ 1.. = result.outages_without_fault() {
+        let outages = counted(count, "outage");
+        report.notes.push(format!("{outages} occurred without an active fault. The machines may be overloaded."));
+    }
 
     let lost_commands = load.deliveries.as_ref().map_or(0, |it| it.due.saturating_sub(it.latencies.count()));
     report.commands = load.deliveries.as_ref().map_or(0, |it| it.due);
@@ -114,6 +118,13 @@ impl TrialResult {
         self.waits.iter().filter(move |(_, wait)| begins.contains(&wait.begin) && wait.end > step.begin)
     }
 
+    fn outages_without_fault(&self) -> usize {
+        let overlaps =
+            |step: &StepResult, wait: &Wait| step.begin < wait.end && wait.begin < step.recovered.unwrap_or(self.end);
+        let outages = self.waits.iter().filter(|(_, wait)| wait.duration() >= OUTAGE_MIN);
+        outages.filter(|(_, wait)| !self.findings.steps.iter().any(|step| overlaps(step, wait))).count()
+    }
+
     fn fault(&self, step: &StepResult) -> FaultResult {
         let outages = || self.waits_during(step).filter(|(_, wait)| wait.duration() >= OUTAGE_MIN);
         let named = if step.reach == Reach::Cluster { &[][..] } else { &step.victims };
@@ -123,7 +134,7 @@ impl TrialResult {
             nodes: named.iter().map(|node| node.name.clone()).collect(),
             begin_s: self.since_begin_s(step.begin),
             end_s: self.since_begin_s(step.end),
-            effect: step.effect.clone(),
+            effect: step.effect.as_ref().map(|it| format!("{}: {}", clock(self.since_begin_s(it.seen)), it.how)),
             outage_ms: longest(outages()).map(|(_, wait)| self.outage(wait).ms()),
             shards: outages().map(|(shard, _)| *shard).collect::<BTreeSet<_>>().into_iter().collect(),
             recovery_ms: step.recovered.map(|recovered| (recovered - step.end).as_secs_f64() * 1e3),
@@ -168,13 +179,13 @@ impl TrialResult {
         let all = [
             ("feed", "No acknowledged reading is lost or repeated", readings, "reading"),
             ("log", "The feed is the same when it is read again", facts, "fact"),
-            ("twins", "Twins have their latest readings", twins, "twin"),
+            ("twins", "Twins have their latest readings", twins, "probe"),
             ("commands", "A command takes effect once, and in time", commands.issued, "command"),
             ("registers", "Reads and writes are linearizable", registers.reads + registers.writes, "call"),
             ("services", "Services process each reading once", heard, "reading"),
             ("replicas", "Replicas have the same state", shards, "shard"),
             ("history", "Each replica has the whole history", told, "value"),
-            ("availability", "The cluster recovers and answers every reading", self.load.report.sent, "reading"),
+            ("availability", "The cluster recovers, and answers the whole load", self.load.report.sent, "reading"),
             ("strikes", "Nodes react correctly to each fault", faults, "fault"),
         ];
         let result = |(key, title, count, noun)| {

@@ -59,7 +59,7 @@ fn cases(report: &Report) -> Vec<Case> {
             None if is_checked(report, expectation) => Status::Passed,
             None => Status::Skipped,
         };
-        let measured = expectation.measured_ms.map_or_else(|| "no value".to_owned(), span);
+        let measured = expectation.measured_ms.map_or_else(|| "infinite".to_owned(), span);
         let details = format!("limit: {}, measured: {measured}", span(limit_ms));
         cases.push(Case { name: format!("expectation: {}", expectation.title), status, details });
     }

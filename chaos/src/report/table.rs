@@ -90,7 +90,7 @@ pub(super) fn expectations(report: &Report) -> Table {
             (None, _) => Cell::Plain(format!("  {title}")),
         };
         let limit = expectation.limit_ms.map_or_else(|| "none".to_owned(), span);
-        let measured = expectation.measured_ms.map_or_else(|| "no value".to_owned(), span);
+        let measured = expectation.measured_ms.map_or_else(|| "infinite".to_owned(), span);
         Row { cells: vec![title, Cell::Plain(limit), Cell::Plain(measured)], details: Vec::new() }
     };
     Table {

@@ -38,6 +38,7 @@ fn a_mistake_has_its_file_line_and_cause() {
     let cases = [
         ("", "1: the script does nothing"),
         ("\nfor = 30", "2: `30` is not a time"),
+        ("[fault]\ndo = 'reconnect'", "1: write [[fault]]"),
         ("for = '5h'", "1: `5h` is too long"),
         ("[[fault]]\ndo = 'kil'", "2: there is no fault `kil`; did you mean `kill`?"),
         ("\n[[fault]]\ndo = 'kill'", "2: `kill` needs its nodes"),

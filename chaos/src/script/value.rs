@@ -7,7 +7,8 @@ use anyhow::{anyhow, bail, ensure};
 use kvarter_kit::parse_duration;
 use kvarter_kit::similar::closest;
 use kvarter_simulator::Draw;
-use serde::Deserialize;
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer};
 use toml::Value;
 
 use super::DURATION_MAX;
@@ -41,10 +42,18 @@ impl<T: FromStr<Err = anyhow::Error>> TryFrom<Value> for Texts<T> {
     type Error = anyhow::Error;
 
     fn try_from(value: Value) -> anyhow::Result<Self> {
-        let values = if let Value::Array(values) = value { values } else { vec![value] };
+        let values = list(value);
         ensure!(!values.is_empty(), "the list is empty");
         values.into_iter().map(|value| Ok(Text::try_from(value)?.0)).collect::<Result<_, _>>().map(Self)
     }
+}
+
+pub(super) fn one_or_more<'de, D: Deserializer<'de>, T: Deserialize<'de>>(source: D) -> Result<Vec<T>, D::Error> {
+    Value::Array(list(Value::deserialize(source)?)).try_into().map_err(D::Error::custom)
+}
+
+fn list(value: Value) -> Vec<Value> {
+    if let Value::Array(values) = value { values } else { vec![value] }
 }
 
 #[derive(Clone, Copy, Debug, Deserialize)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::ensure;
 use async_trait::async_trait;
 use kvarter_local::NodeProcess;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep_until};
 
 use super::{Aftermath, Fault, FaultInjection};
 use crate::journal::Undo;
@@ -27,11 +27,10 @@ impl Fault for HungDisk {
     }
 
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+        let end = Instant::now() + injection.step.duration;
         prove_frozen(injection).await?;
         injection.saw("a write to the disk hung");
-        sleep(injection.step.duration).await;
-        // It must still hang at the end.
-        prove_frozen(injection).await?;
+        sleep_until(end).await;
         Ok(Aftermath::default())
     }
 }

@@ -100,8 +100,9 @@ impl TownModel {
         })?;
         let rows = refused + others + self.devices;
         ensure!(
-            refused <= rows / 2,
-            "{refused} of {} cannot be used; the first is {}",
+            refused <= rows / 2 && refused <= ROW_NOTES_MAX.max(rows / 100),
+            "{refused} of {} cannot be used; the first is {}. Files with kinds of your own belong in `kinds` of a \
+             script, or in --kind",
             counted(rows, "row"),
             causes[0]
         );

@@ -50,6 +50,14 @@ fn number(report: &CopyReport, attribute: &str) -> f64 {
 }
 
 #[tokio::test]
+async fn a_forgotten_kind_does_not_shrink_the_town() {
+    let row = |number| format!("d-{number};{}", if number % 4 == 0 { "jetty" } else { "fountain" });
+    let list = format!("id;kind\n{}", (0..100).map(row).collect::<Vec<_>>().join("\n"));
+    let error = model(&list).await.err().unwrap().to_string();
+    assert!(error.starts_with("25 of 100 rows") && error.contains("`kinds`"), "{error}");
+}
+
+#[tokio::test]
 async fn a_list_gives_its_real_devices_and_names_the_skipped_rows() {
     let list = "id;kind;district\na;fountain;\nb;probe;quay\na;fountain;\nc;work_order;\nd;probe;drill-0\n";
     let model = model(list).await.unwrap();
