@@ -36,10 +36,15 @@ impl RunDirectory {
     /// Fails if an earlier run has left something in this cluster. Healing it later would disturb a new run.
     pub(crate) fn require_healed(cluster: &Remote) -> anyhow::Result<()> {
         for directory in Self::abandoned()? {
-            let is_there = |undo: &Undo| matches!(undo, Undo::RemoveDevices { remote, .. } if remote == cluster);
+            let is_there = |undo: &Undo| match undo {
+                Undo::RemoveDevices { remote, .. } | Undo::ResumeRemote { remote, .. } => remote == cluster,
+                // It may concern any cluster.
+                Undo::Run { .. } => true,
+                _ => false,
+            };
             ensure!(
                 !directory.journal().open()?.iter().any(is_there),
-                "an earlier drill on {cluster} has not cleaned up: run `kvarter-chaos heal`"
+                "an earlier drill has not cleaned up: run `kvarter-chaos heal`"
             );
         }
         Ok(())

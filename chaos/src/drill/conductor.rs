@@ -1,6 +1,7 @@
 //! Starts each step of a timeline when it is due, and measures how long the cluster takes to recover from it.
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use anyhow::ensure;
@@ -35,7 +36,7 @@ pub(super) struct StepResult {
     pub(super) shards_led: usize,
     pub(super) begin: Instant,
     pub(super) end: Instant,
-    pub(super) recovered: Option<Instant>,
+    pub(super) recovery: Option<Range<Instant>>,
     pub(super) effect: Option<Effect>,
     pub(super) aftermath: Aftermath,
 }
@@ -132,10 +133,10 @@ impl Conductor<'_> {
         let mut result = Box::pin(self.inject(injection)).await;
         self.active.borrow_mut().entry(index).and_modify(|active| active.is_undone = true);
         match Box::pin(self.wait_until_recovered(index, result.end)).await {
-            Ok(()) => {
-                result.recovered = Some(Instant::now());
-                let took = span(result.end.elapsed().as_secs_f64() * 1e3);
-                self.ctx.say(format_args!("{}: back to normal after {took}", result.title));
+            Ok(begin) => {
+                result.recovery = Some(begin..Instant::now());
+                let took = span(begin.elapsed().as_secs_f64() * 1e3);
+                self.ctx.say(format_args!("{}: the cluster is healthy after {took}", result.title));
             }
             Err(error) => self.fail(format!("no recovery from “{}” within {RECOVERY_MAX:?}: {error:#}", result.title)),
         }
@@ -206,25 +207,38 @@ impl Conductor<'_> {
             shards_led,
             begin,
             end: Instant::now(),
-            recovered: None,
+            recovery: None,
             effect,
             aftermath,
         }
     }
 
-    /// The limit counts only while no other fault lasts.
-    async fn wait_until_recovered(&self, index: usize, end: Instant) -> anyhow::Result<()> {
+    /// Returns when the recovery could begin. The limit counts only while no other fault lasts.
+    async fn wait_until_recovered(&self, index: usize, end: Instant) -> anyhow::Result<Instant> {
+        let mut begin = end;
         let backlog = self.ctx.progress.borrow().sent;
         let mut deadline = end + RECOVERY_MAX;
         loop {
             if self.active.borrow().values().any(|step| !step.is_undone) {
                 deadline = Instant::now() + RECOVERY_MAX;
             }
+            while self.is_recovery_prevented(index) {
+                sleep(RECOVERY_POLL_INTERVAL).await;
+                begin = Instant::now();
+                deadline = begin + RECOVERY_MAX;
+            }
             match self.require_recovered(index, end, backlog).await {
                 Err(_not_yet) if Instant::now() < deadline => sleep(RECOVERY_POLL_INTERVAL).await,
-                ended => return ended,
+                ended => return ended.map(|()| begin),
             }
         }
+    }
+
+    /// Whether faults that still last have disabled a node of this step, or a majority.
+    fn is_recovery_prevented(&self, index: usize) -> bool {
+        let active = self.active.borrow();
+        let lasting = self.disabled_by(|other| !active[&other].is_undone);
+        !lasting.is_disjoint(&active[&index].disabled) || self.layout.loses_majority(&lasting, 0)
     }
 
     async fn require_recovered(&self, index: usize, end: Instant, backlog: u64) -> anyhow::Result<()> {

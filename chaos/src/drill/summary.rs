@@ -103,6 +103,12 @@ fn seconds(load: &LoadOutcome, duration: Duration) -> Vec<Second> {
     (0..).take_while(|index| (*index as u64) < duration.as_secs()).map(second).collect()
 }
 
+impl StepResult {
+    fn overlaps(&self, wait: &Wait) -> bool {
+        self.begin < wait.end && self.recovery.as_ref().is_none_or(|recovery| wait.begin < recovery.end)
+    }
+}
+
 impl TrialResult {
     fn since_begin_s(&self, time: Instant) -> f64 {
         (time - self.begin).as_secs_f64()
@@ -112,17 +118,14 @@ impl TrialResult {
         Outage { begin_s: self.since_begin_s(wait.begin), end_s: self.since_begin_s(wait.end) }
     }
 
-    /// Until the recovery, without an outage that had begun before the step.
+    /// Until the recovery.
     fn waits_during(&self, step: &StepResult) -> impl Iterator<Item = &(u32, Wait)> {
-        let begins = step.begin - OUTAGE_MIN..step.recovered.unwrap_or(self.end);
-        self.waits.iter().filter(move |(_, wait)| begins.contains(&wait.begin) && wait.end > step.begin)
+        self.waits.iter().filter(move |(_, wait)| step.overlaps(wait))
     }
 
     fn outages_without_fault(&self) -> usize {
-        let overlaps =
-            |step: &StepResult, wait: &Wait| step.begin < wait.end && wait.begin < step.recovered.unwrap_or(self.end);
         let outages = self.waits.iter().filter(|(_, wait)| wait.duration() >= OUTAGE_MIN);
-        outages.filter(|(_, wait)| !self.findings.steps.iter().any(|step| overlaps(step, wait))).count()
+        outages.filter(|(_, wait)| !self.findings.steps.iter().any(|step| step.overlaps(wait))).count()
     }
 
     fn fault(&self, step: &StepResult) -> FaultResult {
@@ -137,7 +140,7 @@ impl TrialResult {
             effect: step.effect.as_ref().map(|it| format!("{}: {}", clock(self.since_begin_s(it.seen)), it.how)),
             outage_ms: longest(outages()).map(|(_, wait)| self.outage(wait).ms()),
             shards: outages().map(|(shard, _)| *shard).collect::<BTreeSet<_>>().into_iter().collect(),
-            recovery_ms: step.recovered.map(|recovered| (recovered - step.end).as_secs_f64() * 1e3),
+            recovery_ms: step.recovery.as_ref().map(|recovery| (recovery.end - recovery.start).as_secs_f64() * 1e3),
             metrics: step.aftermath.figures.clone(),
         }
     }

@@ -9,7 +9,7 @@ use super::simulate_on;
 use lying_disk::LyingDisk;
 
 /// It cuts the power of all nodes, and passes with correct disks.
-const SEED: u64 = 1;
+const SEED: u64 = 50_194;
 
 /// Set to the seed in the process that runs the simulation. That process may abort, because the Raft library panics if
 /// a log has lost entries or a vote.

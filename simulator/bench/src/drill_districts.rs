@@ -84,8 +84,8 @@ pub(crate) async fn ensure_district(client: &Client, number: usize) -> anyhow::R
     }
 }
 
-/// Retires the labelled twins in drill districts and the work orders there, and deletes the kinds that were added for them.
-/// Safe to repeat.
+/// Retires the labelled twins in drill districts with their services and work orders, and deletes the kinds that were added
+/// for them. Safe to repeat.
 pub async fn remove_drill_devices(client: &Client, added_kinds: &[String]) -> anyhow::Result<()> {
     let mut attempts = 1;
     while let Err(error) = retire_all(client).await {
@@ -103,15 +103,21 @@ pub async fn remove_drill_devices(client: &Client, added_kinds: &[String]) -> an
 async fn retire_all(client: &Client) -> Result<(), ApiError> {
     let districts = client.cluster_status().await?.districts;
     for district in districts.iter().filter(|it| is_in_drill_district(&it.name)).filter_map(|it| it.name.parse().ok()) {
-        let mut pages = client.twins(TwinSelection { district: Some(district), ..TwinSelection::default() });
-        while let Some(twins) = or_empty(pages.next().await)? {
-            let devices = twins.into_iter().filter_map(|twin| twin.device);
-            // Services write work orders about copies.
-            let own = devices.filter(|device| is_of_drill(device) || device.kind == "work_order");
-            let mut outcomes = pin!(client.retire_each(own.filter_map(|device| device.name.parse().ok()).collect()));
-            while let Some((_, outcome)) = outcomes.next().await {
-                outcome?;
-            }
+        let all = TwinSelection { district: Some(district), ..TwinSelection::default() };
+        retire(client, all.clone(), is_of_drill).await?;
+        retire(client, TwinSelection { class: v1::KindClass::Service, ..all.clone() }, |_| true).await?;
+        retire(client, all, |record| record.kind == "work_order").await?;
+    }
+    Ok(())
+}
+
+async fn retire(client: &Client, selection: TwinSelection, is_meant: fn(&v1::Device) -> bool) -> Result<(), ApiError> {
+    let mut pages = client.twins(selection);
+    while let Some(twins) = or_empty(pages.next().await)? {
+        let meant = twins.into_iter().filter_map(|twin| twin.device).filter(is_meant);
+        let mut outcomes = pin!(client.retire_each(meant.filter_map(|device| device.name.parse().ok()).collect()));
+        while let Some((_, outcome)) = outcomes.next().await {
+            outcome?;
         }
     }
     Ok(())

@@ -15,6 +15,7 @@ use crate::drill_districts::{all_devices, is_real};
 
 /// Further refused rows are only counted.
 const ROW_NOTES_MAX: usize = 10;
+const OWN_KINDS: &str = "If a kind is missing, name its file in `kinds` of the script, or with --kind.";
 /// A cause may quote a long cell.
 const CAUSE_BYTES_MAX: usize = 512;
 
@@ -101,8 +102,7 @@ impl TownModel {
         let rows = refused + others + self.devices;
         ensure!(
             refused <= rows / 2 && refused <= ROW_NOTES_MAX.max(rows / 100),
-            "{refused} of {} cannot be used; the first is {}. Files with kinds of your own belong in `kinds` of a \
-             script, or in --kind",
+            "{refused} of {} cannot be used; the first is {}. {OWN_KINDS}",
             counted(rows, "row"),
             causes[0]
         );
@@ -110,6 +110,9 @@ impl TownModel {
         self.notes.extend(causes.iter().map(|cause| format!("skipped {cause}")));
         if refused > causes.len() {
             self.notes.push(format!("skipped {} with errors", counted(refused - causes.len(), "more row")));
+        }
+        if refused > 0 {
+            self.notes.push(OWN_KINDS.to_owned());
         }
         if others > 0 {
             self.notes.push(format!("skipped {} with records, connectors or drill devices", counted(others, "row")));
