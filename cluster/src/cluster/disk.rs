@@ -110,12 +110,14 @@ pub(super) async fn watch_room(core: Arc<Core>) {
 /// Watches the syncs, for [`Core::disk`]: hands over leaderships while the disk is unfit or the node is drained or
 /// has stalled, and ends the process when a sync hangs.
 pub(super) async fn watch_syncs(core: Arc<Core>) {
+    let mut pending_before = Duration::ZERO;
     loop {
         let pending = core.log.sync_pending();
-        if pending > core.config.sync_timeout {
+        if has_timed_out(pending_before, pending, core.config.sync_timeout) {
             core.ports.storage.fail(&format!("a sync of the log has not returned for {pending:?}"));
             return;
         }
+        pending_before = pending;
         core.disk.send_if_modified(|disk| {
             let is_hanging = pending > SYNC_SLOW;
             if is_hanging && !disk.is_hanging {
@@ -133,6 +135,11 @@ pub(super) async fn watch_syncs(core: Arc<Core>) {
         }
         tokio::time::sleep(WATCH_INTERVAL).await;
     }
+}
+
+/// The check before must have seen the sync hang too. Otherwise the process was suspended, and the sync is about to return.
+fn has_timed_out(pending_before: Duration, pending: Duration, timeout: Duration) -> bool {
+    pending > timeout && pending_before > timeout / 2
 }
 
 /// Measures now.
@@ -154,5 +161,18 @@ pub(super) async fn look_for_room(core: &Arc<Core>) {
             core.disk.send_modify(|disk| *disk = DiskState { is_hanging: disk.is_hanging, ..seen });
         }
         Err(error) => tracing::warn!(%error, "the free space of the disk is unknown"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_suspension_during_a_sync_is_no_hung_disk() {
+        let ms = Duration::from_millis;
+        assert!(!has_timed_out(ms(2), ms(30_000), ms(10_000)));
+        assert!(has_timed_out(ms(30_000), ms(30_250), ms(10_000)));
+        assert!(has_timed_out(ms(9_900), ms(10_150), ms(10_000)));
     }
 }
