@@ -11,6 +11,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
+use kvarter_api::v1::NodeStatus;
 use kvarter_api::{ClientConfig, Profile};
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
@@ -84,6 +85,14 @@ pub(crate) struct Access {
     /// The local address to dial instead of a node's API address.
     pub(crate) routes: BTreeMap<String, String>,
     _forwarders: JoinSet<()>,
+}
+
+impl From<NodeStatus> for Node {
+    fn from(status: NodeStatus) -> Self {
+        let NodeStatus { id, name, zone, api_address, .. } = status;
+        let name = if name.is_empty() { format!("node-{id}") } else { name };
+        Self { id, name, zone, api_address }
+    }
 }
 
 impl RemoteArgs {

@@ -8,7 +8,6 @@ mod throw_away;
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context;
-use kvarter_api::v1::NodeStatus;
 use kvarter_api::{Client, ClientConfig, Profile};
 use kvarter_conventions::is_drill_district;
 use kvarter_local::{Fleet, NodeProcess, Signal, signal};
@@ -89,7 +88,7 @@ impl Target {
         let client = network.connect(Caller::Client, config.clone()).await;
         let client = client.with_context(|| format!("cannot reach {title}"))?;
         let gateways = network.connect(Caller::Gateway, config).await?;
-        let mut nodes: Vec<_> = client.cluster_status().await?.nodes.into_iter().map(node).collect();
+        let mut nodes: Vec<_> = client.cluster_status().await?.nodes.into_iter().map(Node::from).collect();
         nodes.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(Self { title, client, gateways, nodes, network, control, _access: None })
     }
@@ -192,10 +191,4 @@ impl Target {
             Control::Remote(remote) => Undo::ResumeRemote { remote: remote.clone(), node: node.clone() },
         })
     }
-}
-
-fn node(status: NodeStatus) -> Node {
-    let NodeStatus { id, name, zone, api_address, .. } = status;
-    let name = if name.is_empty() { format!("node-{id}") } else { name };
-    Node { id, name, zone, api_address }
 }

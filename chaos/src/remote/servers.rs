@@ -11,6 +11,7 @@ use tokio::process::Command;
 
 use super::{Action, Node, Process, client_config};
 use crate::children;
+use crate::tool::quote;
 
 /// Runs the script in `$1` as root.
 const AS_ROOT: &str = r#"[ "$(id -u)" = 0 ] || exec sudo -n sh -ec "$1"; exec sh -ec "$1""#;
@@ -53,8 +54,7 @@ impl Servers {
         let config = client_config(&self.profile)?;
         if !self.hosts.is_empty() {
             let nodes = Client::connect(config.clone()).await?.cluster_status().await?.nodes.into_iter();
-            let names: Vec<_> =
-                nodes.map(|it| if it.name.is_empty() { format!("node-{}", it.id) } else { it.name }).collect();
+            let names: Vec<_> = nodes.map(|status| Node::from(status).name).collect();
             for node in self.hosts.keys() {
                 ensure!(names.contains(node), "--ssh-host names {node}, but the nodes are {}", names.join(", "));
             }
@@ -158,10 +158,6 @@ fn is_word(text: &str) -> bool {
     !text.is_empty()
         && !text.starts_with('-')
         && text.chars().all(|it| it.is_ascii_alphanumeric() || "-._:".contains(it))
-}
-
-fn quote(text: &str) -> String {
-    format!("'{}'", text.replace('\'', r"'\''"))
 }
 
 fn field<'a>(lines: &'a str, key: &str) -> Option<&'a str> {
