@@ -42,6 +42,7 @@ pub use opaque::Opaque;
 pub use page::{Page, PageContent, PageId, PageTable};
 pub use peer::server::PeerHandler;
 pub use peer::{PortTls, TlsIdentity, TlsRefused, is_certificate_of};
+pub use placement::FailureDomain;
 pub use ports::{
     Batch, ByteStream, Clock, Database, DatabaseError, Execution, Listing, MemoryNetwork, MemoryStorage, Ports, Random,
     SimulatedClock, SimulatedHost, Space, Storage, StorageOperation, StoredFile, Timestamp, Transport, Tree,

@@ -38,6 +38,8 @@ pub(crate) const SCRUB_VERSION: u32 = 9;
 pub(crate) const JOURNAL_VERSION: u32 = 10;
 /// From this version on the meta group has a record of the time.
 pub(crate) const TIME_VERSION: u32 = 11;
+/// From this version on the records of nodes have their machines.
+pub(crate) const MACHINE_VERSION: u32 = 11;
 
 /// The version does not rise while this document exists. Programs that know no hold can store it under this key:
 /// `node/docs/decisions/upgrade-hold.md`.
@@ -54,6 +56,8 @@ pub struct NodeRecord {
     pub name: String,
     pub disk: DiskId,
     pub zone: String,
+    /// Empty: unknown.
+    pub machine: String,
     /// `host:port` for peers.
     pub peer_address: String,
     /// `host:port` of the public API.

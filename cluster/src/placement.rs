@@ -4,9 +4,11 @@
 //! - [`next_placement`] (`placement/plan.rs`): the next shard to change, and its new replicas
 //! - [`meta_voters`] (`placement/voters.rs`): the nodes that vote in the meta group
 //! - [`next_step`] (`placement/step.rs`): the next change of a group's membership by its leader
+//! - [`MetaView::concentration`] (`placement/concentration.rs`): the machine or zone whose loss would stop a group
 //!
 //! None keeps any state, so a new leader can continue. `docs/decisions/placement.md` has the rules and reasons.
 
+mod concentration;
 mod plan;
 mod step;
 #[cfg(test)]
@@ -18,6 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::meta::{MetaView, Phase, ShardRecord};
 use crate::{NodeId, ShardId};
 
+pub use concentration::FailureDomain;
 pub(crate) use plan::next_placement;
 pub(crate) use step::{Goal, Group, Step, next_step};
 pub(crate) use voters::meta_voters;
@@ -29,9 +32,18 @@ const WEIGHT_BYTES: u64 = 64 << 20;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Site {
     pub(crate) zone: String,
+    /// Empty: unknown, which counts as a machine of its own.
+    pub(crate) machine: String,
     pub(crate) is_leaving: bool,
     /// An unreachable or full node keeps its replicas and gets no more.
     pub(crate) may_receive: bool,
+}
+
+/// The other replicas of a shard that fail together with one. Less is better, and the zone counts first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Crowding {
+    in_zone: usize,
+    on_machine: usize,
 }
 
 /// The current placement.
@@ -49,6 +61,7 @@ impl Layout {
     pub(crate) fn of(view: &MetaView, may_receive: impl Fn(NodeId) -> bool, bytes: impl Fn(ShardId) -> u64) -> Self {
         let site = |node: &crate::NodeRecord| Site {
             zone: node.zone.clone(),
+            machine: node.machine.clone(),
             is_leaving: node.is_leaving,
             may_receive: may_receive(node.id),
         };
@@ -80,6 +93,16 @@ impl Layout {
     /// Number of other replicas in the zone of `node`.
     fn neighbours(&self, node: NodeId, replicas: &[NodeId]) -> usize {
         replicas.iter().filter(|other| **other != node && self.zone(**other) == self.zone(node)).count()
+    }
+
+    fn machine(&self, node: NodeId) -> Option<&str> {
+        self.sites.get(&node).map(|site| site.machine.as_str()).filter(|machine| !machine.is_empty())
+    }
+
+    fn crowding(&self, node: NodeId, replicas: &[NodeId]) -> Crowding {
+        let machines = replicas.iter().filter(|other| **other != node).filter_map(|other| self.machine(*other));
+        let on_machine = machines.filter(|machine| Some(*machine) == self.machine(node)).count();
+        Crowding { in_zone: self.neighbours(node, replicas), on_machine }
     }
 
     fn weight(&self, shard: ShardId) -> u64 {

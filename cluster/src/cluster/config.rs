@@ -32,6 +32,8 @@ pub struct ClusterConfig {
     /// [`crate::VERSION_MAX`].
     pub version_max: u32,
     pub zone: String,
+    /// Empty: unknown.
+    pub machine: String,
     pub data_dir: PathBuf,
     pub peer_listen: SocketAddr,
     /// `host:port` under which peers reach this node.

@@ -14,7 +14,7 @@ use super::joining::{Told, fraction, learn};
 use super::{ClusterConfig, Core, InitialNode, StartError, Who};
 use crate::checkpoint::CheckpointStore;
 use crate::log::LogStore;
-use crate::meta::NodeRecord;
+use crate::meta::{MACHINE_VERSION, MetaView};
 use crate::peer::Peers;
 use crate::ports::storage::off_threads;
 use crate::wire::meta_change::Change;
@@ -130,17 +130,17 @@ pub(super) async fn drop_what_is_left(log: &LogStore, checkpoints: &CheckpointSt
     Ok(())
 }
 
-/// Reports this node's zone and addresses when they changed, or that it is not lost, as long as the node runs.
+/// Reports this node's zone, machine and addresses when they changed, or that it is not lost, as long as it runs.
 pub(super) async fn tell_where(core: Arc<Core>) {
     let mut views = core.meta_view.subscribe();
     loop {
         // The leader checks the cluster's version: this node's view does not advance while its address is wrong.
-        let is_wrong =
-            views.borrow_and_update().nodes.get(&core.node()).is_some_and(|known| !is_right(known, &core.config));
+        let is_wrong = is_outdated(&views.borrow_and_update(), core.node(), &core.config);
         if is_wrong {
-            let described = wire::NodeDescribed { node: Some(core.peers.identity()) };
+            let node = wire::Identity { machine: core.config.machine.clone(), ..core.peers.identity() };
+            let described = wire::NodeDescribed { node: Some(node) };
             match core.meta_door.change(Change::Described(described)).await {
-                Ok(_) => tracing::info!(zone = core.config.zone, "the cluster has this node's new addresses"),
+                Ok(_) => tracing::info!(zone = core.config.zone, "the cluster has this node's location and addresses"),
                 Err(error) => {
                     tracing::debug!(%error, "this node's new addresses could not be reported yet");
                     tokio::time::sleep(RETRY_INTERVAL).await;
@@ -154,12 +154,13 @@ pub(super) async fn tell_where(core: Arc<Core>) {
     }
 }
 
-fn is_right(known: &NodeRecord, config: &ClusterConfig) -> bool {
-    let (here, there) = (
-        (&config.zone, &config.peer_address, &config.api_address),
-        (&known.zone, &known.peer_address, &known.api_address),
-    );
-    here == there && !known.is_lost
+fn is_outdated(view: &MetaView, node: NodeId, config: &ClusterConfig) -> bool {
+    let Some(known) = view.nodes.get(&node) else { return false };
+    known.is_lost
+        || known.zone != config.zone
+        || known.peer_address != config.peer_address
+        || known.api_address != config.api_address
+        || (known.machine != config.machine && view.version() >= MACHINE_VERSION)
 }
 
 #[cfg(test)]

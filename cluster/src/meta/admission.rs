@@ -5,13 +5,13 @@
 
 use tonic::Status;
 
-use super::{MetaView, NodeRecord, VERSION_NAMES, encoding};
+use super::{MACHINE_VERSION, MetaView, NodeRecord, VERSION_NAMES, encoding};
 use crate::peer::removed_status;
 use crate::{DiskId, NodeId, wire};
 
 /// Nodes in a cluster.
 const NODES_MAX: usize = 256;
-/// Longest name, zone or address, bytes.
+/// Longest name, zone, machine or address, bytes.
 const TEXT_BYTES_MAX: usize = 255;
 
 pub(super) enum Admission {
@@ -95,7 +95,7 @@ fn owner(view: &MetaView, disk: DiskId) -> Option<NodeId> {
 }
 
 fn check_texts(node: &NodeRecord) -> Result<(), Status> {
-    if node.name.len() > TEXT_BYTES_MAX {
+    if node.name.len() > TEXT_BYTES_MAX || node.machine.len() > TEXT_BYTES_MAX {
         return Err(Status::invalid_argument(format!("a name has at most {TEXT_BYTES_MAX} bytes")));
     }
     for (what, text) in [("zone", &node.zone), ("peer address", &node.peer_address), ("api address", &node.api_address)]
@@ -107,13 +107,16 @@ fn check_texts(node: &NodeRecord) -> Result<(), Status> {
     Ok(())
 }
 
-/// A member's record with its reported zone and addresses; `None` if unchanged.
+/// A member's record with its reported zone, machine and addresses; `None` if unchanged.
 pub(super) fn describe(view: &MetaView, described: wire::NodeDescribed) -> Result<Option<wire::NodeDescribed>, Status> {
     let identity = described.node.ok_or_else(|| Status::invalid_argument("a node without identity"))?;
     let told = encoding::node_from_wire(identity).map_err(|error| Status::invalid_argument(error.to_string()))?;
     check_texts(&told)?;
     let known = view.nodes.get(&told.id).filter(|known| known.disk == told.disk);
     let known = known.ok_or_else(|| Status::not_found(format!("there is no {} with this disk", told.id)))?;
-    let node = NodeRecord { name: known.name.clone(), is_leaving: known.is_leaving, is_lost: false, ..told };
+    let mut node = NodeRecord { name: known.name.clone(), is_leaving: known.is_leaving, is_lost: false, ..told };
+    if view.version() < MACHINE_VERSION {
+        node.machine.clear();
+    }
     Ok((node != *known).then(|| wire::NodeDescribed { node: Some(encoding::node_to_wire(&node)) }))
 }

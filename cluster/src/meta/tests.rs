@@ -4,6 +4,7 @@ use proptest::prelude::*;
 
 use super::decide::{Decision, decide};
 use super::*;
+use crate::FailureDomain;
 use crate::page::PageContent as _;
 
 fn identity(node: u64, disk: u128) -> wire::Identity {
@@ -298,4 +299,41 @@ fn a_member_says_where_it_is_and_that_it_is_not_lost() {
     assert_eq!(change(&mut view, described(10)), Ok(false));
     let node = &view.nodes[&NodeId(4)];
     assert_eq!((node.name.as_str(), node.zone.as_str(), node.is_lost), ("blue", "north", false));
+}
+
+fn moved(node: u64, zone: &str, machine: &str) -> Change {
+    let node = wire::Identity { zone: zone.to_owned(), machine: machine.to_owned(), ..identity(node, node.into()) };
+    Change::Described(wire::NodeDescribed { node: Some(node) })
+}
+
+#[test]
+fn a_machine_is_stored_only_when_every_program_keeps_it() {
+    let mut view = formed();
+    for (version, stored) in [(MACHINE_VERSION - 1, ""), (MACHINE_VERSION, "worker")] {
+        change(&mut view, raised(version, &[1, 2, 3])).unwrap();
+        assert_eq!(change(&mut view, moved(1, "north", "worker")), Ok(true));
+        let mut bytes = Vec::new();
+        Arc::new(view.clone()).encode(&mut bytes);
+        assert_eq!(MetaView::decode(bytes.into()).unwrap().nodes[&NodeId(1)].machine, stored);
+    }
+}
+
+#[test]
+fn a_known_machine_or_zone_with_a_majority_is_found() {
+    let mut view = formed();
+    change(&mut view, raised(MACHINE_VERSION, &[1, 2, 3])).unwrap();
+    for (zones, machines, expected) in [
+        (["default"; 3], [""; 3], None),
+        (["a", "b", "c"], ["x", "y", "z"], None),
+        (["a", "b", "b"], ["x", "y", "z"], Some(FailureDomain::Zone("b".to_owned()))),
+        (["a", "b", "b"], ["x", "y", "y"], Some(FailureDomain::Machine("y".to_owned()))),
+    ] {
+        for ((node, zone), machine) in (1..).zip(zones).zip(machines) {
+            change(&mut view, moved(node, zone, machine)).unwrap();
+        }
+        assert_eq!(view.concentration(ShardId(1)), expected);
+        assert_eq!(view.concentration(ShardId::META), expected);
+    }
+    change(&mut view, placed(1, &[2], 0)).unwrap();
+    assert_eq!(view.concentration(ShardId(1)), None, "a single replica");
 }

@@ -11,22 +11,26 @@ pub(super) const MOVES_MAX: usize = 2;
 /// The next shard that needs other replicas, or another order, and its new ones. Changes one replica at a time.
 ///
 /// Necessary changes come first: leaving nodes lose their replicas, missing replicas are added. Then improvements:
-/// separate zones, then even loads, then evenly distributed preferred leaders. Each strictly improves its own goal and
-/// worsens none before it, so repeating it ends.
+/// separate zones, separate machines, even loads, and evenly distributed preferred leaders. Each strictly improves its
+/// own goal and worsens none before it, so repeating it ends.
 pub(crate) fn next_placement(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     let placed = evacuate(layout);
     if placed.is_some() || layout.is_busy() {
         return placed;
     }
-    grow(layout).or_else(|| spread(layout)).or_else(|| balance(layout)).or_else(|| even_leaders(layout))
+    grow(layout)
+        .or_else(|| spread(layout))
+        .or_else(|| separate(layout))
+        .or_else(|| balance(layout))
+        .or_else(|| even_leaders(layout))
 }
 
-/// The best node for another replica beside `replicas`: in the emptiest zone, then the least loaded one.
+/// The best node for another replica beside `replicas`: in the emptiest zone and machine, then the least loaded one.
 fn receiver(layout: &Layout, replicas: &[NodeId]) -> Option<NodeId> {
     layout
         .receivers()
         .filter(|node| !replicas.contains(node))
-        .min_by_key(|node| (layout.neighbours(*node, replicas), layout.load(*node), *node))
+        .min_by_key(|node| (layout.crowding(*node, replicas), layout.load(*node), *node))
 }
 
 /// Replicas that a shard should have.
@@ -70,8 +74,22 @@ fn spread(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     })
 }
 
+/// Moves a replica from a machine with several to a less crowded place.
+fn separate(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
+    layout.settled().find_map(|(shard, record)| {
+        let crowding = |node: NodeId| layout.crowding(node, &record.replicas);
+        let mut crowded = record.replicas.iter().copied().filter(|node| crowding(*node).on_machine > 0);
+        crowded.find_map(|giver| {
+            let others: Vec<_> = record.replicas.iter().copied().filter(|node| *node != giver).collect();
+            let receiver = receiver(layout, &others)?;
+            let is_better = layout.crowding(receiver, &others) < crowding(giver);
+            is_better.then(|| (shard, with(&record.replicas, giver, receiver)))
+        })
+    })
+}
+
 /// Moves a replica to a node that then still has a lower load than the source had, unless that puts two replicas into
-/// one zone.
+/// one zone or machine.
 fn balance(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     let mut pairs: Vec<(u64, NodeId, NodeId)> = Vec::new();
     for giver in layout.staying() {
@@ -87,7 +105,7 @@ fn balance(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
         let moves = layout.settled().filter_map(|(shard, record)| {
             let is_possible = record.replicas.contains(&giver) && !record.replicas.contains(&receiver);
             let replicas = with(&record.replicas, giver, receiver);
-            let is_as_apart = layout.neighbours(receiver, &replicas) <= layout.neighbours(giver, &record.replicas);
+            let is_as_apart = layout.crowding(receiver, &replicas) <= layout.crowding(giver, &record.replicas);
             (is_possible && is_as_apart && layout.weight(shard) < surplus).then_some((shard, replicas))
         });
         // The shard whose move makes the two loads most equal.

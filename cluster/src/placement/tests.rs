@@ -11,14 +11,15 @@ const STEPS_MAX: usize = 2_000;
 prop_compose! {
     /// Nodes in a few zones, some of them leaving or unreachable, with shards placed on them at random.
     fn layouts()(
-        nodes in prop::collection::vec((0..4u8, prop::bool::weighted(0.2), prop::bool::weighted(0.9)), 1..9),
+        nodes in prop::collection::vec((0..4u8, prop::option::of(0..2u8), prop::bool::weighted(0.2), prop::bool::weighted(0.9)), 1..9),
         shards in prop::collection::vec(prop::collection::vec(any::<prop::sample::Index>(), 1..5), 1..20),
         replication_factor in 1..5usize,
         phases in prop::collection::vec(0..10u8, 20),
         weights in prop::collection::vec(1..5u64, 20),
     ) -> Layout {
-        let sites = (1..).map(NodeId).zip(nodes.iter().map(|(zone, is_leaving, may_receive)| Site {
+        let sites = (1..).map(NodeId).zip(nodes.iter().map(|(zone, machine, is_leaving, may_receive)| Site {
             zone: format!("zone-{zone}"),
+            machine: machine.map_or_else(String::new, |machine| format!("machine-{zone}-{machine}")),
             is_leaving: *is_leaving,
             may_receive: *may_receive,
         }));
@@ -96,7 +97,7 @@ proptest! {
     #[test]
     fn in_one_zone_no_node_has_more_than_another_by_more_than_the_heaviest_shard(mut layout in layouts()) {
         for site in layout.sites.values_mut() {
-            *site = Site { zone: "one".to_owned(), may_receive: true, ..site.clone() };
+            *site = Site { zone: "one".to_owned(), machine: String::new(), may_receive: true, ..site.clone() };
         }
         follow(&mut layout, |_, _, _| {});
         let heaviest = layout.shards.keys().map(|shard| layout.weight(*shard)).max().unwrap_or(0);
@@ -110,7 +111,7 @@ proptest! {
     fn in_one_zone_loads_are_even_at_the_end(layout in layouts()) {
         let mut layout = Layout { weights: BTreeMap::new(), ..layout };
         for site in layout.sites.values_mut() {
-            *site = Site { zone: "one".to_owned(), may_receive: true, ..site.clone() };
+            *site = Site { zone: "one".to_owned(), machine: String::new(), may_receive: true, ..site.clone() };
         }
         follow(&mut layout, |_, _, _| {});
         let loads: Vec<_> = layout.staying().map(|node| layout.load(node)).collect();
@@ -120,6 +121,21 @@ proptest! {
         for record in layout.shards.values() {
             let leads: Vec<_> = record.replicas.iter().map(|node| layout.leads(*node)).collect();
             prop_assert!(leads.iter().all(|others| leads[0] <= others + 1), "{leads:?}");
+        }
+    }
+
+    #[test]
+    fn in_one_zone_replicas_and_voters_end_on_as_many_machines_as_possible(mut layout in layouts()) {
+        for (node, site) in &mut layout.sites {
+            let machine = format!("machine-{}", node.0 / 2);
+            *site = Site { zone: "one".to_owned(), machine, is_leaving: false, may_receive: true };
+        }
+        follow(&mut layout, |_, _, _| {});
+        let machines = |nodes: &BTreeSet<NodeId>| nodes.iter().map(|node| layout.machine(*node)).collect::<BTreeSet<_>>().len();
+        let all = machines(&layout.staying().collect());
+        let shards = layout.shards.values().map(|record| set(&record.replicas));
+        for group in shards.chain([meta_voters(&layout, &BTreeSet::new())]) {
+            prop_assert_eq!(machines(&group), all.min(group.len()));
         }
     }
 

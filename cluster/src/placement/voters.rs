@@ -9,8 +9,8 @@ use crate::NodeId;
 /// nodes.
 const VOTERS_MAX: usize = 5;
 
-/// The nodes that should vote, given those that do now: an odd number, in as many zones as possible, with as few
-/// changes as possible. Two nodes both vote, so that each has all the data.
+/// The nodes that should vote, given those that do now: an odd number, in as many zones and machines as possible, with
+/// as few changes as possible. Two nodes both vote, so that each has all the data.
 pub(crate) fn meta_voters(layout: &Layout, voters: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
     let candidates = layout.sites.iter().filter(|(node, site)| {
         // An unreachable or full node may keep its vote, but does not get one.
@@ -27,7 +27,7 @@ pub(crate) fn meta_voters(layout: &Layout, voters: &BTreeSet<NodeId>) -> BTreeSe
             .iter()
             .copied()
             .filter(|node| !chosen.contains(node))
-            .min_by_key(|node| (layout.neighbours(*node, &chosen), !voters.contains(node), *node));
+            .min_by_key(|node| (layout.crowding(*node, &chosen), !voters.contains(node), *node));
         let Some(next) = next else { break };
         chosen.push(next);
     }

@@ -1,6 +1,7 @@
 //! `kvarter cluster`: the state of the cluster for operators, and its nodes.
 
 mod actors;
+pub(crate) mod concentration;
 mod nodes;
 pub(crate) mod parts;
 mod status;

@@ -57,6 +57,8 @@ pub struct Config {
     pub zone: String,
     /// Empty: none.
     pub zone_file: PathBuf,
+    /// Empty: unknown.
+    pub machine: String,
     pub data_dir: PathBuf,
     pub peer: Endpoint,
     pub api: Endpoint,
@@ -305,6 +307,7 @@ impl Config {
             who: self.who(),
             version_max: VERSION_MAX,
             zone: self.zone.clone(),
+            machine: self.machine.clone(),
             data_dir: self.data_dir.clone(),
             peer_listen: self.peer.listen,
             peer_address: self.peer.address.clone(),

@@ -77,6 +77,7 @@ impl SimulatedHost {
             who: Who::Id(NodeId(number)),
             version_max: VERSION_MAX,
             zone: format!("zone-{number}"),
+            machine: String::new(),
             data_dir: "/data".into(),
             peer_listen: SocketAddr::from((Ipv4Addr::LOCALHOST, self.port)),
             peer_address: self.peer_address(),

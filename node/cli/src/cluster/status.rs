@@ -7,6 +7,7 @@ use kvarter_conventions::short;
 use kvarter_kit::calendar::Calendar;
 use serde_json::{Value as Json, json};
 
+use super::concentration::{self, REMEDY};
 use super::parts::{self, ShownPart};
 use super::trouble::troubles;
 use crate::json::{fields, time};
@@ -35,12 +36,15 @@ pub(crate) fn status_text(status: &ClusterStatus, parts: &[ShownPart]) -> String
         status.districts.len(),
         status.answered_by
     );
-    let mut nodes = Table::new(&["NODE", "NAME", "ZONE", "API", "PEER", "STATE", "REPLICAS", "LEADS", "RELEASE"]);
+    let has_machines = status.nodes.iter().any(|node| !node.machine.is_empty());
+    let place = if has_machines { "ZONE/MACHINE" } else { "ZONE" };
+    let mut nodes = Table::new(&["NODE", "NAME", place, "API", "PEER", "STATE", "REPLICAS", "LEADS", "RELEASE"]);
     for node in &status.nodes {
         let name = if node.name.is_empty() { "-" } else { &node.name };
         let (api, peer, state) = (&node.api_address, &node.peer_address, state_text(node));
         let release = if node.release.is_empty() { "-" } else { &node.release };
-        nodes.row([&node.id, &name, &node.zone, api, peer, &state, &node.replicas, &node.shards_led, &release]);
+        let place = if node.machine.is_empty() { node.zone.clone() } else { format!("{}/{}", node.zone, node.machine) };
+        nodes.row([&node.id, &name, &place, api, peer, &state, &node.replicas, &node.shards_led, &release]);
     }
     let troubles = troubles(status);
     let mut shards = Table::new(&["SHARD", "LEADER", "REPLICAS", "TERM", "APPLIED", "DISTRICTS"]);
@@ -57,6 +61,7 @@ pub(crate) fn status_text(status: &ClusterStatus, parts: &[ShownPart]) -> String
     let now = Calendar::of(status).now;
     let mut paragraphs = vec![summary];
     paragraphs.extend(troubles);
+    paragraphs.extend(concentration::warnings(status).iter().map(|warning| format!("{warning}\n  {REMEDY}")));
     paragraphs.extend(parts.iter().filter_map(|part| part.trouble(now)));
     paragraphs.extend([nodes.to_string(), shards.to_string()]);
     if !parts.is_empty() {
@@ -138,6 +143,7 @@ pub(super) fn status_json(status: &ClusterStatus, parts: Option<&[ShownPart]>) -
     let nodes = status.nodes.iter().map(|node| {
         fields!(node: id, name, zone, api_address, peer_address, reachable, stalled, drained, complaints, replicas,
             shards_led;
+            "machine": (!node.machine.is_empty()).then_some(&node.machine),
             "release": (!node.release.is_empty()).then_some(&node.release),
             "leaving": node.state() == State::Leaving,
             "lost": node.state() == State::Lost,
@@ -147,6 +153,8 @@ pub(super) fn status_json(status: &ClusterStatus, parts: Option<&[ShownPart]>) -
     let shards = status.shards.iter();
     let shards = shards.map(|shard| {
         fields!(shard: shard, leader, replicas, moving, leaving, term, applied_index;
+            "majority_machine": (!shard.majority_machine.is_empty()).then_some(&shard.majority_machine),
+            "majority_zone": (!shard.majority_zone.is_empty()).then_some(&shard.majority_zone),
             "stopped_since": time(shard.stopped_since.as_ref()))
     });
     let districts = status.districts.iter().map(|district| fields!(district: name, shard));

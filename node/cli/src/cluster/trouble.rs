@@ -1,6 +1,6 @@
 //! What is wrong with a cluster, why, and what helps, short enough for one screen.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use jiff::tz::TimeZone;
 use kvarter_api::v1::node_status::State;
@@ -48,17 +48,44 @@ fn of_stopped(status: &ClusterStatus, stopped: &[&ShardStatus], silent: &[&NodeS
         names(stopped),
         status.answered_by,
     );
-    // Kubernetes ends the pods with the highest numbers when it scales down.
-    let ordinals: BTreeSet<u64> = status.nodes.iter().filter_map(|node| Some(ordinal(node)?.1)).collect();
-    if let Some(last) = ordinals.last()
-        && missing.iter().any(|node| ordinal(node).is_some_and(|(_, ordinal)| ordinal == *last))
-    {
+    if may_be_scaled_down(status) {
         text += &format!(
             "\n  if the number of nodes was lowered, set it back to {}; `kvarter cluster scale` moves replicas away first",
-            last + 1
+            status.nodes.len()
         );
     }
-    text
+    format!(
+        "{text}\n  {}\n  see \"Recover from the loss of a majority\" in the guide to backups",
+        recovery(status, stopped)
+    )
+}
+
+/// Kubernetes numbers its pods from 0, and ends those with the highest numbers when it scales down.
+fn may_be_scaled_down(status: &ClusterStatus) -> bool {
+    let pods = status.nodes.iter().filter_map(|node| Some((ordinal(node)?.1, node)));
+    let pods: BTreeMap<u64, &NodeStatus> = pods.collect();
+    let is_numbered_from_zero = pods.keys().copied().eq((0..).take(status.nodes.len()));
+    is_numbered_from_zero && pods.values().next_back().is_some_and(|last| !last.reachable)
+}
+
+/// What loses least if the missing nodes cannot return. A surviving replica is usually newer than any backup.
+fn recovery(status: &ClusterStatus, stopped: &[&ShardStatus]) -> String {
+    let survives = |shard: &ShardStatus| {
+        let mut survivors = status.nodes.iter().filter(|node| node.reachable);
+        survivors.any(|node| shard.replicas.contains(&node.id) || shard.leaving.contains(&node.id))
+    };
+    if stopped.iter().all(|shard| survives(shard)) {
+        return "only if their disks are lost: keep the other nodes running, save their state with `kvarter backup`, \
+                and then `kvarter restore` it"
+            .to_owned();
+    }
+    let backup = match status.latest_backup {
+        Some(begun) => format!("it is from {}", local(status, Some(begun))),
+        None => "none is recorded".to_owned(),
+    };
+    format!(
+        "only if their disks are lost: a shard has no replica left, so `kvarter restore` the latest backup; {backup}"
+    )
 }
 
 fn of_silent(status: &ClusterStatus, node: &NodeStatus) -> String {
@@ -121,6 +148,21 @@ mod tests {
         let [told] = &troubles(&status)[..] else { panic!("one trouble") };
         assert!(told.starts_with("1 shard CANNOT WRITE since 1970-01-01 01:01:00+01:00: 2\n"), "{told}");
         assert!(told.contains("not answering: k-3, k-4\n") && told.contains("set it back to 5"), "{told}");
+    }
+
+    #[test]
+    fn without_a_majority_of_servers_the_survivor_is_backed_up_first() {
+        let mut status = status();
+        status.nodes.truncate(3);
+        for (node, name) in status.nodes.iter_mut().zip(["kv1", "kv2", "kv4"]) {
+            node.name = name.to_owned();
+            node.reachable = name == "kv1";
+        }
+        status.shards[1].stopped_since = Some(Timestamp::default());
+        let told = &troubles(&status)[0];
+        assert!(told.contains("`kvarter backup`, and then") && !told.contains("set it back"), "{told}");
+        status.shards[1].replicas = vec![2, 3];
+        assert!(troubles(&status)[0].contains("`kvarter restore` the latest backup; none is recorded"));
     }
 
     #[test]

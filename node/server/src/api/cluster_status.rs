@@ -7,7 +7,7 @@ use kvarter_access::{Permission, Rights};
 use kvarter_actors::City;
 use kvarter_api::v1::node_status::State;
 use kvarter_api::v1::{Calendar, ClusterStatus, DistrictStatus, NodeStatus, ShardStatus};
-use kvarter_cluster::{Cluster, Jump, NodeId, NodeRecord, Phase, ShardId, ShardRecord};
+use kvarter_cluster::{Cluster, FailureDomain, Jump, NodeId, NodeRecord, Phase, ShardId, ShardRecord};
 use kvarter_control::kinds::alarm::text;
 use prost_types::Timestamp;
 
@@ -35,6 +35,7 @@ pub(super) async fn of(city: &City, rights: &Rights) -> ClusterStatus {
         NodeStatus {
             id: node.id.0,
             zone: node.zone.clone(),
+            machine: node.machine.clone(),
             api_address: node.api_address.clone(),
             peer_address: node.peer_address.clone(),
             reachable,
@@ -93,7 +94,7 @@ fn signed_duration(time_us: i64) -> prost_types::Duration {
 fn shard_status(cluster: &Cluster, shard: ShardId, record: Option<&ShardRecord>, replicas: &[NodeId]) -> ShardStatus {
     let stopped_for = cluster.stopped_for(shard);
     let leader = cluster.leader(shard).filter(|_| stopped_for.is_none());
-    ShardStatus {
+    let mut status = ShardStatus {
         shard: shard.0,
         leader: leader.map(|(node, _)| node.0),
         replicas: replicas.iter().map(|node| node.0).collect(),
@@ -105,7 +106,14 @@ fn shard_status(cluster: &Cluster, shard: ShardId, record: Option<&ShardRecord>,
         moving: record.is_some_and(|record| record.phase == Phase::Moving),
         leaving: record.map_or_else(Vec::new, |record| record.leaving.iter().map(|node| node.0).collect()),
         stopped_since: stopped_for.map(|time| ago(cluster, time)),
+        ..ShardStatus::default()
+    };
+    match cluster.meta().concentration(shard) {
+        Some(FailureDomain::Machine(machine)) => status.majority_machine = machine,
+        Some(FailureDomain::Zone(zone)) => status.majority_zone = zone,
+        None => {}
     }
+    status
 }
 
 fn ago(cluster: &Cluster, time: Duration) -> Timestamp {

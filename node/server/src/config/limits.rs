@@ -74,6 +74,9 @@ const TEXTS: [TextRule; 27] = [
     ("oidc.groups_claim", OPTIONAL_POINTER, |text| text.is_empty() || text.starts_with('/')),
     ("oidc.roles_claim", OPTIONAL_POINTER, |text| text.is_empty() || text.starts_with('/')),
     ("zone", NOT_EMPTY, |text| !text.is_empty()),
+    ("machine", "at most 255 bytes long, without control characters", |text| {
+        text.len() <= 255 && !text.contains(char::is_control)
+    }),
     ("data_dir", NOT_EMPTY, |text| !text.is_empty()),
     ("tls.ca", NOT_EMPTY, |text| !text.is_empty()),
     ("tls.certificate", NOT_EMPTY, |text| !text.is_empty()),
