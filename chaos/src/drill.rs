@@ -16,7 +16,6 @@ mod health;
 mod histories;
 mod observer;
 mod probe;
-mod proxy;
 mod recovery;
 mod report;
 mod site;

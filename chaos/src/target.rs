@@ -17,7 +17,7 @@ use crate::remote::{Access, Action, Node, Process, Remote};
 use crate::script::{Layout, Step};
 use crate::stage::{self, Clocks, Disks, Networks, Throttle};
 use network::Caller;
-pub(crate) use network::{Impairment, Network};
+pub(crate) use network::{Impairment, Network, Proxy};
 
 /// What a fault needs from its target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,6 +2,7 @@
 //!
 //! The drill's own clients always use it. The nodes of a throw-away cluster do so through `proxies`.
 mod proxies;
+mod proxy;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,6 +21,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use crate::stage::CutOff;
+pub(crate) use proxy::Proxy;
 
 const PACKET_BYTES_MAX: usize = 16 << 10;
 /// On their way in one direction of a connection. Then the sender waits.

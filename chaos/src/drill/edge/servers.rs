@@ -17,8 +17,8 @@ use tokio::time::timeout;
 use super::devices::TOPIC;
 use crate::drill::RECOVERY_MAX;
 use crate::drill::health::until;
-use crate::drill::proxy::Proxy;
 use crate::drill::site::{DATA, Site};
+use crate::target::Proxy;
 use crate::tool::is_installed;
 
 /// The name of the only part.

@@ -28,8 +28,8 @@ use super::{Aftermath, Context, load_plan};
 use crate::drill::RECOVERY_MAX;
 use crate::drill::fault_injection::wire::{self, CONNECT};
 use crate::drill::fault_injection::{Fault, FaultInjection};
-use crate::drill::proxy::Proxy;
 use crate::script::busiest_leader;
+use crate::target::Proxy;
 
 /// How long gateways send over connections that are cut repeatedly.
 const CUTTING: Duration = Duration::from_secs(12);

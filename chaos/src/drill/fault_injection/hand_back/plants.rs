@@ -17,7 +17,7 @@ use super::holds::SPEED;
 use crate::check::PlantOrder;
 use crate::drill::RECOVERY_MAX;
 use crate::drill::health::until;
-use crate::drill::proxy::Proxy;
+use crate::target::Proxy;
 
 /// From a delivery until its pump has carried it out. The order is lost if the gateway ends meanwhile.
 const ANSWER_DELAY: Duration = Duration::from_millis(700);

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 /// Runs until it is dropped.
-pub(super) struct Proxy {
+pub(crate) struct Proxy {
     address: String,
     /// Each value that is sent ends the forwarding on all connections.
     mode: watch::Sender<Mode>,
@@ -26,7 +26,7 @@ enum Mode {
 
 impl Proxy {
     /// Listens on a free loopback port, and forwards connections to `address`.
-    pub(super) async fn open(address: String) -> io::Result<Self> {
+    pub(crate) async fn open(address: String) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let own = listener.local_addr()?.to_string();
         let (mode, seen) = watch::channel(Mode::Open);
@@ -35,22 +35,22 @@ impl Proxy {
         Ok(Self { address: own, mode, _task: task })
     }
 
-    pub(super) fn address(&self) -> &str {
+    pub(crate) fn address(&self) -> &str {
         &self.address
     }
 
     /// Breaks all connections; new ones are accepted.
-    pub(super) fn cut(&self) {
+    pub(crate) fn cut(&self) {
         self.mode.send_replace(Mode::Open);
     }
 
     /// Breaks all connections, and new ones until the next [`Self::cut`].
-    pub(super) fn block(&self) {
+    pub(crate) fn block(&self) {
         self.mode.send_replace(Mode::Blocked);
     }
 
     /// Keeps all connections open until the next [`Self::cut`], and forwards nothing, like a network that drops packets.
-    pub(super) fn silence(&self) {
+    pub(crate) fn silence(&self) {
         self.mode.send_replace(Mode::Silent);
     }
 }
