@@ -2,6 +2,7 @@
 
 mod api_server;
 mod process;
+mod smoke_test;
 mod trust;
 
 use std::io::Write;
@@ -36,6 +37,8 @@ authority, reissues all certificates.")]
     Keys(KeysArguments),
     /// Print the state of the node in this container as JSON; drills also use it to kill and pause that node
     Process(process::ProcessArguments),
+    /// Store a reading of a temporary device and read it back, for `helm test`
+    Test(smoke_test::TestArguments),
     /// Write the zone of this pod's machine to a file; the file is empty if the machine has no zone
     Zone {
         /// Name of the machine
@@ -79,6 +82,7 @@ impl KubernetesCommand {
                 Self::Certs(arguments) => arguments.run(&Kubernetes::of_this_pod()?).await?,
                 Self::Keys(arguments) => arguments.run(&Kubernetes::of_this_pod()?).await?,
                 Self::Process(arguments) => arguments.run()?,
+                Self::Test(arguments) => arguments.run(certificates::now()?).await?,
                 Self::Zone { machine, file } => {
                     let kubernetes = Kubernetes::of_this_pod()?;
                     let found = kubernetes.read(&format!("/api/v1/nodes/{machine}")).await?;
