@@ -112,6 +112,7 @@ impl<'a> Scan<'a> {
         if rules.kind.class == Class::Record {
             self.conditions.extend(receivers::undelivered(rules.kind, twin, self.now));
             self.conditions.extend(parts::condition(rules.kind, twin, self.now));
+            self.conditions.extend(parts::certificate(rules.kind, twin, self.now));
             self.conditions.extend(schedules::problem(rules.kind, twin));
             return;
         }

@@ -1,8 +1,8 @@
 //! Certificates for a cluster without an authority of its own: creates an authority, and issues certificates. Pure
 //! except for the keys.
 //!
-//! A new authority replaces the old one long before that expires. Every node and client must trust the new one before
-//! it issues anything, so [`Authority::followed`] and [`Authority::issue`] are called on different days.
+//! An authority is [extended](Authority::extended) long before it expires. It keeps its name and key, so earlier copies of
+//! its certificate stay usable. Only an operator [replaces](Authority::followed) it.
 
 mod upkeep;
 
@@ -10,13 +10,15 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
+use jiff::Timestamp;
 use kvarter_cluster::Ports;
+use kvarter_conventions::health::EARLIER_COPIES_KEY;
 use rcgen::{
-    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
-    date_time_ymd,
+    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyIdMethod, KeyPair,
+    KeyUsagePurpose, date_time_ymd,
 };
 use x509_parser::certificate::X509Certificate;
-use x509_parser::extensions::GeneralName;
+use x509_parser::extensions::{GeneralName, ParsedExtension};
 use x509_parser::pem::Pem;
 
 const DAY: Duration = Duration::from_secs(86_400);
@@ -26,6 +28,7 @@ const CLOCK_SLACK: Duration = Duration::from_secs(3_600);
 
 /// Within this time every node and client knows a new authority: kubelets check Secrets every minute or so.
 const HEARD_OF_MAX: Duration = Duration::from_secs(600);
+const AUTHORITY_NAME: &str = "kvarter authority";
 const PEM_END: &str = "-----END CERTIFICATE-----\n";
 
 pub(crate) use upkeep::{AUTHORITY, Renewal, Store, keep};
@@ -64,6 +67,10 @@ impl Holder {
         let subject = certificate.subject().iter_common_name().next().context("a certificate without a common name")?;
         Ok(Self { subject: subject.as_str()?.to_owned(), hosts: hosts(&certificate)?, days })
     }
+
+    fn has_hosts_of(&self, held: &Identity) -> anyhow::Result<bool> {
+        Ok(hosts(&parse(&held.certificate)?.parse_x509()?)? == self.hosts)
+    }
 }
 
 /// The newest authority, and earlier ones that are still trusted.
@@ -73,22 +80,61 @@ pub(crate) struct Authority {
 
 impl Authority {
     pub(crate) fn new(now: Moment) -> anyhow::Result<Self> {
-        let mut params = params(&format!("kvarter authority {now}"), now, AUTHORITY_AGE_MAX)?;
-        params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
-        params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+        let params = authority_params(&format!("{AUTHORITY_NAME} {now}"), now)?;
         let key = KeyPair::generate()?;
         let certificate = params.self_signed(&key)?.pem();
         Ok(Self { identity: Identity { trusted: certificate.clone(), certificate, key: key.serialize_pem() } })
     }
 
-    pub(crate) fn is_due(&self, now: Moment) -> anyhow::Result<bool> {
-        is_due(&self.identity.certificate, now)
+    /// Whether it should be extended. One that another program has made is left to that program.
+    fn is_due(&self, now: Moment) -> anyhow::Result<bool> {
+        let is_own = self.name().is_ok_and(|name| name.starts_with(&format!("{AUTHORITY_NAME} ")));
+        Ok(is_own && now + AUTHORITY_AGE_MAX.as_secs() / 3 >= end(&self.identity.certificate)?)
+    }
+
+    fn name(&self) -> anyhow::Result<String> {
+        Ok(Holder::of(&self.identity.certificate, 0)?.subject)
+    }
+
+    /// The same authority with a later end. It keeps its start, so a clock that is ahead does no harm.
+    fn extended(&self, now: Moment) -> anyhow::Result<Self> {
+        let old = parse(&self.identity.certificate)?;
+        let old = old.parse_x509()?;
+        let mut params = authority_params(&self.name()?, now)?;
+        params.not_before = old.validity().not_before.to_datetime();
+        // The default follows from the key, and an issuer must not repeat a number.
+        params.serial_number = Some(now.into());
+        for extension in old.extensions() {
+            if let ParsedExtension::SubjectKeyIdentifier(id) = extension.parsed_extension() {
+                params.key_identifier_method = KeyIdMethod::PreSpecified(id.0.to_vec());
+            }
+        }
+        let certificate = params.self_signed(&KeyPair::from_pem(&self.identity.key)?)?.pem();
+        // The old certificate is left out: of two with one name, a TLS library may pick the expired one.
+        let others: String = self.identity.trusted.split_inclusive(PEM_END).skip(1).collect();
+        let trusted = format!("{EARLIER_COPIES_KEY}{}\n{certificate}{others}", timestamp(validity(&old).1));
+        Ok(Self { identity: Identity { trusted, certificate, key: self.identity.key.clone() } })
+    }
+
+    /// When the copies of its certificate from before the extension expire.
+    fn end_of_earlier_copies(&self) -> Option<&str> {
+        self.identity.trusted.lines().find_map(|line| line.strip_prefix(EARLIER_COPIES_KEY))
+    }
+
+    fn has_predecessors(&self) -> bool {
+        self.identity.trusted.matches(PEM_END).count() > 1
+    }
+
+    fn has_issued(&self, held: &Identity) -> anyhow::Result<bool> {
+        let own = parse(&self.identity.certificate)?;
+        let other = parse(&held.certificate)?;
+        Ok(own.parse_x509()?.subject() == other.parse_x509()?.issuer())
     }
 
     /// Whether every node and client trusts it by now, so that it may issue.
     pub(crate) fn is_known(&self, now: Moment) -> anyhow::Result<bool> {
         let begin = validity(&parse(&self.identity.certificate)?.parse_x509()?).0 + CLOCK_SLACK.as_secs();
-        Ok(self.identity.trusted == self.identity.certificate || now >= begin + HEARD_OF_MAX.as_secs())
+        Ok(!self.has_predecessors() || now >= begin + HEARD_OF_MAX.as_secs())
     }
 
     /// A new authority, which also trusts this one and earlier ones. `now` may be wrong, so it drops only those that had
@@ -106,10 +152,7 @@ impl Authority {
 
     /// Whether `held` is valid for `holder`, from this authority, and not due.
     pub(crate) fn vouches(&self, held: &Identity, holder: &Holder, now: Moment) -> anyhow::Result<bool> {
-        let (own, other) = (parse(&self.identity.certificate)?, parse(&held.certificate)?);
-        let (own, other) = (own.parse_x509()?, other.parse_x509()?);
-        let is_its_own = own.subject() == other.issuer();
-        Ok(is_its_own && hosts(&other)? == holder.hosts && !is_due(&held.certificate, now)?)
+        Ok(self.has_issued(held)? && holder.has_hosts_of(held)? && !is_due(&held.certificate, now)?)
     }
 
     pub(crate) fn issue(&self, holder: &Holder, now: Moment) -> anyhow::Result<Identity> {
@@ -126,6 +169,13 @@ impl Authority {
         let certificate = params.signed_by(&key, &issuer)?.pem();
         Ok(Identity { trusted: self.identity.trusted.clone(), certificate, key: key.serialize_pem() })
     }
+}
+
+fn authority_params(name: &str, now: Moment) -> anyhow::Result<CertificateParams> {
+    let mut params = params(name, now, AUTHORITY_AGE_MAX)?;
+    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+    params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+    Ok(params)
 }
 
 fn params(subject: &str, now: Moment, age_max: Duration) -> anyhow::Result<CertificateParams> {
@@ -145,6 +195,14 @@ fn is_due(certificate: &str, now: Moment) -> anyhow::Result<bool> {
 
 fn is_from_future(certificate: &str, now: Moment) -> anyhow::Result<bool> {
     Ok(now < validity(&parse(certificate)?.parse_x509()?).0)
+}
+
+fn end(certificate: &str) -> anyhow::Result<Moment> {
+    Ok(validity(&parse(certificate)?.parse_x509()?).1)
+}
+
+fn timestamp(moment: Moment) -> Timestamp {
+    Timestamp::from_second(moment.cast_signed()).unwrap_or(Timestamp::MAX)
 }
 
 fn validity(certificate: &X509Certificate<'_>) -> (Moment, Moment) {

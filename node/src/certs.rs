@@ -35,8 +35,7 @@ directory DIR has:
   clients/NAME   for that client: certificate, key, and client.toml for --profile
   authority      signs certificates: keep it secret, and keep a copy
 
-After seven years, a new authority is created. Then copy each ca.pem to its server or client, and run this command \
-again ten minutes later.")]
+In its seventh year, the authority is extended with the same key. Earlier copies of ca.pem work for three more years.")]
 pub(super) struct CertsArguments {
     /// Directory of the certificates; created if missing
     #[arg(value_name = "DIR")]
@@ -231,12 +230,17 @@ impl Store for Directory {
         if role == AUTHORITY && of_edge.exists() {
             replace_file(&of_edge, identity.trusted.as_bytes())?;
         }
+        let what = match self.identity(role)? {
+            Some(held) if held.certificate == identity.certificate => "new ca.pem",
+            Some(held) if held.key == identity.key => "extended",
+            _ if role == AUTHORITY => "new authority",
+            _ => "new certificate",
+        };
         // The certificate is last: without it, the role counts as missing.
         replace_private_file(&key, identity.key.as_bytes())?;
         replace_file(&trusted, identity.trusted.as_bytes())?;
         replace_file(&certificate, identity.certificate.as_bytes())?;
         self.written.update(|written| written + 1);
-        let what = if role == AUTHORITY { "new authority" } else { "new certificate" };
         writeln!(std::io::stdout(), "{}: {what}", self.dir.join(role).display())?;
         Ok(())
     }

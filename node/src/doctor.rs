@@ -5,12 +5,10 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use jiff::Timestamp;
 use kvarter_cli::doctor::{self, LocalFiles};
 use kvarter_edge::plan::{Plan, PlanSource, Selection};
 use kvarter_kit::ConnectionArguments;
 use kvarter_languages::Source;
-use x509_parser::pem::Pem;
 
 use crate::edge;
 
@@ -41,8 +39,9 @@ impl DoctorArguments {
         // The user of a monitor may not read it.
         let is_readable = std::fs::File::open(installed).is_ok();
         let file = self.config.as_deref().or(is_readable.then_some(installed));
+        let edge_file = std::path::absolute(file.unwrap_or(installed))?;
         let plan = file.map(|file| read_plan(file, languages)).transpose();
-        let files = LocalFiles { plan, authority_end: authority_end(&connection) };
+        let files = LocalFiles { plan, edge_file };
         Ok(doctor::run(&connection, self.json, files))
     }
 }
@@ -57,15 +56,4 @@ fn read_plan(file: &Path, languages: &Source) -> anyhow::Result<Plan> {
         nodes: None,
     };
     source.read().context("the parts are not compared with their file; `kvarter edge check` has all its faults")
-}
-
-/// While an authority is replaced, a profile trusts the old one and the new one. The latest end counts.
-fn authority_end(connection: &ConnectionArguments) -> anyhow::Result<Timestamp> {
-    let mut ends = Vec::new();
-    for pem in Pem::iter_from_buffer(&connection.config()?.tls.ca_pem) {
-        let end_s = pem?.parse_x509()?.validity().not_after.timestamp();
-        // Some authorities have the last second of the year 9999 for no end.
-        ends.push(Timestamp::from_second(end_s).unwrap_or(Timestamp::MAX));
-    }
-    ends.into_iter().max().context("the profile's `ca` has no certificate")
 }

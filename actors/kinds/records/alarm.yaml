@@ -126,6 +126,7 @@ alarm_titles:
   unserved: {en: No notifier is running}
   part_down: {en: Part runs nowhere}
   part_failing: {en: Part keeps failing}
+  part_certificate: {en: Part needs a new certificate}
   overflow: {en: Too many alarms}
   records_nearly_full: {en: Little room for records}
   reports_nearly_full: {en: Little room for reports}
@@ -241,6 +242,28 @@ texts:
     en: '{nodes:name}: {complaint:text}'
   certificate_ends:
     en: 'its certificate expires at {end:time}: renew it'
+  certificate_expired:
+    en: 'its certificate expired at {end:time}: renew it'
+  certificate_early:
+    en: 'its certificate is not valid before {start:time}: correct the clock, or renew it'
+  page_certificate_ends:
+    en: 'the certificate of its page expires at {end:time}: renew the file in `page.certificate`'
+  page_certificate_expired:
+    en: 'the certificate of its page expired at {end:time}: renew the file in `page.certificate`'
+  authority_ends:
+    en: 'the certificate of an authority expires at {end:time}: renew or retire it, and give ca.pem to all servers and clients'
+  authority_expired:
+    en: 'the certificate of an authority expired at {end:time}: renew or retire it, and give ca.pem to all servers and clients'
+  earlier_authority_ends:
+    en: 'the certificate in earlier copies of ca.pem expires at {end:time}: give the new file to all clients, then renew with `--retire-old-authority`'
+  earlier_authority_expired:
+    en: 'the certificate in earlier copies of ca.pem expired at {end:time}: give the new file to all clients, then renew with `--retire-old-authority`'
+  client_certificate_ends:
+    en: 'the certificate of the client {client:word} expires at {end:time}: let it call with a new one, or retire it with `kvarter client revoke`'
+  client_certificate_expired:
+    en: 'the certificate of the client {client:word} expired at {end:time}: let it call with a new one, or retire it with `kvarter client revoke`'
+  more_client_certificates:
+    en: 'the certificates of further clients expire soon or have expired: `kvarter doctor` names all'
   disk_filling:
     en: 'its disk is filling up: give it a larger one'
   disk_full:

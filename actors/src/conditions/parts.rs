@@ -1,9 +1,11 @@
-//! Conditions of the records that `kvarter edge` keeps for its parts: a part runs nowhere, or keeps failing.
+//! Conditions of the records that `kvarter edge` keeps for its parts: a part runs nowhere, keeps failing, or needs a
+//! new certificate.
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::part;
 use kvarter_control::{AttributeKey, Value};
+use kvarter_conventions::health::CERTIFICATE_LEFT_MIN_S;
 use kvarter_model::part::{RECORD_PREFIX, RENEWAL_AGE_MAX_S};
 
 use crate::kind::Kind;
@@ -44,4 +46,22 @@ pub(super) fn condition(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Opt
     let text = text::part_failing(value(part::LAST_FAILURE.key).and_then(Value::text).unwrap_or_default());
     let failing = Condition::with_numbers("part_failing", "high", record.name(), &text);
     Some(Condition { lasting_s: FAILING_DELAY_S, is_easing: !is_failing, ..failing })
+}
+
+/// For a part whose own certificate, such as the portal's, expires soon or has expired.
+pub(super) fn certificate(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
+    if !is_part(kind, record) || setting::is_closed(kind, record) {
+        return None;
+    }
+    let Some(&Value::Integer(end_s @ 1..)) = setting::value(kind, Some(record), part::CERTIFICATE_ENDS_AT.key.name)
+    else {
+        return None;
+    };
+    let end = jiff::Timestamp::from_second(end_s).ok()?;
+    let text = match end_s - now.0 / 1_000_000 {
+        ..0 => text::certificate_expired(end),
+        0..CERTIFICATE_LEFT_MIN_S => text::certificate_ends(end),
+        _ => return None,
+    };
+    Some(Condition::new("part_certificate", "high", record.name(), &text))
 }

@@ -14,8 +14,9 @@ use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
-use rustls::{RootCertStore, ServerConfig};
+use rustls::{AlertDescription, RootCertStore, ServerConfig};
 use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::time::Instant;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
@@ -28,6 +29,8 @@ use crate::{Calendar, Ports};
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Concurrent handshakes; one more causes the oldest to be dropped.
 const HANDSHAKES_MAX: usize = 256;
+/// Between two warnings about refused callers, who may try many times per second.
+const WARNING_PAUSE: Duration = Duration::from_secs(60);
 
 /// Why TLS material cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -101,9 +104,15 @@ impl PortTls {
             let acceptor = TlsAcceptor::from(Arc::clone(&*self.config.read()));
             async move { tokio::time::timeout(HANDSHAKE_TIMEOUT, acceptor.accept(connection)).await }
         });
-        keep_newest(handshakes, HANDSHAKES_MAX).filter_map(|outcome| {
+        let mut warned_at: Option<Instant> = None;
+        keep_newest(handshakes, HANDSHAKES_MAX).filter_map(move |outcome| {
             let connection = match outcome {
                 Ok(Ok(connection)) => Some(Ok(connection)),
+                Ok(Err(error)) if is_about_dates(&error) && warned_at.is_none_or(|at| at.elapsed() > WARNING_PAUSE) => {
+                    warned_at = Some(Instant::now());
+                    tracing::warn!(%error, "a caller cannot connect: a certificate has expired, or a clock is wrong");
+                    None
+                }
                 Ok(Err(error)) => {
                     tracing::debug!(%error, "a handshake failed");
                     None
@@ -116,6 +125,16 @@ impl PortTls {
             std::future::ready(connection)
         })
     }
+}
+
+/// Whether either side has refused a certificate that has expired or is not valid yet. TLS has one alert for both.
+fn is_about_dates(error: &io::Error) -> bool {
+    let alert = match error.get_ref().and_then(|cause| cause.downcast_ref()) {
+        Some(rustls::Error::InvalidCertificate(refusal)) => refusal.clone().into(),
+        Some(rustls::Error::AlertReceived(alert)) => *alert,
+        _ => return false,
+    };
+    matches!(alert, AlertDescription::CertificateExpired)
 }
 
 #[expect(deprecated, reason = "ring lacks post-quantum key exchange, but the program needs it anyway")]

@@ -3,8 +3,10 @@
 //! `facts` asks the cluster, `checks` evaluates the answers without I/O, and this file prints the findings. The
 //! arguments are in `node`, which also reads the files, since only it knows all sorts of parts.
 
+mod certificates;
 mod checks;
 mod facts;
+mod profiles;
 mod rights;
 #[cfg(test)]
 mod tests;
@@ -42,10 +44,18 @@ struct Diagnosis(Vec<(&'static str, Finding)>);
 
 /// Prints the findings, and returns the exit code that monitors expect for the worst one.
 pub fn run(connection: &ConnectionArguments, is_json: bool, files: LocalFiles) -> ExitCode {
-    let facts = with_client(connection, is_json, async |client, _| Ok(Box::pin(Facts::gather(client, files)).await));
+    let facts =
+        with_client(
+            connection,
+            is_json,
+            async |client, _| Ok(Box::pin(Facts::gather(client, connection, files)).await),
+        );
     let diagnosis = Diagnosis::new(match facts.and_then(|facts| Ok(facts?)) {
         Ok(facts) => checks::all(&facts),
-        Err(error) => vec![("cluster", of_failure(error))],
+        Err(error) => {
+            let own = connection.certificate_fault().map(|fault| ("profile", Level::Critical.of(fault)));
+            own.into_iter().chain([("cluster", of_failure(error))]).collect()
+        }
     });
     match Output::new(is_json).say(&diagnosis.json(), diagnosis.text()).map_err(anyhow::Error::from) {
         Err(error) if !is_closed(&error) => Level::Unknown.exit_code().into(),
@@ -57,7 +67,8 @@ pub fn run(connection: &ConnectionArguments, is_json: bool, files: LocalFiles) -
 fn of_failure(error: anyhow::Error) -> Finding {
     let is_unanswered = matches!(error.downcast_ref::<ProfileError>(), Some(ProfileError::Unanswered { .. }));
     let has_failed = error.downcast_ref::<ApiError>().is_some_and(|it| !matches!(it, ApiError::Rejected { .. }));
-    if is_unanswered || has_failed {
+    let is_expired = error.downcast_ref().is_some_and(ProfileError::is_about_dates);
+    if is_unanswered || is_expired || has_failed {
         return Level::Critical.of(format!("{error:#}"));
     }
     facts::unknown(error)

@@ -1,9 +1,11 @@
 //! TLS with a source: as the client of a broker, and as the server of HTTP clients.
 
+use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context as _, ensure};
+use jiff::Timestamp;
 use rustls::crypto::CryptoProvider;
 use rustls::server::WebPkiClientVerifier;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
@@ -12,6 +14,8 @@ use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use rustls_platform_verifier::BuilderVerifierExt as _;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
+use x509_parser::pem::Pem;
+use x509_parser::time::ASN1Time;
 
 /// The cryptography of all connections.
 #[expect(deprecated, reason = "ring lacks post-quantum key exchange, but the program needs it anyway")]
@@ -74,6 +78,16 @@ impl<'a> KeyPair<'a> {
     fn mismatch(self) -> String {
         format!("{} must be an X.509 v3 certificate for the key in {}", self.certificate.display(), self.key.display())
     }
+}
+
+/// The certificates in `pem`, each in DER and with the time in which it is valid.
+pub fn with_validity(pem: &[u8]) -> impl Iterator<Item = (Vec<u8>, RangeInclusive<Timestamp>)> {
+    // Some authorities have the last second of the year 9999 for no end.
+    let time = |time: ASN1Time| Timestamp::from_second(time.timestamp()).unwrap_or(Timestamp::MAX);
+    Pem::iter_from_buffer(pem).map_while(Result::ok).filter_map(move |block| {
+        let validity = block.parse_x509().ok()?.validity().clone();
+        Some((block.contents, time(validity.not_before)..=time(validity.not_after)))
+    })
 }
 
 fn roots(file: &Path) -> anyhow::Result<RootCertStore> {

@@ -3,6 +3,7 @@
 
 mod client_clocks;
 pub(crate) mod erasures;
+pub(crate) mod expiry;
 mod uses;
 
 use std::collections::BTreeMap;

@@ -6,11 +6,10 @@ use std::time::Duration;
 use kvarter_actors::City;
 use kvarter_actors::alarm_text;
 use kvarter_cluster::{DiskState, Jump};
-use kvarter_conventions::health::{BACKUP_AGE_MAX_S, BACKUP_AHEAD_MAX_S, CERTIFICATE_LEFT_MIN_S};
-use prost_types::Timestamp;
-use tokio::sync::watch;
+use kvarter_conventions::health::{BACKUP_AGE_MAX_S, BACKUP_AHEAD_MAX_S};
 
 use crate::access::ClientClocks;
+use crate::access::expiry::Expiry;
 use crate::audit::Audit;
 use crate::history::History;
 use crate::{backup, memory};
@@ -19,14 +18,13 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// Used once half of the memory is in use: a hundred thousand devices can be registered in a second.
 const INTERVAL_SHORT: Duration = Duration::from_millis(100);
 
-/// Checks the node, and reports to `city` when memory is short. `certificate_end` is in seconds since 1970, 0
-/// while unknown. The disk is full below `free_min_percent`.
+/// Checks the node, and reports to `city` when memory is short. The disk is full below `free_min_percent`.
 pub(crate) async fn watch(
     city: City,
     history: History,
     audit: Audit,
     client_clocks: ClientClocks,
-    certificate_end: watch::Receiver<i64>,
+    expiry: Expiry,
     free_min_percent: u8,
 ) {
     let memory_limit = memory::limit_bytes();
@@ -41,7 +39,6 @@ pub(crate) async fn watch(
         city.set_memory_short(is_memory_short);
         // A borrow lasts until the end of its statement. A second one within that time can deadlock with the sender.
         let disk = *cluster.disk().borrow();
-        let certificate_end = *certificate_end.borrow();
         let found = Findings {
             disk,
             free_min_percent,
@@ -49,7 +46,6 @@ pub(crate) async fn watch(
             is_clock_wrong: cluster.is_clock_wrong(),
             are_clocks_split: cluster.calendar().is_split(),
             jump: cluster.calendar().jump(),
-            certificate_end,
             latest_backup: backup::latest::latest_us(&cluster.meta()).map(|latest_us| latest_us / 1_000_000),
             is_copying_late: history.is_copying_late(),
             is_history_damaged: history.has_damaged_files(),
@@ -58,6 +54,7 @@ pub(crate) async fn watch(
         };
         let mut complaints = found.complaints(cluster.ports().clock.now().0 / 1_000_000);
         complaints.extend(audit.complaints());
+        complaints.extend(expiry.complaints());
         if found.jump.is_none() {
             complaints.extend(client_clocks.complaints(cluster.ports().clock.now().0));
         }
@@ -78,8 +75,6 @@ struct Findings {
     is_clock_wrong: bool,
     are_clocks_split: bool,
     jump: Option<Jump>,
-    /// Seconds since 1970.
-    certificate_end: i64,
     /// Seconds since 1970; `None` if there never was one.
     latest_backup: Option<i64>,
     /// Of history to an object store.
@@ -92,12 +87,10 @@ struct Findings {
 impl Findings {
     /// `now` is in seconds since 1970.
     fn complaints(&self, now: i64) -> Vec<String> {
-        let end = Timestamp { seconds: self.certificate_end, nanos: 0 };
-        let certificate_ends = alarm_text::certificate_ends(end);
         // Early enough to do something about it.
         let filling_bytes = self.disk.total_bytes / 100 * 2 * u64::from(self.free_min_percent);
         let is_filling = !self.disk.is_full && self.disk.free_bytes < filling_bytes;
-        // After a jump, the clock that differs may be the right one, and a renewal would get wrong dates.
+        // After a jump, the clock that differs may be the right one.
         let trusts_time = self.jump.is_none();
         let all = [
             (is_filling, alarm_text::DISK_FILLING),
@@ -108,7 +101,6 @@ impl Findings {
             (self.are_clocks_split, alarm_text::CLOCKS_DISAGREE),
             (matches!(self.jump, Some(Jump::Forward { .. })), alarm_text::CLOCKS_JUMPED),
             (self.jump == Some(Jump::Back), alarm_text::CLOCKS_BEHIND),
-            (trusts_time && (1..now + CERTIFICATE_LEFT_MIN_S).contains(&self.certificate_end), &certificate_ends),
             (self.latest_backup.is_some_and(|latest| now - latest > BACKUP_AGE_MAX_S), alarm_text::BACKUP_OLD),
             (self.latest_backup.is_some_and(|latest| latest - now > BACKUP_AHEAD_MAX_S), alarm_text::BACKUP_AHEAD),
             (self.is_copying_late, alarm_text::HISTORY_NOT_COPIED),
@@ -149,16 +141,9 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_is_told_of_in_time() {
-        let ending = |left| Findings { certificate_end: NOW + left, ..well() }.complaints(NOW);
-        assert_eq!(ending(CERTIFICATE_LEFT_MIN_S), [""; 0]);
-        assert_eq!(ending(0), ["its certificate expires at 2027-01-15T08:00:00Z: renew it"]);
-    }
-
-    #[test]
-    fn after_a_jump_no_single_clock_or_certificate_is_blamed() {
+    fn after_a_jump_no_single_clock_is_blamed() {
         let jump = Some(Jump::Forward { wait: Duration::MAX });
-        let found = Findings { jump, is_clock_wrong: true, certificate_end: NOW, ..well() };
+        let found = Findings { jump, is_clock_wrong: true, ..well() };
         assert_eq!(found.complaints(NOW), [alarm_text::CLOCKS_JUMPED]);
     }
 }

@@ -4,7 +4,7 @@
 mod admission;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use axum::Router;
@@ -19,10 +19,11 @@ use tokio_util::sync::CancellationToken;
 
 use self::admission::PolicyAdmission;
 use crate::access::Access;
+use crate::access::expiry::Expiry;
 use crate::api::accepted;
 use crate::audit::Audit;
 use crate::config::{self, Config};
-use crate::tls::{TlsError, read};
+use crate::tls::{LOOK_INTERVAL, TlsError, read};
 
 /// In the node's data directory.
 const USED_LINKS_FILE: &str = "used-links.json";
@@ -118,7 +119,10 @@ impl PagePort {
         };
         let neighbours = Neighbours { cluster: Arc::clone(cluster), last_told: Mutex::default() };
         let links = Links::new(&identity.key_pem, origin, used_links, Arc::new(neighbours));
-        let tls = (!config.plain).then(|| PageTls::new(&config, identity)).transpose()?.map(Arc::new);
+        let tls = (!config.plain)
+            .then(|| PageTls::new(&config, identity, access.uses().expiry.clone()))
+            .transpose()?
+            .map(Arc::new);
         Ok(Some(Self { listener, links: Arc::new(links), admission: Arc::new(admission), provider, tls, config }))
     }
 
@@ -183,30 +187,54 @@ pub(crate) struct PageTls {
     port: Arc<PortTls>,
     certificate: PathBuf,
     key: PathBuf,
+    expiry: Expiry,
 }
 
 impl PageTls {
-    fn new(config: &config::Page, node: &TlsIdentity) -> Result<Self, TlsError> {
-        let (certificate, key) = (config.certificate.clone(), config.key.clone());
-        let port = PortTls::for_browsers(&identity(&certificate, &key, node)?)?;
-        Ok(Self { port: Arc::new(port), certificate, key })
+    fn new(config: &config::Page, node: &TlsIdentity, expiry: Expiry) -> Result<Self, TlsError> {
+        let port = Arc::new(PortTls::for_browsers(node)?);
+        let tls = Self { port, certificate: config.certificate.clone(), key: config.key.clone(), expiry };
+        if tls.has_own_files() {
+            tls.load(None)?;
+        }
+        Ok(tls)
     }
 
-    /// Takes over `node`, or what is now in the files for browsers.
+    fn has_own_files(&self) -> bool {
+        !self.certificate.as_os_str().is_empty()
+    }
+
+    /// Takes over `node`, unless the page has its own certificate.
     pub(crate) fn renew(&self, node: &TlsIdentity) -> Result<(), TlsRefused> {
-        match identity(&self.certificate, &self.key, node) {
-            Ok(identity) => self.port.renew(&identity),
-            Err(error) => {
-                tracing::error!(%error, "the page keeps its old certificate");
-                Ok(())
+        if self.has_own_files() { Ok(()) } else { self.port.renew(node) }
+    }
+
+    /// Loads the page's own files when they change.
+    pub(crate) async fn follow(tls: Option<Arc<Self>>) {
+        let Some(tls) = tls.filter(|tls| tls.has_own_files()) else { return };
+        let mut last: Result<TlsIdentity, String> = Err(String::new());
+        loop {
+            tokio::time::sleep(LOOK_INTERVAL).await;
+            let tls = Arc::clone(&tls);
+            let in_use = last.clone().ok();
+            let Ok(loaded) = tokio::task::spawn_blocking(move || tls.load(in_use.as_ref())).await else { return };
+            let loaded = loaded.map_err(|error| error.to_string());
+            if loaded != last
+                && let Err(error) = &loaded
+            {
+                tracing::error!(error, "the page keeps its old certificate");
             }
+            last = loaded;
         }
     }
-}
 
-fn identity(certificate: &Path, key: &Path, node: &TlsIdentity) -> Result<TlsIdentity, TlsError> {
-    if certificate.as_os_str().is_empty() {
-        return Ok(node.clone());
+    fn load(&self, in_use: Option<&TlsIdentity>) -> Result<TlsIdentity, TlsError> {
+        let own =
+            TlsIdentity { ca_pem: Vec::new(), certificate_pem: read(&self.certificate)?, key_pem: read(&self.key)? };
+        if in_use != Some(&own) {
+            self.port.renew(&own)?;
+            self.expiry.set_page(&own.certificate_pem);
+        }
+        Ok(own)
     }
-    Ok(TlsIdentity { ca_pem: node.ca_pem.clone(), certificate_pem: read(certificate)?, key_pem: read(key)? })
 }

@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use kvarter_cluster::{TlsIdentity, TlsRefused, Who, is_certificate_of};
+use kvarter_cluster::{Cluster, TlsIdentity, TlsRefused, Who, is_certificate_of};
 use rustls::client::verify_server_name;
 use rustls::crypto::ring::sign::any_supported_type;
 use rustls::server::ParsedCertificate;
@@ -16,10 +16,10 @@ use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, interval};
 use x509_parser::prelude::{FromDer, X509Certificate, X509Version};
 
-use crate::config::TlsFiles;
+use crate::config::{Config, TlsFiles};
 
 /// Between two checks of the files: the maximum delay of new material.
-const LOOK_INTERVAL: Duration = Duration::from_secs(5);
+pub(crate) const LOOK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Why the material is refused. The text names the file.
 #[derive(Debug, thiserror::Error)]
@@ -108,6 +108,17 @@ pub(crate) async fn follow(
         renewal.look(loaded, &renew);
         end.send_replace(valid_until(&renewal.in_use));
     }
+}
+
+/// [`follow`] for the connections between nodes alone. A node that starts with an expired certificate needs the new one to
+/// become ready.
+pub(crate) async fn follow_for_peers(
+    config: &Config,
+    in_use: &TlsIdentity,
+    cluster: &Cluster,
+    end: watch::Sender<i64>,
+) {
+    follow(config.tls.clone(), config.who(), in_use.clone(), |new| cluster.renew_identity(new), end).await;
 }
 
 /// Expiry in seconds since 1970, or 0.

@@ -13,9 +13,10 @@ use super::area::is_within;
 use super::{City, Playbooks};
 
 /// Faults of the cluster and of its messages. A flood of alarms never hides them.
-const CLUSTER_RULES: [&str; 10] = [
+const CLUSTER_RULES: [&str; 11] = [
     "cluster",
     "node_gone",
+    "part_certificate",
     "part_down",
     "part_failing",
     "service_failed",

@@ -87,3 +87,14 @@ fn a_failing_part_has_recovered_after_a_minute_without_a_failure() {
     assert_eq!(conditions_after(&mut shard, 29), ["part_failing true"]);
     assert_eq!(conditions_after(&mut shard, 1), [""; 0]);
 }
+
+#[test]
+fn the_certificate_of_a_part_has_an_alarm_until_it_is_renewed() {
+    let mut shard = Shard::new();
+    shard.ask(enrolment("bins"));
+    write(&mut shard, "status=running,renewedAt=NOW,certificateEndsAt=NOW");
+    assert_eq!(conditions_after(&mut shard, 0), ["part_certificate false"]);
+    assert_eq!(conditions_after(&mut shard, 5), ["part_certificate false"]);
+    write(&mut shard, "certificateEndsAt=4000000000");
+    assert_eq!(conditions_after(&mut shard, 0), [""; 0]);
+}

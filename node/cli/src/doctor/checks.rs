@@ -1,19 +1,20 @@
 //! The checks of `kvarter doctor`. Pure. A new one is a function and a row in `CHECKS`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use jiff::{SignedDuration, Timestamp};
-use kvarter_api::v1::{CredentialState, CredentialType, NodeStatus};
-use kvarter_conventions::health::{BACKUP_AGE_MAX_S, BACKUP_AHEAD_MAX_S, CERTIFICATE_LEFT_MIN_S};
+use kvarter_api::v1::NodeStatus;
+use kvarter_conventions::health::{BACKUP_AGE_MAX_S, BACKUP_AHEAD_MAX_S};
 use kvarter_kit::{printable, time};
 use kvarter_records::kinds::alarm::text;
 use kvarter_records::kinds::{connector, receiver};
 use kvarter_records::parts::Condition;
 
 use super::Level::{Critical, Sound, Warning};
+use super::certificates::{self, is_about_certificate};
 use super::facts::Facts;
-use super::{Finding, rights};
-use crate::cluster::{parts, troubles};
+use super::{Finding, profiles, rights};
+use crate::cluster::{concentration, parts, troubles};
 use crate::role::OPEN_TO_CERTIFICATES;
 
 /// With fewer replicas, a shard stops when one node fails.
@@ -21,23 +22,20 @@ const REPLICAS_MIN: usize = 3;
 const BACKUP_AGE_MAX: SignedDuration = SignedDuration::from_secs(BACKUP_AGE_MAX_S);
 const AHEAD_MAX: SignedDuration = SignedDuration::from_secs(BACKUP_AHEAD_MAX_S);
 const REHEARSAL_AGE_MAX: SignedDuration = SignedDuration::from_hours(183 * 24);
-const CREDENTIAL_LEFT_MIN: SignedDuration = SignedDuration::from_secs(CERTIFICATE_LEFT_MIN_S);
-/// A new authority has to reach every server and client first.
-const AUTHORITY_LEFT_MIN: SignedDuration = SignedDuration::from_hours(90 * 24);
 /// After this time without a renewal, no notifier serves a receiver.
 const RECEIVER_SILENCE_MAX: SignedDuration = SignedDuration::from_secs(60);
 const ERROR_SHOWN_BYTES: usize = 600;
-
-const RENEW: &str = "run `kvarter certs DIR`, and copy the new files";
 
 /// What is wrong. The error says why that could not be found out.
 pub(super) type Checked<'a> = Result<Vec<Finding>, &'a Finding>;
 type Check = fn(&Facts) -> Checked<'_>;
 
 /// The name of each check, and what holds if it finds nothing.
-const CHECKS: [(&str, Check, &str); 15] = [
+const CHECKS: [(&str, Check, &str); 17] = [
     ("nodes", nodes, "all answer, and none reports a problem"),
     ("replicas", replicas, "the town goes on when a node fails"),
+    ("placement", placement, "no zone or machine is reported to hold the majority of a shard"),
+    ("profile", profiles::check, "its endpoints lead to the present nodes"),
     ("roles", roles, "a certificate alone gives no admin's rights"),
     ("rights", rights::check, "no part and no other program is known to have more than it needs"),
     ("parts", running_parts, "none is down, failing, or lacks a standby that it could have"),
@@ -49,9 +47,9 @@ const CHECKS: [(&str, Check, &str); 15] = [
         receivers,
         "no delivery has failed so far; `kvarter edge check` tries the mail server and the webhooks",
     ),
-    ("certificates", node_certificates, "none of the nodes' ends within 14 days"),
-    ("authority", authority, "its certificate does not end within 90 days"),
-    ("credentials", credentials, "none of the clients' ends within 14 days"),
+    ("certificates", certificates::served, "none of a node, a page or a part ends within 14 days"),
+    ("authority", certificates::authority, "its certificate does not end within 90 days"),
+    ("credentials", certificates::credentials, "none of the clients' ends within 14 days"),
     ("hand-back", hand_back, "all devices of automatic services can be handed back"),
     ("history", history, "no node deletes it early"),
     ("upgrade", upgrade, "none is reported as held or incomplete; nodes of 0.1.0 cannot report a hold"),
@@ -67,10 +65,6 @@ pub(super) fn all(facts: &Facts) -> Vec<(&'static str, Finding)> {
         all.extend(findings.into_iter().map(|finding| (name, finding)));
     }
     all
-}
-
-fn is_about_certificate(complaint: &str) -> bool {
-    complaint.starts_with("its certificate")
 }
 
 fn is_about_history(complaint: &str) -> bool {
@@ -98,17 +92,12 @@ fn nodes(facts: &Facts) -> Checked<'_> {
 }
 
 /// The confirmed time, while a jump of the clocks waits.
-fn waiting_since(facts: &Facts) -> Option<Timestamp> {
+pub(super) fn waiting_since(facts: &Facts) -> Option<Timestamp> {
     let calendar = facts.status.calendar?;
     calendar.jump_wait.and(calendar.confirmed_time).map(time::from_message)
 }
 
-/// Nothing should be renewed because of a time that is not confirmed.
-fn time_left(end: Timestamp, facts: &Facts) -> SignedDuration {
-    end.duration_since(waiting_since(facts).unwrap_or(facts.now))
-}
-
-fn complaints(facts: &Facts, is_meant: fn(&str) -> bool) -> Checked<'_> {
+pub(super) fn complaints(facts: &Facts, is_meant: fn(&str) -> bool) -> Checked<'_> {
     facts.sees_complaints.as_ref()?;
     let of_node = |node: &NodeStatus| {
         let name = if node.name.is_empty() { format!("node {}", node.id) } else { node.name.clone() };
@@ -116,11 +105,6 @@ fn complaints(facts: &Facts, is_meant: fn(&str) -> bool) -> Checked<'_> {
         meant.map(|complaint| Warning.of(text::complaint(&name, complaint))).collect::<Vec<_>>()
     };
     Ok(facts.status.nodes.iter().flat_map(of_node).collect())
-}
-
-fn node_certificates(facts: &Facts) -> Checked<'_> {
-    let with_remedy = |finding: Finding| Warning.of(format!("{}\n  {RENEW}", finding.text));
-    Ok(complaints(facts, is_about_certificate)?.into_iter().map(with_remedy).collect())
 }
 
 fn history(facts: &Facts) -> Checked<'_> {
@@ -150,6 +134,11 @@ fn replicas(facts: &Facts) -> Checked<'_> {
     }
     let remedy = "use at least three nodes, with `replication_factor = 3` in their settings";
     Ok(vec![Warning.of(format!("a shard has only {count}, so it stops when a node fails\n  {remedy}"))])
+}
+
+fn placement(facts: &Facts) -> Checked<'_> {
+    let with_remedy = |warning: String| Warning.of(format!("{warning}\n  {}", concentration::REMEDY));
+    Ok(concentration::warnings(&facts.status).into_iter().map(with_remedy).collect())
 }
 
 fn roles(facts: &Facts) -> Checked<'_> {
@@ -266,37 +255,6 @@ fn receivers(facts: &Facts) -> Checked<'_> {
     }
     let level = if faults.len() == all.len() { Critical } else { Warning };
     Ok(faults.into_iter().map(|fault| level.of(fault)).collect())
-}
-
-fn authority(facts: &Facts) -> Checked<'_> {
-    let end = *facts.authority_end.as_ref()?;
-    let level = match time_left(end, facts) {
-        left if left < CREDENTIAL_LEFT_MIN => Critical,
-        left if left < AUTHORITY_LEFT_MIN => Warning,
-        _ => return Ok(Vec::new()),
-    };
-    Ok(vec![level.of(format!("its certificate expires at {}\n  {RENEW}", facts.show(end)))])
-}
-
-/// Only the last credential of a client counts, since the others have a successor.
-fn credentials(facts: &Facts) -> Checked<'_> {
-    let mut last_ends: BTreeMap<&str, (Timestamp, CredentialType)> = BTreeMap::new();
-    for credential in facts.credentials.as_ref()?.iter().filter(|it| it.state() == CredentialState::Valid) {
-        let Some(client) = credential.subject.strip_prefix("client:") else { continue };
-        let own = (credential.end_time.map_or(Timestamp::MAX, time::from_message), credential.r#type());
-        let last = last_ends.entry(client).or_insert(own);
-        *last = own.max(*last);
-    }
-    last_ends.retain(|_, (end, _)| time_left(*end, facts) < CREDENTIAL_LEFT_MIN);
-    let findings = last_ends.into_iter().map(|(client, (end, proof))| {
-        let end = facts.show(end);
-        Warning.of(if proof == CredentialType::Certificate {
-            format!("the certificate of client:{client} expires at {end}\n  {RENEW}")
-        } else {
-            format!("the token of client:{client} expires at {end}\n  kvarter client rotate {client} --out FILE")
-        })
-    });
-    Ok(findings.collect())
 }
 
 fn hand_back(facts: &Facts) -> Checked<'_> {

@@ -1,5 +1,7 @@
 //! What `kvarter doctor` asks of the cluster. It makes no call that would be denied, since denials fill the audit log.
 
+use std::path::PathBuf;
+
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_access::Permission;
@@ -10,12 +12,13 @@ use kvarter_edge::plan::{Plan, PlannedPart, Right};
 use kvarter_edge::record::records;
 use kvarter_kit::calendar::Calendar;
 use kvarter_kit::failure::explained_if_of_a_call;
-use kvarter_kit::time;
+use kvarter_kit::{ConnectionArguments, time};
 use kvarter_records::kinds::{self, receiver};
 use kvarter_records::{Kind as _, Record};
 
 use super::Finding;
 use super::Level::Unknown;
+use super::profiles::{self, LocalProfile};
 use crate::cluster::parts::{self, PartRecord};
 use crate::service::check::without_hand_back;
 
@@ -23,8 +26,8 @@ use crate::service::check::without_hand_back;
 pub struct LocalFiles {
     /// `None`: there is no `edge.toml`.
     pub plan: anyhow::Result<Option<Plan>>,
-    /// When the certificate of the profile's authority expires.
-    pub authority_end: anyhow::Result<Timestamp>,
+    /// Where `plan` comes from.
+    pub edge_file: PathBuf,
 }
 
 /// A fact, or why it could not be found out.
@@ -47,7 +50,9 @@ pub(super) struct Facts {
     /// The warning of `kvarter service check`, for the automatic services.
     pub(super) without_hand_back: Known<Option<String>>,
     pub(super) plan: Known<Option<Vec<PartInFile>>>,
-    pub(super) authority_end: Known<Timestamp>,
+    pub(super) profiles: Known<Vec<LocalProfile>>,
+    /// DER. Empty if the node does not say.
+    pub(super) newest_authority: Known<Vec<u8>>,
 }
 
 pub(super) struct PartInFile {
@@ -61,7 +66,11 @@ pub(super) struct PartInFile {
 }
 
 impl Facts {
-    pub(super) async fn gather(client: &Client, files: LocalFiles) -> Result<Self, ApiError> {
+    pub(super) async fn gather(
+        client: &Client,
+        connection: &ConnectionArguments,
+        files: LocalFiles,
+    ) -> Result<Self, ApiError> {
         let status = client.cluster_status().await?;
         let caller = client.caller().await?;
         let need = |permission: Permission, role: &str| -> Known<()> {
@@ -81,19 +90,24 @@ impl Facts {
             ask(&may_read, Box::pin(read_receivers(client))),
             ask(&may_read, Box::pin(without_hand_back(client))),
         );
+        let profiles = Box::pin(profiles::read(client, &status, connection, &files)).await;
         let parts_in_file = |plan: Plan| plan.parts.iter().map(PartInFile::of).collect();
         Ok(Self {
             now: Calendar::of(&status).now,
             status,
             sees_complaints: may_read,
             bindings,
+            newest_authority: credentials
+                .as_ref()
+                .map(|listed| listed.newest_authority.to_vec())
+                .map_err(Finding::clone),
             credentials: credentials.map(|listed| listed.credentials),
             parts,
             connectors,
             receivers,
             without_hand_back,
             plan: files.plan.map(|plan| plan.map(parts_in_file)).map_err(unknown),
-            authority_end: files.authority_end.map_err(unknown),
+            profiles: profiles.map_err(unknown),
         })
     }
 

@@ -12,6 +12,7 @@ use kvarter_records::kinds::{connector, part, receiver};
 use kvarter_records::{set, set_time};
 
 use super::facts::{ConnectorRecord, PartInFile, ReceiverRecord, backup_arguments};
+use super::profiles::LocalProfile;
 use super::*;
 use crate::cluster::parts::sample;
 
@@ -51,6 +52,11 @@ fn file_with_bins(is_for_one_server: bool) -> Vec<PartInFile> {
     }]
 }
 
+/// A profile whose authority ends in `days`.
+fn trusting(days: i64) -> Vec<LocalProfile> {
+    vec![LocalProfile { authorities: vec![(vec![1], in_days(days))], ..LocalProfile::default() }]
+}
+
 fn sound() -> Facts {
     let node = NodeStatus { id: 1, name: "kv1".to_owned(), reachable: true, ..NodeStatus::default() };
     let status = ClusterStatus {
@@ -76,7 +82,8 @@ fn sound() -> Facts {
         receivers: Ok(vec![receiver_with("", NOW)]),
         without_hand_back: Ok(None),
         plan: Ok(None),
-        authority_end: Ok(in_days(1_000)),
+        profiles: Ok(trusting(1_000)),
+        newest_authority: Ok(vec![1]),
     }
 }
 
@@ -96,7 +103,7 @@ fn faults(change: impl FnOnce(&mut Facts)) -> Vec<String> {
 fn a_sound_town_is_told_what_was_checked() {
     let diagnosis = diagnosis(|_| {});
     assert_eq!(diagnosis.level().exit_code(), 0);
-    assert!(diagnosis.text().starts_with("OK: 15 ok\n\nok        nodes: "), "{}", diagnosis.text());
+    assert!(diagnosis.text().starts_with("OK: 17 ok\n\nok        nodes: "), "{}", diagnosis.text());
 }
 
 #[test]
@@ -113,7 +120,7 @@ fn the_worst_finding_comes_first_and_decides_the_exit_code() {
         facts.status.latest_rehearsal = None;
         facts.status.latest_backup = None;
     });
-    assert_eq!(diagnosis.summary(), "CRITICAL: 1 critical (backup), 1 warning (rehearsal), 13 ok");
+    assert_eq!(diagnosis.summary(), "CRITICAL: 1 critical (backup), 1 warning (rehearsal), 15 ok");
     assert_eq!(diagnosis.level().exit_code(), 2);
     assert_eq!(diagnosis.json()["findings"][0]["check"], "backup");
 }
@@ -137,6 +144,10 @@ fn each_problem_in_the_status_is_reported_once() {
     assert_eq!(complaining(text::DISK_FILLING), ["warning nodes"]);
     assert_eq!(complaining(text::HISTORY_LACKS_ROOM), ["warning history"]);
     assert_eq!(complaining(&text::certificate_ends(NOW)), ["warning certificates"]);
+    for expired in [text::certificate_expired(NOW), text::page_certificate_expired(NOW), text::authority_expired(NOW)] {
+        assert_eq!(complaining(&expired), ["critical certificates"]);
+    }
+    assert_eq!(complaining(&text::client_certificate_ends("lamps", NOW)), [""; 0], "`credentials` has it");
     assert_eq!(faults(|facts| facts.status.restores = vec![Restore::default()]), ["critical nodes"]);
     assert_eq!(faults(|facts| facts.status.open_to_certificates = true), ["critical roles"]);
     assert_eq!(faults(|facts| facts.status.shards[0].replicas = vec![1]), ["warning replicas"]);
@@ -222,8 +233,12 @@ fn a_credential_may_end_only_if_it_has_a_successor() {
     };
     assert_eq!(faults(|facts| facts.credentials = Ok(vec![certificate(3)])), ["warning credentials"]);
     assert_eq!(faults(|facts| facts.credentials = Ok(vec![certificate(300), certificate(3)])), [""; 0]);
-    assert_eq!(faults(|facts| facts.authority_end = Ok(in_days(60))), ["warning authority"]);
-    assert_eq!(faults(|facts| facts.authority_end = Ok(in_days(3))), ["critical authority"]);
+    assert_eq!(faults(|facts| facts.profiles = Ok(trusting(60))), ["warning authority"]);
+    assert_eq!(faults(|facts| facts.profiles = Ok(trusting(3))), ["critical authority"]);
+    assert_eq!(faults(|facts| facts.newest_authority = Ok(vec![2])), ["warning authority"]);
+    let ended = |state: CredentialState| Ok(vec![Credential { state: state.into(), ..certificate(-30) }]);
+    assert_eq!(faults(|facts| facts.credentials = ended(CredentialState::Expired)), ["critical credentials"]);
+    assert_eq!(faults(|facts| facts.credentials = ended(CredentialState::Revoked)), [""; 0]);
 }
 
 #[test]
@@ -238,7 +253,7 @@ fn a_copy_that_differs_from_what_runs_is_named_and_nothing_is_to_be_pruned() {
             facts.parts = Ok(vec![sample("bins", NOW, vec![set(part::SETTINGS_DIGEST, "other")])]);
             facts.plan = Ok(Some(file));
         });
-        assert_eq!(found.summary(), "WARNING: 1 warning (parts), 14 ok");
+        assert_eq!(found.summary(), "WARNING: 1 warning (parts), 16 ok");
         assert!(found.text().contains(difference), "{}", found.text());
     }
 }
@@ -278,4 +293,26 @@ fn a_held_or_incomplete_upgrade_is_a_warning() {
     assert!(diagnosis(hold).text().contains("kvarter cluster upgrade finish"));
     let newer = NodeStatus { id: 2, reachable: true, release: "0.2.0".to_owned(), ..NodeStatus::default() };
     assert_eq!(faults(|facts| facts.status.nodes.push(newer)), ["warning upgrade"]);
+}
+
+#[test]
+fn an_outdated_profile_gets_its_right_line_and_a_load_balancer_stands_for_all_nodes() {
+    let found = |endpoints: &str, gone: &str| {
+        let list = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
+        let state = kvarter_api::v1::node_status::State::Member.into();
+        let node = |api_address| NodeStatus { api_address, state, ..NodeStatus::default() };
+        let mut facts = sound();
+        facts.status.nodes = list("kv1:1 kv4:1").into_iter().map(node).collect();
+        let file = "client.toml".to_owned();
+        facts.profiles =
+            Ok(vec![LocalProfile { file, endpoints: list(endpoints), gone: list(gone), authorities: Vec::new() }]);
+        profiles::check(&facts).unwrap().pop().map(|finding| finding.text)
+    };
+    assert_eq!(
+        found("kv1:1 kv3:1", "kv3:1").unwrap(),
+        "client.toml is out of date: no node is at kv3:1; it lacks kv4:1\n  write: endpoints = [\"kv1:1\", \"kv4:1\"]"
+    );
+    for sound in ["kv4:1 kv1:1", "balancer:1", "kv1:1 balancer:1"] {
+        assert_eq!(found(sound, ""), None);
+    }
 }

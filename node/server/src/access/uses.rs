@@ -1,5 +1,6 @@
 //! When and from where each credential was last used. Each node keeps what it has seen in a file, and lists ask all nodes.
-//! This is not replicated, since every call would then be a write.
+//! This is not replicated, since every call would then be a write. Nodes copy the uses of clients from each other, so that
+//! the ends of their certificates outlive any server.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,12 +20,15 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::ClientClocks;
+use super::expiry::Expiry;
 use crate::door::USES_TAG;
 
 /// Credentials whose last use a node remembers; the one that was unused for the longest time makes room.
 pub(crate) const USES_MAX: usize = 10_000;
 /// A crash loses the uses of this time.
 const SAVE_INTERVAL: Duration = Duration::from_secs(60);
+/// The alarm about a certificate outlasts the first use of its successor by this time.
+const COPY_INTERVAL: Duration = Duration::from_secs(30);
 const ASK_DEADLINE: Duration = Duration::from_secs(1);
 
 #[derive(Clone, PartialEq, Message)]
@@ -62,6 +66,8 @@ pub(crate) struct Uses {
     table: Arc<Mutex<Table>>,
     /// Not in the file.
     pub(crate) clocks: ClientClocks,
+    /// Not in the file.
+    pub(crate) expiry: Expiry,
 }
 
 impl Uses {
@@ -74,7 +80,12 @@ impl Uses {
             }
             Table::default()
         });
-        Self { file: Arc::new(file), table: Arc::new(Mutex::new(table)), clocks: ClientClocks::default() }
+        Self {
+            file: Arc::new(file),
+            table: Arc::new(Mutex::new(table)),
+            clocks: ClientClocks::default(),
+            expiry: Expiry::default(),
+        }
     }
 
     pub(crate) fn note(&self, identity: &Identity, address: Option<IpAddr>, until_us: Option<i64>, now_us: i64) {
@@ -88,10 +99,22 @@ impl Uses {
         let address = address.map(|address| address.to_string()).unwrap_or_default();
         let identity = Identity { only_reads: false, ..identity.clone() };
         uses.insert(key.clone(), Use { identity, last_us: now_us, address, until_us });
-        if uses.len() > USES_MAX
-            && let Some(oldest) = uses.iter().min_by_key(|(_, known)| known.last_us).map(|(key, _)| key.clone())
-        {
-            uses.remove(&oldest);
+        forget_excess(uses);
+    }
+
+    /// Calls wait while `read` runs.
+    pub(super) fn inspect<T>(&self, read: impl FnOnce(&BTreeMap<String, Use>) -> T) -> T {
+        read(&self.table.lock().uses)
+    }
+
+    /// Regularly takes over what the other nodes have seen of clients.
+    pub(crate) async fn copy_from_peers(self, cluster: Arc<Cluster>) {
+        loop {
+            let mut seen = self.of_all(&cluster).await.latest;
+            seen.retain(|_, used| used.identity.subject.starts_with("client:"));
+            merge(&mut self.table.lock().uses, seen);
+            forget_excess(&mut self.table.lock().uses);
+            sleep(COPY_INTERVAL).await;
         }
     }
 
@@ -113,11 +136,7 @@ impl Uses {
                 seen.silent_nodes.push(node);
                 continue;
             };
-            for (key, other) in uses {
-                if seen.latest.get(&key).is_none_or(|known| known.last_us < other.last_us) {
-                    seen.latest.insert(key, other);
-                }
-            }
+            merge(&mut seen.latest, uses);
         }
         seen
     }
@@ -141,6 +160,31 @@ impl Uses {
                 tracing::warn!(file = %self.file.display(), %error, "the last uses of credentials cannot be stored");
             }
         }
+    }
+}
+
+fn merge(uses: &mut BTreeMap<String, Use>, others: BTreeMap<String, Use>) {
+    for (key, other) in others {
+        let known = uses.entry(key).or_default();
+        // A node that has seen only a session of the page does not know the end of its certificate.
+        let until_us = known.until_us.max(other.until_us);
+        if known.last_us <= other.last_us {
+            *known = other;
+        }
+        known.until_us = until_us;
+    }
+}
+
+fn forget_excess(uses: &mut BTreeMap<String, Use>) {
+    let excess = uses.len().saturating_sub(USES_MAX);
+    if excess == 0 {
+        return;
+    }
+    let mut by_age: Vec<_> = uses.iter().map(|(key, known)| (known.last_us, key)).collect();
+    let (oldest, ..) = by_age.select_nth_unstable(excess);
+    let oldest: Vec<String> = oldest.iter().map(|&(_, key)| key.clone()).collect();
+    for key in oldest {
+        uses.remove(&key);
     }
 }
 

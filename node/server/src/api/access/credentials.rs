@@ -36,7 +36,12 @@ pub(super) async fn list(caller: &Caller, request: &ListCredentialsRequest) -> R
         credential.needs_login = uses.silent_nodes.is_empty() && has_lost_its_key(credential, &policy, caller);
     }
     credentials.sort_by(|one, other| one.subject.cmp(&other.subject));
-    Ok(ListCredentialsResponse { credentials, silent_nodes: uses.silent_nodes.iter().map(|node| node.0).collect() })
+    let newest_authority = caller.access().uses().expiry.newest_authority().into();
+    Ok(ListCredentialsResponse {
+        credentials,
+        newest_authority,
+        silent_nodes: uses.silent_nodes.iter().map(|node| node.0).collect(),
+    })
 }
 
 /// Each use lets a node sign the session anew, so only the key of an unused one is known.
