@@ -21,6 +21,7 @@ mod schedules;
 mod services;
 mod subscription;
 mod town;
+mod trace;
 mod trials;
 mod twins;
 mod warnings;

@@ -2,18 +2,20 @@
 //!
 //! Start at [`Gateway`]. `roster.rs` translates between names and numbers, `batches.rs` joins reports into batches and
 //! resolves their commits, `deliveries.rs` hands out commands and desired values, and `holds.rs` ends these when the
-//! cluster does not.
+//! cluster does not. `trace.rs` has their spans.
 
 mod batches;
 mod deliveries;
 mod holds;
 mod roster;
+mod trace;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
+use kvarter_trace::Span;
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, sleep};
@@ -24,6 +26,7 @@ use self::deliveries::Inbox;
 pub use self::deliveries::{Deliveries, Delivery, DesiredSetting, DeviceCommand};
 use self::holds::Holds;
 use self::roster::Roster;
+use self::trace::CommandSpans;
 use crate::v1::{
     Attachment, CommandOutcome, Device, HandBack, Kind, ReadingRejectionReason, ReleaseConfirmation, Value,
 };
@@ -108,6 +111,7 @@ struct Parts {
     ledger: CommandLedger,
     holds: Holds,
     inbox: Inbox,
+    command_spans: CommandSpans,
     /// Those that wait for the stream, by alias and attribute.
     confirmations: BTreeMap<(u32, u32), ReleaseConfirmation>,
     /// Why the stream has ended for good.
@@ -231,6 +235,8 @@ impl Gateway {
 
     /// Queues the values that a device observed at one time, by the names of their attributes, and waits while the
     /// queue is full. Reports are sent in the order of the calls, whether or not their [`Commit`] is awaited.
+    ///
+    /// A batch joins the trace of the first of its reports that was made within a sampled span.
     pub async fn report(
         &self,
         device: &DeviceName,
@@ -276,6 +282,10 @@ impl Gateway {
 
     /// Reports the result of a command: `Err` with the reason if the device refused it or failed.
     pub async fn complete(&self, command: &DeviceCommand, result: Result<(), String>) -> Result<(), ApiError> {
+        let span = self.shared.state.lock().command_spans.take(command);
+        if result.is_err() {
+            span.fail("failed");
+        }
         let (outcome, mut detail) = match result {
             Ok(()) => (CommandOutcome::Succeeded, String::new()),
             Err(reason) => (CommandOutcome::Failed, reason),
@@ -323,6 +333,7 @@ impl State {
             ledger: CommandLedger::new(CLOCK_BOUND),
             holds: Holds::new(outage_max, Instant::now(), clock.now()),
             inbox: Inbox::default(),
+            command_spans: CommandSpans::default(),
             confirmations: BTreeMap::new(),
             failure: None,
         };
@@ -413,6 +424,7 @@ async fn receive(mut events: GatewayEvents, state: Arc<State>, must_resume: Arc<
             _ = ticks.tick() => {
                 let mut parts = state.lock();
                 parts.expire(Instant::now());
+                parts.command_spans.abandon(|deadline| deadline < state.clock.now());
                 // A gateway that gave up now would leave devices with orders that nobody ends.
                 must_resume.store(parts.holds.can_end_in_outage(), Ordering::Relaxed);
             }
@@ -429,6 +441,7 @@ struct EndOfCommits<'a>(&'a State);
 impl Drop for EndOfCommits<'_> {
     fn drop(&mut self) {
         self.0.lock().batches.end();
+        self.0.lock().command_spans.abandon(|_| true);
         self.0.has_ended.send_replace(true);
         self.0.has_deliveries.notify_one();
     }
@@ -441,14 +454,20 @@ impl Parts {
             GatewayEvent::Failed(error) => self.failure = Some(error),
             GatewayEvent::Detached { alias, .. } => self.roster.detach(alias),
             GatewayEvent::Command(command) => {
-                if self.ledger.fence(command.shard, command.epoch).is_ok() {
-                    self.inbox.push_command(command);
+                let span = trace::of_command(&command, &self.roster);
+                match self.ledger.fence(command.shard, command.epoch) {
+                    Ok(()) => self.inbox.push_command(command, span),
+                    Err(refusal) => span.fail(trace::error_type(refusal)),
                 }
             }
             GatewayEvent::Desired(desired) => {
-                if self.ledger.fence(desired.shard, desired.epoch).is_ok() {
-                    self.inbox.push_desired(desired.alias);
-                    self.holds.update(desired, now);
+                let span = trace::of_desired(&desired, &self.roster);
+                match self.ledger.fence(desired.shard, desired.epoch) {
+                    Ok(()) => {
+                        self.inbox.push_desired(desired.alias, span);
+                        self.holds.update(desired, now);
+                    }
+                    Err(refusal) => span.fail(trace::error_type(refusal)),
                 }
             }
             // A draining node may be the last one.
@@ -458,7 +477,7 @@ impl Parts {
     }
 
     fn expire(&mut self, now: Instant) {
-        self.holds.expire(now).into_iter().for_each(|alias| self.inbox.push_desired(alias));
+        self.holds.expire(now).into_iter().for_each(|alias| self.inbox.push_desired(alias, Span::default()));
     }
 
     fn acknowledge(&mut self, batch: &BatchAcknowledgement) {

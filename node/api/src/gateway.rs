@@ -21,6 +21,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex as StdMutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use kvarter_trace::Span;
 use tokio::sync::{Mutex, Semaphore, mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
@@ -220,7 +221,8 @@ impl GatewayStream {
     /// Sends readings as one batch, and returns its number; the outcomes follow as events. Waits while the node's limit
     /// of unacknowledged readings is reached. Dropping the future before it returns sends nothing.
     ///
-    /// A batch of more than [`REQUEST_BYTES_MAX`](crate::REQUEST_BYTES_MAX) ends the stream.
+    /// A batch of more than [`REQUEST_BYTES_MAX`](crate::REQUEST_BYTES_MAX) ends the stream. Within a sampled span,
+    /// the batch joins its trace.
     pub async fn send(&self, readings: Vec<Reading>) -> Result<BatchSequence, SendError> {
         let called_at = Instant::now();
         let count = match u32::try_from(readings.len()) {
@@ -240,7 +242,8 @@ impl GatewayStream {
         sent.batches += 1;
         sent.readings += u64::from(count);
         let sequence = BatchSequence(sent.batches);
-        place.send(Request::Send { sequence, frame: Frame::readings(sequence, readings), readings: count, called_at });
+        let frame = Frame::readings(sequence, readings, Span::current().traceparent());
+        place.send(Request::Send { sequence, frame, readings: count, called_at });
         Ok(sequence)
     }
 

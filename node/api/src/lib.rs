@@ -8,6 +8,7 @@
 //! - [`Gateway`]: connects devices by name. It adds devices while it runs, reports with a future that resolves at the
 //!   commit, and delivers commands and desired values.
 //! - [`GatewayStream`] and [`CommandLedger`]: the parts of a gateway, for programs that make their own batches.
+//! - [`Span`]: continues the trace of a delivery. Calls and reports carry the current OpenTelemetry context.
 //! - [`FILE_DESCRIPTOR_SET`]: the protos for gRPC reflection.
 //!
 //! Not here: the server.
@@ -68,6 +69,7 @@ pub use gateway::{
     GatewayStream, SendError, StreamTotals,
 };
 pub use kvarter_conventions::{CommandName, DeviceName, DistrictName, MalformedName, ServiceName};
+pub use kvarter_trace::Span;
 pub use profile::{Profile, ProfileError};
 pub use reason::ERROR_DOMAIN;
 pub use values::{Row, RowsError};

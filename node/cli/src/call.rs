@@ -8,6 +8,9 @@ use kvarter_kit::ConnectionArguments;
 use kvarter_kit::failure::explained_if_of_a_call;
 use kvarter_kit::output::Output;
 use kvarter_languages::Source;
+use opentelemetry::context::FutureExt;
+
+use crate::trace;
 
 pub(super) trait Call {
     async fn run(self, client: &Client, output: Output) -> anyhow::Result<()>;
@@ -57,7 +60,7 @@ pub fn with_client<T>(
     runtime.block_on(async {
         let client = connection.connect().await?;
         let ended = tokio::select! {
-            ended = call(&client, Output::new(json)) => ended,
+            ended = FutureExt::with_context(call(&client, Output::new(json)), trace::inherited()) => ended,
             never = connection.follow_certificate(&client) => match never {},
         };
         ended.map_err(explained_if_of_a_call)

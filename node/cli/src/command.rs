@@ -16,7 +16,7 @@ use kvarter_kit::time;
 use self::all::SendAll;
 use super::call::{Call, succeed_if};
 use super::duration::HoldTime;
-use super::{duration, json, subjects, twin};
+use super::{duration, json, subjects, trace, twin};
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum CommandCommand {
@@ -57,6 +57,9 @@ the exit code is 1 unless the command succeeded.")]
         /// Follow the command until it ends
         #[arg(long)]
         watch: bool,
+        /// Record a trace whatever the sampling rate, and print its id on standard error. Nodes must export traces
+        #[arg(long)]
+        trace: bool,
     },
     /// Send a command to all matching devices, in waves
     #[command(after_help = "\
@@ -110,26 +113,39 @@ pub(super) fn priority() -> impl TypedValueParser<Value = Priority> {
 impl Call for CommandCommand {
     async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         match self {
-            CommandCommand::Send { device, action, arguments, timeout, hold_time, priority, id, watch: is_watched } => {
-                let kind = twin::kind_of(&device, client).await?;
-                let request = IssueCommandRequest {
-                    device: device.to_string(),
-                    arguments: read_arguments(arguments, &kind, &action, client).await?,
-                    action,
-                    timeout: Some(prost_types::Duration::try_from(timeout)?),
-                    priority: priority.into(),
-                    request_id: id.unwrap_or_default(),
-                    hold_time: hold_message(hold_time)?,
+            CommandCommand::Send {
+                device,
+                action,
+                arguments,
+                timeout,
+                hold_time,
+                priority,
+                id,
+                watch: is_watched,
+                trace,
+            } => {
+                let send = async {
+                    let kind = twin::kind_of(&device, client).await?;
+                    let request = IssueCommandRequest {
+                        device: device.to_string(),
+                        arguments: read_arguments(arguments, &kind, &action, client).await?,
+                        action,
+                        timeout: Some(prost_types::Duration::try_from(timeout)?),
+                        priority: priority.into(),
+                        request_id: id.unwrap_or_default(),
+                        hold_time: hold_message(hold_time)?,
+                    };
+                    let issued = client.issue_command(request).await?;
+                    if hold_time.is_some() && issued.hold_time.is_none() && !output.is_json() {
+                        output.line(HELD_FOREVER)?;
+                    }
+                    if is_watched {
+                        return watch(&issued.name.parse()?, client, output).await;
+                    }
+                    print(issued, client, output).await?;
+                    Ok(())
                 };
-                let issued = client.issue_command(request).await?;
-                if hold_time.is_some() && issued.hold_time.is_none() && !output.is_json() {
-                    output.line(HELD_FOREVER)?;
-                }
-                if is_watched {
-                    return watch(&issued.name.parse()?, client, output).await;
-                }
-                print(issued, client, output).await?;
-                Ok(())
+                trace::run("kvarter command send", trace, Box::pin(send)).await
             }
             CommandCommand::SendAll(order) => order.run(client, output).await,
             CommandCommand::Cancel { command } => {

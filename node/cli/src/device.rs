@@ -1,6 +1,7 @@
 //! `kvarter device`: acts as a device in the terminal. It reports what is typed or piped in, and shows commands and
 //! desired values.
 
+use std::collections::VecDeque;
 use std::io::BufRead as _;
 use std::time::Duration;
 
@@ -15,11 +16,13 @@ use kvarter_api::{
 use kvarter_import::value;
 use kvarter_kit::output::Output;
 use kvarter_kit::{ConnectionArguments, time};
+use kvarter_trace::{Span, SpanKind, is_sampled};
 use serde_json::json;
 use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep_until};
 
 use super::call::{succeed_if, with_client};
-use super::{command, json, twin};
+use super::{command, duration, json, twin};
 
 /// Lines that wait to be reported.
 const LINES_MAX: usize = 1_000;
@@ -32,6 +35,7 @@ Examples:
   kvarter device harbour/lamp-9                            type readings, answer commands
   echo dimmingLevel=40 | kvarter device harbour/lamp-9     report once, and exit when it is stored
   sensor | kvarter device harbour/air-1 --json             connect a program; commands are JSON
+  kvarter device harbour/lamp-9 --delay 3s                 a slow device that obeys, until its input ends
 
 A line has one or more readings: dimmingLevel=40 powerState=on. Answer the oldest command with `done` or `failed \
 REASON`, and another one with `done ID`. With --obey, every command succeeds and every desired value is reported. \
@@ -44,7 +48,9 @@ With --json, each line is one of these objects:
   {\"command\": ID, \"action\": NAME, \"arguments\": {…}}   answer with `done ID` or `failed REASON`
   {\"refused\": COUNT, \"readings\": […]}                 each has `attribute` and `reason`
   {\"error\": TEXT}                                      a line was not understood
-  {\"sent\": N, \"acknowledged\": N, \"stored\": N}         last, with the numbers of readings";
+  {\"sent\": N, \"acknowledged\": N, \"stored\": N}         last, with the numbers of readings
+
+A command, desired value or release that is traced also has `traceparent`.";
 
 /// Act as one device: report readings from the keyboard or a pipe, and show commands and desired values
 #[derive(Debug, clap::Args)]
@@ -58,6 +64,9 @@ pub(super) struct DeviceArguments {
     /// Obey: every command succeeds, and every desired value is reported
     #[arg(long)]
     obey: bool,
+    /// Obey only after this time, e.g. 3s, as a slow device does (up to 24h); implies --obey
+    #[arg(long, value_name = "TIME", value_parser = parse_delay)]
+    delay: Option<Duration>,
     /// Print JSON: one object per line
     #[arg(long)]
     json: bool,
@@ -69,11 +78,35 @@ struct Device {
     name: DeviceName,
     kind: Kind,
     zone: TimeZone,
-    is_obedient: bool,
+    /// `None`: it does not obey.
+    delay: Option<Duration>,
+    /// In the order of their times.
+    delayed: VecDeque<Delayed>,
     open: Vec<DeviceCommand>,
     /// The gateway's queue and window bound their number.
     commits: FuturesOrdered<Commit>,
     output: Output,
+}
+
+/// A delivery that the device is about to obey.
+struct Delayed {
+    due_at: Instant,
+    delivery: Delivery,
+    /// Lasts as long as the delay.
+    wait: Span,
+    span: Span,
+}
+
+fn parse_delay(text: &str) -> Result<Duration, String> {
+    let delay = duration::parse(text)?;
+    if delay > Duration::from_hours(24) { Err("write 24h or less".to_owned()) } else { Ok(delay) }
+}
+
+fn with_trace(mut shown: serde_json::Value, traceparent: &str) -> serde_json::Value {
+    if is_sampled(traceparent) {
+        shown["traceparent"] = traceparent.into();
+    }
+    shown
 }
 
 impl DeviceArguments {
@@ -91,8 +124,9 @@ impl DeviceArguments {
         output.say(&json!({ "device": self.name.to_string(), "kind": kind.name }), text)?;
         let commits = FuturesOrdered::new();
         let name = self.name.clone();
+        let delay = self.delay.or(self.obey.then_some(Duration::ZERO));
         let mut device =
-            Device { gateway, name, kind, zone, is_obedient: self.obey, open: Vec::new(), commits, output };
+            Device { gateway, name, kind, zone, delay, delayed: VecDeque::new(), open: Vec::new(), commits, output };
         let is_well = device.run(deliveries, lines()).await?;
         let totals = device.gateway.close(CLOSE_TIMEOUT).await;
         let stored = totals.acknowledged.saturating_sub(totals.rejected);
@@ -131,21 +165,16 @@ impl Device {
         let mut is_well = true;
         let mut has_lines = true;
         loop {
+            while let Some(due) = self.delayed.pop_front_if(|first| first.due_at <= Instant::now()) {
+                self.obey(due).await?;
+            }
+            let due_at = self.delayed.front().map(|first| first.due_at);
             tokio::select! {
                 // Everything that has arrived is shown before the end.
                 biased;
                 Some(readings) = self.commits.next() => is_well &= self.show_refused(&readings?)?,
-                delivery = deliveries.next() => match delivery? {
-                    Delivery::Command(command) => self.on_command(command).await?,
-                    Delivery::Desired { settings, .. } => {
-                        self.on_desired(&settings).await?;
-                        // A pipe that only reports leaves a release to the device's real gateway.
-                        if !lines.is_closed() {
-                            settings.iter().for_each(|setting| self.gateway.confirm_release(setting));
-                        }
-                    }
-                    _ => {}
-                },
+                () = sleep_until(due_at.unwrap_or_else(Instant::now)), if due_at.is_some() => {}
+                delivery = deliveries.next() => self.on_delivery(delivery?, deliveries.take_span(), lines.is_closed())?,
                 line = lines.recv(), if has_lines => match line {
                     Some(line) => if let Err(error) = self.on_line(line.trim()).await {
                         is_well = false;
@@ -180,19 +209,52 @@ impl Device {
         Ok(())
     }
 
-    async fn on_command(&mut self, command: DeviceCommand) -> anyhow::Result<()> {
-        let DeviceCommand { id, action, kind, .. } = &command;
+    fn on_delivery(&mut self, delivery: Delivery, mut span: Span, only_reports: bool) -> anyhow::Result<()> {
+        match &delivery {
+            Delivery::Command(command) => {
+                span = Span::remote(&command.traceparent);
+                self.show_command(command)?;
+            }
+            Delivery::Desired { settings, .. } => {
+                self.show_desired(settings)?;
+                // A pipe that only reports leaves a release to the device's real gateway.
+                if !only_reports {
+                    settings.iter().for_each(|setting| self.gateway.confirm_release(setting));
+                }
+            }
+            _ => {}
+        }
+        if let Some(delay) = self.delay {
+            let wait = span.child("wait for device", SpanKind::Internal);
+            self.delayed.push_back(Delayed { due_at: Instant::now() + delay, delivery, wait, span });
+        } else if let Delivery::Command(command) = delivery {
+            self.open.push(command);
+        }
+        Ok(())
+    }
+
+    async fn obey(&mut self, Delayed { delivery, wait, span, .. }: Delayed) -> anyhow::Result<()> {
+        drop(wait);
+        match delivery {
+            Delivery::Command(command) => self.gateway.complete(&command, Ok(())).await?,
+            Delivery::Desired { settings, .. } => {
+                let values = settings.into_iter().filter(|it| !it.is_released).map(|it| (it.attribute, it.value));
+                span.around(self.report(values.collect())).await?;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn show_command(&self, command: &DeviceCommand) -> anyhow::Result<()> {
+        let DeviceCommand { id, action, kind, traceparent, .. } = command;
         let mut arguments: Vec<_> =
             command.arguments.clone().into_iter().map(|(name, value)| Argument { name, value: Some(value) }).collect();
         let declared = kind.commands.iter().filter(|it| it.name == *action).flat_map(|it| &it.arguments);
         arguments.sort_by_key(|argument| declared.clone().position(|it| it.name == argument.name));
         let text = format!("command {} ({id})", command::text(action, &arguments));
-        self.output.say(&json!({ "command": id, "action": action, "arguments": json::arguments(&arguments) }), text)?;
-        if self.is_obedient {
-            self.gateway.complete(&command, Ok(())).await?;
-        } else {
-            self.open.push(command);
-        }
+        let shown = json!({ "command": id, "action": action, "arguments": json::arguments(&arguments) });
+        self.output.say(&with_trace(shown, traceparent), text)?;
         Ok(())
     }
 
@@ -215,12 +277,12 @@ impl Device {
         Ok(refused.is_empty())
     }
 
-    async fn on_desired(&mut self, settings: &[DesiredSetting]) -> anyhow::Result<()> {
-        for DesiredSetting { attribute: name, value, until, is_released, .. } in settings.iter().cloned() {
+    fn show_desired(&self, settings: &[DesiredSetting]) -> anyhow::Result<()> {
+        for DesiredSetting { attribute: name, value, until, is_released, traceparent, .. } in settings.iter().cloned() {
             let Some(attribute) = self.kind.attributes.iter().find(|it| it.name == name) else { continue };
             if is_released {
                 let text = format!("released: {name} returns to the device's own control");
-                self.output.say(&json!({ "released": name }), text)?;
+                self.output.say(&with_trace(json!({ "released": name }), &traceparent), text)?;
                 continue;
             }
             let until = until.map(|until| Timestamp::try_from(until).unwrap_or(Timestamp::MAX));
@@ -230,10 +292,7 @@ impl Device {
                 text = format!("{text} until {}", time::show(until, &self.zone));
                 shown["until"] = until.to_string().into();
             }
-            self.output.say(&shown, text)?;
-            if self.is_obedient {
-                self.report(vec![(name, value)]).await?;
-            }
+            self.output.say(&with_trace(shown, &traceparent), text)?;
         }
         Ok(())
     }

@@ -41,6 +41,7 @@ mod table;
 mod timetable;
 mod tour;
 mod town;
+mod trace;
 mod trial;
 mod twin;
 mod vote;

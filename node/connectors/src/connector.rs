@@ -10,6 +10,7 @@ use std::time::Duration;
 use kvarter_api::v1::Kind;
 use kvarter_api::{ApiError, Client, Confirmation, Deliveries, Delivery, DeviceName, HandBackOptions};
 use kvarter_kit::part::{Context, Grant, Placement};
+use kvarter_trace::Span;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -20,6 +21,7 @@ use crate::intake::{self, Intake};
 use crate::lease::Lease;
 use crate::naming::Naming;
 use crate::observation::{Address, Message, similar};
+use crate::trace::OrderTrace;
 
 /// Time for committing and acknowledging what has arrived, and again for the last report of the connector's twin.
 pub(crate) const STOP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -113,6 +115,7 @@ pub(crate) struct Kit<'a> {
 pub(crate) struct Order {
     pub(crate) address: Address,
     pub(crate) delivery: Delivery,
+    pub(crate) trace: OrderTrace,
 }
 
 /// The kind that a user has typed.
@@ -170,28 +173,29 @@ async fn pass_orders(
     directory: &Directory<'_>,
     orders: mpsc::Sender<Order>,
 ) -> Result<Infallible, ApiError> {
-    let mut early: Vec<(DeviceName, Delivery)> = Vec::new();
+    let mut early: Vec<(DeviceName, Delivery, OrderTrace)> = Vec::new();
     loop {
         tokio::select! {
             // First, so that no later delivery overtakes them.
             biased;
             () = directory.attached(), if !early.is_empty() => {
-                for (device, delivery) in early.drain(..) {
-                    pass_order(&device, delivery, directory, &orders).await?;
+                for (device, delivery, trace) in early.drain(..) {
+                    pass_order(&device, delivery, trace, directory, &orders).await?;
                 }
             }
             delivery = deliveries.next() => {
                 let delivery = delivery?;
-                let device = match &delivery {
-                    Delivery::Command(command) => command.device.clone(),
-                    Delivery::Desired { device, .. } => device.clone(),
+                let (device, span) = match &delivery {
+                    Delivery::Command(command) => (command.device.clone(), Span::remote(&command.traceparent)),
+                    Delivery::Desired { device, .. } => (device.clone(), deliveries.take_span()),
                     _ => continue,
                 };
-                let is_early = directory.contact(&device).is_none() || early.iter().any(|(other, _)| *other == device);
+                let trace = OrderTrace::new(span);
+                let is_early = directory.contact(&device).is_none() || early.iter().any(|(other, ..)| *other == device);
                 if is_early {
-                    early.push((device, delivery));
+                    early.push((device, delivery, trace));
                 } else {
-                    pass_order(&device, delivery, directory, &orders).await?;
+                    pass_order(&device, delivery, trace, directory, &orders).await?;
                 }
             }
         }
@@ -201,17 +205,18 @@ async fn pass_orders(
 async fn pass_order(
     device: &DeviceName,
     delivery: Delivery,
+    mut trace: OrderTrace,
     directory: &Directory<'_>,
     orders: &mpsc::Sender<Order>,
 ) -> Result<(), ApiError> {
     if let Some(contact) = directory.contact(device)
         && let Ok(room) = orders.reserve().await
     {
-        room.send(Order { address: contact.address, delivery });
+        room.send(Order { address: contact.address, delivery, trace });
         return Ok(());
     }
     let reason = format!("this connector cannot send to {}", device.short());
-    directory.health.count_unsent("a message to a device", &reason);
+    trace.refuse("not_served", || directory.health.count_unsent("a message to a device", &reason));
     if let Delivery::Command(command) = delivery {
         directory.gateway.complete(&command, Err("its connector cannot send to it".to_owned())).await?;
     }

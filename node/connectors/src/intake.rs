@@ -8,6 +8,7 @@ use futures::future::try_join;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{Kind, ReadingRejectionReason, Value};
 use kvarter_api::{ApiError, ClusterClock, Commit, DeviceName, ReportError};
+use kvarter_trace::Span;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 
 use crate::directory::Directory;
@@ -51,6 +52,8 @@ pub(crate) struct Submission {
     arrived: Timestamp,
     receipt: oneshot::Sender<Outcome>,
     room: OwnedSemaphorePermit,
+    /// Of the span in which it was submitted, if that is sampled.
+    traceparent: String,
 }
 
 /// A message whose reports wait for their commits.
@@ -83,8 +86,9 @@ impl Intake {
         let room = Arc::clone(&self.room).acquire_many_owned(room_for(&message)).await;
         let room = room.expect("the semaphore is never closed");
         let (receipt, receipt_rx) = oneshot::channel();
+        let traceparent = Span::current().traceparent();
         // If the connector is ending, the receipt fails.
-        drop(self.submissions.send(Submission { message, arrived, receipt, room }).await);
+        drop(self.submissions.send(Submission { message, arrived, receipt, room, traceparent }).await);
         receipt_rx
     }
 
@@ -92,7 +96,8 @@ impl Intake {
     pub(crate) fn offer(&self, message: Message) -> bool {
         let Ok(room) = Arc::clone(&self.room).try_acquire_many_owned(room_for(&message)) else { return false };
         let (receipt, _unread) = oneshot::channel();
-        self.submissions.try_send(Submission { message, arrived: self.now(), receipt, room }).is_ok()
+        let traceparent = Span::current().traceparent();
+        self.submissions.try_send(Submission { message, arrived: self.now(), receipt, room, traceparent }).is_ok()
     }
 
     /// Whether all messages are committed.
@@ -142,8 +147,9 @@ async fn report_all(
         }
         let seen = named.iter().flatten().flatten().map(|(name, observation)| (name, observation));
         directory.prepare(&seen.collect::<Vec<_>>(), &naming).await?;
-        for (Submission { message, arrived, receipt, room }, observations) in round.drain(..).zip(named) {
+        for (Submission { message, arrived, receipt, room, traceparent }, observations) in round.drain(..).zip(named) {
             number += 1;
+            let span = Span::remote(&traceparent);
             let mut message = Reported {
                 number,
                 origin: message.origin,
@@ -156,7 +162,8 @@ async fn report_all(
             for observation in observations {
                 match observation {
                     Ok((name, observation)) => {
-                        message.report(&name, &observation, arrived, directory, &naming, &mut settled).await?;
+                        span.around(message.report(&name, &observation, arrived, directory, &naming, &mut settled))
+                            .await?;
                     }
                     Err(refusal) => message.outcome.refusals.push(refusal),
                 }

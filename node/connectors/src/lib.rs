@@ -37,6 +37,7 @@ mod provider;
 mod sort;
 #[cfg(test)]
 mod test_harness;
+mod trace;
 mod values;
 
 use std::io::Write as _;

@@ -118,7 +118,8 @@ impl Api {
 
     /// Ends the credential of `session`.
     pub(crate) async fn log_out(&self, session: &Session, from: BrowserAddress) -> Result<(), Status> {
-        let mut call = call_of(Bytes::new(), &Requester { proof: Proof::Session(session.clone()), from });
+        let mut call =
+            call_of(Bytes::new(), &Requester { proof: Proof::Session(session.clone()), from }, &HeaderMap::new());
         call.set_timeout(TIMEOUT);
         self.grpc().unary(call, path_of("/kvarter.v1.PageService/LogOut"), AsBytes).await.map(drop)
     }
@@ -143,7 +144,7 @@ impl Api {
         let (headers, is_get) = (&request.headers, request.method == Method::GET);
         let (unreadable_tx, unreadable_rx) = oneshot::channel();
         // The API reads the message only once it knows the caller, so strangers cause no work.
-        let mut call = call_of(stream::once(message_in(body, method.input(), unreadable_tx)), requester);
+        let mut call = call_of(stream::once(message_in(body, method.input(), unreadable_tx)), requester, headers);
         call.set_timeout(timeout(headers));
         let mut grpc = self.grpc();
         let answer = tokio::select! {
@@ -186,7 +187,7 @@ impl Api {
         };
         let path = path_of(request.uri.path());
         let answer = match message {
-            Ok(message) => self.grpc().server_streaming(call_of(message, requester), path, AsBytes).await,
+            Ok(message) => self.grpc().server_streaming(call_of(message, requester, headers), path, AsBytes).await,
             Err(status) => Err(status),
         };
         let messages = match answer {
@@ -270,8 +271,14 @@ pub(crate) async fn read(body: Body) -> Result<Bytes, HttpError> {
     }
 }
 
-fn call_of<M>(message: M, requester: &Requester) -> tonic::Request<M> {
+/// Of the `received` headers, only the trace context is passed on.
+fn call_of<M>(message: M, requester: &Requester, received: &HeaderMap) -> tonic::Request<M> {
     let (mut headers, mut extensions) = (HeaderMap::new(), Extensions::new());
+    for name in ["traceparent", "tracestate"] {
+        for value in received.get_all(name) {
+            headers.append(name, value.clone());
+        }
+    }
     requester.mark(&mut headers, &mut extensions);
     tonic::Request::from_parts(MetadataMap::from_headers(headers), extensions, message)
 }

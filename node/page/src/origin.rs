@@ -48,8 +48,8 @@ impl Caller {
         headers.insert(VARY, HeaderValue::from_static("origin, accept-encoding"));
         let Self(Some(origin)) = self else { return };
         headers.insert(ACCESS_CONTROL_ALLOW_ORIGIN, origin);
-        let allowed =
-            "authorization, connect-accept-encoding, connect-protocol-version, connect-timeout-ms, content-type";
+        let allowed = "authorization, connect-accept-encoding, connect-protocol-version, connect-timeout-ms, \
+            content-type, traceparent, tracestate";
         headers.insert(ACCESS_CONTROL_ALLOW_HEADERS, HeaderValue::from_static(allowed));
         headers.insert(ACCESS_CONTROL_ALLOW_METHODS, HeaderValue::from_static("GET, POST"));
         headers.insert(ACCESS_CONTROL_MAX_AGE, HeaderValue::from_static("600"));

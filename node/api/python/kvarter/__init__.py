@@ -8,6 +8,7 @@ from kvarter.attribute import attribute_of, decode, encode, twin_values
 from kvarter.client import Client, KvarterError
 from kvarter.gateway import Confirmation, Gateway, Order
 from kvarter.service import Service, Step
+from kvarter.trace import continue_trace
 from kvarter.value import from_value, to_value
 
 __all__ = [
@@ -19,6 +20,7 @@ __all__ = [
     "Service",
     "Step",
     "attribute_of",
+    "continue_trace",
     "decode",
     "encode",
     "from_value",

@@ -21,6 +21,7 @@ from google.rpc import error_details_pb2, status_pb2
 from kvarter.attribute import Typed, attribute_of, encode, twin_values
 from kvarter.bearer import Token
 from kvarter.name import device_in_full, district_in_full
+from kvarter.trace import trace_metadata
 from kvarter.v1 import (
     feed_pb2,
     feed_pb2_grpc,
@@ -117,6 +118,10 @@ class KvarterError(Exception):
 def clock_metadata() -> tuple[tuple[str, str], ...]:
     """This machine's time, so that the node can raise an alarm if it is wrong."""
     return ((TIME_KEY, str(time.time_ns() // 1_000)),)
+
+
+def _call_metadata() -> tuple[tuple[str, str], ...]:
+    return clock_metadata() + trace_metadata()
 
 
 @cache
@@ -219,7 +224,7 @@ class Client:
                 endpoint = self._endpoints[0]
             begun = time.monotonic()
             try:
-                asked = method(self._channel(endpoint))(request, timeout=timeout_s, metadata=clock_metadata())
+                asked = method(self._channel(endpoint))(request, timeout=timeout_s, metadata=_call_metadata())
                 answer = await asked
                 for key, leader in await asked.initial_metadata() or ():
                     if key == LEADER_KEY and district and isinstance(leader, str):
@@ -433,7 +438,7 @@ class Client:
         async for node in self.nodes():
             request = feed_pb2.SubscribeRequest(cursors=cursors.values(), filter=selection)
             async with self.resumable(node):
-                async for message in feed_pb2_grpc.FeedServiceStub(node).Subscribe(request, metadata=clock_metadata()):
+                async for message in feed_pb2_grpc.FeedServiceStub(node).Subscribe(request, metadata=_call_metadata()):
                     cursors.update((begin.shard, begin) for begin in message.beginnings)
                     if message.HasField("next"):
                         cursors[message.shard] = message.next

@@ -20,6 +20,7 @@ from kvarter.attribute import Typed, decode, encode
 from kvarter.client import Client, clock_metadata
 from kvarter.holds import Holds
 from kvarter.name import device_in_full, in_short
+from kvarter.trace import DeliverySpan, OpenSpans, sampled_traceparent
 from kvarter.v1 import (
     gateway_pb2,
     gateway_pb2_grpc,
@@ -84,6 +85,8 @@ class Order:
     is_released: bool = False
     """The one attribute in `values` has ended at `until`: return it to the device's local control, and do not apply its
     value, which is the last one."""
+    traceparent: str = field(default="", compare=False, repr=False)
+    """W3C trace context of the order, for `continue_trace`; may be empty."""
 
     @property
     def short_name(self) -> str:
@@ -98,6 +101,7 @@ class Report:
     left: int
     outcomes: dict[str, str] = field(default_factory=dict)
     told: asyncio.Future[dict[str, str]] = field(default_factory=lambda: asyncio.get_running_loop().create_future())
+    traceparent: str = field(default_factory=sampled_traceparent)
 
     def tell(self, attribute: str, outcome: str) -> None:
         self.outcomes[attribute] = outcome
@@ -164,7 +168,7 @@ class Gateway:
         self._unknown = 0
         """Readings that belong to no shard."""
         self._holds = Holds(outage_max_s, time.monotonic(), time.time())
-        self._inbox: deque[gateway_pb2.CommandDelivery | int] = deque()
+        self._inbox: deque[tuple[gateway_pb2.CommandDelivery, DeliverySpan] | int] = deque()
         """Commands, and the aliases of devices whose holds have changed. So no value is lost, and none is outdated."""
         self._changed: set[int] = set()
         """The aliases in the inbox."""
@@ -178,6 +182,7 @@ class Gateway:
         self._commands: dict[tuple[int, str], tuple[float, gateway_pb2.CommandAcknowledgement | None]] = {}
         """By alias and id: until when the command is remembered, and its answer."""
         self._answers: deque[gateway_pb2.CommandAcknowledgement] = deque()
+        self._spans = OpenSpans()
 
     async def __aenter__(self) -> Self:
         await self._learn_attributes(self._devices)
@@ -190,6 +195,7 @@ class Gateway:
         self._running.cancel()
         self._expiring.cancel()
         await asyncio.gather(self._running, self._expiring, return_exceptions=True)
+        self._spans.close()
 
     async def add(self, *devices: str) -> None:
         """Connects further registered devices, which can report as soon as this returns. Safe to repeat.
@@ -210,7 +216,7 @@ class Gateway:
         An outcome is `STORED`, `LATE`, … (`ReadingOutcome`), or the reason for a rejection, such as `UNKNOWN_DEVICE`
         (`ReadingRejectionReason`) for a device that is no longer registered, or that no role lets the client connect;
         a warning in the log says why a device is not attached. Values that are `None` are left out.
-        Concurrent calls share a batch.
+        Concurrent calls share a batch, which joins the trace of the first that is made within a sampled span.
         """
         return await self._report(device, observed, values, 0)
 
@@ -258,6 +264,7 @@ class Gateway:
         slowly gets only the latest state of each attribute.
         """
         while True:
+            self._spans.end_taken()
             while self._taken:
                 self.confirm_release(self._taken.pop())
             if not self._inbox:
@@ -307,6 +314,7 @@ class Gateway:
         if known := self._commands.get((alias, order.id)):
             self._commands[alias, order.id] = known[0], answer
         self._answers.append(answer)
+        self._spans.end_command((alias, order.id), "failed" if failure else "")
         self._news.set()
 
     @property
@@ -359,6 +367,7 @@ class Gateway:
             # After the program has blocked the event loop, a renewal may have arrived that is not read yet.
             if now_s - before_s >= 2 * EXPIRY_INTERVAL_S:
                 await asyncio.sleep(EXPIRY_INTERVAL_S)
+            self._spans.expire(time.time())
             for alias in self._holds.expire(now_s):
                 self._note_change(alias)
 
@@ -447,6 +456,7 @@ class Gateway:
         self._in_flight += len(taken)
         self._sequence += 1
         message = gateway_pb2.ReadingBatch(sequence=self._sequence, readings=[it.reading for it in taken])
+        message.traceparent = next((it.report.traceparent for it in taken if it.report.traceparent), "")
         self._batches[self._sequence] = Batch(message, dict(enumerate(taken)))
         return message
 
@@ -473,15 +483,20 @@ class Gateway:
         self._news.set()
 
     def _deliver(self, delivery: Delivery) -> None:
+        span = DeliverySpan(delivery, self._devices[delivery.alias])
         if delivery.epoch < self._epochs.get(delivery.shard, 0):
+            span.end(error_type="deposed_leader")
             return
         self._epochs[delivery.shard] = delivery.epoch
         if isinstance(delivery, gateway_pb2.DesiredState):
             self._holds.update(delivery, time.monotonic())
             self._note_change(delivery.alias)
+            self._spans.add_desired(delivery.alias, span)
         elif len(self._inbox) - len(self._changed) < ORDERS_MAX:
-            self._inbox.append(delivery)
+            self._inbox.append((delivery, span))
             self._has_orders.set()
+        else:
+            span.end(error_type="overloaded")
 
     def _note_change(self, alias: int) -> None:
         if alias not in self._changed:
@@ -492,9 +507,9 @@ class Gateway:
     def _next_order(self) -> Order | None:
         """The order for the first entry of the inbox; `None` if it has become needless."""
         waiting = self._inbox[0]
-        if isinstance(waiting, gateway_pb2.CommandDelivery):
+        if isinstance(waiting, tuple):
             self._inbox.popleft()
-            return self._admit(waiting)
+            return self._admit(*waiting)
         taken = self._holds.take(waiting)
         is_released = any(desired.released for desired in taken)
         # After a release, the device may have others, and values.
@@ -507,27 +522,33 @@ class Gateway:
         wanted = ((names.get(desired.attribute), from_value(desired.value)) for desired in taken)
         values = {name: value for name, value in wanted if name and value is not None}
         ends = [desired.until_time.ToDatetime(UTC) for desired in taken if desired.HasField("until_time")]
-        return Order(device, values, until=min(ends, default=None), is_released=is_released) if values else None
+        until = min(ends, default=None)
+        traceparent = self._spans.take_desired(waiting, is_last=not is_released)
+        return Order(device, values, until=until, is_released=is_released, traceparent=traceparent) if values else None
 
-    def _admit(self, delivery: gateway_pb2.CommandDelivery) -> Order | None:
+    def _admit(self, delivery: gateway_pb2.CommandDelivery, span: DeliverySpan) -> Order | None:
         """The command to execute now; `None` if it comes from a former leader, is too late, or was already executed."""
         if delivery.epoch < self._epochs[delivery.shard]:
+            span.end(error_type="deposed_leader")
             return None
         device = self._devices[delivery.alias]
         now, key = time.time(), (delivery.alias, delivery.id)
         self._commands = {key: known for key, known in self._commands.items() if known[0] > now}
         if known := self._commands.get(key):
+            span.end(skipped="repeated")
             if known[1]:
                 self._answers.append(known[1])
                 self._news.set()
             return None
         deadline = delivery.deadline.seconds + delivery.deadline.nanos / 1e9
         if now > deadline:
+            span.end(error_type="late")
             return None
         self._commands[key] = deadline + CLOCK_ERROR_MAX_S, None
+        self._spans.add_command(key, deadline, span)
         arguments = ((argument.name, from_value(argument.value)) for argument in delivery.arguments)
         said = {name: value for name, value in arguments if value is not None}
-        return Order(device, said, delivery.action, delivery.id)
+        return Order(device, said, delivery.action, delivery.id, traceparent=span.traceparent)
 
 
 def _chunks(devices: list[str], size: int) -> Iterator[list[str]]:

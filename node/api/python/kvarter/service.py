@@ -13,6 +13,7 @@ from kvarter.attribute import Row, encode
 from kvarter.client import PAGE_SIZE, Client, KvarterError, pause
 from kvarter.inputs import DeviceClock, Inputs
 from kvarter.name import device_in_full
+from kvarter.trace import step_span
 from kvarter.v1 import (
     command_pb2,
     feed_pb2,
@@ -202,10 +203,11 @@ class Service:
                 if abs(now - declared_at) >= SIGN_INTERVAL_S:
                     declared = (await self._client.kind(self.kind)).inputs
                     declared_at = now
-                inputs = await self._read_inputs(declared, others)
-                for fact in filter(inputs.admits, others):
-                    self.take(fact)
-                stepped = await self._commit(stands, cursor, inputs)
+                with step_span(self.name):
+                    inputs = await self._read_inputs(declared, others)
+                    for fact in filter(inputs.admits, others):
+                        self.take(fact)
+                    stepped = await self._commit(stands, cursor, inputs)
                 stands = cursor
                 yield stands
         finally:

@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::Client;
+use super::{Client, trace};
 use crate::backoff::Failures;
 use crate::endpoints::EndpointId;
 use crate::endpoints::transport::Transport;
@@ -22,6 +22,9 @@ const LONG_SEARCH_DEADLINES: u32 = 6;
 pub(super) trait Call: Clone {
     type Answer;
     const REPEAT: Repeat;
+    /// The names of the generated types, which contain those of the service and the method.
+    const CLIENT_TYPE: &'static str;
+    const REQUEST_TYPE: &'static str;
 
     fn put(
         transport: Transport,
@@ -72,7 +75,7 @@ impl Client {
             let patience = if is_long { remaining } else { self.config().attempt_deadline.min(remaining) };
             let mut request = self.request(message.clone());
             request.set_timeout(patience);
-            let error = match self.attempt(district, request, patience).await {
+            let error = match self.attempt(district, request, patience, failures.count() + 1).await {
                 Ok((_, answer)) => return Ok(answer),
                 Err(error) => error,
             };
@@ -101,20 +104,23 @@ impl Client {
         district: Option<&str>,
         message: M,
     ) -> Result<(EndpointId, Streaming<T>), ApiError> {
-        self.attempt(district, self.request(message), self.config().attempt_deadline).await
+        self.attempt(district, self.request(message), self.config().attempt_deadline, 1).await
     }
 
     /// Calls one node, and updates what is known of nodes and leaders from the result.
     async fn attempt<M: Call>(
         &self,
         district: Option<&str>,
-        request: Request<M>,
+        mut request: Request<M>,
         patience: Duration,
+        number: u32,
     ) -> Result<(EndpointId, M::Answer), ApiError> {
         if M::REPEAT.is_write() {
             self.check_gate()?;
         }
         let id = self.choose(district);
+        let span = trace::start::<M>(number, || self.endpoints().address(id).to_string());
+        trace::inject(&span, request.metadata_mut());
         let sent = Instant::now();
         let error = match timeout(patience, M::put(self.endpoints().transport(id), request)).await {
             Ok(Ok(response)) => {
@@ -135,6 +141,7 @@ impl Client {
             }
             Err(_elapsed) => self.silent(id, patience),
         };
+        span.fail(trace::error_type(&error));
         self.judge(id, &error);
         self.unlearn(district, &error);
         Err(error)

@@ -11,6 +11,8 @@ macro_rules! calls {
         impl Call for v1::$request {
             type Answer = $answer;
             const REPEAT: Repeat = Repeat::$repeat;
+            const CLIENT_TYPE: &'static str = stringify!($client);
+            const REQUEST_TYPE: &'static str = stringify!($request);
 
             async fn put(transport: Transport, request: Request<Self>) -> Result<Response<$answer>, Status> {
                 v1::$module::$client::new(transport).max_decoding_message_size(ANSWER_BYTES_MAX).$method(request).await

@@ -5,6 +5,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use kvarter_trace::Span;
 use tokio::sync::{mpsc, oneshot};
 
 use super::{Shared, State};
@@ -46,6 +47,8 @@ pub(super) struct Report {
     /// Empty once they are in a batch.
     readings: Vec<Reading>,
     alias: u32,
+    /// Of the caller's span, if that is sampled.
+    traceparent: String,
     outcomes: Vec<CommittedReading>,
     unacknowledged: usize,
     /// `None` once it is resolved.
@@ -58,7 +61,9 @@ impl Report {
         let (outcomes, readings): (Vec<_>, Vec<Reading>) = named.into_iter().map(with_outcome).unzip();
         let alias = readings.first().map_or(0, |reading| reading.alias);
         let (commit_tx, commit_rx) = oneshot::channel();
-        let mut report = Self { unacknowledged: readings.len(), readings, alias, outcomes, commit: Some(commit_tx) };
+        let traceparent = Span::current().traceparent();
+        let mut report =
+            Self { unacknowledged: readings.len(), readings, alias, traceparent, outcomes, commit: Some(commit_tx) };
         report.resolve_if_acknowledged();
         (report, Commit { readings: commit_rx, state })
     }
@@ -144,11 +149,14 @@ pub(super) async fn send(mut reports: mpsc::Receiver<Report>, shared: Arc<Shared
             batch.push((first, report));
             next = reports.try_recv().ok();
         }
+        // A batch for each trace would let the sampling rate decide the throughput.
+        let traced = batch.iter().find(|(_, report)| !report.traceparent.is_empty());
+        let span = traced.map(|(_, report)| Span::remote(&report.traceparent)).unwrap_or_default();
         if batch.is_empty() || !open(&shared.state, sequence, batch) {
             return;
         }
         // The commits of the waiting reports fail when this task ends, and need the reason by then.
-        if shared.state.explain(shared.stream.send(readings).await).await.is_err() {
+        if shared.state.explain(span.around(shared.stream.send(readings)).await).await.is_err() {
             return;
         }
     }

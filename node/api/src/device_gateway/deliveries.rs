@@ -1,12 +1,14 @@
 //! The commands and desired values of a gateway's devices, by name, after the checks that the API asks of devices.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Weak};
 use std::time::SystemTime;
 
 use futures::FutureExt as _;
+use kvarter_trace::Span;
 
 use super::holds::time_of;
+use super::trace::{self, SKIPPED};
 use super::{Confirmation, Shared, State};
 use crate::v1::{CommandDelivery, DesiredAttribute, Kind, Priority, ReleaseConfirmation, Value};
 use crate::{Admission, ApiError, DeviceName, SendError};
@@ -36,6 +38,9 @@ pub struct DeviceCommand {
     pub arguments: BTreeMap<String, Value>,
     /// Never execute the command after this.
     pub deadline: SystemTime,
+    /// W3C trace context of the span `execute command`, which lasts until the command is completed or its deadline
+    /// passes. May be empty. See [`Span::remote`].
+    pub traceparent: String,
     pub(super) alias: u32,
 }
 
@@ -51,6 +56,8 @@ pub struct DesiredSetting {
     pub is_released: bool,
     /// Of the value's holder; unspecified for a release, and from older nodes.
     pub priority: Priority,
+    /// W3C trace context of the span `apply desired values`; empty unless it is sampled. See [`Deliveries::take_span`].
+    pub traceparent: String,
     /// For a release.
     pub(super) confirmation: Option<ReleaseConfirmation>,
 }
@@ -60,12 +67,12 @@ pub struct DesiredSetting {
 pub(super) struct Inbox {
     waiting: VecDeque<Waiting>,
     /// The aliases of the `Waiting::Desired`. Their values are in the holds, so none is lost and none is outdated.
-    devices: BTreeSet<u32>,
+    devices: BTreeMap<u32, Span>,
 }
 
 #[derive(Debug)]
 enum Waiting {
-    Command(CommandDelivery),
+    Command(CommandDelivery, Span),
     Desired { alias: u32 },
 }
 
@@ -74,24 +81,23 @@ impl Inbox {
         self.waiting.is_empty()
     }
 
-    pub(super) fn push_command(&mut self, command: CommandDelivery) {
+    pub(super) fn push_command(&mut self, command: CommandDelivery, span: Span) {
         if self.waiting.len() - self.devices.len() < COMMANDS_MAX {
-            self.waiting.push_back(Waiting::Command(command));
+            self.waiting.push_back(Waiting::Command(command, span));
+        } else {
+            span.fail("overloaded");
         }
     }
 
-    pub(super) fn push_desired(&mut self, alias: u32) {
-        if self.devices.insert(alias) {
+    pub(super) fn push_desired(&mut self, alias: u32, span: Span) {
+        let latest = self.devices.entry(alias).or_insert_with(|| {
             self.waiting.push_back(Waiting::Desired { alias });
+            Span::default()
+        });
+        if span.is_sampled() {
+            latest.set(SKIPPED, "superseded");
+            *latest = span;
         }
-    }
-
-    fn pop(&mut self) -> Option<Waiting> {
-        let waiting = self.waiting.pop_front()?;
-        if let Waiting::Desired { alias } = &waiting {
-            self.devices.remove(alias);
-        }
-        Some(waiting)
     }
 }
 
@@ -104,22 +110,31 @@ pub struct Deliveries {
     confirmation: Confirmation,
     /// The releases of the last delivery, which the next call confirms.
     taken: Vec<ReleaseConfirmation>,
+    /// That of the last delivery, if it had desired values.
+    span: Span,
 }
 
 impl Deliveries {
     pub(super) fn new(shared: &Arc<Shared>, confirmation: Confirmation) -> Self {
-        Self { state: Arc::clone(&shared.state), shared: Arc::downgrade(shared), confirmation, taken: Vec::new() }
+        Self {
+            state: Arc::clone(&shared.state),
+            shared: Arc::downgrade(shared),
+            confirmation,
+            taken: Vec::new(),
+            span: Span::default(),
+        }
     }
 
     /// The next delivery, or why the gateway has ended. Leaves out commands that are repeated or past their deadline,
     /// and everything from a deposed leader. Cancel safe.
     pub async fn next(&mut self) -> Result<Delivery, ApiError> {
+        self.span = Span::default();
         self.taken.drain(..).for_each(|release| self.state.confirm(release));
         loop {
             let has_ended = *self.state.has_ended.borrow();
-            let waiting = self.state.lock().inbox.pop();
+            let waiting = self.state.lock().inbox.waiting.pop_front();
             let delivery = match waiting {
-                Some(Waiting::Command(command)) => self.admit(command),
+                Some(Waiting::Command(command, span)) => self.admit(command, span),
                 Some(Waiting::Desired { alias }) => self.desired(alias),
                 None if has_ended => return Err(self.state.ended(&SendError::Ended)),
                 None => {
@@ -133,8 +148,15 @@ impl Deliveries {
         }
     }
 
+    /// The span of the desired values that were just delivered, which then lasts until it is dropped. Otherwise it ends
+    /// with the next call of [`Deliveries::next`].
+    pub fn take_span(&mut self) -> Span {
+        std::mem::take(&mut self.span)
+    }
+
     fn desired(&mut self, alias: u32) -> Option<Delivery> {
         let mut parts = self.state.lock();
+        let span = parts.inbox.devices.remove(&alias)?;
         let values = parts.holds.take(alias);
         let member = parts.roster.member(alias)?;
         let setting = |desired: DesiredAttribute| {
@@ -145,6 +167,7 @@ impl Deliveries {
                 value: desired.value?,
                 until: time_of(until_time),
                 is_released: released,
+                traceparent: span.traceparent(),
                 confirmation: released.then_some(ReleaseConfirmation { alias, attribute, until_time }),
             })
         };
@@ -153,10 +176,14 @@ impl Deliveries {
             self.taken.extend(settings.iter().filter_map(|setting| setting.confirmation));
         }
         let (device, kind) = (member.name.clone(), Arc::clone(&member.kind));
-        (!settings.is_empty()).then_some(Delivery::Desired { device, kind, settings })
+        if settings.is_empty() {
+            return None;
+        }
+        self.span = span;
+        Some(Delivery::Desired { device, kind, settings })
     }
 
-    fn admit(&self, delivery: CommandDelivery) -> Option<Delivery> {
+    fn admit(&self, delivery: CommandDelivery, span: Span) -> Option<Delivery> {
         let now = self.state.clock.now();
         let mut parts = self.state.lock();
         let member = parts.roster.member(delivery.alias)?;
@@ -166,17 +193,28 @@ impl Deliveries {
         drop(parts);
         match admission {
             Admission::Execute => {
-                let CommandDelivery { alias, id, action, arguments, deadline, .. } = delivery;
+                let CommandDelivery { alias, id, action, arguments, deadline, mut traceparent, .. } = delivery;
+                span.pass_on(&mut traceparent);
                 let deadline = SystemTime::try_from(deadline?).ok()?;
                 let arguments = arguments.into_iter().filter_map(|it| Some((it.name, it.value?))).collect();
-                Some(Delivery::Command(DeviceCommand { device, kind, id, action, arguments, deadline, alias }))
+                let command = DeviceCommand { device, kind, id, action, arguments, deadline, traceparent, alias };
+                self.state.lock().command_spans.insert(&command, span);
+                Some(Delivery::Command(command))
             }
             Admission::Answer(answer) => {
+                span.set(SKIPPED, "repeated");
                 // If the stream cannot take it now, the command is delivered and answered again.
                 self.shared.upgrade()?.stream.acknowledge(answer).now_or_never();
                 None
             }
-            Admission::Executing | Admission::Refuse(_) => None,
+            Admission::Executing => {
+                span.set(SKIPPED, "repeated");
+                None
+            }
+            Admission::Refuse(refusal) => {
+                span.fail(trace::error_type(refusal));
+                None
+            }
         }
     }
 }

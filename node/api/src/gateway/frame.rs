@@ -31,8 +31,8 @@ impl Frame {
         Self::encode(Request::Attach(AttachDevices { devices }))
     }
 
-    pub(crate) fn readings(sequence: BatchSequence, readings: Vec<Reading>) -> Self {
-        Self::encode(Request::Readings(ReadingBatch { sequence: sequence.0, readings }))
+    pub(crate) fn readings(sequence: BatchSequence, readings: Vec<Reading>, traceparent: String) -> Self {
+        Self::encode(Request::Readings(ReadingBatch { sequence: sequence.0, readings, traceparent }))
     }
 
     pub(crate) fn acknowledgements(acknowledgements: Vec<CommandAcknowledgement>) -> Self {

@@ -26,6 +26,8 @@ pub(crate) struct Script {
     asked: Arc<Mutex<Vec<String>>>,
     /// The certificates of those who asked for a twin, DER.
     pub(crate) callers: Arc<Mutex<Vec<Vec<u8>>>>,
+    /// Those of the calls for a twin.
+    pub(crate) traceparents: Arc<Mutex<Vec<String>>>,
 }
 
 impl Script {
@@ -46,6 +48,8 @@ impl Script {
 #[tonic::async_trait]
 impl TwinService for Script {
     async fn get_twin(&self, request: Request<GetTwinRequest>) -> Result<Response<GetTwinResponse>, Status> {
+        let traceparent = request.metadata().get("traceparent").and_then(|value| value.to_str().ok());
+        self.traceparents.lock().expect("no test panicked").extend(traceparent.map(str::to_owned));
         self.callers.lock().expect("no test panicked").push(client_certificate(&request));
         self.play(request.into_inner().name)?;
         Ok(Response::new(GetTwinResponse::default()))
@@ -118,7 +122,7 @@ impl CommandService for Script {
 }
 
 /// Two nodes that refuse the first calls with `refusals`.
-async fn cluster(refusals: impl IntoIterator<Item = Status>) -> (Script, StubNodes, Client) {
+pub(crate) async fn cluster(refusals: impl IntoIterator<Item = Status>) -> (Script, StubNodes, Client) {
     let script = Script::new(refusals);
     let mut nodes = StubNodes::default();
     for _ in 0..2 {

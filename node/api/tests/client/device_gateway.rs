@@ -18,15 +18,15 @@ use crate::node::{config, connect};
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A gateway with the device `a`. The first connection has given two answers.
-struct Fixture {
-    gateway: Gateway,
-    deliveries: Deliveries,
-    cluster: gateway_node::Gateway,
+pub(crate) struct Fixture {
+    pub(crate) gateway: Gateway,
+    pub(crate) deliveries: Deliveries,
+    pub(crate) cluster: gateway_node::Gateway,
     _nodes: StubNodes,
 }
 
 impl Fixture {
-    async fn start(fates: Vec<Fate>) -> Self {
+    pub(crate) async fn start(fates: Vec<Fate>) -> Self {
         let (cluster, nodes) = gateway_node::Gateway::start(fates, BATCH_READINGS_MAX);
         let (gateway, deliveries) =
             Gateway::open(&connect(&nodes, config(&nodes)).await).await.expect("a node opens it");
@@ -39,7 +39,7 @@ impl Fixture {
         self.gateway.report(&name(device), SystemTime::UNIX_EPOCH, values).await
     }
 
-    async fn report_level(&self, device: &str) -> Result<Commit, ReportError> {
+    pub(crate) async fn report_level(&self, device: &str) -> Result<Commit, ReportError> {
         self.report(device, &[("level", 1.5.into())]).await
     }
 
@@ -56,12 +56,12 @@ async fn rejections(commit: Commit) -> Vec<Option<ReadingRejectionReason>> {
     commit.await.expect("the gateway lives").iter().map(|reading| reading.rejection).collect()
 }
 
-fn command(id: &str, epoch: u64, deadline_s: i64) -> Message {
+pub(crate) fn command(id: &str, epoch: u64, deadline_s: i64) -> Message {
     let deadline = Some(prost_types::Timestamp { seconds: deadline_s, nanos: 0 });
     Message::Command(CommandDelivery { id: id.to_owned(), epoch, deadline, ..CommandDelivery::default() })
 }
 
-fn desired(level: f64, epoch: u64) -> Message {
+pub(crate) fn desired(level: f64, epoch: u64) -> Message {
     let attributes = vec![DesiredAttribute { attribute: 1, value: Some(level.into()), ..Default::default() }];
     Message::Desired(DesiredState { attributes, epoch, ..DesiredState::default() })
 }

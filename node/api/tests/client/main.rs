@@ -11,3 +11,4 @@ mod node;
 mod released;
 mod renewal;
 mod signatures;
+mod trace;

@@ -19,7 +19,7 @@ use super::{authors, kind_of, references, release, show, wished};
 use crate::command::priority;
 use crate::duration::{self, HoldTime};
 use crate::query::label;
-use crate::{json, subjects};
+use crate::{json, subjects, trace};
 
 const TITLE: &str = "title";
 
@@ -67,6 +67,9 @@ pub(crate) struct Change {
     /// Set them only if the twin has this version
     #[arg(long, value_name = "VERSION", value_parser = clap::value_parser!(u64).range(1..))]
     if_version: Option<u64>,
+    /// Record a trace whatever the sampling rate, and print its id on standard error. Nodes must export traces
+    #[arg(long)]
+    trace: bool,
 }
 
 /// The changes to a twin's registration.
@@ -79,7 +82,11 @@ struct Description {
 }
 
 impl Change {
-    pub(super) async fn run(mut self, client: &Client, output: Output) -> anyhow::Result<()> {
+    pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
+        trace::run("kvarter twin set", self.trace, Box::pin(self.apply(client, output))).await
+    }
+
+    async fn apply(mut self, client: &Client, output: Output) -> anyhow::Result<()> {
         let kind = kind_of(&self.device, client).await?;
         let zone = time::zone_for(&kind.attributes, client).await?;
         let title = self.set.extract_if(.., |(name, _)| is_title(&kind, name)).last().map(|(_, title)| title);

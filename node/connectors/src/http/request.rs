@@ -9,6 +9,7 @@ use http::{HeaderValue, Method, Request, StatusCode};
 use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
 use hyper::body::{Body as _, Incoming};
 use kvarter_kit::guard::{RateLimit, Tokens};
+use kvarter_trace::{Span, SpanKind};
 use percent_encoding::percent_decode_str;
 use serde_json::{Value as Json, json};
 use tokio::time::{Instant, timeout};
@@ -56,6 +57,7 @@ impl Endpoint {
         let mut parameters = request.uri().query().unwrap_or_default().split('&');
         let is_ignored =
             parameters.any(|it| it.strip_prefix("event=").is_some_and(|event| self.mapping.ignores(event)));
+        let traceparent = request.headers().get("traceparent").cloned();
         let body = match self.admit(request).await {
             Ok(body) => body,
             Err(problem) => {
@@ -65,17 +67,29 @@ impl Endpoint {
                 return problem.response();
             }
         };
-        let answered = if path.trim_end_matches('/').ends_with(ngsi::UPSERT_PATH) {
-            self.upsert(&body).await
+        // Only an admitted client can start a span.
+        let traceparent = traceparent.as_ref().and_then(|value| value.to_str().ok()).unwrap_or_default();
+        let span = Span::child_of("POST", SpanKind::Server, traceparent);
+        span.set("http.request.method", "POST");
+        let answer = span.around(self.route(&path, &body, is_ignored)).await.unwrap_or_else(Problem::response);
+        span.set_number("http.response.status_code", answer.status().as_u16());
+        if answer.status().is_server_error() {
+            span.fail("not_committed");
+        }
+        answer
+    }
+
+    async fn route(&self, path: &str, body: &[u8], is_ignored: bool) -> Result<Response, Problem> {
+        if path.trim_end_matches('/').ends_with(ngsi::UPSERT_PATH) {
+            self.upsert(body).await
         } else if path.contains("/ngsi-ld/") {
             let detail = format!("of NGSI-LD, only {} is supported", ngsi::UPSERT_PATH);
             Err(problem(StatusCode::UNPROCESSABLE_ENTITY, detail))
         } else if is_ignored {
             Ok(response(StatusCode::NO_CONTENT, None))
         } else {
-            self.post(&percent_decode_str(path.trim_matches('/')).decode_utf8_lossy(), &body).await
-        };
-        answered.unwrap_or_else(Problem::response)
+            self.post(&percent_decode_str(path.trim_matches('/')).decode_utf8_lossy(), body).await
+        }
     }
 
     /// The body of a request that may be sent, and is within the limits.

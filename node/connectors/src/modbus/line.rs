@@ -81,6 +81,22 @@ pub(super) enum LineError {
     WrongReply(&'static str),
 }
 
+impl LineError {
+    /// For spans.
+    pub(super) fn code(&self) -> &'static str {
+        match self {
+            Self::NotAllowed(_) | Self::Broadcast => "not_allowed",
+            Self::NoConnection(_) => "no_connection",
+            Self::Closed => "disconnected",
+            Self::Timeout(_) => "timeout",
+            Self::Interrupted => "interrupted",
+            Self::NoUnit(_) => "no_unit",
+            Self::Exception(_) => "refused",
+            Self::WrongReply(_) => "wrong_reply",
+        }
+    }
+}
+
 /// It connects when it has to. All calls are cancel safe: a dropped one ends the connection.
 pub(super) struct Line {
     endpoint: Endpoint,

@@ -3,6 +3,8 @@
 //! Deliveries change the devices at once, also while a request waits. A device that has left stays in its place, so it
 //! can still confirm a release.
 
+mod trace;
+
 use std::cell::{Cell, RefCell};
 use std::pin::pin;
 use std::rc::Rc;
@@ -12,6 +14,7 @@ use kvarter_api::v1::{Priority, Value};
 use kvarter_api::{DesiredSetting, DeviceCommand};
 use kvarter_kit::random;
 use kvarter_records::modbus::STATUS;
+use kvarter_trace::Span;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tokio_modbus::ExceptionCode;
@@ -27,6 +30,7 @@ use super::roster::{Assignment, day_of};
 use super::steering::{Answer, Budget, Command, Hold, Steering};
 use super::turn::{Rhythm, Turn, next_turn};
 use super::uplink::Uplink;
+use crate::trace::OrderTrace;
 
 /// On a busy line, sound units get this many times the duration of a probe before the next one.
 const PROBE_PAUSES: u32 = 9;
@@ -46,7 +50,9 @@ pub(super) struct Served {
     /// Their indices in the station.
     partners: Vec<usize>,
     releases: Vec<DesiredSetting>,
-    commands: Vec<DeviceCommand>,
+    commands: Vec<(DeviceCommand, OrderTrace)>,
+    /// That of its desired values.
+    pub(super) trace: OrderTrace,
     /// Its condition and its count of writes, as they were last reported.
     shown: Option<(LineCondition, Option<u32>)>,
 }
@@ -75,7 +81,14 @@ impl Station {
                 partners.push(other);
             }
         }
-        units.push(Served { device, partners, releases: Vec::new(), commands: Vec::new(), shown: None });
+        units.push(Served {
+            device,
+            partners,
+            releases: Vec::new(),
+            commands: Vec::new(),
+            trace: OrderTrace::default(),
+            shown: None,
+        });
         self.wake();
         index
     }
@@ -102,7 +115,9 @@ impl Station {
                 None => {}
                 Some(Step::Send { index, assignment, request, is_probe }) => {
                     let began_at = Instant::now();
-                    Box::pin(self.send(index, &assignment, request, &mut line, uplink)).await;
+                    let spans = self.look(index, |served| served.trace_request(&request));
+                    let current = spans.first().cloned().unwrap_or_default();
+                    current.around(Box::pin(self.send(index, &assignment, request, &spans, &mut line, uplink))).await;
                     if is_probe {
                         probe_at = Instant::now() + began_at.elapsed() * PROBE_PAUSES;
                     }
@@ -139,6 +154,7 @@ impl Station {
         for served in units.iter_mut() {
             served.device.advance(now, day, has_lease);
             served.answer(uplink);
+            served.end_traces(now, uplink);
         }
         heed_partners(&mut units);
         let needs: Vec<_> = units.iter().map(|served| served.device.need()).collect();
@@ -162,12 +178,16 @@ impl Station {
         index: usize,
         Assignment { name, unit, mapping, .. }: &Assignment,
         request: DeviceRequest,
+        spans: &[Span],
         line: &mut Line,
         uplink: &Uplink<'_>,
     ) {
         match request {
             DeviceRequest::Read(block) => {
                 let result = self.unless_interrupted(line.read(*unit, block, &mapping.line), |_| true).await;
+                if let Err(error) = &result {
+                    self.look(index, |served| served.trace_failure(spans, error));
+                }
                 if let Err(error @ (LineError::NoConnection(_) | LineError::NotAllowed(_))) = &result {
                     self.share_silence(index, error);
                 }
@@ -178,6 +198,9 @@ impl Station {
                 let is_sound = self.look(index, |served| served.device.is_sound());
                 let yields_to = |other| other != index && !is_sound;
                 let result = self.unless_interrupted(line.write(*unit, &write, &mapping.line), yields_to).await;
+                if let Err(error) = &result {
+                    self.look(index, |served| served.trace_failure(spans, error));
+                }
                 if matches!(result, Err(LineError::Exception(_))) {
                     self.look(index, |served| served.steering().refund_write());
                 }
@@ -262,12 +285,12 @@ impl Served {
     }
 
     /// `values` are what it sets.
-    pub(super) fn accept_command(&mut self, command: DeviceCommand, values: Held, now: SystemTime) {
+    pub(super) fn accept_command(&mut self, command: DeviceCommand, trace: OrderTrace, values: Held, now: SystemTime) {
         let Ok(left) = command.deadline.duration_since(now) else { return };
-        self.commands.retain(|open| open.deadline > now);
+        self.commands.retain(|(open, _)| open.deadline > now);
         let steered = Command { id: command.id.clone(), values, deadline: Instant::now() + left };
         self.steering().command(steered, Instant::now());
-        self.commands.push(command);
+        self.commands.push((command, trace));
     }
 
     /// It has left, and has nothing more to hand back or to confirm.
@@ -305,8 +328,8 @@ impl Served {
                     confirmed.for_each(|release| uplink.directory.gateway.confirm_release(&release));
                 }
                 Answer::Completed(id, result) => {
-                    let completed = self.commands.extract_if(.., |command| command.id == id);
-                    completed.for_each(|command| uplink.complete(command, result.clone()));
+                    let completed = self.commands.extract_if(.., |(command, _)| command.id == id);
+                    completed.for_each(|(command, _)| uplink.complete(command, result.clone()));
                 }
             }
         }

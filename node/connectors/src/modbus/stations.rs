@@ -25,6 +25,7 @@ use super::station::{Served, Station};
 use super::uplink::Uplink;
 use crate::connector::{Kinds, Order};
 use crate::open_files;
+use crate::trace::OrderTrace;
 
 /// Of one connector.
 const MODBUS_ADDRESSES_MAX: u32 = 20_000;
@@ -94,7 +95,7 @@ impl<'a> Stations<'a> {
                     self.follow(listing);
                     is_listed = true;
                 }
-                Some(order) = orders.recv(), if is_listed => self.deliver(order.delivery),
+                Some(order) = orders.recv(), if is_listed => self.deliver(order.delivery, order.trace),
                 Some(()) = self.running.next() => {}
             }
         }
@@ -207,9 +208,9 @@ impl<'a> Stations<'a> {
         }
     }
 
-    fn deliver(&mut self, delivery: Delivery) {
+    fn deliver(&mut self, delivery: Delivery, mut trace: OrderTrace) {
         match delivery {
-            Delivery::Command(command) => self.deliver_command(command),
+            Delivery::Command(command) => self.deliver_command(command, trace),
             Delivery::Desired { device, kind, mut settings } => {
                 // A property is for the services, and has no register.
                 let is_property = |name: &str| kind.attributes.iter().any(|it| it.name == name && it.property);
@@ -222,8 +223,9 @@ impl<'a> Stations<'a> {
                 let member = self.members.entry(device.clone()).or_default();
                 if member.assignment.is_none() && (member.place.is_none() || settings.iter().any(|it| !it.is_released))
                 {
-                    self.uplink.refuse(&device, NOT_SERVED);
+                    trace.refuse("not_served", || self.uplink.refuse(&device, NOT_SERVED));
                 }
+                member.look(|served| served.trace.supersede(trace));
                 for setting in settings {
                     member.change(|served| served.accept_setting(&setting));
                     member.holds.retain(|(hold, _)| hold.attribute != setting.attribute);
@@ -236,7 +238,7 @@ impl<'a> Stations<'a> {
         }
     }
 
-    fn deliver_command(&self, command: DeviceCommand) {
+    fn deliver_command(&self, command: DeviceCommand, trace: OrderTrace) {
         let described = command.kind.commands.iter().filter(|described| described.name == command.action);
         let sets = described.flat_map(|described| &described.sets);
         let values: Held = sets
@@ -248,7 +250,7 @@ impl<'a> Stations<'a> {
                 self.uplink.complete(command, Err("Modbus carries only commands that set an attribute".to_owned()));
             }
             Some(member) => {
-                member.change(|served| served.accept_command(command, values, self.uplink.intake.now().into()))
+                member.change(|served| served.accept_command(command, trace, values, self.uplink.intake.now().into()))
             }
         }
     }

@@ -4,6 +4,7 @@ use std::convert::Infallible;
 
 use kvarter_api::{ApiError, DeviceCommand, DeviceName};
 use kvarter_conventions::last_part;
+use kvarter_trace::Span;
 use tokio::sync::mpsc;
 
 use super::condition::{LineCondition, ModbusStatus};
@@ -68,6 +69,7 @@ impl Uplink<'_> {
 
     pub(super) fn complete(&self, command: DeviceCommand, result: Result<(), Refusal>) {
         if let Err(refusal) = &result {
+            let _current = Span::remote(&command.traceparent).enter();
             self.refuse(&command.device, refusal);
         }
         // If so many results wait, the command expires.

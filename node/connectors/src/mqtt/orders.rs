@@ -11,12 +11,11 @@ use tokio::sync::{Notify, mpsc};
 use tokio::time::sleep_until;
 
 use super::outbox::{Outbox, Turn};
-use super::packet::{self, FAILURE, NO_SUBSCRIBERS, Outgoing};
+use super::packet::Outgoing;
 use crate::connector::Order;
 use crate::directory::Directory;
 use crate::lease::Lease;
 use crate::mapping::Mapping;
-use crate::observation::Refusal;
 
 /// Messages that wait for the broker's acknowledgement.
 pub(super) const IN_FLIGHT_MAX: u16 = 256;
@@ -46,12 +45,12 @@ impl<'a> Publisher<'a> {
 
     /// Takes the broker's acknowledgement of a message.
     pub(super) fn acknowledge(&self, id: u16, code: u8) {
-        self.change(|outbox| outbox.settle(id, result_of(code)));
+        self.change(|outbox| outbox.settle(id, code));
     }
 
     pub(super) async fn take_orders(&self, orders: &mut mpsc::Receiver<Order>) -> Infallible {
         while let Some(order) = orders.recv().await {
-            self.change(|outbox| outbox.accept(order.delivery));
+            self.change(|outbox| outbox.accept(order.delivery, order.trace));
         }
         std::future::pending().await
     }
@@ -99,13 +98,5 @@ impl<'a> Publisher<'a> {
             let Some((command, result)) = next else { return Ok(()) };
             self.directory.gateway.complete(&command, result).await?;
         }
-    }
-}
-
-fn result_of(code: u8) -> Result<(), Refusal> {
-    match code {
-        NO_SUBSCRIBERS => Err("nobody at the broker subscribes to its topic".to_owned()),
-        FAILURE.. => Err(format!("the broker refuses the message: {}", packet::reason(code))),
-        _ => Ok(()),
     }
 }

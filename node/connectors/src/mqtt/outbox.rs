@@ -11,14 +11,16 @@ use kvarter_api::v1::Priority;
 use kvarter_api::{Delivery, DesiredSetting, DeviceCommand, DeviceName};
 use kvarter_conventions::Backoff;
 use kvarter_kit::{random, time};
+use kvarter_trace::{Span, SpanKind};
 use tokio::time::Instant;
 
 use super::holds::{Draft, Hold, Holds, Subject};
-use super::packet::{Outgoing, SUBSCRIPTION_ID};
+use super::packet::{self, FAILURE, NO_SUBSCRIBERS, Outgoing, SUBSCRIPTION_ID};
 use crate::connector::ORDERS_MAX;
 use crate::directory::{Contact, Directory};
 use crate::mapping::{Downlink, Mapping, Timing};
 use crate::observation::Refusal;
+use crate::trace::OrderTrace;
 
 /// After a message that was refused, or had no subscriber.
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(30) };
@@ -36,13 +38,13 @@ pub(super) struct Outbox<'a> {
     mapping: &'a Mapping,
     directory: &'a Directory<'a>,
     devices: BTreeMap<DeviceName, Recipient>,
-    commands: VecDeque<DeviceCommand>,
+    commands: VecDeque<(DeviceCommand, OrderTrace)>,
     /// An item of these three counts only while its lane has that stage.
     urgent: VecDeque<(DeviceName, Subject)>,
     ordinary: VecDeque<(DeviceName, Subject)>,
     paused: BTreeSet<(Instant, DeviceName, Subject)>,
     /// By packet id.
-    in_flight: BTreeMap<u16, InFlight>,
+    in_flight: BTreeMap<u16, (InFlight, Span)>,
     /// For the cluster.
     results: VecDeque<(DeviceCommand, Result<(), Refusal>)>,
     /// When the rate allows the next message.
@@ -59,6 +61,8 @@ struct Recipient {
     releases: Vec<DesiredSetting>,
     /// By subject.
     lanes: [Lane; 2],
+    /// It lasts until the broker has all that is due, or until the first failure.
+    trace: OrderTrace,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -108,21 +112,23 @@ impl<'a> Outbox<'a> {
         !self.devices.is_empty()
     }
 
-    pub(super) fn accept(&mut self, delivery: Delivery) {
+    pub(super) fn accept(&mut self, delivery: Delivery, trace: OrderTrace) {
         match delivery {
-            Delivery::Command(command) => self.accept_command(command),
-            Delivery::Desired { device, settings, .. } => self.accept_settings(&device, settings),
+            Delivery::Command(command) => self.accept_command(command, trace),
+            Delivery::Desired { device, settings, .. } => self.accept_settings(&device, settings, trace),
             _ => {}
         }
     }
 
-    fn accept_command(&mut self, command: DeviceCommand) {
+    fn accept_command(&mut self, command: DeviceCommand, mut trace: OrderTrace) {
         let now = self.directory.client.clock().now();
-        while self.commands.front().is_some_and(|first| first.deadline <= now) {
-            let expired = self.commands.pop_front().expect("it has a first one");
+        while self.commands.front().is_some_and(|(first, _)| first.deadline <= now) {
+            let (expired, mut waited) = self.commands.pop_front().expect("it has a first one");
+            waited.fail("not_sent");
             self.finish_command(expired, Err(self.expiry_reason()));
         }
         if self.commands.len() >= ORDERS_MAX {
+            trace.fail("overloaded");
             return self.finish_command(command, Err(format!("{ORDERS_MAX} commands wait for the broker")));
         }
         // An earlier value or release would undo the command. The cluster delivers what holds after it.
@@ -132,16 +138,17 @@ impl<'a> Outbox<'a> {
             recipient.holds.retain(|hold| is_kept(&hold.attribute));
             recipient.releases.retain(|release| is_kept(&release.attribute));
         }
-        self.commands.push_back(command);
+        self.commands.push_back((command, trace));
     }
 
-    fn accept_settings(&mut self, device: &DeviceName, settings: Vec<DesiredSetting>) {
+    fn accept_settings(&mut self, device: &DeviceName, settings: Vec<DesiredSetting>, trace: OrderTrace) {
         let is_untold = |hold: &Hold| hold.is_released && !self.mapping.can_release(&hold.attribute);
         let (untold, holds): (Vec<_>, Vec<_>) = settings.iter().map(|it| self.hold(device, it)).partition(is_untold);
         for Hold { attribute, .. } in &untold {
             self.refuse(device, &format!("it keeps its {attribute}: the mapping has no `down.release` for that"));
         }
         let recipient = self.devices.entry(device.clone()).or_default();
+        recipient.trace.supersede(trace);
         recipient.holds.retain(|hold| untold.iter().all(|it| it.attribute != hold.attribute));
         recipient.releases.retain(|release| settings.iter().all(|it| it.attribute != release.attribute));
         let is_told = |setting: &DesiredSetting| setting.is_released && self.mapping.can_release(&setting.attribute);
@@ -169,7 +176,7 @@ impl<'a> Outbox<'a> {
 
     /// Confirms the releases that the broker has, and queues what is due.
     fn advance(&mut self, device: &DeviceName) {
-        let Some(Recipient { holds, releases, lanes, .. }) = self.devices.get_mut(device) else { return };
+        let Some(Recipient { holds, releases, lanes, trace }) = self.devices.get_mut(device) else { return };
         for release in releases.extract_if(.., |release| holds.is_taken(&release.attribute)) {
             self.directory.gateway.confirm_release(&release);
         }
@@ -192,6 +199,9 @@ impl<'a> Outbox<'a> {
                 _ => {}
             }
         }
+        if lanes.iter().all(|lane| lane.stage == Stage::Idle) {
+            trace.end();
+        }
     }
 
     /// `window` messages may wait for their acknowledgement.
@@ -210,16 +220,22 @@ impl<'a> Outbox<'a> {
         let mut ids = (SUBSCRIPTION_ID + 1..).take(window.into());
         let Some(id) = ids.find(|id| !self.in_flight.contains_key(id)) else { return Turn::Wait(None) };
         while !self.withholds_commands
-            && let Some(command) = self.commands.pop_front()
+            && let Some((command, mut trace)) = self.commands.pop_front()
         {
             match self.command_message(&command) {
-                Ok(message) => return self.publish(id, message, InFlight::Command(command)),
-                Err(refusal) => self.finish_command(command, Err(refusal)),
+                Ok(message) => return self.publish(id, message, InFlight::Command(command), publish_span(&mut trace)),
+                Err(refusal) => {
+                    trace.fail("not_sent");
+                    self.finish_command(command, Err(refusal));
+                }
             }
         }
         while let Some((device, subject)) = self.next_lane() {
             match self.holds_message(&device, subject) {
-                Some(Ok(message)) => return self.publish(id, message, InFlight::Holds(device, subject)),
+                Some(Ok(message)) => {
+                    let span = self.devices.get_mut(&device).map(|it| publish_span(&mut it.trace)).unwrap_or_default();
+                    return self.publish(id, message, InFlight::Holds(device, subject), span);
+                }
                 Some(Err(refusal)) => self.finish_holds(&device, subject, &Err(refusal)),
                 None => self.advance(&device),
             }
@@ -271,12 +287,13 @@ impl<'a> Outbox<'a> {
         }
         let Contact { address, heard_at, .. } = match self.contact(device) {
             Ok(contact) if contact.is_offline => {
+                self.devices.get_mut(device)?.trace.fail("offline");
                 self.pause(device, subject, OFFLINE_PAUSE);
                 return None;
             }
             Ok(contact) => contact,
             Err(refusal) => {
-                self.devices.remove(device);
+                self.devices.remove(device)?.trace.fail("not_served");
                 return Some(Err(refusal));
             }
         };
@@ -298,8 +315,8 @@ impl<'a> Outbox<'a> {
         Ok(Contact { is_offline: contact.is_offline || self.is_source_offline, ..contact })
     }
 
-    fn publish(&mut self, id: u16, (downlink, deadline): Expiring, message: InFlight) -> Turn {
-        self.in_flight.insert(id, message);
+    fn publish(&mut self, id: u16, (downlink, deadline): Expiring, message: InFlight, span: Span) -> Turn {
+        self.in_flight.insert(id, (message, span));
         self.free_at = Instant::now() + self.mapping.down_pause();
         let left_s =
             deadline.map(|deadline| deadline.duration_since(time::of(self.directory.client.clock())).as_secs().max(1));
@@ -309,15 +326,29 @@ impl<'a> Outbox<'a> {
     }
 
     /// Takes the broker's answer to a message.
-    pub(super) fn settle(&mut self, id: u16, result: Result<(), Refusal>) {
-        match self.in_flight.remove(&id) {
-            Some(InFlight::Command(command)) => self.finish_command(command, result),
-            Some(InFlight::Holds(device, subject)) => self.finish_holds(&device, subject, &result),
-            None => {}
+    pub(super) fn settle(&mut self, id: u16, code: u8) {
+        let Some((message, span)) = self.in_flight.remove(&id) else { return };
+        let _current = span.enter();
+        span.set_number("kvarter.mqtt.reason_code", code);
+        let result = match code {
+            NO_SUBSCRIBERS => {
+                span.fail("no_subscribers");
+                Err("nobody at the broker subscribes to its topic".to_owned())
+            }
+            FAILURE.. => {
+                span.fail("refused");
+                Err(format!("the broker refuses the message: {}", packet::reason(code)))
+            }
+            _ => Ok(()),
+        };
+        match message {
+            InFlight::Command(command) => self.finish_command(command, result),
+            InFlight::Holds(device, subject) => self.finish_holds(&device, subject, &result),
         }
     }
 
     fn finish_command(&mut self, command: DeviceCommand, result: Result<(), Refusal>) {
+        let _current = Span::remote(&command.traceparent).enter();
         self.count(&command.device, &result);
         self.results.push_back((command, result));
     }
@@ -334,6 +365,7 @@ impl<'a> Outbox<'a> {
         if result.is_ok() {
             *lane = Lane::default();
         } else {
+            recipient.trace.fail("failed");
             lane.failures = lane.failures.saturating_add(1);
             let pause = BACKOFF.delay(lane.failures, random());
             self.pause(device, subject, pause);
@@ -344,7 +376,9 @@ impl<'a> Outbox<'a> {
     /// After a connection has ended. A command in flight is not published again: it expires instead of running twice.
     pub(super) fn disconnect(&mut self) {
         self.is_source_offline = false;
-        for message in std::mem::take(&mut self.in_flight).into_values() {
+        for (message, span) in std::mem::take(&mut self.in_flight).into_values() {
+            let _current = span.enter();
+            span.fail("disconnected");
             let refusal = "the connection ended before the broker acknowledged it".to_owned();
             match message {
                 InFlight::Command(command) => self.refuse(&command.device, &refusal),
@@ -397,6 +431,13 @@ impl<'a> Outbox<'a> {
     fn refuse(&self, device: &DeviceName, refusal: &str) {
         self.directory.health.count_unsent(&format!("a message to {}", device.short()), refusal);
     }
+}
+
+fn publish_span(trace: &mut OrderTrace) -> Span {
+    let span = trace.request("mqtt publish", SpanKind::Producer);
+    span.set("messaging.system", "mqtt");
+    span.set("messaging.operation.name", "publish");
+    span
 }
 
 fn timestamp(time: SystemTime) -> Timestamp {

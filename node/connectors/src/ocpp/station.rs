@@ -18,6 +18,7 @@ use super::fault::OutletErrors;
 use super::outlet::Outlet;
 use crate::connector::Order;
 use crate::observation::Address;
+use crate::trace::OrderTrace;
 
 /// Time for plugging in after the command `start_charging`.
 const START_TIMEOUT: Duration = Duration::from_mins(15);
@@ -47,8 +48,10 @@ pub(super) struct StationState {
     pub(super) allowances: BTreeMap<u32, Allowance>,
     /// Those of limits that wait for their confirmation, by outlet.
     pub(super) releases: BTreeMap<u32, DesiredSetting>,
+    /// Those of desired values that wait for the next look at the twins, by outlet.
+    pub(super) traces: BTreeMap<u32, OrderTrace>,
     /// With the numbers of their outlets. The cluster limits the open commands of a device.
-    commands: VecDeque<(u32, DeviceCommand)>,
+    commands: VecDeque<(u32, DeviceCommand, OrderTrace)>,
     /// For each outlet, the token of its last remote start, and when that was made.
     start_tokens: BTreeMap<u32, (String, Instant)>,
     /// The last one since the connector's start. It is cancelled once it has ended.
@@ -106,11 +109,18 @@ impl Stations {
 
     /// A command waits for its station until its deadline. Desired values only prompt a look at the twin.
     /// A release waits until the station has followed it.
-    pub(super) fn deliver(&self, order: Order, now: Timestamp) {
+    pub(super) fn deliver(&self, mut order: Order, now: Timestamp) {
         let Some((station, outlet)) = self.at(&order.address) else { return };
+        // The order waits for the station, but its spans would not be exported until then.
+        if station.state().connection.as_ref().is_none_or(CancellationToken::is_cancelled) {
+            order.trace.fail("offline");
+        }
         match order.delivery {
-            Delivery::Command(command) => station.state().open_commands(now).push_back((outlet, command)),
+            Delivery::Command(command) => station.state().open_commands(now).push_back((outlet, command, order.trace)),
             Delivery::Desired { settings, .. } => {
+                if order.trace.is_sampled() {
+                    station.state().traces.entry(outlet).or_default().supersede(order.trace);
+                }
                 match settings.into_iter().find(|setting| setting.attribute == LIMIT) {
                     Some(limit) if limit.is_released => drop(station.state().releases.insert(outlet, limit)),
                     Some(_) => drop(station.state().releases.remove(&outlet)),
@@ -154,7 +164,7 @@ impl Station {
         self.state().outlets.iter().filter_map(|(number, outlet)| Some((*number, outlet.twin.clone()?))).collect()
     }
 
-    pub(super) fn next_command(&self, now: Timestamp) -> Option<(u32, DeviceCommand)> {
+    pub(super) fn next_command(&self, now: Timestamp) -> Option<(u32, DeviceCommand, OrderTrace)> {
         self.state().open_commands(now).pop_front()
     }
 
@@ -219,9 +229,9 @@ impl StationState {
         }
     }
 
-    fn open_commands(&mut self, now: Timestamp) -> &mut VecDeque<(u32, DeviceCommand)> {
+    fn open_commands(&mut self, now: Timestamp) -> &mut VecDeque<(u32, DeviceCommand, OrderTrace)> {
         let now = SystemTime::from(now);
-        self.commands.retain(|(_, command)| command.deadline > now);
+        self.commands.retain(|(_, command, _)| command.deadline > now);
         &mut self.commands
     }
 }

@@ -12,6 +12,7 @@ use anyhow::Context as _;
 use kvarter_api::DeviceCommand;
 use kvarter_api::v1::Value;
 use kvarter_kit::random;
+use kvarter_trace::{Span, SpanKind};
 use serde_json::Value as Json;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -59,6 +60,18 @@ enum SteeringError {
     Ended(#[from] anyhow::Error),
 }
 
+impl SteeringError {
+    /// For spans.
+    fn code(&self) -> &'static str {
+        match self {
+            Self::Refused(_) => "refused",
+            Self::Unanswered => "timeout",
+            Self::Unreadable => "wrong_reply",
+            Self::Ended(_) => "disconnected",
+        }
+    }
+}
+
 impl<'a> Steering<'a> {
     pub(super) fn new(link: &'a StationLink, replies: mpsc::Receiver<CallReply>) -> Self {
         Self { link, replies, profiles: StationProfiles::default(), ignores_reads: false, followed: BTreeSet::new() }
@@ -87,12 +100,15 @@ impl<'a> Steering<'a> {
             }
             // Commands wait for the cluster, since they need the twin.
             let Some(pause) = pause else { continue };
-            while let Some((outlet, command)) = station.next_command(self.link.central.intake.now()) {
-                let result = match self.execute(outlet, &command).await {
+            while let Some((outlet, command, mut trace)) = station.next_command(self.link.central.intake.now()) {
+                trace.end();
+                let span = Span::remote(&command.traceparent);
+                let result = match span.around(self.execute(outlet, &command)).await {
                     Ok(()) => Ok(()),
                     Err(SteeringError::Refused(refusal)) => Err(refusal),
                     // It expires, since its result is not known.
                     unknown => {
+                        let _current = span.enter();
                         self.settle("a command", unknown)?;
                         continue;
                     }
@@ -115,7 +131,12 @@ impl<'a> Steering<'a> {
         Ok(())
     }
 
-    async fn call(&mut self, (action, payload): CentralCall) -> Result<Json, SteeringError> {
+    async fn call(&mut self, call: CentralCall) -> Result<Json, SteeringError> {
+        let span = call_span(&call);
+        self.exchange(call).await.inspect_err(|error| span.fail(error.code()))
+    }
+
+    async fn exchange(&mut self, (action, payload): CentralCall) -> Result<Json, SteeringError> {
         let id = format!("{:016x}", random());
         self.link.send(&frame::call(&id, action, &payload)).await?;
         self.link.central.health.count_sent();
@@ -132,7 +153,10 @@ impl<'a> Steering<'a> {
     }
 
     async fn request(&mut self, call: CentralCall) -> Result<(), SteeringError> {
-        call::check_accepted(&self.call(call).await?).map_err(SteeringError::Refused)
+        let span = call_span(&call);
+        let answer = self.exchange(call).await;
+        let accepted = answer.and_then(|answer| call::check_accepted(&answer).map_err(SteeringError::Refused));
+        accepted.inspect_err(|error| span.fail(error.code()))
     }
 
     /// `None`: the station does not say.
@@ -211,4 +235,10 @@ impl<'a> Steering<'a> {
         };
         self.request(call).await
     }
+}
+
+fn call_span((action, _): &CentralCall) -> Span {
+    let span = Span::current().child("ocpp call", SpanKind::Client);
+    span.set("kvarter.ocpp.action", action);
+    span
 }

@@ -49,8 +49,10 @@ impl Steering<'_> {
         let outlets: Vec<_> = link.station.twins().into_keys().collect();
         // Twins that are read afterwards are at least as new as these.
         let mut releases = link.station.state().releases.clone();
+        let mut traces = std::mem::take(&mut link.station.state().traces);
         let reads = try_join_all(outlets.iter().map(|outlet| link.twin(*outlet)));
         let Ok(twins) = timeout(CLUSTER_TIMEOUT, reads).await else {
+            traces.values_mut().for_each(|trace| trace.fail("cluster_unreachable"));
             let known = link.station.state().allowances.clone();
             for (outlet, allowance) in known {
                 let kept = self.keep(outlet, allowance).await;
@@ -60,12 +62,14 @@ impl Steering<'_> {
         };
         for (outlet, twin) in outlets.into_iter().zip(twins?) {
             let release = releases.remove(&outlet);
-            let followed = self.follow_twin(outlet, &twin, release.is_some()).await;
+            let span = traces.remove(&outlet).unwrap_or_default().dequeue();
+            let followed = span.around(self.follow_twin(outlet, &twin, release.is_some())).await;
             if let (Ok(()), Some(setting)) = (&followed, release) {
                 link.station.state().releases.remove(&outlet);
                 link.central.completions.send(Completion::Release(setting)).await?;
             }
-            self.settle("a charging profile", followed)?;
+            let _current = span.enter();
+            self.settle("a charging profile", followed.inspect_err(|error| span.fail(error.code())))?;
         }
         let next_end = link.station.state().allowances.values().filter_map(Allowance::next_end).min();
         let until_end = next_end

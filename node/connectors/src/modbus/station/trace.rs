@@ -1,0 +1,53 @@
+//! The spans of a device's orders. An order takes a poll, its writes, and the polls that show their effect.
+
+use std::time::SystemTime;
+
+use kvarter_trace::{Span, SpanKind};
+use tokio::time::Instant;
+
+use super::Served;
+use crate::modbus::device::DeviceRequest;
+use crate::modbus::line::LineError;
+use crate::modbus::uplink::Uplink;
+
+impl Served {
+    /// One span for each sampled order that waits for the request.
+    pub(super) fn trace_request(&mut self, request: &DeviceRequest) -> Vec<Span> {
+        let name = match request {
+            DeviceRequest::Read(_) => "modbus read",
+            DeviceRequest::Write(_) => "modbus write",
+        };
+        let traces = self.commands.iter_mut().map(|(_, trace)| trace).chain([&mut self.trace]);
+        traces.filter(|trace| trace.is_sampled()).map(|trace| trace.request(name, SpanKind::Client)).collect()
+    }
+
+    pub(super) fn trace_failure(&mut self, spans: &[Span], error: &LineError) {
+        for span in spans {
+            span.fail(error.code());
+            if let LineError::Exception(code) | LineError::NoUnit(code) = error {
+                span.set_number("kvarter.modbus.exception_code", u8::from(*code));
+            }
+        }
+        // After these two, the connector goes on at once.
+        if !matches!(error, LineError::Exception(_) | LineError::Interrupted) {
+            self.trace.fail(error.code());
+        }
+    }
+
+    /// Ends the traces of expired commands, and that of the desired values once they need no further request.
+    pub(super) fn end_traces(&mut self, now: Instant, uplink: &Uplink<'_>) {
+        for (command, trace) in &mut self.commands {
+            if trace.is_sampled() && command.deadline <= SystemTime::from(uplink.intake.now()) {
+                trace.fail("not_sent");
+            }
+        }
+        let steering = &self.device.steering;
+        if !self.trace.is_sampled() || steering.is_settling() || steering.due_at().is_some_and(|at| at <= now) {
+            return;
+        }
+        match steering.problem() {
+            Some(_) => self.trace.fail("failed"),
+            None => self.trace.end(),
+        }
+    }
+}
