@@ -9,7 +9,7 @@ use crate::v1::Criticality;
 #[derive(Clone, Debug)]
 pub struct ClientConfig {
     /// `host:port` of the public API of some nodes, at least one. Any node answers for the whole cluster; with several,
-    /// the client works while one is down.
+    /// the client works while one is down. The address of a TCP load balancer is enough.
     pub endpoints: Vec<String>,
     /// Certificates expire: replace it at run time with [`Client::renew`](crate::Client::renew).
     pub tls: TlsIdentity,
@@ -41,7 +41,8 @@ pub struct ClientConfig {
     pub seed: Option<u64>,
     /// Send calls for one district to the last known leader of its shard, and move gateway streams to the node that
     /// leads most of their devices' shards (yes). This includes nodes that are not in `endpoints`, if they can be
-    /// reached and their certificates are valid.
+    /// reached and their certificates are valid. The client then also asks for the cluster's nodes every 10 to 20 s, and
+    /// continues with them when those in `endpoints` have failed or were replaced.
     pub routes_to_leaders: bool,
     /// Criticality of this client's work. It can lower that of calls, and sets that of readings on gateway streams.
     /// `Unspecified`: the default of each request.

@@ -1,7 +1,8 @@
 //! The nodes that a client can call, and which of them it calls next.
 //!
-//! The configured nodes replace each other (`choice`). Responses name further ones; these are called only as leaders of
-//! a district, and only after a test connection succeeded.
+//! The configured nodes replace each other (`choice`). Responses name further ones; after a test connection, these are
+//! called as leaders of a district, and in place of configured nodes that have failed. An address may be that of a load
+//! balancer, so a failure also ends the use of its connections.
 
 mod choice;
 pub(crate) mod dialer;
@@ -26,7 +27,9 @@ use crate::config::{ClientConfig, TlsIdentity};
 use crate::error::clock_advice;
 
 /// Maximum number of nodes that a client learns from responses.
-const LEARNED_MAX: usize = 64;
+const LEARNED_MAX: usize = 512;
+/// The connection for calls is replaced at most this often, since many calls may fail on the same one.
+const REPLACEMENT_PAUSE: Duration = Duration::from_millis(500);
 /// Enough for dozens of unread streams without blocking the others. It also covers h2's overhead for small messages: h2
 /// closes a connection when that reaches half of this.
 const CONNECTION_WINDOW_BYTES: u32 = 256 << 20;
@@ -94,7 +97,10 @@ pub(crate) struct Named {
 struct Node {
     address: Arc<str>,
     dialer: Dialer,
+    /// Makes `transport`. `None` within a node.
+    call_dialer: Option<Dialer>,
     transport: Transport,
+    replaced_at: Option<Instant>,
     /// New streams join this connection, unless the node has failed meanwhile.
     shared: SharedConnection,
 }
@@ -121,7 +127,9 @@ impl Endpoints {
             address: "this node".into(),
             // Nothing can listen on port 0.
             dialer: Dialer { endpoint: Endpoint::from_static("http://127.0.0.1:0"), streams: None },
+            call_dialer: None,
             transport: Transport::Within(api),
+            replaced_at: None,
             shared: SharedConnection::default(),
         };
         Self::of(vec![node], 0, config)
@@ -185,6 +193,19 @@ impl Endpoints {
         self.known().choice.end_probe(id, is_reached, Instant::now());
     }
 
+    /// Notes which of the known addresses are those of the cluster's nodes.
+    pub(crate) fn set_members(&self, addresses: &[&str]) {
+        let mut known = self.known();
+        let ids = (0..known.nodes.len()).map(EndpointId);
+        let members: Vec<_> = ids.filter(|id| addresses.contains(&&*known.nodes[id.0].address)).collect();
+        known.choice.set_members(&members, Instant::now());
+    }
+
+    pub(crate) fn reached_members(&self) -> Vec<String> {
+        let known = self.known();
+        known.choice.reached_members().map(|id| known.nodes[id.0].address.to_string()).collect()
+    }
+
     /// Whether `id` was reached, and has not failed recently.
     pub(crate) fn is_fit(&self, id: EndpointId) -> bool {
         self.known().choice.is_fit(id, Instant::now())
@@ -203,7 +224,7 @@ impl Endpoints {
     pub(crate) fn failed(&self, id: EndpointId) {
         let mut known = self.known();
         known.choice.fail(id, Instant::now());
-        known.nodes[id.0].shared = SharedConnection::default();
+        known.nodes[id.0].replace_connections();
     }
 
     pub(crate) fn succeeded(&self, id: EndpointId) {
@@ -254,8 +275,6 @@ impl Node {
         let address = address.strip_prefix("https://").unwrap_or(address);
         let endpoint = Endpoint::from_shared(format!("https://{address}"))
             .map_err(|source| ConnectError::InvalidEndpoint { endpoint: address.to_owned(), source })?
-            .tls_config(tls_config(identity, address))
-            .map_err(|source| ConnectError::InvalidTls { source })?
             .connect_timeout(config.connect_deadline)
             .tcp_nodelay(true)
             .http2_keep_alive_interval(config.keep_alive_interval)
@@ -263,9 +282,33 @@ impl Node {
             .keep_alive_while_idle(true)
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
-        let dialer = Dialer { endpoint, streams: streams.cloned() };
-        let transport = Transport::Connection(dialer.dial_lazily());
-        Ok(Self { address: address.into(), dialer, transport, shared: SharedConnection::default() })
+        let dialer = |tls: ClientTlsConfig| match endpoint.clone().tls_config(tls) {
+            Ok(endpoint) => Ok(Dialer { endpoint, streams: streams.cloned() }),
+            Err(source) => Err(ConnectError::InvalidTls { source }),
+        };
+        let tls = tls_config(identity, address);
+        // Nothing else limits the handshake of a lazy connection. A call that fails in it is certainly not applied.
+        let call_dialer = dialer(tls.clone().timeout(config.connect_deadline))?;
+        Ok(Self {
+            address: address.into(),
+            dialer: dialer(tls)?,
+            transport: Transport::Connection(call_dialer.dial_lazily()),
+            call_dialer: Some(call_dialer),
+            replaced_at: None,
+            shared: SharedConnection::default(),
+        })
+    }
+
+    /// Gives later calls and streams new connections, which a load balancer can send to another node. Current ones keep
+    /// theirs.
+    fn replace_connections(&mut self) {
+        self.shared = SharedConnection::default();
+        if let Some(dialer) = &self.call_dialer
+            && self.replaced_at.is_none_or(|replaced_at| replaced_at.elapsed() >= REPLACEMENT_PAUSE)
+        {
+            self.transport = Transport::Connection(dialer.dial_lazily());
+            self.replaced_at = Some(Instant::now());
+        }
     }
 }
 

@@ -2,15 +2,16 @@
 
 use std::convert::Infallible;
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context as _;
 use kvarter_api::{Client, ClientConfig, Profile, ProfileError, TlsIdentity};
+use tokio::sync::watch;
 use tokio::time::sleep;
 
-/// Pause between two looks for a renewed certificate.
-const RENEWAL_PAUSE: Duration = Duration::from_secs(60);
+/// Pause between two looks for a renewed certificate, and for new nodes.
+const RENEWAL_PAUSE: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, PartialEq, Eq, clap::Args)]
 pub struct ConnectionArguments {
@@ -23,7 +24,30 @@ pub struct ConnectionArguments {
     // Takes the place of the profile.
     #[arg(skip)]
     token: Option<Box<TokenIdentity>>,
+    #[arg(skip)]
+    members: LearnedMembers,
 }
+
+/// The nodes that a running client has found, shared by all clones. A part that starts much later than its edge needs
+/// them if the configured nodes were replaced meanwhile.
+#[derive(Clone, Debug, Default)]
+struct LearnedMembers(watch::Sender<Vec<String>>);
+
+impl LearnedMembers {
+    fn added_to(&self, configured: &[String]) -> Vec<String> {
+        let learned = self.0.borrow();
+        configured.iter().chain(learned.iter().filter(|address| !configured.contains(address))).cloned().collect()
+    }
+}
+
+impl PartialEq for LearnedMembers {
+    /// They are no setting: a part whose settings differ is restarted.
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for LearnedMembers {}
 
 /// A token that is in no file, and the nodes that it is shown to.
 #[derive(Clone, PartialEq, Eq)]
@@ -42,13 +66,13 @@ impl fmt::Debug for TokenIdentity {
 
 impl ConnectionArguments {
     pub fn of_profile(file: PathBuf) -> Self {
-        Self { endpoints: Vec::new(), profile: file, token: None }
+        Self { endpoints: Vec::new(), profile: file, token: None, members: LearnedMembers::default() }
     }
 
     /// `ca` and `server_name` are as in a profile.
     pub fn of_token(endpoints: Vec<String>, ca: PathBuf, server_name: Option<String>, token: String) -> Self {
         let token = Some(Box::new(TokenIdentity { secret: token, ca, server_name }));
-        Self { endpoints, profile: PathBuf::new(), token }
+        Self { endpoints, profile: PathBuf::new(), token, members: LearnedMembers::default() }
     }
 
     /// The same, also after the working directory has changed.
@@ -59,17 +83,49 @@ impl ConnectionArguments {
     /// Reads the files, and uses no network.
     pub fn config(&self) -> anyhow::Result<ClientConfig> {
         let Some(token) = &self.token else {
-            return Ok(Profile::load(&self.profile)?.at(&self.endpoints).client_config()?);
+            return Ok(self.load_profile()?.client_config()?);
         };
         let ca_pem = std::fs::read(&token.ca).with_context(|| format!("{} cannot be read", token.ca.display()))?;
         let domain = token.server_name.clone().unwrap_or_default();
         let tls = TlsIdentity { domain, ..TlsIdentity::with_token(ca_pem, &token.secret) };
-        Ok(ClientConfig::new(self.endpoints.clone(), tls))
+        Ok(ClientConfig::new(self.members.added_to(&self.endpoints), tls))
+    }
+
+    fn load_profile(&self) -> Result<Profile, ProfileError> {
+        let profile = Profile::load(&self.profile)?.at(&self.endpoints);
+        Ok(Profile { endpoints: self.members.added_to(&profile.endpoints), ..profile })
+    }
+
+    /// `None` with a token that is in no file.
+    pub fn profile_file(&self) -> Option<&Path> {
+        self.token.is_none().then_some(&self.profile)
+    }
+
+    /// Says that the profile's certificate has expired or is not valid yet. A node that refuses it may only close the
+    /// connection.
+    pub fn certificate_fault(&self) -> Option<String> {
+        let file = Profile::load(self.profile_file()?).ok()?.certificate?;
+        let now = crate::time::now();
+        let pem = std::fs::read(&file).ok()?;
+        let (_, valid) = crate::tls::with_validity(&pem).find(|(_, valid)| !valid.contains(&now))?;
+        let (fault, option) = if now < *valid.start() {
+            (format!("is not valid before {}", valid.start()), " --renew")
+        } else {
+            (format!("expired at {}", valid.end()), "")
+        };
+        Some(format!(
+            "the certificate {} {fault}\n  if this machine's clock ({now:.0}) is right, run `kvarter certs DIR{option}`, \
+             and copy the new files",
+            file.display()
+        ))
     }
 
     pub async fn connect(&self) -> anyhow::Result<Client> {
+        if let Some(fault) = self.certificate_fault() {
+            crate::log(format_args!("warning: {fault}"));
+        }
         if self.token.is_none() {
-            let connected = Profile::load(&self.profile)?.at(&self.endpoints).connect().await;
+            let connected = self.load_profile()?.connect().await;
             return connected.map_err(|error| self.with_advice(error));
         }
         let config = self.config()?;
@@ -90,11 +146,16 @@ impl ConnectionArguments {
         Ok(Client::connect(ClientConfig { resume_deadline: outage_max, ..config }).await?)
     }
 
-    /// Lets `client` use certificates and tokens that are renewed while a command runs.
+    /// Lets `client` use certificates and tokens that are renewed while a command runs, and later clients use the nodes
+    /// that it finds.
     pub async fn follow_certificate(&self, client: &Client) -> Infallible {
         let mut used = client.config().tls.clone();
         loop {
             sleep(RENEWAL_PAUSE).await;
+            let members = client.members();
+            if !members.is_empty() {
+                self.members.0.send_replace(members);
+            }
             // Certificate and key may be of different age for a moment; that identity is refused, and looked at again.
             if let Some(renewed) = self.renewed(&used)
                 && client.renew(renewed.clone()).is_ok()
@@ -139,10 +200,26 @@ mod tests {
     }
 
     #[test]
+    fn learned_nodes_reach_all_clones_and_change_no_setting() {
+        let ca = tempfile::NamedTempFile::new().unwrap();
+        let read = || ConnectionArguments::of_token(vec!["a:1".to_owned()], ca.path().into(), None, "t".to_owned());
+        let of_keeper = read();
+        let of_part = of_keeper.clone();
+        of_keeper.members.0.send_replace(vec!["b:1".to_owned(), "a:1".to_owned()]);
+        assert_eq!(of_part.config().unwrap().endpoints, ["a:1", "b:1"]);
+        assert_eq!(of_part, read());
+    }
+
+    #[test]
     fn only_the_default_profile_suggests_a_development_cluster() {
         let suggests = |profile: &str, endpoints: Vec<String>| {
             let source = kvarter_api::ConnectError::NoEndpoints;
-            let connection = ConnectionArguments { endpoints, profile: profile.into(), token: None };
+            let connection = ConnectionArguments {
+                endpoints,
+                profile: profile.into(),
+                token: None,
+                members: LearnedMembers::default(),
+            };
             let error = connection.with_advice(ProfileError::Unanswered { endpoints: String::new(), source });
             assert!(error.is::<ProfileError>());
             format!("{error:#}").contains("kvarter dev")

@@ -55,7 +55,7 @@ impl Client {
 
     /// The node at `address`. Starts a test connection to a new one: no call waits for an address that cannot be
     /// reached from here.
-    fn named(&self, address: &str) -> Option<EndpointId> {
+    pub(super) fn named(&self, address: &str) -> Option<EndpointId> {
         let named = self.endpoints().named(address, self.config())?;
         if named.is_to_probe {
             let shared = Arc::downgrade(&self.shared);

@@ -18,10 +18,33 @@ pub(super) struct Choice {
     configured: usize,
     preferred: usize,
     next_turn: usize,
-    /// Of all nodes.
-    resting_until: Vec<Option<Instant>>,
-    /// Of the learned nodes.
-    reach: Vec<Reach>,
+    /// The configured ones first.
+    nodes: Vec<Standing>,
+}
+
+/// What is known of one node.
+#[derive(Clone, Copy, Debug)]
+struct Standing {
+    /// Configured nodes need no test, and count as reached.
+    reach: Reach,
+    /// `None`: it has not failed since it last answered.
+    failed_at: Option<Instant>,
+    /// The cluster has a node with this address. A load balancer is no member.
+    is_member: bool,
+}
+
+impl Standing {
+    fn new(reach: Reach) -> Self {
+        Self { reach, failed_at: None, is_member: false }
+    }
+
+    fn resting_since(&self, now: Instant) -> Option<Instant> {
+        self.failed_at.filter(|failed_at| now < *failed_at + REST)
+    }
+
+    fn is_reached_member(&self) -> bool {
+        self.is_member && self.reach == Reach::Reached
+    }
 }
 
 /// Whether a node can be reached at the address that another node gave.
@@ -41,8 +64,7 @@ impl Choice {
             configured: nodes,
             preferred: first,
             next_turn: first,
-            resting_until: vec![None; nodes],
-            reach: Vec::new(),
+            nodes: vec![Standing::new(Reach::Reached); nodes],
         }
     }
 
@@ -53,27 +75,41 @@ impl Choice {
 
     pub(super) fn take_turn(&mut self, now: Instant) -> EndpointId {
         let turn = self.rested_from(self.next_turn, now);
-        self.next_turn = (turn + 1) % self.configured;
+        self.next_turn = turn + 1;
         EndpointId(turn)
     }
 
     pub(super) fn fail(&mut self, id: EndpointId, now: Instant) {
-        self.resting_until[id.0] = Some(now + REST);
+        self.nodes[id.0].failed_at = Some(now);
     }
 
     pub(super) fn succeed(&mut self, id: EndpointId) {
-        self.resting_until[id.0] = None;
+        self.nodes[id.0].failed_at = None;
     }
 
     /// Adds a learned node after all others. Its test connection is under way.
     pub(super) fn add_learned(&mut self) {
-        self.resting_until.push(None);
-        self.reach.push(Reach::Probing);
+        self.nodes.push(Standing::new(Reach::Probing));
+    }
+
+    /// A node that has left the cluster counts as failed, so that no call has to wait for it first.
+    pub(super) fn set_members(&mut self, members: &[EndpointId], now: Instant) {
+        for (index, node) in self.nodes.iter_mut().enumerate() {
+            let is_member = members.contains(&EndpointId(index));
+            if node.is_member && !is_member {
+                node.failed_at = Some(now);
+            }
+            node.is_member = is_member;
+        }
+    }
+
+    pub(super) fn reached_members(&self) -> impl Iterator<Item = EndpointId> {
+        (0..self.nodes.len()).filter(|index| self.nodes[*index].is_reached_member()).map(EndpointId)
     }
 
     /// Whether the caller must test a learned node now.
     pub(super) fn begin_probe(&mut self, id: EndpointId, now: Instant) -> bool {
-        let Some(reach) = self.reach_of(id) else { return false };
+        let reach = &mut self.nodes[id.0].reach;
         let is_due = matches!(reach, Reach::Unreached { until } if *until <= now);
         if is_due {
             *reach = Reach::Probing;
@@ -82,27 +118,32 @@ impl Choice {
     }
 
     pub(super) fn end_probe(&mut self, id: EndpointId, is_reached: bool, now: Instant) {
-        if let Some(reach) = self.reach_of(id) {
-            *reach = if is_reached { Reach::Reached } else { Reach::Unreached { until: now + PROBE_PAUSE } };
-        }
+        self.nodes[id.0].reach =
+            if is_reached { Reach::Reached } else { Reach::Unreached { until: now + PROBE_PAUSE } };
     }
 
-    pub(super) fn is_fit(&mut self, id: EndpointId, now: Instant) -> bool {
-        let is_reached = self.reach_of(id).is_none_or(|reach| *reach == Reach::Reached);
-        is_reached && self.resting_until[id.0].is_none_or(|until| until <= now)
+    pub(super) fn is_fit(&self, id: EndpointId, now: Instant) -> bool {
+        let node = &self.nodes[id.0];
+        node.reach == Reach::Reached && node.resting_since(now).is_none()
     }
 
-    fn reach_of(&mut self, id: EndpointId) -> Option<&mut Reach> {
-        self.reach.get_mut(id.0.checked_sub(self.configured)?)
-    }
-
-    /// The first node from `start` that did not fail recently; if all did, the one that failed first.
+    /// The first node from `start` that did not fail recently; if all did, the one that failed first. Learned members
+    /// get their turn when all configured nodes have failed.
     fn rested_from(&self, start: usize, now: Instant) -> usize {
-        let count = self.configured;
+        let is_learned = |index: usize| index >= self.configured;
+        let has_members = self.reached_members().next().is_some();
+        let has_learned = self.reached_members().any(|id| is_learned(id.0));
+        let rank = |index: &usize| {
+            let node = &self.nodes[*index];
+            let seems_gone = has_members && !node.is_member && node.failed_at.is_some();
+            // An attempt can take as long as a rest, so two silent nodes would otherwise get all turns.
+            let failed_at = if has_learned { node.failed_at } else { None };
+            (node.resting_since(now), seems_gone, failed_at, is_learned(*index))
+        };
+        let count = self.nodes.len();
         let in_turn = (0..count).map(|step| (start + step) % count);
-        in_turn
-            .min_by_key(|node| self.resting_until[*node].filter(|until| *until > now))
-            .expect("there is at least one endpoint")
+        let usable = in_turn.filter(|index| !is_learned(*index) || self.nodes[*index].is_reached_member());
+        usable.min_by_key(rank).expect("there is at least one endpoint")
     }
 }
 
@@ -137,6 +178,21 @@ mod tests {
         let turns: Vec<_> = (0..4).map(|_| choice.take_turn(Instant::now()).0).collect();
         assert_eq!(turns, [2, 1, 2, 1]);
     }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_learned_member_follows_silent_nodes_and_precedes_former_ones() {
+        let mut choice = Choice::new(3, 0);
+        choice.add_learned();
+        choice.end_probe(EndpointId(3), true, Instant::now());
+        choice.set_members(&[0, 1, 2, 3].map(EndpointId), Instant::now());
+        choice.set_members(&[1, 2, 3].map(EndpointId), Instant::now());
+        for expected in [1, 2, 3, 1].map(EndpointId) {
+            tokio::time::advance(REST).await;
+            assert_eq!(choice.pick(Instant::now()), expected);
+            choice.fail(expected, Instant::now());
+        }
+    }
+
     #[tokio::test(start_paused = true)]
     async fn a_learned_node_is_called_once_it_was_reached_and_never_in_turn() {
         let mut choice = Choice::new(1, 0);
