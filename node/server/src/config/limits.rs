@@ -52,7 +52,7 @@ const POINTER: &str = "a JSON pointer, e.g. \"/email\"";
 const OPTIONAL_POINTER: &str = "empty, or a JSON pointer, e.g. \"/realm_access/roles\"";
 const NOT_EMPTY: &str = "a text that is not empty";
 
-const TEXTS: [TextRule; 27] = [
+const TEXTS: [TextRule; 28] = [
     ("name", "of letters, digits and hyphens, with at least one letter", is_name),
     ("peer.address", "host:port", is_address),
     ("api.address", "host:port", is_address),
