@@ -5,18 +5,71 @@ image:
   repository: kvarter
   # Empty: the chart's appVersion.
   tag: ""
+  # E.g. sha256:…. It takes precedence over the tag.
+  digest: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
 # Volume of each node. The log and history take up to 2 GiB each, unless `settings` allow more: see chaos/docs/performance.md.
 storage:
+  # To change it later, follow deploy/docs/machines.md.
   size: 10Gi
   # Empty: the cluster's default class.
   class: ""
 
+# Of each node.
 resources:
   requests: {cpu: 500m, memory: 512Mi}
   limits: {memory: 2Gi}
+# Whether containers without a CPU or memory limit get one: true, false, or auto, where Helm finds a ResourceQuota or LimitRange that needs it.
+defaultLimits: auto
+
+# Labels of all objects and pods.
+commonLabels: {}
+# From here to `pods`: for all pods, including Jobs and hooks. See deploy/docs/platform.md.
+podLabels: {}
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}
+# They replace the even spread of nodes, edge and notifiers over machines and zones. The chart fills in a missing `labelSelector`.
+topologySpreadConstraints: []
+priorityClassName: ""
+# Merged into the chart's own, which meet the Pod Security level `restricted` with user and group 10001.
+podSecurityContext: {}
+securityContext: {}
+# true: the chart sets no user or group, as OpenShift requires.
+platformAssignsUser: false
+# As `env`, `envFrom`, `volumes` and `volumeMounts` of Kubernetes, e.g. for OTEL_* variables.
+extraEnv: []
+extraEnvFrom: []
+extraVolumes: []
+extraVolumeMounts: []
+# Replaces these values for a group of pods, e.g. {nodes: {priorityClassName: high}}. The groups are nodes, edge, portal, connectors, alarms,
+# backup, jobs, and tasks, which are the chart's short Jobs and its test. The last five also take `resources`.
+pods: {}
+
+# While fewer machines are usable, a node waits instead of joining another one on its machine. Use 3 in production. Needs Kubernetes 1.27.
+minMachines: 1
+zones:
+  # Where a node reads its zone. machine: needs a ClusterRole. pod: needs no rights, but has no zone before Kubernetes 1.35.
+  # auto: what the release has; pod for a new release in an existing namespace; otherwise machine.
+  from: auto
+  # false: a cluster admin lets the ServiceAccount {release}-nodes read machines, and the chart has no ClusterRole.
+  createRole: true
+# Of the nodes.
+serviceAccount:
+  annotations: {}
+
+# The Service {release}-external publishes the gRPC API and no other port. See deploy/docs/outside.md.
+service:
+  # LoadBalancer or NodePort. With ClusterIP, it exists only if there are `hosts` or `annotations`.
+  type: ClusterIP
+  # The DNS names and IP addresses that clients call, without a port. The nodes' certificate gets them, and no pod restarts.
+  hosts: []
+  port: 7400
+  annotations: {}
+  # Also nodePort, externalTrafficPolicy, loadBalancerIP, loadBalancerClass and loadBalancerSourceRanges, as in a Service.
 
 # Of the nodes, as `kvarter node --print-sample` explains them. The entries of the Secret {release}-oidc, if there is one, are files in
 # /etc/kvarter, for `oidc.client_secret_file` and `oidc.ca`.
@@ -51,6 +104,8 @@ ingress:
   secret: ""
   # The controller has to call the nodes by HTTPS. The chart says so to ingress-nginx, and by `appProtocol`; others need their own setting.
   annotations: {}
+  # For controllers that read their settings from the Service, such as Traefik and Contour.
+  serviceAnnotations: {}
 
 # Who may connect, as `from` of a NetworkPolicy; nodes always reach each other. Empty: everybody.
 allowed:
@@ -59,6 +114,8 @@ allowed:
 
 # What the Prometheus Operator and Grafana are to find. There are a PodMonitor, a PrometheusRule and a dashboard where the operator is installed.
 monitoring:
+  # false: none of them, for an account that may not create them.
+  enabled: true
   # Of the PodMonitor and the PrometheusRule: most installations of Prometheus ignore those without their label, e.g. {release: prometheus}.
   # `kubectl get prometheus -A -o jsonpath='{range .items[*]}{.spec.podMonitorSelector} {.spec.ruleSelector}{"\n"}{end}'` shows it.
   labels: {}
@@ -92,6 +149,7 @@ edge:
     #   # That of `listen = "0.0.0.0:8090"`, and that of the Service.
     #   port: 8090
     #   type: ClusterIP
+    #   annotations: {}
     #   # Who may connect, as `from` of a NetworkPolicy. Empty: everybody, or `allowed.monitoring` for `portal-admin`.
     #   allowed: []
     #   # As for the page. A change of the host of `portal` restarts the nodes one after the other.
@@ -100,7 +158,7 @@ edge:
     #   server: kvarter-edge-0
   # The pods are the servers {release}-edge-0, {release}-edge-1, …
   replicas: 3
-  # Of each pod's own volume, /var/lib/kvarter-edge. It cannot be changed later.
+  # Of each pod's own volume, /var/lib/kvarter-edge. To change it later, follow deploy/docs/machines.md.
   storageSize: 2Gi
   # Empty: 1 GiB of memory.
   resources: {}
@@ -187,4 +245,5 @@ restore:
 # Programs that call the cluster, e.g. {town: [kvarter-sim, run, --preset, odense]}, and the image that has them. Each runs once, and
 # again when it or the image's tag is another.
 jobs: {}
+# Without a tag, or with @sha256:….
 tools: kvarter-tools

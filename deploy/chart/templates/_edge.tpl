@@ -35,26 +35,30 @@ data: {{ toJson $entries }}
 {{- end }}
 {{- end }}
 
-{{- /* The spec of a pod that runs `kvarter edge` with `arguments`. It has the `files` of "kvarter.edgeFiles" with that `suffix`, and in
+{{- /* A pod that runs `kvarter edge` with `arguments`. It has the `files` of "kvarter.edgeFiles" with that `suffix`, and in
 secrets/ the entries of `secrets` and the keys of `sorts`. `keys` is the source of those, and `cluster` has the sources of the authority's
-certificate. Optional: the Secret `env`, claims by their paths in `volumes`, `isJob`, and further fields of the `container`.
+certificate. Optional: the Secret `env`, claims by their paths in `volumes`, `isJob`, `labels`, `spread`, and further fields of the `container`.
 
 It names no file of `edge.files` and no entry of `secrets`, so that a change of these restarts no pod. */}}
 {{- define "kvarter.edgePod" -}}
+{{- $template := printf "metadata: %s\nspec: %s" (pick . "labels" | toJson) (include "kvarter.edgeSpec" . | nindent 2) }}
+{{- include "kvarter.pod" (dict "context" .context "group" (ternary "edge" "tasks" (not .isJob)) "spread" .spread "template" $template) }}
+{{- end }}
+
+{{- define "kvarter.edgeSpec" -}}
 {{- $values := .context.Values }}
 {{- $name := include "kvarter.name" .context }}
-{{- include "kvarter.pod" .context }}
 automountServiceAccountToken: false
 restartPolicy: {{ if .isJob }}Never{{ else }}Always{{ end }}
 containers:
 - name: edge
-  {{- include "kvarter.container" (dict "context" .context) | nindent 2 }}
   args: {{ prepend .arguments "edge" | toJson }}
   env:
   - {name: KVARTER_EDGE_ENDPOINT, value: "{{ $name }}.{{ .context.Release.Namespace }}.svc:7400"}
   - {name: KVARTER_EDGE_CA, value: /etc/kvarter/cluster/ca.crt}
   - {name: STATE_DIRECTORY, value: /var/lib/kvarter-edge}
   - {name: NO_COLOR, value: "1"}
+  {{- include "kvarter.location" .context | nindent 2 }}
   {{- if $values.languages }}
   - {name: KVARTER_LANGUAGES, value: /languages}
   {{- end }}

@@ -11,37 +11,18 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- define "kvarter.metadata" -}}
 {{- $own := dict "app.kubernetes.io/version" .context.Chart.AppVersion "app.kubernetes.io/managed-by" .context.Release.Service -}}
 name: {{ include "kvarter.name" .context }}{{ with .suffix }}-{{ . }}{{ end }}
-labels: {{ merge $own (include "kvarter.selector" .context | fromYaml) (.labels | default dict) | toYaml | nindent 2 }}
+labels: {{ merge $own (include "kvarter.selector" .context | fromYaml) (.labels | default dict) (.context.Values.commonLabels | default dict) | toYaml | nindent 2 }}
 {{- end }}
 
-{{- define "kvarter.container" -}}
-image: {{ .image | default .context.Values.image.repository }}:{{ .context.Values.image.tag | default .context.Chart.AppVersion }}
-imagePullPolicy: {{ .context.Values.image.pullPolicy }}
-securityContext:
-  readOnlyRootFilesystem: true
-  allowPrivilegeEscalation: false
-  capabilities: {drop: [ALL]}
+{{- define "kvarter.annotations" -}}
+{{ with . }}annotations: {{ toJson . }}{{ end }}
 {{- end }}
 
-{{- /* Of every pod; `fsGroup` lets the program read its volumes. */}}
-{{- define "kvarter.pod" -}}
-enableServiceLinks: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 10001
-  runAsGroup: 10001
-  fsGroup: 10001
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
-{{- with .Values.imagePullSecrets }}
-imagePullSecrets: {{ toYaml . | nindent 2 }}
-{{- end }}
-{{- end }}
-
-{{- /* host names under which certificates know the nodes */}}
+{{- /* The host names and IP addresses in the nodes' certificate, with spaces between them. */}}
 {{- define "kvarter.hosts" -}}
 {{- $name := include "kvarter.name" . -}}
 localhost {{ $name }}.{{ .Release.Namespace }}.svc *.{{ $name }}-nodes.{{ .Release.Namespace }}.svc
+{{- range (.Values.service | default dict).hosts }} {{ . }}{{ end }}
 {{- end }}
 
 {{- /* The spec of an Ingress from `host` to the `port` of a `service`. Optional: `className`, and the certificate's `secret`. */}}
@@ -85,15 +66,35 @@ nginx.ingress.kubernetes.io/enable-access-log: "false"
 {{ include "kvarter.name" . }}-nodes.{{ .Release.Namespace }}.svc
 {{- end }}
 
+{{- /* Whether Helm can read the namespace: not under `helm template` or Argo CD, and not before `--create-namespace` has created it. */}}
+{{- define "kvarter.seesNamespace" -}}
+{{ if lookup "v1" "ServiceAccount" .Release.Namespace "default" }}yes{{ end }}
+{{- end }}
+
+{{- /* Where nodes read their zone: `machine` or `pod`. Under `auto`, a release keeps what it has, and earlier charts had only `machine`.
+That needs a ClusterRole, and a template cannot ask whether Helm may create one. */}}
+{{- define "kvarter.zonesFrom" -}}
+{{- $from := (.Values.zones | default dict).from | default "auto" }}
+{{- $account := lookup "v1" "ServiceAccount" .Release.Namespace (printf "%s-nodes" (include "kvarter.name" .)) }}
+{{- if ne $from "auto" }}{{ $from }}
+{{- else if $account }}{{ dig "metadata" "annotations" "kvarter/zones-from" "machine" $account }}
+{{- else if include "kvarter.seesNamespace" . }}pod
+{{- else }}machine
+{{- end }}
+{{- end }}
+
 {{- /* Under `auto`, the authority that a release began with stays in charge: nodes would not trust another one at once. Without access to
 the cluster, as `helm template` and Argo CD render, nobody can tell which that is, so it is the chart's own. Every cluster has the
-ClusterRole that is looked up, and Helm may read ClusterRoles, since the chart has one. */}}
+ClusterRole that is looked up, but the admin of a namespace may not read it. */}}
 {{- define "kvarter.certManager" -}}
 {{- if eq .Values.certificates "cert-manager" }}yes
 {{- else if and (eq .Values.certificates "auto") (.Capabilities.APIVersions.Has "cert-manager.io/v1") }}
 {{- $authority := lookup "v1" "Secret" .Release.Namespace (printf "%s-authority" (include "kvarter.name" .)) }}
 {{- $isOwn := and $authority (not (dig "metadata" "annotations" "cert-manager.io/certificate-name" "" $authority)) }}
-{{- if and (not $isOwn) (lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" "cluster-admin") }}yes{{ end }}
+{{- if $isOwn }}
+{{- else if include "kvarter.seesNamespace" . }}yes
+{{- else if lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" "cluster-admin" }}yes
+{{- end }}
 {{- end }}
 {{- end }}
 
@@ -168,13 +169,16 @@ connectors add their own. */}}
 - secret: {name: {{ $secret }}, items: [{key: ca.crt, path: ca.crt}, {key: tls.crt, path: client.crt}, {key: tls.key, path: client.key}]}
 {{- end }}
 
-{{- /* A pod that runs `command` as `program`. Optional: further `labels` and `annotations`, another `restart` policy, further
+{{- /* A pod of `group` that runs `command` as `program`. Optional: an `image`, `spread`, further `labels` and `annotations`, another `restart` policy, further
 fields of the `container`, a Secret with `files` and a ConfigMap with `settings` for /etc/kvarter, `secrets` for /secrets/NAME, the
 `claim` of a volume for /data with `isClaimReadOnly`, `sharesClaim` to run beside its owner, and an empty `cache` for /cache. */}}
 {{- define "kvarter.caller" -}}
+{{ include "kvarter.pod" (set (pick . "context" "group" "spread") "template" (include "kvarter.callerTemplate" .)) }}
+{{- end }}
+
+{{- define "kvarter.callerTemplate" -}}
 metadata: {labels: {app.kubernetes.io/component: caller{{ with .claim }}, kvarter/claim: {{ . }}{{ end }}{{ range $label, $value := .labels }}, {{ $label }}: {{ $value }}{{ end }}}{{ with .annotations }}, annotations: {{ toJson . }}{{ end }}}
 spec:
-  {{- include "kvarter.pod" .context | nindent 2 }}
   automountServiceAccountToken: false
   {{- if .sharesClaim }}
   # Only one machine at a time can mount the volume. A pod that matches its own term may run anywhere while it is the only one.
@@ -185,11 +189,12 @@ spec:
   restartPolicy: {{ .restart | default "Never" }}
   containers:
   - name: caller
-    {{- include "kvarter.container" . | nindent 4 }}
+    image: {{ toJson .image }}
     command: {{ toStrings .command | toJson }}
     env:
     - {name: KVARTER_PROFILE, value: /etc/kvarter/client.toml}
     - {name: NO_COLOR, value: "1"}
+    {{- include "kvarter.location" .context | nindent 4 }}
     {{- if .context.Values.languages }}
     - {name: KVARTER_LANGUAGES, value: /languages}
     {{- end }}

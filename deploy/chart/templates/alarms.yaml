@@ -1,6 +1,8 @@
 {{- /* `helm upgrade --reuse-values` knows no values that are newer than the installed chart. */}}
 {{- with $receivers := (.Values.alarms | default dict).receivers }}
 {{- $command := list "kvarter" "alarm" "notify" "--config" "/etc/kvarter/receivers.toml" "--dir" "/data/told" }}
+{{- $both := dict "key" "app.kubernetes.io/name" "operator" "In" "values" (list "kvarter-alarms" "kvarter-alarms-2") }}
+{{- $spread := dict "matchLabels" (dict "app.kubernetes.io/instance" $.Release.Name) "matchExpressions" (list $both) }}
 {{- /* Two notifiers: one delivers, and the other takes over when that one or its machine is lost. */}}
 {{- range $suffix := list "alarms" "alarms-2" }}
 {{- $claim := printf "%s-%s" (include "kvarter.name" $) $suffix }}
@@ -16,16 +18,7 @@ spec:
   strategy: {type: Recreate}
   selector: {matchLabels: {{ toJson $labels }}}
   template:
-    {{- include "kvarter.caller" (dict "context" $ "image" $.Values.image.repository "program" "notifier" "command" $command "labels" $labels "restart" "Always" "files" $receivers "claim" $claim) | nindent 4 }}
-      topologySpreadConstraints:
-      {{- range $key, $otherwise := dict "kubernetes.io/hostname" "DoNotSchedule" "topology.kubernetes.io/zone" "ScheduleAnyway" }}
-      - maxSkew: 1
-        topologyKey: {{ $key }}
-        whenUnsatisfiable: {{ $otherwise }}
-        labelSelector:
-          matchLabels: {app.kubernetes.io/instance: {{ $.Release.Name | quote }}}
-          matchExpressions: [{key: app.kubernetes.io/name, operator: In, values: [kvarter-alarms, kvarter-alarms-2]}]
-      {{- end }}
+    {{- include "kvarter.caller" (dict "context" $ "group" "alarms" "spread" $spread "program" "notifier" "command" $command "labels" $labels "restart" "Always" "files" $receivers "claim" $claim) | nindent 4 }}
 ---
 # What each receiver has got.
 apiVersion: v1

@@ -1,7 +1,7 @@
 {{- /* `helm upgrade --reuse-values` knows no values that are newer than the installed chart. */}}
 {{- $portal := .Values.portal | default dict }}
 {{- $name := include "kvarter.name" . }}
-{{- $pod := dict "context" . "program" "backup" "secret" (printf "%s-backup" $name) }}
+{{- $pod := dict "context" . "group" "backup" "program" "backup" "secret" (printf "%s-backup" $name) }}
 {{- $store := list }}
 {{- if and $portal.host .Values.backup.portalStore }}
 {{- $store = list (printf "--portal-store=%s" (include "kvarter.portalStore" .)) }}

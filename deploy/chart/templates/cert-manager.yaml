@@ -1,5 +1,9 @@
 {{- $name := include "kvarter.name" . }}
-{{- $hosts := splitList " " (include "kvarter.hosts" .) }}
+{{- $hosts := list }}
+{{- $addresses := list }}
+{{- range splitList " " (include "kvarter.hosts" .) }}
+{{- if regexMatch "^[0-9.]+$|:" . }}{{ $addresses = append $addresses . }}{{ else }}{{ $hosts = append $hosts . }}{{ end }}
+{{- end }}
 {{- if include "kvarter.certManager" . }}
 # An authority of the release's own, which signs itself, and everybody's certificates.
 apiVersion: cert-manager.io/v1
@@ -29,6 +33,9 @@ metadata: {{ include "kvarter.metadata" (dict "context" . "suffix" "node") | nin
 spec:
   commonName: node:*
   dnsNames: {{ toJson $hosts }}
+  {{- with $addresses }}
+  ipAddresses: {{ toJson . }}
+  {{- end }}
   usages: [digital signature, server auth, client auth]
   privateKey: {algorithm: ECDSA, encoding: PKCS8, rotationPolicy: Always}
   secretName: {{ $name }}-node

@@ -1,32 +1,33 @@
+{{- define "kvarter.certsTemplate" }}
+metadata: {labels: {app.kubernetes.io/component: certs}}
+spec:
+  serviceAccountName: {{ include "kvarter.name" . }}-certs
+  restartPolicy: OnFailure
+  containers:
+  {{- if not (include "kvarter.certManager" .) }}
+  - name: certs
+    args:
+    - kubernetes
+    - certs
+    - --name={{ include "kvarter.name" . }}
+    {{- range splitList " " (include "kvarter.hosts" .) }}
+    - "--host={{ . }}"
+    {{- end }}
+    {{- range splitList " " (include "kvarter.clients" .) }}
+    - --client={{ . }}
+    {{- end }}
+  {{- end }}
+  {{- with include "kvarter.edgeOwnKeys" . }}
+  - name: keys
+    args: {{ concat (list "kubernetes" "keys" (printf "--secret=%s" .)) (splitList " " (include "kvarter.edgeSorts" $)) | toJson }}
+  {{- end }}
+{{- end }}
+
 {{- define "kvarter.certs" }}
 spec:
   backoffLimit: 20
   template:
-    metadata: {labels: {app.kubernetes.io/component: certs}}
-    spec:
-      {{- include "kvarter.pod" . | nindent 6 }}
-      serviceAccountName: {{ include "kvarter.name" . }}-certs
-      restartPolicy: OnFailure
-      containers:
-      {{- if not (include "kvarter.certManager" .) }}
-      - name: certs
-        {{- include "kvarter.container" (dict "context" .) | nindent 8 }}
-        args:
-        - kubernetes
-        - certs
-        - --name={{ include "kvarter.name" . }}
-        {{- range splitList " " (include "kvarter.hosts" .) }}
-        - --host={{ . }}
-        {{- end }}
-        {{- range splitList " " (include "kvarter.clients" .) }}
-        - --client={{ . }}
-        {{- end }}
-      {{- end }}
-      {{- with include "kvarter.edgeOwnKeys" . }}
-      - name: keys
-        {{- include "kvarter.container" (dict "context" $) | nindent 8 }}
-        args: {{ concat (list "kubernetes" "keys" (printf "--secret=%s" .)) (splitList " " (include "kvarter.edgeSorts" $)) | toJson }}
-      {{- end }}
+    {{- include "kvarter.pod" (dict "context" . "group" "tasks" "template" (include "kvarter.certsTemplate" .)) | nindent 4 }}
 {{- end }}
 {{- $hasOwnCertificates := not (include "kvarter.certManager" .) }}
 {{- if or $hasOwnCertificates (include "kvarter.edgeOwnKeys" .) }}

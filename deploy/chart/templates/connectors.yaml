@@ -10,7 +10,7 @@
 {{- end }}
 {{- $command := concat (list "kvarter" "connect") $arguments (list "--name" $name) }}
 {{- $container := pick $connector "resources" }}
-{{- $pod := dict "context" $ "program" $suffix "labels" $labels "restart" "Always" "secrets" $connector.secrets "container" $container "cache" true }}
+{{- $pod := dict "context" $ "group" "connectors" "program" $suffix "labels" $labels "restart" "Always" "secrets" $connector.secrets "container" $container "cache" true }}
 {{- $isHttp := has (first $arguments) (list "http" "ocpp") }}
 {{- if $isHttp }}
 {{- if eq (first $arguments) "ocpp" }}

@@ -51,7 +51,10 @@
 {{- $check := dict "command" (concat (list "kvarter" "edge" "check" "--offline") $group.selection) }}
 {{- $container := dict "startupProbe" (dict "exec" $check "initialDelaySeconds" 5 "periodSeconds" 5 "timeoutSeconds" 20 "failureThreshold" 12) }}
 {{- $_ := set $container "resources" ($group.values.resources | default (dict "limits" (dict "memory" "1Gi"))) }}
-{{- $pod := dict "arguments" (prepend $group.selection "--watch") "sorts" $group.sorts "container" $container }}
+{{- $pod := dict "arguments" (prepend $group.selection "--watch") "sorts" $group.sorts "container" $container "spread" (dict "matchLabels" $labels) }}
+{{- $_ := set $pod "labels" (merge (dict "app.kubernetes.io/component" "caller") $labels) }}
+{{- $size := $group.values.storageSize | default "2Gi" }}
+{{- include "kvarter.checkVolumes" (dict "context" $ "name" (printf "%s-%s" $name $suffix) "size" $size) }}
 ---
 # The name of a pod is that of its server.
 apiVersion: apps/v1
@@ -63,18 +66,12 @@ spec:
   podManagementPolicy: Parallel
   selector: {matchLabels: {{ toJson $labels }}}
   template:
-    metadata: {labels: {{ merge (dict "app.kubernetes.io/component" "caller") $labels | toJson }}}
-    spec:
-      {{- include "kvarter.edgePod" (merge $pod (pick $group.values "secrets" "env" "volumes") $common) | nindent 6 }}
-      topologySpreadConstraints:
-      {{- range $key, $otherwise := dict "kubernetes.io/hostname" "DoNotSchedule" "topology.kubernetes.io/zone" "ScheduleAnyway" }}
-      - {maxSkew: 1, topologyKey: {{ $key }}, whenUnsatisfiable: {{ $otherwise }}, labelSelector: {matchLabels: {{ toJson $labels }}}}
-      {{- end }}
+    {{- include "kvarter.edgePod" (merge $pod (pick $group.values "secrets" "env" "volumes") $common) | nindent 4 }}
   volumeClaimTemplates:
   - metadata: {name: state}
     spec:
       accessModes: [ReadWriteOnce]
-      resources: {requests: {storage: {{ $group.values.storageSize | default "2Gi" }}}}
+      resources: {requests: {storage: {{ $size }}}}
       {{- with $.Values.storage.class }}
       storageClassName: {{ . }}
       {{- end }}
@@ -103,6 +100,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata: {{ $metadata }}
+  {{- include "kvarter.annotations" (merge (dict) ($service.annotations | default dict) (dig "ingress" "serviceAnnotations" dict $service)) | nindent 2 }}
 spec:
   type: {{ $service.type | default "ClusterIP" }}
   selector: {{ toJson $selector }}
@@ -140,7 +138,8 @@ spec:
 {{- if $edge.prune }}{{ $arguments = append $arguments "--prune" }}{{ end }}
 {{- with $edge.grace }}{{ $arguments = append $arguments (printf "--grace=%s" .) }}{{ end }}
 {{- $profile := dict "configMap" (dict "name" $name "items" (list (dict "key" "client.toml" "path" "client.toml"))) }}
-{{- $enrol := include "kvarter.edgePod" (merge (dict "arguments" $arguments "cluster" (list $profile $admin)) $job $common) }}
+{{- $labels := dict "app.kubernetes.io/component" "caller" "app.kubernetes.io/name" "kvarter-edge-enrol" "app.kubernetes.io/instance" .Release.Name }}
+{{- $enrol := include "kvarter.edgePod" (merge (dict "labels" $labels "arguments" $arguments "cluster" (list $profile $admin)) $job $common) }}
 ---
 # Gives each part its client and roles. Not a hook: a restore can take longer than Helm waits, and `helm template` runs none. Kubernetes
 # changes no Job that exists: one for other files has another name.
@@ -150,9 +149,7 @@ metadata: {{ include "kvarter.metadata" (dict "context" . "suffix" (printf "edge
 spec:
   backoffLimit: 20
   template:
-    metadata: {labels: {app.kubernetes.io/component: caller, app.kubernetes.io/name: kvarter-edge-enrol, app.kubernetes.io/instance: {{ .Release.Name | quote }}}}
-    spec:
-      {{- $enrol | nindent 6 }}
+    {{- $enrol | nindent 4 }}
 
 {{- /* Argo CD would run the check before it has created the Secrets of the same application. */}}
 {{- $hook := dict "helm.sh/hook" "pre-install,pre-upgrade" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" "argocd.argoproj.io/hook" "Skip" }}
@@ -183,6 +180,5 @@ spec:
   # One that failed stays for a day, to be looked at.
   ttlSecondsAfterFinished: 86400
   template:
-    spec:
-      {{- include "kvarter.edgePod" $check | nindent 6 }}
+    {{- include "kvarter.edgePod" $check | nindent 4 }}
 {{- end }}

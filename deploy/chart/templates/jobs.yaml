@@ -1,5 +1,7 @@
+{{- $image := .Values.tools }}
+{{- if not (contains "@" $image) }}{{ $image = printf "%s:%s" $image (.Values.image.tag | default .Chart.AppVersion) }}{{ end }}
 {{- range $job, $command := .Values.jobs }}
-{{- $pod := include "kvarter.caller" (dict "context" $ "image" $.Values.tools "program" "jobs" "command" $command) }}
+{{- $pod := include "kvarter.caller" (dict "context" $ "group" "jobs" "image" $image "program" "jobs" "command" $command) }}
 ---
 # Kubernetes changes no Job that exists: one with another image or command is another one.
 apiVersion: batch/v1

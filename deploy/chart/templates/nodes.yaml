@@ -1,5 +1,99 @@
+{{- define "kvarter.nodeTemplate" }}
 {{- $name := include "kvarter.name" . }}
 {{- $peer := include "kvarter.peer" . }}
+{{- $zonesFrom := include "kvarter.zonesFrom" . }}
+metadata:
+  labels: {{ include "kvarter.selector" . | nindent 4 }}
+  annotations: {settings: {{ sha256sum .Values.settings }}}
+spec:
+  serviceAccountName: {{ $name }}-nodes
+  # Drills kill and pause a node from within its pod. As process 1, it would ignore these signals.
+  shareProcessNamespace: true
+  {{- if eq $zonesFrom "pod" }}
+  automountServiceAccountToken: false
+  {{- else }}
+  initContainers:
+  - name: zone
+    args: [kubernetes, zone, /zone/zone]
+    env:
+    - {name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+    volumeMounts: [{name: {{ $zonesFrom }}-zone, mountPath: /zone}]
+    resources: {{ toJson .Values.resources }}
+  {{- end }}
+  containers:
+  - name: node
+    args: [node, --config, /etc/kvarter/node.toml]
+    env:
+    {{- include "kvarter.location" . | nindent 4 }}
+    - {name: KVARTER_NODE__NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+    - {name: KVARTER_NODE__PEER__ADDRESS, value: $(KVARTER_NODE__NAME).{{ $peer }}:7401}
+    - {name: KVARTER_NODE__API__ADDRESS, value: $(KVARTER_NODE__NAME).{{ $peer }}:7400}
+    - {name: KVARTER_NODE__CLUSTER__JOIN, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: join}}}
+    - {name: KVARTER_NODE__ADMIN__LISTEN, value: 0.0.0.0:7402}
+    {{- with (.Values.ingress | default dict).host }}
+    - {name: KVARTER_NODE__PAGE__ADDRESS, value: "{{ . }}:443"}
+    {{- end }}
+    {{- with or (.Values.portal | default dict).host (dig "services" "portal" "ingress" "host" "" (.Values.edge | default dict)) }}
+    - {name: KVARTER_NODE__PAGE__PORTAL_URL, value: "https://{{ . }}"}
+    {{- end }}
+    {{- /* Only on request: programs from before roles refuse the setting. */}}
+    {{- if include "kvarter.enforcesRoles" . }}
+    - {name: KVARTER_NODE__ACCESS__GRANTS, value: {{ include "kvarter.grants" . | quote }}}
+    {{- end }}
+    {{- if .Values.languages }}
+    - {name: KVARTER_LANGUAGES, value: /languages}
+    {{- end }}
+    - {name: KVARTER_NODE__DATA_DIR, value: /data}
+    - {name: KVARTER_NODE__ZONE_FILE, value: /zone/zone}
+    - {name: KVARTER_NODE__TLS__CA, value: /etc/kvarter/ca.crt}
+    - {name: KVARTER_NODE__TLS__CERTIFICATE, value: /etc/kvarter/node.crt}
+    - {name: KVARTER_NODE__TLS__KEY, value: /etc/kvarter/node.key}
+    - {name: KVARTER_PROFILE, value: /etc/kvarter/client.toml}
+    - {name: KVARTER_NODE__CLUSTER__RESTORE_FROM, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: restoreFrom}}}
+    - {name: KVARTER_NODE__CLUSTER__RESTORE_AT, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: restoreAt}}}
+    - {name: KVARTER_NODE__CLUSTER__RESTORE_HOLDS_ORDERS, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: restoreHoldsOrders, optional: true}}}
+    envFrom: [{secretRef: {name: {{ $name }}-backup, optional: true}}]
+    ports:
+    - {name: api, containerPort: 7400}
+    - {name: page, containerPort: 7403}
+    - {name: peers, containerPort: 7401}
+    - {name: admin, containerPort: 7402}
+    readinessProbe: {httpGet: {path: /readyz, port: admin}, periodSeconds: 2, failureThreshold: 1}
+    # It fails while the node makes no progress. A node that starts passes it, and an overloaded one may answer late.
+    livenessProbe: {httpGet: {path: /livez, port: admin}, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6}
+    resources: {{ toYaml .Values.resources | nindent 6 }}
+    volumeMounts:
+    - {name: data, mountPath: /data}
+    - {name: settings, mountPath: /etc/kvarter, readOnly: true}
+    - {name: {{ $zonesFrom }}-zone, mountPath: /zone, readOnly: true}
+    {{- range $tag, $_ := .Values.languages }}
+    - {name: language-{{ lower $tag }}, mountPath: /languages/{{ $tag }}, readOnly: true}
+    {{- end }}
+  volumes:
+  {{- range $tag, $configMap := .Values.languages }}
+  - {name: language-{{ lower $tag }}, configMap: {name: {{ quote $configMap }}, optional: true}}
+  {{- end }}
+  {{- if eq $zonesFrom "pod" }}
+  - {name: pod-zone, downwardAPI: {items: [{path: zone, fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}]}}
+  {{- else }}
+  - {name: machine-zone, emptyDir: {}}
+  {{- end }}
+  - name: settings
+    projected:
+      defaultMode: 0440
+      sources:
+      - configMap: {name: {{ $name }}}
+      - secret: {name: {{ $name }}-node, items: [{key: tls.crt, path: node.crt}, {key: tls.key, path: node.key}]}
+      - secret: {name: {{ $name }}-oidc, optional: true}
+      {{- include "kvarter.client" (dict "context" .) | nindent 6 }}
+{{- end }}
+
+{{- $name := include "kvarter.name" . }}
+{{- $peer := include "kvarter.peer" . }}
+{{- $zonesFrom := include "kvarter.zonesFrom" . }}
+{{- $spread := dict "matchLabels" (include "kvarter.selector" . | fromYaml) }}
+{{- include "kvarter.checkQuota" . }}
+{{- include "kvarter.checkVolumes" (dict "context" . "name" $name "size" .Values.storage.size) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{ include "kvarter.metadata" (dict "context" .) | nindent 2 }}
@@ -10,92 +104,7 @@ spec:
   podManagementPolicy: Parallel
   selector: {matchLabels: {{ include "kvarter.selector" . | fromYaml | toJson }}}
   template:
-    metadata:
-      labels: {{ include "kvarter.selector" . | nindent 8 }}
-      annotations: {settings: {{ sha256sum .Values.settings }}}
-    spec:
-      {{- include "kvarter.pod" . | nindent 6 }}
-      serviceAccountName: {{ $name }}-nodes
-      # Drills kill and pause a node from within its pod. As process 1, it would ignore these signals.
-      shareProcessNamespace: true
-      topologySpreadConstraints:
-      - maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: DoNotSchedule
-        labelSelector: {matchLabels: {{ include "kvarter.selector" . | fromYaml | toJson }}}
-      - maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
-        labelSelector: {matchLabels: {{ include "kvarter.selector" . | fromYaml | toJson }}}
-      initContainers:
-      - name: zone
-        {{- include "kvarter.container" (dict "context" .) | nindent 8 }}
-        args: [kubernetes, zone, /zone/zone]
-        env:
-        - {name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
-        volumeMounts: [{name: zone, mountPath: /zone}]
-      containers:
-      - name: node
-        {{- include "kvarter.container" (dict "context" .) | nindent 8 }}
-        args: [node, --config, /etc/kvarter/node.toml]
-        env:
-        - {name: KVARTER_NODE__NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-        - {name: KVARTER_NODE__PEER__ADDRESS, value: $(KVARTER_NODE__NAME).{{ $peer }}:7401}
-        - {name: KVARTER_NODE__API__ADDRESS, value: $(KVARTER_NODE__NAME).{{ $peer }}:7400}
-        - {name: KVARTER_NODE__CLUSTER__JOIN, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: join}}}
-        - {name: KVARTER_NODE__ADMIN__LISTEN, value: 0.0.0.0:7402}
-        {{- with (.Values.ingress | default dict).host }}
-        - {name: KVARTER_NODE__PAGE__ADDRESS, value: "{{ . }}:443"}
-        {{- end }}
-        {{- with or (.Values.portal | default dict).host (dig "services" "portal" "ingress" "host" "" (.Values.edge | default dict)) }}
-        - {name: KVARTER_NODE__PAGE__PORTAL_URL, value: "https://{{ . }}"}
-        {{- end }}
-        {{- /* Only on request: programs from before roles refuse the setting. */}}
-        {{- if include "kvarter.enforcesRoles" . }}
-        - {name: KVARTER_NODE__ACCESS__GRANTS, value: {{ include "kvarter.grants" . | quote }}}
-        {{- end }}
-        {{- if .Values.languages }}
-        - {name: KVARTER_LANGUAGES, value: /languages}
-        {{- end }}
-        - {name: KVARTER_NODE__DATA_DIR, value: /data}
-        - {name: KVARTER_NODE__ZONE_FILE, value: /zone/zone}
-        - {name: KVARTER_NODE__TLS__CA, value: /etc/kvarter/ca.crt}
-        - {name: KVARTER_NODE__TLS__CERTIFICATE, value: /etc/kvarter/node.crt}
-        - {name: KVARTER_NODE__TLS__KEY, value: /etc/kvarter/node.key}
-        - {name: KVARTER_PROFILE, value: /etc/kvarter/client.toml}
-        - {name: KVARTER_NODE__CLUSTER__RESTORE_FROM, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: restoreFrom}}}
-        - {name: KVARTER_NODE__CLUSTER__RESTORE_AT, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: restoreAt}}}
-        - {name: KVARTER_NODE__CLUSTER__RESTORE_HOLDS_ORDERS, valueFrom: {configMapKeyRef: {name: {{ $name }}, key: restoreHoldsOrders, optional: true}}}
-        envFrom: [{secretRef: {name: {{ $name }}-backup, optional: true}}]
-        ports:
-        - {name: api, containerPort: 7400}
-        - {name: page, containerPort: 7403}
-        - {name: peers, containerPort: 7401}
-        - {name: admin, containerPort: 7402}
-        readinessProbe: {httpGet: {path: /readyz, port: admin}, periodSeconds: 2, failureThreshold: 1}
-        # It fails while the node makes no progress. A node that starts passes it, and an overloaded one may answer late.
-        livenessProbe: {httpGet: {path: /livez, port: admin}, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6}
-        resources: {{ toYaml .Values.resources | nindent 10 }}
-        volumeMounts:
-        - {name: data, mountPath: /data}
-        - {name: settings, mountPath: /etc/kvarter, readOnly: true}
-        - {name: zone, mountPath: /zone, readOnly: true}
-        {{- range $tag, $_ := .Values.languages }}
-        - {name: language-{{ lower $tag }}, mountPath: /languages/{{ $tag }}, readOnly: true}
-        {{- end }}
-      volumes:
-      {{- range $tag, $configMap := .Values.languages }}
-      - {name: language-{{ lower $tag }}, configMap: {name: {{ quote $configMap }}, optional: true}}
-      {{- end }}
-      - {name: zone, emptyDir: {}}
-      - name: settings
-        projected:
-          defaultMode: 0440
-          sources:
-          - configMap: {name: {{ $name }}}
-          - secret: {name: {{ $name }}-node, items: [{key: tls.crt, path: node.crt}, {key: tls.key, path: node.key}]}
-          - secret: {name: {{ $name }}-oidc, optional: true}
-          {{- include "kvarter.client" (dict "context" .) | nindent 10 }}
+    {{- include "kvarter.pod" (dict "context" . "group" "nodes" "spread" $spread "template" (include "kvarter.nodeTemplate" .)) | nindent 4 }}
   volumeClaimTemplates:
   - metadata: {name: data}
     spec:
@@ -116,6 +125,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata: {{ include "kvarter.metadata" (dict "context" .) | nindent 2 }}
+  {{- include "kvarter.annotations" (.Values.ingress | default dict).serviceAnnotations | nindent 2 }}
 spec:
   selector: {{ include "kvarter.selector" . | nindent 4 }}
   ports: [{name: api, port: 7400, protocol: TCP}, {name: page, port: 7403, protocol: TCP, appProtocol: https}]
@@ -158,8 +168,10 @@ data:
 apiVersion: v1
 kind: ServiceAccount
 metadata: {{ include "kvarter.metadata" (dict "context" . "suffix" "nodes") | nindent 2 }}
+  annotations: {{ merge (dict "kvarter/zones-from" $zonesFrom) (dig "annotations" dict (.Values.serviceAccount | default dict)) | toJson }}
+{{- if and (eq $zonesFrom "machine") (dig "createRole" true (.Values.zones | default dict)) }}
 ---
-# The zone of the machine that a pod came to is told by the machine alone.
+# Lets a pod read the zone of its machine.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {{ include "kvarter.metadata" (dict "context" . "suffix" (printf "%s-zone" .Release.Namespace)) | nindent 2 }}
@@ -170,3 +182,4 @@ kind: ClusterRoleBinding
 metadata: {{ include "kvarter.metadata" (dict "context" . "suffix" (printf "%s-zone" .Release.Namespace)) | nindent 2 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $name }}-{{ .Release.Namespace }}-zone}
 subjects: [{kind: ServiceAccount, name: {{ $name }}-nodes, namespace: {{ .Release.Namespace }}}]
+{{- end }}

@@ -17,7 +17,7 @@
 {{- $_ := set $container "ports" (list (dict "name" "http" "containerPort" 8080) (dict "name" "admin" "containerPort" 8081)) }}
 {{- /* Not the public port, which a flood fills. Not /readyz: without the cluster, the portal still shows what it last read. */}}
 {{- $_ := set $container "readinessProbe" (dict "httpGet" (dict "path" "/livez" "port" "admin") "periodSeconds" 5 "timeoutSeconds" 3) }}
-{{- $pod := dict "context" . "program" "portal" "command" $command "labels" $labels "restart" "Always" "secret" $name "secrets" $portal.secrets "container" $container }}
+{{- $pod := dict "context" . "group" "portal" "program" "portal" "command" $command "labels" $labels "restart" "Always" "secret" $name "secrets" $portal.secrets "container" $container }}
 {{- if not $portal.photos }}
 {{- $_ := set $pod "claim" $name }}
 apiVersion: v1
@@ -52,6 +52,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata: {{ $metadata }}
+  {{- include "kvarter.annotations" ($portal.ingress | default dict).serviceAnnotations | nindent 2 }}
 spec:
   selector: {{ toJson $labels }}
   ports: [{name: http, port: 8080, protocol: TCP, appProtocol: http}]

@@ -2,7 +2,7 @@
 {{- $nodes := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvarter.name" .) }}
 {{- $program := "maintainer" }}
 {{- if and $nodes (not (contains "maintainer=client:chart-maintainer" (toJson (get $nodes "spec")))) }}{{ $program = "" }}{{ end }}
-{{- $pod := include "kvarter.caller" (dict "context" . "image" .Values.image.repository "program" $program "command" (list "kvarter" "cluster" "scale" .Values.replicaCount)) }}
+{{- $pod := include "kvarter.caller" (dict "context" . "group" "tasks" "program" $program "command" (list "kvarter" "cluster" "scale" .Values.replicaCount)) }}
 # Nodes that are to go give their replicas away before their pods are ended. Does nothing where none is to go; a cluster that can not
 # answer is upgraded with `helm upgrade --no-hooks`.
 apiVersion: batch/v1
