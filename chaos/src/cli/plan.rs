@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
 use kvarter_api::{Client, Profile};
-use kvarter_bench::{InventoryFile, ModelSource, TownModel, require_isolation, require_no_drill};
+use kvarter_bench::{InventoryFile, ModelSource, OptionNotation, TownModel, require_isolation, require_no_drill};
 
 use crate::drill::Workload;
 use crate::report::clock;
@@ -138,6 +138,7 @@ async fn read_model(script: &Script, target: Option<&Client>) -> anyhow::Result<
             district: load.district,
             sheet: load.sheet,
             map: load.map,
+            notation: OptionNotation::Script,
         }),
         (None, Some(cluster)) if cluster == Path::new(TARGET) => {
             let advice = "a throw-away cluster has no devices: name the client profile of your town in `devices_of`";

@@ -13,6 +13,7 @@ mod inventory;
 mod layout;
 mod list;
 mod name;
+mod notation;
 mod pass;
 mod place;
 mod preview;
@@ -41,6 +42,7 @@ pub use export::Export;
 pub(crate) use heading::{Heading, plain};
 pub use inventory::{InventoryFile, read_inventory};
 use list::List;
+pub use notation::OptionNotation;
 pub use pass::Purpose;
 use pass::{Cluster, Outcome};
 pub use preview::run as read_list;
@@ -77,6 +79,8 @@ pub struct ListOptions {
     /// Decimal mark, for a file whose numbers do not show whether 1.100 is 1.1 or 1100
     #[arg(long, value_name = "MARK")]
     decimal: Option<DecimalMark>,
+    #[arg(skip)]
+    notation: OptionNotation,
 }
 
 /// A list whose rows are checked, and compared with the cluster.

@@ -96,7 +96,7 @@ impl Sheet {
         } else {
             ensure!(
                 name.is_none(),
-                "{} is not a workbook and has no sheets: leave out --sheet",
+                "{} is not a workbook and has no sheets: do not name one",
                 content.path().display()
             );
             Self::read_text(content, &score)

@@ -23,11 +23,10 @@ mod towns;
 
 pub use copies::{Copies, ModelSource, TalliedAttributes, Tally, TownModel, require_isolation};
 pub use drill_districts::{count_real_devices, drill_device, drill_districts, remove_drill_devices, require_no_drill};
-pub use kvarter_import::devices::InventoryFile;
+pub use kvarter_import::devices::{InventoryFile, OptionNotation};
 pub use load::{
     Bits, CommandDeliveries, Ledger, Load, LoadError, LoadOutcome, LoadPlan, LoadProgress, LoadReport, LoadSecond,
     PlanError, Serial, Turns,
 };
-pub use page::{Axis, Page, Plot};
 pub use resources::Usage;
 pub use rounds::{AnsweredRound, Rounds, RoundsError};

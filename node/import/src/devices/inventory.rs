@@ -5,10 +5,12 @@ use std::path::PathBuf;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::Kind;
 use kvarter_api::{DeviceName, DistrictName};
+use kvarter_geo::Crs;
 
 use super::ListOptions;
 use super::hashes::Hashes;
 use super::list::List;
+use super::notation::OptionNotation;
 
 /// A list, with the options of `kvarter twin import` that find its names and kinds.
 #[derive(Clone, Debug, Default)]
@@ -19,6 +21,7 @@ pub struct InventoryFile {
     pub sheet: Option<String>,
     /// Each is `FIELD=COLUMN`.
     pub map: Vec<String>,
+    pub notation: OptionNotation,
 }
 
 /// Gives the name and the kind of each row's device to `each`, or else a sentence with file, row and cause.
@@ -34,6 +37,9 @@ pub fn read_inventory(
         district: source.district.as_deref().map(DistrictName::from_typed).transpose()?,
         sheet: source.sheet.clone(),
         map: source.map.iter().map(|text| text.parse()).collect::<Result<_, String>>().map_err(anyhow::Error::msg)?,
+        notation: source.notation,
+        // So that an unknown system in the file is no error.
+        crs: Some(Crs::WGS84),
         ..ListOptions::default()
     };
     let without_properties = kinds.map(|kind| Kind { attributes: Vec::new(), ..kind });
@@ -50,4 +56,26 @@ pub fn read_inventory(
         each(device.map_err(|cause| format!("{}, {} {number}: {cause}", list.sheet, list.row_word)))?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hints_for_a_script_name_its_keys() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let source =
+            InventoryFile { file: file.path().to_owned(), notation: OptionNotation::Script, ..Default::default() };
+        for (list, hint) in [
+            ("pole,kind\n1,luminaire\n", r#"`map = ["id=COLUMN"]`"#),
+            ("id,colour\n1,red\n", r#"`map = ["kind=COLUMN"]`"#),
+            ("id,kind\n1,\n", "`kind` in [load]"),
+        ] {
+            std::fs::write(&file, list).unwrap();
+            let read = read_inventory(&source, std::iter::empty(), |row| row.map(drop).map_err(anyhow::Error::msg));
+            let error = read.unwrap_err().to_string();
+            assert!(error.contains(hint) && !error.contains(" --"), "{error}");
+        }
+    }
 }

@@ -15,6 +15,7 @@ use super::columns::{Columns, Field, Mapping, Target, Wanted};
 use super::heading::plain;
 use super::layout::{Layout, STREET_LABEL};
 use super::name::device_name;
+use super::notation::OptionNotation;
 use super::place::PlaceReader;
 use super::property::PropertyReader;
 use super::refusal::Refusal;
@@ -36,6 +37,7 @@ pub(super) struct List {
     /// For rows that have none; may be empty.
     kind: String,
     district: String,
+    notation: OptionNotation,
 }
 
 /// The device of a row.
@@ -66,7 +68,7 @@ impl List {
         };
         let is_geojson = geojson::is_json(&content.start()?);
         let (sheet, own_crs) = if is_geojson {
-            ensure!(options.sheet.is_none(), "GeoJSON has no sheets: leave out --sheet");
+            ensure!(options.sheet.is_none(), "GeoJSON has no sheets: do not name one");
             let geometry = Mapping { target: Target::Field(Field::Geometry), column: geojson::GEOMETRY.to_owned() };
             wanted.mappings.insert(0, geometry);
             geojson::read(content)?
@@ -86,18 +88,21 @@ impl List {
             Columns::new(sheet.header(), &wanted).with_context(|| format!("{sheet} has the columns {header}"))?;
         ensure!(
             columns.has(Field::Id),
-            "{sheet}: no row names a column `device` or `id`; the first has {header}. Name it with --map id=COLUMN"
+            "{sheet}: no row names a column `device` or `id`; the first has {header}. Name it with {}",
+            options.notation.mapping("id")
         );
         ensure!(
             options.kind.is_some() || columns.has(Field::Kind),
-            "{sheet}: there is no column `kind`: set a kind with --kind (`kind` in a drill's script), \
-             or the column with --map kind=COLUMN"
+            "{sheet}: there is no column `kind`: set a kind with {}, or the column with {}",
+            options.notation.option("kind"),
+            options.notation.mapping("kind")
         );
         let layouts = kinds.into_iter().map(|kind| (kind.name.clone(), Layout::new(kind, &columns, &wanted)));
         let mut list = Self {
             row_word: if is_geojson { "feature" } else { "row" },
             layouts: layouts.collect(),
             numbers: Numbers::default(),
+            notation: options.notation,
             kind: options.kind.clone().unwrap_or_default(),
             district: options.district.as_ref().map(|district| district.short()).unwrap_or_default(),
             sheet,
@@ -152,7 +157,7 @@ impl List {
         }
         let typed = match self.columns.cell(row, Field::Kind) {
             "" if self.kind.is_empty() => {
-                return Err(Refusal::row("it has no kind: set one with --kind (`kind` in a drill's script)"));
+                return Err(Refusal::row(format!("it has no kind: set one with {}", self.notation.option("kind"))));
             }
             "" => &self.kind,
             typed => typed,
@@ -174,7 +179,7 @@ impl List {
             "" => &self.district,
             district => district,
         };
-        device_name(self.columns.cell(row, Field::Id), district).map_err(Refusal::row)
+        device_name(self.columns.cell(row, Field::Id), district, self.notation).map_err(Refusal::row)
     }
 
     pub(super) fn entry(&self, row: &StringRecord, layout: &Layout) -> Result<Entry, Refusal> {

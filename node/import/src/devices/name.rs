@@ -3,8 +3,14 @@
 use kvarter_api::DeviceName;
 use kvarter_conventions::name_part;
 
+use super::notation::OptionNotation;
+
 /// The device's name, and the original id if it had to be changed.
-pub(super) fn device_name<'i>(id: &'i str, district: &str) -> Result<(DeviceName, Option<&'i str>), String> {
+pub(super) fn device_name<'i>(
+    id: &'i str,
+    district: &str,
+    notation: OptionNotation,
+) -> Result<(DeviceName, Option<&'i str>), String> {
     if id.is_empty() {
         return Err("it has no device name".to_owned());
     }
@@ -13,7 +19,7 @@ pub(super) fn device_name<'i>(id: &'i str, district: &str) -> Result<(DeviceName
     }
     let (district, device) = if district.is_empty() {
         id.split_once('/').ok_or_else(|| {
-            format!("`{id}` has no district: write DISTRICT/DEVICE, or set --district (`district` in a drill's script)")
+            format!("`{id}` has no district: write DISTRICT/DEVICE, or set {}", notation.option("district"))
         })?
     } else {
         (district, id)
@@ -36,10 +42,10 @@ mod tests {
             ("urn:ngsi-ld:Streetlight:9", "r3", "r3/urn-ngsi-ld-streetlight-9"),
             ("møllevej_9.", "Nørrebro", "noerrebro/moellevej-9"),
         ] {
-            let (name, foreign) = device_name(id, district).unwrap();
+            let (name, foreign) = device_name(id, district, OptionNotation::CommandLine).unwrap();
             assert_eq!(name.short(), expected);
             assert_eq!(foreign.is_some(), !expected.ends_with(id), "{id}");
         }
-        assert!(device_name("lamp-9", "").unwrap_err().contains("--district (`district` in"));
+        assert!(device_name("lamp-9", "", OptionNotation::CommandLine).unwrap_err().ends_with("--district"));
     }
 }

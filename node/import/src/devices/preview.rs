@@ -101,6 +101,7 @@ fn options(request: &PreviewListRequest) -> anyhow::Result<ListOptions> {
         labels: request.labels.clone(),
         skip: request.skipped.clone(),
         decimal: request.decimal_comma.map(|is_comma| if is_comma { DecimalMark::Comma } else { DecimalMark::Point }),
+        ..ListOptions::default()
     })
 }
 

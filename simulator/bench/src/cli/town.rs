@@ -133,6 +133,7 @@ impl TownArgs {
                 district: self.district.clone(),
                 sheet: self.sheet.clone(),
                 map: self.map.clone(),
+                notation: crate::OptionNotation::CommandLine,
             })
         } else {
             ensure!(names.is_empty(), "with --like, --kind takes only YAML files");
