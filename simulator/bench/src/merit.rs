@@ -68,7 +68,7 @@ pub struct Merit {
     /// The compared variants.
     pub ways: Vec<&'static str>,
     pub figures: Vec<Figure>,
-    pub plots: Vec<Plot>,
+    plots: Vec<Plot>,
 }
 
 #[derive(Clone, Debug, PartialEq)]

@@ -4,7 +4,7 @@
 mod plot;
 mod street_plan;
 
-pub use plot::{Axis, Plot};
+pub(crate) use plot::{Axis, Plot};
 pub(crate) use street_plan::StreetPlan;
 
 const STYLE: &str = "\
@@ -18,12 +18,12 @@ svg text{font:11px system-ui,sans-serif;fill:#444}svg .title{font-size:13px;font
 
 /// A page under construction. All content is escaped.
 #[derive(Clone, Debug)]
-pub struct Page {
+pub(crate) struct Page {
     html: String,
 }
 
 impl Page {
-    pub fn new(title: &str) -> Self {
+    pub(crate) fn new(title: &str) -> Self {
         let title = escaped(title);
         Self {
             html: format!(
@@ -33,16 +33,16 @@ impl Page {
         }
     }
 
-    pub fn heading(&mut self, words: &str) {
+    pub(crate) fn heading(&mut self, words: &str) {
         self.html += &format!("<h2>{}</h2>\n", escaped(words));
     }
 
-    pub fn paragraph(&mut self, words: &str) {
+    pub(crate) fn paragraph(&mut self, words: &str) {
         self.html += &format!("<p>{}</p>\n", escaped(words));
     }
 
     /// The first row is the header.
-    pub fn table(&mut self, rows: &[Vec<String>]) {
+    pub(crate) fn table(&mut self, rows: &[Vec<String>]) {
         self.html.push_str("<table>\n");
         for (row, cell) in rows.iter().zip(std::iter::once("th").chain(std::iter::repeat("td"))) {
             let cells: String = row.iter().map(|words| format!("<{cell}>{}</{cell}>", escaped(words))).collect();
@@ -51,15 +51,15 @@ impl Page {
         self.html.push_str("</table>\n");
     }
 
-    pub fn plot(&mut self, plot: &Plot) {
+    pub(crate) fn plot(&mut self, plot: &Plot) {
         self.html.push_str(&plot.svg());
     }
 
-    pub fn street_plan(&mut self, plan: &StreetPlan) {
+    pub(crate) fn street_plan(&mut self, plan: &StreetPlan) {
         self.html.push_str(&plan.svg());
     }
 
-    pub fn finish(mut self) -> String {
+    pub(crate) fn finish(mut self) -> String {
         self.html.push_str("</html>\n");
         self.html
     }

@@ -51,7 +51,8 @@ impl Comparison {
         let ledger = Clients::new(BATCH_CLIENTS, DEVICES, plan.payload).ledger(BATCH_CLIENTS / 2);
         let (turns, device) = (ledger.turns(), &ledger.devices()[ledger.devices().len() - 1]);
         let record = Serial(1_000);
-        let batch = ReadingBatch { sequence: 0, readings: vec![plan.payload.reading(turns, record, 1)] };
+        let batch =
+            ReadingBatch { sequence: 0, readings: vec![plan.payload.reading(turns, record, 1)], ..Default::default() };
         let setting = Setting {
             parts: Measurement::value_variants().iter().copied().filter(|part| plan.measures(*part)).collect(),
             nodes: NODES,

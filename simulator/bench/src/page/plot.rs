@@ -13,7 +13,7 @@ const TICKS: f64 = 6.0;
 const COLORS: [&str; 7] = ["#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#888888"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Axis {
+pub(crate) enum Axis {
     /// From 0, or from the lowest negative value.
     Linear,
     /// Values that are not above 0 are omitted.
@@ -21,25 +21,25 @@ pub enum Axis {
 }
 
 #[derive(Clone, Debug)]
-pub struct Plot {
-    pub title: String,
-    pub x: (String, Axis),
-    pub y: (String, Axis),
-    pub lines: Vec<Line>,
+pub(crate) struct Plot {
+    pub(crate) title: String,
+    pub(crate) x: (String, Axis),
+    pub(crate) y: (String, Axis),
+    pub(crate) lines: Vec<Line>,
     /// Events on the horizontal axis.
-    pub marks: Vec<(f64, String)>,
+    pub(crate) marks: Vec<(f64, String)>,
 }
 
 #[derive(Clone, Debug)]
-pub struct Line {
-    pub name: String,
+pub(crate) struct Line {
+    pub(crate) name: String,
     /// Sorted by the first coordinate.
-    pub points: Vec<(f64, f64)>,
+    pub(crate) points: Vec<(f64, f64)>,
 }
 
 impl Plot {
     /// A plot with linear axes from 0.
-    pub fn over(title: &str, x: &str, y: &str) -> Self {
+    pub(crate) fn over(title: &str, x: &str, y: &str) -> Self {
         Self {
             title: title.to_owned(),
             x: (x.to_owned(), Axis::Linear),
@@ -50,13 +50,13 @@ impl Plot {
     }
 
     #[must_use]
-    pub fn line(mut self, name: &str, points: impl IntoIterator<Item = (f64, f64)>) -> Self {
+    pub(crate) fn line(mut self, name: &str, points: impl IntoIterator<Item = (f64, f64)>) -> Self {
         self.lines.push(Line { name: name.to_owned(), points: points.into_iter().collect() });
         self
     }
 
     /// The plot as an `svg` element.
-    pub fn svg(&self) -> String {
+    pub(crate) fn svg(&self) -> String {
         let of = |value: fn(&(f64, f64)) -> f64| self.lines.iter().flat_map(|line| &line.points).map(value);
         let x = Scale::new(self.x.1, of(|point| point.0), LEFT, WIDTH - RIGHT);
         let y = Scale::new(self.y.1, of(|point| point.1), HEIGHT - BOTTOM, TOP);

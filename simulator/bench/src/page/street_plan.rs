@@ -9,7 +9,7 @@ const MARGIN_M: f64 = 150.0;
 
 /// Positions are metres east and north.
 #[derive(Clone, Debug, Default)]
-pub struct StreetPlan {
+pub(crate) struct StreetPlan {
     shapes: String,
     /// West, south, east and north of all streets.
     extent: Option<[f64; 4]>,
@@ -17,12 +17,12 @@ pub struct StreetPlan {
 
 impl StreetPlan {
     /// Adds an area; `class` is `sea`, `land` or `open`. Areas may end outside of the picture.
-    pub fn area(&mut self, class: &str, outline: &[[f64; 2]]) {
+    pub(crate) fn area(&mut self, class: &str, outline: &[[f64; 2]]) {
         self.shapes += &format!("<polygon class=\"{class}\" points=\"{}\"/>\n", points(outline));
     }
 
     /// Adds a street; `class` is 0 (motorway) to 3 (local street).
-    pub fn street(&mut self, class: usize, line: &[[f64; 2]]) {
+    pub(crate) fn street(&mut self, class: usize, line: &[[f64; 2]]) {
         for [east, north] in line {
             let [low_east, low_north, high_east, high_north] = self.extent.unwrap_or([*east, *north, *east, *north]);
             self.extent =
@@ -36,7 +36,7 @@ impl StreetPlan {
     }
 
     /// The map as an `svg` element.
-    pub fn svg(&self) -> String {
+    pub(crate) fn svg(&self) -> String {
         let [west, south, east, north] = self.extent.unwrap_or_default();
         let (left, top) = (west - MARGIN_M, -north - MARGIN_M);
         let (width, height) = (east - west + 2.0 * MARGIN_M, north - south + 2.0 * MARGIN_M);
