@@ -31,12 +31,16 @@ impl ProcessGroup {
     }
 }
 
-/// Returns the standard output. Errors have `title` instead of the command, which may be a whole script.
+/// Like [`run_to_end`], but for at most [`DEADLINE`].
 pub(crate) async fn run(title: &str, command: &mut Command) -> anyhow::Result<String> {
+    let ran = tokio::time::timeout(DEADLINE, run_to_end(title, command)).await;
+    ran.with_context(|| format!("{title}: no answer within {DEADLINE:?}"))?
+}
+
+/// Returns the standard output. Errors have `title` instead of the command, which may be a whole script.
+pub(crate) async fn run_to_end(title: &str, command: &mut Command) -> anyhow::Result<String> {
     let group = ProcessGroup::around(command)?;
-    let ran = tokio::time::timeout(DEADLINE, Box::pin(command.output())).await;
-    let ran = ran.with_context(|| format!("{title}: no answer within {DEADLINE:?}"))?;
-    let output = ran.with_context(|| format!("cannot start {title}"))?;
+    let output = Box::pin(command.output()).await.with_context(|| format!("cannot start {title}"))?;
     group.release()?;
     ensure!(output.status.success(), "{title}: {} ({})", String::from_utf8_lossy(&output.stderr).trim(), output.status);
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())

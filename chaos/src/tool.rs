@@ -1,19 +1,13 @@
 //! Runs system programs that cause and undo faults.
-use std::process::Stdio;
-
-use anyhow::{Context, ensure};
 use tokio::process::Command;
+
+use crate::children;
 
 /// Runs a tool to its end, and returns its standard output.
 pub(crate) async fn run(tool: &mut Command) -> anyhow::Result<String> {
-    // In its own group, so that Ctrl-C does not end it halfway.
-    let ran = tool.process_group(0).stdin(Stdio::null()).kill_on_drop(true).output().await;
     let words = std::iter::once(tool.as_std().get_program()).chain(tool.as_std().get_args());
     let command = words.map(|word| word.to_string_lossy()).collect::<Vec<_>>().join(" ");
-    let output = ran.with_context(|| command.clone())?;
-    let said = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "{command}: {}; {}", output.status, said.trim());
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    children::run_to_end(&command, tool).await
 }
 
 pub(crate) fn is_installed(tool: &str) -> bool {
@@ -40,7 +34,7 @@ mod tests {
     #[tokio::test]
     async fn a_tool_that_fails_says_why() {
         let failed = run(Command::new("sh").args(["-c", "echo busy >&2; exit 3"])).await.unwrap_err().to_string();
-        assert_eq!(failed, "sh -c echo busy >&2; exit 3: exit status: 3; busy");
+        assert_eq!(failed, "sh -c echo busy >&2; exit 3: busy (exit status: 3)");
         assert!(!is_installed("no-such-tool") && is_installed("sh"));
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use futures::future::join_all;
+use futures::future::{join_all, try_join_all};
 use kvarter_api::v1::ClusterStatus;
 use kvarter_api::{ApiError, Client};
 use kvarter_local::{Fleet, Nodes};
@@ -110,10 +110,13 @@ impl<'a> Health<'a> {
         Ok(status.shards.into_iter().map(|shard| (shard.shard, shard.replicas.into_iter().collect())).collect())
     }
 
-    /// Whether any other node reaches `node`.
-    pub(super) async fn is_reached(&self, node: u64) -> bool {
-        let statuses = self.without(&[node].into()).nodes.ask(async |other| other.cluster_status().await).await;
-        statuses.iter().flat_map(|status| &status.nodes).any(|seen| seen.id == node && seen.reachable)
+    /// Whether any of these nodes reaches `node`. Fails if one does not answer, since that one might.
+    pub(super) async fn is_reached(&self, node: u64) -> anyhow::Result<bool> {
+        let asking = self.numbered().map(async |(id, peer)| {
+            peer.cluster_status().await.with_context(|| format!("cannot ask node {id} whether it reaches node {node}"))
+        });
+        let statuses = try_join_all(asking).await?;
+        Ok(statuses.iter().flat_map(|status| &status.nodes).any(|seen| seen.id == node && seen.reachable))
     }
 
     /// All nodes' reports about their replicas, requested concurrently. The meta group is shard 0 if it is listed.

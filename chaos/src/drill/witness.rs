@@ -2,7 +2,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use anyhow::Context as _;
+use anyhow::ensure;
 use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_simulator::{register, setting};
 use serde::Serialize;
@@ -65,8 +65,9 @@ pub(crate) async fn witness(
     load: &Workload,
     end: &CancellationToken,
 ) -> anyhow::Result<WitnessReport> {
-    let preparing = Box::pin(Trial::prepare(target, load, Duration::ZERO));
-    let trial = end.run_until_cancelled(preparing).await.context("ended before the start")??;
+    // Not interrupted: an abandoned registration could take effect after the clean-up.
+    let trial = Box::pin(Trial::prepare(target, load, Duration::ZERO)).await?;
+    ensure!(!end.is_cancelled(), "ended before the start");
     let callers = callers(&target.client, &Vec::from_iter(district_by_shard(&trial.districts).into_values())).await?;
     let mut calls = Calls::default();
     let watching = async |ctx: Context<'_>| {

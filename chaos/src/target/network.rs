@@ -1,6 +1,7 @@
 //! A network in the runner's process, which can cut, hold back and delay connections without root.
 //!
-//! The drill's own clients always use it. The nodes of a throw-away cluster do so through `proxies`.
+//! The drill's own clients always use it. The nodes of a throw-away cluster do so through `proxies`, and other
+//! programs through a [`Proxy`].
 mod proxies;
 mod proxy;
 
@@ -60,6 +61,10 @@ struct Condition {
 }
 
 impl Condition {
+    fn new(impairment: Impairment) -> Arc<Self> {
+        Arc::new(Self { impairment, hits: AtomicU64::new(0) })
+    }
+
     fn hit(&self) {
         self.hits.fetch_add(1, Ordering::Relaxed);
     }
@@ -96,16 +101,20 @@ impl Network {
             let link = Link { caller, node, conditions: network.conditions.subscribe() };
             let address = network.routes.get(address).map_or(address, String::as_str);
             let (near, far) = duplex(4 * PACKET_BYTES_MAX);
-            let mut tasks = network.tasks.lock();
-            while tasks.try_join_next().is_some() {}
-            tasks.spawn(link.carry(far, address.to_owned()));
+            network.spawn(link.carry(far, address.to_owned()));
             Ok(TokioIo::new(near))
         };
         Client::connect_with(config, open).await
     }
 
+    fn spawn(&self, connection: impl Future<Output = ()> + Send + 'static) {
+        let mut tasks = self.tasks.lock();
+        while tasks.try_join_next().is_some() {}
+        tasks.spawn(connection);
+    }
+
     pub(crate) fn impair(&self, impairment: Impairment) -> Impaired<'_> {
-        let condition = Arc::new(Condition { impairment, hits: AtomicU64::new(0) });
+        let condition = Condition::new(impairment);
         self.conditions.send_modify(|all| all.push(Arc::clone(&condition)));
         Impaired { network: self, condition }
     }

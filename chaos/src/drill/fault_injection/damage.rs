@@ -5,11 +5,12 @@ use std::time::Duration;
 use anyhow::ensure;
 use async_trait::async_trait;
 use kvarter_local::NodeProcess;
+use tokio::time::{Instant, sleep};
 
 use super::{Aftermath, Fault, FaultInjection};
 use crate::damage::Damage;
 use crate::drill::RECOVERY_MAX;
-use crate::drill::health::until;
+use crate::drill::health::{LOOK_INTERVAL, until};
 use crate::journal::Undo;
 use crate::stage::DiskSwap;
 
@@ -71,14 +72,14 @@ impl FaultInjection<'_> {
     /// Waits until a process that must be refused has exited, and records its last message.
     async fn watch_end(&self, process: &NodeProcess, aftermath: &mut Aftermath) -> anyhow::Result<()> {
         let NodeProcess { id, .. } = *process;
+        let peers = self.ctx.health.without(&self.struck.iter().map(|node| node.id).collect());
+        let give_up = Instant::now() + END_MAX;
         let mut was_reached = false;
-        let look = async || {
-            let has_ended = !process.exists() || self.has_successor(process);
-            was_reached |= !has_ended && self.ctx.health.is_reached(id).await;
-            ensure!(has_ended, "node {id} should have exited, but did not");
-            Ok(())
-        };
-        until(END_MAX, look).await?;
+        while process.exists() && !self.has_successor(process) {
+            ensure!(Instant::now() < give_up, "node {id} should have exited within {END_MAX:?}, but did not");
+            was_reached |= peers.is_reached(id).await?;
+            sleep(LOOK_INTERVAL).await;
+        }
         if was_reached {
             aftermath.violations.broken(format!("node {id} was admitted with {}", Damage::of_round(self.step.round)));
         }

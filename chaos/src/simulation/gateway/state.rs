@@ -232,5 +232,9 @@ fn batch_message(sequence: u64, batch: &[SentReading]) -> connect_request::Messa
         observed_us: sent.observation.observed_us,
         value: Some(reading::Value::Number(sent.value)),
     };
-    connect_request::Message::Readings(ReadingBatch { sequence, readings: batch.iter().map(reading).collect() })
+    connect_request::Message::Readings(ReadingBatch {
+        sequence,
+        readings: batch.iter().map(reading).collect(),
+        ..Default::default()
+    })
 }

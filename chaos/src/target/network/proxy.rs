@@ -1,27 +1,21 @@
-//! A proxy between a client and a server. It forwards bytes in both directions, and can break, block or silence all
-//! connections.
+//! A port that leads to one server through a [`Network`] of its own, which can break, block or silence all connections.
 use std::io;
 use std::net::Ipv4Addr;
-use std::pin::pin;
 
-use tokio::io::copy_bidirectional;
-use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::watch;
+use tokio::net::TcpListener;
 use tokio::task::JoinSet;
+
+use super::{Caller, Condition, Impairment, Link, Network};
+use crate::stage::CutOff;
+
+/// The only node of a proxy's network. All callers are gateways.
+const SERVER: u64 = 1;
 
 /// Runs until it is dropped.
 pub(crate) struct Proxy {
     address: String,
-    /// Each value that is sent ends the forwarding on all connections.
-    mode: watch::Sender<Mode>,
+    network: Network,
     _task: JoinSet<()>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Mode {
-    Open,
-    Blocked,
-    Silent,
 }
 
 impl Proxy {
@@ -29,10 +23,10 @@ impl Proxy {
     pub(crate) async fn open(address: String) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let own = listener.local_addr()?.to_string();
-        let (mode, seen) = watch::channel(Mode::Open);
+        let network = Network::default();
         let mut task = JoinSet::new();
-        task.spawn(serve(listener, address, seen));
-        Ok(Self { address: own, mode, _task: task })
+        task.spawn(serve(listener, address, network.clone()));
+        Ok(Self { address: own, network, _task: task })
     }
 
     pub(crate) fn address(&self) -> &str {
@@ -41,56 +35,40 @@ impl Proxy {
 
     /// Breaks all connections; new ones are accepted.
     pub(crate) fn cut(&self) {
-        self.mode.send_replace(Mode::Open);
+        self.network.tasks.lock().abort_all();
+        self.network.conditions.send_replace(Vec::new());
     }
 
     /// Breaks all connections, and new ones until the next [`Self::cut`].
     pub(crate) fn block(&self) {
-        self.mode.send_replace(Mode::Blocked);
+        self.impair(Impairment::GatewaysOffline);
     }
 
     /// Keeps all connections open until the next [`Self::cut`], and forwards nothing, like a network that drops packets.
     pub(crate) fn silence(&self) {
-        self.mode.send_replace(Mode::Silent);
+        self.impair(Impairment::Partition(vec![SERVER], CutOff::Everybody));
+    }
+
+    fn impair(&self, impairment: Impairment) {
+        self.network.conditions.send_replace(vec![Condition::new(impairment)]);
     }
 }
 
-async fn serve(listener: TcpListener, address: String, mode: watch::Receiver<Mode>) {
-    let mut connections = JoinSet::new();
+async fn serve(listener: TcpListener, address: String, network: Network) {
     loop {
-        tokio::select! {
-            accepted = listener.accept() => {
-                let Ok((client, _)) = accepted else { continue };
-                connections.spawn(keep(client, address.clone(), mode.clone()));
-            }
-            Some(_ended) = connections.join_next() => {}
+        if let Ok((client, _)) = listener.accept().await
+            && client.set_nodelay(true).is_ok()
+        {
+            let link = Link { caller: Caller::Gateway, node: Some(SERVER), conditions: network.conditions.subscribe() };
+            network.spawn(link.carry(client, address.clone()));
         }
     }
-}
-
-async fn keep(client: TcpStream, address: String, mut mode: watch::Receiver<Mode>) {
-    // It owns the sockets, which so stay open while it is not polled.
-    let mut passing = pin!(pass(client, &address));
-    let is_open = *mode.borrow_and_update() == Mode::Open;
-    if is_open {
-        tokio::select! {
-            () = &mut passing => return,
-            _ = mode.changed() => {}
-        }
-    }
-    drop(mode.wait_for(|mode| *mode != Mode::Silent).await);
-}
-
-async fn pass(mut client: TcpStream, address: &str) {
-    // If the node is down, or either side closes its connection, the other connection is closed too.
-    let Ok(mut node) = TcpStream::connect(address).await else { return };
-    drop((client.set_nodelay(true), node.set_nodelay(true)));
-    drop(copy_bidirectional(&mut client, &mut node).await);
 }
 
 #[cfg(test)]
 mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpStream;
 
     use super::*;
 
@@ -105,7 +83,11 @@ mod tests {
             let mut heard = [0; 5];
             accepted.read_exact(&mut heard).await.unwrap();
             assert_eq!(&heard, b"hello");
+            proxy.silence();
+            client.write_all(b"lost").await.unwrap();
+            tokio::task::yield_now().await;
             proxy.cut();
+            assert!(matches!(accepted.read(&mut heard).await, Ok(0) | Err(_)), "what was held back never arrives");
             assert!(matches!(client.read(&mut heard).await, Ok(0) | Err(_)), "cut off");
         }
         proxy.block();

@@ -131,7 +131,11 @@ fn batch(sequence: u64, readings: u32) -> Bytes {
         let observed_us = now_us + i64::from(number);
         Reading { alias: 0, attribute: 1, observed_us, value: value.clone() }
     };
-    frame(Message::Readings(ReadingBatch { sequence, readings: (0..readings).map(reading).collect() }))
+    frame(Message::Readings(ReadingBatch {
+        sequence,
+        readings: (0..readings).map(reading).collect(),
+        ..Default::default()
+    }))
 }
 
 fn frame(message: Message) -> Bytes {

@@ -119,7 +119,7 @@ async fn on_streams(channel: &Channel) -> Vec<Answer> {
     };
     let batch = |sequence, readings| {
         let readings = vec![kvarter_api::v1::Reading::default(); readings];
-        connect_request::Message::Readings(ReadingBatch { sequence, readings })
+        connect_request::Message::Readings(ReadingBatch { sequence, readings, ..Default::default() })
     };
     let attach = |alias| {
         let devices = vec![Attachment { alias, device: "districts/a/devices/b".to_owned(), first: false }];
