@@ -1,6 +1,7 @@
 //! `kvarter restore`: fills the data directories of stopped nodes and the portal's store from a backup, or rehearses that
 //! in a development cluster. `kvarter_server::backup` does the work.
 
+mod founders;
 mod rehearsal;
 
 use std::io::Write as _;
@@ -180,9 +181,12 @@ impl RestoreArguments {
         let home = self.data.as_deref().map(|data| Home::open(data, &options)).transpose()?;
         let mut data_dirs: Vec<_> =
             home.iter().flat_map(|home| home.nodes().map(|node| home.node_data(node))).collect();
+        let mut remarks = Vec::new();
         for file in &self.config {
             let config = Config::load(Some(file), crate::server::environment());
-            data_dirs.push(config.with_context(|| file.display().to_string())?.data_dir);
+            let config = config.with_context(|| file.display().to_string())?;
+            remarks.push(founders::remarks(&config).await.join("\n"));
+            data_dirs.push(config.data_dir);
         }
         let store = self.portal_store.clone().or(home.as_ref().map(|home| home.portal_store().display().to_string()));
         data_dirs.iter().try_for_each(|data_dir| Recovery::check_node(data_dir, self.replace))?;
@@ -214,6 +218,8 @@ impl RestoreArguments {
             self.say(format_args!("filled the portal's store {store}"))?;
             filled.push(store.clone());
         }
+        remarks.dedup();
+        remarks.iter().try_for_each(|remark| self.say(remark))?;
         self.say_next_steps(recovery, store.as_deref())?;
         Ok(filled)
     }

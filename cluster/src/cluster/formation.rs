@@ -221,7 +221,12 @@ async fn identities(core: &Core) -> Vec<wire::Identity> {
                 }
                 Err(status) => {
                     if told.is_due(status.message()) {
-                        tracing::info!(%node, %status, "waiting for another node to form the cluster");
+                        tracing::info!(
+                            %node,
+                            %status,
+                            "waiting for another node to form the cluster: it must run, with the same `cluster.join` \
+                             and `cluster.initial` as this one"
+                        );
                     }
                     tokio::time::sleep(RETRY_INTERVAL).await;
                 }

@@ -21,8 +21,10 @@ use crate::wire::meta_change::Change;
 use crate::{NodeId, Ports, wire};
 
 /// Nodes that form a cluster. With more, forming would only take longer.
-const FOUNDERS: usize = 3;
+pub const FOUNDERS: usize = 3;
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+/// Nodes are started one after another, so a shorter wait for a founder is no fault.
+const FOUNDER_GRACE: Duration = Duration::from_secs(10);
 
 impl Who {
     /// The node's name; empty where it has an id instead.
@@ -97,7 +99,17 @@ async fn seek(peers: &Peers, config: &ClusterConfig, ports: &Ports) -> Result<(N
         }
         let reasons: Vec<_> = refusals.iter().map(|(address, why)| format!("{address}: {}", why.message())).collect();
         let reasons = reasons.join("; ");
-        if told.is_due(&reasons) {
+        let absent = absent_founders(founders, &refusals).join(", ");
+        if !absent.is_empty() && begun.elapsed() >= FOUNDER_GRACE {
+            if told.is_due(&absent) {
+                tracing::warn!(
+                    name = config.who.name(),
+                    reasons,
+                    "the cluster cannot form without {absent}: start each of them. If one no longer exists, give all \
+                     nodes the same `cluster.join` with the present servers, and restart them"
+                );
+            }
+        } else if told.is_due(&reasons) {
             tracing::info!(name = config.who.name(), reasons, "waiting for a cluster that admits this node");
         }
         tokio::time::sleep(RETRY_INTERVAL + RETRY_INTERVAL.mul_f64(fraction(ports.random.next_u64()))).await;
@@ -109,12 +121,26 @@ async fn seek(peers: &Peers, config: &ClusterConfig, ports: &Ports) -> Result<(N
 /// A founder that does not answer may be in a cluster. A node that is in a cluster but cannot admit others now proves
 /// that there is one.
 fn may_found(founders: &[String], refusals: &[(&String, Status)]) -> bool {
-    refusals.iter().all(|(address, status)| {
-        let is_alone = status.code() == Code::FailedPrecondition;
-        // A node that is no founder need not be up. Errors of the transport have a source.
-        let is_away = std::error::Error::source(status).is_some() || status.code() == Code::DeadlineExceeded;
-        is_alone || is_away && !founders.contains(address)
-    })
+    // A node that is no founder need not be up.
+    refusals.iter().all(|(address, status)| is_alone(status) || is_away(status) && !founders.contains(address))
+}
+
+/// The founders that do not answer. Empty if some node is in a cluster, since none has to be formed then.
+fn absent_founders<'a>(founders: &[String], refusals: &[(&'a String, Status)]) -> Vec<&'a str> {
+    if refusals.iter().any(|(_, status)| !is_alone(status) && !is_away(status)) {
+        return Vec::new();
+    }
+    let absent = refusals.iter().filter(|(address, status)| is_away(status) && founders.contains(address));
+    absent.map(|&(address, _)| address.as_str()).collect()
+}
+
+fn is_alone(refusal: &Status) -> bool {
+    refusal.code() == Code::FailedPrecondition
+}
+
+/// Errors of the transport have a source.
+fn is_away(refusal: &Status) -> bool {
+    std::error::Error::source(refusal).is_some() || refusal.code() == Code::DeadlineExceeded
 }
 
 /// Deletes all data that a directory has of a removed node, including votes, since the next node has another id.
@@ -184,5 +210,12 @@ mod tests {
             assert_eq!(may_found(&addresses[..3], &refusals), may, "{refusals:?}");
         }
         assert!(may_found(&addresses[..1], &[]), "a cluster of one");
+
+        let absent = |answers: [Status; 3]| {
+            let refusals: Vec<_> = addresses[1..].iter().zip(answers).collect();
+            absent_founders(&addresses[..3], &refusals).join(", ")
+        };
+        assert_eq!(absent([alone(), away(), away()]), "node-2:1");
+        assert_eq!(absent([busy(), away(), away()]), "");
     }
 }
