@@ -5,6 +5,7 @@
 
 mod directories;
 mod failover;
+mod metrics;
 mod probe;
 mod pulse;
 mod restarts;
@@ -24,6 +25,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::directories::DirectoryProbe;
 use self::failover::{Failover, HeldBy, PartCourse, PartState};
+use self::metrics::KeeperMetrics;
 use self::probe::StandbyProbe;
 use self::restarts::Restarts;
 use self::thread::PartThread;
@@ -73,6 +75,7 @@ pub(crate) struct Keeper {
     /// Earlier failures are not stored in the twin. `None` before the cluster has accepted a write.
     counted_from: Option<Instant>,
     is_leaving: bool,
+    metrics: KeeperMetrics,
     /// The next tick, and the call that has no answer yet.
     tasks: JoinSet<()>,
 }
@@ -107,6 +110,7 @@ impl Actor for KeeperActor {
         Ok(Keeper {
             lease,
             client: Arc::new(TwinClient::new(&part)),
+            metrics: KeeperMetrics::new(&part.settings.name),
             myself,
             part,
             slot,
@@ -184,6 +188,7 @@ impl Keeper {
         if self.intent(now) == Intent::Acquire && self.may_start(now) {
             self.start_thread(now);
         }
+        self.metrics.set_running(self.thread.is_some());
         let is_down = self.thread.is_none() && (self.restarts.has_failed(now) || self.slot.is_taken());
         let is_failing = is_down || self.failover.keeps_failing(now);
         if let Some(call) = self.lease.next_call(self.intent(now), is_failing, now, self.client.now_s()) {
@@ -297,6 +302,7 @@ impl Keeper {
         match PartThread::start(&self.part, &self.slot, self.lease.term_end()) {
             Ok(thread) => {
                 self.thread = Some(thread);
+                self.metrics.on_start();
                 self.log("started");
             }
             Err(error) => self.on_failure(&format!("{error:#}"), now),
@@ -328,6 +334,7 @@ impl Keeper {
         if self.access != Access::Refused && self.counted_from.is_some_and(|from| now >= from) {
             self.lease.on_failure(cause, self.client.now_s());
         }
+        self.metrics.on_failure();
         self.log(format_args!("failed: {cause}"));
     }
 

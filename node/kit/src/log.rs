@@ -8,12 +8,18 @@ thread_local! {
     static LABEL: RefCell<String> = const { RefCell::new(String::new()) };
 }
 
+/// Within a trace, the line ends with the ids of the current span.
 pub fn log(line: impl Display) {
+    // A connector goes on if nobody reads its log.
+    drop(std::io::stderr().write_all(format_line(&line.to_string()).as_bytes()));
+}
+
+fn format_line(text: &str) -> String {
     let label = label();
     let separator = if label.is_empty() { "" } else { ": " };
-    let line = format!("{label}{separator}{}\n", printable(&line.to_string(), usize::MAX));
-    // A connector goes on if nobody reads its log.
-    drop(std::io::stderr().write_all(line.as_bytes()));
+    let ids =
+        kvarter_trace::current_context().map(|ids| format!(" trace_id={} span_id={}", ids.trace_id(), ids.span_id()));
+    format!("{label}{separator}{}{}\n", printable(text, usize::MAX), ids.unwrap_or_default())
 }
 
 /// Begins each further line of this thread with `label`, since many parts share one log.
@@ -42,7 +48,17 @@ pub fn counted(count: impl Display, noun: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_trace::{Span, SpanKind};
+
     use super::*;
+
+    #[test]
+    fn a_line_within_a_trace_has_its_ids() {
+        assert_eq!(format_line("sent"), "sent\n");
+        let traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+        let _current = Span::entry("write", SpanKind::Client, traceparent).enter();
+        assert_eq!(format_line("sent"), "sent trace_id=0af7651916cd43dd8448eb211c80319c span_id=b7ad6b7169203331\n");
+    }
 
     #[test]
     fn foreign_text_cannot_control_a_terminal_or_exceed_its_limit() {

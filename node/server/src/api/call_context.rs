@@ -44,18 +44,11 @@ fn criticality(metadata: &HeaderMap) -> Option<Criticality> {
     }
 }
 
-/// The W3C `traceparent` of the request; empty when there is none or it is malformed.
+/// The W3C `traceparent` of the request, in version 00; empty when there is none or it is malformed.
 fn traceparent(metadata: &HeaderMap) -> String {
-    let value = metadata.get("traceparent").and_then(|value| value.to_str().ok()).unwrap_or_default();
-    if is_traceparent(value) { value.to_owned() } else { String::new() }
-}
-
-/// Version 00: `00-{32 hex}-{16 hex}-{2 hex}`, all lower case.
-fn is_traceparent(value: &str) -> bool {
-    let lengths = [2, 32, 16, 2];
-    let is_hex = |part: &str| part.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
-    let parts: Vec<_> = value.split('-').collect();
-    parts.len() == lengths.len() && parts.iter().zip(lengths).all(|(part, length)| part.len() == length && is_hex(part))
+    let context = metadata.get("traceparent").and_then(|value| kvarter_trace::parse_traceparent(value.to_str().ok()?));
+    // It may be stored, and a later version can be of any length.
+    context.map(|ids| format!("00-{}-{}-{:02x}", ids.trace_id(), ids.span_id(), ids.trace_flags())).unwrap_or_default()
 }
 
 /// The gRPC wire format: up to eight digits and a unit.
@@ -107,6 +100,8 @@ mod tests {
     fn only_a_well_formed_trace_context_is_passed_on() {
         let good = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
         assert_eq!(context(&request("traceparent", good), DEADLINE_DEFAULT).traceparent, good);
+        let later = "01-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01-more";
+        assert_eq!(context(&request("traceparent", later), DEADLINE_DEFAULT).traceparent, good);
         for bad in ["", "00-0AF7651916CD43DD8448EB211C80319C-b7ad6b7169203331-01", "00-1-2-01"] {
             assert_eq!(context(&request("traceparent", bad), DEADLINE_DEFAULT).traceparent, "");
         }

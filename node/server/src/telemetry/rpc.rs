@@ -2,7 +2,8 @@
 //!
 //! A call ends with its response's trailers, so the duration of a stream is its whole lifetime.
 
-use std::collections::HashMap;
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
 use std::time::Instant;
 
 use axum::Router;
@@ -14,24 +15,45 @@ use bytes::Bytes;
 use http::{HeaderMap, HeaderValue};
 use http_body_util::BodyExt;
 use hyper::body::Frame;
-use opentelemetry::KeyValue;
+use kvarter_trace::{Span, SpanKind, parse_traceparent};
+use opentelemetry::context::FutureExt as _;
 use opentelemetry::metrics::{Histogram, Meter};
-use opentelemetry::propagation::TextMapPropagator;
-use opentelemetry::trace::TraceContextExt;
-use opentelemetry_sdk::propagation::TraceContextPropagator;
+use opentelemetry::trace::{SpanContext, TraceContextExt as _};
+use opentelemetry::{Context, KeyValue};
+use prost::Message as _;
+use prost_types::FileDescriptorSet;
 use tonic::{Code, Status};
-use tracing::{Instrument, Span};
-use tracing_opentelemetry::OpenTelemetrySpanExt;
 
 /// Seconds: the convention's boundaries, and a lower one for calls that stay on the node.
 const BOUNDARIES: [f64; 15] = [0.001, 0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1.0, 2.5, 5.0, 7.5, 10.0];
 
 /// The convention's name for a method that the server does not know.
 const UNKNOWN_METHOD: &str = "_OTHER";
+const SYSTEM: &str = "grpc";
+/// W3C Trace Context allows dropping a longer `tracestate`.
+const TRACESTATE_BYTES_MAX: usize = 512;
+
+/// Names such as `kvarter.v1.TwinService/GetTwin`. Callers can invent any number of others, which must not become labels.
+static METHODS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
+    let sets = [
+        kvarter_api::FILE_DESCRIPTOR_SET,
+        tonic_health::pb::FILE_DESCRIPTOR_SET,
+        tonic_reflection::pb::v1::FILE_DESCRIPTOR_SET,
+    ];
+    let mut methods = BTreeSet::new();
+    for file in sets.into_iter().flat_map(|set| FileDescriptorSet::decode(set).expect("generated descriptors").file) {
+        for service in &file.service {
+            let prefix = format!("{}.{}", file.package(), service.name());
+            methods.extend(service.method.iter().map(|method| format!("{prefix}/{}", method.name())));
+        }
+    }
+    methods
+});
 
 #[derive(Clone)]
 pub(crate) struct CallMeter {
     duration: Histogram<f64>,
+    methods: &'static BTreeSet<String>,
 }
 
 impl CallMeter {
@@ -42,7 +64,7 @@ impl CallMeter {
             .with_description("Duration of a call, or lifetime of a stream")
             .with_boundaries(BOUNDARIES.to_vec())
             .build();
-        Self { duration }
+        Self { duration, methods: &METHODS }
     }
 
     /// Adds measurement to the services of `router`.
@@ -51,12 +73,19 @@ impl CallMeter {
     }
 
     async fn measure(self, mut request: Request, next: Next) -> Response {
-        let method = request.uri().path().trim_start_matches('/').to_owned();
-        let span = tracing::info_span!("rpc", otel.name = %method, otel.kind = "server", rpc.system.name = "grpc");
-        join_trace(&span, request.headers_mut());
-        let began = Instant::now();
-        let response = next.run(request).instrument(span.clone()).await;
-        let mut call = Answered { duration: self.duration, method, began, span, is_recorded: false };
+        let method = self.methods.get(request.uri().path().trim_start_matches('/'));
+        let method = method.map_or(UNKNOWN_METHOD, String::as_str);
+        let caller = caller_context(request.headers()).unwrap_or_default();
+        let span = start_span(method, &caller);
+        if span.is_sampled()
+            && let Ok(traceparent) = HeaderValue::try_from(span.traceparent())
+        {
+            request.headers_mut().insert("traceparent", traceparent);
+        }
+        // Log lines also have the caller's trace id if the call is not sampled.
+        let current = span.enter().map_or(caller, |_entered| Context::current());
+        let mut call = MeasuredCall { duration: self.duration, method, began: Instant::now(), span: Some(span) };
+        let response = next.run(request).with_context(current).await;
         // A call that fails before its first message has its status in the headers and no trailers.
         if let Some(status) = Status::from_header_map(response.headers()) {
             call.end(status.code());
@@ -71,53 +100,69 @@ impl CallMeter {
     }
 }
 
-/// Makes `span` a child of the caller's span, and passes it on as the parent in the same header.
-fn join_trace(span: &Span, headers: &mut HeaderMap) {
-    let propagator = TraceContextPropagator::new();
-    let field = |name: &str| Some((name.to_owned(), headers.get(name)?.to_str().ok()?.to_owned()));
-    let received: HashMap<String, String> = propagator.fields().filter_map(field).collect();
-    let parent = propagator.extract(&received);
-    if parent.span().span_context().is_valid() && span.set_parent(parent).is_err() {
-        tracing::debug!("spans are not exported");
+fn caller_context(headers: &HeaderMap) -> Option<Context> {
+    let text = |name: &str| headers.get(name)?.to_str().ok();
+    let ids = parse_traceparent(text("traceparent")?)?;
+    let state = text("tracestate").filter(|state| state.len() <= TRACESTATE_BYTES_MAX);
+    let state = state.and_then(|state| state.parse().ok()).unwrap_or_default();
+    let caller = SpanContext::new(ids.trace_id(), ids.span_id(), ids.trace_flags(), ids.is_remote(), state);
+    Some(Context::new().with_remote_span_context(caller))
+}
+
+fn start_span(method: &'static str, caller: &Context) -> Span {
+    // Health checks, reflection and unknown methods begin no trace.
+    if !method.starts_with("kvarter.") && !caller.span().span_context().is_sampled() {
+        return Span::default();
     }
-    let context = span.context();
-    if context.span().span_context().is_sampled() {
-        let mut passed_on = HashMap::<String, String>::new();
-        propagator.inject_context(&context, &mut passed_on);
-        headers.extend(HeaderMap::<HeaderValue>::try_from(&passed_on).unwrap_or_default());
-    }
+    let name = if method == UNKNOWN_METHOD { SYSTEM } else { method };
+    let span = Span::start(name, SpanKind::Server, caller);
+    span.set("rpc.system.name", SYSTEM);
+    span.set("rpc.method", method);
+    span
 }
 
 /// A call in progress. It is recorded once, at its trailers or when the caller disconnects before them.
-struct Answered {
+struct MeasuredCall {
     duration: Histogram<f64>,
-    method: String,
+    method: &'static str,
     began: Instant,
-    span: Span,
-    is_recorded: bool,
+    /// `None` once the call is recorded.
+    span: Option<Span>,
 }
 
-impl Answered {
+impl MeasuredCall {
     fn end(&mut self, code: Code) {
-        if std::mem::replace(&mut self.is_recorded, true) {
-            return;
+        let Some(span) = self.span.take() else { return };
+        span.set("rpc.response.status_code", code_name(code));
+        if is_server_error(code) {
+            span.fail(code_name(code));
         }
-        self.span.set_attribute("rpc.response.status_code", code_name(code));
-        // Callers can invent any number of methods; as labels they would be unbounded.
-        let method = if code == Code::Unimplemented { UNKNOWN_METHOD.to_owned() } else { self.method.clone() };
         let attributes = [
-            KeyValue::new("rpc.system.name", "grpc"),
-            KeyValue::new("rpc.method", method),
+            KeyValue::new("rpc.system.name", SYSTEM),
+            KeyValue::new("rpc.method", self.method),
             KeyValue::new("rpc.response.status_code", code_name(code)),
         ];
         self.duration.record(self.began.elapsed().as_secs_f64(), &attributes);
     }
 }
 
-impl Drop for Answered {
+impl Drop for MeasuredCall {
     fn drop(&mut self) {
         self.end(Code::Cancelled);
     }
+}
+
+/// By the conventions, other codes are errors only in the caller's span.
+fn is_server_error(code: Code) -> bool {
+    matches!(
+        code,
+        Code::Unknown
+            | Code::DeadlineExceeded
+            | Code::Unimplemented
+            | Code::Internal
+            | Code::Unavailable
+            | Code::DataLoss
+    )
 }
 
 /// The name that gRPC gives to a status code.

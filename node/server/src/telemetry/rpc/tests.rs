@@ -8,13 +8,13 @@ use tonic::codegen::Service;
 use super::*;
 
 /// The lines of the metrics page that count calls, after one call whose body is read to its end or dropped.
-async fn counted(answer: fn() -> http::Response<Body>, is_read: bool) -> String {
+async fn counted(method: &str, answer: fn() -> http::Response<Body>, is_read: bool) -> String {
     let registry = Registry::new();
     let reader = opentelemetry_prometheus::exporter().with_registry(registry.clone()).build().expect("built");
     let meters = SdkMeterProvider::builder().with_reader(reader).build();
     let answering = Router::new().fallback(move || async move { answer() });
     let mut service = CallMeter::new(&meters.meter("test")).around(answering);
-    let request = Request::builder().uri("/kvarter.v1.TwinService/GetTwin").body(Body::empty()).expect("a request");
+    let request = Request::builder().uri(format!("/{method}")).body(Body::empty()).expect("a request");
     let body = service.call(request).await.expect("infallible").into_body();
     if is_read {
         drop(body.collect().await);
@@ -37,14 +37,27 @@ fn with_trailers() -> http::Response<Body> {
 async fn a_call_is_recorded_once_with_its_method_and_status() {
     let method = "kvarter.v1.TwinService/GetTwin";
     for (line, method, code) in [
-        (counted(|| Status::not_found("no such twin").into_http(), true).await, method, "NOT_FOUND"),
-        (counted(with_trailers, true).await, method, "ABORTED"),
+        (counted(method, || Status::not_found("no such twin").into_http(), true).await, method, "NOT_FOUND"),
+        (counted(method, with_trailers, true).await, method, "ABORTED"),
         // The caller goes away.
-        (counted(with_trailers, false).await, method, "CANCELLED"),
+        (counted(method, with_trailers, false).await, method, "CANCELLED"),
         // Methods that do not exist share one label.
-        (counted(|| Status::unimplemented("").into_http(), true).await, "_OTHER", "UNIMPLEMENTED"),
+        (counted("a/B", || Status::unimplemented("").into_http(), true).await, "_OTHER", "UNIMPLEMENTED"),
+        (counted("a/B", || Status::unauthenticated("").into_http(), true).await, "_OTHER", "UNAUTHENTICATED"),
     ] {
         assert!(line.contains(&format!("rpc_method=\"{method}\"")), "{line}");
         assert!(line.contains(&format!("rpc_response_status_code=\"{code}\"")) && line.ends_with(" 1"), "{line}");
+    }
+}
+
+#[tokio::test]
+async fn the_handler_runs_in_the_callers_trace_whether_it_is_sampled_or_not() {
+    let handler = Router::new().fallback(async || kvarter_trace::current_traceparent());
+    let mut service = CallMeter::new(&SdkMeterProvider::default().meter("test")).around(handler);
+    for flags in ["00", "01"] {
+        let traceparent = format!("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-{flags}");
+        let request = Request::builder().uri("/kvarter.v1.TwinService/GetTwin").header("traceparent", &traceparent);
+        let response = service.call(request.body(Body::empty()).unwrap()).await.unwrap();
+        assert_eq!(response.into_body().collect().await.unwrap().to_bytes(), traceparent);
     }
 }
