@@ -1,14 +1,18 @@
 //! Metrics of the cluster and the city, computed when they are read: nothing is counted per reading here.
 //!
 //! A shard's metrics are replicated, so every replica's node reports the same values: take the maximum over nodes, not
-//! the sum. There is no label per device. Calls of the API are measured in [`crate::telemetry`].
+//! the sum. Only leaders report those of `town` and `commands`. There is no label per device.
+//! Calls of the API are measured in [`crate::telemetry`].
 
+mod commands;
 mod instruments;
 mod leader_changes;
 mod proposals;
+mod timing;
+mod town;
 
 use kvarter_actors::{City, Criticality, ShardCounters};
-use kvarter_cluster::{NodeId, ShardHandle, ShardId};
+use kvarter_cluster::{FailureDomain, NodeId, ShardHandle, ShardId};
 use opentelemetry::KeyValue;
 use opentelemetry::metrics::Meter;
 use tokio::sync::watch;
@@ -18,6 +22,7 @@ use crate::admin::Readiness;
 use crate::{backup, memory};
 
 pub(crate) use leader_changes::{LeaderChanges, count_leader_changes};
+pub(crate) use timing::with_empty_histograms;
 
 /// Reports the metrics of `city` and its cluster, as long as the meter's provider lives.
 /// `certificate_end` is in seconds since 1970, 0 while unknown.
@@ -31,15 +36,43 @@ pub(crate) fn observe(
     observe_node(&show, readiness);
     let description = "When the node's certificate expires, as seconds since 1970";
     show.seconds("kvarter.certificate.end", description, move |_| one(*certificate_end.borrow() as f64));
-    let description = "When the latest backup began, as seconds since 1970; 0 if none is recorded";
-    show.seconds("kvarter.backup.latest", description, |city| {
-        one(backup::latest::latest_us(&city.cluster().meta()).map_or(0.0, |latest_us| (latest_us / 1_000_000) as f64))
-    });
+    observe_backups(&show);
+    observe_clock(&show);
+    commands::observe(&show);
+    town::observe(&show);
     proposals::observe(&show);
     observe_requests(&show);
     observe_devices(&show);
     observe_shards(&show);
     observe_contents(&show);
+}
+
+fn observe_backups(show: &Instruments<'_>) {
+    let description = "When the latest backup began, as seconds since 1970; 0 if none is recorded";
+    show.seconds("kvarter.backup.latest", description, |city| {
+        one(backup::latest::latest_us(&city.cluster().meta()).map_or(0.0, |latest_us| (latest_us / 1_000_000) as f64))
+    });
+    show.gauge("kvarter.backup.failed", "1 if the last attempt at a backup has failed", |city| {
+        one(u64::from(backup::latest::failed_us(&city.cluster().meta()).is_some()))
+    });
+    show.gauge("kvarter.backup.partial", "1 if the latest backup lacks parts of the town", |city| {
+        one(u64::from(!backup::latest::missing_parts(&city.cluster().meta()).is_empty()))
+    });
+}
+
+fn observe_clock(show: &Instruments<'_>) {
+    show.seconds("kvarter.clock.time", "The cluster time, as seconds since 1970", |city| {
+        one(city.cluster().ports().clock.now().0 as f64 / 1e6)
+    });
+    show.seconds("kvarter.clock.offset", "How far this node's clock is ahead of the cluster time", |city| {
+        let offset_us = city.cluster().clock_offset_us(city.cluster().node());
+        offset_us.map_or_else(Vec::new, |offset_us| one(offset_us as f64 / 1e6))
+    });
+    let description = "0 while no time has a majority of the clocks, or a jump of the clocks is not confirmed";
+    show.gauge("kvarter.clock.trusted", description, |city| {
+        let calendar = city.cluster().calendar();
+        one(u64::from(!calendar.is_split() && calendar.jump().is_none()))
+    });
 }
 
 fn observe_node(show: &Instruments<'_>, readiness: watch::Receiver<Readiness>) {
@@ -104,8 +137,23 @@ fn observe_shards(show: &Instruments<'_>) {
     show.gauge("kvarter.shard.has_leader", description, |city| {
         let cluster = city.cluster();
         let is_led = |id| cluster.leader(id).is_some() && cluster.stopped_for(id).is_none();
-        let all = std::iter::once(ShardId::META).chain(cluster.meta().shards.keys().copied().collect::<Vec<_>>());
-        all.map(|id| (vec![shard(id)], u64::from(is_led(id)))).collect()
+        by_any_shard(city, |id| Some(u64::from(is_led(id))))
+    });
+    let description = "1 while one `machine` or one `zone` holds a majority of the shard's replicas";
+    show.gauge("kvarter.shard.concentrated", description, |city| {
+        let meta = city.cluster().meta();
+        let mut samples = Vec::new();
+        for (labels, found) in by_any_shard(city, |id| Some(meta.concentration(id))) {
+            let found = found.map(|domain| match domain {
+                FailureDomain::Machine(_) => "machine",
+                FailureDomain::Zone(_) => "zone",
+            });
+            for domain in ["machine", "zone"] {
+                let labels = [&labels[..], &[KeyValue::new("domain", domain)]].concat();
+                samples.push((labels, u64::from(found == Some(domain))));
+            }
+        }
+        samples
     });
     let description = "1 while this node leads the shard and serves its writes";
     show.gauge("kvarter.shard.is_leader", description, |city| {
@@ -160,6 +208,13 @@ fn by_peer<N>(city: &City, figure: impl Fn(NodeId) -> Option<N>) -> Vec<Sample<N
     let meta = city.cluster().meta();
     let peers = meta.nodes.keys().copied().filter(|id| *id != city.cluster().node());
     peers.filter_map(|id| Some((vec![KeyValue::new("peer", id.to_string())], figure(id)?))).collect()
+}
+
+/// A value for each shard that has one, wherever its replicas are, and for the meta group.
+fn by_any_shard<N>(city: &City, figure: impl Fn(ShardId) -> Option<N>) -> Vec<Sample<N>> {
+    let meta = city.cluster().meta();
+    let all = std::iter::once(ShardId::META).chain(meta.shards.keys().copied());
+    all.filter_map(|id| Some((vec![shard(id)], figure(id)?))).collect()
 }
 
 /// A value for each local replica that has one.

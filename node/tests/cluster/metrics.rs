@@ -58,6 +58,9 @@ async fn the_metrics_page_tells_how_proposals_syncs_and_peers_fare() {
         committed += all("kvarter_proposal_duration_seconds_count", "outcome=\"committed\"").iter().sum::<f64>();
         assert_eq!(all("kvarter_proposals_pending", "").len(), 1, "{page}");
         assert_eq!(all("kvarter_requests_refused_total", "criticality=\"low\""), [0.0], "{page}");
+        assert_eq!(all("kvarter_command_duration_seconds_count", "state=\"expired\""), [0.0], "{page}");
+        assert_eq!(all("kvarter_receivers", "state=\"unserved\""), [0.0], "{page}");
+        assert_eq!(all("kvarter_clock_offset_seconds", "").len(), 1, "{page}");
         let leaders = all("kvarter_shard_has_leader", "shard=");
         assert!(leaders.len() == 5 && leaders.iter().all(|has| *has == 1.0), "{leaders:?}");
         assert!(all("kvarter_shard_leader_changes_total", "shard=").iter().sum::<f64>() > 0.0, "{page}");
@@ -65,14 +68,14 @@ async fn the_metrics_page_tells_how_proposals_syncs_and_peers_fare() {
         assert!(all("raft_engine_sync_log_duration_seconds_count", "")[0] > 0.0, "{page}");
         assert_the_manual_lists(&page);
     }
-    for (file, names_min) in [("alerts.yaml", 6), ("backup-alert.yaml", 1), ("dashboard.yaml", 6)] {
-        let text = std::fs::read_to_string(format!("../deploy/chart/files/{file}")).unwrap();
-        let words = text.split(|character: char| !character.is_ascii_lowercase() && character != '_');
-        let names: Vec<_> = words.filter(|word| word.starts_with("kvarter_") || word.starts_with("process_")).collect();
-        let page = page(fleet.admin(NODES[0])).await;
-        let missing: Vec<_> = names.iter().filter(|name| !page.contains(&format!("\n{name}"))).collect();
-        assert!(names.len() >= names_min && missing.is_empty(), "{file} asks for {missing:?}");
-    }
+    let observed = async || {
+        let mut shards = 0.0;
+        for node in NODES {
+            shards += samples(&page(fleet.admin(node)).await, "kvarter_shard_observed", "").iter().sum::<f64>();
+        }
+        (shards == 4.0).then_some(())
+    };
+    fleet.eventually("one node reports the twins of each shard", observed).await;
     // Each of the four shards began a leadership, and accepted readings or registrations.
     assert!(committed >= 8.0, "{committed}");
 }

@@ -55,6 +55,7 @@ pub(crate) async fn count_leader_changes(meter: Meter, city: City, latest: Leade
             placed = replicas.next() => {
                 let Some(placed) = placed else { return };
                 leaders.retain(|id, _| placed.contains_key(id));
+                placed.keys().for_each(|id| changes.add(0, &[super::shard(*id)]));
                 let seen = placed.iter().map(|(id, replica)| (*id, WatchStream::new(replica.leadership())));
                 leaderships = seen.collect();
             }

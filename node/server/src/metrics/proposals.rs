@@ -2,27 +2,28 @@
 //! shards of a node together.
 
 use kvarter_actors::ProposalOutcome;
-use opentelemetry::KeyValue;
 
 use super::instruments::Instruments;
+use super::timing::Timing;
 
 /// Seconds, from a sync on a good disk to the time after which an outcome is unknown.
 const BOUNDARIES: [f64; 14] =
     [0.0005, 0.001, 0.002, 0.004, 0.008, 0.016, 0.032, 0.064, 0.128, 0.256, 0.512, 1.0, 2.0, 4.0];
 
+pub(super) const DURATION: Timing = Timing {
+    name: "kvarter.proposal.duration",
+    description: "Time from proposing an entry until it is committed and applied on this node, or fails",
+    boundaries_s: &BOUNDARIES,
+    label: "outcome",
+    values: &["committed", "not_leader", "unknown"],
+};
+
 pub(super) fn observe(show: &Instruments<'_>) {
     let Instruments { meter, city } = show;
     let description = "Entries that this node proposed and whose outcome is pending";
     show.gauge("kvarter.proposals.pending", description, |city| super::one(city.proposals_pending() as u64));
-    let duration = meter
-        .f64_histogram("kvarter.proposal.duration")
-        .with_unit("s")
-        .with_description("Time from proposing an entry until it is committed and applied on this node, or fails")
-        .with_boundaries(BOUNDARIES.to_vec())
-        .build();
-    city.observe_proposals(move |end| {
-        duration.record(end.took.as_secs_f64(), &[KeyValue::new("outcome", name(end.outcome))]);
-    });
+    let record = DURATION.recorder(meter);
+    city.observe_proposals(move |end| record(end.took, name(end.outcome)));
     let synced = meter
         .f64_histogram("kvarter.log.sync.duration")
         .with_unit("s")

@@ -13,12 +13,16 @@ Each node serves these metrics in Prometheus format at `/metrics` of [its admin 
 once it has a value. The page also has the metrics of the log store, whose names start with `raft_engine_`.
 
 The counts of a shard's devices, readings and commands are replicated, so each replica reports the same values. Take the maximum over the
-nodes, not the sum. What services achieve is not here: those metrics are attributes of [the services](../services/README.md).
+nodes, not the sum. Parts, receivers, services, alarms and the duration of commands are reported by each shard's leader, so take their sum.
+[Monitoring](../guide/monitoring.md) has alerts and a dashboard.
+
+What services achieve is not here: those metrics are attributes of [the services](../services/README.md).
 
 ";
 
 /// The calls that create an instrument, each with its type and its unit, unless `with_unit` names that.
-const CONSTRUCTORS: [(&str, &str, &str); 8] = [
+const CONSTRUCTORS: [(&str, &str, &str); 9] = [
+    ("= Timing {\n    name:", "histogram", "s"),
     ("show.gauge(", "gauge", ""),
     ("show.bytes(", "gauge", "By"),
     ("show.seconds(", "gauge", "s"),
@@ -69,7 +73,7 @@ fn instruments(source: &str) -> Vec<[String; 5]> {
 fn description<'a>(before: &'a str, usage: &'a str) -> &'a str {
     let after_name = usage.splitn(3, '"').nth(2).unwrap();
     let argument = usage.split_once(".with_description(").map_or(after_name, |(_, rest)| rest);
-    if argument.trim_start_matches([',', ' ', '\n']).starts_with('"') {
+    if argument.trim_start_matches([',', ' ', '\n']).trim_start_matches("description: ").starts_with('"') {
         first_text(argument)
     } else {
         first_text(before.rsplit_once("let description =").unwrap().1)
@@ -77,10 +81,13 @@ fn description<'a>(before: &'a str, usage: &'a str) -> &'a str {
 }
 
 fn labels(usage: &str) -> BTreeSet<String> {
-    let named = ["KeyValue::new(", "by_label(city, "].into_iter().flat_map(|call| usage.split(call).skip(1));
+    let named =
+        ["KeyValue::new(", "by_label(city, ", " label: "].into_iter().flat_map(|call| usage.split(call).skip(1));
     let named = named.filter(|rest| rest.starts_with('"')).map(first_text);
     let implied = LABELLERS.into_iter().filter(|(call, _)| usage.contains(call)).map(|(_, label)| label);
-    named.chain(implied).map(|label| label.replace('.', "_")).collect()
+    let lists = usage.split("by_name([").skip(1).map(|rest| rest.split_once(']').unwrap().0);
+    let listed = lists.flat_map(|list| list.split(',').map(first_text));
+    named.chain(listed).chain(implied).map(|label| label.replace('.', "_")).collect()
 }
 
 fn prometheus_name(name: &str, kind: &str, unit: &str) -> String {

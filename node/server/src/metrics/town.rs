@@ -1,0 +1,132 @@
+//! Parts, receivers, services and alarms, from the twins of the shards that this node leads.
+//!
+//! Nodes report them, since a dead part cannot. A leader that has lost its quorum reports nothing instead of old values,
+//! and `kvarter.shard.observed` tells that apart from a town without faults.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use kvarter_actors::{City, CountsByName, TownHealth};
+use kvarter_cluster::{ShardHandle, ShardId};
+use opentelemetry::KeyValue;
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+use super::by_any_shard;
+use super::instruments::{Instruments, Sample};
+
+/// With six states each, this stays below the 2,000 series that OpenTelemetry's SDK keeps of a metric.
+const NAMES_MAX: usize = 300;
+/// Stands for all further names.
+const OTHER: &str = "_OTHER";
+
+/// The instruments of one scrape share a census, and frequent scrapes add no work.
+const CENSUS_AGE_MAX: Duration = Duration::from_secs(1);
+/// Well below the time after which a part without renewals counts as down.
+const STALENESS_MAX: Duration = Duration::from_secs(10);
+
+struct Census {
+    taken: Instant,
+    shards: BTreeSet<ShardId>,
+    health: TownHealth,
+}
+
+impl Census {
+    fn take(city: &City) -> Self {
+        let cluster = city.cluster();
+        let replicas = cluster.shards().borrow().clone();
+        let led = replicas.iter().filter(|(_, replica)| is_current_leader(replica));
+        let views: BTreeMap<_, _> = led.filter_map(|(id, _)| Some((*id, city.view(*id)?))).collect();
+        let catalog = city.catalog().borrow().clone();
+        let now = cluster.ports().clock.now();
+        let mut health = TownHealth::default();
+        for (district, id) in &cluster.meta().districts {
+            if let Some(view) = views.get(id) {
+                health.add(&view.state, district, &catalog, now);
+            }
+        }
+        Self { taken: Instant::now(), shards: views.into_keys().collect(), health }
+    }
+}
+
+fn is_current_leader(replica: &ShardHandle) -> bool {
+    let is_ready = replica.leadership().borrow().is_ready;
+    is_ready && replica.staleness().is_some_and(|staleness| staleness <= STALENESS_MAX)
+}
+
+/// The samples with the two `labels`. Names beyond the limit are added up as [`OTHER`].
+fn by_name(labels: [&'static str; 2], counts: &CountsByName) -> Vec<Sample<u64>> {
+    let mut sums: BTreeMap<[&str; 2], u64> = BTreeMap::new();
+    for (index, (name, states)) in counts.iter().enumerate() {
+        let name = if index < NAMES_MAX { name } else { OTHER };
+        for (state, count) in states {
+            let sum = sums.entry([name, state]).or_default();
+            *sum = sum.saturating_add(*count);
+        }
+    }
+    let label = |(key, value): (&'static str, &str)| KeyValue::new(key, value.to_owned());
+    sums.into_iter().map(|(values, sum)| (labels.into_iter().zip(values).map(label).collect(), sum)).collect()
+}
+
+pub(super) fn observe(show: &Instruments<'_>) {
+    let latest = Arc::new(Mutex::new(None::<Census>));
+    let counted = |read: fn(&City, &Census) -> Vec<Sample<u64>>| {
+        let latest = Arc::clone(&latest);
+        move |city: &City| {
+            let mut latest = latest.lock();
+            latest.take_if(|census| census.taken.elapsed() > CENSUS_AGE_MAX);
+            read(city, latest.get_or_insert_with(|| Census::take(city)))
+        }
+    };
+    let description = "1 while this node reports the parts, receivers, services and alarms of the shard";
+    show.gauge(
+        "kvarter.shard.observed",
+        description,
+        counted(|city, census| {
+            by_any_shard(city, |id| (id != ShardId::META).then(|| u64::from(census.shards.contains(&id))))
+        }),
+    );
+    let description = "1 for the state of each part of the edge: `running`, `failing` or `down`";
+    show.gauge("kvarter.parts", description, counted(|_, census| by_name(["part", "state"], &census.health.parts)));
+    let description = "Receivers of notifications: `served`, `failing`, or `unserved` by any notifier for a minute";
+    show.gauge(
+        "kvarter.receivers",
+        description,
+        counted(|_, census| {
+            let count = |state| census.health.receivers.get(state).copied().unwrap_or(0);
+            TownHealth::RECEIVER_STATES.map(|state| (vec![KeyValue::new("state", state)], count(state))).to_vec()
+        }),
+    );
+    let description = "Services: `running`, `problem`, `failed`, `stopped` for a minute, `waiting` to start, or `off`";
+    show.gauge(
+        "kvarter.services",
+        description,
+        counted(|_, census| by_name(["service", "state"], &census.health.services)),
+    );
+    let description = "Active alarms that are not shelved";
+    show.gauge(
+        "kvarter.alarms.active",
+        description,
+        counted(|_, census| by_name(["rule", "severity"], &census.health.alarms)),
+    );
+    let description = "Members of active alarms that are not shelved, such as the devices behind a silent gateway";
+    show.gauge(
+        "kvarter.alarms.members",
+        description,
+        counted(|_, census| by_name(["rule", "severity"], &census.health.alarm_members)),
+    );
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_beyond_the_limit_are_still_counted() {
+        let counts = (0..NAMES_MAX + 5).map(|index| (format!("part-{index}"), [("down".to_owned(), 1)].into()));
+        let samples = by_name(["part", "state"], &counts.collect());
+        assert_eq!(samples.len(), NAMES_MAX + 1);
+        assert!(samples.contains(&(vec![KeyValue::new("part", OTHER), KeyValue::new("state", "down")], 5)));
+    }
+}
