@@ -13,7 +13,7 @@ use anyhow::Context;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use kvarter_languages::Source;
 
-use crate::{backup, certs, dev, doctor, edge, kubernetes, languages, packaging, restore, server, setup};
+use crate::{backup, certs, dev, doctor, edge, kubernetes, languages, packaging, restore, server, servers, setup};
 pub use groups::COMMAND_GROUPS;
 
 pub(crate) const LOCALES: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/files.rs"));
@@ -68,6 +68,9 @@ enum Subject {
     Other(Box<kvarter_cli::Command>),
     /// Write all files that a new town needs on its servers
     Setup(Box<setup::SetupArguments>),
+    /// Add, replace or retire a server in the files of a town
+    #[command(subcommand, after_help = servers::HELP)]
+    Server(servers::ServerCommand),
     /// Make certificates and settings for servers and clients
     Certs(certs::CertsArguments),
     /// Make certificates and look up zones, for the pods of the Helm chart
@@ -131,6 +134,7 @@ fn dispatch(subject: Subject) -> anyhow::Result<ExitCode> {
         Subject::CheckBackup(arguments) => arguments.run(),
         Subject::Other(command) => command.run(&languages),
         Subject::Setup(arguments) => arguments.run(&languages),
+        Subject::Server(command) => command.run(),
         Subject::Certs(arguments) => arguments.run(),
         Subject::Kubernetes(command) => command.run(),
         Subject::ReadList => kvarter_import::devices::read_list(),

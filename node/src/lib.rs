@@ -14,6 +14,7 @@ mod languages;
 mod packaging;
 mod restore;
 mod server;
+mod servers;
 mod setup;
 
 pub use arguments::{COMMAND_GROUPS, command, run};

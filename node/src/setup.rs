@@ -1,10 +1,10 @@
 //! `kvarter setup`: all files that a new town needs on its servers, in one directory.
 //!
 //! `town` checks the options, and `texts` words the files. Certificates and `node.toml` are those of `kvarter certs`.
-//! Deliberately not here: renewals, and any change of a file that exists.
+//! Deliberately not here: renewals. Files that exist change only where they name servers, which `crate::servers` does.
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod texts;
 mod town;
 
@@ -22,10 +22,11 @@ use kvarter_server::Config;
 use self::town::Town;
 use crate::certificates::{AUTHORITY, Holder, Renewal};
 use crate::certs::{self, DAYS_DEFAULT, Directory, TRUSTED_BY_EDGE, parse_node};
+use crate::servers::{Change, NamedHosts, Roster};
 
 /// The only admin of a new town.
 const OPERATOR: &str = "operator";
-const EDGE_FILE: &str = "edge/edge.toml";
+pub(crate) const EDGE_FILE: &str = "edge/edge.toml";
 /// The town's own texts, if it has any.
 const LANGUAGES_DIR: &str = "languages";
 /// One for each sort of part, and the one that encrypts backups.
@@ -39,7 +40,8 @@ Examples:
   kvarter setup city --server kv1=10.0.0.11 kv2=10.0.0.12 kv3=10.0.0.13 --town Lund \\
     --time-zone Europe/Stockholm --language en --currency SEK --rate 11.2 --backups s3://lund/kvarter
 
-It prints the commands that start the town. Repeating it adds only what is missing, such as a further server. DIR has:
+It prints the commands that start the town. Repeating it adds what is missing. With other servers, it adds and \
+retires them as `kvarter server` does. DIR has:
   README.txt         what each file is, and how to change the town
   nodes/NAME         for that server, as /etc/kvarter: certificate, key, node.toml, and a link to the next directory
   edge               for all servers: edge.toml with the notifier and an encrypted backup, and their keys
@@ -54,7 +56,7 @@ pub(crate) struct SetupArguments {
     /// The servers, at least three, each with the host names and addresses by which others reach it. Without NAME, one
     /// is named after its first host
     #[arg(long = "server", value_name = "[NAME=]HOST[,HOST…]", required = true, num_args = 1.., value_parser = parse_node)]
-    servers: Vec<(String, Vec<String>)>,
+    servers: Vec<NamedHosts>,
     /// Name of the town, for the page, the portal and reports
     #[arg(long, value_name = "NAME")]
     town: String,
@@ -97,6 +99,14 @@ impl SetupArguments {
             self.dir.display()
         );
 
+        let had_servers = holders.keys().any(|role| role.starts_with("nodes/"));
+        let mut changes = Vec::new();
+        if had_servers {
+            store.add_settings(&holders, &town.node_settings())?;
+            changes = Change::to(&Roster::read(&self.dir)?, &self.servers)?.write()?;
+            holders = store.holders(DAYS_DEFAULT)?;
+        }
+        let missing = self.missing_certificates(&holders)?;
         if !missing.is_empty() {
             store.keep(missing.clone(), Renewal::default())?;
             holders.extend(missing);
@@ -109,6 +119,8 @@ impl SetupArguments {
         std::fs::create_dir_all(&secrets).with_context(|| secrets.display().to_string())?;
         if is_new {
             KEYS.iter().try_for_each(|name| create_key(&secrets, name).map(drop))?;
+        } else if !had_servers {
+            Change::new(&Roster::read(&self.dir)?).adopt_edge()?;
         }
         let trusted = self.dir.join("clients").join(OPERATOR).join("ca.pem");
         store.add(TRUSTED_BY_EDGE, || Ok(std::fs::read_to_string(&trusted)?))?;
@@ -124,9 +136,12 @@ impl SetupArguments {
             remarks.extend(remark_on_kept(&of_server.join("node.toml"), &town));
         }
         if !is_new {
-            remarks.push(format!("kept {} and its keys as they are", self.dir.join(EDGE_FILE).display()));
+            remarks.push(format!("kept the parts in {}, and their keys", self.dir.join(EDGE_FILE).display()));
         }
-        remarks.push(texts::next_steps(&town, &std::path::absolute(&self.dir)?, has_own_texts));
+        if is_new || changes.is_empty() {
+            remarks.push(texts::next_steps(&town, &std::path::absolute(&self.dir)?, has_own_texts));
+        }
+        remarks.extend(changes);
         Ok(remarks.join("\n"))
     }
 
@@ -138,7 +153,7 @@ impl SetupArguments {
             if let Some(known) = held.get(&role) {
                 ensure!(
                     known.hosts == holder.hosts,
-                    "{} has a certificate for other hosts: name those, or replace it with `kvarter certs`",
+                    "{} has a certificate for other hosts: name those, or change them with `kvarter server replace`",
                     self.dir.join(&role).display()
                 );
             } else {

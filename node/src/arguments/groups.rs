@@ -10,7 +10,7 @@ pub const COMMAND_GROUPS: &[(&str, &[&str])] = &[
     ("Run city services", &["service", "trial", "report", "alarm", "incident", "tour", "link"]),
     ("Serve citizens", &["portal", "inbox", "vote", "data"]),
     ("Manage access", &["login", "logout", "whoami", "role", "client", "audit", "erase"]),
-    ("Install and configure", &["setup", "certs", "kubernetes", "config", "languages", "completions"]),
+    ("Install and configure", &["setup", "server", "certs", "kubernetes", "config", "languages", "completions"]),
     ("Operate the cluster", &["node", "edge", "cluster", "health", "doctor", "debug"]),
     ("Back up and restore", &["backup", "check-backup", "restore"]),
 ];

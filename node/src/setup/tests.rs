@@ -25,7 +25,7 @@ struct Line {
 }
 
 /// With [`OPTIONS`], except for those in `changed`.
-fn set_up(dir: &Path, changed: &[(&str, &str)]) -> anyhow::Result<String> {
+pub(crate) fn set_up(dir: &Path, changed: &[(&str, &str)]) -> anyhow::Result<String> {
     let options: BTreeMap<&str, &str> = OPTIONS.iter().chain(changed).copied().collect();
     let mut words = vec!["setup", dir.to_str().unwrap()];
     for (option, value) in options {
@@ -40,7 +40,7 @@ fn source() -> Source {
 }
 
 /// The content of all files below `dir`, without those behind links.
-fn files(dir: &Path) -> BTreeMap<PathBuf, String> {
+pub(crate) fn files(dir: &Path) -> BTreeMap<PathBuf, String> {
     let mut all = BTreeMap::new();
     for entry in std::fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
@@ -53,7 +53,7 @@ fn files(dir: &Path) -> BTreeMap<PathBuf, String> {
     all
 }
 
-fn settings(dir: &Path, server: &str) -> Config {
+pub(crate) fn settings(dir: &Path, server: &str) -> Config {
     Config::load(Some(dir.join("nodes").join(server).join("node.toml").as_path()), std::iter::empty()).unwrap()
 }
 
@@ -144,7 +144,7 @@ fn a_wrong_option_is_explained_before_anything_is_written() {
 }
 
 #[test]
-fn repeating_it_adds_a_server_and_replaces_no_file() {
+fn repeating_it_adds_a_server_and_changes_nothing_else() {
     let dir = tempfile::tempdir().unwrap();
     let dir = dir.path();
     set_up(dir, &[]).unwrap();
@@ -157,9 +157,12 @@ fn repeating_it_adds_a_server_and_replaces_no_file() {
     let said = set_up(dir, &[servers, ("--town", "Odense")]).unwrap();
     let mut after = files(dir);
     after.retain(|path, _| !path.starts_with(dir.join("nodes/kv4")));
+    for text in after.values_mut() {
+        *text = text.replace(", \"kv4.example:7400\"", "").replace(", \"kv4.example:7401\"", "");
+    }
     assert_eq!(after, before);
-    assert_eq!(settings(dir, "kv4").cluster.join.len(), 4);
-    assert!(said.contains("kv1/node.toml, although") && !said.contains("kv4/node.toml"), "{said}");
+    assert_eq!(settings(dir, "kv1").cluster.join.len(), 4);
+    assert!(said.contains("kv1/node.toml, although"), "{said}");
 
     let moved = set_up(dir, &[("--server", "kv1.example kv2.example kv3=10.0.0.9")]).unwrap_err();
     assert!(moved.to_string().contains("other hosts"), "{moved}");

@@ -25,24 +25,16 @@ pub(super) fn edge_file(town: &Town) -> String {
 }
 
 pub(super) fn readme(town: &Town, has_own_texts: bool) -> String {
-    let servers: Vec<String> = town.servers.iter().map(|(name, host)| format!("{name} ({host})")).collect();
-    let update = for_each_server(town, |_name, host| {
-        format!("scp -r edge {} && ssh root@{host} \"$reload\" || echo 'FAILED on {host}'", destination(host))
-    });
-    let (name, host) = &town.servers[0];
     let variables = if town.has_backups_in_directory() { "" } else { "set -a; . /etc/kvarter/edge/secrets/edge.env; " };
-    let check = format!("ssh root@{host} '{variables}kvarter edge check --server {name}'");
     format!(
         include_str!("README.txt"),
         title = town.title,
-        servers = servers.join(", "),
         time_zone = town.time_zone,
         language = town.language,
         currency = town.currency,
         place = town.backups,
         export = export("\"$PWD\"", has_own_texts),
-        update = update,
-        check = check,
+        variables = variables,
     )
 }
 

@@ -1,6 +1,5 @@
 //! The options of `kvarter setup`, checked and in their standard spelling. Pure.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
@@ -12,9 +11,8 @@ use kvarter_server::config::{CitySettings, settings_of_server};
 use toml::Value;
 
 use super::{LANGUAGES_DIR, OPERATOR, SetupArguments};
+use crate::servers::{NamedHosts, check_servers};
 
-/// With fewer, the cluster stops when one is lost.
-const SERVERS_MIN: usize = 3;
 const OBJECT_STORES: [&str; 3] = ["s3", "az", "gs"];
 /// The unit `kvarter-edge` can write below these.
 const WRITABLE: [&str; 2] = ["/srv", "/mnt"];
@@ -87,15 +85,9 @@ impl Town {
     }
 }
 
-fn servers(given: &[(String, Vec<String>)]) -> anyhow::Result<Vec<(String, String)>> {
+fn servers(given: &[NamedHosts]) -> anyhow::Result<Vec<(String, String)>> {
     let servers: Vec<_> = given.iter().map(|(name, hosts)| (name.clone(), hosts[0].clone())).collect();
-    let mut names = BTreeSet::new();
-    let mut hosts = BTreeSet::new();
-    for (name, host) in &servers {
-        ensure!(hosts.insert(host.to_lowercase()), "{host} is there twice");
-        ensure!(names.insert(name.to_lowercase()), "two servers are called {name}: name one, as in NAME={host}");
-    }
-    ensure!(servers.len() >= SERVERS_MIN, "name at least {SERVERS_MIN} servers, so that the town survives a loss");
+    check_servers(&servers)?;
     Ok(servers)
 }
 
