@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError};
+use std::sync::{Arc, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -22,7 +22,7 @@ use tokio_util::task::TaskTracker;
 use crate::alarms::Alarms;
 use crate::explainer::Explainer;
 use crate::message::{self, Failure, FailureReason};
-use crate::shard::{NodeCounters, ProposalEnd, Proposals, Refusals, tick_period};
+use crate::shard::{CommandEnd, CommandObserver, NodeCounters, ProposalEnd, Proposals, Refusals, tick_period};
 use crate::supervision::ActorStatus;
 use crate::version::CONNECTIONS_VERSION;
 use crate::{Catalog, ConnectionNumber, Criticality, DeviceNumber, Kind, Limits, ShardCounters, ShardState, StreamId};
@@ -115,6 +115,7 @@ pub(crate) struct Inner {
     pub(crate) room: Arc<Semaphore>,
     pub(crate) counters: NodeCounters,
     pub(crate) proposals: Arc<Proposals>,
+    pub(crate) command_observer: OnceLock<CommandObserver>,
     refused: Refusals,
     forwarded: AtomicU64,
     is_memory_short: AtomicBool,
@@ -164,6 +165,7 @@ impl City {
             room: Arc::new(Semaphore::new(room)),
             counters: NodeCounters::default(),
             proposals: Arc::default(),
+            command_observer: OnceLock::new(),
             refused: Refusals::default(),
             forwarded: AtomicU64::new(0),
             is_memory_short: AtomicBool::new(false),
@@ -402,6 +404,13 @@ impl City {
     pub fn observe_proposals(&self, observer: impl Fn(ProposalEnd) + Send + Sync + 'static) {
         if !self.inner.proposals.observe(Box::new(observer)) {
             tracing::warn!("the proposals were observed already");
+        }
+    }
+
+    /// The same for each command that ends in a shard that this node leads, except in drill districts.
+    pub fn observe_commands(&self, observer: impl Fn(CommandEnd) + Send + Sync + 'static) {
+        if self.inner.command_observer.set(Box::new(observer)).is_err() {
+            tracing::warn!("the commands were observed already");
         }
     }
 

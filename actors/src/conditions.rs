@@ -6,6 +6,7 @@
 //! alarms, and the answer says which of them cannot be checked.
 
 mod gateways;
+mod health;
 mod holds;
 mod nodes;
 mod notes;
@@ -39,6 +40,7 @@ use crate::message::{self, ActiveAlarm, Condition};
 use crate::state::{ShardState, TwinRef};
 use crate::{Catalog, DeviceNumber, LABEL_KEY_BYTES_MAX, LABELS_MAX, StreamId};
 
+pub use health::{CountsByName, TownHealth};
 pub(crate) use notes::Notes;
 pub(crate) use rules::KindRules;
 pub(crate) use survey::{Findings, begin_survey, survey};

@@ -5,6 +5,7 @@
 //! applied at once to a clone of the state (cheap with copy-on-write pages), which is discarded with the decider. Only
 //! readings are not, since they are too many: [`touched`] keeps their changes.
 
+use std::iter::{RepeatN, repeat_n};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use prost::Message;
 
 use crate::apply::{FACTS_FORMAT, ordinals};
 use crate::authorization::Authorization;
-use crate::kind::Kind;
+use crate::kind::{Class, Kind};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply, shard_request::Request};
 use crate::state::commands::Moment;
 use crate::state::header::KindIndex;
@@ -66,8 +67,8 @@ pub(crate) use services::SERVICE_GONE_US;
 pub use services::STEP_PARTS_MAX;
 pub use vendors::check_vendor_command;
 
-/// Trace contexts in an entry.
-const TRACEPARENTS_MAX: usize = 8;
+/// Deliveries that the trace of one request follows. A step of a service may steer thousands of devices.
+const TRACED_DELIVERIES_MAX: usize = 16;
 
 /// Index of facts that are not committed yet.
 const THIS_ENTRY: LogIndex = LogIndex(0);
@@ -162,7 +163,10 @@ pub struct Decider<'a> {
     /// Ordinal of the next fact.
     ordinal: u32,
     payload_bytes: usize,
-    traceparents: Vec<String>,
+    /// The sampled traces that have facts in the entry.
+    pub(crate) traceparents: Vec<String>,
+    /// The trace of the request that is being decided, once for each delivery that may still join it.
+    delivery_traceparents: RepeatN<String>,
     /// The subject whose request is being decided, or empty.
     caller: String,
     effects: Vec<Effect>,
@@ -187,6 +191,7 @@ impl<'a> Decider<'a> {
             ordinal: 0,
             payload_bytes: 0,
             traceparents: Vec::new(),
+            delivery_traceparents: repeat_n(String::new(), 0),
             caller: String::new(),
             effects: Vec::new(),
         }
@@ -207,12 +212,17 @@ impl<'a> Decider<'a> {
         if self.catalog.knows(CALLER_VERSION) {
             self.caller.clone_from(&request.caller);
         }
+        let is_sampled = kvarter_trace::is_sampled(&request.traceparent);
+        if is_sampled {
+            self.delivery_traceparents = repeat_n(request.traceparent.clone(), TRACED_DELIVERIES_MAX);
+        }
         let reply = self.answer(isolation, request);
         // Whatever follows in the batch has another cause, also after a read.
         self.caller.clear();
+        self.delivery_traceparents = repeat_n(String::new(), 0);
         let reply = reply?.unwrap_or_else(Reply::Failure);
-        if self.facts.len() > facts_before {
-            self.trace(&request.traceparent);
+        if is_sampled && self.facts.len() > facts_before {
+            self.traceparents.push(request.traceparent.clone());
         }
         Some(Decision { reply, effects: std::mem::take(&mut self.effects) })
     }
@@ -276,18 +286,18 @@ impl<'a> Decider<'a> {
             format: FACTS_FORMAT,
             time_us: self.now.0,
             facts,
-            traceparents: self.traceparents,
+            traceparents: Vec::new(),
             documents_version: self.catalog.documents_version(),
         }
     }
 
-    /// Adds the trace of a fact to the entry, while there is room.
-    fn trace(&mut self, traceparent: &str) {
-        let has_room = self.traceparents.len() < TRACEPARENTS_MAX;
-        if has_room && !traceparent.is_empty() && !self.traceparents.iter().any(|known| known == traceparent) {
-            self.payload_bytes += traceparent.len() + 2;
-            self.traceparents.push(traceparent.to_owned());
+    /// The trace for a delivery that the present request causes, or an empty text.
+    fn trace_delivery(&mut self, twin: DeviceNumber) -> String {
+        let is_device = |twin: TwinRef<'_>| twin.twin.identity.class == Class::Device;
+        if self.delivery_traceparents.len() == 0 || !self.scratch.device(twin).is_some_and(is_device) {
+            return String::new();
         }
+        self.delivery_traceparents.next().unwrap_or_default()
     }
 
     /// Adds a fact to the entry and applies it to the scratch state; returns its future position.

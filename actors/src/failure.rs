@@ -6,6 +6,11 @@ use crate::Wish;
 use crate::message::{self, FailureReason};
 
 impl message::Failure {
+    /// The name of its reason, such as `NOT_LEADER`.
+    pub(crate) fn code(&self) -> &'static str {
+        self.reason().as_str_name().trim_start_matches("FAILURE_REASON_")
+    }
+
     pub fn new(reason: FailureReason, text: impl Into<String>) -> Self {
         Self { reason: reason.into(), message: text.into(), ..Self::default() }
     }

@@ -44,6 +44,7 @@ pub use city::{
     CallContext, City, CityConfig, CityFeed, DeviceActorCounters, FeedBounds, FeedEntry, Forwarding, PeerService,
     StreamDelivery, StreamMailbox,
 };
+pub use conditions::{CountsByName, TownHealth};
 pub use criticality::Criticality;
 pub use decide::{
     COMMAND_TIMEOUT_DEFAULT, COMMAND_TIMEOUT_MAX, COMMAND_TIMEOUT_MIN, Decider, Decision, Effect, Limits,
@@ -69,7 +70,7 @@ pub use priority::Priority;
 pub use read::Reader;
 pub use reading::{PART_BYTES_MAX, READING_BYTES, Reading, ReadingMark, UNCERTAIN_OFFSET};
 pub use scheduler::sensor_of;
-pub use shard::{ProposalEnd, ProposalOutcome};
+pub use shard::{CommandEnd, ProposalEnd, ProposalOutcome};
 pub use state::{
     CommandState, ReportedValue, SERVICE_STATE_BYTES_MAX, ServiceRecord, ShardCounters, ShardState, Stream, TwinRef,
     TwinValue, Wish,

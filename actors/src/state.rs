@@ -13,6 +13,7 @@ use crate::{DeviceNumber, Epoch, StreamId, message};
 
 pub(crate) mod changes;
 pub(crate) mod commands;
+mod desired_traces;
 pub(crate) mod header;
 pub(crate) mod identity;
 pub(crate) mod imports;
@@ -59,6 +60,8 @@ pub struct ShardState {
     pub(crate) service_pages: Arc<BTreeMap<Arc<str>, u32>>,
     /// Differs between replicas, and is in no page.
     applied: Option<changes::AppliedSpan>,
+    /// Differs between replicas, and is in no page.
+    pub(crate) desired_traces: desired_traces::DesiredTraces,
 }
 
 impl ShardState {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use kvarter_cluster::{CallError, Leadership, LogIndex, MetaView, NodeId, ShardId};
 use kvarter_conventions::Backoff;
+use kvarter_trace::{KeyValue, Span, SpanKind};
 use prost::Message;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
@@ -53,13 +54,27 @@ impl Inner {
             let answer = self.read_feed_anywhere(ShardId(request.shard), read, deadline).await;
             return answer.map(Reply::FeedRead).map_err(|unserved| unserved.failure);
         }
+        let span = Span::child_of("route", SpanKind::Internal, &request.traceparent);
+        span.set_number("kvarter.shard", request.shard);
+        self.route(request, deadline, &context.forwarding, &span).await.inspect_err(|failure| span.fail(failure.code()))
+    }
+
+    /// Repeats the request while it is certainly not applied.
+    async fn route(
+        &self,
+        mut request: Box<message::ShardRequest>,
+        deadline: Instant,
+        forwarding: &Forwarding,
+        span: &Span,
+    ) -> Result<Reply, Failure> {
         let shard = ShardId(request.shard);
         let mut leadership = self.cluster.shard(shard).map(|handle| handle.leadership());
         leadership.iter_mut().for_each(watch::Receiver::mark_unchanged);
         let mut failures = 0;
         let mut cut_off_since = None;
         loop {
-            let failure = match self.attempt(request, deadline, &context.forwarding).await {
+            span.pass_on(&mut request.traceparent);
+            let failure = match self.attempt(request, deadline, forwarding, span).await {
                 Attempt::Done(outcome) => return outcome,
                 Attempt::Again(back, failure) => {
                     request = back;
@@ -76,10 +91,14 @@ impl Inner {
                 return Err(failure);
             }
             tokio::select! {
-                () = sleep(delay) => {}
-                // Ask a new leader at once, and soon again if it is not ready yet.
-                () = next_change(leadership.as_mut()) => failures = 0,
+                            () = sleep(delay) => {}
+                            // Ask a new leader at once, and soon again if it is not ready yet.
+                            () = next_change(leadership.as_mut()) => {
+            span.add_event("leader changed", []);
+            failures = 0;
             }
+                        }
+            span.add_event("retry", [KeyValue::new("error.type", failure.code())]);
         }
     }
 
@@ -88,6 +107,7 @@ impl Inner {
         request: Box<message::ShardRequest>,
         deadline: Instant,
         forwarding: &Forwarding,
+        route: &Span,
     ) -> Attempt {
         if let Err(failure) = self.require_version(request.version()) {
             return Attempt::Again(request, failure);
@@ -108,7 +128,14 @@ impl Inner {
         let is_for_leader = request.request.as_ref().is_none_or(|asked| asked.properties().staleness_max.is_none());
         for node in self.candidates(shard, is_for_leader) {
             self.forwarded.fetch_add(1, Ordering::Relaxed);
-            match self.ask(node, request, deadline).await {
+            let span = route.child("forward", SpanKind::Client);
+            span.set("kvarter.peer", node);
+            span.pass_on(&mut request.traceparent);
+            let attempt = self.ask(node, request, deadline).await;
+            if let Attempt::Again(_, failure) | Attempt::Done(Err(failure)) = &attempt {
+                span.fail(failure.code());
+            }
+            match attempt {
                 Attempt::Again(back, reason) => (request, failure) = (back, reason),
                 Attempt::Done(outcome) => {
                     let is_answered = !matches!(&outcome, Err(said) if said.reason() == FailureReason::Unknown);

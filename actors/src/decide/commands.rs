@@ -174,6 +174,9 @@ impl Decider<'_> {
         let Some(command) = command.filter(|command| command.is_open()) else { return };
         let command = command.clone();
         self.change_command(number, id, state, detail);
+        if kvarter_trace::is_sampled(&command.traceparent) {
+            self.traceparents.push(command.traceparent.clone());
+        }
         if state == CommandState::Succeeded {
             self.hold_by_command(number, &command);
         } else if state == CommandState::Expired && command.state == CommandState::Delivered.to_message() {
@@ -272,11 +275,6 @@ impl Decider<'_> {
     }
 
     fn change_command(&mut self, device: DeviceNumber, id: &str, state: CommandState, detail: &str) {
-        // Changes of a command belong to the trace in which it was issued.
-        let command = self.scratch.device(device).and_then(|device| device.command(id));
-        if let Some(traceparent) = command.map(|command| command.traceparent.clone()) {
-            self.trace(&traceparent);
-        }
         self.push(fact::Fact::CommandChanged(message::CommandChanged {
             device: device.0,
             id: id.to_owned(),

@@ -194,6 +194,7 @@ impl Decider<'_> {
             ended: ended.into_iter().map(Place::to_message).collect(),
             released,
             confirmed: Vec::new(),
+            traceparent: self.trace_delivery(device),
         };
         let has_only_properties = changed.set.iter().all(|wish| wish.is_property);
         if !has_only_properties || !changed.clear.is_empty() || !changed.ended.is_empty() {

@@ -284,7 +284,8 @@ impl Decider<'_> {
     }
 
     fn order_for(&mut self, service: &str, command: &message::IssueCommand) -> Result<(), Failure> {
-        let issuer = Issuer { service, priority_max: Priority::Service, is_of_vendor: false, traceparent: "" };
+        let traceparent = &self.delivery_traceparents.next().unwrap_or_default();
+        let issuer = Issuer { service, priority_max: Priority::Service, is_of_vendor: false, traceparent };
         self.order(&message::IssueCommand { hold_ms: None, is_undoable: false, ..command.clone() }, issuer)
     }
 }

@@ -19,6 +19,7 @@ mod conditions;
 mod devices;
 mod external_inputs;
 mod hand_back;
+mod health;
 mod holds;
 mod imports;
 mod incremental;

@@ -40,7 +40,7 @@ impl PendingDeliveries {
         Self {
             sessions: sessions.collect(),
             commands: open.into_iter().map(command_delivery).collect(),
-            is_diverging: twin.awaits_confirmation() || twin.diverging().next().is_some(),
+            is_diverging: twin.is_diverging(),
             desired: values.chain(releases.cloned().map(Into::into)).collect(),
         }
     }

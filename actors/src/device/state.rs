@@ -157,7 +157,7 @@ impl DeviceState {
                 attempts.due_us = i64::MAX;
             } else if attempts.due_us <= ctx.now.0 {
                 attempts.tried(session, ctx);
-                let delivery = message::DesiredDelivery { attributes: pending.desired };
+                let delivery = message::DesiredDelivery { attributes: pending.desired, ..Default::default() };
                 deliveries.push((Subject::Desired, message::delivery::Delivery::Desired(delivery)));
             }
             self.attempts.insert(Subject::Desired, attempts);

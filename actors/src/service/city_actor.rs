@@ -15,6 +15,7 @@ use kvarter_control::kinds::WorkOrder;
 use kvarter_control::kinds::alarm::text;
 use kvarter_control::{Context, Decisions, Definition, Kind as _, Mode, Time, UNOBSERVED_MAX, ValueRef};
 use kvarter_conventions::district_of_short;
+use kvarter_trace::Span;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, sleep, sleep_until};
@@ -142,18 +143,21 @@ impl Running {
         if self.ctx.city.cluster.meta().version() < RECORDS_VERSION {
             return Ok(());
         }
-        match self.run(&Arc::clone(&self.ctx.city)).await {
+        // A service that the city does not need has stored nothing.
+        let span = if self.stored.is_some() { step::start_span(&self.name) } else { Span::default() };
+        match span.around(self.run(&Arc::clone(&self.ctx.city))).await {
             Ok(()) => {
                 self.failing_since = None;
                 self.warnings.note(&self.name, Topic::Failure, "");
             }
             Err(failure) => {
+                span.fail(failure.code());
                 // The next run begins with what is stored.
                 self.stored = None;
                 self.memory.delivery = None;
                 let failing = self.failing_since.get_or_insert_with(Instant::now).elapsed();
                 if is_lasting(&failure) || failing >= FAILING_MAX {
-                    self.report_failure(&failure_cause(&failure), is_lasting(&failure)).await;
+                    span.around(self.report_failure(&failure_cause(&failure), is_lasting(&failure))).await;
                 }
             }
         }

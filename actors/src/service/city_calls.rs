@@ -118,7 +118,12 @@ pub(super) async fn read_stored(city: &Inner, home: ShardId, service: &str) -> R
 }
 
 pub(super) async fn call(city: &Inner, shard: ShardId, request: Request) -> Result<Reply, Failure> {
-    let context = CallContext { deadline: CALL_MAX, criticality: Some(Criticality::Low), ..Default::default() };
+    let context = CallContext {
+        deadline: CALL_MAX,
+        criticality: Some(Criticality::Low),
+        traceparent: kvarter_trace::current_traceparent(),
+        ..Default::default()
+    };
     city.call(Box::new(message::ShardRequest::new(shard, request)), context).await
 }
 

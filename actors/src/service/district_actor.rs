@@ -22,7 +22,7 @@ use crate::service::instance::Instance;
 use crate::service::problems::{failure_cause, failure_report, is_lasting, panic_cause};
 use crate::service::router::Batch;
 use crate::service::warnings::{Topic, Warnings};
-use crate::service::{ServiceContext, with_context};
+use crate::service::{ServiceContext, step, with_context};
 use crate::shard::{Answer, Inbox, Refusal, ShardContext};
 use crate::version::PROBLEMS_VERSION;
 
@@ -101,7 +101,10 @@ impl Running {
         let Assignment { ctx, definition, name, start, is_quarantined, turn, .. } = &self.assignment;
         let shard = Arc::clone(ctx);
         let will_run = |instance: &Instance| with_context(&shard, |ctx| instance.will_run(&batch, ctx, shard.now()));
-        let must_wait = definition.period >= WAITING_PERIOD_MIN && self.instance.as_ref().is_none_or(will_run);
+        let will_run = self.instance.as_ref().is_none_or(will_run);
+        // Most batches only bring readings, and cause no step.
+        let mut span = will_run.then(|| step::start_span(name));
+        let must_wait = will_run && definition.period >= WAITING_PERIOD_MIN;
         let permit = if must_wait { timeout(TURN_WAIT_MAX, turn.acquire()).await.ok() } else { None };
         let process = |ctx: ServiceContext<'_>| {
             let began = Instant::now();
@@ -122,16 +125,20 @@ impl Running {
         let mut instance = if must_wait { blocking(run).await } else { run() };
         drop(permit);
         while let Some(request) = instance.due_request(shard.now()) {
-            let request = ShardRequest::new(shard.handle.id(), request);
+            let span = span.get_or_insert_with(|| step::start_span(&self.assignment.name));
+            let request =
+                ShardRequest { traceparent: span.traceparent(), ..ShardRequest::new(shard.handle.id(), request) };
             match commit(&self.assignment.inbox, &request).await? {
                 Outcome::Committed { .. } if instance.is_over() => return Ok(()),
                 Outcome::Committed { mistakes } => {
                     instance.on_committed(shard.now());
+                    let _current = span.enter();
                     self.log_step(&request, &mistakes);
                 }
                 Outcome::Refused { cause } => {
                     instance.on_failure();
-                    self.report_failure(&cause).await?;
+                    span.fail("REFUSED");
+                    span.around(self.report_failure(&cause)).await?;
                     break;
                 }
             }

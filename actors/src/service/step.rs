@@ -3,11 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_control::{BASELINE, Change, Decisions, DesiredChange, NewRecord, Twins, Value};
+use kvarter_trace::{Span, SpanKind};
 
 use crate::decide::accept_wish;
 use crate::message::{self, PatchDesired};
 use crate::version::BASELINE_VERSION;
 use crate::{Catalog, Kind};
+
+/// Begins the trace of a step of `{district}/{service}`, if the sampler chooses it.
+pub(super) fn start_span(service: &str) -> Span {
+    let span = Span::entry("service step", SpanKind::Internal, "");
+    span.set("kvarter.service", service);
+    span
+}
 
 /// Removes what the cluster's kinds cannot hold. While it is being upgraded, they are those of the older program.
 pub(super) fn fit_to_catalog(decisions: &mut Decisions, service: &Kind, catalog: &Catalog) {

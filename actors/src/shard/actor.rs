@@ -109,7 +109,10 @@ impl Actor for ShardActor {
             ShardMessage::Submit(submission) => leading.write(Event::Submitted(submission)),
             ShardMessage::GatherOver => leading.write(Event::GatherOver),
             ShardMessage::LingerOver => leading.write(Event::LingerOver),
-            ShardMessage::Committed(outcome) => leading.write(Event::Committed(outcome)),
+            ShardMessage::Committed(outcome) => {
+                leading.write(Event::Committed(outcome));
+                leading.devices.settle_traces();
+            }
             ShardMessage::Confirmed(outcome) => leading.write(Event::Confirmed(outcome)),
             ShardMessage::Sweep => leading.sweep(),
             ShardMessage::Depose => leading.write(Event::Deposed),
@@ -194,10 +197,10 @@ impl Leading {
                     earlier.abort();
                 }
             }
-            Action::Propose { payload, is_on_tick } => {
+            Action::Propose { payload, is_on_tick, traceparents } => {
                 let ctx = Arc::clone(&self.ctx);
                 let period = if is_on_tick { tick_period(ctx.city.config.linger_max) } else { Duration::ZERO };
-                let pending = ctx.city.proposals.begin(ctx.handle.id());
+                let pending = ctx.city.proposals.begin(ctx.handle.id(), &traceparents);
                 self.later(async move {
                     let outcome = ctx.handle.propose_on_tick(ctx.term, payload, period).await;
                     let outcome = outcome.map_err(|error| match error {
@@ -218,7 +221,7 @@ impl Leading {
             Action::Report(defect) => self.report(&defect),
             Action::Effect(effect) if self.is_acting => match effect {
                 Effect::Activate(device) => self.devices.touch(device),
-                Effect::CommandEnded { device, .. } => self.devices.touch_if_present(device),
+                Effect::CommandEnded { device, id } => self.devices.command_ended(device, id),
                 Effect::Released { device, release } => self.devices.send_release(device, release),
                 Effect::Retired(device) => self.devices.retired(device),
             },

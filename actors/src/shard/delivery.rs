@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use kvarter_cluster::NodeId;
+use kvarter_trace::{Span, SpanKind};
 use prost::Message;
 
 use crate::city::{OLD_EPOCH, PAST_DEADLINE, WRITTEN};
@@ -26,9 +27,12 @@ impl ShardContext {
     pub(crate) async fn carry(&self, node: NodeId, epoch: Epoch, parcels: Vec<Parcel>) -> Vec<Outcome> {
         let mut deliveries = message::Deliveries { shard: self.handle.id().0, epoch: epoch.0, deliveries: Vec::new() };
         let mut addressees = Vec::with_capacity(parcels.len());
-        for Parcel { device, subject, delivery } in parcels {
+        for Parcel { device, subject, mut delivery } in parcels {
+            let span = start_span(&mut delivery);
+            span.set("kvarter.peer", node);
+            span.set_number("kvarter.epoch", epoch.0);
             deliveries.deliveries.push(delivery);
-            addressees.push((device, subject));
+            addressees.push((device, subject, span));
         }
         let is_held = self.city.catalog.borrow().holds_orders;
         let outcomes = if is_held {
@@ -44,7 +48,14 @@ impl ShardContext {
         addressees
             .into_iter()
             .zip(outcomes)
-            .map(|((device, subject), delivered)| Outcome { device, subject, delivered })
+            .map(|((device, subject, span), delivered)| {
+                match delivered {
+                    Delivered::Written => {}
+                    Delivered::NotWritten => span.fail("NOT_WRITTEN"),
+                    Delivered::Refused => span.fail("REFUSED"),
+                }
+                Outcome { device, subject, delivered }
+            })
             .collect()
     }
 
@@ -60,6 +71,19 @@ impl ShardContext {
             }
         }
     }
+}
+
+/// The span of one attempt, which becomes the parent of the gateway's spans.
+fn start_span(delivery: &mut message::Delivery) -> Span {
+    let traceparent = match &mut delivery.delivery {
+        Some(message::delivery::Delivery::Command(command)) => &mut command.traceparent,
+        Some(message::delivery::Delivery::Desired(desired)) => &mut desired.traceparent,
+        None => return Span::default(),
+    };
+    let span = Span::child_of("deliver", SpanKind::Producer, traceparent);
+    span.set("kvarter.device", &delivery.name);
+    span.pass_on(traceparent);
+    span
 }
 
 /// An outcome in `DeliveriesReply.outcomes`.

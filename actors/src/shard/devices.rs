@@ -4,22 +4,36 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use kvarter_cluster::NodeId;
+use kvarter_conventions::{district_of_short, is_drill_district};
 use ractor::{ActorId, ActorRef, ActorRuntime};
 
 use crate::device::{
     Delivered, DeviceActor, DeviceContext, DeviceEvent, DeviceMessage, DeviceReport, PendingDeliveries, Subject,
 };
 use crate::shard::delivery::Outcome;
+use crate::shard::device_spans::DeviceSpans;
 use crate::shard::outbox::{Outbox, Parcel};
 use crate::shard::slots::{SlotAction, Slots};
 use crate::shard::{ShardContext, ShardMessage};
 use crate::supervision::ActorStatus;
-use crate::{DeviceNumber, Epoch, ShardState, StreamId, TwinRef, ValueRef, message};
+use crate::{CommandState, DeviceNumber, Epoch, ShardState, StreamId, TwinRef, ValueRef, message};
 
 /// Failed devices that the status of a shard names. It counts the others.
 const FAILED_NAMED_MAX: usize = 100;
+
+/// A command that has ended.
+#[derive(Clone, Copy, Debug)]
+pub struct CommandEnd {
+    /// `succeeded`, `failed`, `expired` or `cancelled`.
+    pub state: &'static str,
+    /// Time since it was issued.
+    pub took: Duration,
+}
+
+pub(crate) type CommandObserver = Box<dyn Fn(CommandEnd) + Send + Sync>;
 
 pub(crate) struct Devices {
     ctx: Arc<ShardContext>,
@@ -27,6 +41,7 @@ pub(crate) struct Devices {
     slots: Slots<ActorRef<DeviceMessage>>,
     by_actor: HashMap<ActorId, DeviceNumber>,
     outbox: Outbox,
+    spans: DeviceSpans,
     /// Of this leadership. The view may have a later leader's before this one knows that it is deposed.
     epoch: Epoch,
     /// Failures of actors in this leadership, and the reason for the last one.
@@ -43,6 +58,7 @@ impl Devices {
             slots,
             by_actor: HashMap::new(),
             outbox: Outbox::default(),
+            spans: DeviceSpans::default(),
             epoch: Epoch::default(),
             failures: 0,
             last_failure: String::new(),
@@ -55,16 +71,48 @@ impl Devices {
         let view = self.ctx.handle.view::<ShardState>();
         let live: Vec<_> = view.state.live_devices().collect();
         live.into_iter().for_each(|device| self.touch(device));
+        self.spans.on_takeover();
     }
 
     /// The device has work.
     pub(crate) fn touch(&mut self, device: DeviceNumber) {
+        if let Some(twin) = self.ctx.handle.view::<ShardState>().state.device(device) {
+            self.spans.start(twin, self.ctx.now());
+        }
         let actions = self.slots.touch(device);
         self.run(actions);
     }
 
+    pub(crate) fn command_ended(&mut self, device: DeviceNumber, id: String) {
+        let state = self.measure_command(device, &id);
+        self.spans.end_command(device, id, state);
+        self.touch_if_present(device);
+    }
+
+    /// Reports an ended command to the node's observer, and returns its state. `None`: the device has been retired.
+    fn measure_command(&self, device: DeviceNumber, id: &str) -> Option<CommandState> {
+        let view = self.ctx.handle.view::<ShardState>();
+        let twin = view.state.device(device)?;
+        let receipt = twin.command(id)?;
+        let state = CommandState::from_message(receipt.state)?;
+        if let Some(observer) = self.ctx.city.command_observer.get()
+            && !is_drill_district(district_of_short(twin.name()))
+        {
+            let took = Duration::from_micros(receipt.state_us.abs_diff(receipt.issued_us));
+            observer(CommandEnd { state: state.name(), took });
+        }
+        Some(state)
+    }
+
+    /// Ends the traces of desired values that their devices have reported.
+    pub(crate) fn settle_traces(&mut self) {
+        if self.spans.awaits_desired() {
+            self.spans.end_desired(&self.ctx.handle.view::<ShardState>().state, self.ctx.now());
+        }
+    }
+
     /// Something ended that concerns the device.
-    pub(crate) fn touch_if_present(&mut self, device: DeviceNumber) {
+    fn touch_if_present(&mut self, device: DeviceNumber) {
         let actions = self.slots.touch_if_present(device);
         self.run(actions);
     }
@@ -75,11 +123,11 @@ impl Devices {
         let Some(twin) = view.state.device(device) else { return };
         let Some((stream, record)) = twin.open_sessions().next() else { return };
         let subject = Subject::Release(release.attribute);
-        let attributes = vec![release.into()];
+        let desired = message::DesiredDelivery { attributes: vec![release.into()], ..Default::default() };
         let delivery = message::Delivery {
             stream: stream.to_message(),
             device: device.0,
-            delivery: Some(message::delivery::Delivery::Desired(message::DesiredDelivery { attributes })),
+            delivery: Some(message::delivery::Delivery::Desired(desired)),
             name: twin.name().to_owned(),
         };
         self.outbox.push(record.node, Parcel { device, subject, delivery });
@@ -95,6 +143,7 @@ impl Devices {
     }
 
     pub(crate) fn tick(&mut self) {
+        self.settle_traces();
         let actions = self.slots.tick(self.ctx.now());
         self.run(actions);
     }
@@ -153,7 +202,10 @@ impl Devices {
             let delivery = message::Delivery { stream, device: device.0, delivery: Some(delivery), name };
             Parcel { device, subject, delivery }
         };
-        for (subject, delivery) in intent.deliveries {
+        for (subject, mut delivery) in intent.deliveries {
+            if let message::delivery::Delivery::Desired(desired) = &mut delivery {
+                view.state.desired_traces.of(device, now).clone_into(&mut desired.traceparent);
+            }
             // Without the renewals, another gateway would end the holds that it knows.
             let twin = view.state.device(device).filter(|_| subject == Subject::Desired);
             let keeping = twin.into_iter().flat_map(TwinRef::sessions_keeping_holds);

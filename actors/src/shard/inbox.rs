@@ -5,13 +5,14 @@
 
 use std::sync::Arc;
 
+use kvarter_trace::{Span, SpanKind};
 use prost::Message;
 use ractor::{ActorRef, MessagingErr};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::Criticality;
-use crate::message::{self, shard_request::Request};
+use crate::message::{self, shard_reply::Reply, shard_request::Request};
 use crate::shard::actor::ShardMessage;
 use crate::shard::admission::{Admission, Permit, RequestOrigin};
 use crate::shard::state::{Answer, Submission, Work};
@@ -22,10 +23,18 @@ pub(crate) struct ReplyTo {
     /// `None`: no caller waits.
     sender: Option<oneshot::Sender<Answer>>,
     _permit: Option<Permit>,
+    /// From the mailbox to the answer.
+    span: Span,
 }
 
 impl ReplyTo {
     pub(crate) fn send(self, answer: Answer) {
+        match &answer {
+            Answer::Reply(Reply::Failure(failure)) => self.span.fail(failure.code()),
+            Answer::NotLed(_) => self.span.fail("NOT_LEADER"),
+            Answer::Unknown => self.span.fail("UNKNOWN"),
+            Answer::Reply(_) | Answer::Noted => {}
+        }
         if let Some(sender) = self.sender {
             // The caller may have given up.
             drop(sender.send(answer));
@@ -61,13 +70,16 @@ impl Inbox {
 
     /// Sends the request to the shard. The answer arrives when the request's batch is committed; a dropped sender means
     /// that the actor failed, and that the request was perhaps applied.
-    pub(crate) fn submit(&self, request: Box<message::ShardRequest>) -> Result<oneshot::Receiver<Answer>, Refusal> {
+    pub(crate) fn submit(&self, mut request: Box<message::ShardRequest>) -> Result<oneshot::Receiver<Answer>, Refusal> {
         let (bytes, criticality) = (weight(&request), Criticality::of(&request));
         let origin = RequestOrigin::of(&request);
         let permit = self.admission.admit_from(origin, criticality, bytes, Instant::now());
         let permit = permit.ok_or(Refusal::Overloaded(criticality))?;
         let (sender, receiver) = oneshot::channel();
-        let reply_to = ReplyTo { sender: Some(sender), _permit: Some(permit) };
+        let span = Span::child_of("shard actor", SpanKind::Internal, &request.traceparent);
+        span.set_number("kvarter.shard", request.shard);
+        span.pass_on(&mut request.traceparent);
+        let reply_to = ReplyTo { sender: Some(sender), _permit: Some(permit), span };
         let submission = Submission { work: Work::Request(request), bytes, reply_to };
         match self.actor.send_message(ShardMessage::Submit(submission)) {
             Ok(()) => Ok(receiver),

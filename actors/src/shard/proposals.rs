@@ -1,11 +1,12 @@
-//! Statistics of the entries that this node's shards propose: how many are pending, how each ended, and how long it
-//! took.
+//! Statistics and spans of the entries that this node's shards propose: how many are pending, how each ended, and how
+//! long it took.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use kvarter_cluster::ShardId;
+use kvarter_cluster::{LogIndex, ShardId};
+use kvarter_trace::{Span, SpanKind};
 use tokio::time::Instant;
 
 use crate::shard::state::Loss;
@@ -50,9 +51,11 @@ impl Proposals {
     }
 
     /// An entry is passed to the log.
-    pub(crate) fn begin(self: &Arc<Self>, shard: ShardId) -> PendingProposal {
+    pub(crate) fn begin(self: &Arc<Self>, shard: ShardId, traceparents: &[String]) -> PendingProposal {
+        let spans =
+            traceparents.iter().map(|parent| Span::child_of("raft commit", SpanKind::Internal, parent)).collect();
         self.pending.fetch_add(1, Ordering::Relaxed);
-        PendingProposal { proposals: Arc::clone(self), shard, began: Instant::now() }
+        PendingProposal { proposals: Arc::clone(self), shard, began: Instant::now(), spans }
     }
 }
 
@@ -61,10 +64,18 @@ pub(crate) struct PendingProposal {
     proposals: Arc<Proposals>,
     shard: ShardId,
     began: Instant,
+    spans: Vec<Span>,
 }
 
 impl PendingProposal {
-    pub(crate) fn end<T>(self, outcome: &Result<T, Loss>) {
+    pub(crate) fn end(self, outcome: &Result<LogIndex, Loss>) {
+        for span in &self.spans {
+            match outcome {
+                Ok(index) => span.set_number("kvarter.raft.index", index.0),
+                Err(Loss::NotLeader) => span.fail("NOT_LEADER"),
+                Err(Loss::Unknown) => span.fail("UNKNOWN"),
+            }
+        }
         let outcome = match outcome {
             Ok(_) => ProposalOutcome::Committed,
             Err(Loss::NotLeader) => ProposalOutcome::NotLeader,
@@ -94,12 +105,12 @@ mod tests {
         let (ends_tx, ends) = mpsc::channel();
         assert!(proposals.observe(Box::new(move |end| ends_tx.send((end.shard, end.outcome, end.took)).unwrap())));
         assert!(!proposals.observe(Box::new(|_| {})), "the first observer stays");
-        let (first, second) = (proposals.begin(ShardId(3)), proposals.begin(ShardId(4)));
-        let abandoned = proposals.begin(ShardId(5));
+        let (first, second) = (proposals.begin(ShardId(3), &[]), proposals.begin(ShardId(4), &[]));
+        let abandoned = proposals.begin(ShardId(5), &[]);
         tokio::time::advance(Duration::from_millis(7)).await;
         assert_eq!(proposals.pending(), 3);
-        first.end(&Ok(()));
-        second.end::<()>(&Err(Loss::Unknown));
+        first.end(&Ok(LogIndex(1)));
+        second.end(&Err(Loss::Unknown));
         drop(abandoned);
         assert_eq!(proposals.pending(), 0);
         let took = Duration::from_millis(7);

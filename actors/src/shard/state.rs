@@ -104,6 +104,8 @@ pub(crate) enum Action<T> {
         payload: Bytes,
         /// Other shards propose now, too, and this entry may wait to share a sync with theirs.
         is_on_tick: bool,
+        /// The sampled traces that wait for the entry.
+        traceparents: Vec<String>,
     },
     /// Confirm leadership; send `Confirmed`.
     Confirm,
@@ -304,8 +306,9 @@ impl<T> WritePath<T> {
             self.decide_queue(&mut decider, &mut batch, ctx);
         }
         if !decider.is_empty() {
+            let traceparents = std::mem::take(&mut decider.traceparents);
             let payload = decider.finish().encode_to_vec().into();
-            self.actions.push(Action::Propose { payload, is_on_tick: batch.is_on_tick });
+            self.actions.push(Action::Propose { payload, is_on_tick: batch.is_on_tick, traceparents });
         } else if batch.decided.is_empty() {
             self.phase = Phase::Idle;
             return;

@@ -44,6 +44,17 @@ impl CommandState {
         self as u32
     }
 
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Accepted => "accepted",
+            Self::Delivered => "delivered",
+            Self::Succeeded => "succeeded",
+            Self::Failed => "failed",
+            Self::Expired => "expired",
+            Self::Cancelled => "cancelled",
+        }
+    }
+
     pub fn is_ended(self) -> bool {
         self >= Self::Succeeded
     }

@@ -212,6 +212,11 @@ impl<'a> TwinRef<'a> {
         !self.releases().is_empty() && self.hand_back() != HandBack::Impossible
     }
 
+    /// Whether the device has yet to report a desired value, or to confirm a release.
+    pub(crate) fn is_diverging(self) -> bool {
+        self.awaits_confirmation() || self.diverging().next().is_some()
+    }
+
     pub(crate) fn reports(self, wish: &Wish) -> bool {
         let reported = self.reported_attribute(wish.attribute);
         reported.is_some_and(|reported| wish.is_met_by(reported.value.as_ref().fingerprint()))

@@ -455,34 +455,3 @@ async fn a_full_inbox_refuses_readings_of_low_criticality_and_takes_an_operators
     assert_eq!(city.requests_waiting(shard), Some(0));
     fleet.stop_all().await;
 }
-
-#[tokio::test(start_paused = true)]
-async fn a_callers_trace_is_in_the_entries_from_its_command_to_the_devices_acknowledgement() {
-    let mut fleet = TestCity::new(1);
-    let (city, shard) = fleet.begin().await;
-    let mut gateway = Gateway::open(&city, shard, 7, &[LAMP]).await;
-    let before = city.view(shard).unwrap().applied;
-    call(&city, shard, set_level(LAMP.0, "c1", 40.0)).await.unwrap();
-    let (lamp, command) = gateway.command_with_id("c1").await;
-    // Like a device without support for traces.
-    call_within(&city, shard, samples::acknowledge(lamp.0, "c1", 1), Duration::from_secs(30)).await.unwrap();
-
-    let mut feed = city.feed(shard, before);
-    let mut states = Vec::new();
-    while states.last() != Some(&CommandState::Succeeded) {
-        for entry in feed.next().await.unwrap() {
-            let of_command = entry.facts.facts.iter().filter_map(|fact| match fact.fact.as_ref()? {
-                message::fact::Fact::CommandIssued(issued) if issued.id == "c1" => Some(CommandState::Accepted),
-                message::fact::Fact::CommandChanged(changed) if changed.id == "c1" => {
-                    CommandState::from_message(changed.state)
-                }
-                _ => None,
-            });
-            let fresh: Vec<_> = of_command.collect();
-            assert!(fresh.is_empty() || entry.facts.traceparents.contains(&command.traceparent), "{entry:?}");
-            states.extend(fresh);
-        }
-    }
-    assert_eq!(states.first(), Some(&CommandState::Accepted));
-    fleet.stop_all().await;
-}

@@ -43,6 +43,14 @@ impl Span {
         Self(Context::map_current(|context| context.span().span_context().is_sampled().then(|| context.clone())))
     }
 
+    /// Stands for the span that `traceparent` names, as a parent or as the current span. It neither changes nor ends it.
+    pub fn remote(traceparent: &str) -> Self {
+        if !is_sampled(traceparent) {
+            return Self(None);
+        }
+        Self(parse_traceparent(traceparent).map(|ids| Context::new().with_remote_span_context(ids)))
+    }
+
     pub fn is_sampled(&self) -> bool {
         self.0.is_some()
     }
@@ -74,6 +82,13 @@ impl Span {
     pub fn add_event(&self, name: &'static str, attributes: impl IntoIterator<Item = KeyValue>) {
         if let Some(context) = &self.0 {
             context.span().add_event(name, attributes.into_iter().collect());
+        }
+    }
+
+    /// Refers to a span of another trace, whose children do this span's work too.
+    pub fn link(&self, other: &Self) {
+        if let (Some(context), Some(other)) = (&self.0, &other.0) {
+            context.span().add_link(other.span().span_context().clone(), Vec::new());
         }
     }
 

@@ -132,7 +132,7 @@ impl TestGateway {
     /// Returns when the readings are acknowledged.
     async fn report(&mut self, readings: &[Reading]) {
         self.sequence += 1;
-        let batch = ReadingBatch { sequence: self.sequence, readings: readings.to_vec() };
+        let batch = ReadingBatch { sequence: self.sequence, readings: readings.to_vec(), ..Default::default() };
         self.send(connect_request::Message::Readings(batch)).await;
         loop {
             let response = timeout(PHASE, self.responses.message()).await.expect("an answer").unwrap();

@@ -84,7 +84,7 @@ impl Fleet {
         self.client.only(&self.address(node)).unwrap()
     }
 
-    fn address(&self, node: u64) -> String {
+    pub(crate) fn address(&self, node: u64) -> String {
         let first = || self.home.addresses(NodeId(node)).api.to_string();
         self.joined.get(&node).cloned().unwrap_or_else(first)
     }

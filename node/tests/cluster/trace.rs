@@ -1,17 +1,23 @@
-//! Follows a caller's trace from an integrator's call to the device.
+//! The trees of spans that a collector gets from three nodes and a device.
+use std::collections::BTreeSet;
+use std::process::Stdio;
+
+use kvarter_api::ClientConfig;
 use kvarter_api::v1::command_service_client::CommandServiceClient;
-use kvarter_api::v1::{
-    Attachment, CommandAcknowledgement, CommandOutcome, CommandState, GetCommandRequest, IssueCommandRequest,
-};
-use kvarter_api::{ClientConfig, GatewayEvent, GatewayOptions, GatewayStream};
-use tokio::time::timeout;
+use kvarter_testing::{Collector, ReceivedSpan};
 use tonic::Request;
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
 
-use crate::fleet::{Fleet, PATIENCE};
+use crate::fleet::{Fleet, PATIENCE, set};
 use crate::lamps::set_level;
 
-const TRACEPARENT: &str = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+const LAMP: &str = "harbour/lamp-1";
+/// The ids of the callers' traces, and of their own spans.
+const COMMAND: u128 = 1;
+const DESIRED: u128 = 2;
+const REFUSED: u128 = 3;
+const UNSAMPLED: u128 = 4;
+const CALLER: u64 = 7;
 
 /// A channel of an integrator that does not use our client.
 pub(crate) async fn channel(config: ClientConfig) -> Channel {
@@ -24,37 +30,92 @@ pub(crate) async fn channel(config: ClientConfig) -> Channel {
     endpoint.tls_config(tls).unwrap().connect().await.unwrap()
 }
 
+fn traceparent(trace: u128) -> String {
+    format!("00-{trace:032x}-{CALLER:016x}-{:02x}", u8::from(trace != UNSAMPLED))
+}
+
+/// The names from the root down to `span`. A failed span has `!`.
+fn path(span: &ReceivedSpan, spans: &[ReceivedSpan]) -> String {
+    let name = span.name.rsplit('/').next().unwrap();
+    let has_failed = span.status.as_ref().is_some_and(|status| status.code == 2);
+    let mark = if has_failed { "!" } else { "" };
+    let parent = match spans.iter().find(|parent| parent.span_id == span.parent_span_id) {
+        Some(parent) => path(parent, spans),
+        None if span.parent_span_id == CALLER.to_be_bytes() => "caller".to_owned(),
+        None if span.parent_span_id.is_empty() => return format!("{name}{mark}"),
+        None => "missing".to_owned(),
+    };
+    format!("{parent} > {name}{mark}")
+}
+
+/// The paths of the spans and events of one trace, or of all.
+fn tree(collector: &Collector, trace: Option<u128>) -> BTreeSet<String> {
+    let mut spans = collector.spans();
+    spans.retain(|span| trace.is_none_or(|trace| span.trace_id == trace.to_be_bytes()));
+    let mut paths = BTreeSet::new();
+    for span in &spans {
+        let path = path(span, &spans);
+        paths.extend(span.events.iter().map(|event| format!("{path}: {}", event.name)));
+        paths.insert(path);
+    }
+    paths
+}
+
+/// Waits for a path from `root` to each of `leaves`. The hops between them depend on which node leads.
+async fn expect(fleet: &Fleet, collector: &Collector, trace: Option<u128>, root: &str, leaves: &[&str]) {
+    for leaf in leaves {
+        let find =
+            async || tree(collector, trace).into_iter().find(|path| path.starts_with(root) && path.ends_with(leaf));
+        fleet.eventually(&format!("{root} … {leaf} joins {:#?}", tree(collector, trace)), find).await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
-async fn a_callers_trace_reaches_the_device_that_acknowledges_its_command() {
-    let fleet = Fleet::start().await;
-    let lamp = fleet.register("harbour/lamp-1", "luminaire").await;
-    let (stream, mut events) = GatewayStream::open(fleet.client(), GatewayOptions::default()).await.expect("a stream");
-    stream.attach(vec![Attachment { alias: 0, device: lamp.to_string(), first: false }]).await.expect("attached");
+async fn traces_lead_from_the_caller_to_the_device_across_a_change_of_leader() {
+    let collector = Collector::start().await;
+    let mut fleet = Fleet::start_with(|settings| {
+        set(settings, "telemetry", "otlp_endpoint", collector.endpoint());
+        set(settings, "telemetry", "trace_ratio", 1.0);
+    })
+    .await;
+    let lamp = fleet.register(LAMP, "luminaire").await;
+    let other = fleet.register("harbour/lamp-2", "luminaire").await;
+    let leader = fleet.leader_of("harbour").await;
+    let follower = ClientConfig { endpoints: vec![fleet.address(leader % 3 + 1)], ..fleet.config() };
+    let mut commands = CommandServiceClient::new(channel(follower).await);
+    for (trace, level) in [(COMMAND, 43.25), (REFUSED, 443.25), (UNSAMPLED, 43.25)] {
+        let mut request = Request::new(set_level(other.as_str(), level));
+        request.get_mut().request_id = format!("private-{trace}");
+        request.get_mut().timeout = Some(PATIENCE.try_into().unwrap());
+        request.metadata_mut().insert("traceparent", traceparent(trace).parse().unwrap());
+        assert_eq!(commands.issue_command(request).await.is_ok(), trace != REFUSED);
+    }
+    let mut dim = fleet.program(&["twin", "set", LAMP, "dimmingLevel=43.25"]);
+    assert!(dim.env("TRACEPARENT", traceparent(DESIRED)).output().await.unwrap().status.success());
 
-    let mut commands = CommandServiceClient::new(channel(fleet.config()).await);
-    let dimming = IssueCommandRequest { request_id: "traced".to_owned(), ..set_level(lamp.as_str(), 40.0) };
-    let mut request = Request::new(dimming);
-    request.metadata_mut().insert("traceparent", TRACEPARENT.parse().unwrap());
-    let issued = commands.issue_command(request).await.expect("issued").into_inner();
-    assert_eq!(issued.caller, "client:dev");
+    fleet.terminate(leader).await;
+    let _devices = [lamp, other].map(|name| {
+        let mut device = fleet.program(&["device", name.as_str(), "--obey"]);
+        device.env("OTEL_EXPORTER_OTLP_ENDPOINT", collector.endpoint());
+        device.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap()
+    });
 
-    let delivered = async {
-        loop {
-            match events.next().await.expect("the stream goes on") {
-                GatewayEvent::Command(command) if command.id == "traced" => return command,
-                _ => {}
-            }
-        }
-    };
-    let command = timeout(PATIENCE, delivered).await.expect("delivered");
-    assert_eq!(command.traceparent, TRACEPARENT);
-    let (alias, id, outcome) = (command.alias, command.id, CommandOutcome::Succeeded.into());
-    let acknowledgement = CommandAcknowledgement { alias, id, outcome, detail: String::new() };
-    stream.acknowledge(acknowledgement).await.expect("taken");
-    let has_succeeded = async || {
-        let name = issued.name.clone();
-        let command = commands.clone().get_command(GetCommandRequest { name }).await.ok()?.into_inner();
-        (command.state() == CommandState::Succeeded).then_some(())
-    };
-    fleet.eventually("the command has succeeded", has_succeeded).await;
+    for (trace, execution) in [(COMMAND, "execute command"), (DESIRED, "apply desired values")] {
+        let leaves = [
+            "shard actor > raft commit",
+            "shard actor > device actor!: no gateway is connected",
+            "shard actor > device actor: leader changed",
+            &format!("shard actor > deliver > {execution} > wait for device"),
+        ];
+        expect(&fleet, &collector, Some(trace), "caller", &leaves).await;
+    }
+    expect(&fleet, &collector, Some(COMMAND), "caller > IssueCommand > route", &["forward > shard actor"]).await;
+    expect(&fleet, &collector, Some(REFUSED), "caller > IssueCommand > route!", &["shard actor!"]).await;
+    expect(&fleet, &collector, Some(DESIRED), "caller", &["store readings > route"]).await;
+    expect(&fleet, &collector, None, "service step", &["shard actor > raft commit"]).await;
+    assert_eq!(tree(&collector, Some(UNSAMPLED)), BTreeSet::new());
+    let everything = format!("{:?}", collector.spans());
+    for secret in ["43.25", "private-", "client:"] {
+        assert!(!everything.contains(secret), "a span holds {secret}");
+    }
 }

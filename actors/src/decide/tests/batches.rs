@@ -47,8 +47,7 @@ enum Op {
 }
 
 fn ask(request: Request) -> Act {
-    let traceparent = "t".into();
-    Act::Ask(Box::new(message::ShardRequest { traceparent, ..message::ShardRequest::new(ShardId(1), request) }))
+    Act::Ask(Box::new(message::ShardRequest::new(ShardId(1), request)))
 }
 
 fn row() -> impl Strategy<Value = Row<'static>> {

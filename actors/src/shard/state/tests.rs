@@ -84,7 +84,7 @@ impl Shard {
             match action {
                 Action::Gather => self.is_gathering = true,
                 Action::Linger(time) => self.timer = Some(time),
-                Action::Propose { payload, is_on_tick } => {
+                Action::Propose { payload, is_on_tick, .. } => {
                     assert!(self.proposed.is_none() && !self.is_confirming, "one batch in flight");
                     self.proposed = Some(payload);
                     self.is_on_tick = is_on_tick;

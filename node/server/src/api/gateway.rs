@@ -5,6 +5,7 @@
 mod aliases;
 mod attach;
 mod backlog;
+mod batch_spans;
 mod connection;
 #[cfg(fuzzing)]
 pub(crate) mod fuzz;

@@ -234,7 +234,11 @@ async fn report(gateway: &mut TestGateway, load: Load, turn: u32) {
             ticks.tick().await;
             *sequence += 1;
             let readings = (from..from + load.batch_readings).map(reading_of).collect();
-            let message = connect_request::Message::Readings(ReadingBatch { sequence: *sequence, readings });
+            let message = connect_request::Message::Readings(ReadingBatch {
+                sequence: *sequence,
+                readings,
+                ..Default::default()
+            });
             requests.send(ConnectRequest { message: Some(message) }).await.unwrap();
         }
     };

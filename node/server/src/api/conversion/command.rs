@@ -117,7 +117,7 @@ pub(crate) fn delivery(
 pub(crate) fn desired(desired: message::DesiredDelivery, alias: u32, shard: ShardId, epoch: u64) -> v1::DesiredState {
     let attributes = desired.attributes.into_iter().map(delivered).collect();
     // The time is added when the message is written.
-    v1::DesiredState { alias, attributes, shard: shard.0, epoch, send_time: None }
+    v1::DesiredState { alias, attributes, shard: shard.0, epoch, send_time: None, traceparent: desired.traceparent }
 }
 
 fn delivered(value: message::DeliveredValue) -> v1::DesiredAttribute {

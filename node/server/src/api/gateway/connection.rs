@@ -25,6 +25,7 @@ use tonic::{Status, Streaming};
 
 use super::attach::Attaching;
 use super::backlog::Backlog;
+use super::batch_spans::BatchSpans;
 use super::registry::StreamClaim;
 use super::stream::{ATTACH_DEVICES_MAX, BATCH_READINGS_MAX, Ended, READINGS_IN_FLIGHT_MAX, Stream};
 use super::stream_context::{CallId, Effect};
@@ -63,6 +64,7 @@ pub(crate) struct Connection {
     context: CallContext,
     audit: Arc<AuditedCall>,
     stream: Stream,
+    spans: BatchSpans,
     requests: Streaming<ConnectRequest>,
     responses: mpsc::Sender<ConnectResponse>,
     /// Responses that do not fit in `responses` yet.
@@ -117,6 +119,7 @@ impl Connection {
             stream,
             requests,
             responses,
+            spans: BatchSpans::default(),
             backlog: Backlog::default(),
             // `FuturesUnordered` wakes its task again whenever it has polled all of its futures, as it would after each
             // new call. One that is never woken prevents that.
@@ -280,7 +283,10 @@ impl Connection {
     /// Passes a request to the stream.
     fn take(&mut self, request: ConnectRequest) -> Result<(), Ended> {
         let (field, problem) = match request.message {
-            Some(connect_request::Message::Readings(batch)) => return self.stream.readings(&batch),
+            Some(connect_request::Message::Readings(batch)) => {
+                self.spans.start(&batch, &self.stream);
+                return self.stream.readings(&batch);
+            }
             Some(connect_request::Message::Acknowledgements(said)) => {
                 self.stream.acknowledgements(said.acknowledgements)?;
                 return self.stream.confirmations(&said.releases);
@@ -340,6 +346,9 @@ impl Connection {
         while let Some(effect) = self.stream.next_effect() {
             match effect {
                 Effect::Send(message) => {
+                    if let connect_response::Message::Acknowledged(acknowledged) = &message {
+                        self.spans.on_acknowledged(acknowledged);
+                    }
                     let attached = match &message {
                         connect_response::Message::Attached(attached) => attached.devices.len(),
                         _ => 0,
@@ -362,8 +371,12 @@ impl Connection {
 
     fn call(&mut self, call: CallId, shard: ShardId, request: Request, pause: Duration) {
         let city = self.city.clone();
-        let criticality = self.context.criticality.filter(|_| matches!(request, Request::SubmitReadings(_)));
-        let context = CallContext { deadline: TRY_DEADLINE, criticality, ..self.context.clone() };
+        // A stream lasts for days, so its requests do not join the trace of its call.
+        let (criticality, traceparent) = match &request {
+            Request::SubmitReadings(submit) => (self.context.criticality, self.spans.on_submit(shard, submit.sequence)),
+            _ => (None, String::new()),
+        };
+        let context = CallContext { deadline: TRY_DEADLINE, criticality, traceparent, ..self.context.clone() };
         let attaching = match &request {
             Request::AttachDevices(attach) if context.rights.is_some() => {
                 Some((attach.names.clone(), self.audit.items()))

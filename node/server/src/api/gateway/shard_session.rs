@@ -206,7 +206,8 @@ impl ShardSession {
             .iter()
             .for_each(|release| self.outbox.push(alias, confirmation(release.attribute, release.until_us)));
         if !attributes.is_empty() {
-            let releases = Some(message::delivery::Delivery::Desired(message::DesiredDelivery { attributes }));
+            let releases = message::DesiredDelivery { attributes, traceparent: desired.traceparent.clone() };
+            let releases = Some(message::delivery::Delivery::Desired(releases));
             ctx.deliver(self.shard, self.epoch, alias, message::Delivery { delivery: releases, ..Default::default() });
         }
         if has_others {

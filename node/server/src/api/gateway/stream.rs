@@ -147,6 +147,11 @@ impl Stream {
         self.sessions.iter().filter(|session| session.is_touched()).map(|session| session.shard)
     }
 
+    /// The shard to which the readings under `alias` go.
+    pub(super) fn shard_of(&self, alias: u32) -> Option<ShardId> {
+        self.ctx.aliases.session(alias).map(|session| self.sessions[session.0 as usize].shard)
+    }
+
     /// Takes one `AttachDevices`, with the shards of its devices.
     pub(crate) fn attach(&mut self, devices: Vec<Attaching>) -> Result<(), Ended> {
         if devices.len() > ATTACH_DEVICES_MAX {

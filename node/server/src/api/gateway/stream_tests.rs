@@ -124,7 +124,7 @@ fn batches_of_the_longest_texts_go_in_parts_that_a_shard_takes() {
     };
     for (sequence, bytes) in [(1, 1), (2, 100), (3, 100), (4, 1_024), (5, 256)] {
         let readings = vec![text(bytes); BATCH_READINGS_MAX];
-        test_harness.stream.readings(&ReadingBatch { sequence, readings }).expect("a good batch");
+        test_harness.stream.readings(&ReadingBatch { sequence, readings, ..Default::default() }).expect("a good batch");
     }
     let mut sequences = Vec::new();
     while let Some(effect) = test_harness.stream.next_effect() {
@@ -387,7 +387,10 @@ fn a_release_waits_for_its_device_and_is_confirmed_for_a_gateway_that_confirms_n
         for device in 0..300 {
             let release =
                 message::DeliveredValue { attribute: 1, until_us: 7, is_released: true, ..Default::default() };
-            let desired = message::delivery::Delivery::Desired(message::DesiredDelivery { attributes: vec![release] });
+            let desired = message::delivery::Delivery::Desired(message::DesiredDelivery {
+                attributes: vec![release],
+                ..Default::default()
+            });
             let delivery = message::Delivery { device, delivery: Some(desired), ..Default::default() };
             test_harness.stream.deliver(kvarter_actors::StreamDelivery { shard: ShardId(1), epoch: 1, delivery });
         }

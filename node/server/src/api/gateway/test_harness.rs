@@ -50,7 +50,7 @@ pub(super) fn batch(sequence: u64, aliases: &[u32]) -> ReadingBatch {
         observed_us: 1_700_000_000_000_000 + i64::from(*alias),
         value: Some(reading::Value::Integer(id(sequence, index))),
     };
-    ReadingBatch { sequence, readings: aliases.iter().enumerate().map(reading).collect() }
+    ReadingBatch { sequence, readings: aliases.iter().enumerate().map(reading).collect(), ..Default::default() }
 }
 
 pub(super) fn id(sequence: u64, index: usize) -> i64 {

@@ -1,0 +1,100 @@
+//! The spans in which device actors wait for their devices: until a command ends, or desired values are reported.
+//!
+//! The shard keeps them, since it sees the readings, and since they outlast the restart of an actor. They have no
+//! children: a span is exported when it ends, so a killed leader loses it.
+
+use std::collections::BTreeMap;
+
+use kvarter_cluster::Timestamp;
+use kvarter_trace::{Span, SpanKind, is_sampled};
+
+use crate::{CommandState, DeviceNumber, ShardState, TwinRef, message};
+
+const OUTCOME: &str = "kvarter.outcome";
+
+#[derive(Default)]
+pub(super) struct DeviceSpans {
+    /// By device and id.
+    commands: BTreeMap<(DeviceNumber, String), Span>,
+    /// With the `traceparent` of their change.
+    desired: BTreeMap<DeviceNumber, (String, Span)>,
+}
+
+impl DeviceSpans {
+    /// Starts spans for the sampled work of a device that has none yet.
+    pub(super) fn start(&mut self, twin: TwinRef<'_>, now: Timestamp) {
+        let device = twin.number();
+        for command in twin.open_commands().filter(|command| is_sampled(&command.traceparent)) {
+            self.commands.entry((device, command.id.clone())).or_insert_with(|| of_command(twin, command));
+        }
+        let traceparent = twin.state.desired_traces.of(device, now);
+        let is_started = self.desired.get(&device).is_some_and(|(known, _)| known == traceparent);
+        if traceparent.is_empty() || is_started || !twin.is_diverging() {
+            return;
+        }
+        if let Some((_, replaced)) = self.desired.insert(device, (traceparent.to_owned(), of_device(twin, traceparent)))
+        {
+            replaced.set(OUTCOME, "not reported");
+        }
+    }
+
+    /// Marks the spans with which a leadership begins.
+    pub(super) fn on_takeover(&self) {
+        self.all().for_each(|span| span.add_event("leader changed", []));
+    }
+
+    /// `state` is `None` if the device has been retired.
+    pub(super) fn end_command(&mut self, device: DeviceNumber, id: String, state: Option<CommandState>) {
+        let Some(span) = self.commands.remove(&(device, id)) else { return };
+        span.set(OUTCOME, state.map_or("retired", CommandState::name));
+        match state {
+            Some(CommandState::Failed) => span.fail("FAILED"),
+            Some(CommandState::Expired) => span.fail("EXPIRED"),
+            _ => {}
+        }
+    }
+
+    pub(super) fn awaits_desired(&self) -> bool {
+        !self.desired.is_empty()
+    }
+
+    /// Ends the spans of desired values that are reported, or whose trace is over.
+    pub(super) fn end_desired(&mut self, state: &ShardState, now: Timestamp) {
+        self.desired.retain(|device, (traceparent, span)| {
+            let outcome = match state.device(*device) {
+                None => "retired",
+                Some(twin) if !twin.is_diverging() => "reported",
+                Some(_) if state.desired_traces.of(*device, now) != traceparent => "not reported",
+                Some(_) => return true,
+            };
+            span.set(OUTCOME, outcome);
+            false
+        });
+    }
+
+    fn all(&self) -> impl Iterator<Item = &Span> {
+        self.commands.values().chain(self.desired.values().map(|(_, span)| span))
+    }
+}
+
+/// The next leader starts spans of its own.
+impl Drop for DeviceSpans {
+    fn drop(&mut self) {
+        self.all().for_each(|span| span.fail("NOT_LEADER"));
+    }
+}
+
+fn of_command(twin: TwinRef<'_>, command: &message::CommandRecord) -> Span {
+    let span = of_device(twin, &command.traceparent);
+    span.set("kvarter.command.action", &command.action);
+    span
+}
+
+fn of_device(twin: TwinRef<'_>, traceparent: &str) -> Span {
+    let span = Span::child_of("device actor", SpanKind::Internal, traceparent);
+    span.set("kvarter.device", twin.name());
+    if twin.open_sessions().next().is_none() {
+        span.add_event("no gateway is connected", []);
+    }
+    span
+}
