@@ -18,7 +18,8 @@ spec:
   isCA: true
   commonName: {{ $name }} authority
   duration: 87600h
-  privateKey: {algorithm: ECDSA}
+  # With the same key, the copies of ca.crt that clients have outlast a renewal.
+  privateKey: {algorithm: ECDSA, rotationPolicy: Never}
   secretName: {{ $name }}-authority
   issuerRef: {name: {{ $name }}-root}
 ---
