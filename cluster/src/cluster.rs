@@ -48,6 +48,7 @@ use tokio::sync::watch;
 pub use self::config::{ClusterConfig, InitialNode, Who};
 pub(crate) use self::core::Core;
 pub use self::disk::DiskState;
+pub use self::naming::FOUNDERS;
 pub use self::progress::Pulse;
 use crate::checkpoint::CheckpointError;
 use crate::log::LogError;

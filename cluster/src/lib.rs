@@ -33,7 +33,7 @@ mod wire {
 pub use backup::{Backup, LEFT_OUT, MetaBackup, backup_end, backup_file, backup_state, cut_backup};
 pub use calendar::{Calendar, Jump};
 pub use checkpoint::CheckpointError;
-pub use cluster::{CallError, Cluster, ClusterConfig, DiskState, InitialNode, Pulse, StartError, Who};
+pub use cluster::{CallError, Cluster, ClusterConfig, DiskState, FOUNDERS, InitialNode, Pulse, StartError, Who};
 pub use feed::{FeedEntry, FeedError, FeedReader};
 pub use id::{ClusterId, DiskId, LogIndex, NodeId, ShardId, Term};
 pub use log::LogError;

@@ -12,8 +12,11 @@ use std::sync::{Arc, LazyLock};
 use anyhow::Context;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use kvarter_languages::Source;
+use kvarter_telemetry::ExportDefaults;
 
-use crate::{backup, certs, dev, doctor, edge, kubernetes, languages, packaging, restore, server, servers, setup};
+use crate::{
+    backup, certs, dev, doctor, edge, kubernetes, languages, packaging, restore, server, servers, setup, telemetry,
+};
 pub use groups::COMMAND_GROUPS;
 
 pub(crate) const LOCALES: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/files.rs"));
@@ -99,7 +102,9 @@ pub fn command() -> clap::Command {
 }
 
 pub fn run() -> ExitCode {
-    let parsed = command().try_get_matches().and_then(|mut matches| Arguments::from_arg_matches_mut(&mut matches));
+    let matches = command().try_get_matches();
+    let export = matches.as_ref().ok().and_then(telemetry::defaults);
+    let parsed = matches.and_then(|mut matches| Arguments::from_arg_matches_mut(&mut matches));
     let arguments = match parsed {
         Ok(arguments) => arguments,
         Err(error) => {
@@ -107,7 +112,7 @@ pub fn run() -> ExitCode {
             return error.print().map_or(ExitCode::FAILURE, |()| code);
         }
     };
-    match dispatch(arguments.subject) {
+    match dispatch(arguments.subject, export.as_ref()) {
         Ok(code) => code,
         Err(error) if kvarter_kit::output::is_closed(&error) => ExitCode::SUCCESS,
         Err(error) => {
@@ -118,10 +123,11 @@ pub fn run() -> ExitCode {
     }
 }
 
-fn dispatch(subject: Subject) -> anyhow::Result<ExitCode> {
+fn dispatch(subject: Subject, export: Option<&ExportDefaults>) -> anyhow::Result<ExitCode> {
     Arc::unwrap_or_clone(kvarter_kit::tls::provider())
         .install_default()
         .map_err(|_installed| anyhow::anyhow!("another cryptography provider is installed"))?;
+    let _providers = export.map(telemetry::start);
     let languages = Source::of_environment(LOCALES);
     match subject {
         Subject::Node(arguments) => server::run(&arguments, &languages),

@@ -30,8 +30,7 @@ pub(super) enum KubernetesCommand {
     #[command(after_help = "\
 Secrets: {NAME}-authority, {NAME}-node, and {NAME}-client-{CLIENT} for each client.
 
-After seven years, a new authority is created. The first call at least ten minutes later, when all pods trust the new \
-authority, reissues all certificates.")]
+In its seventh year, the authority is extended with the same key. Earlier copies of ca.crt work for three more years.")]
     Certs(CertsArguments),
     /// Create the keys of `kvarter edge` in a Secret; a key that exists is never replaced
     Keys(KeysArguments),

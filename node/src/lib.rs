@@ -16,5 +16,6 @@ mod restore;
 mod server;
 mod servers;
 mod setup;
+mod telemetry;
 
 pub use arguments::{COMMAND_GROUPS, command, run};

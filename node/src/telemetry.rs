@@ -21,6 +21,7 @@ pub(crate) fn defaults(matches: &ArgMatches) -> Option<ExportDefaults> {
         ("feed", Some("archive")) => "kvarter-archive",
         ("backup", None) => "kvarter-backup",
         ("dev", None) => "kvarter-dev",
+        ("command", Some("send")) | ("twin", Some("set")) => "kvarter-cli",
         _ => return None,
     };
     // A server may run several processes of one service.
@@ -44,6 +45,7 @@ mod tests {
             ("kvarter edge", Some("kvarter-edge")),
             ("kvarter device park/lamp-1", Some("kvarter-device")),
             ("kvarter edge check --offline", None),
+            ("kvarter command send park/lamp-1 reset --trace", Some("kvarter-cli")),
             ("kvarter node", None),
         ] {
             let matches = crate::command().try_get_matches_from(line.split(' ')).unwrap();

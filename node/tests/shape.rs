@@ -10,12 +10,13 @@ use std::process::Command;
 const CRATES: &str = "\
 .cargo/features    | features    | ractor openraft tonic      |
 cluster            | cluster     | ractor                     | features
-actors             | actors      | RAFT tonic hyper           | access cluster control conventions model schedule services trial
-node/api           | api         | ractor RAFT                | conventions features
+actors             | actors      | RAFT tonic hyper           | access cluster control conventions model schedule services trace trial
+node/api           | api         | ractor RAFT                | conventions features trace
 actors/control     | control     | ractor tokio tonic         | conventions
 actors/model       | model       | ractor tokio tonic         | control conventions
 actors/schedule    | schedule    | ractor tokio tonic         | control conventions model
 actors/services    | services    | ractor tokio tonic         | control conventions routing
+actors/trace       | trace       | tokio prost tonic          |
 actors/trial       | trial       | ractor tokio tonic         | control conventions
 actors/access      | access      | tokio tonic                | conventions
 actors/conventions | conventions | tokio prost tonic          |
@@ -28,8 +29,9 @@ node/login         | login       | prost tonic                |
 node/page          | page        | ractor RAFT                | api features languages login
 node/records       | records     | ractor RAFT                | api control conventions features languages model schedule
 node/local         | local       | ractor RAFT tonic          | api features kit
-node/kit           | kit         | ractor RAFT                | api conventions features
-node/connectors    | connectors  | ractor RAFT                | api conventions features kit records routing
+node/telemetry     | telemetry   | ractor RAFT                | features
+node/kit           | kit         | ractor RAFT                | api conventions features trace
+node/connectors    | connectors  | ractor RAFT                | api conventions features kit records routing trace
 node/import        | import      | ractor RAFT                | api conventions geo kit model records
 node/documents     | documents   | ractor RAFT                | api control conventions import kit languages model records
 node/export        | export      | ractor RAFT                | api conventions import kit model records
@@ -37,9 +39,9 @@ node/edge          | edge        | RAFT                       | api control conv
 node/portal        | portal      | ractor RAFT                | api control conventions features kit languages login model records routing voting
 simulator/city     | simulator   | ractor RAFT                | api conventions features geo routing
 simulator/bench    | bench       | ractor RAFT                | api connectors conventions import kit local model records routing simulator
-node/server        | server      | RAFT                       | access actors api cluster control conventions history languages page records schedule services trial
-node/cli           | cli         | ractor RAFT maud           | access api connectors control conventions documents edge export geo import kit languages login model records schedule services voting
-node               | node        | RAFT                       | access actors api cli cluster connectors control conventions edge export import kit languages local portal records server services simulator
+node/server        | server      | RAFT                       | access actors api cluster control conventions history languages page records schedule services telemetry trace trial
+node/cli           | cli         | ractor RAFT maud           | access api connectors control conventions documents edge export geo import kit languages login model records schedule services trace voting
+node               | node        | RAFT                       | access actors api cli cluster connectors control conventions edge export import kit languages local portal records server services simulator telemetry
 chaos              | chaos       |                            | actors api bench cluster connectors conventions history kit languages local server simulator
 chaos/fuzz         | fuzz        | RAFT                       | access actors cluster login server
 chaos/testing      | testing     | ractor RAFT                | features

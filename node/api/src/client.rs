@@ -14,6 +14,7 @@ mod commands;
 mod gate;
 mod imports;
 mod kinds;
+mod members;
 mod open_data;
 mod orders;
 mod routing;
@@ -59,7 +60,7 @@ struct Shared {
     config: ClientConfig,
     endpoints: Endpoints,
     routes: Mutex<Routes>,
-    /// Test connections to nodes that responses named; at most one for each.
+    /// Test connections to nodes that responses named, at most one for each, and the task of `members`.
     probes: Mutex<JoinSet<()>>,
     entropy: Entropy,
     town: town::Town,
@@ -137,7 +138,7 @@ impl Client {
     fn new(config: ClientConfig, streams: Option<&StreamSource>) -> Result<Self, ConnectError> {
         let entropy = Entropy::new(config.seed);
         let endpoints = Endpoints::new(&config, streams, |count| entropy.below(count))?;
-        Ok(Self::of(config, endpoints, entropy))
+        Ok(Self::of(config, endpoints, entropy).following_members())
     }
 
     /// A client within a node. It calls `api` without a connection, and `api` knows who its caller is. It cannot open

@@ -182,10 +182,14 @@ fn described(status: &Status) -> String {
 /// What to append if TLS has failed over the dates of a certificate, on either side; otherwise empty.
 pub(crate) fn clock_advice(error: &dyn Error) -> &'static str {
     // The transport hides the types of these errors.
-    let phrases = ["certificate expired", "certificate not valid yet", "CertificateExpired"];
-    let mut texts = std::iter::successors(Some(error), |&cause| cause.source()).map(ToString::to_string);
-    if texts.any(|text| phrases.iter().any(|phrase| text.contains(phrase))) {
-        "; a certificate has expired or is not valid yet: check the clocks of this machine and the node, or renew it"
+    let texts = || std::iter::successors(Some(error), |&cause| cause.source()).map(ToString::to_string);
+    let says = |phrase: &str| texts().any(|text| text.contains(phrase));
+    if says("certificate expired") {
+        "; the node's certificate has expired: check the clocks, then renew it with `kvarter certs DIR`"
+    } else if says("certificate not valid yet") {
+        "; the node's certificate is not valid yet: check the clocks, then renew it with `kvarter certs DIR --renew`"
+    } else if says("CertificateExpired") {
+        "; this client's certificate has expired or is not valid yet: check the clocks, then renew it with `kvarter certs DIR`"
     } else {
         ""
     }

@@ -58,6 +58,13 @@ pub enum ProfileError {
     Unanswered { endpoints: String, source: ConnectError },
 }
 
+impl ProfileError {
+    /// Whether a certificate was refused because it has expired or is not valid yet.
+    pub fn is_about_dates(&self) -> bool {
+        !crate::error::clock_advice(self).is_empty()
+    }
+}
+
 impl Profile {
     /// The profile of the development cluster, relative to the directory in which it was started.
     pub const DEFAULT_FILE: &str = ".kvarter/dev/client.toml";
@@ -126,15 +133,23 @@ fn is_logged_out(token: &Path) -> bool {
 }
 
 /// Whether this side refused the other's certificate.
-fn is_distrust(error: &(dyn Error + 'static)) -> bool {
-    error.to_string().contains("invalid peer certificate") || error.source().is_some_and(is_distrust)
+fn is_distrust(error: &ConnectError) -> bool {
+    mentions(error, "invalid peer certificate")
+}
+
+fn mentions(error: &dyn Error, phrase: &str) -> bool {
+    error.to_string().contains(phrase) || error.source().is_some_and(|cause| mentions(cause, phrase))
 }
 
 fn remedy_for_distrust(error: &ConnectError) -> &'static str {
-    if crate::error::clock_advice(error).is_empty() {
-        "use a host name that it contains, or set `server_name` in the profile"
+    if mentions(error, "certificate expired") {
+        "it has expired, or this machine's clock is ahead"
+    } else if mentions(error, "certificate not valid yet") {
+        "it is not valid yet, or this machine's clock is behind"
+    } else if mentions(error, "UnknownIssuer") || mentions(error, "BadSignature") {
+        "the profile's `ca` is out of date, or of another cluster: ask an admin for the present ca.pem"
     } else {
-        "this machine's clock may be wrong"
+        "use a host name that it contains, or set `server_name` in the profile"
     }
 }
 

@@ -57,14 +57,17 @@ pub fn with_client<T>(
     call: impl AsyncFnOnce(&Client, Output) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(async {
+    let ended = runtime.block_on(async {
         let client = connection.connect().await?;
         let ended = tokio::select! {
             ended = FutureExt::with_context(call(&client, Output::new(json)), trace::inherited()) => ended,
             never = connection.follow_certificate(&client) => match never {},
         };
         ended.map_err(explained_if_of_a_call)
-    })
+    });
+    // The lookup of a leader's name may hang outside of the cluster, and cannot be cancelled.
+    runtime.shutdown_background();
+    ended
 }
 
 /// The exit code is 1, and the command has already printed why.

@@ -112,7 +112,8 @@ Examples:
   kvarter cluster node remove 2
   kvarter cluster status                 how many replicas node 2 still has
 
-Returns as soon as the removal is decided, also if the node is down. Once removed, the node exits with code 3 \
+Without --wait, it returns as soon as the removal is decided. The node may be down. \
+Once removed, the node exits with code 3 \
 whenever it runs, and its id and data directory cannot be used again. A node with a name waits to be stopped instead; \
 when it is started again, it joins as a new node.
 
@@ -122,6 +123,9 @@ Removal is refused if fewer nodes would be left than a shard has replicas.")]
     Remove {
         /// Id or name of the node
         node: NodeWord,
+        /// Return only when it has left the cluster, so that you can stop it
+        #[arg(long)]
+        wait: bool,
     },
     /// Declare the disk of a named node lost, so that a new node of that name replaces it
     #[command(after_help = "\
@@ -170,9 +174,12 @@ impl Call for ClusterCommand {
                 let text = format!("the disk of node {id} is declared lost: a new node with its name replaces it");
                 Ok(output.say(&json!({ "node": id, "lost": true }), text)?)
             }
-            ClusterCommand::Node(NodeCommand::Remove { node }) => {
+            ClusterCommand::Node(NodeCommand::Remove { node, wait }) => {
                 let id = node.id(client).await?;
                 client.remove_node(id).await?;
+                if wait {
+                    return nodes::await_removal(client, output, id).await;
+                }
                 let text = format!("node {id} is leaving: `kvarter cluster status` shows its remaining replicas");
                 Ok(output.say(&json!({ "node": id, "leaving": true }), text)?)
             }

@@ -107,6 +107,7 @@ impl Actor for KeeperActor {
         myself.send_message(KeeperMessage::Tick)?;
         let mut lease = Lease::new(format!("{:016x}", random()), &server, is_everywhere(&part), Instant::now());
         lease.on_settings(&part.settings_digest);
+        lease.on_certificate(part.certificate_end_s);
         Ok(Keeper {
             lease,
             client: Arc::new(TwinClient::new(&part)),
@@ -154,6 +155,7 @@ impl Actor for KeeperActor {
                 keeper.restarts = Restarts::default();
                 keeper.failover = Failover::default();
                 keeper.lease.on_settings(&part.settings_digest);
+                keeper.lease.on_certificate(part.certificate_end_s);
                 keeper.part = *part;
             }
             KeeperMessage::Leave => {

@@ -75,6 +75,7 @@ pub(crate) struct Lease {
     roster: Roster,
     /// Of the part in this process.
     settings_digest: String,
+    certificate_end_s: Option<i64>,
 
     /// The twin at the last answer, which came at `answered_at`.
     content: Content,
@@ -121,6 +122,7 @@ impl Lease {
             is_everywhere,
             roster: Roster::new(server),
             settings_digest: String::new(),
+            certificate_end_s: None,
             content: Content::default(),
             answered_at: now,
             is_current: false,
@@ -166,6 +168,10 @@ impl Lease {
     /// Whether the twin has nothing of this process any more.
     pub(crate) fn has_left(&self) -> bool {
         self.sent.is_none() && !self.is_named() && !self.roster.lists_own(!self.is_everywhere)
+    }
+
+    pub(crate) fn on_certificate(&mut self, end_s: Option<i64>) {
+        self.certificate_end_s = end_s;
     }
 
     /// The twin gets it at once, if the part runs here.
@@ -332,6 +338,8 @@ impl Lease {
         if runs_here {
             next.renewed_s = wall_s;
             next.settings_digest.clone_from(&self.settings_digest);
+            // 0 replaces the end of a certificate that the part no longer has.
+            next.certificate_end_s = self.certificate_end_s.or(next.certificate_end_s.and(Some(0)));
         }
         if runs_here && !self.is_everywhere {
             next.holder.clone_from(&self.id);

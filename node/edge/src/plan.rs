@@ -67,6 +67,8 @@ pub struct PlannedPart {
     pub fingerprint: u64,
     /// Of its table with what that inherits, and of its mapping. It is the same on all machines with these and its key.
     pub settings_digest: String,
+    /// When the `certificate` in its table expires, in seconds since 1970.
+    pub certificate_end_s: Option<i64>,
 }
 
 impl PlanSource {
@@ -132,6 +134,12 @@ impl Plan {
     }
 }
 
+/// The part's sort has already reported a file that cannot be read.
+fn certificate_end_s(settings: &Settings) -> Option<i64> {
+    let pem = std::fs::read(settings.table.get("certificate")?.as_str()?).ok()?;
+    kvarter_kit::tls::with_validity(&pem).map(|(_, valid)| valid.end().as_second()).min()
+}
+
 impl PlannedPart {
     pub(crate) fn new(
         table: &PartTable,
@@ -142,8 +150,18 @@ impl PlannedPart {
     ) -> Self {
         let fingerprint = fingerprint(&settings, &needs, &connection);
         let settings_digest = cluster.map(|cluster| cluster.settings_digest(table)).unwrap_or_default();
+        let certificate_end_s = certificate_end_s(&settings);
         let servers = table.servers.clone();
-        Self { sort: Arc::clone(&table.sort), settings, needs, connection, servers, fingerprint, settings_digest }
+        Self {
+            sort: Arc::clone(&table.sort),
+            settings,
+            needs,
+            connection,
+            servers,
+            fingerprint,
+            settings_digest,
+            certificate_end_s,
+        }
     }
 
     /// All roles that it needs, with that for its own twin.

@@ -59,6 +59,7 @@ pub(crate) struct Content {
     pub(crate) renewals: i64,
     pub(crate) instances: Vec<Instance>,
     pub(crate) settings_digest: String,
+    pub(crate) certificate_end_s: Option<i64>,
 }
 
 impl Content {
@@ -75,6 +76,7 @@ impl Content {
             renewals: record.whole(part::RENEWALS).unwrap_or(0),
             instances: record.rows::<Instance>(None),
             settings_digest: record.text(part::SETTINGS_DIGEST).to_owned(),
+            certificate_end_s: record.whole(part::CERTIFICATE_ENDS_AT),
         }
     }
 
@@ -95,6 +97,8 @@ impl Content {
             set(part::INSTANCES, &instances.to_string()),
             set(part::SETTINGS_DIGEST, &self.settings_digest),
         ];
+        let certificate = self.certificate_end_s.map(|end_s| set(part::CERTIFICATE_ENDS_AT, end_s));
+        let changes = changes.into_iter().chain(certificate);
         PatchDesiredRequest { if_version: self.version, ..patch(name, changes) }
     }
 
@@ -127,6 +131,7 @@ mod tests {
             renewals: 5,
             instances: vec![row("kv1", FAILING), row("kv2", STANDBY), row("kv3", STANDBY)],
             settings_digest: "2e".to_owned(),
+            certificate_end_s: Some(99),
         };
         let request = content.to_request(&twin_name("bins"));
         assert_eq!(request.name, "districts/city/devices/part-bins");

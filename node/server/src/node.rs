@@ -22,6 +22,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
+use crate::access::expiry::Expiry;
 use crate::access::{Access, Uses};
 use crate::admin::{self, Readiness};
 use crate::api::{self, Lifetime, Parts, Reporter};
@@ -30,7 +31,7 @@ use crate::config::Config;
 use crate::door::Door;
 use crate::history::History;
 use crate::liveness::Liveness;
-use crate::page::PagePort;
+use crate::page::{PagePort, PageTls};
 use crate::telemetry::{Telemetry, TelemetryError};
 use crate::tls::TlsError;
 use crate::{backup, complaints, metrics, tls, town_records};
@@ -141,20 +142,22 @@ impl Node {
         let city = City::start(Arc::clone(&cluster), &door, config.for_city());
         let meter = telemetry.meter();
         let (certificate_end, certificate_end_seen) = watch::channel(0);
-        metrics::observe(&meter, &city, readiness_seen, certificate_end_seen.clone());
+        metrics::observe(&meter, &city, readiness_seen, certificate_end_seen);
         let leader_changes = metrics::LeaderChanges::default();
         background.spawn(metrics::count_leader_changes(meter, city.clone(), leader_changes.clone()));
+        let expiry = Expiry::start(&identity, &cluster, &uses, &mut background);
         background.spawn(complaints::watch(
             city.clone(),
             history.clone(),
             audit.clone(),
             uses.clocks.clone(),
-            certificate_end_seen,
+            expiry.clone(),
             config.disk.free_min_percent,
         ));
 
         tokio::select! {
             () = city.ready() => {}
+            () = tls::follow_for_peers(&config, &identity, &cluster, certificate_end.clone()) => {}
             reason = cluster.expelled() => return Err(reason.into()),
         }
         // Only once the city is ready: a client whose connection is refused tries another node at once.
@@ -181,11 +184,13 @@ impl Node {
         let api_tls = Arc::new(PortTls::for_clients(&identity, cluster.calendar()).map_err(TlsError::from)?);
         api.spawn(api::serve(listener, Arc::clone(&api_tls), router.clone(), api_lifetime.clone()));
         let page_tls = page.as_ref().and_then(|page| page.tls.clone());
+        background.spawn(PageTls::follow(page_tls.clone()));
         finishing.spawn(PagePort::serve(page, router, write_csv, languages, api_lifetime.stop.clone()));
         let peers = Arc::clone(&cluster);
         let renew = move |identity| {
             api_tls.renew(&identity)?;
             page_tls.as_ref().map_or(Ok(()), |tls| tls.renew(&identity))?;
+            expiry.set_node(&identity);
             peers.renew_identity(identity)
         };
         background.spawn(tls::follow(config.tls.clone(), config.who(), identity, renew, certificate_end));

@@ -9,6 +9,7 @@ import time
 import tomllib
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
+from contextvars import Context
 from datetime import datetime, timedelta
 from functools import cache
 from pathlib import Path
@@ -21,8 +22,11 @@ from google.rpc import error_details_pb2, status_pb2
 from kvarter.attribute import Typed, attribute_of, encode, twin_values
 from kvarter.bearer import Token
 from kvarter.name import device_in_full, district_in_full
+from kvarter.nodes import CONNECT_TIMEOUT_S, Nodes
 from kvarter.trace import trace_metadata
 from kvarter.v1 import (
+    cluster_admin_pb2,
+    cluster_admin_pb2_grpc,
     feed_pb2,
     feed_pb2_grpc,
     kind_pb2,
@@ -48,7 +52,12 @@ PAUSE_MAX_S = 2.0
 STEADY_S = 5.0
 """A stream that lasted this long resets the count of failures."""
 SHUNNED_S = 600.0
-"""Time for which a leader is not called again if its address could not be reached, for example from outside."""
+"""Deprecated: replaced by `kvarter.nodes.PROBE_PAUSE_S`."""
+MEMBERS_PAUSE_S = 10.0
+"""Between two requests for the cluster's nodes, plus up to as much again at random."""
+REJECTION_PAUSE_S = 300.0
+"""Added if that request was rejected: a client without rights must not fill the audit log."""
+DRAINING_KEY = "kvarter-draining"
 LEADER_KEY = "kvarter-leader"
 TIME_KEY = "kvarter-time"
 OUTSIDE_OF_DATES = ("certificate has expired", "certificate is not yet valid", "CERTIFICATE_EXPIRED")
@@ -68,6 +77,13 @@ KEEPALIVE = [
     ("grpc.max_reconnect_backoff_ms", 2_000),
 ]
 """The client leaves a hanging node after 8 s, and finds it again within 2 s of its return."""
+BALANCING = [
+    # Otherwise a new channel shares the connection of the one that it replaces.
+    ("grpc.use_local_subchannel_pool", 1),
+    # Despite its name, this limits the handshake. The default is 20 s.
+    ("grpc.min_reconnect_backoff_ms", int(CONNECT_TIMEOUT_S * 1_000)),
+]
+"""Behind a load balancer, only a new connection leads to another node."""
 
 
 class KvarterError(Exception):
@@ -171,11 +187,9 @@ class Client:
         self._options: list[tuple[str, Any]] = [("grpc.max_receive_message_length", ANSWER_BYTES_MAX), *KEEPALIVE]
         if name := server_name or domain:
             self._options.append(("grpc.ssl_target_name_override", name))
-        self._channels: dict[str, grpc.aio.Channel] = {}
-        self._endpoints = list(endpoints)
-        random.shuffle(self._endpoints)
+        self._nodes = Nodes(endpoints, self._connect)
         self._leaders: dict[str, str] = {}
-        self._shunned: dict[str, float] = {}
+        self._following: asyncio.Task[None] | None = None
 
     @classmethod
     def from_profile(cls, file: str | Path = "") -> Self:
@@ -198,8 +212,7 @@ class Client:
         await self.close()
 
     async def close(self) -> None:
-        await asyncio.gather(*(channel.close() for channel in self._channels.values()))
-        self._channels.clear()
+        await self._nodes.close()
 
     async def call(
         self,
@@ -219,24 +232,23 @@ class Client:
         district = "/".join(device_in_full(device).split("/")[:2])
         uncertain: KvarterError | None = None
         for tries in itertools.count(1):
-            endpoint = self._leaders.get(district, "")
-            if not endpoint or self._shunned.get(endpoint, 0.0) > time.monotonic():
-                endpoint = self._endpoints[0]
+            endpoint = self._choose(district)
             begun = time.monotonic()
             try:
-                asked = method(self._channel(endpoint))(request, timeout=timeout_s, metadata=_call_metadata())
-                answer = await asked
+                with self._nodes.channel(endpoint) as channel:
+                    asked = method(channel)(request, timeout=timeout_s, metadata=_call_metadata())
+                    answer = await asked
                 for key, leader in await asked.initial_metadata() or ():
                     if key == LEADER_KEY and district and isinstance(leader, str):
                         self._leaders[district] = leader
+                    if key == DRAINING_KEY:
+                        self._leave(district, endpoint)
                 return answer
             except grpc.aio.AioRpcError as refusal:
                 error = KvarterError.of(refusal, endpoint)
             may_repeat = error.is_certainly_not_applied or (is_repeatable and error.is_about_node)
             if error.is_about_node:
                 self._leave(district, endpoint)
-                if not error.reason and endpoint not in self._endpoints:
-                    self._shunned[endpoint] = time.monotonic() + SHUNNED_S
             if tries == TRIES_MAX or not (may_repeat or await self._is_due_to_rotation(error, begun)):
                 # The last error must not deny what an earlier attempt may have changed.
                 raise uncertain if uncertain and error.is_certainly_not_applied else error
@@ -448,8 +460,9 @@ class Client:
         """Yields one node after the other, with pauses, for a stream that resumes at another node after a loss."""
         tries = 0
         while True:
-            endpoint, begun = self._endpoints[0], time.monotonic()
-            yield self._channel(endpoint)
+            endpoint, begun = self._choose(""), time.monotonic()
+            with self._nodes.channel(endpoint) as channel:
+                yield channel
             self._leave("", endpoint)
             tries = 1 if time.monotonic() - begun >= STEADY_S else tries + 1
             await pause(tries)
@@ -470,7 +483,7 @@ class Client:
 
     def address(self, node: grpc.aio.Channel) -> str:
         """`host:port` of a channel from `nodes`."""
-        return next((address for address, channel in self._channels.items() if channel is node), "")
+        return self._nodes.address(node)
 
     async def _is_due_to_rotation(self, error: KvarterError, begun: float) -> bool:
         if self._token is None or error.code != grpc.StatusCode.UNAUTHENTICATED:
@@ -486,16 +499,34 @@ class Client:
                 raise
             return twin_pb2.Device()
 
-    def _channel(self, endpoint: str) -> grpc.aio.Channel:
-        if endpoint not in self._channels:
-            self._channels[endpoint] = grpc.aio.secure_channel(endpoint, self._credentials, self._options)
-        return self._channels[endpoint]
+    def _connect(self, endpoint: str) -> grpc.aio.Channel:
+        return grpc.aio.secure_channel(endpoint, self._credentials, [*self._options, *BALANCING])
+
+    def _choose(self, district: str) -> str:
+        # The constructor may run without an event loop.
+        if self._following is None or self._following.done():
+            # The task must not belong to the trace of the first call.
+            self._following = Context().run(self._nodes.spawn, self._follow_members())
+        return self._nodes.choose(self._leaders.get(district, ""))
+
+    async def _follow_members(self) -> None:
+        """Lets the client outlive all nodes that it was configured with."""
+        request = cluster_admin_pb2.GetClusterStatusRequest()
+        while True:
+            await asyncio.sleep(random.uniform(MEMBERS_PAUSE_S, 2 * MEMBERS_PAUSE_S))
+            try:
+                status = await self.call(
+                    lambda node: cluster_admin_pb2_grpc.ClusterAdminStub(node).GetClusterStatus, request
+                )
+                self._nodes.set_members(node.api_address for node in status.nodes)
+            except KvarterError as error:
+                if not error.is_about_node:
+                    await asyncio.sleep(REJECTION_PAUSE_S)
 
     def _leave(self, district: str, endpoint: str) -> None:
         """Makes the next call go to another node."""
         self._leaders.pop(district, None)
-        if self._endpoints[0] == endpoint:
-            self._endpoints.append(self._endpoints.pop(0))
+        self._nodes.leave(endpoint)
 
 
 @contextmanager

@@ -28,7 +28,7 @@ class Hanging(OnCluster):
             feed = client.feed(["districts/yard"])
             await anext(feed)
             nodes = json.loads((self.data / "fleet.json").read_text())
-            hanging = next(node["pid"] for node in nodes if node["api_address"] == client._endpoints[0])
+            hanging = next(node["pid"] for node in nodes if node["api_address"] == client._nodes.endpoints[0])
             os.kill(hanging, signal.SIGSTOP)
             self.addCleanup(os.kill, hanging, signal.SIGCONT)
             async with asyncio.timeout(LEFT_MAX_S):

@@ -28,7 +28,7 @@ class Unsent(OnCluster):
 
     async def write(self, first_endpoint: str, setpoint: float) -> None:
         async with Client.from_profile(self.profile) as client:
-            client._endpoints.insert(0, first_endpoint)
+            client._nodes.endpoints.insert(0, first_endpoint)
             await client.wish("yard/hall", temperatureSetpoint=setpoint)
             self.assertEqual((await client.values("yard/hall"))["temperatureSetpoint"], setpoint)
 

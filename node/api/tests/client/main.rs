@@ -1,6 +1,7 @@
 //! The client against stub nodes that lose connections, answers and leaders on purpose, in paused time. `released` and
 //! `signatures` check that released programs keep working.
 
+mod addresses;
 mod calls;
 mod device_gateway;
 mod feed;

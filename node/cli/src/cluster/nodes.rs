@@ -79,6 +79,24 @@ pub(super) async fn scale(client: &Client, output: Output, count: u64) -> anyhow
     }
 }
 
+/// Reports the progress of the leaving node `id`, and returns when it is no member any more.
+pub(super) async fn await_removal(client: &Client, output: Output, id: u64) -> anyhow::Result<()> {
+    let mut reported = None;
+    loop {
+        let status = client.cluster_status().await.context("the removal continues: see `kvarter cluster status`")?;
+        let Some(node) = status.nodes.iter().find(|node| node.id == id) else {
+            let text = format!("node {id} has left the cluster: you can stop it");
+            return Ok(output.say(&json!({ "node": id, "leaving": false, "replicas": 0 }), text)?);
+        };
+        if reported != Some(node.replicas) {
+            let text = format!("{} is leaving; replicas that still have to move: {}", name(node), node.replicas);
+            output.say(&json!({ "node": id, "leaving": true, "replicas": node.replicas }), text)?;
+            reported = Some(node.replicas);
+        }
+        tokio::time::sleep(LOOK_PAUSE).await;
+    }
+}
+
 /// The node to remove next, if any. Fails before the first removal if not all of them can be removed.
 fn surplus(status: &ClusterStatus, count: u64) -> anyhow::Result<Option<&NodeStatus>> {
     let numbered = || status.nodes.iter().filter_map(|node| Some((ordinal(node)?, node)));

@@ -77,7 +77,14 @@ impl TwinClient {
 
     async fn write(&self, content: &Content) -> anyhow::Result<Answer> {
         let client = self.client().await?;
-        let written = client.patch_desired(content.to_request(&self.new_twin.name)).await?;
+        let written = match client.patch_desired(content.to_request(&self.new_twin.name)).await {
+            // The kind lacks that attribute until the cluster is upgraded.
+            Err(error) if content.certificate_end_s.is_some() && error.reason() == Some(ErrorReason::Invalid) => {
+                let content = Content { certificate_end_s: None, ..content.clone() };
+                client.patch_desired(content.to_request(&self.new_twin.name)).await?
+            }
+            written => written?,
+        };
         Ok(Answer::Written { version: written.version })
     }
 

@@ -50,5 +50,6 @@ pub(crate) fn planned(
         servers: Vec::new(),
         fingerprint: 0,
         settings_digest: String::new(),
+        certificate_end_s: None,
     }
 }

@@ -10,6 +10,9 @@ use super::{ConfigError, SAMPLE};
 /// Variables with this prefix are settings. Kubernetes never creates variables with two underscores for a service.
 const VARIABLE_PREFIX: &str = "KVARTER_NODE__";
 
+/// The default of `machine`, which the chart sets. It lacks the prefix, so that earlier programs do not refuse it.
+const MACHINE_VARIABLE: &str = "KVARTER_MACHINE";
+
 /// Keys whose value in the sample is an example, not a default.
 const REQUIRED: [&str; 7] = ["id", "data_dir", "peer.address", "api.address", "tls.ca", "tls.certificate", "tls.key"];
 
@@ -37,6 +40,8 @@ pub(super) fn merge(
         if let Some(path) = name.strip_prefix(VARIABLE_PREFIX) {
             let path: Vec<_> = path.split("__").map(str::to_lowercase).collect();
             override_with(&mut given, &sample, &name, &path, &value)?;
+        } else if name == MACHINE_VARIABLE {
+            given.entry("machine").or_insert(Value::String(value));
         }
     }
     let is_named = at(&given, "name").and_then(Value::as_str).is_some_and(|name| !name.is_empty());

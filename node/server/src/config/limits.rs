@@ -95,8 +95,8 @@ const TEXTS: [TextRule; 28] = [
         text.is_empty() || text.len() == 3 && text.bytes().all(|letter| letter.is_ascii_uppercase())
     }),
     ("telemetry.log_format", "\"human\" or \"json\"", |text| matches!(text, "human" | "json")),
-    ("telemetry.otlp_endpoint", "empty, or http://host:port of a collector on a trusted network", |text| {
-        text.is_empty() || text.strip_prefix("http://").is_some_and(is_address)
+    ("telemetry.otlp_endpoint", "empty, or http://host:port or https://host:port of a collector", |text| {
+        text.is_empty() || text.strip_prefix("http://").or(text.strip_prefix("https://")).is_some_and(is_address)
     }),
     ("telemetry.log_filter", "directives such as info,h2=warn", |text| EnvFilter::try_new(text).is_ok()),
 ];

@@ -96,7 +96,7 @@ fn values_outside_their_range_are_refused_with_the_range() {
     for (variable, value) in [
         ("KVARTER_NODE__TELEMETRY__TRACE_RATIO", "1.5"),
         ("KVARTER_NODE__TELEMETRY__LOG_FORMAT", "xml"),
-        ("KVARTER_NODE__TELEMETRY__OTLP_ENDPOINT", "https://collector:4317"),
+        ("KVARTER_NODE__TELEMETRY__OTLP_ENDPOINT", "collector:4317"),
         ("KVARTER_NODE__PEER__ADDRESS", "localhost"),
         ("KVARTER_NODE__RETENTION__HOURS", "0"),
         ("KVARTER_NODE__DATA_DIR", ""),
@@ -167,4 +167,11 @@ fn a_server_says_what_it_needs_and_leaves_the_rest_at_its_defaults() {
     let table: toml::Table = text.parse().expect("TOML");
     assert_eq!(table["cluster"].as_table().expect("a table").len(), 1);
     assert!(text.contains("\n#shards = 3\n"));
+}
+
+#[test]
+fn the_charts_variable_is_the_default_of_the_machine() {
+    let of_chart = ("KVARTER_MACHINE", "a");
+    assert_eq!(load(MINIMAL, &[of_chart]).expect("valid").machine, "a");
+    assert_eq!(load(MINIMAL, &[of_chart, ("KVARTER_NODE__MACHINE", "b")]).expect("valid").machine, "b");
 }

@@ -11,7 +11,8 @@ impl MetricsPage {
 
     /// The current metrics in Prometheus' text format.
     pub(crate) fn render(&self) -> anyhow::Result<String> {
-        let mut page = TextEncoder::new().encode_to_string(&self.0.gather())?;
+        let families = crate::metrics::with_empty_histograms(self.0.gather());
+        let mut page = TextEncoder::new().encode_to_string(&families)?;
         // The log store uses the process-wide registry of an older Prometheus crate, which is not exported to
         // collectors. So we also measure the duration of syncs ourselves (`kvarter.log.sync.duration`).
         let of_log = prometheus_of_log::TextEncoder::new().encode_utf8(&prometheus_of_log::gather(), &mut page);

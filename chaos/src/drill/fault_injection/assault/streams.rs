@@ -81,7 +81,7 @@ async fn lose_connections(ctx: Context<'_>, aftermath: &mut Aftermath) -> anyhow
     let config = ctx.client.config();
     let proxies = try_join_all(config.endpoints.iter().map(|address| Proxy::open(address.clone()))).await?;
     let endpoints = proxies.iter().map(|proxy| proxy.address().to_owned()).collect();
-    let gateway = Client::connect(ClientConfig { endpoints, ..config.clone() }).await?;
+    let gateway = Client::connect(ClientConfig { endpoints, routes_to_leaders: false, ..config.clone() }).await?;
     let load = Load::prepare(&gateway, load_plan(ctx, "cut", DEVICES, READINGS_PER_S, LANES, CUTTING)).await?;
     ctx.subscriber.follow(load.turns()).await;
     let victim = busiest_leader(&ctx.health.leaders().await?).context("no shard has a leader")?;
