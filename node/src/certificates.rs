@@ -31,7 +31,7 @@ const HEARD_OF_MAX: Duration = Duration::from_secs(600);
 const AUTHORITY_NAME: &str = "kvarter authority";
 const PEM_END: &str = "-----END CERTIFICATE-----\n";
 
-pub(crate) use upkeep::{AUTHORITY, Renewal, Store, keep};
+pub(crate) use upkeep::{AUTHORITY, Renewal, Store, check_can_issue, keep};
 
 /// Seconds since 1970.
 pub(crate) type Moment = u64;

@@ -137,6 +137,16 @@ impl Directory {
         runtime.block_on(certificates::keep(self, holders, renewal, certificates::now()?))
     }
 
+    /// Fails if [`Self::keep`] could not issue a first certificate for `holder` now. Writes nothing.
+    pub(crate) fn check_can_issue(&self, holder: &Holder) -> anyhow::Result<()> {
+        let dir = self.dir.display();
+        let authority = self.identity(AUTHORITY)?.with_context(|| {
+            format!("{dir} lacks the directory `{AUTHORITY}`, which signs the new certificate: copy it back")
+        })?;
+        let checked = certificates::check_can_issue(authority, holder, certificates::now()?);
+        checked.with_context(|| format!("{dir}/{AUTHORITY} cannot sign the new certificate"))
+    }
+
     pub(crate) fn has_certificate(&self, role: &str) -> bool {
         self.files(role)[1].exists()
     }

@@ -34,7 +34,7 @@ DIR is from `kvarter setup` or `kvarter certs`. These commands change only files
 `endpoints` of the edge and of profiles, and `servers` of parts. Other settings and all comments stay. They print the \
 steps on the servers, and you can repeat them.
 
-The files of a former server move to DIR/retired. Adding it again brings them back.";
+The files of a former server move to DIR/retired. Adding it again brings them back, with a new certificate.";
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum ServerCommand {

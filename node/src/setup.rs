@@ -40,8 +40,8 @@ Examples:
   kvarter setup city --server kv1=10.0.0.11 kv2=10.0.0.12 kv3=10.0.0.13 --town Lund \\
     --time-zone Europe/Stockholm --language en --currency SEK --rate 11.2 --backups s3://lund/kvarter
 
-It prints the commands that start the town. Repeating it adds what is missing. With other servers, it adds and \
-retires them as `kvarter server` does. DIR has:
+It prints the commands that start the town. Repeating it adds what is missing. A new server takes the place of \
+one that you leave out. Only `kvarter server` shrinks the town, or brings a retired server back. DIR has:
   README.txt         what each file is, and how to change the town
   nodes/NAME         for that server, as /etc/kvarter: certificate, key, node.toml, and a link to the next directory
   edge               for all servers: edge.toml with the notifier and an encrypted backup, and their keys
@@ -134,6 +134,11 @@ impl SetupArguments {
                 link_shared(&of_server, LANGUAGES_DIR)?;
             }
             remarks.extend(remark_on_kept(&of_server.join("node.toml"), &town));
+        }
+        for name in holders.keys().filter_map(|role| role.strip_prefix("nodes/")) {
+            if !self.servers.iter().any(|(named, _hosts)| named == name) {
+                remarks.push(format!("kept {name}, which you have left out: `kvarter server retire` retires it"));
+            }
         }
         if !is_new {
             remarks.push(format!("kept the parts in {}, and their keys", self.dir.join(EDGE_FILE).display()));

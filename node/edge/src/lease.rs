@@ -5,6 +5,7 @@
 //! that renewal. So their clocks need only run at about the same rate. Deliberately not here: calls, threads and
 //! restarts, which are in `keeper`.
 
+mod certificate;
 mod roster;
 #[cfg(test)]
 mod simulation;
@@ -17,6 +18,7 @@ use kvarter_kit::printable;
 use kvarter_records::kinds::part::Status;
 use tokio::time::Instant;
 
+use self::certificate::CertificateEnd;
 use self::roster::{REFRESH_INTERVAL, Roster, status_of};
 use crate::twin::{Content, FAILING, FAILURE_BYTES_MAX, RUNNING, STANDBY};
 
@@ -75,7 +77,7 @@ pub(crate) struct Lease {
     roster: Roster,
     /// Of the part in this process.
     settings_digest: String,
-    certificate_end_s: Option<i64>,
+    certificate: CertificateEnd,
 
     /// The twin at the last answer, which came at `answered_at`.
     content: Content,
@@ -122,7 +124,7 @@ impl Lease {
             is_everywhere,
             roster: Roster::new(server),
             settings_digest: String::new(),
-            certificate_end_s: None,
+            certificate: CertificateEnd::default(),
             content: Content::default(),
             answered_at: now,
             is_current: false,
@@ -171,7 +173,7 @@ impl Lease {
     }
 
     pub(crate) fn on_certificate(&mut self, end_s: Option<i64>) {
-        self.certificate_end_s = end_s;
+        self.certificate.set(end_s);
     }
 
     /// The twin gets it at once, if the part runs here.
@@ -276,6 +278,7 @@ impl Lease {
             self.takeover_at = self.takeover_at.max(now + TERM);
         }
         self.roster.observe(&content.instances, now);
+        self.certificate.observe(&self.content, &content);
         self.content = content;
         self.answered_at = now;
         self.is_current = true;
@@ -318,7 +321,7 @@ impl Lease {
             return !self.has_left();
         }
         // A part with a holder loses its old rows at the next renewal.
-        if self.is_everywhere && self.roster.has_old_row(now) {
+        if self.is_everywhere && (self.roster.has_old_row(now) || self.certificate.is_earlier_than(&self.content)) {
             return true;
         }
         let is_standby = status == Some(STANDBY);
@@ -338,8 +341,7 @@ impl Lease {
         if runs_here {
             next.renewed_s = wall_s;
             next.settings_digest.clone_from(&self.settings_digest);
-            // 0 replaces the end of a certificate that the part no longer has.
-            next.certificate_end_s = self.certificate_end_s.or(next.certificate_end_s.and(Some(0)));
+            next.certificate_end_s = self.certificate.to_write(&self.content, self.is_everywhere);
         }
         if runs_here && !self.is_everywhere {
             next.holder.clone_from(&self.id);

@@ -35,6 +35,7 @@ mod pages;
 mod partition_check;
 mod report;
 mod response_stream;
+mod roll_call;
 pub(crate) mod route;
 mod schedules;
 mod service_control;
@@ -216,6 +217,7 @@ async fn routes(parts: &Parts, lifetime: &Lifetime) -> Result<Routes, Reflection
     });
     let previews = ListPreviews::new(parts.reporter.settings.data_dir.clone());
     let admin = admin::Admin {
+        roll_call: roll_call::RollCall::default(),
         reporter: parts.reporter.clone(),
         leader_changes: parts.leader_changes.clone(),
         page_address: parts.links.as_ref().map(|links| links.address().to_owned()).unwrap_or_default(),

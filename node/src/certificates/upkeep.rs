@@ -88,6 +88,13 @@ pub(crate) async fn keep(
     Ok(())
 }
 
+/// Fails if the authority with this `identity` cannot issue a first certificate for `holder`.
+pub(crate) fn check_can_issue(identity: Identity, holder: &Holder, now: Moment) -> anyhow::Result<()> {
+    let authority = Authority { identity };
+    ensure!(authority.is_known(now)?, "it is too new: repeat this ten minutes after --renew-authority");
+    authority.issue(holder, now).map(drop)
+}
+
 /// `issued` is any certificate that exists.
 fn next_authority(
     held: Option<Identity>,

@@ -1,4 +1,4 @@
-//! A change of a town's servers. All files are read and checked before the first is written, and none is deleted.
+//! A change of a town's servers. All files are read and checked before the first is written, and no settings are lost.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::symlink;
@@ -9,7 +9,7 @@ use anyhow::{Context as _, ensure};
 use super::document::Document;
 use super::references::{OF_EDGE, OF_PROFILE, References};
 use super::roster::{JOIN, NamedHosts, RETIRED_DIR, Roster, Server, check_servers, entries};
-use crate::certificates::{AUTHORITY, Renewal};
+use crate::certificates::Renewal;
 use crate::certs::{self, DAYS_DEFAULT, Directory};
 use crate::setup::EDGE_FILE;
 
@@ -42,11 +42,28 @@ impl<'a> Change<'a> {
         }
     }
 
-    /// The change after which the town has exactly the `wanted` servers.
+    /// Adds the `wanted` servers that are new, in exchange for those that are left out. The list may be from an old command,
+    /// so it revives no server, and never shrinks the town.
     pub(crate) fn to(roster: &'a Roster, wanted: &[NamedHosts]) -> anyhow::Result<Self> {
         let mut change = Self::new(roster);
-        change.servers.retain(|server| wanted.iter().any(|(name, _hosts)| *name == server.name));
+        let present = roster.listing(true).join(" ");
+        for (name, hosts) in wanted {
+            let is_present = roster.present.iter().any(|server| server.name == *name);
+            let is_retired = roster.retired.iter().any(|server| server.is_called(name) || server.is_called(&hosts[0]));
+            ensure!(
+                is_present || !is_retired,
+                "{name} is retired: name the present servers ({present}), or bring it back with `kvarter server add` or \
+                 `kvarter server replace`"
+            );
+        }
         wanted.iter().try_for_each(|server| change.add(server))?;
+        if !change.origins.is_empty() {
+            change.servers.retain(|server| wanted.iter().any(|(name, _hosts)| *name == server.name));
+        }
+        ensure!(
+            change.servers.len() >= roster.present.len(),
+            "this would retire more servers than it adds: change the present ones ({present}) with `kvarter server`"
+        );
         Ok(change)
     }
 
@@ -122,12 +139,8 @@ impl<'a> Change<'a> {
         let servers: Vec<_> =
             self.servers.iter().map(|server| (server.name.clone(), server.hosts[0].clone())).collect();
         check_servers(&servers)?;
-        ensure!(
-            self.origins.is_empty() || Directory::new(self.roster.dir.clone()).has_certificate(AUTHORITY),
-            "{} lacks the directory `{AUTHORITY}`, which signs the new certificate: copy it back",
-            self.roster.dir.display()
-        );
-        Ok(())
+        let store = Directory::new(self.roster.dir.clone());
+        self.arriving().try_for_each(|new| store.check_can_issue(&certs::node(&new.name, &new.hosts, DAYS_DEFAULT).1))
     }
 
     /// The edge's file and all profiles, with remarks on them.
@@ -184,6 +197,8 @@ impl<'a> Change<'a> {
             let origin = self.origins[name];
             if origin.is(name, hosts) {
                 std::fs::rename(&origin.dir, dir).with_context(|| dir.display().to_string())?;
+                // It gets a new one: the authority may have changed, and the key was on a machine that has left.
+                std::fs::remove_file(dir.join("node.pem")).with_context(|| dir.display().to_string())?;
                 lines.push(format!("added {name} with its earlier files: repeat any later change of settings there"));
                 continue;
             }

@@ -1,9 +1,10 @@
 //! A TOML file in which single values are replaced. All other text stays as its author wrote it.
 
+use std::os::unix::fs::{MetadataExt as _, chown};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use kvarter_kit::file::replace_private_file;
+use kvarter_kit::file::{directory_of, replace_private_file};
 use toml::de::{DeTable, DeValue};
 use toml::{Spanned, Table, Value};
 
@@ -81,12 +82,20 @@ impl Document {
         format!("[{}{}{orphans}\n]", comments(&self.text[old.span().start..end]), lines.concat())
     }
 
-    /// Replaces the file, which keeps its mode. A link stays a link.
+    /// Replaces the file, which keeps its owner, group and mode. A link stays a link.
     pub(super) fn write(&self) -> std::io::Result<()> {
         let file = self.file.canonicalize()?;
-        let permissions = file.metadata()?.permissions();
-        replace_private_file(&file, self.text.as_bytes())?;
-        std::fs::set_permissions(&file, permissions)
+        let old = file.metadata()?;
+        let fresh = file.with_extension("toml.next");
+        replace_private_file(&fresh, self.text.as_bytes())?;
+        if chown(&fresh, Some(old.uid()), Some(old.gid())).is_err() {
+            // Only root can give a file away. Others keep the owner by writing in place.
+            std::fs::remove_file(&fresh)?;
+            return std::fs::write(&file, &self.text);
+        }
+        std::fs::set_permissions(&fresh, old.permissions())?;
+        std::fs::rename(&fresh, &file)?;
+        std::fs::File::open(directory_of(&file))?.sync_all()
     }
 }
 

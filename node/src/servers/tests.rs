@@ -1,6 +1,6 @@
 //! What a change of servers writes, keeps and refuses.
 
-use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::path::Path;
 
 use clap::Parser;
@@ -137,15 +137,58 @@ fn a_refused_change_writes_nothing() {
 }
 
 #[test]
-fn setup_with_a_mistyped_server_is_undone_by_the_right_command() {
+fn an_old_setup_command_neither_revives_nor_retires_a_server() {
     let town = Town::new();
-    town.write("nodes/kv3/node.toml", &format!("# ours\n{}", town.read("nodes/kv3/node.toml")));
+    town.call("add kv4.example").unwrap();
     let before = files(town.dir());
-    let said = set_up(town.dir(), &[("--server", "kv1.example kv2.example kv33.example")]).unwrap();
-    assert!(said.contains("retired kv3:"), "{said}");
-    set_up(town.dir(), &[]).unwrap();
-    std::fs::remove_dir_all(town.dir().join("retired")).unwrap();
+    assert!(set_up(town.dir(), &[]).unwrap().contains("kept kv4"));
+    let error = set_up(town.dir(), &[("--server", "kv1.example kv2.example kv5.example")]).unwrap_err();
+    assert!(error.to_string().contains("more servers than it adds"), "{error}");
     assert_eq!(files(town.dir()), before);
+
+    let said = set_up(town.dir(), &[("--server", "kv1.example kv2.example kv4.example kv5.example")]).unwrap();
+    assert!(said.contains("retired kv3:"), "{said}");
+    let before = files(town.dir());
+    let error = set_up(town.dir(), &[]).unwrap_err().to_string();
+    assert!(error.contains("kv3 is retired") && error.contains("kvarter server"), "{error}");
+    assert_eq!(files(town.dir()), before);
+}
+
+#[test]
+fn a_revived_server_waits_for_a_new_authority_and_gets_a_new_certificate() {
+    let town = Town::new();
+    town.write("nodes/kv3/map.json", "{}");
+    let old_key = town.read("nodes/kv3/node.key");
+    town.call("replace kv3 kv4.example").unwrap();
+    let other = Town::new();
+    let trusted = other.read("authority/ca.pem");
+    for file in ["authority/authority.pem", "authority/authority.key"] {
+        town.write(file, &other.read(file));
+    }
+    town.write("authority/ca.pem", &format!("{trusted}{}", town.read("authority/ca.pem")));
+    let before = files(town.dir());
+    let error = format!("{:#}", town.call("add kv3=10.0.0.3").unwrap_err());
+    assert!(error.contains("ten minutes"), "{error}");
+    assert_eq!(files(town.dir()), before);
+
+    town.write("authority/ca.pem", &trusted);
+    town.call("add kv3=10.0.0.3").unwrap();
+    assert_ne!(town.read("nodes/kv3/node.key"), old_key);
+    assert_eq!(town.read("nodes/kv3/ca.pem"), trusted);
+    assert_eq!(town.read("nodes/kv3/map.json"), "{}");
+}
+
+#[test]
+fn a_file_keeps_its_owner() {
+    let town = Town::new();
+    let file = town.dir().join(PROFILE);
+    let owner = || file.metadata().map(|it| (it.uid(), it.gid())).unwrap();
+    if owner().0 == 0 {
+        chown(&file, Some(1), Some(2)).unwrap();
+    }
+    let before = owner();
+    town.call("add kv4.example").unwrap();
+    assert_eq!(owner(), before);
 }
 
 #[test]

@@ -204,3 +204,21 @@ fn the_twin_has_the_settings_of_the_holder_and_not_those_of_a_standby() {
     town.settle(&mut standby, Intent::Acquire, false);
     assert_eq!(town.twin.settings_digest, "new");
 }
+
+#[test]
+fn the_earliest_certificate_of_the_live_processes_counts() {
+    let mut town = Town::new();
+    let mut first = town.start("a", "kv1", true);
+    let mut second = town.start("b", "kv2", true);
+    second.on_certificate(Some(200));
+    for (own_s, earliest_s) in [(Some(100), 100), (Some(300), 200), (None, 200), (Some(50), 50)] {
+        first.on_certificate(own_s);
+        town.pass(25, &mut [&mut first, &mut second]);
+        for _ in 0..45 {
+            town.pass(1, &mut [&mut first, &mut second]);
+            assert_eq!(town.twin.certificate_end_s, Some(earliest_s));
+        }
+    }
+    town.pass(60, &mut [&mut second]);
+    assert_eq!(town.twin.certificate_end_s, Some(200));
+}

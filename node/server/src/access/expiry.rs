@@ -22,6 +22,8 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const NAMED_CLIENTS_MAX: usize = 10;
 /// The limit of a common name in RFC 5280.
 const NAME_CHARS_MAX: usize = 64;
+/// How the subject of an authority from `kvarter certs` begins.
+const OWN_AUTHORITY: &str = "CN=kvarter authority ";
 
 /// The dates of the TLS material in use, and the latest complaints. Clones share it.
 #[derive(Clone, Default)]
@@ -99,9 +101,13 @@ impl Expiry {
         self.0.lock().complaints.clone()
     }
 
-    /// The DER of the trusted certificate that ends last; empty while unknown.
+    /// In DER; empty while unknown. `kvarter certs` puts it first, and the dates of the others may be from a wrong clock.
+    /// In another program's file, it is the one that ends last.
     pub(crate) fn newest_authority(&self) -> Vec<u8> {
-        self.0.lock().authorities.iter().rev().max_by_key(|it| it.end_s).map(|it| it.der.clone()).unwrap_or_default()
+        let state = self.0.lock();
+        let own = state.authorities.first().filter(|first| first.subject.starts_with(OWN_AUTHORITY));
+        let candidates = state.authorities.iter().filter(|it| own.is_none_or(|own| own.subject == it.subject));
+        candidates.rev().max_by_key(|it| it.end_s).map(|it| it.der.clone()).unwrap_or_default()
     }
 }
 
@@ -230,6 +236,21 @@ mod tests {
         assert_eq!(count(1, "expired at 2030"), 4);
         assert!(state.invalidity(0).unwrap().contains("not valid before"));
         assert_eq!(state.invalidity(END_S), None);
+    }
+
+    #[test]
+    fn a_replaced_authority_from_the_future_is_not_the_newest() {
+        for (name, newest) in [("kvarter authority", 0), ("town hall", 1)] {
+            let authorities = [2037, 2047].map(|year| {
+                let mut params = rcgen::CertificateParams::default();
+                params.distinguished_name.push(rcgen::DnType::CommonName, format!("{name} {year}"));
+                params.not_after = rcgen::date_time_ymd(year, 1, 1);
+                params.self_signed(&rcgen::KeyPair::generate().unwrap()).unwrap().pem()
+            });
+            let expiry = Expiry::default();
+            expiry.0.lock().authorities = parse(authorities.concat().as_bytes());
+            assert_eq!(expiry.newest_authority(), parse(authorities[newest].as_bytes())[0].der);
+        }
     }
 
     #[test]

@@ -24,6 +24,7 @@ use tonic::{Request, Response, Status};
 
 use crate::api::caller::Caller;
 use crate::api::conversion::microseconds;
+use crate::api::roll_call::RollCall;
 use crate::api::{Reporter, backup_files, status};
 use crate::audit::Audit;
 use crate::backup;
@@ -43,6 +44,7 @@ pub(crate) struct Admin {
     pub(crate) history: History,
     pub(crate) audit: Audit,
     pub(crate) reporter: Reporter,
+    pub(crate) roll_call: RollCall,
     pub(crate) leader_changes: LeaderChanges,
     /// Empty: this node serves no page.
     pub(crate) page_address: String,
@@ -66,7 +68,7 @@ impl ClusterAdmin for Admin {
             leader_changes: self.leader_changes.latest(),
             page_address: self.page_address.clone(),
             local_language: caller.languages().local_tag().to_owned(),
-            ..caller.cluster_status().await
+            ..caller.cluster_status(&self.roll_call).await
         }))
     }
 

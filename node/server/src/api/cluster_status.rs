@@ -12,13 +12,14 @@ use kvarter_control::kinds::alarm::text;
 use prost_types::Timestamp;
 
 use crate::api::conversion::timestamp;
+use crate::api::roll_call::RollCall;
 use crate::backup;
 
 /// Every client needs the nodes and shards to route its calls. Districts and complaints depend on `rights`.
-pub(super) async fn of(city: &City, rights: &Rights) -> ClusterStatus {
+pub(super) async fn of(city: &City, rights: &Rights, roll_call: &RollCall) -> ClusterStatus {
     let sees_all = [Permission::Read, Permission::ManageNodes].into_iter().any(|one| rights.allows_everywhere(one));
     let cluster = city.cluster();
-    let answering = cluster.answering().await;
+    let answering = roll_call.answering(cluster.answering()).await;
     let meta = cluster.meta();
     let shards = meta.shards.iter().filter(|(shard, _)| **shard != ShardId::META);
     let mut statuses: Vec<_> =

@@ -19,6 +19,7 @@ use crate::api::commands::Watch;
 use crate::api::feed::Subscription;
 use crate::api::gateway::{self, StreamRegistry};
 use crate::api::response_stream::ResponseStream;
+use crate::api::roll_call::RollCall;
 use crate::api::{cluster_status, status};
 use crate::history::HistoryQuery;
 
@@ -80,9 +81,9 @@ impl Caller {
     }
 
     /// Nodes and shards, and the districts that the caller may see.
-    pub(crate) async fn cluster_status(&self) -> ClusterStatus {
+    pub(crate) async fn cluster_status(&self, roll_call: &RollCall) -> ClusterStatus {
         let open_to_certificates = self.node.access.policy().is_open_to_certificates();
-        ClusterStatus { open_to_certificates, ..cluster_status::of(&self.node.city, self.rights()).await }
+        ClusterStatus { open_to_certificates, ..cluster_status::of(&self.node.city, self.rights(), roll_call).await }
     }
 
     /// For backups and the administration of nodes: everything, if one of `permissions` holds for the whole city.
