@@ -102,3 +102,13 @@ namespace requires it. */}}
 {{- end }}
 {{- end }}
 {{- end }}
+
+{{- /* The spec of the claim `name`. One that exists keeps its `size` and class, so that those of the nodes can change. */}}
+{{- define "kvarter.claim" -}}
+{{- $found := lookup "v1" "PersistentVolumeClaim" .context.Release.Namespace .name -}}
+accessModes: [ReadWriteOnce]
+resources: {requests: {storage: {{ dig "spec" "resources" "requests" "storage" .size $found }}}}
+{{- with dig "spec" "storageClassName" .context.Values.storage.class $found }}
+storageClassName: {{ . }}
+{{- end }}
+{{- end }}

@@ -25,10 +25,6 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {{ include "kvarter.metadata" (dict "context" $ "suffix" $suffix) | nindent 2 }}
 spec:
-  accessModes: [ReadWriteOnce]
-  resources: {requests: {storage: 1Gi}}
-  {{- with $.Values.storage.class }}
-  storageClassName: {{ . }}
-  {{- end }}
+  {{- include "kvarter.claim" (dict "context" $ "name" $claim "size" "1Gi") | nindent 2 }}
 {{- end }}
 {{- end }}

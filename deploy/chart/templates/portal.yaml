@@ -26,11 +26,7 @@ metadata: {{ $metadata }}
   # No backup has the keys of open votes.
   annotations: {helm.sh/resource-policy: keep}
 spec:
-  accessModes: [ReadWriteOnce]
-  resources: {requests: {storage: {{ .Values.storage.size }}}}
-  {{- with .Values.storage.class }}
-  storageClassName: {{ . }}
-  {{- end }}
+  {{- include "kvarter.claim" (dict "context" $ "name" $name "size" .Values.storage.size) | nindent 2 }}
 {{- end }}
 ---
 apiVersion: apps/v1
