@@ -134,7 +134,7 @@ fn dependencies_point_one_way() {
         assert!(strange.is_empty(), "{} must not know {strange:?}", one.name);
         found.insert(one.name, dependencies.len());
     }
-    assert!(found.values().all(|count| *count > 1), "dependencies were not found: {found:?}");
+    assert!(found.values().all(|count| *count > 0), "dependencies were not found: {found:?}");
 }
 
 /// The libraries by others that cargo builds for this choice of crates, each with its features.

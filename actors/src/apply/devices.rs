@@ -129,7 +129,9 @@ impl ShardState {
             fact.released.iter().for_each(|release| releases.put(release));
         });
         twins.share_properties(slot);
-        self.desired_traces.on_change(number, &fact.traceparent, self.time());
+        if fact.steers() {
+            self.desired_traces.on_change(number, &fact.traceparent, self.time());
+        }
         self.raise_version(number, moment.index);
     }
 

@@ -72,7 +72,9 @@ impl Inner {
         leadership.iter_mut().for_each(watch::Receiver::mark_unchanged);
         let mut failures = 0;
         let mut cut_off_since = None;
+        let leader = || self.cluster.leader(shard).map(|(node, _)| node);
         loop {
+            let asked = if span.is_sampled() { leader() } else { None };
             span.pass_on(&mut request.traceparent);
             let failure = match self.attempt(request, deadline, forwarding, span).await {
                 Attempt::Done(outcome) => return outcome,
@@ -91,13 +93,13 @@ impl Inner {
                 return Err(failure);
             }
             tokio::select! {
-                            () = sleep(delay) => {}
-                            // Ask a new leader at once, and soon again if it is not ready yet.
-                            () = next_change(leadership.as_mut()) => {
-            span.add_event("leader changed", []);
-            failures = 0;
+                () = sleep(delay) => {}
+                // Ask a new leader at once, and soon again if it is not ready yet.
+                () = next_change(leadership.as_mut()) => failures = 0,
             }
-                        }
+            if leader().is_some_and(|now| Some(now) != asked) {
+                span.add_event("leader changed", []);
+            }
             span.add_event("retry", [KeyValue::new("error.type", failure.code())]);
         }
     }

@@ -196,8 +196,7 @@ impl Decider<'_> {
             confirmed: Vec::new(),
             traceparent: self.trace_delivery(device),
         };
-        let has_only_properties = changed.set.iter().all(|wish| wish.is_property);
-        if !has_only_properties || !changed.clear.is_empty() || !changed.ended.is_empty() {
+        if changed.steers() {
             self.effects.push(Effect::Activate(device));
         }
         let position = self.push(fact::Fact::DesiredChanged(changed));
@@ -250,6 +249,13 @@ impl Decider<'_> {
     /// The twin's version, including this batch's readings.
     fn version(&self, number: DeviceNumber) -> u64 {
         self.scratch.version(number) + self.touched.get(&number).map_or(0, |touched| touched.stored())
+    }
+}
+
+impl message::DesiredChanged {
+    /// Whether the device may have to learn of it. It does not learn of its properties.
+    pub(crate) fn steers(&self) -> bool {
+        self.set.iter().any(|wish| !wish.is_property) || !self.clear.is_empty() || !self.ended.is_empty()
     }
 }
 

@@ -143,8 +143,8 @@ impl Running {
         if self.ctx.city.cluster.meta().version() < RECORDS_VERSION {
             return Ok(());
         }
-        // A service that the city does not need has stored nothing.
-        let span = if self.stored.is_some() { step::start_span(&self.name) } else { Span::default() };
+        let is_needed = self.stored.is_some() || self.failing_since.is_some();
+        let span = if is_needed { step::start_span(&self.name) } else { Span::default() };
         match span.around(self.run(&Arc::clone(&self.ctx.city))).await {
             Ok(()) => {
                 self.failing_since = None;

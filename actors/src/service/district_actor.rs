@@ -137,7 +137,7 @@ impl Running {
                 }
                 Outcome::Refused { cause } => {
                     instance.on_failure();
-                    span.fail("REFUSED");
+                    span.fail("refused");
                     span.around(self.report_failure(&cause)).await?;
                     break;
                 }

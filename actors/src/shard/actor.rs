@@ -111,7 +111,7 @@ impl Actor for ShardActor {
             ShardMessage::LingerOver => leading.write(Event::LingerOver),
             ShardMessage::Committed(outcome) => {
                 leading.write(Event::Committed(outcome));
-                leading.devices.settle_traces();
+                leading.devices.on_commit();
             }
             ShardMessage::Confirmed(outcome) => leading.write(Event::Confirmed(outcome)),
             ShardMessage::Sweep => leading.sweep(),

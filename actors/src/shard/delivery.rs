@@ -51,8 +51,8 @@ impl ShardContext {
             .map(|((device, subject, span), delivered)| {
                 match delivered {
                     Delivered::Written => {}
-                    Delivered::NotWritten => span.fail("NOT_WRITTEN"),
-                    Delivered::Refused => span.fail("REFUSED"),
+                    Delivered::NotWritten => span.fail("not_written"),
+                    Delivered::Refused => span.fail("refused"),
                 }
                 Outcome { device, subject, delivered }
             })

@@ -12,6 +12,9 @@ use crate::{CommandState, DeviceNumber, ShardState, TwinRef, message};
 
 const OUTCOME: &str = "kvarter.outcome";
 
+/// More spans of desired values are checked only at each sweep, so that they do not slow every commit.
+const CHECKED_AT_COMMIT_MAX: usize = 8;
+
 #[derive(Default)]
 pub(super) struct DeviceSpans {
     /// By device and id.
@@ -47,15 +50,13 @@ impl DeviceSpans {
     pub(super) fn end_command(&mut self, device: DeviceNumber, id: String, state: Option<CommandState>) {
         let Some(span) = self.commands.remove(&(device, id)) else { return };
         span.set(OUTCOME, state.map_or("retired", CommandState::name));
-        match state {
-            Some(CommandState::Failed) => span.fail("FAILED"),
-            Some(CommandState::Expired) => span.fail("EXPIRED"),
-            _ => {}
+        if let Some(state @ (CommandState::Failed | CommandState::Expired)) = state {
+            span.fail(state.name());
         }
     }
 
-    pub(super) fn awaits_desired(&self) -> bool {
-        !self.desired.is_empty()
+    pub(super) fn is_checked_at_commit(&self) -> bool {
+        (1..=CHECKED_AT_COMMIT_MAX).contains(&self.desired.len())
     }
 
     /// Ends the spans of desired values that are reported, or whose trace is over.

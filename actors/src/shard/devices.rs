@@ -104,11 +104,14 @@ impl Devices {
         Some(state)
     }
 
-    /// Ends the traces of desired values that their devices have reported.
-    pub(crate) fn settle_traces(&mut self) {
-        if self.spans.awaits_desired() {
-            self.spans.end_desired(&self.ctx.handle.view::<ShardState>().state, self.ctx.now());
+    pub(crate) fn on_commit(&mut self) {
+        if self.spans.is_checked_at_commit() {
+            self.end_desired_spans();
         }
+    }
+
+    fn end_desired_spans(&mut self) {
+        self.spans.end_desired(&self.ctx.handle.view::<ShardState>().state, self.ctx.now());
     }
 
     /// Something ended that concerns the device.
@@ -143,7 +146,7 @@ impl Devices {
     }
 
     pub(crate) fn tick(&mut self) {
-        self.settle_traces();
+        self.end_desired_spans();
         let actions = self.slots.tick(self.ctx.now());
         self.run(actions);
     }

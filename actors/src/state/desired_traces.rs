@@ -1,6 +1,6 @@
 //! The traces of recent changes of desired values, so that any leader can continue them.
 
-use std::collections::VecDeque;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,34 +16,34 @@ const DESIRED_TRACE_AGE_MAX: Duration = Duration::from_secs(300);
 
 #[derive(Clone)]
 struct DesiredTrace {
-    device: DeviceNumber,
     changed: Timestamp,
     traceparent: Arc<str>,
 }
 
-/// At most one for each device, the oldest first.
 #[derive(Clone, Default)]
-pub(crate) struct DesiredTraces(Arc<VecDeque<DesiredTrace>>);
+pub(crate) struct DesiredTraces(Arc<BTreeMap<DeviceNumber, DesiredTrace>>);
 
 impl DesiredTraces {
     /// Each change ends the trace of the previous one, also if its own `traceparent` is empty.
     pub(crate) fn on_change(&mut self, device: DeviceNumber, traceparent: &str, now: Timestamp) {
-        if let Some(index) = self.0.iter().position(|trace| trace.device == device) {
-            Arc::make_mut(&mut self.0).remove(index);
+        if self.0.contains_key(&device) {
+            Arc::make_mut(&mut self.0).remove(&device);
         }
         if traceparent.is_empty() {
             return;
         }
         let traces = Arc::make_mut(&mut self.0);
-        if traces.len() == DESIRED_TRACES_MAX {
-            traces.pop_front();
+        if traces.len() == DESIRED_TRACES_MAX
+            && let Some((&oldest, _)) = traces.iter().min_by_key(|(_, trace)| trace.changed)
+        {
+            traces.remove(&oldest);
         }
-        traces.push_back(DesiredTrace { device, changed: now, traceparent: traceparent.into() });
+        traces.insert(device, DesiredTrace { changed: now, traceparent: traceparent.into() });
     }
 
     /// The `traceparent` of the device's latest change, or an empty text.
     pub(crate) fn of(&self, device: DeviceNumber, now: Timestamp) -> &str {
-        let Some(trace) = self.0.iter().find(|trace| trace.device == device) else { return "" };
+        let Some(trace) = self.0.get(&device) else { return "" };
         let age = Duration::from_micros(now.0.abs_diff(trace.changed.0));
         if age < DESIRED_TRACE_AGE_MAX { &trace.traceparent } else { "" }
     }

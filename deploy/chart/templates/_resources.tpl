@@ -38,7 +38,7 @@ namespace requires it. */}}
 {{- range $policies.quotas }}{{ if dig "spec" "hard" (print "limits." $resource) "" . }}{{ $needsLimit = true }}{{ end }}{{ end }}
 {{- range $policies.ranges }}
 {{- if or (dig "default" $resource "" .) (dig "max" $resource "" .) (dig "maxLimitRequestRatio" $resource "" .) }}{{ $needsLimit = true }}{{ end }}
-{{- with dig "default" $resource "" . }}{{ if and (ne $.group "tasks") (not $.given) (include "kvarter.exceeds" (list . $limit)) }}{{ $limit = . }}{{ end }}{{ end }}
+{{- with dig "default" $resource "" . }}{{ if and (ne $.group "tasks") (include "kvarter.exceeds" (list . $limit)) }}{{ $limit = . }}{{ end }}{{ end }}
 {{- with dig "min" $resource "" . }}{{ if include "kvarter.exceeds" (list . $request) }}{{ $request = . }}{{ end }}{{ end }}
 {{- with $max := dig "max" $resource "" . }}
 {{- if include "kvarter.exceeds" (list $limit $max) }}{{ $limit = $max }}{{ end }}

@@ -1,4 +1,4 @@
-{{- if .Capabilities.APIVersions.Has "monitoring.coreos.com/v1" }}
+{{- if and (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1") (dig "enabled" true (.Values.monitoring | default dict)) }}
 {{- /* `helm upgrade --reuse-values` knows no values that are newer than the installed chart. */}}
 {{- $labels := .Values.monitoring | default (dict "dashboardLabels" (dict "grafana_dashboard" "1")) }}
 {{- $job := printf "%s/%s" .Release.Namespace (include "kvarter.name" .) }}

@@ -38,6 +38,7 @@
 mod backoff;
 mod client;
 mod clock;
+mod code;
 mod command_ledger;
 mod config;
 mod device_gateway;
@@ -56,6 +57,7 @@ pub use client::{
     shown_decimals,
 };
 pub use clock::ClusterClock;
+pub use code::code_name;
 pub use command_ledger::{Admission, CommandLedger, Refusal};
 pub use config::{ClientConfig, TlsIdentity};
 pub use device_gateway::{

@@ -21,6 +21,7 @@ use kvarter_api::v1::{
     OpenStream, Reading, ReadingBatch, Value, connect_request, connect_response, reading,
 };
 use kvarter_history::{Search, Series};
+use opentelemetry_sdk::trace::{Sampler, SdkTracerProvider};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, interval_at, sleep_until, timeout};
 use tokio_stream::wrappers::ReceiverStream;
@@ -46,6 +47,11 @@ const PHASE: Duration = Duration::from_secs(4);
 async fn readings_reach_a_service_and_a_file_of_history() {
     let readings = std::env::var("KVARTER_READINGS").map_or(ROUND_READINGS, |text| text.parse().unwrap());
     assert!(readings.is_multiple_of(ROUND_READINGS), "KVARTER_READINGS must be a multiple of {ROUND_READINGS}");
+    // The provider is global, and the test has its process to itself only when its instructions are counted.
+    if std::env::var_os("KVARTER_READINGS").is_some() {
+        let sampler = Sampler::ParentBased(Box::new(Sampler::TraceIdRatioBased(0.0)));
+        opentelemetry::global::set_tracer_provider(SdkTracerProvider::builder().with_sampler(sampler).build());
+    }
     let rounds = readings / ROUND_READINGS;
     let hour_end = Instant::now() + 2 * PHASE;
     let started = SimulatedCluster::start(1, hour_end, &GRANTS);

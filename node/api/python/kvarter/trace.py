@@ -50,11 +50,10 @@ def step_span(service: str) -> Iterator[None]:
     if not _IS_INSTALLED:
         yield
         return
-    span = _TRACER.start_span("service step", attributes={"kvarter.device": in_short(service)})
-    # Without an SDK, the span may have no context.
-    current = span if span.get_span_context().is_valid else trace.get_current_span()
+    # Each step begins a trace, also if the service was started within one.
+    span = _TRACER.start_span("service step", context.Context(), attributes={"kvarter.service": in_short(service)})
     try:
-        with trace.use_span(current, record_exception=False, set_status_on_exception=False):
+        with trace.use_span(span, record_exception=False, set_status_on_exception=False):
             yield
     except Exception as error:
         _fail(span, type(error).__name__)

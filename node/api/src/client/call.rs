@@ -122,7 +122,9 @@ impl Client {
         let span = trace::start::<M>(number, || self.endpoints().address(id).to_string());
         trace::inject(&span, request.metadata_mut());
         let sent = Instant::now();
-        let error = match timeout(patience, M::put(self.endpoints().transport(id), request)).await {
+        let answer = timeout(patience, M::put(self.endpoints().transport(id), request)).await;
+        trace::set_status(&span, &answer);
+        let error = match answer {
             Ok(Ok(response)) => {
                 self.endpoints().succeeded(id);
                 self.note_cluster(response.metadata());

@@ -1,10 +1,12 @@
 //! The span of one attempt of a call. A client continues its caller's trace, and never begins one.
 
 use kvarter_trace::{Span, SpanKind, current_context, current_traceparent};
+use tokio::time::error::Elapsed;
 use tonic::metadata::MetadataMap;
+use tonic::{Code, Status};
 
 use super::call::Call;
-use crate::ApiError;
+use crate::{ApiError, code_name};
 
 /// `attempt` counts from 1.
 pub(super) fn start<M: Call>(attempt: u32, address: impl FnOnce() -> String) -> Span {
@@ -38,6 +40,15 @@ pub(super) fn inject(span: &Span, metadata: &mut MetadataMap) {
             metadata.insert(key, value);
         }
     }
+}
+
+pub(super) fn set_status<T>(span: &Span, answer: &Result<Result<T, Status>, Elapsed>) {
+    let code = match answer {
+        Ok(Ok(_)) => Code::Ok,
+        Ok(Err(status)) => status.code(),
+        Err(_elapsed) => Code::DeadlineExceeded,
+    };
+    span.set("rpc.response.status_code", code_name(code));
 }
 
 pub(super) fn error_type(error: &ApiError) -> &'static str {

@@ -52,6 +52,6 @@ impl BatchSpans {
 /// The gateway sends these batches again on its next connection.
 impl Drop for BatchSpans {
     fn drop(&mut self) {
-        self.0.values().for_each(|batch| batch.span.fail("CANCELLED"));
+        self.0.values().for_each(|batch| batch.span.fail("disconnected"));
     }
 }
