@@ -65,7 +65,9 @@ groups:
       description: >-
         Give the node a faster disk, or find what else uses it. Until then, `kvarter cluster drain NODE` moves its leaderships.
   - alert: KvarterDiskFull
-    expr: kvarter_disk_full{job="kvarter"} == 1 or predict_linear(kvarter_disk_free_bytes{job="kvarter"}[6h], 86400) < 0
+    expr: >-
+      kvarter_disk_full{job="kvarter"} == 1
+      or (predict_linear(kvarter_disk_free_bytes{job="kvarter"}[6h], 86400) < 0 and kvarter_disk_free_bytes{job="kvarter"} offset 1h)
     for: 10m
     labels: {severity: critical}
     annotations:
@@ -157,7 +159,7 @@ groups:
     for: 2m
     labels: {severity: critical}
     annotations:
-      summary: No notifier serves {{ $value }} receivers, so they get no alarms
+      summary: No notifier serves {{ $value }} of the receivers, so alarms are not sent
       description: >-
         Start or restart `kvarter edge`, or the notifier's own command. `kvarter alarm list` names the receiver, and how to retire
         one that is no longer needed.
@@ -166,7 +168,7 @@ groups:
     for: 2m
     labels: {severity: critical}
     annotations:
-      summary: Alarms do not reach {{ $value }} receivers
+      summary: Alarms do not reach {{ $value }} of the receivers
       description: >-
         `kvarter doctor` names the receiver and the error. `kvarter edge check` tries the connections.
   - alert: KvarterNoReceiver

@@ -22,7 +22,9 @@ labels: {{ merge $own (include "kvarter.selector" .context | fromYaml) (.labels 
 {{- define "kvarter.hosts" -}}
 {{- $name := include "kvarter.name" . -}}
 localhost {{ $name }}.{{ .Release.Namespace }}.svc *.{{ $name }}-nodes.{{ .Release.Namespace }}.svc
-{{- range (.Values.service | default dict).hosts }} {{ . }}{{ end }}
+{{- range (.Values.service | default dict).hosts }} {{ . }}
+{{- if regexMatch "/|^[^:]+:[0-9]+$" . }}{{ fail (printf "service.hosts has %s: write only the name or address, without a scheme or port" .) }}{{ end }}
+{{- end }}
 {{- end }}
 
 {{- /* The spec of an Ingress from `host` to the `port` of a `service`. Optional: `className`, and the certificate's `secret`. */}}

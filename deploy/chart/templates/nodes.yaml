@@ -25,6 +25,8 @@ spec:
     args: [node, --config, /etc/kvarter/node.toml]
     env:
     {{- include "kvarter.location" . | nindent 4 }}
+    {{- /* For imports and exports through `kubectl exec`. Their temporary files have no names. */}}
+    - {name: TMPDIR, value: /data}
     - {name: KVARTER_NODE__NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
     - {name: KVARTER_NODE__PEER__ADDRESS, value: $(KVARTER_NODE__NAME).{{ $peer }}:7401}
     - {name: KVARTER_NODE__API__ADDRESS, value: $(KVARTER_NODE__NAME).{{ $peer }}:7400}
