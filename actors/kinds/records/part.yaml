@@ -89,7 +89,7 @@ attributes:
     name: settingsDigest
     title: {en: Digest of the settings}
     type: text
-    description: Of its table in `edge.toml`, under its token, in the process that last ran it. Empty for a part with a `profile`.
+    description: Of its table in `edge.toml`, under its token, the earliest of the processes that run it. Empty for a part with a `profile`.
   - number: 13
     name: certificateEndsAt
     title: {en: Certificate expires}

@@ -10,7 +10,6 @@ use kvarter_trace::{Span, SpanKind, is_sampled};
 
 use crate::{CommandState, DeviceNumber, ShardState, TwinRef, message};
 
-const OUTCOME: &str = "kvarter.outcome";
 
 /// More spans of desired values are checked only at each sweep, so that they do not slow every commit.
 const CHECKED_AT_COMMIT_MAX: usize = 8;
@@ -37,8 +36,13 @@ impl DeviceSpans {
         }
         if let Some((_, replaced)) = self.desired.insert(device, (traceparent.to_owned(), of_device(twin, traceparent)))
         {
-            replaced.set(OUTCOME, "not reported");
+            set_outcome(&replaced, "superseded");
         }
+    }
+
+    /// Empty unless the device has yet to report a traced change.
+    pub(super) fn desired_traceparent(&self, device: DeviceNumber) -> &str {
+        self.desired.get(&device).map_or("", |(traceparent, _)| traceparent)
     }
 
     /// Marks the spans with which a leadership begins.
@@ -49,10 +53,7 @@ impl DeviceSpans {
     /// `state` is `None` if the device has been retired.
     pub(super) fn end_command(&mut self, device: DeviceNumber, id: String, state: Option<CommandState>) {
         let Some(span) = self.commands.remove(&(device, id)) else { return };
-        span.set(OUTCOME, state.map_or("retired", CommandState::name));
-        if let Some(state @ (CommandState::Failed | CommandState::Expired)) = state {
-            span.fail(state.name());
-        }
+        set_outcome(&span, state.map_or("retired", CommandState::name));
     }
 
     pub(super) fn is_checked_at_commit(&self) -> bool {
@@ -65,10 +66,11 @@ impl DeviceSpans {
             let outcome = match state.device(*device) {
                 None => "retired",
                 Some(twin) if !twin.is_diverging() => "reported",
-                Some(_) if state.desired_traces.of(*device, now) != traceparent => "not reported",
+Some(_) if state.desired_traces.has_expired(*device, now) => "not_reported",
+                Some(_) if state.desired_traces.of(*device, now) != traceparent => "superseded",
                 Some(_) => return true,
             };
-            span.set(OUTCOME, outcome);
+            set_outcome(span, outcome);
             false
         });
     }
@@ -82,6 +84,15 @@ impl DeviceSpans {
 impl Drop for DeviceSpans {
     fn drop(&mut self) {
         self.all().for_each(|span| span.fail("NOT_LEADER"));
+    }
+}
+
+fn set_outcome(span: &Span, outcome: &'static str) {
+    span.set("kvarter.outcome", outcome);
+    if matches!(outcome, "failed" | "expired" | "not_reported") {
+        span.fail(outcome);
+        let _current = span.enter();
+        tracing::info!(outcome, "a device did not follow a traced command or desired value");
     }
 }
 

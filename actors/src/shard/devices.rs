@@ -207,8 +207,8 @@ impl Devices {
         };
         for (subject, mut delivery) in intent.deliveries {
             if let message::delivery::Delivery::Desired(desired) = &mut delivery {
-                view.state.desired_traces.of(device, now).clone_into(&mut desired.traceparent);
-            }
+self.spans.desired_traceparent(device).clone_into(&mut desired.traceparent);
+}
             // Without the renewals, another gateway would end the holds that it knows.
             let twin = view.state.device(device).filter(|_| subject == Subject::Desired);
             let keeping = twin.into_iter().flat_map(TwinRef::sessions_keeping_holds);

@@ -20,6 +20,12 @@ struct DesiredTrace {
     traceparent: Arc<str>,
 }
 
+impl DesiredTrace {
+    fn has_expired(&self, now: Timestamp) -> bool {
+        Duration::from_micros(now.0.abs_diff(self.changed.0)) >= DESIRED_TRACE_AGE_MAX
+    }
+}
+
 #[derive(Clone, Default)]
 pub(crate) struct DesiredTraces(Arc<BTreeMap<DeviceNumber, DesiredTrace>>);
 
@@ -43,9 +49,11 @@ impl DesiredTraces {
 
     /// The `traceparent` of the device's latest change, or an empty text.
     pub(crate) fn of(&self, device: DeviceNumber, now: Timestamp) -> &str {
-        let Some(trace) = self.0.get(&device) else { return "" };
-        let age = Duration::from_micros(now.0.abs_diff(trace.changed.0));
-        if age < DESIRED_TRACE_AGE_MAX { &trace.traceparent } else { "" }
+self.0.get(&device).filter(|trace| !trace.has_expired(now)).map_or("", |trace| &trace.traceparent)
+    }
+
+    pub(crate) fn has_expired(&self, device: DeviceNumber, now: Timestamp) -> bool {
+        self.0.get(&device).is_some_and(|trace| trace.has_expired(now))
     }
 }
 

@@ -149,7 +149,7 @@ fn remedy_for_distrust(error: &ConnectError) -> &'static str {
     } else if mentions(error, "UnknownIssuer") || mentions(error, "BadSignature") {
         "the profile's `ca` is out of date, or of another cluster: ask an admin for the present ca.pem"
     } else {
-        "use a host name that it contains, or set `server_name` in the profile"
+        "use a host name that it contains (in Kubernetes, one of `service.hosts`), or set `server_name` in the profile"
     }
 }
 

@@ -144,7 +144,7 @@ impl OtlpDestination {
             (OtlpProtocol::Grpc, Some(HTTP_PORT)) => format!("that port usually needs {OTLP}PROTOCOL=http/protobuf"),
             (OtlpProtocol::Http, Some(GRPC_PORT)) => format!("that port usually needs {OTLP}PROTOCOL=grpc"),
             _ => format!(
-                "check the collector, or set {}=none if it accepts no {}",
+                "check the collector, its OTLP port and whether it needs http:// or https://, or set {}=none if it accepts no {}",
                 self.signal.exporter_variable(),
                 self.signal
             ),

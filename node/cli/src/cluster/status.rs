@@ -30,10 +30,10 @@ pub(crate) fn status_text(status: &ClusterStatus, parts: &[ShownPart]) -> String
     let meta = if is_meta_leaderless { ", the meta group has none" } else { "" };
     let reachable = status.nodes.iter().filter(|node| node.reachable).count();
     let summary = format!(
-        "{reachable} of {} nodes reachable, {led} of {} shards have a leader{meta}, {} districts (seen by node {})",
+        "{reachable} of {} nodes reachable, {led} of {} shards have a leader{meta}, {} (seen by node {})",
         status.nodes.len(),
         city_shards().count(),
-        status.districts.len(),
+kvarter_kit::counted(status.districts.len(), "district"),
         status.answered_by
     );
     let has_machines = status.nodes.iter().any(|node| !node.machine.is_empty());
