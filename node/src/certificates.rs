@@ -152,7 +152,11 @@ impl Authority {
 
     /// Whether `held` is valid for `holder`, from this authority, and not due.
     pub(crate) fn vouches(&self, held: &Identity, holder: &Holder, now: Moment) -> anyhow::Result<bool> {
-        Ok(self.has_issued(held)? && holder.has_hosts_of(held)? && !is_due(&held.certificate, now)?)
+        // A short certificate raises its alarm before it is due. Another short one would not help.
+        let warning_s = kvarter_conventions::health::CERTIFICATE_LEFT_MIN_S.unsigned_abs();
+        let is_next_long = DAY.saturating_mul(holder.days).as_secs() / 3 > warning_s;
+        let ends_alarm = is_next_long && end(&held.certificate)? < now + warning_s;
+        Ok(self.has_issued(held)? && holder.has_hosts_of(held)? && !is_due(&held.certificate, now)? && !ends_alarm)
     }
 
     pub(crate) fn issue(&self, holder: &Holder, now: Moment) -> anyhow::Result<Identity> {
@@ -248,6 +252,15 @@ mod tests {
         assert!(keeps(&["localhost", "*.kvarter"], NOW + 59 * DAYS));
         assert!(!keeps(&["localhost", "*.kvarter"], NOW + 61 * DAYS));
         assert!(!keeps(&["localhost"], NOW));
+    }
+
+    #[test]
+    fn a_short_certificate_is_replaced_early_only_by_a_long_one() {
+        let authority = Authority::new(NOW).unwrap();
+        let short = Holder { days: 2, ..node(&[]) };
+        let held = authority.issue(&short, NOW).unwrap();
+        assert!(authority.vouches(&held, &short, NOW).unwrap());
+        assert!(!authority.vouches(&held, &node(&[]), NOW).unwrap());
     }
 
     #[test]

@@ -29,7 +29,8 @@ Examples:
   kvarter certs city --client traffic                     one more client
   kvarter certs city                                      renew what is due
 
-Existing certificates are renewed when two thirds of their time have passed, or when their hosts have changed. The \
+Existing certificates are renewed when two thirds of their time have passed, or when their hosts have changed. \
+Unless --days is 42 or less, so are those that end within 14 days. The \
 directory DIR has:
   nodes/NAME     for that server, as /etc/kvarter: certificate, key, and node.toml with all settings
   clients/NAME   for that client: certificate, key, and client.toml for --profile

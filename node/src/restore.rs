@@ -157,11 +157,13 @@ impl RestoreArguments {
         let planned = recovery.contents();
         self.say(&planned)?;
         self.say(format_args!("Lost: what happened after {}, and the feed.", time(planned.time_us)))?;
-        recovery.notes().iter().try_for_each(|note| self.say(note))?;
+        let notes = recovery.notes();
+        notes.iter().try_for_each(|note| self.say(note))?;
         let filled = if self.dry_run { Vec::new() } else { self.fill(&mut recovery, cleans, &ports).await? };
+        recovery.notes().iter().skip(notes.len()).try_for_each(|note| self.say(note))?;
 
         let contents = recovery.contents();
-        if contents.missing_parts() != planned.missing_parts() {
+        if contents.missing_parts().iter().any(|part| !planned.missing_parts().contains(part)) {
             self.say(format_args!("\nSome files could not be restored:\n{contents}"))?;
         }
         if self.json {

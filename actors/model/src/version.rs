@@ -50,4 +50,5 @@ versions! {
     BASELINE_VERSION = 10: "the attribute `baseline` of services",
     SUMS_VERSION = 10: "sums of history",
     TURN_BACK_VERSION = 11: "turning a shard's time back",
+    ORPHANS_VERSION = 11: "closing streams that no node serves",
 }

@@ -382,6 +382,8 @@ fn outcome_of(reply: Reply) -> Result<Reply, Failure> {
 fn reply_from(bytes: bytes::Bytes) -> Option<Reply> {
     match message::PeerReply::decode(bytes).ok()?.reply? {
         message::peer_reply::Reply::Shard(reply) => reply.reply,
-        message::peer_reply::Reply::Deliveries(_) | message::peer_reply::Reply::Drained(_) => None,
+        message::peer_reply::Reply::Deliveries(_)
+        | message::peer_reply::Reply::Drained(_)
+        | message::peer_reply::Reply::Streams(_) => None,
     }
 }

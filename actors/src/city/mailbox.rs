@@ -1,6 +1,6 @@
 //! Receives deliveries on the node of a stream: one bounded mailbox per stream, which checks epoch and deadline.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use kvarter_cluster::{ShardId, Timestamp};
@@ -52,6 +52,11 @@ impl Mailboxes {
         guarded.streams.retain(|_, sender| !sender.is_closed());
         guarded.streams.insert(stream, sender);
         StreamMailbox { deliveries }
+    }
+
+    /// Those that are connected to this node.
+    pub(crate) fn streams(&self) -> BTreeSet<StreamId> {
+        self.lock().streams.iter().filter(|(_, sender)| !sender.is_closed()).map(|(id, _)| *id).collect()
     }
 
     /// Puts deliveries into the mailboxes of their streams; outcomes as in `DeliveriesReply`.
@@ -141,7 +146,9 @@ mod tests {
         let outcomes = mailboxes.deliver(deliveries(1, StreamId(7), &[2_000; MAILBOX_DELIVERIES_MAX + 1]), NOW);
         assert_eq!(outcomes.iter().filter(|outcome| **outcome == WRITTEN).count(), MAILBOX_DELIVERIES_MAX);
         assert_eq!(outcomes.last(), Some(&QUEUE_FULL));
+        assert_eq!(mailboxes.streams().len(), 1);
         drop(mailbox);
+        assert!(mailboxes.streams().is_empty());
         assert_eq!(mailboxes.deliver(deliveries(1, StreamId(7), &[2_000]), NOW), [NO_SUCH_STREAM]);
     }
 }

@@ -8,10 +8,10 @@ use kvarter_cluster::{NodeId, PeerHandler, ShardId};
 use prost::Message;
 use tokio::time::Instant;
 
-use crate::Catalog;
 use crate::city::Inner;
 use crate::city::answer::Here;
 use crate::message::{self, Failure, FailureReason, peer_reply, peer_request, shard_reply::Reply};
+use crate::{Catalog, StreamId};
 
 /// Longest time for handling a peer's request, regardless of its deadline.
 const REMAINING_MAX: Duration = Duration::from_secs(60);
@@ -70,6 +70,10 @@ impl PeerService {
             peer_request::Request::Drain(message::Drain { drained }) => {
                 city.cluster.set_drained(drained);
                 peer_reply::Reply::Drained(message::Done::default())
+            }
+            peer_request::Request::ListStreams(_) => {
+                let streams = city.mailboxes.streams().into_iter().map(StreamId::to_message).collect();
+                peer_reply::Reply::Streams(message::ServedStreams { streams })
             }
             peer_request::Request::Deliveries(deliveries) => {
                 let outcomes = city.mailboxes.deliver(deliveries, city.cluster.ports().clock.now());

@@ -17,7 +17,7 @@ use self::nodes::{NodeWord, scale};
 use self::status::{is_healthy, replicas_table, status_json};
 pub(super) use self::status::{replicas_json, status_text};
 use self::time::TimeCommand;
-pub(super) use self::trouble::troubles;
+pub(super) use self::trouble::{is_about_client_certificate, troubles};
 use self::upgrade::UpgradeCommand;
 use super::call::{Call, succeed_if};
 

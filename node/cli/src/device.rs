@@ -10,8 +10,8 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Argument, Kind, Value, ValueType};
 use kvarter_api::{
-    Client, Commit, CommittedReading, Confirmation, Deliveries, Delivery, DesiredSetting, DeviceCommand, DeviceName,
-    Gateway, HandBackOptions,
+    ApiError, Client, Commit, CommittedReading, Confirmation, Deliveries, Delivery, DesiredSetting, DeviceCommand,
+    DeviceName, Gateway, HandBackOptions,
 };
 use kvarter_import::value;
 use kvarter_kit::output::Output;
@@ -127,13 +127,25 @@ impl DeviceArguments {
         let delay = self.delay.or(self.obey.then_some(Duration::ZERO));
         let mut device =
             Device { gateway, name, kind, zone, delay, delayed: VecDeque::new(), open: Vec::new(), commits, output };
-        let is_well = device.run(deliveries, lines()).await?;
+        let ended = device.run(deliveries, lines()).await;
         let totals = device.gateway.close(CLOSE_TIMEOUT).await;
         let stored = totals.acknowledged.saturating_sub(totals.rejected);
         let text = format!("{stored} of {} readings are stored", totals.sent);
         let json = json!({ "sent": totals.sent, "acknowledged": totals.acknowledged, "stored": stored });
         output.say(&json, text)?;
+        let is_well = ended.map_err(|error| of_outage(error, totals.sent.saturating_sub(totals.acknowledged)))?;
         succeed_if(is_well && totals.acknowledged == totals.sent)
+    }
+}
+
+/// The failure of a stream's last call says nothing about the readings before it.
+fn of_outage(error: anyhow::Error, unconfirmed: u64) -> anyhow::Error {
+    match error.downcast_ref::<ApiError>() {
+        Some(ApiError::NotApplied { message, .. } | ApiError::Unknown { message, .. }) => anyhow::anyhow!(
+            "the connection is lost: {message}\n  readings that were sent but may not be stored: {unconfirmed}; later \
+             input was not sent\n  `kvarter cluster status` shows what is wrong"
+        ),
+        _ => error,
     }
 }
 

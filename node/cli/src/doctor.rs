@@ -68,7 +68,16 @@ fn of_failure(error: anyhow::Error) -> Finding {
     let is_unanswered = matches!(error.downcast_ref::<ProfileError>(), Some(ProfileError::Unanswered { .. }));
     let has_failed = error.downcast_ref::<ApiError>().is_some_and(|it| !matches!(it, ApiError::Rejected { .. }));
     let is_expired = error.downcast_ref().is_some_and(ProfileError::is_about_dates);
-    if is_unanswered || is_expired || has_failed {
+    if has_failed {
+        return Level::Critical.of(facts::unknown(error).text);
+    }
+    if is_unanswered {
+        return Level::Critical.of(format!(
+            "{error:#}\n  if the servers were replaced, the profile is out of date: try `--endpoint HOST:7400`, and \
+             update it with `kvarter server update DIR PROFILE`"
+        ));
+    }
+    if is_expired {
         return Level::Critical.of(format!("{error:#}"));
     }
     facts::unknown(error)

@@ -122,7 +122,8 @@ impl ConnectionArguments {
 
     pub async fn connect(&self) -> anyhow::Result<Client> {
         if let Some(fault) = self.certificate_fault() {
-            crate::log(format_args!("warning: {fault}"));
+            // An entry of the log is one line.
+            format!("warning: {fault}").lines().for_each(crate::log);
         }
         if self.token.is_none() {
             let connected = self.load_profile()?.connect().await;

@@ -126,13 +126,14 @@ pub(crate) struct Parts {
 }
 
 /// The methods of the API behind their boundary. `calls` measures and traces each call. Also starts the tasks that
-/// carry out orders and revoke drivers' links.
+/// carry out orders, revoke drivers' links and close orphaned streams.
 pub(crate) async fn router(parts: Parts, calls: CallMeter, lifetime: &Lifetime) -> Result<Router, ReflectionError> {
     let routes = routes(&parts, lifetime).await?;
     let boundary = Boundary::new(&parts, lifetime.clone());
     let Parts { city, access, .. } = parts;
     let revoker = links::Revoker { city: city.clone(), access };
     lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(Box::pin(revoker.run())));
+    lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(city.clone().close_orphaned_streams()));
     let runner = Runner { records: Records(city.clone()), boundary: boundary.clone() };
     lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(Box::pin(runner.run())));
     let admitted = move |request: Request, next: Next| boundary.clone().admit(request, next);

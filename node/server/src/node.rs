@@ -37,9 +37,6 @@ use crate::tls::TlsError;
 use crate::{backup, complaints, metrics, tls, town_records};
 pub use signal::StopSignals;
 
-/// In the node's data directory.
-const USES_FILE: &str = "credential-uses";
-
 /// Why a node does not start, or stops on its own.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
@@ -124,7 +121,7 @@ impl Node {
 
         let restored = backup::staging::prepare(&config).await.map_err(|reason| NodeError::Restore { reason })?;
         let history = History::new(config.data_dir.join("history"), config.history.clone(), languages);
-        let uses = Uses::open(config.data_dir.join(USES_FILE));
+        let uses = Uses::open(config.data_dir.join(Uses::FILE));
         let audit = AuditLog::open(config.data_dir.join("audit"), config.audit, Ports::system());
         let audit = Arc::new(audit.map_err(|reason| NodeError::Audit { reason })?);
         let door = PeerService::default();

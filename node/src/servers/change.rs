@@ -87,7 +87,12 @@ impl<'a> Change<'a> {
     fn add_like(&mut self, model: &'a Server, new: &NamedHosts) -> anyhow::Result<()> {
         let (name, hosts) = new;
         if let Some(known) = self.servers.iter().find(|server| server.name == *name) {
-            ensure!(known.is(name, hosts), "{name} has other hosts: change them with `kvarter server replace`");
+            ensure!(
+                known.is(name, hosts),
+                "{name} has other hosts: change them with `kvarter server replace {} {name} {name}={}`",
+                self.roster.dir.display(),
+                hosts.join(",")
+            );
             return Ok(());
         }
         let origin = self.roster.retired.iter().rfind(|server| server.is(name, hosts)).unwrap_or(model);
@@ -235,6 +240,13 @@ impl<'a> Change<'a> {
                 "No server stays: restore a backup on the new ones, or they will begin an empty town.".to_owned(),
             );
         }
+        if !self.origins.is_empty() {
+            steps.push(
+                "If you are restoring a backup, start nothing yet, and continue with \"Restore the whole town\" in the \
+                 manual. The steps below are for a town that runs."
+                    .to_owned(),
+            );
+        }
         for Server { hosts, dir, .. } in self.arriving() {
             let host = &hosts[0];
             steps.push(format!(
@@ -245,9 +257,15 @@ impl<'a> Change<'a> {
         for Server { name, hosts, .. } in self.leaving() {
             let host = &hosts[0];
             steps.push(if self.origins.contains_key(name) {
-                format!("Unless the disk moves too, disable the units on {host}, and run `kvarter cluster node lost {name}`.")
+                format!(
+                    "If {host} has ever joined, and its disk does not move, disable its units, and run \
+                     `kvarter cluster node lost {name}`."
+                )
             } else {
-                format!("Run `kvarter cluster node remove {name} --wait`, and then disable the units on {host}.")
+                format!(
+                    "If {host} has ever joined, run `kvarter cluster node remove {name} --wait`, and then disable its \
+                     units."
+                )
             });
         }
         steps.push(

@@ -210,3 +210,13 @@ fn an_edge_file_from_a_backup_gets_the_new_servers() {
     set_up(town.dir(), &[("--server", "a b c")]).unwrap();
     assert!(town.read(EDGE_FILE).contains(r#"endpoints = ["a:7400", "b:7400", "c:7400"]"#));
 }
+
+#[test]
+fn a_mistyped_host_is_corrected_by_the_command_in_the_refusal() {
+    let town = Town::new();
+    town.call("replace kv1 kv4.exmaple").unwrap();
+    let refusal = town.call("replace kv1 kv4.example").unwrap_err().to_string();
+    assert!(refusal.ends_with(" kv4 kv4=kv4.example`"), "{refusal}");
+    let steps = town.call("replace kv4 kv4=kv4.example").unwrap();
+    assert!(steps.contains("If kv4.exmaple has ever joined") && steps.contains("start nothing yet"), "{steps}");
+}

@@ -8,8 +8,7 @@ use kvarter_kit::counted;
 use super::nodes::name;
 use super::status::first_of;
 
-pub(crate) const REMEDY: &str =
-    "spread the nodes evenly over at least three machines and zones; the replicas follow automatically. \
+pub(crate) const REMEDY: &str = "spread the nodes evenly over at least three machines and zones; the replicas follow automatically. \
     In Kubernetes, set `minMachines`, and delete one of these pods when a machine is free";
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

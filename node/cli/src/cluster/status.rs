@@ -33,7 +33,7 @@ pub(crate) fn status_text(status: &ClusterStatus, parts: &[ShownPart]) -> String
         "{reachable} of {} nodes reachable, {led} of {} shards have a leader{meta}, {} (seen by node {})",
         status.nodes.len(),
         city_shards().count(),
-kvarter_kit::counted(status.districts.len(), "district"),
+        kvarter_kit::counted(status.districts.len(), "district"),
         status.answered_by
     );
     let has_machines = status.nodes.iter().any(|node| !node.machine.is_empty());

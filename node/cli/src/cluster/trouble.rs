@@ -6,6 +6,7 @@ use jiff::tz::TimeZone;
 use kvarter_api::v1::node_status::State;
 use kvarter_api::v1::{ClusterStatus, NodeStatus, ShardStatus};
 use kvarter_kit::{counted, time};
+use kvarter_records::kinds::alarm::text::MORE_CLIENT_CERTIFICATES;
 use prost_types::Timestamp;
 
 use super::nodes::{name, ordinal};
@@ -30,9 +31,21 @@ pub(crate) fn troubles(status: &ClusterStatus) -> Vec<String> {
     if stopped.is_empty() {
         troubles.extend(silent.into_iter().map(|node| of_silent(status, node)));
     }
-    let said = |node: &NodeStatus| node.complaints.iter().map(|it| format!("{}: {it}", name(node))).collect::<Vec<_>>();
-    troubles.extend(status.nodes.iter().filter(|node| node.reachable).flat_map(said));
+    for node in status.nodes.iter().filter(|node| node.reachable) {
+        for complaint in &node.complaints {
+            if !is_about_client_certificate(complaint) {
+                troubles.push(format!("{}: {complaint}", name(node)));
+            } else if !troubles.contains(complaint) {
+                troubles.push(complaint.clone());
+            }
+        }
+    }
     troubles
+}
+
+/// All nodes make the same such complaints.
+pub(crate) fn is_about_client_certificate(complaint: &str) -> bool {
+    complaint.starts_with("the certificate of the client") || complaint == MORE_CLIENT_CERTIFICATES
 }
 
 fn of_stopped(status: &ClusterStatus, stopped: &[&ShardStatus], silent: &[&NodeStatus]) -> String {
@@ -172,6 +185,15 @@ mod tests {
         assert!(troubles(&status)[0].ends_with("kvarter cluster node lost k-1"));
         status.nodes[1].name.clear();
         assert!(troubles(&status)[0].ends_with("kvarter cluster node remove 2"));
+    }
+
+    #[test]
+    fn a_complaint_about_clients_is_shown_once() {
+        let mut status = status();
+        for node in &mut status.nodes {
+            node.complaints = vec![MORE_CLIENT_CERTIFICATES.to_owned()];
+        }
+        assert_eq!(troubles(&status), [MORE_CLIENT_CERTIFICATES]);
     }
 
     #[test]

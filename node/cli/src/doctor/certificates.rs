@@ -6,13 +6,13 @@ use jiff::Timestamp;
 use kvarter_api::v1::{Credential, CredentialState, CredentialType};
 use kvarter_conventions::health::{AUTHORITY_LEFT_MIN_S, CERTIFICATE_LEFT_MIN_S};
 use kvarter_kit::time;
-use kvarter_records::kinds::alarm::text;
 use kvarter_records::kinds::part;
 
 use super::Finding;
 use super::Level::{Critical, Warning};
 use super::checks::{Checked, complaints, waiting_since};
 use super::facts::Facts;
+use crate::cluster::is_about_client_certificate;
 
 const RENEW: &str = "run `kvarter certs DIR`, and copy the new files";
 
@@ -37,10 +37,7 @@ fn ending(what: &str, end: Timestamp, remedy: &str, facts: &Facts) -> Option<Fin
 
 /// Those of nodes, pages and parts.
 pub(super) fn served(facts: &Facts) -> Checked<'_> {
-    let mut findings = complaints(facts, |it| {
-        let is_of_client = it.starts_with("the certificate of the client") || it == text::MORE_CLIENT_CERTIFICATES;
-        is_about_certificate(it) && !is_of_client
-    })?;
+    let mut findings = complaints(facts, |it| is_about_certificate(it) && !is_about_client_certificate(it))?;
     for finding in &mut findings {
         if finding.text.contains(" expired at ") {
             finding.level = Critical;

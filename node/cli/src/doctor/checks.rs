@@ -130,10 +130,24 @@ fn upgrade(facts: &Facts) -> Checked<'_> {
 fn replicas(facts: &Facts) -> Checked<'_> {
     let count = facts.status.shards.iter().map(|shard| shard.replicas.len()).min().unwrap_or(0);
     if count >= REPLICAS_MIN {
-        return Ok(Vec::new());
+        return Ok(Vec::from_iter(lack_of_replicas(facts)));
     }
     let remedy = "use at least three nodes, with `replication_factor = 3` in their settings";
     Ok(vec![Warning.of(format!("a shard has only {count}, so it stops when a node fails\n  {remedy}"))])
+}
+
+/// Replicas on nodes that do not answer protect nothing.
+fn lack_of_replicas(facts: &Facts) -> Option<Finding> {
+    let is_silent = |id| facts.status.nodes.iter().any(|node| node.id == id && !node.reachable);
+    let margins = facts.status.shards.iter().map(|shard| {
+        let answering = shard.replicas.iter().filter(|id| !is_silent(**id)).count();
+        answering.saturating_sub(shard.replicas.len() / 2)
+    });
+    match margins.min()? {
+        0 => Some(Critical.of("most replicas of a shard do not answer\n  see `nodes`")),
+        1 => Some(Warning.of("a shard stops if one more node fails\n  see `nodes`")),
+        _ => None,
+    }
 }
 
 fn placement(facts: &Facts) -> Checked<'_> {

@@ -168,6 +168,12 @@ async fn ask<T, E: Into<anyhow::Error>>(allowed: &Known<()>, call: impl Future<O
 }
 
 pub(super) fn unknown(error: anyhow::Error) -> Finding {
+    // Doctor only reads, so advice about changes does not apply.
+    if let Some(ApiError::NotApplied { message, .. } | ApiError::Unknown { message, .. }) =
+        error.downcast_ref::<ApiError>()
+    {
+        return Unknown.of(format!("could not be checked: {message}"));
+    }
     Unknown.of(format!("{:#}", explained_if_of_a_call(error)))
 }
 

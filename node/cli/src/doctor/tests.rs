@@ -110,8 +110,24 @@ fn a_sound_town_is_told_what_was_checked() {
 fn a_cluster_that_does_not_answer_is_critical_and_a_missing_profile_is_not() {
     let source = kvarter_api::ConnectError::NoEndpoints;
     let unanswered = ProfileError::Unanswered { endpoints: "kv1:7400".to_owned(), source };
-    assert_eq!(of_failure(unanswered.into()).level, Level::Critical);
+    let finding = of_failure(unanswered.into());
+    assert!(finding.level == Level::Critical && finding.text.contains("--endpoint"), "{finding:?}");
     assert_eq!(of_failure(ProfileError::Missing { file: "client.toml".into() }.into()).level, Level::Unknown);
+}
+
+#[test]
+fn a_read_that_fails_is_not_called_a_change() {
+    let error = ApiError::Unknown { reason: None, message: "no answer".to_owned() };
+    assert_eq!(of_failure(error.into()).text, "could not be checked: no answer");
+}
+
+#[test]
+fn only_replicas_that_answer_count() {
+    for (last, expected) in [(2, "warning replicas"), (3, "critical replicas")] {
+        let silent = (2..=last).map(|id| NodeStatus { id, ..NodeStatus::default() });
+        let found = faults(|facts| facts.status.nodes.extend(silent));
+        assert!(found.iter().any(|fault| fault == expected), "{found:?}");
+    }
 }
 
 #[test]

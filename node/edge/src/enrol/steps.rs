@@ -15,8 +15,8 @@ use crate::plan::Right;
 /// Each follows the name of a part, here and in `kvarter doctor`.
 pub const RUNS_WITHOUT_TABLE: &str = "runs, but this copy of the file lacks it\n  take its table from a server; to \
     remove the part, first copy this file to the servers, and reload";
-pub const RUNS_OTHERWISE: &str = "runs with other settings or another key than this copy of the file has\n  copy \
-    this one to the servers and reload, or take theirs if it is newer";
+pub const RUNS_OTHERWISE: &str = "runs with other settings or another key than this copy of the file has\n  that \
+    is expected after you have changed it; copying it to the servers and reloading replaces their settings";
 
 /// What the file needs.
 pub(super) struct Wanted {

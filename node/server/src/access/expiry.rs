@@ -254,6 +254,18 @@ mod tests {
     }
 
     #[test]
+    fn a_client_is_reported_after_a_restore() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join(Uses::FILE);
+        let uses = Uses::open(file.clone());
+        call(&uses, "lamps", END_S);
+        let backup = Uses::join_backups([&uses.for_backup(), &String::new()]);
+        std::fs::write(&file, Uses::file_from_backups([&backup])).unwrap();
+        let complaints = of_clients(&Uses::open(file), &Policy::initial(), END_S);
+        assert_eq!(complaints, [text::client_certificate_ends("lamps", time(END_S))]);
+    }
+
+    #[test]
     fn a_client_is_reported_over_restarts_until_it_is_renewed_or_revoked() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("uses");

@@ -1,17 +1,19 @@
 //! When and from where each credential was last used. Each node keeps what it has seen in a file, and lists ask all nodes.
 //! This is not replicated, since every call would then be a write. Nodes copy the uses of clients from each other, so that
-//! the ends of their certificates outlive any server.
+//! the ends of their certificates outlive any server. Backups have those too.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use futures::future::join_all;
-use kvarter_access::Identity;
+use kvarter_access::{Identity, Proof};
 use kvarter_cluster::{Cluster, NodeId};
 use parking_lot::Mutex;
 use prost::Message;
@@ -71,6 +73,9 @@ pub(crate) struct Uses {
 }
 
 impl Uses {
+    /// In a node's data directory.
+    pub(crate) const FILE: &str = "credential-uses";
+
     /// A file that cannot be read is logged, and later replaced.
     pub(crate) fn open(file: PathBuf) -> Self {
         let table = std::fs::read(&file).and_then(|bytes| Table::decode(&*bytes).map_err(io::Error::other));
@@ -120,6 +125,37 @@ impl Uses {
 
     pub(crate) fn encode(&self) -> Bytes {
         self.table.lock().encode_to_vec().into()
+    }
+
+    /// The uses of clients' certificates, and of the tokens that may have replaced them, without addresses.
+    pub(crate) fn for_backup(&self) -> String {
+        let mut uses = self.table.lock().uses.clone();
+        uses.retain(|_, used| used.identity.subject.starts_with("client:"));
+        let certificates = uses.values().filter(|used| used.until_us.is_some());
+        let holders: BTreeSet<String> = certificates.map(|used| used.identity.subject.clone()).collect();
+        uses.retain(|_, used| {
+            used.until_us.is_some()
+                || (used.identity.proof() == Proof::Token && holders.contains(&used.identity.subject))
+        });
+        for used in uses.values_mut() {
+            used.address.clear();
+        }
+        STANDARD.encode(Table { uses }.encode_to_vec())
+    }
+
+    /// Makes one of several results of [`Self::for_backup`].
+    pub(crate) fn join_backups<'a>(backups: impl IntoIterator<Item = &'a String>) -> String {
+        STANDARD.encode(Self::file_from_backups(backups))
+    }
+
+    /// The content of [`Self::FILE`] for a restored node.
+    pub(crate) fn file_from_backups<'a>(backups: impl IntoIterator<Item = &'a String>) -> Vec<u8> {
+        let tables = backups.into_iter().filter_map(|text| Table::decode(STANDARD.decode(text).ok()?.as_slice()).ok());
+        let mut all = Table::default();
+        for table in tables {
+            merge(&mut all.uses, table.uses);
+        }
+        all.encode_to_vec()
     }
 
     pub(super) async fn of_all(&self, cluster: &Cluster) -> SeenUses {

@@ -153,7 +153,7 @@ impl ClusterAdmin for Admin {
         let (caller, request) = Caller::of(request)?;
         let city = caller.whole_city(&[BackUp])?;
         Ok(Response::new(match request.shard {
-            Some(shard) => backup_files::of_shard(city, &self.history, ShardId(shard))?,
+            Some(shard) => backup_files::of_shard(city, &self.history, caller.access(), ShardId(shard))?,
             None => backup_files::of_audit(&self.audit).await,
         }))
     }

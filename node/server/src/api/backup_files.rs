@@ -8,6 +8,7 @@ use kvarter_conventions::last_part;
 use kvarter_conventions::portal_store::{self, VOTE_BALLOTS, VOTE_OUTCOME, VOTE_SEALED_KEY};
 use tonic::Status;
 
+use crate::access::Access;
 use crate::api::status;
 use crate::audit::Audit;
 use crate::history::History;
@@ -18,7 +19,12 @@ pub(super) async fn of_audit(audit: &Audit) -> ListBackupFilesResponse {
     ListBackupFilesResponse { files: listed(audit.files().await), ..ListBackupFilesResponse::default() }
 }
 
-pub(super) fn of_shard(city: &City, history: &History, shard: ShardId) -> Result<ListBackupFilesResponse, Status> {
+pub(super) fn of_shard(
+    city: &City,
+    history: &History,
+    access: &Access,
+    shard: ShardId,
+) -> Result<ListBackupFilesResponse, Status> {
     let (view, files) = city.view(shard).zip(history.files(shard)).ok_or_else(|| status::no_replica(shard))?;
     let catalog = city.catalog().borrow().clone();
     let links = view.state.of_kind("link", DeviceNumber(0));
@@ -28,6 +34,7 @@ pub(super) fn of_shard(city: &City, history: &History, shard: ShardId) -> Result
         portal_files: portal_files(&view.state, &catalog),
         devices: view.state.counters().devices,
         revoked_links: revoked.map(|link| link.name().to_owned()).collect(),
+        certificate_uses: access.uses().for_backup(),
     })
 }
 

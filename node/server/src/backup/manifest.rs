@@ -42,6 +42,9 @@ pub(super) struct Manifest {
     /// They stay revoked in a restore to any time.
     #[serde(default)]
     pub(super) revoked_links: Vec<String>,
+    /// Lets a restored cluster warn of clients' certificates that end.
+    #[serde(default)]
+    pub(super) certificate_uses: String,
     /// The names of the objects with the lists of files.
     #[serde(default)]
     pub(super) lists: BTreeMap<Part, String>,

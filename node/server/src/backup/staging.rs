@@ -13,6 +13,7 @@ use kvarter_cluster::Cluster;
 
 use super::town::Town;
 use super::{Progress, Recovery, Vault, Wanted, moment, time};
+use crate::access::Uses;
 use crate::config::Config;
 use crate::history;
 
@@ -25,7 +26,7 @@ pub(super) const HISTORY: &str = "history";
 pub(super) const AUDIT: &str = "audit";
 const IDENTITY: &str = "identity.json";
 /// How the names begin of what a node writes to its data directory.
-const NODE_DATA: [&str; 8] = [IDENTITY, "log", "state", HISTORY, AUDIT, "ballast", "credential-uses", "used-links"];
+const NODE_DATA: [&str; 8] = [IDENTITY, "log", "state", HISTORY, AUDIT, "ballast", Uses::FILE, "used-links"];
 
 /// An unfinished backup in a data directory.
 pub(super) struct Staging {
@@ -143,9 +144,11 @@ pub(crate) async fn prepare(config: &Config) -> anyhow::Result<Option<PathBuf>> 
     } else if !whole.exists() {
         Box::pin(fetch(config)).await.context("`cluster.restore_from`")?;
     }
-    // The audit log is opened before the cluster starts.
-    if whole.join(AUDIT).exists() && !data_dir.join(IDENTITY).exists() && !data_dir.join(AUDIT).exists() {
-        fs::rename(whole.join(AUDIT), data_dir.join(AUDIT))?;
+    // These are opened before the cluster starts.
+    for name in [AUDIT, Uses::FILE] {
+        if whole.join(name).exists() && !data_dir.join(IDENTITY).exists() && !data_dir.join(name).exists() {
+            fs::rename(whole.join(name), data_dir.join(name))?;
+        }
     }
     Ok(Some(whole))
 }

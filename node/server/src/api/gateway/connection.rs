@@ -39,8 +39,7 @@ use crate::backup::town::Town;
 
 /// Deadline of one attempt; a request is repeated until the stream ends.
 const TRY_DEADLINE: Duration = Duration::from_secs(2);
-/// For reporting to a shard that a stream has ended. If that fails, the shard notices when the stream is resumed or
-/// expires.
+/// For reporting to a shard that a stream has ended. If that fails, its leader notices later.
 const CLOSE_DEADLINE: Duration = Duration::from_secs(2);
 /// After a client is asked to move, its connection stays open at least this long, for what the client has already sent
 /// ...
@@ -80,6 +79,8 @@ pub(crate) struct Connection {
     refresh_at: Instant,
     /// When to check next whether this node can still serve the stream.
     look_at: Instant,
+    /// When this node last reached the leaders of all shards of the stream.
+    in_contact_at: Instant,
     /// The tick for which readings wait.
     tick_at: Option<Instant>,
     /// When the client was asked to move.
@@ -127,6 +128,7 @@ impl Connection {
             waiting: None,
             hint_at: Instant::now(),
             look_at: Instant::now() + LOOK_PAUSE_MAX,
+            in_contact_at: Instant::now(),
             tick_at: None,
             moving_since: None,
         }
@@ -263,8 +265,21 @@ impl Connection {
             self.refresh_at = refresh_at(&self.city);
         }
         self.hint();
+        let may_be_closed = self.note_contact(now) > City::ORPHANED_AFTER / 2;
         let first = self.stream.shards().next()?;
-        self.stream.shards().all(|shard| self.city.is_cut_off(shard)).then_some(first)
+        (may_be_closed || self.stream.shards().all(|shard| self.city.is_cut_off(shard))).then_some(first)
+    }
+
+    /// If all leaders are reachable, returns the time since they last were, and otherwise zero. One of them may have
+    /// closed the stream meanwhile, and only a new connection opens it again.
+    fn note_contact(&mut self, now: Instant) -> Duration {
+        let cluster = self.city.cluster();
+        let is_reached =
+            |shard| cluster.leader(shard).is_some_and(|(node, _)| node == cluster.node() || cluster.is_reachable(node));
+        if !self.stream.shards().all(is_reached) {
+            return Duration::ZERO;
+        }
+        now.duration_since(std::mem::replace(&mut self.in_contact_at, now))
     }
 
     /// Tells the client about a better node, if a hint is due.

@@ -5,19 +5,20 @@ use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, bail};
 use futures::TryStreamExt as _;
 use kvarter_cluster::{LEFT_OUT, LogIndex, MetaBackup, ShardId, backup_file};
 use kvarter_conventions::portal_store::{self, TOWN, VOTES};
 use kvarter_history::{file_name, range};
 
 use super::{Recovery, is_of_shard};
-use crate::backup::Vault;
+use crate::access::Uses;
 use crate::backup::files::{File, Part};
 use crate::backup::sources::town_of;
 use crate::backup::staging::{self, AUDIT, HISTORY, Staging};
 use crate::backup::state::State;
 use crate::backup::town::Ancestor;
+use crate::backup::{Vault, time};
 use crate::history;
 
 impl Recovery {
@@ -47,6 +48,10 @@ impl Recovery {
         let mut meta = MetaBackup::decode(self.meta.clone())?;
         town.store_in(&mut meta.documents);
         staging.write(&backup_file(ShardId::META), &meta.encode())?;
+        let uses = Uses::file_from_backups(
+            self.choice.later.iter().chain([self.choice.main()]).map(|it| &it.certificate_uses),
+        );
+        staging.write(Uses::FILE, &uses)?;
         let path = |file: &File| format!("{AUDIT}/{}", file.path);
         let mut files = self.files(Part::Audit);
         files.retain(|file| !staging.has(&path(file)));
@@ -134,7 +139,14 @@ impl Recovery {
 
     /// Writes each file below `directory`, under the path that it had. Only the owner can read them.
     pub async fn fill_settings(&mut self, directory: &Path) -> anyhow::Result<()> {
-        ensure!(self.lists.contains_key(&Part::Settings), "the backup has no settings");
+        if !self.lists.contains_key(&Part::Settings) {
+            let town = self.choice.main().town();
+            let other = self.manifests.iter().rfind(|it| it.town() == town && it.lists.contains_key(&Part::Settings));
+            let other = other.context("no backup of this town has settings")?;
+            let mut lists = self.objects().lists(&other.lists).await?;
+            self.notes.push(format!("The settings are from {}, the last backup that has any.", time(other.began_us)));
+            self.lists.extend(lists.remove_entry(&Part::Settings));
+        }
         let write = |file: &File, content: Vec<u8>| staging::write_file(&directory.join(&file.path), &content);
         self.each_file(Part::Settings, self.files(Part::Settings), write).await
     }

@@ -1,0 +1,132 @@
+//! Closes the streams whose end no node has reported: after a restore, or because their node has failed.
+//!
+//! The leader of a shard compares its open streams with those that their nodes serve.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures::future::{BoxFuture, join_all};
+use kvarter_cluster::{NodeId, ShardId};
+use prost::Message as _;
+use tokio::time::{Instant, sleep};
+
+use super::{CallContext, City};
+use crate::message::{self, peer_reply, peer_request, shard_request::Request};
+use crate::version::ORPHANS_VERSION;
+use crate::{ConnectionNumber, StreamId};
+
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+const CALL_DEADLINE: Duration = Duration::from_secs(2);
+/// Per poll, so that the shards keep room for other requests.
+const CLOSES_MAX: usize = 256;
+
+/// A connection that a shard has as open.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct OpenConnection {
+    shard: ShardId,
+    stream: StreamId,
+    node: NodeId,
+    number: ConnectionNumber,
+}
+
+/// Since when each connection has been missing at every poll.
+#[derive(Default)]
+struct Absences(BTreeMap<OpenConnection, Instant>);
+
+impl Absences {
+    /// Returns the connections to close.
+    fn update(&mut self, missing: &[OpenConnection], now: Instant) -> Vec<OpenConnection> {
+        self.0 = missing.iter().map(|open| (*open, self.0.get(open).copied().unwrap_or(now))).collect();
+        let due = self.0.iter().filter(|(_, since)| now.duration_since(**since) >= City::ORPHANED_AFTER);
+        due.map(|(open, _)| *open).take(CLOSES_MAX).collect()
+    }
+}
+
+impl City {
+    /// A stream is closed when its node has not served it, or was unreachable, for this long.
+    pub const ORPHANED_AFTER: Duration = Duration::from_secs(20);
+
+    /// Closes such streams in the shards that this node leads. Never returns, and may be dropped at any moment.
+    pub fn close_orphaned_streams(self) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let mut absences = Absences::default();
+            loop {
+                sleep(POLL_INTERVAL).await;
+                // Earlier programs cannot list their streams.
+                if self.cluster().meta().version() >= ORPHANS_VERSION {
+                    let missing = self.missing_connections().await;
+                    let due = absences.update(&missing, Instant::now());
+                    join_all(due.into_iter().map(|orphan| self.close_orphan(orphan))).await;
+                }
+            }
+        })
+    }
+
+    async fn missing_connections(&self) -> Vec<OpenConnection> {
+        let mut missing = Vec::new();
+        for (node, connections) in self.open_connections() {
+            if let Some(served) = self.streams_on(node).await {
+                missing.extend(connections.into_iter().filter(|open| !served.contains(&open.stream)));
+            }
+        }
+        missing
+    }
+
+    fn open_connections(&self) -> BTreeMap<NodeId, Vec<OpenConnection>> {
+        let mut by_node = BTreeMap::<NodeId, Vec<OpenConnection>>::new();
+        let meta = self.cluster().meta();
+        for shard in meta.shards.keys().copied().filter(|shard| self.inner.led.get(*shard).is_some()) {
+            let Some(view) = self.view(shard) else { continue };
+            for (id, stream) in view.state.streams().filter(|(_, stream)| stream.is_open) {
+                let open = OpenConnection { shard, stream: id, node: stream.node, number: stream.connection };
+                by_node.entry(stream.node).or_default().push(open);
+            }
+        }
+        by_node
+    }
+
+    /// `None`: the node is reachable, but has not answered.
+    async fn streams_on(&self, node: NodeId) -> Option<BTreeSet<StreamId>> {
+        if node == self.cluster().node() {
+            return Some(self.inner.mailboxes.streams());
+        }
+        if !self.cluster().is_reachable(node) {
+            return Some(BTreeSet::new());
+        }
+        let request = Some(peer_request::Request::ListStreams(message::ListStreams {}));
+        let request = message::PeerRequest { request }.encode_to_vec();
+        let answer = self.cluster().call(node, request.into(), CALL_DEADLINE).await.ok()?;
+        let peer_reply::Reply::Streams(served) = message::PeerReply::decode(answer).ok()?.reply? else { return None };
+        Some(served.streams.iter().filter_map(|id| StreamId::from_message(id)).collect())
+    }
+
+    /// The shard ignores this if the stream has a later connection. The next poll repeats it after a failure.
+    async fn close_orphan(&self, orphan: OpenConnection) {
+        let OpenConnection { shard, stream, node, number } = orphan;
+        let close = message::CloseStream { stream: stream.to_message(), node: node.0, connection: number.0 };
+        let request = message::ShardRequest::new(shard, Request::CloseStream(close));
+        let context = CallContext { deadline: CALL_DEADLINE, ..CallContext::default() };
+        if self.call(request, context).await.is_ok() {
+            tracing::info!(%shard, %stream, %node, "closed a stream that its node no longer serves");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_connection_that_stays_missing_is_closed() {
+        let first =
+            OpenConnection { shard: ShardId(1), stream: StreamId(7), node: NodeId(2), number: ConnectionNumber(1) };
+        let resumed = OpenConnection { number: ConnectionNumber(2), ..first };
+        let mut absences = Absences::default();
+        let mut now = Instant::now();
+        for (missing, closed) in [(Some(first), 0), (None, 0), (Some(first), 0), (Some(resumed), 0), (Some(resumed), 1)]
+        {
+            assert_eq!(absences.update(missing.as_slice(), now).len(), closed);
+            now += City::ORPHANED_AFTER;
+        }
+    }
+}
