@@ -89,11 +89,11 @@ attributes:
     name: settingsDigest
     title: {en: Digest of the settings}
     type: text
-    description: Of its table in `edge.toml`, under its token, the earliest of the processes that run it. Empty for a part with a `profile`.
+    description: Of its table in `edge.toml`, under its token, in the process that last ran it. Empty for a part with a `profile`.
   - number: 13
     name: certificateEndsAt
     title: {en: Certificate expires}
     type: integer
     unit: SEC
     time: true
-    description: The end of the `certificate` in its table, in the process that last ran it. Absent or 0 if it has none.
+    description: The end of the `certificate` in its table, the earliest among the processes that run it. Absent or 0 if it has none.

@@ -15,10 +15,12 @@ use crate::message::{self, peer_reply, peer_request, shard_request::Request};
 use crate::version::ORPHANS_VERSION;
 use crate::{ConnectionNumber, StreamId};
 
-const POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// A gateway whose node has restarted gets this long to resume its stream.
+const ORPHANED_AFTER: Duration = Duration::from_secs(20);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 const CALL_DEADLINE: Duration = Duration::from_secs(2);
 /// Per poll, so that the shards keep room for other requests.
-const CLOSES_MAX: usize = 256;
+const CLOSES_MAX: usize = 512;
 
 /// A connection that a shard has as open.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,16 +39,13 @@ impl Absences {
     /// Returns the connections to close.
     fn update(&mut self, missing: &[OpenConnection], now: Instant) -> Vec<OpenConnection> {
         self.0 = missing.iter().map(|open| (*open, self.0.get(open).copied().unwrap_or(now))).collect();
-        let due = self.0.iter().filter(|(_, since)| now.duration_since(**since) >= City::ORPHANED_AFTER);
+        let due = self.0.iter().filter(|(_, since)| now.duration_since(**since) >= ORPHANED_AFTER);
         due.map(|(open, _)| *open).take(CLOSES_MAX).collect()
     }
 }
 
 impl City {
-    /// A stream is closed when its node has not served it, or was unreachable, for this long.
-    pub const ORPHANED_AFTER: Duration = Duration::from_secs(20);
-
-    /// Closes such streams in the shards that this node leads. Never returns, and may be dropped at any moment.
+    /// Closes the streams that no node serves, in the shards that this node leads. Never returns, and may be dropped at any moment.
     pub fn close_orphaned_streams(self) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let mut absences = Absences::default();
@@ -85,12 +84,12 @@ impl City {
         by_node
     }
 
-    /// `None`: the node is reachable, but has not answered.
+    /// `None`: the node has not answered. It may still serve its streams, which only a new connection would open again.
     async fn streams_on(&self, node: NodeId) -> Option<BTreeSet<StreamId>> {
         if node == self.cluster().node() {
             return Some(self.inner.mailboxes.streams());
         }
-        if !self.cluster().is_reachable(node) {
+        if !self.cluster().meta().nodes.contains_key(&node) {
             return Some(BTreeSet::new());
         }
         let request = Some(peer_request::Request::ListStreams(message::ListStreams {}));
@@ -126,7 +125,7 @@ mod tests {
         for (missing, closed) in [(Some(first), 0), (None, 0), (Some(first), 0), (Some(resumed), 0), (Some(resumed), 1)]
         {
             assert_eq!(absences.update(missing.as_slice(), now).len(), closed);
-            now += City::ORPHANED_AFTER;
+            now += ORPHANED_AFTER;
         }
     }
 }

@@ -79,8 +79,6 @@ pub(crate) struct Connection {
     refresh_at: Instant,
     /// When to check next whether this node can still serve the stream.
     look_at: Instant,
-    /// When this node last reached the leaders of all shards of the stream.
-    in_contact_at: Instant,
     /// The tick for which readings wait.
     tick_at: Option<Instant>,
     /// When the client was asked to move.
@@ -128,7 +126,6 @@ impl Connection {
             waiting: None,
             hint_at: Instant::now(),
             look_at: Instant::now() + LOOK_PAUSE_MAX,
-            in_contact_at: Instant::now(),
             tick_at: None,
             moving_since: None,
         }
@@ -265,21 +262,8 @@ impl Connection {
             self.refresh_at = refresh_at(&self.city);
         }
         self.hint();
-        let may_be_closed = self.note_contact(now) > City::ORPHANED_AFTER / 2;
         let first = self.stream.shards().next()?;
-        (may_be_closed || self.stream.shards().all(|shard| self.city.is_cut_off(shard))).then_some(first)
-    }
-
-    /// If all leaders are reachable, returns the time since they last were, and otherwise zero. One of them may have
-    /// closed the stream meanwhile, and only a new connection opens it again.
-    fn note_contact(&mut self, now: Instant) -> Duration {
-        let cluster = self.city.cluster();
-        let is_reached =
-            |shard| cluster.leader(shard).is_some_and(|(node, _)| node == cluster.node() || cluster.is_reachable(node));
-        if !self.stream.shards().all(is_reached) {
-            return Duration::ZERO;
-        }
-        now.duration_since(std::mem::replace(&mut self.in_contact_at, now))
+        self.stream.shards().all(|shard| self.city.is_cut_off(shard)).then_some(first)
     }
 
     /// Tells the client about a better node, if a hint is due.
