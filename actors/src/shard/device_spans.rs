@@ -10,7 +10,6 @@ use kvarter_trace::{Span, SpanKind, is_sampled};
 
 use crate::{CommandState, DeviceNumber, ShardState, TwinRef, message};
 
-
 /// More spans of desired values are checked only at each sweep, so that they do not slow every commit.
 const CHECKED_AT_COMMIT_MAX: usize = 8;
 
@@ -45,8 +44,12 @@ impl DeviceSpans {
         self.desired.get(&device).map_or("", |(traceparent, _)| traceparent)
     }
 
-    /// Marks the spans with which a leadership begins.
-    pub(super) fn on_takeover(&self) {
+    /// Continues the traces of earlier leaders, also for devices that are not connected.
+    pub(super) fn take_over(&mut self, state: &ShardState, now: Timestamp) {
+        let commanded = state.commands_due(Timestamp(i64::MAX), now).map(|(device, _)| device);
+        for twin in commanded.chain(state.desired_traces.devices()).filter_map(|device| state.device(device)) {
+            self.start(twin, now);
+        }
         self.all().for_each(|span| span.add_event("leader changed", []));
     }
 
@@ -66,7 +69,7 @@ impl DeviceSpans {
             let outcome = match state.device(*device) {
                 None => "retired",
                 Some(twin) if !twin.is_diverging() => "reported",
-Some(_) if state.desired_traces.has_expired(*device, now) => "not_reported",
+                Some(_) if state.desired_traces.has_expired(*device, now) => "not_reported",
                 Some(_) if state.desired_traces.of(*device, now) != traceparent => "superseded",
                 Some(_) => return true,
             };

@@ -71,7 +71,7 @@ impl Devices {
         let view = self.ctx.handle.view::<ShardState>();
         let live: Vec<_> = view.state.live_devices().collect();
         live.into_iter().for_each(|device| self.touch(device));
-        self.spans.on_takeover();
+        self.spans.take_over(&view.state, self.ctx.now());
     }
 
     /// The device has work.
@@ -207,8 +207,8 @@ impl Devices {
         };
         for (subject, mut delivery) in intent.deliveries {
             if let message::delivery::Delivery::Desired(desired) = &mut delivery {
-self.spans.desired_traceparent(device).clone_into(&mut desired.traceparent);
-}
+                self.spans.desired_traceparent(device).clone_into(&mut desired.traceparent);
+            }
             // Without the renewals, another gateway would end the holds that it knows.
             let twin = view.state.device(device).filter(|_| subject == Subject::Desired);
             let keeping = twin.into_iter().flat_map(TwinRef::sessions_keeping_holds);

@@ -49,7 +49,11 @@ impl DesiredTraces {
 
     /// The `traceparent` of the device's latest change, or an empty text.
     pub(crate) fn of(&self, device: DeviceNumber, now: Timestamp) -> &str {
-self.0.get(&device).filter(|trace| !trace.has_expired(now)).map_or("", |trace| &trace.traceparent)
+        self.0.get(&device).filter(|trace| !trace.has_expired(now)).map_or("", |trace| &trace.traceparent)
+    }
+
+    pub(crate) fn devices(&self) -> impl Iterator<Item = DeviceNumber> {
+        self.0.keys().copied()
     }
 
     pub(crate) fn has_expired(&self, device: DeviceNumber, now: Timestamp) -> bool {

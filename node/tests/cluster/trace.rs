@@ -73,7 +73,7 @@ async fn expect(fleet: &Fleet, collector: &Collector, trace: Option<u128>, root:
 #[tokio::test(flavor = "multi_thread")]
 async fn traces_lead_from_the_caller_to_the_device_across_a_change_of_leader() {
     let collector = Collector::start().await;
-    let mut fleet = Fleet::start_with(|settings| {
+    let fleet = Fleet::start_with(|settings| {
         set(settings, "telemetry", "otlp_endpoint", collector.endpoint());
         set(settings, "telemetry", "trace_ratio", 1.0);
     })
@@ -93,7 +93,8 @@ async fn traces_lead_from_the_caller_to_the_device_across_a_change_of_leader() {
     let mut dim = fleet.program(&["twin", "set", LAMP, "dimmingLevel=43.25"]);
     assert!(dim.env("TRACEPARENT", traceparent(DESIRED)).output().await.unwrap().status.success());
 
-    fleet.terminate(leader).await;
+    fleet.command(&["cluster", "drain", &leader.to_string()]).await;
+    fleet.eventually("another node leads", async || (fleet.leader_of("harbour").await != leader).then_some(())).await;
     let _devices = [lamp, other].map(|name| {
         let mut device = fleet.program(&["device", name.as_str(), "--obey"]);
         device.env("OTEL_EXPORTER_OTLP_ENDPOINT", collector.endpoint());
