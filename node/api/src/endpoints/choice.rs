@@ -9,6 +9,10 @@ use super::EndpointId;
 /// A node that failed is avoided for this long, as long as others are available.
 const REST: Duration = Duration::from_secs(2);
 
+/// An address that is no node's own may be a load balancer's, which fails briefly whenever a node stops. It is given up
+/// when it has only failed for this long.
+const GONE_AFTER: Duration = Duration::from_secs(5);
+
 /// Time until a learned node that could not be reached is tested again.
 const PROBE_PAUSE: Duration = Duration::from_secs(60);
 
@@ -31,11 +35,17 @@ struct Standing {
     failed_at: Option<Instant>,
     /// The cluster has a node with this address. A load balancer is no member.
     is_member: bool,
+    /// From then on, a failure shows that an address which is no member is gone.
+    trusted_until: Option<Instant>,
 }
 
 impl Standing {
     fn new(reach: Reach) -> Self {
-        Self { reach, failed_at: None, is_member: false }
+        Self { reach, failed_at: None, is_member: false, trusted_until: None }
+    }
+
+    fn seems_gone(&self) -> bool {
+        !self.is_member && self.failed_at.is_some() && self.failed_at >= self.trusted_until
     }
 
     fn resting_since(&self, now: Instant) -> Option<Instant> {
@@ -81,10 +91,12 @@ impl Choice {
 
     pub(super) fn fail(&mut self, id: EndpointId, now: Instant) {
         self.nodes[id.0].failed_at = Some(now);
+        self.nodes[id.0].trusted_until.get_or_insert(now + GONE_AFTER);
     }
 
     pub(super) fn succeed(&mut self, id: EndpointId) {
         self.nodes[id.0].failed_at = None;
+        self.nodes[id.0].trusted_until = None;
     }
 
     /// Adds a learned node after all others. Its test connection is under way.
@@ -98,6 +110,7 @@ impl Choice {
             let is_member = members.contains(&EndpointId(index));
             if node.is_member && !is_member {
                 node.failed_at = Some(now);
+                node.trusted_until = Some(now);
             }
             node.is_member = is_member;
         }
@@ -132,17 +145,20 @@ impl Choice {
     fn rested_from(&self, start: usize, now: Instant) -> usize {
         let is_learned = |index: usize| index >= self.configured;
         let has_members = self.reached_members().next().is_some();
+        // A balancer knows which nodes are ready, while the address of a pod changes with each restart.
+        let has_balancer = self.nodes[..self.configured].iter().any(|node| !node.is_member && !node.seems_gone());
         let has_learned = self.reached_members().any(|id| is_learned(id.0));
         let rank = |index: &usize| {
             let node = &self.nodes[*index];
-            let seems_gone = has_members && !node.is_member && node.failed_at.is_some();
+            let seems_gone = has_members && node.seems_gone();
             // An attempt can take as long as a rest, so two silent nodes would otherwise get all turns.
             let failed_at = if has_learned { node.failed_at } else { None };
             (node.resting_since(now), seems_gone, failed_at, is_learned(*index))
         };
         let count = self.nodes.len();
         let in_turn = (0..count).map(|step| (start + step) % count);
-        let usable = in_turn.filter(|index| !is_learned(*index) || self.nodes[*index].is_reached_member());
+        let usable =
+            in_turn.filter(|index| !is_learned(*index) || !has_balancer && self.nodes[*index].is_reached_member());
         usable.min_by_key(rank).expect("there is at least one endpoint")
     }
 }
@@ -190,6 +206,19 @@ mod tests {
             tokio::time::advance(REST).await;
             assert_eq!(choice.pick(Instant::now()), expected);
             choice.fail(expected, Instant::now());
+        }
+    }
+
+    #[test]
+    fn a_balancer_is_given_up_only_when_it_keeps_failing() {
+        let start = Instant::now();
+        let mut choice = Choice::new(1, 0);
+        choice.add_learned();
+        choice.end_probe(EndpointId(1), true, start);
+        choice.set_members(&[EndpointId(1)], start);
+        for (now, expected) in [(start, 0), (start + REST, 0), (start + GONE_AFTER, 1)] {
+            choice.fail(EndpointId(0), now);
+            assert_eq!(choice.pick(now), EndpointId(expected));
         }
     }
 
