@@ -8,8 +8,9 @@ use std::sync::Arc;
 use super::simulate_on;
 use lying_disk::LyingDisk;
 
-/// It cuts the power of all nodes, and passes with correct disks.
-const SEED: u64 = 50_194;
+/// Not each run cuts the power when that loses data, and any change of the messages between
+/// nodes changes which do.
+const SEEDS: [u64; 6] = [1, 50_194, 2, 3, 4, 5];
 
 /// Set to the seed in the process that runs the simulation. That process may abort, because the Raft library panics if
 /// a log has lost entries or a vote.
@@ -30,9 +31,14 @@ fn a_disk_that_acknowledges_what_it_did_not_sync_is_found() {
         assert!(outcome.is_passed(), "{outcome}");
         return;
     }
+    assert!(SEEDS.into_iter().any(finds_a_loss));
+}
+
+fn finds_a_loss(seed: u64) -> bool {
     let mut child = Command::new(std::env::current_exe().unwrap());
     child.args(["--exact", "--nocapture", "simulation::tests::a_disk_that_acknowledges_what_it_did_not_sync_is_found"]);
-    let output = child.env(IS_CHILD, SEED.to_string()).output().unwrap();
+    let output = child.env(IS_CHILD, seed.to_string()).output().unwrap();
     let told = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    assert!(!output.status.success() && LOSSES.iter().any(|loss| told.contains(loss)), "{told}");
+    println!("{told}");
+    !output.status.success() && LOSSES.iter().any(|loss| told.contains(loss))
 }
