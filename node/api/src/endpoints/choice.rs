@@ -146,7 +146,7 @@ impl Choice {
         let is_learned = |index: usize| index >= self.configured;
         let has_members = self.reached_members().next().is_some();
         // A balancer knows which nodes are ready, while the address of a pod changes with each restart.
-        let has_balancer = self.nodes[..self.configured].iter().any(|node| !node.is_member && !node.seems_gone());
+        let has_balancer = matches!(self.nodes[..self.configured], [only] if !only.is_member && !only.seems_gone());
         let has_learned = self.reached_members().any(|id| is_learned(id.0));
         let rank = |index: &usize| {
             let node = &self.nodes[*index];

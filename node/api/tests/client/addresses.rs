@@ -158,8 +158,6 @@ async fn an_idle_client_keeps_a_cluster_whose_nodes_are_all_replaced() {
     let (cluster, nodes) = Cluster::start(6);
     let addresses = nodes.addresses();
     let client = connect(&nodes, ClientConfig { endpoints: addresses[..3].to_vec(), ..config(&nodes) }).await;
-    cluster.state().members = addresses[..3].to_vec();
-    sleep(Duration::from_secs(21)).await;
     for (replaced, members) in (0..).zip(addresses[1..].windows(3)) {
         cluster.state().stopping.push(replaced);
         cluster.state().members = members.to_vec();
