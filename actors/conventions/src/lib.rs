@@ -1,11 +1,12 @@
 //! Conventions that nodes and clients share: the form of names ([`DeviceName`]), distances between places ([`Point`]),
 //! the sun ([`Sun`], [`SolarDay`]), public holidays ([`Country`]), names of units ([`unit_symbol`]), pauses between
-//! retries ([`Backoff`]), and limits for connections.
+//! retries ([`Backoff`]), the use that a [`counter`] shows, and limits for connections.
 //!
 //! Pure functions of their arguments: the caller provides time and randomness.
 
 mod backoff;
 pub mod citizens;
+pub mod counter;
 mod daylight;
 mod drill;
 mod duration;

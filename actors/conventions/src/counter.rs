@@ -1,0 +1,238 @@
+//! The one rule that turns the readings of a counter into use. History, gains, indicators and trials share it.
+//!
+//! Give each reading to [`Counter::push`]. It returns [`Step`]s, which are final and follow each other without a gap. An
+//! ordinary rise is returned at once. A fall or an unusual rise waits for the next few values. A time without a rise
+//! waits for the next rise, which may belong to it. [`Counter::pending`] evaluates what still waits.
+//!
+//! `verdict.rs` has the decisions, and `pace.rs` what they know of the counter's past.
+
+mod pace;
+mod stored;
+mod verdict;
+
+use std::ops::Range;
+
+use pace::Pace;
+use verdict::{Change, Verdict};
+
+const HOUR_US: i64 = 3_600_000_000;
+const DAY_US: i64 = 24 * HOUR_US;
+
+/// A change is compared with the rises of this long a time up to the last one. It always includes a weekend.
+pub const MEMORY_US: i64 = 8 * DAY_US;
+
+/// A doubtful value waits for this many further changes.
+pub const LOOKAHEAD: usize = 4;
+
+/// What keeps the count.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Source {
+    /// A device. It may rise by `burst`, in its unit, between two readings or in a day, however slow it was before.
+    Meter { burst: f64 },
+    /// A program, such as a service. It may start again or correct itself, but each value is true.
+    Program,
+}
+
+impl Source {
+    /// A meter that counts in the unit with this UN/CEFACT code, such as `KWH`.
+    pub fn meter(unit: &str) -> Self {
+        let burst = match unit {
+            // A garden pool, in m³ and in litres.
+            "MTQ" => 20.0,
+            "LTR" => 20e3,
+            // The battery of a large car.
+            "WHR" => 100e3,
+            "KWH" => 100.0,
+            "MWH" => 0.1,
+            // A day's drive, in km and in metres.
+            "KMT" => 1e3,
+            "MTR" => 1e6,
+            // A day's operation.
+            "HUR" => 25.0,
+            "MIN" => 1_500.0,
+            "SEC" => 90e3,
+            // More than a cloudburst in mm, or a crowd at a gate.
+            _ => 1e3,
+        };
+        Self::Meter { burst }
+    }
+}
+
+/// Why a step is not plain use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Mark {
+    /// False zeros, dips or spikes were ignored. The amount is exact.
+    FalseReading,
+    /// The counter passed the end of its register. The amount is exact.
+    Overflow,
+    /// The counter is renewed rarely, or has caught up after standing still. The amount is exact, but its time within
+    /// the step is unknown.
+    Late,
+    /// The counter began again at 0. The amount is what it has counted since; use just before the reset is missing.
+    Reset,
+    /// The counter went on from a higher or a lower count, as an exchanged meter does. There is no amount.
+    Jump,
+    /// A counter that rose every day has stopped abruptly: it is stuck, or its load is off. There is no amount.
+    Still,
+    /// The newest readings do not follow from the earlier ones, and later ones will show why. There is no amount.
+    Unconfirmed,
+}
+
+impl Mark {
+    pub const ALL: [Self; 7] =
+        [Self::FalseReading, Self::Overflow, Self::Late, Self::Reset, Self::Jump, Self::Still, Self::Unconfirmed];
+
+    /// As the API and files have it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::FalseReading => "false_reading",
+            Self::Overflow => "overflow",
+            Self::Late => "late",
+            Self::Reset => "reset",
+            Self::Jump => "jump",
+            Self::Still => "still",
+            Self::Unconfirmed => "unconfirmed",
+        }
+    }
+
+    /// Whether the step's amount is all that was used.
+    pub fn is_complete(self) -> bool {
+        matches!(self, Self::FalseReading | Self::Overflow | Self::Late)
+    }
+}
+
+/// The use between two readings, which need not be consecutive.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Step {
+    pub from_us: i64,
+    /// After `from_us`.
+    pub until_us: i64,
+    /// `None`: it is unknown, and belongs in no total. Only the correction of a [`Source::Program`] is negative.
+    pub amount: Option<f64>,
+    pub mark: Option<Mark>,
+}
+
+impl Step {
+    /// The share of the amount that falls into a span, if the use was steady.
+    pub fn amount_in(&self, span_us: &Range<i64>) -> Option<f64> {
+        let shared_us = self.until_us.min(span_us.end).saturating_sub(self.from_us.max(span_us.start)).max(0);
+        let whole_us = self.until_us.saturating_sub(self.from_us);
+        let amount = self.amount?;
+        Some(if shared_us == whole_us { amount } else { amount * shared_us as f64 / whole_us as f64 })
+    }
+}
+
+/// Consecutive readings with one value.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Plateau {
+    value: f64,
+    first_us: i64,
+    last_us: i64,
+}
+
+impl Plateau {
+    fn duration_us(self) -> i64 {
+        self.last_us.saturating_sub(self.first_us)
+    }
+}
+
+/// The state of the rule for one counter. [`Counter::to_bytes`] stores it in less than 600 bytes.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Counter {
+    source: Source,
+    /// The last accepted value, and then those that wait.
+    plateaus: Vec<Plateau>,
+    /// False readings after the accepted value were dropped.
+    has_skipped: bool,
+    pace: Pace,
+}
+
+impl Counter {
+    pub fn new(source: Source) -> Self {
+        Self { source, plateaus: Vec::new(), has_skipped: false, pace: Pace::default() }
+    }
+
+    /// Returns the steps that this reading settles. Ignores one that is not finite, or not later than the last one.
+    pub fn push(&mut self, time_us: i64, value: f64) -> Vec<Step> {
+        if !value.is_finite() || Some(time_us) <= self.read_until_us() {
+            return Vec::new();
+        }
+        match self.plateaus.last_mut() {
+            Some(last) if last.value == value => last.last_us = time_us,
+            _ => self.plateaus.push(Plateau { value, first_us: time_us, last_us: time_us }),
+        }
+        self.settle(false)
+    }
+
+    /// The steps from [`Self::settled_until_us`] to the last reading, if no further reading comes.
+    pub fn pending(&self) -> Vec<Step> {
+        let mut ended = self.clone();
+        let mut steps = ended.settle(true);
+        steps.extend(ended.pause());
+        if let [accepted, .., last] = ended.plateaus[..] {
+            let mark = Some(Mark::Unconfirmed);
+            steps.push(Step { from_us: accepted.last_us, until_us: last.last_us, amount: None, mark });
+        }
+        steps
+    }
+
+    /// Where the next step begins. `None`: there was no reading.
+    pub fn settled_until_us(&self) -> Option<i64> {
+        self.plateaus.first().map(|accepted| accepted.first_us)
+    }
+
+    /// The time of the last reading.
+    pub fn read_until_us(&self) -> Option<i64> {
+        self.plateaus.last().map(|last| last.last_us)
+    }
+
+    fn settle(&mut self, has_ended: bool) -> Vec<Step> {
+        let mut steps = Vec::new();
+        while let [from, to, ref later @ ..] = self.plateaus[..] {
+            let may_wait = !has_ended && later.len() < LOOKAHEAD;
+            let change = Change { from, to, later, pace: &self.pace, may_wait };
+            match change.evaluate(self.source) {
+                Verdict::Wait => break,
+                Verdict::Skip => {
+                    self.plateaus.remove(1);
+                    self.has_skipped = true;
+                }
+                Verdict::Accept(amount, mark) => self.accept(amount, mark, &mut steps),
+            }
+        }
+        steps
+    }
+
+    /// Moves on to the first value that waits.
+    fn accept(&mut self, amount: Option<f64>, mark: Option<Mark>, steps: &mut Vec<Step>) {
+        let is_late = mark == Some(Mark::Late);
+        if !is_late {
+            steps.extend(self.pause());
+        }
+        let from = self.plateaus.remove(0);
+        let step = Step {
+            from_us: if is_late { from.first_us } else { from.last_us },
+            until_us: self.plateaus[0].first_us,
+            amount,
+            mark: mark.or(self.has_skipped.then_some(Mark::FalseReading)),
+        };
+        self.has_skipped = false;
+        self.pace.learn(from, &step);
+        steps.push(step);
+    }
+
+    /// The time for which the accepted value was repeated.
+    fn pause(&self) -> Option<Step> {
+        let accepted = self.plateaus.first().filter(|accepted| accepted.duration_us() > 0)?;
+        let is_still = self.source != Source::Program && self.pace.is_standstill(accepted.duration_us());
+        Some(Step {
+            from_us: accepted.first_us,
+            until_us: accepted.last_us,
+            amount: (!is_still).then_some(0.0),
+            mark: is_still.then_some(Mark::Still),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,114 @@
+//! What a counter did in its last week of use. Older days are forgotten entirely, so two callers that began at
+//! different times come to the same steps.
+
+use super::{DAY_US, HOUR_US, MEMORY_US, Mark, Plateau, Step};
+
+/// A counter that is in use every day pauses for at most this long, also when summer time ends.
+const DAILY_PAUSE_MAX_US: i64 = 26 * HOUR_US;
+/// After this long, such a counter has missed a whole day's use.
+const STANDSTILL_MIN_US: i64 = 36 * HOUR_US;
+/// Daily use is even if no day has less than this share of the highest. Rain is not, nor is heating as it fades out.
+const EVEN_SHARE: f64 = 0.6;
+/// Whole days that it takes to see that.
+const EVEN_DAYS_MIN: usize = 3;
+
+/// The largest of some rises.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) struct Peak {
+    /// Counters rise in steps, so this much is usual however short the time is.
+    pub(super) rise: f64,
+    pub(super) per_us: f64,
+}
+
+impl Peak {
+    pub(super) fn of(rise: f64, duration_us: i64) -> Self {
+        Self { rise, per_us: rise / duration_us as f64 }
+    }
+
+    pub(super) fn max(self, other: Self) -> Self {
+        Self { rise: self.rise.max(other.rise), per_us: self.per_us.max(other.per_us) }
+    }
+
+    /// The largest rise to expect in a time; 0 if none was seen.
+    pub(super) fn within(self, duration_us: i64) -> f64 {
+        self.rise.max(self.per_us * duration_us as f64)
+    }
+}
+
+/// The rises that ended on one day in UTC.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) struct DayOfUse {
+    /// Since 1970.
+    pub(super) number: i64,
+    pub(super) peak: Peak,
+    pub(super) amount: f64,
+    /// For how long the value was repeated before a rise.
+    pub(super) pause_min_us: i64,
+    pub(super) pause_max_us: i64,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Pace {
+    pub(super) days: Vec<DayOfUse>,
+    /// The time between the last two changes.
+    pub(super) period_us: i64,
+    /// The last rise was [`Mark::Late`].
+    pub(super) was_late: bool,
+}
+
+impl Pace {
+    /// `step` has left the value `from`.
+    pub(super) fn learn(&mut self, from: Plateau, step: &Step) {
+        let Some(amount) = step.amount.filter(|amount| *amount > 0.0) else { return };
+        let period_us = step.until_us.saturating_sub(from.first_us);
+        let mut peak = Peak::of(amount, period_us);
+        // The sum of an outage is no usual rise, and would hide an exchange.
+        let is_outage = self.period_us > 0 && step.until_us.saturating_sub(step.from_us) / 2 > self.period_us;
+        if is_outage || step.mark.is_some() && !self.rises_singly() {
+            peak.rise = 0.0;
+        }
+        self.period_us = period_us;
+        self.was_late = step.mark == Some(Mark::Late);
+        let number = step.until_us.div_euclid(DAY_US);
+        let pause_us = from.duration_us();
+        match self.days.last_mut() {
+            Some(day) if day.number == number => {
+                day.peak = day.peak.max(peak);
+                day.amount += amount;
+                day.pause_min_us = day.pause_min_us.min(pause_us);
+                day.pause_max_us = day.pause_max_us.max(pause_us);
+            }
+            _ => {
+                self.days.retain(|day| day.number > number - MEMORY_US / DAY_US);
+                self.days.push(DayOfUse { number, peak, amount, pause_min_us: pause_us, pause_max_us: pause_us });
+            }
+        }
+    }
+
+    pub(super) fn peak(&self) -> Peak {
+        self.days.iter().map(|day| day.peak).fold(Peak::default(), Peak::max)
+    }
+
+    /// Whether it has risen, but never in two consecutive readings.
+    pub(super) fn rises_singly(&self) -> bool {
+        !self.days.is_empty() && self.days.iter().all(|day| day.pause_min_us > 0)
+    }
+
+    /// Whether it has risen, and in each reading.
+    pub(super) fn never_pauses(&self) -> bool {
+        !self.days.is_empty() && self.days.iter().all(|day| day.pause_max_us == 0)
+    }
+
+    /// Whether it counts about the same every day.
+    pub(super) fn is_even(&self) -> bool {
+        let [_, whole @ .., _] = &self.days[..] else { return false };
+        let highest = whole.iter().map(|day| day.amount).fold(0.0, f64::max);
+        whole.len() >= EVEN_DAYS_MIN
+            && whole.iter().all(|day| day.amount >= EVEN_SHARE * highest)
+            && self.days.iter().all(|day| day.pause_max_us <= DAILY_PAUSE_MAX_US)
+    }
+
+    pub(super) fn is_standstill(&self, pause_us: i64) -> bool {
+        pause_us > STANDSTILL_MIN_US && self.is_even()
+    }
+}
