@@ -7,6 +7,7 @@ use crate::Kind;
 
 pub const ADDRESS: &str = "modbusAddress";
 pub const UNIT: &str = "modbusUnit";
+pub const INDEX: &str = "modbusIndex";
 pub const MODEL: &str = "modbusModel";
 pub const STATUS: &str = "modbusStatus";
 pub const ERROR: &str = "modbusError";
@@ -47,7 +48,7 @@ pub fn definition() -> &'static Kind {
 }
 
 pub fn is_attribute(name: &str) -> bool {
-    [ADDRESS, UNIT, MODEL, STATUS, ERROR, WRITES].contains(&name)
+    [ADDRESS, UNIT, INDEX, MODEL, STATUS, ERROR, WRITES].contains(&name)
 }
 
 /// For the name of an alarm rule, or for the whole rule.

@@ -42,7 +42,7 @@ attributes:
     title: {en: Modbus error}
     type: text
     derived: true
-    description: The cause of its Modbus status; empty if that is ok.
+    description: The cause of its Modbus status. If that is ok, the values that cannot be known, if any.
   - number: 4056
     name: modbusWrites
     title: {en: Modbus writes today}
@@ -50,6 +50,14 @@ attributes:
     minimum: 0
     derived: true
     description: Writes that count against the budget of the day, in UTC, on which this was observed.
+  - number: 4057
+    name: modbusIndex
+    title: {en: Modbus index}
+    type: integer
+    minimum: 1
+    maximum: 255
+    property: true
+    description: Which of several SunSpec devices of its kind under one unit id it is. Without one, the first.
 alarms:
   - 'modbus_unreachable medium: modbusStatus = unreachable for 30s'
   - 'modbus_failing medium: modbusStatus = failing for 30s'

@@ -52,7 +52,7 @@ pub(crate) struct Submission {
     arrived: Timestamp,
     receipt: oneshot::Sender<Outcome>,
     room: OwnedSemaphorePermit,
-    /// Of the span in which it was submitted, if that is sampled.
+    /// Identifies the span in which the message was submitted. Empty unless that span is sampled.
     traceparent: String,
 }
 

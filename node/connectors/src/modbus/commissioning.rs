@@ -150,7 +150,7 @@ impl Unit {
         report.has_read_nothing = registers == Registers::default();
         report.add_survey(map.survey(kind, &replies));
         if let Some(kind) = kind {
-            report.add_values(kind, map.fields(&registers));
+            report.add_values(kind, 1, map.fields(&registers));
         }
         Ok(())
     }
@@ -166,7 +166,7 @@ impl Unit {
                     silences += 1;
                     discovery.postpone_base();
                 }
-                Err(LineError::Timeout(_)) if discovery.has_marker() => discovery.take(None),
+                Err(LineError::Timeout(_)) if discovery.has_marker() => discovery.take_silence(),
                 Err(error) => bail!("{error}"),
             }
         }
@@ -178,22 +178,24 @@ impl Unit {
         if discovery.has_marker() && !discovery.is_complete() {
             discovery = self.discover().await?;
         }
-        if !discovery.is_complete() {
-            report.warnings.push("its list of SunSpec models has no end marker, so models may be missing".to_owned());
-        }
+        report.warnings.extend(discovery.doubt().map(str::to_owned));
         let description = discovery.describe().map_err(anyhow::Error::msg)?;
-        for name in &description.kinds {
+        let twins = description.kinds.iter().flat_map(|name| (1..=discovery.count(name)).map(move |it| (name, it)));
+        for (name, index) in twins {
             let kind = kind_named(kinds, name).map_err(anyhow::Error::msg)?;
-            let plant = discovery.model(name, settings).map_err(anyhow::Error::msg)?;
+            let plant = discovery.model(name, index, settings).map_err(anyhow::Error::msg)?;
             let registers = self.poll(&plant, report).await?;
             let fields = plant.fields(&registers);
             let refusals = fields.iter().filter_map(|field| field.value.as_ref().err());
             report.warnings.extend(refusals.map(|refusal| format!("{name}: {refusal}")));
-            report.add_values(kind, fields);
+            report.add_values(kind, index, fields);
             if settings.steers {
                 report.add_controls(kind, &plant, &registers);
             }
-            let properties = format!("{}={} {}={}", modbus::ADDRESS, self.endpoint, modbus::UNIT, self.id);
+            let mut properties = format!("{}={} {}={}", modbus::ADDRESS, self.endpoint, modbus::UNIT, self.id);
+            if index > 1 {
+                properties += &format!(" {}={index}", modbus::INDEX);
+            }
             report.commands.push(format!("kvarter twin register DISTRICT/NAME --kind {name} {properties}"));
         }
         report.add_description(description);

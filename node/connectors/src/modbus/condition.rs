@@ -21,7 +21,7 @@ pub(super) enum ModbusStatus {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct LineCondition {
     pub(super) status: ModbusStatus,
-    /// Empty if the status is ok.
+    /// With the status ok, it names the values that cannot be known, if any.
     pub(super) error: String,
 }
 

@@ -79,6 +79,8 @@ struct OpenPoll {
     next: usize,
     registers: Registers,
     flaw: Option<Refusal>,
+    /// What a sound SunSpec device leaves unknown.
+    unknown: Vec<Refusal>,
     is_answered: bool,
 }
 
@@ -210,6 +212,7 @@ impl PolledDevice {
             next: 0,
             registers: Registers::default(),
             flaw: None,
+            unknown: Vec::new(),
             is_answered: true,
         };
         Some(DeviceRequest::Read(blocks[self.poll.get_or_insert_with(begun).next]))
@@ -303,6 +306,7 @@ impl PolledDevice {
         let block = model.blocks()[poll.next];
         match result {
             Ok(words) => poll.registers.insert(block.first, &words),
+            Err(LineError::Exception(_)) if model.is_optional(block) => {}
             Err(error) => poll.flaw = poll.flaw.or(Some(format!("{}: {error}", model.block_name(block)))),
         }
         poll.is_answered &= self.silences == 0;
@@ -312,7 +316,12 @@ impl PolledDevice {
             return Vec::new();
         }
         let is_wanted = self.reports() && (poll.due_at.is_some() || self.steering.is_settling());
-        let fields = if is_wanted { model.fields(&poll.registers) } else { Vec::new() };
+        let mut fields = if is_wanted { model.fields(&poll.registers) } else { Vec::new() };
+        if let Some(search) = &self.search {
+            poll.unknown.extend(search.doubt(&self.assignment.kind.name).map(str::to_owned));
+            poll.unknown.extend(fields.iter().filter_map(|field| field.value.clone().err()));
+            fields.retain(|field| field.value.is_ok());
+        }
         self.gaps.hear(&fields, now);
         self.finish_poll(model, poll, now);
         fields
@@ -320,7 +329,7 @@ impl PolledDevice {
 
     /// The first poll with a flaw is repeated. After that, the device is steered with the blocks that it has.
     fn finish_poll(&mut self, model: &dyn Model, poll: OpenPoll, now: Instant) {
-        let OpenPoll { began_at, due_at, mut registers, flaw, is_answered, .. } = poll;
+        let OpenPoll { began_at, due_at, mut registers, flaw, unknown, is_answered, .. } = poll;
         let mismatch = model.check(&registers).err();
         let has_moved = mismatch.is_some();
         let flaw = mismatch.or(flaw);
@@ -356,7 +365,7 @@ impl PolledDevice {
             Some(flaw) => ModbusStatus::Failing.because(&flaw),
             None if now > due_at + interval => ModbusStatus::Slow
                 .because(&format!("its poll takes more than {interval:?}: raise `poll_s`, or read less")),
-            None => ModbusStatus::Ok.because(""),
+            None => ModbusStatus::Ok.because(&unknown.join("; ")),
         };
         self.note_condition(condition, now);
     }

@@ -35,6 +35,8 @@ pub(super) struct LineSettings {
     pub(super) pause: Duration,
     /// `None`: 16 for several registers, and for one if the device does not know 6.
     pub(super) write_function: Option<WriteFunction>,
+    /// `None`: 5, and 15 if the device does not know 5.
+    pub(super) coil_function: Option<WriteFunction>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
@@ -48,12 +50,11 @@ pub(super) enum Framing {
     Rtu,
 }
 
-/// For holding registers. A coil is written with function 5.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum WriteFunction {
-    /// 6, once for each register.
+    /// 6 for each register, or 5 for each coil.
     Single,
-    /// 16
+    /// 16 for registers, or 15 for coils.
     Multiple,
 }
 
@@ -106,8 +107,8 @@ pub(super) struct Line {
     unanswered: Unanswered,
     /// A device that allows one connection keeps the old one until it has sent its late reply.
     busy_until: Option<Instant>,
-    /// The units that have refused function 6 and taken 16.
-    multiple_only: BTreeSet<u8>,
+    /// The units that have refused a single write to a table, and taken a multiple one.
+    multiple_only: BTreeSet<(u8, Table)>,
 }
 
 struct Connection {
@@ -119,7 +120,13 @@ struct Connection {
 
 impl Default for LineSettings {
     fn default() -> Self {
-        Self { framing: Framing::Tcp, timeout: Duration::from_secs(3), pause: Duration::ZERO, write_function: None }
+        Self {
+            framing: Framing::Tcp,
+            timeout: Duration::from_secs(3),
+            pause: Duration::ZERO,
+            write_function: None,
+            coil_function: None,
+        }
     }
 }
 
@@ -155,20 +162,22 @@ impl Line {
 
     /// After a timeout, a wrong reply or a closed connection, it is perhaps written.
     pub(super) async fn write(&mut self, unit: u8, write: &Write, settings: &LineSettings) -> Result<(), LineError> {
-        let learnt = self.multiple_only.contains(&unit).then_some(WriteFunction::Multiple);
-        let function = settings.write_function.or(learnt);
+        let table = write.first.table;
+        let stated = if table == Table::Coil { settings.coil_function } else { settings.write_function };
+        let learnt = self.multiple_only.contains(&(unit, table)).then_some(WriteFunction::Multiple);
+        let function = stated.or(learnt);
         for request in write_requests(write, function) {
-            let may_choose = function.is_none() && matches!(request, Request::WriteSingleRegister(..));
+            let may_choose = function.is_none() && write.words.len() == 1;
             let mut result = self.call(unit, request, settings).await;
             let is_unknown = result == Err(LineError::Exception(ExceptionCode::IllegalFunction));
             if is_unknown && may_choose {
                 result = self.call(unit, multiple_write(write), settings).await;
                 if result.is_ok() {
-                    self.multiple_only.insert(unit);
+                    self.multiple_only.insert((unit, table));
                 }
             } else if is_unknown {
                 // The device may have been replaced.
-                self.multiple_only.remove(&unit);
+                self.multiple_only.remove(&(unit, table));
             }
             result?;
         }
@@ -298,6 +307,7 @@ fn sent_of(request: &Request<'_>) -> Sent {
         Request::ReadHoldingRegisters(address, count) => (Table::Holding, address, count),
         Request::WriteSingleCoil(address, _)
         | Request::WriteSingleRegister(address, _)
+        | Request::WriteMultipleCoils(address, _)
         | Request::WriteMultipleRegisters(address, _) => return Sent::Write(address),
         _ => unreachable!("the line makes no other requests"),
     };
@@ -308,16 +318,19 @@ fn write_requests(write: &Write, function: Option<WriteFunction>) -> Vec<Request
     let Write { first, words } = write;
     let each = (first.address..=u16::MAX).zip(words);
     let is_single = function.map_or(words.len() == 1, |function| function == WriteFunction::Single);
-    if first.table == Table::Coil {
-        each.map(|(address, word)| Request::WriteSingleCoil(address, *word != 0)).collect()
-    } else if is_single {
-        each.map(|(address, word)| Request::WriteSingleRegister(address, *word)).collect()
-    } else {
+    if !is_single {
         vec![multiple_write(write)]
+    } else if first.table == Table::Coil {
+        each.map(|(address, word)| Request::WriteSingleCoil(address, *word != 0)).collect()
+    } else {
+        each.map(|(address, word)| Request::WriteSingleRegister(address, *word)).collect()
     }
 }
 
 fn multiple_write(write: &Write) -> Request<'_> {
+    if write.first.table == Table::Coil {
+        return Request::WriteMultipleCoils(write.first.address, write.words.iter().map(|word| *word != 0).collect());
+    }
     Request::WriteMultipleRegisters(write.first.address, Cow::Borrowed(write.words.as_slice()))
 }
 
@@ -329,6 +342,9 @@ fn words_of(request: &Request<'_>, response: Response) -> Result<Vec<u16>, LineE
         (Request::WriteSingleRegister(sent, _), Response::WriteSingleRegister(address, _)) => sent == address,
         (Request::WriteMultipleRegisters(sent, words), Response::WriteMultipleRegisters(address, count)) => {
             sent == address && words.len() == usize::from(*count)
+        }
+        (Request::WriteMultipleCoils(sent, bits), Response::WriteMultipleCoils(address, count)) => {
+            sent == address && bits.len() == usize::from(*count)
         }
         _ => false,
     };

@@ -2,9 +2,10 @@
 //!
 //! `file.rs` has the keys. `address.rs` and `slot.rs` say where a number is, `rule.rs` reads it, and `down.rs` writes
 //! it. `register_map.rs` puts them together as a model, `sharing.rs` compares two of these, and `survey.rs` shows
-//! one to people.
+//! one to people. `direction.rs` is for devices that keep a sign apart from its number.
 
 mod address;
+mod direction;
 mod down;
 mod file;
 mod register_map;
@@ -170,7 +171,13 @@ fn line_settings(file: &File) -> anyhow::Result<LineSettings> {
         None => None,
         Some(6) => Some(WriteFunction::Single),
         Some(16) => Some(WriteFunction::Multiple),
-        Some(_) => return Err(at("write_function")("write 6 or 16; coils are always written with 5".to_owned())),
+        Some(_) => return Err(at("write_function")("write 6 or 16; coils have `coil_function`".to_owned())),
+    };
+    let coil_function = match file.coil_function {
+        None => None,
+        Some(5) => Some(WriteFunction::Single),
+        Some(15) => Some(WriteFunction::Multiple),
+        Some(_) => return Err(at("coil_function")("write 5 or 15".to_owned())),
     };
     if !PAUSES_MS.contains(&file.pause_ms) {
         return Err(at("pause_ms")(format!("it must be from 0 to {}", PAUSES_MS.end())));
@@ -181,6 +188,7 @@ fn line_settings(file: &File) -> anyhow::Result<LineSettings> {
         timeout: timeout.unwrap_or(LineSettings::default().timeout),
         pause: Duration::from_millis(file.pause_ms.into()),
         write_function,
+        coil_function,
     })
 }
 
@@ -195,6 +203,7 @@ fn sunspec_settings(file: &File) -> anyhow::Result<sunspec::Settings> {
         ("swap_bytes", file.swap_bytes),
         ("missing", !file.missing.is_empty()),
         ("registers_max", file.registers_max.is_some()),
+        ("coil_function", file.coil_function.is_some()),
         ("attributes", !file.attributes.is_empty()),
         ("down.control", !down.control.0.is_empty()),
         ("down.watchdog", down.watchdog.is_some()),

@@ -22,6 +22,11 @@ pub(super) trait Model {
     /// What each poll reads: the readings, and the registers that are written, if they can be read back.
     fn blocks(&self) -> &[Block];
 
+    /// Whether a device that refuses this block is still sound.
+    fn is_optional(&self, _block: Block) -> bool {
+        false
+    }
+
     /// With the numbers of the vendor's table.
     fn block_name(&self, block: Block) -> String {
         block.to_string()

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{AttributeCondition, Comparison, Kind, Quality, Twin, TwinFilter, Value};
 use kvarter_kit::whole;
-use kvarter_records::modbus::{ADDRESS, ERROR, MODEL, STATUS, UNIT, WRITES};
+use kvarter_records::modbus::{ADDRESS, ERROR, INDEX, MODEL, STATUS, UNIT, WRITES};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
@@ -40,6 +40,7 @@ pub(super) struct ListedTwin {
     pub(super) registered_at: Option<SystemTime>,
     pub(super) address: String,
     pub(super) unit: Option<f64>,
+    pub(super) index: Option<f64>,
     /// Empty: it names none.
     pub(super) model: String,
     pub(super) status: String,
@@ -59,6 +60,8 @@ pub(super) struct Assignment {
     pub(super) kind: Arc<Kind>,
     pub(super) endpoint: Endpoint,
     pub(super) unit: u8,
+    /// Which of the unit's SunSpec devices of its kind it is, from 1.
+    pub(super) index: usize,
     pub(super) mapping: Rc<Mapping>,
 }
 
@@ -122,6 +125,7 @@ impl ListedTwin {
             registered_at: twin.register_time.and_then(|time| SystemTime::try_from(time).ok()),
             address: text(device.properties.get(ADDRESS)),
             unit: device.properties.get(UNIT).and_then(Value::number),
+            index: device.properties.get(INDEX).and_then(Value::number),
             model: text(device.properties.get(MODEL)),
             status: text(twin.value(STATUS)),
             error: text(twin.value(ERROR)),
@@ -141,7 +145,10 @@ impl ListedTwin {
 
 impl Assignment {
     pub(super) fn is_same(&self, other: &Self) -> bool {
-        self.endpoint == other.endpoint && self.unit == other.unit && Rc::ptr_eq(&self.mapping, &other.mapping)
+        self.endpoint == other.endpoint
+            && self.unit == other.unit
+            && self.index == other.index
+            && Rc::ptr_eq(&self.mapping, &other.mapping)
     }
 
     /// Whether both write one register of one unit.
@@ -152,7 +159,7 @@ impl Assignment {
 
     /// Why it cannot be steered beside an earlier twin of its address.
     fn collision(&self, earlier: &Self) -> Option<Refusal> {
-        if self.unit != earlier.unit {
+        if self.unit != earlier.unit || self.index != earlier.index {
             return None;
         }
         let collision = match self.mapping.registers().zip(earlier.mapping.registers()) {
@@ -184,6 +191,12 @@ impl<'a> Assigner<'a> {
         let endpoint: Endpoint = twin.address.parse().map_err(Unserved::Refused)?;
         let unit = twin.unit.map_or(Some(mapping.unit_id), |unit| u8::try_from(whole(unit)?).ok());
         let unit = unit.ok_or_else(|| Unserved::Refused(format!("its `{UNIT}` must be from 0 to 255")))?;
+        let index = twin.index.map_or(Some(1), |index| usize::try_from(whole(index)?).ok());
+        let index = index.ok_or_else(|| Unserved::Refused(format!("its `{INDEX}` must be a whole number from 1")))?;
+        if index != 1 && mapping.registers().is_some() {
+            let cause = format!("`{INDEX}` is only for SunSpec: give it a mapping of its own, and set its `{MODEL}`");
+            return Err(Unserved::Refused(cause));
+        }
         if self.writers.len() as u64 >= self.addresses_max && !self.writers.contains_key(&endpoint) {
             return Err(Unserved::Refused(format!(
                 "the connector calls {} addresses, which is its limit or that of open files",
@@ -191,7 +204,7 @@ impl<'a> Assigner<'a> {
             )));
         }
         let writers = self.writers.entry(endpoint.clone()).or_default();
-        let assignment = Assignment { name: name.clone(), kind, endpoint, unit, mapping };
+        let assignment = Assignment { name: name.clone(), kind, endpoint, unit, index, mapping };
         if assignment.mapping.writes() {
             if let Some(refusal) = writers.iter().find_map(|earlier| assignment.collision(earlier)) {
                 return Err(Unserved::Refused(refusal));

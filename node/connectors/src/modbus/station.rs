@@ -345,7 +345,7 @@ impl Served {
         }
         let Assignment { name, kind, .. } = &self.device.assignment;
         let mut fields = condition.fields(writes, kind);
-        let mut is_news = condition.status != ModbusStatus::Ok;
+        let mut is_news = !condition.error.is_empty();
         if let Some((shown, shown_writes)) = &self.shown {
             let shown_fields = shown.fields(*shown_writes, kind);
             fields.retain(|field| !shown_fields.contains(field));

@@ -2,22 +2,27 @@
 //!
 //! [`Discovery`] finds a device's models, and makes a [`Plant`] of them for each kind that the device can be. A hybrid
 //! inverter is both a `solar` and a `battery`. `readings` and `control` have the points, and `point` their encoding.
+//! `members` tells apart several devices under one unit id, and `solaredge` reads batteries that are in no model.
 
 mod control;
+mod members;
 mod plant;
 mod point;
 mod readings;
 mod search;
+mod solaredge;
 
 use std::time::Duration;
 
 use kvarter_records::Kind as _;
 use kvarter_records::kinds::{Battery, ElectricityMeter, Solar};
+use kvarter_records::modbus::INDEX;
 
 pub(super) use self::plant::Plant;
 use self::plant::Role;
 use self::point::{Section, holding, text};
 pub(super) use self::search::{ModelSearch, SearchResult};
+use self::solaredge::BatterySearch;
 use super::register::Block;
 use crate::observation::{Refusal, listed};
 
@@ -37,6 +42,8 @@ const END: u16 = 0xFFFF;
 const COMMON: u16 = 1;
 const IDENTITY_LENGTH: u16 = 64;
 
+const HIDDEN_BATTERY: &str = "its battery registers give no reply; if it has a battery, that counts as solar power";
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Settings {
     pub(super) steers: bool,
@@ -52,7 +59,10 @@ pub(super) struct Discovery {
     bases: Vec<u16>,
     has_marker: bool,
     /// It has reached [`END`].
-    is_complete: bool,
+    has_end: bool,
+    /// The request for the first of SolarEdge's batteries has got no reply, and none is known.
+    may_hide_battery: bool,
+    batteries: BatterySearch,
     identity: Option<Identity>,
     sections: Vec<Section>,
 }
@@ -63,7 +73,18 @@ enum Step {
     /// With the address of a model's id.
     Header(u16),
     Identity(Section),
+    /// With the index of one of SolarEdge's batteries.
+    Battery(usize),
     Done,
+}
+
+/// The makers whose devices deviate from SunSpec.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Maker {
+    Kostal,
+    Sma,
+    SolarEdge,
+    Other,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -94,7 +115,9 @@ impl Discovery {
             step: Step::Marker,
             bases: BASES.to_vec(),
             has_marker: false,
-            is_complete: false,
+            has_end: false,
+            may_hide_battery: false,
+            batteries: BatterySearch::default(),
             identity: None,
             sections: Vec::new(),
         }
@@ -102,7 +125,7 @@ impl Discovery {
 
     /// A new one, which begins at the base that this one has reached.
     fn again(&self) -> Self {
-        let mut discovery = Self::new();
+        let mut discovery = Self { batteries: self.batteries.clone(), ..Self::new() };
         discovery.bases.rotate_left(BASES.iter().position(|base| *base == self.bases[0]).unwrap_or(0));
         discovery
     }
@@ -113,6 +136,7 @@ impl Discovery {
             Step::Marker => self.bases.first().map(|base| holding(*base, 2)),
             Step::Header(address) => Some(holding(address, 2)),
             Step::Identity(common) => Some(holding(common.address, IDENTITY_LENGTH)),
+            Step::Battery(index) => BatterySearch::block(index),
             Step::Done => None,
         }
     }
@@ -129,8 +153,8 @@ impl Discovery {
                 Step::Marker
             }
             (Step::Header(_), Some(&[END, _])) => {
-                self.is_complete = true;
-                Step::Done
+                self.has_end = true;
+                self.after_models()
             }
             (Step::Header(address), Some(&[id, length])) if id != 0 => self.add(address, id, length),
             (Step::Identity(common), Some(words)) => {
@@ -138,12 +162,28 @@ impl Discovery {
                 self.identity = Some(Identity { maker: string(0), product: string(16), serial_number: string(48) });
                 Step::Header(common.address + common.length)
             }
+            (Step::Header(_), _) => self.after_models(),
+            (Step::Battery(index), _) => self.add_battery(index, reply),
             _ => Step::Done,
         };
     }
 
+    /// Goes on without a reply to [`Self::next`]. Some devices ignore a request for registers that they lack.
+    pub(super) fn take_silence(&mut self) {
+        self.may_hide_battery = matches!(self.step, Step::Battery(0)) && self.batteries.sections().next().is_none();
+        self.take(None);
+    }
+
     pub(super) fn is_complete(&self) -> bool {
-        self.is_complete
+        self.doubt().is_none()
+    }
+
+    /// What it may have missed.
+    pub(super) fn doubt(&self) -> Option<&'static str> {
+        if self.may_hide_battery {
+            return Some(HIDDEN_BATTERY);
+        }
+        (!self.has_end).then_some("its list of SunSpec models has no end marker, so models may be missing")
     }
 
     pub(super) fn has_marker(&self) -> bool {
@@ -158,7 +198,7 @@ impl Discovery {
     fn add(&mut self, header: u16, id: u16, length: u16) -> Step {
         // The model and the header after it.
         if header.checked_add(length).and_then(|address| address.checked_add(3)).is_none() {
-            return Step::Done;
+            return self.after_models();
         }
         let section = Section { id, address: header + 2, length };
         self.sections.push(section);
@@ -169,15 +209,58 @@ impl Discovery {
         }
     }
 
-    /// The device as a twin of `kind`.
-    pub(super) fn model(&self, kind: &str, settings: &Settings) -> Result<Plant, Refusal> {
-        let Description { identity, models, kinds } = self.describe()?;
+    fn after_models(&mut self) -> Step {
+        match &self.identity {
+            Some(identity) if self.maker() == Maker::SolarEdge => {
+                self.batteries.begin(&identity.serial_number);
+                Step::Battery(0)
+            }
+            _ => Step::Done,
+        }
+    }
+
+    fn add_battery(&mut self, index: usize, reply: Option<&[u16]>) -> Step {
+        if let Some(words) = reply {
+            self.batteries.take(index, words);
+            if BatterySearch::block(index + 1).is_some() {
+                return Step::Battery(index + 1);
+            }
+        }
+        self.sections.extend(self.batteries.sections());
+        Step::Done
+    }
+
+    fn maker(&self) -> Maker {
+        let name = self.identity.as_ref().map(|identity| identity.maker.to_lowercase()).unwrap_or_default();
+        match name.split(|sign: char| !sign.is_alphabetic()).next() {
+            Some("kostal") => Maker::Kostal,
+            Some("sma") => Maker::Sma,
+            Some("solaredge") => Maker::SolarEdge,
+            _ => Maker::Other,
+        }
+    }
+
+    /// How many twins of `kind` the unit can be.
+    pub(super) fn count(&self, kind: &str) -> usize {
+        Role::of(kind).map_or(0, |role| role.members(&self.sections).len())
+    }
+
+    /// One of those twins. `index` counts from 1.
+    pub(super) fn model(&self, kind: &str, index: usize, settings: &Settings) -> Result<Plant, Refusal> {
+        let Description { models, kinds, .. } = self.describe()?;
         let role = Role::of(kind).filter(|role| role.is_possible(&self.sections)).ok_or_else(|| {
             let models: Vec<_> = models.iter().map(u16::to_string).collect();
             let others = if kinds.is_empty() { String::new() } else { format!("; it can be {}", kinds.join(" or ")) };
             format!("it has no SunSpec model of a {kind}, only {}{others}", listed(models.iter().map(String::as_str)))
         })?;
-        Ok(Plant::new(role, &self.sections, &identity.maker, *settings))
+        let members = role.members(&self.sections);
+        let Some(sections) = index.checked_sub(1).and_then(|index| members.get(index)) else {
+            return Err(format!(
+                "its `{INDEX}` is {index}, but its unit has only {} of the kind {kind}",
+                members.len()
+            ));
+        };
+        Ok(Plant::new(role, sections, self.maker(), *settings))
     }
 
     /// An error if it is no SunSpec device.
@@ -187,11 +270,10 @@ impl Discovery {
                         or check its unit id"
                 .to_owned());
         }
-        let is_possible = |kind: &&str| Role::of(kind).is_some_and(|role| role.is_possible(&self.sections));
         Ok(Description {
             identity: self.identity.clone().unwrap_or_default(),
-            models: self.sections.iter().map(|section| section.id).collect(),
-            kinds: KINDS.into_iter().filter(is_possible).collect(),
+            models: self.sections.iter().map(|section| section.id).filter(|id| *id != solaredge::BATTERY).collect(),
+            kinds: KINDS.into_iter().filter(|kind| self.count(kind) > 0).collect(),
         })
     }
 }

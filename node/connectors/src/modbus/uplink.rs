@@ -55,7 +55,7 @@ impl Uplink<'_> {
     /// Logs a change, and lists it in the connector's twin.
     pub(super) fn note(&self, name: &DeviceName, LineCondition { status, error }: &LineCondition) {
         let health = self.directory.health;
-        if *status == ModbusStatus::Ok {
+        if *status == ModbusStatus::Ok && error.is_empty() {
             health.note(format_args!("{} is ok again", name.short()));
         } else {
             health.note(format_args!("{}: {error}", name.short()));

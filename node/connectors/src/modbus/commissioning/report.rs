@@ -6,6 +6,7 @@ use kvarter_api::v1::{Kind, Value};
 use kvarter_conventions::unit_symbol;
 use kvarter_kit::{printable, value_to_json as to_json};
 use kvarter_records::catalog::steered;
+use kvarter_records::modbus::INDEX;
 use serde_json::{Map, Value as Json, json};
 
 use crate::modbus::mapping::Survey;
@@ -35,6 +36,8 @@ pub(super) struct Report {
 
 struct Reported {
     kind: String,
+    /// Among the unit's devices of this kind, from 1.
+    index: usize,
     attribute: String,
     value: Json,
     unit: String,
@@ -54,10 +57,11 @@ impl Report {
         self.description = Some(description);
     }
 
-    pub(super) fn add_values(&mut self, kind: &Kind, fields: Vec<Field>) {
+    pub(super) fn add_values(&mut self, kind: &Kind, index: usize, fields: Vec<Field>) {
         let fitted = Observation { fields, ..Observation::default() }.fit(kind);
         self.values.extend(fitted.values.iter().map(|it| Reported {
             kind: kind.name.clone(),
+            index,
             attribute: it.attribute.name.clone(),
             value: to_json(&it.value),
             unit: unit_symbol(&it.attribute.unit).to_owned(),
@@ -98,8 +102,9 @@ impl Report {
 
     pub(super) fn json(&self) -> Json {
         let mut values = json!({});
-        for Reported { kind, attribute, value, .. } in &self.values {
-            let of_kind = if self.description.is_some() { &mut values[kind] } else { &mut values };
+        for Reported { kind, index, attribute, value, .. } in &self.values {
+            let key = if *index > 1 { format!("{kind} {index}") } else { kind.clone() };
+            let of_kind = if self.description.is_some() { &mut values[key] } else { &mut values };
             of_kind[attribute] = value.clone();
         }
         let device = self.description.as_ref().map(|Description { identity, models, kinds }| {
@@ -133,11 +138,13 @@ impl Report {
             ]
         });
         let mut paragraphs = vec![device.collect(), table(READINGS, &self.readings)];
-        for values in self.values.chunk_by(|left, right| left.kind == right.kind) {
+        for values in self.values.chunk_by(|left, right| left.kind == right.kind && left.index == right.index) {
+            let Reported { kind, index, .. } = &values[0];
+            let which = if *index > 1 { format!(" with {INDEX}={index}") } else { String::new() };
             let line =
                 |it: &Reported| format!("{} = {} {}", it.attribute, text(&it.value).unwrap_or_default(), it.unit);
             paragraphs.push(titled(
-                &format!("As a twin of the kind `{}`, it would report:", values[0].kind),
+                &format!("As a twin of the kind `{kind}`{which}, it would report:"),
                 values.iter().map(line),
             ));
         }
@@ -201,7 +208,7 @@ mod tests {
         let row = ["flow", "input 30001", "0x00B4", "180 m³/h", "", "refused"].map(str::to_owned);
         let mut report = Report::default();
         report.add_survey(Survey { readings: vec![row], writes: Vec::new(), warnings: vec!["a\u{1b}b".to_owned()] });
-        report.add_values(&built_in_kinds()["pump"], vec![Field::new("flow", 180)]);
+        report.add_values(&built_in_kinds()["pump"], 1, vec![Field::new("flow", 180)]);
         let expected = "\
 attribute  register     raw     value     other word order  other address base
 flow       input 30001  0x00B4  180 m³/h                    refused

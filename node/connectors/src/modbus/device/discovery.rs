@@ -42,7 +42,7 @@ impl PolledDevice {
             }
             Err(LineError::Exception(_)) => discovery.take(None),
             // Some devices have no end marker, and ignore a request for registers that they lack.
-            Err(LineError::Timeout(_)) if discovery.has_marker() && self.silences > 0 => discovery.take(None),
+            Err(LineError::Timeout(_)) if discovery.has_marker() && self.silences > 0 => discovery.take_silence(),
             Err(error) => {
                 if matches!(error, LineError::Timeout(_)) && !discovery.has_marker() {
                     discovery.postpone_base();
@@ -63,11 +63,13 @@ impl PolledDevice {
         match search.finish(is_in_doubt, now) {
             SearchResult::Unchanged => {}
             SearchResult::Unconfirmed => self.resume_at = now + BACKOFF.first,
-            SearchResult::Found(found) => match found.model(&self.assignment.kind.name, &settings) {
-                Ok(plant) if plant.blocks().is_empty() => self.fail_discovery("its SunSpec models are empty", now),
-                Ok(plant) => self.use_model(Arc::new(plant)),
-                Err(refusal) => self.fail_discovery(&refusal, now),
-            },
+            SearchResult::Found(found) => {
+                match found.model(&self.assignment.kind.name, self.assignment.index, &settings) {
+                    Ok(plant) if plant.blocks().is_empty() => self.fail_discovery("its SunSpec models are empty", now),
+                    Ok(plant) => self.use_model(Arc::new(plant)),
+                    Err(refusal) => self.fail_discovery(&refusal, now),
+                }
+            }
         }
     }
 

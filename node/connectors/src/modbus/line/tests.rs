@@ -40,7 +40,7 @@ fn reply(request: &[u8], deed: Deed) -> Vec<u8> {
     match (deed, request[1]) {
         (Deed::Refuse(code), function) => vec![unit, function | 0x80, code],
         (Deed::AnswerShort, 6) => vec![unit, 6, 0xFF, 0xFF, 0, 0],
-        (_, 6 | 16) => request.to_vec(),
+        (_, 6 | 15 | 16) => request.to_vec(),
         (_, function) => {
             let count = word(4) - u16::from(deed == Deed::AnswerShort);
             let words = (word(2)..word(2) + count).flat_map(u16::to_be_bytes);
@@ -61,6 +61,9 @@ async fn serve(listener: &TcpListener, framing: Framing, deeds: &[Deed]) -> Infa
             if request[1] == 16 {
                 // A write of one register is three bytes longer with this function.
                 stream.read_exact(&mut [0_u8; 3]).await.unwrap();
+            }
+            if request[1] == 15 {
+                stream.read_exact(&mut [0_u8; 2]).await.unwrap();
             }
             let deed = deeds.pop_front().unwrap_or(Deed::Answer);
             let own = reply(request, deed);
@@ -181,6 +184,20 @@ async fn a_unit_that_has_refused_function_6_gets_16_until_it_refuses_that() {
         // After function 6, this exception would lead to a second request, which the server takes.
         assert_eq!(line.write(UNIT, &write, patient).await, Err(LineError::Exception(ExceptionCode::IllegalFunction)));
         assert!(line.multiple_only.is_empty());
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_coil_is_written_with_function_15_after_a_refusal_or_on_request() {
+    let write = Write { first: Register { table: Table::Coil, address: 4 }, words: vec![1] };
+    assert_eq!(multiple_write(&write), Request::WriteMultipleCoils(4, vec![true].into()));
+    against(&[Deed::Answer, Deed::Refuse(1)], async |line, _, patient| {
+        let stated = LineSettings { coil_function: Some(WriteFunction::Multiple), ..*patient };
+        for settings in [&stated, patient, patient] {
+            assert_eq!(line.write(UNIT, &write, settings).await, Ok(()));
+        }
+        assert_eq!(line.multiple_only, [(UNIT, Table::Coil)].into());
     })
     .await;
 }

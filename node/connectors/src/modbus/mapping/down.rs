@@ -5,7 +5,9 @@ use std::time::Duration;
 use kvarter_api::v1::{Attribute, ValueType};
 use serde_json::Value as Json;
 
+use super::direction::{DirectionCodes, SignedPart, check_has_sign};
 use super::file::{ControlKeys, RuleKeys, SlotKeys, TargetKeys, TimerKeys};
+use super::register_map::Content;
 use super::rule::{Scale, Values, fit_value, needs_values, values};
 use super::slot::{Defaults, Slot};
 use crate::modbus::model::{Timer, is_near};
@@ -23,12 +25,16 @@ const REVERT_DEFAULT_S: u32 = 120;
 /// Some plants read their watchdog as a signed number.
 const COUNTER_MAX: u16 = 0x7FFF;
 
+pub(super) const REPEAT_ADVICE: &str = "to repeat a setpoint, write `revert: {timeout_s: …}` without a register";
+
 /// Where a desired value is written.
 #[derive(Clone, Debug)]
 pub(super) struct Target {
     pub(super) slot: Slot,
     scale: Scale,
     pub(super) values: Values,
+    pub(super) direction: Option<DirectionCodes>,
+    pub(super) part: Option<SignedPart>,
     /// The content for any value that `values` lacks.
     pub(super) take: Option<u64>,
     pub(super) release: Option<u64>,
@@ -38,10 +44,17 @@ pub(super) struct Target {
 impl Target {
     pub(super) fn new(keys: &TargetKeys, rule: &RuleKeys, defaults: Defaults) -> Result<Self, String> {
         let own_scale = Scale::new(keys.factor, keys.offset, keys.unit.clone())?;
-        let has_contents = keys.take.is_some() || !keys.values.is_empty();
-        if has_contents && own_scale.is_stated() {
+        let has_table = keys.take.is_some() || !keys.values.is_empty();
+        if has_table && own_scale.is_stated() {
             return Err("it has both `values` or `take`, and `factor`, `offset` or `unit`".to_owned());
         }
+        if keys.direction.is_some() && (has_table || own_scale.is_stated() || keys.part.is_some()) {
+            return Err("a target with `direction` gets only a sign: write the number to another target".to_owned());
+        }
+        if keys.part.is_some() && has_table {
+            return Err("it has both `values` or `take`, and `part`".to_owned());
+        }
+        let has_contents = has_table || keys.direction.is_some();
         let unrelated = RuleKeys::default();
         let rule = if !has_contents && is_alike(keys.slot(), rule.slot()) { rule } else { &unrelated };
         let own = keys.slot();
@@ -52,12 +65,18 @@ impl Target {
             ..own
         };
         let slot = written_slot(slot_keys, keys.read_back, defaults)?;
+        if keys.part.is_some() && slot.is_bit() {
+            return Err("a coil or a bit cannot hold a `part`: use `direction`".to_owned());
+        }
         let unit = keys.unit.as_ref().or(rule.unit.as_ref()).cloned();
-        let table = if has_contents || own_scale.is_stated() { &keys.values } else { &rule.values };
+        let table =
+            if has_contents || keys.part.is_some() || own_scale.is_stated() { &keys.values } else { &rule.values };
         Ok(Self {
             slot,
             scale: Scale::new(keys.factor.or(rule.factor), keys.offset.or(rule.offset), unit)?,
             values: values(table, slot)?,
+            direction: keys.direction.as_ref().map(|keys| DirectionCodes::new(keys, slot)).transpose()?,
+            part: keys.part,
             take: keys.take.as_deref().map(|take| literal("take", take, slot)).transpose()?,
             release: keys.release.as_deref().map(|release| literal("release", release, slot)).transpose()?,
             is_read_back: keys.read_back.unwrap_or(true),
@@ -67,6 +86,9 @@ impl Target {
     /// Takes the attribute's type and unit, or says why the target does not suit it.
     pub(super) fn fit(&mut self, attribute: &Attribute) -> Result<(), String> {
         self.scale.fit(attribute)?;
+        if self.splits_sign() {
+            return check_has_sign(attribute);
+        }
         let is_plain = self.values.is_empty() && self.take.is_none();
         let is_switch = match attribute.r#type() {
             ValueType::Number | ValueType::Integer => self.slot.is_bit(),
@@ -87,20 +109,28 @@ impl Target {
         Ok(())
     }
 
+    pub(super) fn splits_sign(&self) -> bool {
+        self.direction.is_some() || self.part.is_some()
+    }
+
     /// Whether it takes a number, and these two contents stand for about the same one.
     pub(super) fn is_about(&self, shown: u64, wanted: u64) -> bool {
         let number = |content: u64| self.slot.decode(content) - self.scale.down(0.0);
-        self.values.is_empty() && self.take.is_none() && is_near(number(shown), number(wanted))
+        let takes_number = self.values.is_empty() && self.take.is_none() && self.direction.is_none();
+        takes_number && is_near(number(shown), number(wanted))
     }
 
     /// The content for a desired value. One that does not fit is refused.
     pub(super) fn content(&self, desired: &Json) -> Result<u64, String> {
+        if let Some((direction, value)) = self.direction.zip(desired.as_f64()) {
+            return Ok(direction.content(value));
+        }
         let listed = self.values.iter().find(|(_, value)| *value == desired).map(|(content, _)| *content);
         if let Some(content) = listed.or(self.take) {
             return Ok(content);
         }
         let number = match desired.as_f64() {
-            Some(value) if self.values.is_empty() => self.scale.down(value),
+            Some(value) if self.values.is_empty() => self.scale.down(self.part.map_or(value, |part| part.of(value))),
             _ => return Err(format!("the mapping's `values` lack {}", shown(desired))),
         };
         let does_not_fit = || format!("{} would be {}, and {}", shown(desired), number.round(), self.slot.capacity());
@@ -137,11 +167,11 @@ impl Control {
     }
 }
 
-/// The register of a watchdog or of a revert time.
+/// A watchdog or a revert time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Feed {
-    pub(super) slot: Slot,
-    pub(super) signal: Signal,
+    /// `None`: the revert time is set in the device itself.
+    pub(super) register: Option<(Slot, Signal)>,
     pub(super) timer: Timer,
     /// The timer restarts when the values are written, and the register only says how long it runs.
     pub(super) is_revert: bool,
@@ -156,6 +186,9 @@ pub(super) enum Signal {
 
 impl Feed {
     pub(super) fn watchdog(keys: &TimerKeys, defaults: Defaults) -> Result<Self, String> {
+        if !keys.slot().has_address() {
+            return Err(format!("it needs `holding` or `coil`; {REPEAT_ADVICE}"));
+        }
         let slot = written_slot(keys.slot(), None, defaults)?;
         let signal = match keys.value.as_deref().unwrap_or("counter").to_ascii_lowercase().as_str() {
             "counter" if !slot.is_bit() => Signal::Counter,
@@ -167,10 +200,14 @@ impl Feed {
             Some(timeout_s) => timer(keys.every_s, timeout_s.into())?,
             None => timer(keys.every_s.or(Some(FEED_EVERY_DEFAULT_S)), usual_timeout_s)?,
         };
-        Ok(Self { slot, signal, timer, is_revert: false })
+        Ok(Self { register: Some((slot, signal)), timer, is_revert: false })
     }
 
     pub(super) fn revert(keys: &TimerKeys, defaults: Defaults) -> Result<Self, String> {
+        if !keys.slot().has_address() && keys.value.is_none() {
+            let timeout_s = keys.timeout_s.ok_or("without a register, it needs the device's own `timeout_s`")?;
+            return Ok(Self { register: None, timer: timer(keys.every_s, timeout_s.into())?, is_revert: true });
+        }
         let slot = written_slot(keys.slot(), None, defaults)?;
         let timeout_s = keys.timeout_s.unwrap_or(REVERT_DEFAULT_S);
         let content = match (&keys.value, keys.timeout_s) {
@@ -179,22 +216,27 @@ impl Feed {
             (None, _) => literal("timeout_s", &timeout_s.to_string(), slot)?,
         };
         let timer = timer(keys.every_s, timeout_s.into())?;
-        Ok(Self { slot, signal: Signal::Fixed(content), timer, is_revert: true })
+        Ok(Self { register: Some((slot, Signal::Fixed(content))), timer, is_revert: true })
     }
 
     pub(super) fn key(&self) -> &'static str {
         if self.is_revert { "revert" } else { "watchdog" }
     }
 
+    pub(super) fn slot(self) -> Option<Slot> {
+        self.register.map(|(slot, _)| slot)
+    }
+
     /// A counter leaves out 0, which some plants take for no signal.
-    pub(super) fn content(&self, beat: u16) -> u64 {
-        let count_max = u16::try_from(self.slot.content_max()).unwrap_or(COUNTER_MAX).min(COUNTER_MAX);
-        let number = match self.signal {
+    pub(super) fn content(&self, beat: u16) -> Option<Content> {
+        let (slot, signal) = self.register?;
+        let count_max = u16::try_from(slot.content_max()).unwrap_or(COUNTER_MAX).min(COUNTER_MAX);
+        let number = match signal {
             Signal::Counter => beat % count_max + 1,
             Signal::Toggle => 1 - beat % 2,
-            Signal::Fixed(content) => return content,
+            Signal::Fixed(content) => return Some((slot, content)),
         };
-        self.slot.encode(number.into()).expect("it counts within its slot")
+        Some((slot, slot.encode(number.into()).expect("it counts within its slot")))
     }
 }
 

@@ -12,6 +12,7 @@ use serde::de::{Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::Value as Json;
 
 use super::address::AddressBase;
+use super::direction::SignedPart;
 use super::slot::{Type, WordOrder};
 use crate::blame::blame;
 use crate::modbus::line::Framing;
@@ -35,6 +36,7 @@ pub(super) struct File {
     pub(super) pause_ms: u32,
     pub(super) registers_max: Option<u16>,
     pub(super) write_function: Option<u8>,
+    pub(super) coil_function: Option<u8>,
     pub(super) attributes: BTreeMap<String, OneOrMore<RuleKeys>>,
     #[serde(deserialize_with = "stated")]
     pub(super) down: Option<DownKeys>,
@@ -48,6 +50,14 @@ pub(super) struct DownKeys {
     pub(super) revert: Option<TimerKeys>,
     pub(super) writes_per_day: Option<u32>,
     pub(super) outage_max_s: Option<u32>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct DirectionKeys {
+    pub(super) positive: String,
+    pub(super) negative: String,
+    pub(super) zero: Option<String>,
 }
 
 /// The keys that say where a content is.
@@ -107,6 +117,7 @@ with_slot_keys!(RuleKeys {
     round: bool,
     values: BTreeMap<String, Json>,
     r#else: Option<Json>,
+    direction: Option<DirectionKeys>,
     down: OneOrMore<TargetKeys>,
 });
 
@@ -115,6 +126,8 @@ with_slot_keys!(TargetKeys {
     offset: Option<f64>,
     unit: Option<String>,
     values: BTreeMap<String, Json>,
+    direction: Option<DirectionKeys>,
+    part: Option<SignedPart>,
     take: Option<String>,
     release: Option<String>,
     read_back: Option<bool>,

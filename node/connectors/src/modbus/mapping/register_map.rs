@@ -7,7 +7,8 @@ use kvarter_kit::value_to_json as to_json;
 use serde_json::Value as Json;
 
 use super::address::{AddressBase, BASE_ADVICE, merged};
-use super::down::{Control, Feed, Target};
+use super::direction::check_parts;
+use super::down::{Control, Feed, REPEAT_ADVICE, Target};
 use super::file::{DownKeys, File, RuleKeys, at};
 use super::rule::{Reading, Rule};
 use super::slot::{Defaults, Slot};
@@ -15,6 +16,7 @@ use crate::connector::plain_kind;
 use crate::modbus::model::{Held, Model, Timer};
 use crate::modbus::register::{Block, Registers, Write};
 use crate::observation::{Field, Refusal, similar};
+use crate::values::rounded;
 
 /// The most registers that Modbus reads with one request.
 const REGISTERS_MAX: u16 = 125;
@@ -116,7 +118,9 @@ impl RegisterMap {
         for (index, (key, slot)) in written.iter().enumerate() {
             if let Some((other, _)) = written[..index].iter().find(|(_, other)| slot.overlaps(*other)) {
                 let register = self.base.name(slot.first);
-                return Err(at(key)(format!("{register} is also written by `{other}`; check the `type` of each")));
+                let is_timer = self.feed.and_then(Feed::slot) == Some(*slot);
+                let advice = if is_timer { REPEAT_ADVICE } else { "check the `type` of each" };
+                return Err(at(key)(format!("{register} is also written by `{other}`; {advice}")));
             }
         }
         Ok(())
@@ -129,7 +133,7 @@ impl RegisterMap {
             written.extend(binding.targets.iter().map(|target| (format!("attributes.{name}"), target.slot)));
         }
         written.extend(self.controls.iter().map(|control| ("down.control".to_owned(), control.slot)));
-        written.extend(self.feed.map(|feed| (format!("down.{}", feed.key()), feed.slot)));
+        written.extend(self.feed.and_then(|feed| Some((format!("down.{}", feed.key()), feed.slot()?))));
         written
     }
 
@@ -141,7 +145,7 @@ impl RegisterMap {
             slots.extend(binding.targets.iter().filter(|target| target.is_read_back).map(|target| target.slot));
         }
         slots.extend(self.controls.iter().filter(|control| control.is_read_back).map(|control| control.slot));
-        slots.extend(self.feed.map(|feed| feed.slot).filter(|slot| slot.bits.is_some()));
+        slots.extend(self.feed.and_then(Feed::slot).filter(|slot| slot.bits.is_some()));
         slots
     }
 
@@ -180,7 +184,7 @@ impl RegisterMap {
         let binding = self.written(attribute).ok_or_else(|| format!("the mapping has no `down` for {attribute}"))?;
         let taken = |control: &Control| (control.slot, control.take);
         let revert = self.feed.filter(|feed| feed.is_revert);
-        let mut contents = Vec::from_iter(revert.map(|revert| (revert.slot, revert.content(0))));
+        let mut contents = Vec::from_iter(revert.and_then(|revert| revert.content(0)));
         contents.extend(self.switches(true).map(taken));
         for target in &binding.targets {
             let content = target.content(&to_json(value)).map_err(|cause| format!("{attribute}: {cause}"))?;
@@ -265,7 +269,7 @@ impl Model for RegisterMap {
             Some(feed) if feed.is_revert => {
                 held.iter().filter_map(|(attribute, value)| self.contents(attribute, value).ok()).flatten().collect()
             }
-            Some(feed) => vec![(feed.slot, feed.content(beat))],
+            Some(feed) => Vec::from_iter(feed.content(beat)),
         };
         // A timer that cannot be fed runs out, which hands the device back.
         self.encode(&contents, registers).unwrap_or_default()
@@ -276,7 +280,7 @@ impl Binding {
     fn new(rules: &[RuleKeys], file: &File, defaults: Defaults) -> Result<Self, String> {
         let mut binding = Self::default();
         for keys in rules {
-            if keys.slot().has_address() || keys.down.0.is_empty() {
+            if keys.slot().has_address() || keys.down.0.is_empty() || keys.direction.is_some() {
                 if binding.rules.last().is_some_and(|rule| !rule.may_pass()) {
                     return Err("each rule but the last needs `values`, and no `else`".to_owned());
                 }
@@ -286,6 +290,11 @@ impl Binding {
                 binding.targets.push(Target::new(target, keys, defaults).map_err(|cause| format!("down: {cause}"))?);
             }
         }
+        if binding.rules.last().is_some_and(|rule| rule.direction.is_some()) {
+            return Err("a rule with `direction` must be followed by one that reads the number".to_owned());
+        }
+        let parts: Vec<_> = binding.targets.iter().filter_map(|target| target.part).collect();
+        check_parts(&parts, binding.targets.iter().any(|target| target.direction.is_some()))?;
         Ok(binding)
     }
 
@@ -307,9 +316,17 @@ impl Binding {
     /// `None`: a register that it needs is missing, or was not read.
     fn read(&self, registers: &Registers) -> Option<Result<Json, Refusal>> {
         let mut unlisted = None;
+        let mut sign: Option<f64> = None;
         for rule in &self.rules {
             match rule.read(&registers.words(rule.slot.block())?) {
-                Reading::Value(value) => return Some(Ok(value)),
+                Reading::Value(value) => {
+                    let Some(sign) = sign else { return Some(Ok(value)) };
+                    return rounded(sign * value.as_f64()?.abs()).map(Ok);
+                }
+                Reading::Sign(read) => sign = Some(read),
+                Reading::Unlisted(number) if rule.direction.is_some() => {
+                    return Some(Err(format!("the mapping's `direction` lacks {number}")));
+                }
                 Reading::Missing => return None,
                 Reading::Unlisted(number) => unlisted = Some(number),
             }

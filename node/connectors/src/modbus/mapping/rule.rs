@@ -8,6 +8,7 @@ use kvarter_kit::{unit, value_to_json as to_json};
 use serde_json::Value as Json;
 
 use super::address::integer;
+use super::direction::{DirectionCodes, check_has_sign};
 use super::file::RuleKeys;
 use super::slot::{Defaults, Slot, Type};
 use crate::modbus::register::Table;
@@ -28,14 +29,18 @@ pub(super) struct Rule {
     rounds: bool,
     values: Values,
     otherwise: Option<Json>,
+    /// With these, it gives only the sign for the rules after it.
+    pub(super) direction: Option<DirectionCodes>,
 }
 
 #[derive(Debug, PartialEq)]
 pub(super) enum Reading {
     Value(Json),
+    /// 1, -1 or 0.
+    Sign(f64),
     /// A sentinel, or a float that is no number.
     Missing,
-    /// The rule's `values` lack this number.
+    /// The rule's `values` or `direction` lack this number.
     Unlisted(f64),
 }
 
@@ -57,7 +62,11 @@ impl Rule {
             rounds: keys.round,
             values: values(&keys.values, slot)?,
             otherwise: keys.r#else.clone(),
+            direction: keys.direction.as_ref().map(|keys| DirectionCodes::new(keys, slot)).transpose()?,
         };
+        if rule.direction.is_some() && (rule.scale.is_stated() || !rule.values.is_empty() || !keys.down.0.is_empty()) {
+            return Err("a rule with `direction` gives only a sign: put the other keys into the next rule".to_owned());
+        }
         if rule.values.is_empty() && rule.otherwise.is_some() {
             return Err("`else` needs `values`".to_owned());
         }
@@ -74,11 +83,14 @@ impl Rule {
 
     /// Whether a later rule of a list can get its turn.
     pub(super) fn may_pass(&self) -> bool {
-        !self.values.is_empty() && self.otherwise.is_none()
+        self.direction.is_some() || (!self.values.is_empty() && self.otherwise.is_none())
     }
 
     /// Takes the attribute's type and unit, or says why the rule does not suit it.
     pub(super) fn fit(&mut self, attribute: &Attribute) -> Result<(), String> {
+        if self.direction.is_some() {
+            return check_has_sign(attribute);
+        }
         self.scale.fit(attribute)?;
         match attribute.r#type() {
             ValueType::Integer => self.rounds = true,
@@ -101,6 +113,9 @@ impl Rule {
             self.missing.contains(&content) || self.missing_whole.contains(&self.slot.whole().content(words));
         if is_sentinel || !number.is_finite() {
             return Reading::Missing;
+        }
+        if let Some(direction) = self.direction {
+            return direction.sign(content).map_or(Reading::Unlisted(number), Reading::Sign);
         }
         if !self.values.is_empty() {
             let value = self.values.get(&content).or(self.otherwise.as_ref());

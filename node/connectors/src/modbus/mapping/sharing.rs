@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::RegisterMap;
+use super::down::Feed;
 use super::slot::Slot;
 use crate::modbus::model::Held;
 use crate::modbus::register::Registers;
@@ -19,7 +20,7 @@ impl RegisterMap {
     pub(in crate::modbus) fn collision(&self, other: &Self) -> Option<Collision> {
         let controls = self.controls.iter().filter(|control| other.controls.contains(control));
         let mut shared: Vec<Slot> = controls.map(|control| control.slot).collect();
-        shared.extend(self.feed.filter(|_| self.shares_timer(other)).map(|feed| feed.slot));
+        shared.extend(self.feed.filter(|_| self.shares_timer(other)).and_then(Feed::slot));
         if self.writes_with(other, |own, others| own.overlaps(others) && !shared.contains(&own)) {
             return Some(Collision::SameRegisters);
         }
@@ -33,7 +34,7 @@ impl RegisterMap {
     }
 
     pub(in crate::modbus) fn shares_timer(&self, other: &Self) -> bool {
-        self.feed.is_some() && self.feed == other.feed
+        self.feed.and_then(Feed::slot).is_some() && self.feed == other.feed
     }
 
     /// Its releases leave the controls and bits that these twins need for their values.

@@ -51,7 +51,7 @@ impl RegisterMap {
     pub(in crate::modbus) fn survey_blocks(&self) -> Vec<Block> {
         let rules = self.attributes.values().flat_map(|binding| &binding.rules);
         let neighbours = rules.filter_map(|rule| self.neighbour(rule.slot));
-        let slots = self.polled_slots().into_iter().chain(self.feed.map(|feed| feed.slot)).chain(neighbours);
+        let slots = self.polled_slots().into_iter().chain(self.feed.and_then(Feed::slot)).chain(neighbours);
         let alone: BTreeSet<_> = slots.map(Slot::block).filter(|block| !self.blocks().contains(block)).collect();
         self.blocks().iter().copied().chain(alone).collect()
     }
@@ -120,6 +120,13 @@ impl Surveyor<'_> {
         };
         let value = match rule.read(words) {
             Reading::Value(value) => value,
+            Reading::Sign(sign) => return without_value(&format!("sign {sign}"), None),
+            Reading::Unlisted(number) if rule.direction.is_some() => {
+                return without_value(
+                    "no direction",
+                    Some(format!("has the direction {number}, which its rule lacks")),
+                );
+            }
             Reading::Missing => return without_value("missing", Some("has no value now".to_owned())),
             Reading::Unlisted(number) => {
                 let doubt = is_last.then(|| format!("is {number}, which its `values` lack"));
@@ -161,13 +168,27 @@ impl Surveyor<'_> {
             self.add_write("control", control.slot, taken, released);
         }
         match map.feed {
-            Some(feed) => self.add_write(feed.key(), feed.slot, fed(feed), String::new()),
+            Some(feed) => self.add_feed(feed),
             None if map.writes() => self.survey.warnings.push(
                 "without `down.watchdog` or `down.revert`, the device keeps its last order if the connector is killed"
                     .to_owned(),
             ),
             None => {}
         }
+    }
+
+    fn add_feed(&mut self, feed: Feed) {
+        let every = format!("every {} s", (feed.timer.interval.as_secs_f64() * 10.0).round() / 10.0);
+        let Some((slot, signal)) = feed.register else {
+            let row = [feed.key(), "those above", "", &format!("again {every}"), ""].map(str::to_owned);
+            return self.survey.writes.push(row);
+        };
+        let content = match signal {
+            Signal::Counter => "a counter".to_owned(),
+            Signal::Toggle => "1 and 0 in turn".to_owned(),
+            Signal::Fixed(content) => slot.decode(content).to_string(),
+        };
+        self.add_write(feed.key(), slot, format!("{content} {every}"), String::new());
     }
 
     fn add_write(&mut self, purpose: &str, slot: Slot, held: String, released: String) {
@@ -244,19 +265,13 @@ fn held(target: &Target, attribute: Option<&Attribute>) -> String {
         Some(number) if rows.is_empty() => rows.push(number.to_string()),
         Some(number) => rows.push(format!("else {number}")),
         None if rows.is_empty() => {
-            let example = Json::from(if unit == "%" { 100 } else { 1 });
-            rows.push(target.content(&example).map(|content| row(content, &example)).unwrap_or_else(|refusal| refusal));
+            let size = if unit == "%" { 100 } else { 1 };
+            let examples = if target.splits_sign() { vec![size, 0, -size] } else { vec![size] };
+            for example in examples.into_iter().map(Json::from) {
+                rows.push(target.content(&example).map_or_else(|refusal| refusal, |content| row(content, &example)));
+            }
         }
         None => {}
     }
     rows.join(", ")
-}
-
-fn fed(feed: Feed) -> String {
-    let content = match feed.signal {
-        Signal::Counter => "a counter".to_owned(),
-        Signal::Toggle => "1 and 0 in turn".to_owned(),
-        Signal::Fixed(content) => feed.slot.decode(content).to_string(),
-    };
-    format!("{content} every {} s", (feed.timer.interval.as_secs_f64() * 10.0).round() / 10.0)
 }

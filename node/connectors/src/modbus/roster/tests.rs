@@ -55,3 +55,12 @@ fn two_pumps_share_a_watchdog_or_a_control_only_if_each_can_be_handed_back_alone
     }
     assert!(second(", release: 0xFFFF", "control: {holding: 0, take: N}").contains("writes the same registers"));
 }
+
+#[test]
+fn an_index_tells_sunspec_devices_apart_and_is_refused_for_others() {
+    let mappings = [mapping("sunspec", "format: sunspec\ndown: {}"), mapping("pump", &pump_mapping(""))];
+    let twin = |kind: &str, index| ListedTwin { kind: kind.to_owned(), index, ..pump_at("a") };
+    let found = outcomes(&mappings, &[twin("solar", None), twin("solar", Some(2.0)), twin("pump", Some(2.0))]);
+    assert_eq!(found[..2], ["sunspec", "sunspec"]);
+    assert!(found[2].contains("only for SunSpec"), "{found:?}");
+}

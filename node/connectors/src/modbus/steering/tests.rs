@@ -47,6 +47,25 @@ fn a_hold_is_written_once_and_the_watchdog_is_fed_until_its_release() {
 }
 
 #[test]
+fn a_setpoint_is_repeated_outside_of_the_budget_until_its_hold_ends() {
+    // The register may still show the value of an order that has run out.
+    for shown in [0, 80] {
+        let mut bench = Bench::new("revert: {timeout_s: 6}, writes_per_day: 1");
+        bench.holding[usize::from(SETPOINT)] = shown;
+        bench.hold(80);
+        for _ in 0..20 {
+            bench.run(3);
+            assert_eq!(bench.writes.drain(..).next_back(), Some((SETPOINT, 80)));
+        }
+        bench.release();
+        bench.run(3);
+        assert!(!bench.is_confirmed(), "the plant's timer still runs");
+        bench.run(60);
+        assert!(bench.is_confirmed() && bench.writes.is_empty());
+    }
+}
+
+#[test]
 fn a_restarted_connector_writes_nothing_that_the_plant_has_and_releases_only_on_request() {
     let mut bench = Bench::new(CONTROL);
     bench.holding = [1, 80, 0];

@@ -5,9 +5,10 @@
 
 use std::time::Duration;
 
+use super::Maker;
 use super::point::Type::{I16, I32, U16, U32};
 use super::point::{Point, Poll, plain, scaled};
-use super::readings::{RATE_MAX, has_panels};
+use super::readings::{RATE_MAX, exceeds_limit, has_panels};
 use crate::modbus::model::SharedOrder;
 use crate::modbus::register::Write;
 use crate::observation::Refusal;
@@ -111,6 +112,16 @@ impl Control {
             Form::Watts => poll.number(POWER_MODE).is_none_or(|mode| mode == IN_WATTS).then_some(value / 1e3),
             Form::Rates => (poll.number(CHARGE_RATE)? == -value).then_some(value / 100.0 * rate_max_kw(poll)?),
         }
+    }
+
+    /// SMA's inverters show an enabled limit of 0 whatever they generate. For others, the power has to disprove it. A
+    /// limit with a revert time is believed, since the inverter may still be ramping down to it.
+    pub(super) fn shows_false_limit(self, poll: Poll<'_>) -> bool {
+        if self.form != Form::Percent || poll.number(self.revert_time).is_some_and(|seconds| seconds > 0.0) {
+            return false;
+        }
+        let Some(percent) = self.in_force(poll).filter(|percent| *percent < NO_LIMIT) else { return false };
+        (poll.maker == Maker::Sma && percent == 0.0) || exceeds_limit(poll, percent)
     }
 
     pub(super) fn model(self) -> u16 {

@@ -4,20 +4,20 @@ use kvarter_api::v1::Value;
 use kvarter_records::Kind as _;
 use kvarter_records::kinds::{Battery, ElectricityMeter, Solar, battery, solar};
 
-use super::Settings;
 use super::control::{self, Control};
 use super::point::{Poll, Section, find};
-use super::readings::{self, field};
+use super::readings::{self, field, unknown};
+use super::{Maker, Settings, members, solaredge};
 use crate::modbus::model::{Held, Model, SharedOrder, Timer};
 use crate::modbus::register::{Block, Registers, Write};
 use crate::observation::{Field, Refusal};
 
-const INVERTER: &[u16] = &[101, 111, 701];
+pub(super) const INVERTER: &[u16] = &[101, 111, 701];
 const RATINGS: &[u16] = &[120, 121, 702];
 const STORAGE: &[u16] = &[124, 713, 802];
 /// They tell the power of a battery from that of panels.
 const DC_INPUTS: &[u16] = &[160, 714];
-const METER: &[u16] = &[201, 211];
+pub(super) const METER: &[u16] = &[201, 211];
 /// No reading depends on them.
 const CONTROLS: &[u16] = &[123, 704];
 
@@ -34,8 +34,7 @@ pub(super) enum Role {
 #[derive(Clone, Debug)]
 pub(in crate::modbus) struct Plant {
     role: Role,
-    /// In lower case.
-    maker: String,
+    maker: Maker,
     settings: Settings,
     sections: Vec<Section>,
     blocks: Vec<Block>,
@@ -54,10 +53,18 @@ impl Role {
     pub(super) fn is_possible(self, sections: &[Section]) -> bool {
         let needed = match self {
             Self::Solar => INVERTER,
+            Self::Battery if find(sections, solaredge::BATTERY).is_some() => return true,
             Self::Battery => STORAGE,
             Self::Meter => METER,
         };
         needed.iter().any(|model| find(sections, *model).is_some())
+    }
+
+    /// The models of each device of a unit that can have this role.
+    pub(super) fn members(self, all: &[Section]) -> Vec<Vec<Section>> {
+        let mut members = if self == Self::Meter { members::meters(all) } else { members::inverters(all) };
+        members.retain(|sections| self.is_possible(sections));
+        members
     }
 
     fn polled_models(self, sections: &[Section]) -> Vec<u16> {
@@ -80,18 +87,19 @@ impl Role {
 }
 
 impl Plant {
-    pub(super) fn new(role: Role, all: &[Section], maker: &str, settings: Settings) -> Self {
+    pub(super) fn new(role: Role, all: &[Section], maker: Maker, settings: Settings) -> Self {
         let polled = role.polled_models(all).into_iter().filter_map(|model| find(all, model));
-        let sections: Vec<_> = polled.filter(|section| section.length > 0).collect();
+        let batteries = all.iter().copied().filter(|section| section.id == solaredge::BATTERY);
+        let sections: Vec<_> = polled.chain(batteries).filter(|section| section.length > 0).collect();
         let blocks = sections.iter().copied().flat_map(Section::blocks).collect();
-        Self { role, maker: maker.to_lowercase(), settings, sections, blocks }
+        Self { role, maker, settings, sections, blocks }
     }
 
     /// `None` unless all was read, since the meaning of one model depends on others.
     fn poll<'a>(&'a self, registers: &'a Registers) -> Option<Poll<'a>> {
         self.check(registers).ok()?;
         let is_whole = self.blocks.iter().all(|block| registers.words(*block).is_some());
-        is_whole.then_some(Poll { sections: &self.sections, registers })
+        is_whole.then_some(Poll { sections: &self.sections, registers, maker: self.maker })
     }
 
     /// Those that the device implements, the preferred one first.
@@ -106,14 +114,21 @@ impl Plant {
     }
 
     /// The order in force. Without one, a limit is 100 % and a setpoint 0.
-    fn order(&self, poll: Poll<'_>) -> Option<Field> {
+    fn order(&self, registers: &Registers) -> Option<Field> {
+        let name = self.role.steered()?;
+        let Some(poll) = self.poll(registers) else {
+            return Some(unknown(name, "the SunSpec model of its control cannot be read"));
+        };
         let controls = self.controls(poll);
         if controls.is_empty() {
             return None;
         }
+        if controls.iter().any(|control| control.shows_false_limit(poll)) {
+            return Some(unknown(name, "the inverter shows a limit that may not be in force"));
+        }
         let none = if self.role == Role::Solar { control::NO_LIMIT } else { 0.0 };
         let in_force = controls.iter().filter_map(|control| control.in_force(poll)).reduce(f64::min);
-        field(self.role.steered()?, Some(in_force.unwrap_or(none)))
+        field(name, Some(in_force.unwrap_or(none)))
     }
 
     fn control<'a>(&'a self, attribute: &str, registers: &'a Registers) -> Result<(Control, Poll<'a>), Refusal> {
@@ -138,8 +153,13 @@ impl Model for Plant {
         &self.blocks
     }
 
+    fn is_optional(&self, block: Block) -> bool {
+        let mut controls = self.sections.iter().filter(|section| CONTROLS.contains(&section.id));
+        !self.settings.steers && controls.any(|section| section.blocks().contains(&block))
+    }
+
     fn check(&self, registers: &Registers) -> Result<(), Refusal> {
-        for section in &self.sections {
+        for section in self.sections.iter().filter(|section| section.id != solaredge::BATTERY) {
             if registers.words(section.header()).is_some_and(|header| header != [section.id, section.length]) {
                 return Err(format!("its SunSpec model {} is no longer at {}", section.id, section.header()));
             }
@@ -170,13 +190,13 @@ impl Model for Plant {
         {
             return Vec::new();
         }
-        let poll = Poll { sections: &self.sections, registers };
+        let poll = Poll { sections: &self.sections, registers, maker: self.maker };
         let mut fields = match self.role {
             Role::Solar => readings::of_solar(poll),
             Role::Battery => readings::of_battery(poll),
-            Role::Meter => readings::of_meter(poll, &self.maker),
+            Role::Meter => readings::of_meter(poll),
         };
-        fields.extend(self.poll(registers).and_then(|whole| self.order(whole)));
+        fields.extend(self.order(registers));
         fields
     }
 

@@ -5,19 +5,20 @@
 
 use kvarter_kit::whole;
 
+use super::{Maker, solaredge};
 use crate::modbus::register::{Block, Register, Registers, Table, Write};
 
 /// The most that one request of Modbus reads.
 const REGISTERS_MAX: u16 = 125;
 
 /// For each model that is polled: its id, the registers that hold the points in use, and the length of its repeating
-/// group, if it has one. Each point is read in the same request as its scale factor, unless a model has many groups.
+/// group, if it has one. A reading is in the same request as its scale factor, unless a model has many groups.
 const SHAPES: [(u16, u16, Option<u16>); 15] = [
     (101, 37, None),
     (111, 47, None),
     (120, 25, None),
     (121, 21, None),
-    (123, 22, None),
+    (123, 8, None),
     (124, 24, None),
     (160, 8, Some(20)),
     (201, 53, None),
@@ -29,6 +30,10 @@ const SHAPES: [(u16, u16, Option<u16>); 15] = [
     (714, 18, Some(25)),
     (802, 62, None),
 ];
+
+/// `WMaxLimPct_SF` is read alone. Some of SMA's inverters refuse a read that includes the points of reactive power
+/// before it (victronenergy/dbus-fronius, commit 45acd40).
+const LIMIT_SCALE: Point = plain(123, 21, Type::I16);
 
 /// Where a device has a model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,6 +72,7 @@ pub(super) struct Point {
 pub(super) struct Poll<'a> {
     pub(super) sections: &'a [Section],
     pub(super) registers: &'a Registers,
+    pub(super) maker: Maker,
 }
 
 pub(super) const fn plain(model: u16, offset: u16, r#type: Type) -> Point {
@@ -94,7 +100,7 @@ pub(super) fn text(words: &[u16]) -> String {
 
 impl Section {
     /// The models for one, two and three phases have the same layout.
-    fn model(self) -> u16 {
+    pub(super) fn model(self) -> u16 {
         match self.id {
             102 | 103 => 101,
             112 | 113 => 111,
@@ -122,6 +128,9 @@ impl Section {
 
     /// The requests that poll it, with its header. They split no group, since devices refuse a part of a point.
     pub(super) fn blocks(self) -> Vec<Block> {
+        if self.id == solaredge::BATTERY {
+            return solaredge::blocks(self.address);
+        }
         let (head, group) = self.shape();
         let group = group.unwrap_or(0);
         let header = self.header();
@@ -131,6 +140,9 @@ impl Section {
                 Some(last) if last.count + group <= REGISTERS_MAX => last.count += group,
                 _ => blocks.push(holding(self.address + offset, group)),
             }
+        }
+        if self.id == LIMIT_SCALE.model && LIMIT_SCALE.offset < self.length {
+            blocks.push(holding(self.address + LIMIT_SCALE.offset, 1));
         }
         blocks
     }

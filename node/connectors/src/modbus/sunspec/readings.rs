@@ -6,7 +6,8 @@ use kvarter_records::kinds::{battery, electricity_meter, solar};
 use serde_json::Value as Json;
 
 use super::point::Type::{Acc32, F32, I16, I32, U16, U64};
-use super::point::{Point, Poll, plain, scaled};
+use super::point::{Point, Poll, find, plain, scaled};
+use super::{Maker, solaredge};
 use crate::observation::Field;
 use crate::values::rounded;
 
@@ -32,6 +33,8 @@ const RESTING: [(Point, [f64; 3]); 3] = [
 /// `WMax`, of which a limit is a percentage; then `WMaxRtg` and `WRtg`.
 const POWER_MAX: [Point; 4] =
     [scaled(702, 24, U16, 43), scaled(121, 0, U16, 20), scaled(702, 0, U16, 43), scaled(120, 1, U16, 2)];
+/// An inverter that follows a limit exceeds it by less than this, in percent of its highest power.
+const LIMIT_TOLERANCE: f64 = 10.0;
 /// `DERTyp`, with its values for PV, and for PV with storage.
 const PLANT_TYPE: Point = plain(120, 0, U16);
 const WITH_PANELS: [f64; 2] = [4.0, 82.0];
@@ -59,7 +62,7 @@ const BANK_POWER: Point = scaled(802, 45, I16, 61);
 const BANK_STATE: Point = plain(802, 14, U16);
 const DISCHARGING: f64 = 3.0;
 const CHARGING: f64 = 4.0;
-/// A battery with less power is in standby, W.
+/// A battery or an inverter with less power is in standby, W.
 const STANDBY_POWER_MAX: f64 = 50.0;
 
 /// `IDStr`, of eight registers, and `DCW` of an input in model 160.
@@ -86,10 +89,12 @@ pub(super) fn of_solar(poll: Poll<'_>) -> Vec<Field> {
     let is_hybrid = has_battery(poll);
     let discharge_w = if is_hybrid { dc_discharge_w(poll) } else { Some(0.0) };
     let name = solar::ACTIVE_POWER.key.name;
-    let power = match discharge_w {
+    let ac_w = ac_power_w(poll).or_else(|| (!is_hybrid && sleeps_without_state(poll)).then_some(0.0));
+    let power = match (ac_w, discharge_w) {
         // At night an inverter draws a few watts, and its losses are no generation either.
-        Some(discharge_w) => kilo(name, ac_power_w(poll).map(|ac_w| (ac_w - discharge_w).max(0.0))),
-        None => Some(only_the_sum(name)),
+        (Some(ac_w), Some(discharge_w)) => kilo(name, Some((ac_w - discharge_w).max(0.0))),
+        (_, None) => Some(only_the_sum(poll, name)),
+        (None, _) => Some(unknown(name, "the inverter gives no power, and does not say that it sleeps")),
     };
     // The counter of a hybrid inverter includes what its battery has given.
     let energy_wh = if is_hybrid { None } else { poll.first(&AC_ENERGY) };
@@ -106,28 +111,29 @@ pub(super) fn of_battery(poll: Poll<'_>) -> Vec<Field> {
     let is_hybrid = has_panels(poll);
     let discharge_w = if is_hybrid { dc_discharge_w(poll) } else { ac_power_w(poll).or_else(|| dc_discharge_w(poll)) };
     let name = battery::ACTIVE_POWER.key.name;
-    let power = if is_hybrid && discharge_w.is_none() { Some(only_the_sum(name)) } else { kilo(name, discharge_w) };
+    let power =
+        if is_hybrid && discharge_w.is_none() { Some(only_the_sum(poll, name)) } else { kilo(name, discharge_w) };
     let status = discharge_w.map(|discharge_w| match discharge_w {
         _ if discharge_w > STANDBY_POWER_MAX => "givingEnergy",
         _ if discharge_w < -STANDBY_POWER_MAX => "consumingEnergy",
         _ => "standby",
     });
+    let capacity_wh = solaredge::capacity_wh(poll).or_else(|| poll.ratings(&CAPACITY).first().copied());
     let fields = [
-        field(battery::STATE_OF_CHARGE.key.name, poll.first(&CHARGE)),
+        field(battery::STATE_OF_CHARGE.key.name, solaredge::charge_percent(poll).or_else(|| poll.first(&CHARGE))),
         power,
-        field(battery::STATE_OF_HEALTH.key.name, poll.first(&HEALTH)),
+        field(battery::STATE_OF_HEALTH.key.name, solaredge::health_percent(poll).or_else(|| poll.first(&HEALTH))),
         status.map(|status| Field::new(battery::BATTERY_STATUS.key.name, status)),
-        kilo(battery::CAPACITY.key.name, poll.ratings(&CAPACITY).first().copied()),
+        kilo(battery::CAPACITY.key.name, capacity_wh),
         kilo(battery::POWER_RATING.key.name, battery_rating_w(poll)),
     ];
     fields.into_iter().flatten().collect()
 }
 
-/// `maker` is that of the whole device, in lower case.
-pub(super) fn of_meter(poll: Poll<'_>, maker: &str) -> Vec<Field> {
+pub(super) fn of_meter(poll: Poll<'_>) -> Vec<Field> {
     // SolarEdge counts exports as positive power (WillCodeForCats/solaredge-modbus-multi#69).
-    let sign = if maker.starts_with("solaredge") { -1.0 } else { 1.0 };
-    let signed_wh = if maker.starts_with("kostal") { poll.number(EXPORTED_BY_KOSTAL).map(f64::abs) } else { None };
+    let sign = if poll.maker == Maker::SolarEdge { -1.0 } else { 1.0 };
+    let signed_wh = if poll.maker == Maker::Kostal { poll.number(EXPORTED_BY_KOSTAL).map(f64::abs) } else { None };
     let fields = [
         kilo(electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT.key.name, poll.first(&IMPORTED)),
         kilo(electricity_meter::TOTAL_ACTIVE_ENERGY_EXPORT.key.name, signed_wh.or_else(|| poll.first(&EXPORTED))),
@@ -139,16 +145,19 @@ pub(super) fn of_meter(poll: Poll<'_>, maker: &str) -> Vec<Field> {
 
 /// What the battery and its inverter can do in both directions.
 fn battery_rating_w(poll: Poll<'_>) -> Option<f64> {
-    poll.ratings(&STORAGE_RATINGS).into_iter().chain(poll.ratings(&POWER_MAX)).reduce(f64::min)
+    let ratings = [poll.ratings(&STORAGE_RATINGS), poll.ratings(&POWER_MAX), solaredge::ratings_w(poll)];
+    ratings.into_iter().flatten().reduce(f64::min)
 }
 
 /// Many inverters have the models of storage also without a battery.
 fn has_battery(poll: Poll<'_>) -> bool {
-    [&CHARGE[..], &CAPACITY[..], &[RATE_MAX][..]].into_iter().any(|points| !poll.ratings(points).is_empty())
+    find(poll.sections, solaredge::BATTERY).is_some()
+        || [&CHARGE[..], &CAPACITY[..], &[RATE_MAX][..]].into_iter().any(|points| !poll.ratings(points).is_empty())
 }
 
 pub(super) fn has_panels(poll: Poll<'_>) -> bool {
-    poll.groups(160).into_iter().any(|input| storage_sign(poll, input).is_none())
+    poll.maker == Maker::SolarEdge
+        || poll.groups(160).into_iter().any(|input| storage_sign(poll, input).is_none())
         || poll.groups(714).into_iter().any(|port| poll.number(PORT_TYPE.in_group(port)) == Some(PANEL_PORT))
         || poll.number(PLANT_TYPE).is_some_and(|plant| WITH_PANELS.contains(&plant))
 }
@@ -159,8 +168,25 @@ fn ac_power_w(poll: Poll<'_>) -> Option<f64> {
     poll.first(&AC_POWER).or_else(|| RESTING.iter().any(rests).then_some(0.0))
 }
 
+/// At night, SMA's inverters give no state either (nielsbasjes/modbus-schema has a recording of a Sunny Boy 3.6).
+fn sleeps_without_state(poll: Poll<'_>) -> bool {
+    poll.maker == Maker::Sma && RESTING.iter().all(|(state, _)| poll.number(*state).is_none())
+}
+
+pub(super) fn exceeds_limit(poll: Poll<'_>, percent: f64) -> bool {
+    let allowed_w = match poll.ratings(&POWER_MAX).first() {
+        Some(max_w) => max_w * (percent + LIMIT_TOLERANCE) / 100.0,
+        None if percent == 0.0 => STANDBY_POWER_MAX,
+        None => return false,
+    };
+    poll.first(&AC_POWER).is_some_and(|power_w| power_w > allowed_w)
+}
+
 /// The power of the battery alone, which model 124 lacks.
 fn dc_discharge_w(poll: Poll<'_>) -> Option<f64> {
+    if find(poll.sections, solaredge::BATTERY).is_some() {
+        return solaredge::discharge_w(poll);
+    }
     let of_input = |input| Some(storage_sign(poll, input)? * poll.number(INPUT_POWER.in_group(input))?);
     let is_storage = |port: &u16| poll.number(PORT_TYPE.in_group(*port)) == Some(STORAGE_PORT);
     let inputs = poll.groups(160).into_iter().filter_map(of_input);
@@ -195,6 +221,11 @@ fn kilo(name: &str, number: Option<f64>) -> Option<Field> {
     field(name, number.map(|number| number / 1e3))
 }
 
-fn only_the_sum(name: &str) -> Field {
-    Field { value: Err(ONLY_THE_SUM.to_owned()), ..Field::new(name, Json::Null) }
+fn only_the_sum(poll: Poll<'_>, name: &str) -> Field {
+    let has_register = find(poll.sections, solaredge::BATTERY).is_some();
+    unknown(name, if has_register { "the inverter gives no power for its battery" } else { ONLY_THE_SUM })
+}
+
+pub(super) fn unknown(name: &str, cause: &str) -> Field {
+    Field { value: Err(format!("`{name}` is unknown: {cause}")), ..Field::new(name, Json::Null) }
 }

@@ -7,8 +7,9 @@ use std::time::Duration;
 use kvarter_conventions::Backoff;
 use tokio::time::Instant;
 
-use super::Discovery;
+use super::plant::Role;
 use super::point::Section;
+use super::{Discovery, HIDDEN_BATTERY};
 
 /// Between two incomplete discoveries. A complete one is repeated after the longest pause, since models can be added.
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(5), max: Duration::from_mins(5) };
@@ -23,6 +24,8 @@ pub(in crate::modbus) struct ModelSearch {
     accepted: Vec<Section>,
     /// Incomplete discoveries in a row.
     failures: u32,
+    /// That of the last discovery.
+    may_hide_battery: bool,
 }
 
 pub(in crate::modbus) enum SearchResult {
@@ -30,12 +33,24 @@ pub(in crate::modbus) enum SearchResult {
     Unchanged,
     /// The discovery is incomplete, and counts only if the next one agrees.
     Unconfirmed,
-    Found(Discovery),
+    Found(Box<Discovery>),
 }
 
 impl ModelSearch {
     pub(in crate::modbus) fn new() -> Self {
-        Self { discovery: Discovery::new(), due_at: None, found: Vec::new(), accepted: Vec::new(), failures: 0 }
+        Self {
+            discovery: Discovery::new(),
+            due_at: None,
+            found: Vec::new(),
+            accepted: Vec::new(),
+            failures: 0,
+            may_hide_battery: false,
+        }
+    }
+
+    /// Why the readings of a twin of `kind` may be wrong.
+    pub(in crate::modbus) fn doubt(&self, kind: &str) -> Option<&'static str> {
+        (self.may_hide_battery && Role::of(kind) == Some(Role::Solar)).then_some(HIDDEN_BATTERY)
     }
 
     pub(in crate::modbus) fn is_running(&self) -> bool {
@@ -55,19 +70,20 @@ impl ModelSearch {
     pub(in crate::modbus) fn finish(&mut self, is_in_doubt: bool, now: Instant) -> SearchResult {
         let ended = self.discovery.clone();
         self.restart();
+        self.may_hide_battery = ended.may_hide_battery;
         let is_repeated = ended.sections == self.found;
         self.found.clone_from(&ended.sections);
-        let is_unchanged = !is_in_doubt && self.accepted.starts_with(&ended.sections);
-        if !ended.is_complete && !is_repeated && !is_unchanged {
+        let is_unchanged = !is_in_doubt && ended.sections.iter().all(|section| self.accepted.contains(section));
+        if !ended.is_complete() && !is_repeated && !is_unchanged {
             return SearchResult::Unconfirmed;
         }
-        self.failures = if ended.is_complete { 0 } else { self.failures.saturating_add(1) };
-        let pause = if ended.is_complete { BACKOFF.max } else { BACKOFF.longest(self.failures) };
+        self.failures = if ended.is_complete() { 0 } else { self.failures.saturating_add(1) };
+        let pause = if ended.is_complete() { BACKOFF.max } else { BACKOFF.longest(self.failures) };
         self.due_at = Some(now + pause);
         if is_unchanged {
             return SearchResult::Unchanged;
         }
         self.accepted.clone_from(&ended.sections);
-        SearchResult::Found(ended)
+        SearchResult::Found(Box::new(ended))
     }
 }

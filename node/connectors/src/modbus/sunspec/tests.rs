@@ -1,5 +1,6 @@
 //! Devices as lists of registers. `node/api/python/tests/test_sunspec.py` checks the offsets against pysunspec2.
 
+mod makers;
 mod polled;
 
 use kvarter_api::v1::Value;
@@ -18,13 +19,15 @@ type Points<'a> = &'a [(u16, i32)];
 struct Device {
     base: u16,
     words: Vec<u16>,
+    /// It refuses each read that includes the word with this index.
+    hole: Option<usize>,
 }
 
 impl Device {
     /// With the common model and an end marker. Each model has an id, a length, and registers by offset. The others
     /// are 0xFFFF, which most points take as not implemented.
     fn new(maker: &str, models: &[(u16, u16, Points<'_>)]) -> Self {
-        let mut device = Self { base: 40_000, words: MARKER.to_vec() };
+        let mut device = Self { base: 40_000, words: MARKER.to_vec(), hole: None };
         for (id, length, _) in [(COMMON, 66, &[][..])].iter().chain(models) {
             device.words.extend([*id, *length]);
             device.words.extend(vec![if *id == COMMON { 0 } else { 0xFFFF }; usize::from(*length)]);
@@ -60,7 +63,11 @@ impl Device {
     fn read(&self, block: Block) -> Option<&[u16]> {
         assert!((1..=125).contains(&block.count), "{block:?}");
         let first = usize::from(block.first.address.checked_sub(self.base)?);
-        self.words.get(first..first + usize::from(block.count))
+        let range = first..first + usize::from(block.count);
+        if self.hole.is_some_and(|hole| range.contains(&hole)) {
+            return None;
+        }
+        self.words.get(range)
     }
 
     fn discover(&self) -> Discovery {
@@ -72,7 +79,11 @@ impl Device {
     }
 
     fn poll(&self, kind: &str) -> (Plant, Registers) {
-        let plant = self.discover().model(kind, &STEERS).unwrap();
+        self.poll_member(kind, 1)
+    }
+
+    fn poll_member(&self, kind: &str, index: usize) -> (Plant, Registers) {
+        let plant = self.discover().model(kind, index, &STEERS).unwrap();
         let mut registers = Registers::default();
         for block in plant.blocks() {
             registers.insert(block.first, self.read(*block).unwrap());
@@ -139,6 +150,21 @@ fn hybrid() -> Device {
     device
 }
 
+/// It gives 3 kW. Each battery has a capacity in Wh, a charging power in W, and a state of charge.
+fn solaredge(batteries: &[[f32; 3]]) -> Device {
+    let mut device = Device::new("SolarEdge ", &[(103, 50, INVERTER)]);
+    device.set(103, &[(12, 3_000)]);
+    device.words.resize(0xE300 - 40_000, 0);
+    for (base, numbers) in [0xE100 - 40_000, 0xE200 - 40_000].into_iter().zip(batteries) {
+        device.words[base] = u16::from_be_bytes(*b"LG");
+        for (offset, number) in [0x42, 0x74, 0x84].into_iter().zip(numbers) {
+            device.words[base + offset] = u16::try_from(number.to_bits() & 0xFFFF).unwrap();
+            device.words[base + offset + 1] = u16::try_from(number.to_bits() >> 16).unwrap();
+        }
+    }
+    device
+}
+
 /// A battery with its own inverter, in the models of IEEE 1547. It takes 20 kW.
 fn container() -> Device {
     let control: Points<'_> = &[(20, 0), (21, 0), (28, 1), (29, 0), (30, 0), (53, 1)];
@@ -179,9 +205,9 @@ fn a_base_without_a_reply_is_tried_again_after_the_others() {
 
 #[test]
 fn a_device_that_cannot_be_the_kind_says_what_it_is() {
-    let refusal = |device: Device| device.discover().model("battery", &STEERS).unwrap_err();
+    let refusal = |device: Device| device.discover().model("battery", 1, &STEERS).unwrap_err();
     assert_eq!(refusal(inverter()), "it has no SunSpec model of a battery, only 1, 103, 120, 123; it can be solar");
-    assert!(refusal(Device { base: 0, words: vec![0; 60_000] }).starts_with("it has no SunSpec marker"));
+    assert!(refusal(Device { base: 0, words: vec![0; 60_000], hole: None }).starts_with("it has no SunSpec marker"));
 }
 
 #[test]
@@ -341,7 +367,7 @@ fn a_battery_with_its_own_inverter_is_set_in_watts_and_reverts_to_its_own_contro
 fn nothing_is_written_without_a_revert_timeout_or_without_down() {
     let mut device = inverter();
     let (_, registers) = device.poll("solar");
-    let reader = device.discover().model("solar", &Settings::default()).unwrap();
+    let reader = device.discover().model("solar", 1, &Settings::default()).unwrap();
     assert!(reader.take("powerLimit", &Value::from(50.0), &registers).unwrap_err().contains("only reads"));
     assert_eq!(reader.timer(), None);
 

@@ -25,6 +25,8 @@ fn a_mistake_in_a_file_names_its_line() {
         ("2: blocked", "2: jammed", 11, "is not one of ok, runningDry, blocked"),
         ("holding: 201", "input: 201", 12, "only `holding` and `coil` can be written"),
         ("holding: 200", "holding: 201", 14, "holding 201 is also written by `attributes.speed`"),
+        ("holding: 210", "holding: 201", 15, "to repeat a setpoint"),
+        ("watchdog: {holding: 210, ", "revert: {", 15, "the device's own `timeout_s`"),
         ("take: 1", "take: 70000", 14, "from 0 to 65535"),
         ("every_s: 10", "every_s: 10, timeout_s: 5", 15, "less than `timeout_s`"),
     ] {

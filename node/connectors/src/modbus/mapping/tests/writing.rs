@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kvarter_api::v1::Value;
 
-use super::{STATION, file, map, registers};
+use super::{STATION, checked, file, map, registers, reported};
 use crate::modbus::model::{Held, Model as _, Timer};
 use crate::modbus::register::Table::{Coil, Holding};
 use crate::modbus::register::{Registers, Table, Write};
@@ -125,4 +125,46 @@ fn a_revert_time_is_written_before_the_value_and_again_with_it() {
     let held = Held::from([("speed".to_owned(), Value::from(50.0))]);
     assert_eq!(words(map.feed(&held, 7, &Registers::default())), expected);
     assert_eq!(map.release("speed", &Held::new(), &Registers::default()), Ok(Vec::new()));
+}
+
+const DIRECTION: &str = "{holding: 40001, direction: {positive: 0xBB, negative: 0xAA, zero: 0xCC}}";
+const MAGNITUDE: &str = "{holding: 40002, part: magnitude}";
+
+fn battery(targets: &str) -> String {
+    file("battery", &format!("powerSetpoint: [{DIRECTION}, {{holding: 40002, unit: W, down: [{targets}]}}]"), CONTROL)
+}
+
+#[test]
+fn a_signed_power_is_written_and_read_as_a_direction_and_a_magnitude() {
+    let text = battery(&format!("{DIRECTION}, {MAGNITUDE}"));
+    let map = map(&text);
+    for (power_kw, code, watts) in [(2.5, 0xBB, 2_500), (-2.5, 0xAA, 2_500), (0.0, 0xCC, 0)] {
+        let written = words(map.take("powerSetpoint", &power_kw.into(), &Registers::default()).unwrap());
+        assert_eq!(written, [(Holding, 0, code), (Holding, 1, watts), (Coil, 8, 1)]);
+        assert_eq!(reported(&map, &written)["powerSetpoint"], power_kw);
+    }
+    let with = |code, watts| registers(&[(Holding, 0, code), (Holding, 1, watts)]);
+    assert!(map.has_about("powerSetpoint", &(-2.5).into(), &with(0xAA, 2_000)));
+    assert!(!map.has_about("powerSetpoint", &(-2.5).into(), &with(0xBB, 2_500)));
+    assert_eq!(map.fields(&with(7, 2_500))[0].value, Err("the mapping's `direction` lacks 7".to_owned()));
+}
+
+#[test]
+fn each_direction_can_have_its_own_register_or_a_state_of_a_coil() {
+    let parts = "{holding: 40002, part: positive}, {holding: 40003, part: negative}";
+    let text = battery(&format!("{parts}, {{coil: 1, direction: {{positive: 0, negative: 1}}}}"));
+    assert_eq!(taken(&text, "powerSetpoint", 2.0).unwrap()[..3], [(Holding, 1, 2_000), (Holding, 2, 0), (Coil, 0, 0)]);
+    assert_eq!(taken(&text, "powerSetpoint", -2.0).unwrap()[..3], [(Holding, 1, 0), (Holding, 2, 2_000), (Coil, 0, 1)]);
+}
+
+#[test]
+fn targets_that_would_lose_the_sign_are_refused() {
+    for (targets, cause) in [
+        (MAGNITUDE, "needs another target with `direction`"),
+        ("{holding: 40002, part: positive}", "one with `part: negative`"),
+        ("{holding: 40001, direction: {positive: 1, negative: 1}}", "must differ"),
+    ] {
+        let refusal = checked(&battery(targets)).unwrap_err().to_string();
+        assert!(refusal.contains(cause), "{refusal}");
+    }
 }

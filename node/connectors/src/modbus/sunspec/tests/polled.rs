@@ -4,6 +4,7 @@ use tokio::time::Instant;
 use tokio_modbus::ExceptionCode;
 
 use super::*;
+use crate::modbus::condition::ModbusStatus;
 use crate::modbus::device::{DeviceRequest, PolledDevice};
 use crate::modbus::line::LineError;
 use crate::modbus::steering::Hold;
@@ -198,4 +199,51 @@ fn a_rounded_limit_is_released_before_it_has_settled() {
     roof.release();
     roof.run(10);
     assert_eq!(roof.limit(), 100);
+}
+
+#[test]
+fn an_inverter_that_refuses_a_point_of_reactive_power_is_read_and_steered() {
+    let mut roof = Roof::new();
+    roof.plant.hole = Some(roof.plant.index(123, 14));
+    roof.hold(40.0);
+    roof.run(60);
+    assert_eq!(roof.limit(), 40);
+    assert_eq!(roof.twin.condition(), Some(ModbusStatus::Ok.because("")));
+}
+
+#[test]
+fn a_refused_control_is_named_and_is_a_fault_only_for_a_connector_that_steers() {
+    for (down, status, cause) in
+        [("", ModbusStatus::Ok, "`powerLimit` is unknown"), ("down: {}", ModbusStatus::Failing, "exception 2")]
+    {
+        let mut roof = Roof::new();
+        roof.twin = polled_device("solar", &format!("format: sunspec\n{down}"), roof.now);
+        roof.plant.hole = Some(roof.plant.index(123, 3));
+        roof.run(60);
+        let condition = roof.twin.condition().unwrap();
+        assert!(condition.status == status && condition.error.contains(cause), "{condition:?}");
+        assert_eq!(roof.powers[0], 4.321);
+    }
+}
+
+#[test]
+fn a_battery_whose_registers_fail_does_not_become_solar_power() {
+    let mut roof = Roof::new();
+    roof.plant = solaredge(&[[9_200.0, -3_000.0, 50.0]]);
+    roof.run(20);
+    roof.plant.words.truncate(200);
+    roof.run(700);
+    roof.powers.dedup();
+    assert_eq!(roof.powers, [0]);
+    assert_eq!(roof.twin.condition().unwrap().status, ModbusStatus::Failing);
+}
+
+#[test]
+fn an_inverter_that_ignores_the_request_for_batteries_is_read() {
+    let mut roof = Roof::new();
+    roof.plant = solaredge(&[]);
+    roof.fault = Some((0, LineError::Timeout(TIMEOUT)));
+    roof.run(700);
+    assert!(roof.powers.len() > 60, "{}", roof.powers.len());
+    assert_eq!(roof.twin.condition(), Some(ModbusStatus::Ok.because(HIDDEN_BATTERY)));
 }

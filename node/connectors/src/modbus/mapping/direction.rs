@@ -1,0 +1,81 @@
+//! Signed values in devices that have only unsigned numbers, such as a power with "charge" or "discharge". Pure.
+
+use kvarter_api::v1::{Attribute, ValueType};
+use serde::Deserialize;
+
+use super::file::DirectionKeys;
+use super::slot::Slot;
+
+/// The contents of a register that holds the sign of a value.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct DirectionCodes {
+    positive: u64,
+    negative: u64,
+    zero: u64,
+}
+
+/// What an unsigned register gets of a signed value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum SignedPart {
+    Magnitude,
+    /// 0 for a negative value.
+    Positive,
+    /// The magnitude of a negative value, and 0 for a positive one.
+    Negative,
+}
+
+impl DirectionCodes {
+    pub(super) fn new(keys: &DirectionKeys, slot: Slot) -> Result<Self, String> {
+        let content = |written: &str| slot.literal(written).map_err(|cause| format!("in `direction`, {cause}"));
+        let positive = content(&keys.positive)?;
+        let negative = content(&keys.negative)?;
+        if positive == negative {
+            return Err("in `direction`, `positive` and `negative` must differ".to_owned());
+        }
+        Ok(Self { positive, negative, zero: keys.zero.as_deref().map_or(Ok(positive), content)? })
+    }
+
+    pub(super) fn content(self, value: f64) -> u64 {
+        if value > 0.0 {
+            self.positive
+        } else if value < 0.0 {
+            self.negative
+        } else {
+            self.zero
+        }
+    }
+
+    /// 1, -1 or 0. `None`: the content is none of the three.
+    pub(super) fn sign(self, content: u64) -> Option<f64> {
+        [1.0, -1.0, 0.0].into_iter().find(|sign| self.content(*sign) == content)
+    }
+}
+
+impl SignedPart {
+    pub(super) fn of(self, value: f64) -> f64 {
+        match self {
+            Self::Positive if value < 0.0 => 0.0,
+            Self::Negative if value > 0.0 => 0.0,
+            _ => value.abs(),
+        }
+    }
+}
+
+/// Refuses the targets of an attribute if they lose the sign: a battery would discharge when it is told to charge.
+pub(super) fn check_parts(parts: &[SignedPart], has_direction: bool) -> Result<(), String> {
+    if parts.contains(&SignedPart::Magnitude) && !has_direction {
+        return Err("down: `part: magnitude` needs another target with `direction`".to_owned());
+    }
+    if parts.contains(&SignedPart::Positive) != parts.contains(&SignedPart::Negative) {
+        return Err("down: it needs a target with `part: positive` and one with `part: negative`".to_owned());
+    }
+    Ok(())
+}
+
+pub(super) fn check_has_sign(attribute: &Attribute) -> Result<(), String> {
+    match attribute.r#type() {
+        ValueType::Number | ValueType::Integer => Ok(()),
+        _ => Err("only numbers can have `direction` or `part`".to_owned()),
+    }
+}
