@@ -99,7 +99,7 @@ impl ShardState {
             fact::Fact::LeadershipBegan(_) => self.header_mut(moment.index).epoch += 1,
             fact::Fact::DeviceRegistered(registered) => self.apply_device_registered(moment, registered),
             fact::Fact::DeviceRetired(retired) => self.apply_device_retired(moment, retired),
-            fact::Fact::ReadingsReported(reported) => self.apply_readings_reported(moment.index, reported),
+            fact::Fact::ReadingsReported(reported) => self.apply_readings_reported(moment, reported),
             fact::Fact::ReadingsAccepted(accepted) => self.apply_readings_accepted(moment, accepted),
             fact::Fact::StreamOpened(opened) => self.apply_stream_opened(moment, opened),
             fact::Fact::SessionsOpened(opened) => self.apply_sessions_opened(moment, opened),

@@ -16,6 +16,7 @@ pub struct Description {
     pub labels: Arc<BTreeMap<String, String>>,
     pub title: Option<String>,
     pub route: Option<Box<message::Route>>,
+    pub expected_interval_s: Option<u32>,
 }
 
 macro_rules! described {
@@ -27,14 +28,16 @@ macro_rules! described {
                     labels: self.labels.clone().into(),
                     title: self.title.clone(),
                     route: self.route.clone(),
+                    expected_interval_s: self.expected_interval_s,
                 }
             }
         }
 
         /// All other fields have their defaults.
         impl From<Description> for message::$Message {
-            fn from(Description { location, labels, title, route }: Description) -> Self {
-                Self { location, labels: Arc::unwrap_or_clone(labels), title, route, ..Self::default() }
+            fn from(Description { location, labels, title, route, expected_interval_s }: Description) -> Self {
+                let labels = Arc::unwrap_or_clone(labels);
+                Self { location, labels, title, route, expected_interval_s, ..Self::default() }
             }
         }
     )+};

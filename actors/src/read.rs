@@ -9,6 +9,7 @@ use std::time::Duration;
 use kvarter_access::{Permission, Rights};
 use kvarter_cluster::{LogIndex, Timestamp};
 use kvarter_conventions::district_of_short;
+use kvarter_model::interval::Expectation;
 use prost::Message as _;
 
 use self::filter::Filter;
@@ -33,7 +34,7 @@ const TWINS_BYTES_MAX: usize = 15 << 20;
 /// Twins that one request examines. Limits its duration to some milliseconds, even if few match.
 const LOOKED_AT_MAX: usize = 10_000;
 
-/// Quality of a value that is older than its kind allows.
+/// Quality of a value that is older than its expected interval allows.
 const STALE: u32 = 4;
 
 /// Answers reads from one view of a shard.
@@ -109,11 +110,13 @@ impl Reader<'_> {
         let stepped_us = service.and_then(|name| self.state.service(name)).map(|it| it.stepped_us.max(it.steered_us));
         let stepped_us = stepped_us.unwrap_or_default();
         let desired = twin.wishes().iter().filter(|wish| self.may_see(twin, wish.attribute));
+        let expectation = self.expectation(twin);
         message::Twin {
             device: twin.number().0,
             name: twin.name().to_owned(),
             kind: twin.kind().to_owned(),
-            reported: self.reported(twin),
+            reported: self.reported(twin, expectation),
+            reporting: expectation.map(reporting),
             desired: desired.map(Wish::to_message).collect(),
             releases: twin.releases().to_vec(),
             hand_back: twin.hand_back().into(),
@@ -130,10 +133,19 @@ impl Reader<'_> {
         }
     }
 
-    fn reported(&self, twin: TwinRef<'_>) -> Vec<message::ReportedAttribute> {
+    fn expectation(&self, twin: TwinRef<'_>) -> Option<Expectation<'_>> {
+        if twin.twin.identity.class != Class::Device {
+            return None;
+        }
+        twin.expectation(self.catalog.kind(twin.kind())?, self.catalog.silence_rules(twin.kind())?)
+    }
+
+    fn reported(&self, twin: TwinRef<'_>, expectation: Option<Expectation<'_>>) -> Vec<message::ReportedAttribute> {
         let kind = self.catalog.kind(twin.kind());
-        let stale_after_us =
-            |number: AttributeNumber| kind.and_then(|kind| kind.attribute(number)).and_then(|it| it.stale_after_us());
+        let stale_after_us = |number: AttributeNumber| {
+            let attribute = kind?.attribute(number)?;
+            expectation.map_or(attribute.stale_after_us(), |expectation| expectation.stale_after_us(attribute))
+        };
         let is_stale = |number, observed_us: i64| {
             stale_after_us(number).is_some_and(|age_us| self.now.0.saturating_sub(observed_us) > age_us)
         };
@@ -265,6 +277,14 @@ impl Reader<'_> {
 
     fn age_ms(&self) -> u32 {
         u32::try_from(self.age.as_millis()).unwrap_or(u32::MAX)
+    }
+}
+
+fn reporting(expectation: Expectation<'_>) -> message::Reporting {
+    message::Reporting {
+        interval_s: expectation.interval_s,
+        source: expectation.source as u32,
+        silent_after_s: u32::try_from(expectation.silent_after_us() / 1_000_000).unwrap_or(u32::MAX),
     }
 }
 

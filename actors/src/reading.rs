@@ -53,6 +53,7 @@ impl ReadingMark {
     const GOOD: u32 = 1;
     const UNCERTAIN: u32 = 2;
     const OUT_OF_RANGE: u32 = 3;
+    const SIGN_OF_LIFE: u32 = 8;
     const LATE: u32 = 16;
     const IMPORTED: u32 = 32;
     const REPEATED: u32 = 64;
@@ -94,6 +95,15 @@ impl ReadingMark {
         if doubted.is_uncertain() { Self((doubted.0 & !Self::REPEATED) | Self::WITHDRAWN) } else { self }
     }
 
+    /// Replicas learn the device's interval from the reading.
+    pub(crate) fn sign_of_life(self) -> Self {
+        Self(self.0 | Self::SIGN_OF_LIFE)
+    }
+
+    pub(crate) fn is_sign_of_life(self) -> bool {
+        self.0 & Self::SIGN_OF_LIFE != 0
+    }
+
     pub(crate) fn is_withdrawn(self) -> bool {
         self.0 & Self::WITHDRAWN != 0
     }
@@ -122,7 +132,7 @@ impl ReadingMark {
 
     /// 1 good, 2 uncertain, 3 out of range.
     pub fn quality(self) -> u8 {
-        (self.0 & 0xf) as u8
+        (self.0 & 0x7) as u8
     }
 }
 

@@ -12,8 +12,8 @@ use kvarter_model::part;
 use crate::message::{self, Consistency, shard_request::Request};
 use crate::version::{
     ACCESS_VERSION, ALARMS_VERSION, DELIVERIES_VERSION, GUARDS_VERSION, HAND_BACK_VERSION, HOLD_TIMES_VERSION,
-    IMPORT_UNDO_VERSION, IMPORTS_VERSION, LIMITS_VERSION, MAP_VERSION, ORDERS_VERSION, PROPERTIES_VERSION,
-    RECORDS_VERSION, RETIREMENT_VERSION, SCHEDULES_VERSION, WISHES_VERSION,
+    IMPORT_UNDO_VERSION, IMPORTS_VERSION, INTERVALS_VERSION, LIMITS_VERSION, MAP_VERSION, ORDERS_VERSION,
+    PROPERTIES_VERSION, RECORDS_VERSION, RETIREMENT_VERSION, SCHEDULES_VERSION, WISHES_VERSION,
 };
 use crate::{Criticality, DeviceNumber, Priority, StreamId};
 
@@ -70,6 +70,9 @@ impl Request {
     pub(crate) fn properties(&self) -> Properties {
         use Criticality::{High, Low, Normal, Vital};
         match self {
+            Self::RegisterDevices(register) if register.devices.iter().any(|it| it.expected_interval_s.is_some()) => {
+                RequestKind::Intake.of(Low).since(INTERVALS_VERSION)
+            }
             Self::RegisterDevices(register) if register.devices.iter().any(|it| it.route.is_some()) => {
                 RequestKind::Intake.of(Low).since(HAND_BACK_VERSION)
             }

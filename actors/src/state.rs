@@ -14,6 +14,7 @@ use crate::{DeviceNumber, Epoch, StreamId, message};
 pub(crate) mod changes;
 pub(crate) mod commands;
 mod desired_traces;
+mod expectation;
 pub(crate) mod header;
 pub(crate) mod identity;
 pub(crate) mod imports;

@@ -6,12 +6,13 @@
 mod renewal;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use bytes::Bytes;
 use kvarter_control::kinds::DOCUMENTS;
 use kvarter_conventions::upgrade;
 
+use crate::interval::SilenceRules;
 use crate::kind::{Class, DocumentError, Kind};
 use crate::modbus;
 pub use renewal::Renewal;
@@ -27,6 +28,8 @@ pub struct Catalog {
     kinds: Arc<BTreeMap<String, Arc<Kind>>>,
     /// The kinds as they were read, by their documents.
     read: Arc<BTreeMap<Bytes, Arc<Kind>>>,
+    /// By the kind's name; derived at the first use.
+    silence: Arc<OnceLock<BTreeMap<String, SilenceRules>>>,
     /// Version of the meta group's documents; zero: none.
     documents_version: u64,
     /// Version of the cluster; `None`: there is none.
@@ -67,7 +70,7 @@ impl Catalog {
 
     /// The same catalog for a cluster of this version, and for this version of its documents.
     pub fn at(self, cluster_version: u32, documents_version: u64) -> Self {
-        Self { documents_version, cluster_version: Some(cluster_version), ..self }
+        Self { documents_version, cluster_version: Some(cluster_version), silence: Arc::default(), ..self }
     }
 
     /// Whether every program of the cluster supports the features of cluster version `needed`.
@@ -87,6 +90,12 @@ impl Catalog {
     /// The kind `name`, retired or not.
     pub fn kind(&self, name: &str) -> Option<&Arc<Kind>> {
         self.kinds.get(name)
+    }
+
+    /// When twins of the kind `name` are silent.
+    pub fn silence_rules(&self, name: &str) -> Option<&SilenceRules> {
+        let derive = || self.kinds().map(|kind| (kind.name.clone(), SilenceRules::new(kind, self))).collect();
+        self.silence.get_or_init(derive).get(name)
     }
 
     /// The kind `name`, unless it is retired.

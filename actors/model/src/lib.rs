@@ -7,6 +7,7 @@ pub mod alarm;
 mod attribute_number;
 pub mod catalog;
 mod description;
+pub mod interval;
 pub mod kind;
 pub mod modbus;
 pub mod ownership;

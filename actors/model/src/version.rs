@@ -50,5 +50,6 @@ versions! {
     BASELINE_VERSION = 10: "the attribute `baseline` of services",
     SUMS_VERSION = 10: "sums of history",
     TURN_BACK_VERSION = 11: "turning a shard's time back",
+    INTERVALS_VERSION = 11: "expected intervals of devices",
     ORPHANS_VERSION = 11: "closing streams that no node serves",
 }

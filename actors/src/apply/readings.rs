@@ -1,7 +1,5 @@
 //! Facts about readings. This is the hot path of every replica.
 
-use kvarter_cluster::LogIndex;
-
 use crate::reading::ReadingMark;
 use crate::state::commands::Moment;
 use crate::state::page;
@@ -9,7 +7,7 @@ use crate::state::recent::{self, RecentPage};
 use crate::{AttributeNumber, ShardState, StreamId, message};
 
 impl ShardState {
-    pub(super) fn apply_readings_reported(&mut self, index: LogIndex, fact: &message::ReadingsReported) {
+    pub(super) fn apply_readings_reported(&mut self, moment: Moment, fact: &message::ReadingsReported) {
         let Some(readings) = &fact.readings else { return };
         // The slot and the mark of a row, if it changes a twin of its page.
         let change = |page: &RecentPage, row: usize| {
@@ -26,7 +24,7 @@ impl ShardState {
             if self.recent.page(number).is_none_or(|page| rows.clone().all(|row| change(page, row).is_none())) {
                 continue;
             }
-            let page = self.recent.page_mut(number, index);
+            let page = self.recent.page_mut(number, moment.index);
             for row in rows {
                 if let Some((slot, mark)) = change(page, row)
                     && let Some(reading) = readings.reading(row)
@@ -34,6 +32,9 @@ impl ShardState {
                     && let Some(value) = reading.value
                 {
                     page.report(slot, attribute, reading.observed_us, value, mark);
+                    if mark.is_sign_of_life() {
+                        page.add_sign_of_life(slot, reading.observed_us, moment.time_us);
+                    }
                 }
             }
         }

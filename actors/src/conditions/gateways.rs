@@ -51,7 +51,7 @@ impl Gateway<'_> {
         let condition = self.lost.get_or_insert_with(|| lost(id, self.stream, since_us));
         condition.add_twin(twin);
         let age_us = now.0.saturating_sub(since_us);
-        for rule in rules.of_silence.iter().filter(|rule| rule.lasting_us() < age_us) {
+        for rule in rules.expectation(twin).into_iter().flat_map(|expectation| expectation.rules_met(age_us)) {
             condition.raise_severity(&rule.severity);
         }
     }
@@ -64,7 +64,7 @@ impl<'a> Gateways<'a> {
 
     /// Adds a device to its gateway. Returns whether that gateway is gone, or sends nothing.
     pub(super) fn add(&mut self, twin: TwinRef<'_>, rules: &KindRules<'_>, last_us: Option<i64>) -> bool {
-        let silent_after_us = rules.silent_after_us();
+        let silent_after_us = rules.silent_after_us(twin);
         let Some(id) = twin.session() else { return false };
         if twin.has_reported_only_properties(rules.kind) {
             return false;

@@ -24,6 +24,7 @@ pub(crate) struct Notes {
     seen: Option<LogIndex>,
     scans: u32,
     kinds: Vec<Arc<Kind>>,
+    expectations_hash: u64,
     /// A note for each slot of each page of twins.
     pages: BTreeMap<u32, Box<[Note]>>,
     groups: Vec<Group>,
@@ -69,7 +70,11 @@ impl Notes {
     /// Returns how many slots it has read.
     fn update(&mut self, state: &ShardState, catalog: &Catalog, kinds: &RulesByKind<'_>) -> usize {
         if self.is_outdated(state, catalog) {
-            *self = Self { kinds: catalog.kinds().cloned().collect(), ..Self::default() };
+            *self = Self {
+                kinds: catalog.kinds().cloned().collect(),
+                expectations_hash: state.expectations_hash(catalog),
+                ..Self::default()
+            };
         }
         let changes = state.changes_after(self.seen);
         let mut before = std::mem::take(&mut self.pages);
@@ -100,6 +105,7 @@ impl Notes {
     fn is_outdated(&self, state: &ShardState, catalog: &Catalog) -> bool {
         self.scans >= RENEWAL_SCANS
             || !self.kinds.iter().map(Arc::as_ptr).eq(catalog.kinds().map(Arc::as_ptr))
+            || self.expectations_hash != state.expectations_hash(catalog)
             || self.targets.iter().any(|target| state.device(*target).is_none())
             || self.shared_streams.iter().any(|(id, known)| state.stream_state(*id) != *known)
     }
@@ -139,7 +145,7 @@ impl Notes {
             gateway: twin.session(),
             needs_gateway: !twin.has_reported_only_properties(rules.kind),
             has_reported: last_us.is_some(),
-            silent_after_us: rules.silent_after_us(),
+            silent_after_us: rules.silent_after_us(twin),
         };
         Some((group, last_us.unwrap_or(twin.registered_us())))
     }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use kvarter_control::kinds::alarm::text;
 use kvarter_conventions::district_of_short;
+use kvarter_model::interval::{Expectation, IntervalSource};
 
 use super::Keys;
 use crate::DeviceNumber;
@@ -23,8 +24,9 @@ const GROUP_MIN: usize = 10;
 pub(super) struct Silent<'a> {
     pub(super) twin: TwinRef<'a>,
     pub(super) kind: &'a Kind,
-    /// The rules whose time has passed, the shortest first. Never empty.
-    pub(super) rules: &'a [AlarmRule],
+    pub(super) expectation: Expectation<'a>,
+    /// The rules whose time has passed. Never empty.
+    pub(super) rules: Vec<&'a AlarmRule>,
     /// `None`: it has never reported.
     pub(super) last_us: Option<i64>,
 }
@@ -40,12 +42,26 @@ impl Silent<'_> {
 
     /// A device that still reported after this one had fallen silent has a fault of its own.
     fn explains(&self, behind: &Self) -> bool {
-        behind.last_us.is_none_or(|last_us| last_us <= self.since_us().saturating_add(self.rules[0].lasting_us()))
+        behind
+            .last_us
+            .is_none_or(|last_us| last_us <= self.since_us().saturating_add(self.expectation.silent_after_us()))
+    }
+
+    fn text(&self) -> String {
+        let Expectation { interval_s, source, .. } = self.expectation;
+        match source {
+            _ if self.last_us.is_none() => text::NEVER_REPORTED.to_owned(),
+            _ if interval_s == 0 => text::SILENT.to_owned(),
+            IntervalSource::Learning => text::SILENT_WHILE_LEARNING.to_owned(),
+            IntervalSource::Steering => text::silent_input(interval_text(interval_s)),
+            IntervalSource::Kind | IntervalSource::Set | IntervalSource::Learnt => {
+                text::silent_with_interval(interval_text(interval_s))
+            }
+        }
     }
 
     fn condition(&self, rule: &AlarmRule, behind: &[&Self]) -> Condition {
-        let text = if self.last_us.is_some() { text::SILENT } else { text::NEVER_REPORTED };
-        let mut condition = Condition::of_twin(&rule.name, &rule.severity, self.twin, text);
+        let mut condition = Condition::of_twin(&rule.name, &rule.severity, self.twin, &self.text());
         condition.since_us = self.since_us();
         for member in behind {
             condition.add_twin(member.twin);
@@ -53,6 +69,15 @@ impl Silent<'_> {
         }
         condition.share_labels(self.twin);
         condition
+    }
+}
+
+/// In the largest unit that is exact.
+fn interval_text(seconds: u32) -> String {
+    match (seconds % 3_600, seconds % 60) {
+        (0, _) => format!("{} h", seconds / 3_600),
+        (_, 0) => format!("{} min", seconds / 60),
+        _ => format!("{seconds} s"),
     }
 }
 
@@ -69,7 +94,7 @@ pub(super) fn by_cause(silent: &[Silent<'_>], active: &Keys<'_>) -> Vec<Conditio
     let mut groups: BTreeMap<(&str, String), Vec<Condition>> = BTreeMap::new();
     for (root, behind) in causes {
         let device = &silent[root];
-        for rule in device.rules {
+        for rule in &device.rules {
             let condition = device.condition(rule, &behind);
             if device.is_unconnected() && !active.contains(&(&*rule.name, device.twin.name())) {
                 let cause = text::group(device.twin.kind(), district_of_short(device.twin.name()));

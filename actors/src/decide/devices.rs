@@ -3,6 +3,7 @@
 use kvarter_access::{ORDER_KIND, Rights};
 use kvarter_control::Time;
 use kvarter_conventions::DeviceName;
+use kvarter_model::interval::check_interval;
 
 use crate::decide::record_change::RecordChange;
 use crate::decide::{Decider, Effect, links};
@@ -101,6 +102,9 @@ impl Decider<'_> {
         description.title = title.filter(|title| !title.is_empty());
         let route = description.route.or_else(|| known?.description().route);
         description.route = route.filter(|route| !route.gateway.is_empty());
+        let interval_s = description.expected_interval_s.or_else(|| known?.description().expected_interval_s);
+        check_interval(interval_s.unwrap_or(0), kind)?;
+        description.expected_interval_s = interval_s.filter(|interval_s| *interval_s > 0);
         let mut changes = self.property_changes(kind, device, known)?;
         let is_described = known.is_some_and(|known| known.description() == description);
         if is_described && changes.is_empty() {

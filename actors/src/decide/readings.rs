@@ -9,14 +9,14 @@ use crate::decide::services::Said;
 use crate::decide::streams::{stream_id, stream_unknown};
 use crate::decide::touched::Latest;
 use crate::decide::{Decider, PanicIsolation, THIS_ENTRY};
-use crate::kind::{Kind, ValueError, ValueType};
+use crate::kind::{Class, Kind, ValueError, ValueType};
 use crate::message::{
     self, Failure, FailureReason, ReadingOutcome as Outcome, ReadingRejection as Rejection, fact, shard_reply::Reply,
 };
 use crate::reading::{PART_BYTES_MAX, Reading, ReadingMark, UNCERTAIN_OFFSET};
 use crate::state::page;
 use crate::state::recent::{self, Observation};
-use crate::version::{GUARDS_VERSION, WITHDRAWALS_VERSION};
+use crate::version::{GUARDS_VERSION, INTERVALS_VERSION, WITHDRAWALS_VERSION};
 use crate::{AttributeNumber, DeviceNumber, StreamId};
 use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, Plausibility, READING_LEAD_MAX_US, Value, ValueRef};
 
@@ -39,6 +39,7 @@ struct Valid<'r> {
     value: ValueRef<'r>,
     is_in_range: bool,
     has_interlocks: bool,
+    is_sign_of_life: bool,
 }
 
 impl Decider<'_> {
@@ -244,6 +245,9 @@ impl Decider<'_> {
             let Observation { attribute, observed_us, .. } = observation;
             mark = Candidate { rule, attribute, number, observed_us, mark }.check(&mut touched.checked, page, slot);
         }
+        if valid.is_sign_of_life && outcome == Outcome::Stored && self.catalog.knows(INTERVALS_VERSION) {
+            mark = mark.sign_of_life();
+        }
         Ok((outcome, valid, mark))
     }
 
@@ -315,6 +319,13 @@ fn validate<'r, 'k>(
         return Err(Rejection::AbsurdTime);
     }
     let has_interlocks = kind.is_some_and(|kind| !kind.interlocks.is_empty());
-    let valid = Valid { attribute: number, value: checked.value, is_in_range: checked.is_in_range, has_interlocks };
+    let is_sign_of_life = kind.is_some_and(|kind| kind.class == Class::Device && kind.is_sign_of_life(attribute));
+    let valid = Valid {
+        attribute: number,
+        value: checked.value,
+        is_in_range: checked.is_in_range,
+        has_interlocks,
+        is_sign_of_life,
+    };
     Ok((valid, attribute.plausibility()))
 }

@@ -23,6 +23,7 @@ mod health;
 mod holds;
 mod imports;
 mod incremental;
+mod intervals;
 mod limits;
 mod links;
 mod map;

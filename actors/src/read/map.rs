@@ -17,7 +17,7 @@ use crate::kind::{Kind, ValueType};
 use crate::message::{DeviceIdentity, MapGateway, MapMemo, MapRead, ReadMap};
 use crate::state::changes::devices_on;
 use crate::state::{TwinRef, twins};
-use crate::{AttributeNumber, Class, DeviceNumber, ValueRef};
+use crate::{AttributeNumber, Catalog, Class, DeviceNumber, ValueRef};
 
 /// A device without a known place. It is outside of the Earth.
 const NOWHERE: Point = Point { latitude_e7: i32::MAX, longitude_e7: i32::MAX };
@@ -51,7 +51,7 @@ enum Level<'a> {
 }
 
 impl<'a> Shown<'a> {
-    fn new(kind: &'a Kind) -> Self {
+    fn new(kind: &'a Kind, catalog: &'a Catalog) -> Self {
         let level = kind.attributes.iter().filter(|it| !modbus::is_attribute(&it.name)).find_map(|attribute| {
             let level = match (attribute.minimum, attribute.maximum) {
                 (Some(minimum), Some(maximum)) if maximum > minimum => Level::Between(minimum, maximum),
@@ -61,7 +61,7 @@ impl<'a> Shown<'a> {
             Some((attribute.number, level))
         });
         let place = kind.attributes.iter().find(|attribute| attribute.value_type == ValueType::Point);
-        Self { kind, rules: KindRules::new(kind), place: place.map(|it| it.number), level }
+        Self { kind, rules: KindRules::new(kind, catalog), place: place.map(|it| it.number), level }
     }
 }
 
@@ -136,7 +136,8 @@ impl<'a> Walk<'a> {
         let changes = state.changes_after(Some(LogIndex(memo.applied)))?;
         let has_grown = memo.next.is_none() && memo.next_device != state.next_device();
         let has_new_kinds = memo.documents_version != self.reader.catalog.documents_version();
-        if has_grown || has_new_kinds || !self.gateways.resume(&memo.gateways) {
+        let has_new_expectations = memo.expectations_hash != state.expectations_hash(self.reader.catalog);
+        if has_grown || has_new_kinds || has_new_expectations || !self.gateways.resume(&memo.gateways) {
             return None;
         }
         let numbers = self.request.from..memo.next.unwrap_or(u32::MAX);
@@ -165,6 +166,7 @@ impl<'a> Walk<'a> {
         {
             memo.applied = applied.0;
             memo.documents_version = catalog.documents_version();
+            memo.expectations_hash = state.expectations_hash(catalog);
             memo.next_device = state.next_device();
             memo.gateways = self.gateways.finish();
             read.memo = memo.encode_to_vec().into();
@@ -178,8 +180,10 @@ impl<'a> Walk<'a> {
         if !reader.may_read(twin) {
             return false;
         }
-        let shown =
-            self.kinds.entry(twin.kind()).or_insert_with(|| Some(Shown::new(reader.catalog.kind(twin.kind())?)));
+        let shown = self
+            .kinds
+            .entry(twin.kind())
+            .or_insert_with(|| Some(Shown::new(reader.catalog.kind(twin.kind())?, reader.catalog)));
         let Some(shown) = shown else { return false };
         let kind = shown.kind;
         let number = twin.number().0;
@@ -192,13 +196,15 @@ impl<'a> Walk<'a> {
         }
         if kind.class == Class::Service {
             // Its steps are signs of life, and do not change its twin.
-            self.is_predictable &= session.is_none() && shown.rules.silent_after_us().is_none();
+            self.is_predictable &= session.is_none() && shown.rules.silent_after_us(twin).is_none();
         }
         let value = |number: AttributeNumber| Some(twin.value(kind.attribute(number)?)?.as_ref());
         let here =
             shown.place.and_then(value).and_then(|value| if let ValueRef::Point(at) = value { Some(at) } else { None });
         let at = here.or(twin.location()).unwrap_or(NOWHERE);
-        let level = shown.level.as_ref().and_then(|(number, level)| level.of(value(*number)?));
+        let is_uncertain = |number| twin.reported_attribute(number).is_some_and(|it| it.is_uncertain());
+        let trusted = shown.level.as_ref().filter(|(number, _)| !is_uncertain(*number));
+        let level = trusted.and_then(|(number, level)| level.of(value(*number)?));
         let state = if kind.class == Class::Record {
             of_record(twin, kind)
         } else {
@@ -231,7 +237,7 @@ fn of_device(
     if !gateway.stream.is_empty() && !gateway.is_open && !twin.has_reported_only_properties(shown.kind) {
         return State::NoContact;
     }
-    match (shown.rules.silent_after_us(), newest_us) {
+    match (shown.rules.silent_after_us(twin), newest_us) {
         (Some(_), None) => State::NeverReported,
         (Some(after_us), Some(newest_us)) if gateway.has_passed(newest_us.saturating_add(after_us), clock_us) => {
             State::NoContact

@@ -30,6 +30,7 @@ struct Details {
     labels: Option<Arc<BTreeMap<String, String>>>,
     title: Option<Box<str>>,
     route: Option<Box<message::Route>>,
+    expected_interval_s: Option<u32>,
 }
 
 impl Identity {
@@ -54,19 +55,24 @@ impl Identity {
         self.details.as_ref()?.route.as_deref()
     }
 
+    pub(super) fn expected_interval_s(&self) -> Option<u32> {
+        self.details.as_ref()?.expected_interval_s
+    }
+
     pub(crate) fn description(&self) -> Description {
         Description {
             location: self.location,
             labels: self.shared_labels().cloned().unwrap_or_default(),
             title: self.title().map(str::to_owned),
             route: self.route().cloned().map(Box::new),
+            expected_interval_s: self.expected_interval_s(),
         }
     }
 
     pub(crate) fn describe(&mut self, description: Description) {
-        let Description { location, labels, title, route } = description;
+        let Description { location, labels, title, route, expected_interval_s } = description;
         let labels = (!labels.is_empty()).then_some(labels);
-        let details = Details { labels, title: title.map(String::into_boxed_str), route };
+        let details = Details { labels, title: title.map(String::into_boxed_str), route, expected_interval_s };
         self.location = location;
         self.details = (details != Details::default()).then(|| Arc::new(details));
     }

@@ -16,11 +16,13 @@ use crate::state::reported::{ReportedValue, TwinValue};
 use crate::{AttributeNumber, DeviceNumber, message};
 use kvarter_control::ValueRef;
 
+mod cadence;
 mod rings;
 #[cfg(test)]
 mod tests;
 mod values;
 
+use cadence::Cadence;
 use rings::{Kept, PageRings};
 pub(crate) use rings::{Observation, Ring};
 use values::ValueColumns;
@@ -44,6 +46,7 @@ pub(crate) struct RecentPage {
     /// Index of each kind plus one; 0: no device here, or a retired one.
     kinds: [u16; SLOTS],
     versions: [u64; SLOTS],
+    cadences: [Cadence; SLOTS],
     values: ValueColumns,
     rings: PageRings,
     /// For uncertain attributes, by slot and attribute: the last number that was not uncertain.
@@ -58,6 +61,14 @@ impl RecentPage {
 
     pub(crate) fn version(&self, slot: usize) -> u64 {
         self.versions[slot]
+    }
+
+    pub(crate) fn cadence(&self, slot: usize) -> Cadence {
+        self.cadences[slot]
+    }
+
+    pub(crate) fn add_sign_of_life(&mut self, slot: usize, observed_us: i64, arrived_us: i64) {
+        self.cadences[slot].observe(observed_us, arrived_us);
     }
 
     /// Whether `observation` would be in the ring of `slot` after those of `added`, which the page does not have yet.
@@ -113,6 +124,7 @@ impl RecentPage {
     /// Deletes everything except the version.
     pub(crate) fn retire(&mut self, slot: usize) {
         self.kinds[slot] = 0;
+        self.cadences[slot] = Cadence::default();
         self.rings.clear(slot);
         self.values.clear(slot);
         self.trusted.retain(|(of_slot, _), _| usize::from(*of_slot) != slot);
@@ -175,6 +187,9 @@ impl RecentPage {
         for (kind, stored) in result.kinds.iter_mut().zip(&decoded.kind) {
             *kind = u16::try_from(*stored).map_err(|error| page::damaged(format!("kind index: {error}")))?;
         }
+        for (cadence, words) in result.cadences.iter_mut().zip(decoded.cadence.chunks(Cadence::WORDS)) {
+            *cadence = Cadence::from_words(words).ok_or_else(|| page::damaged("cadence of a device"))?;
+        }
         let ring = decoded.ring_device.iter().zip(&decoded.ring_attribute);
         let ring = ring.zip(decoded.ring_us.iter().zip(&decoded.ring_fingerprint));
         for ((&slot, &attribute), (&observed_us, &fingerprint)) in ring {
@@ -235,6 +250,9 @@ impl PageContent for RecentPage {
         };
         self.encode_values(&mut encoded);
         self.encode_rings(&mut encoded);
+        if self.cadences.into_iter().any(Cadence::has_begun) {
+            encoded.cadence = self.cadences.into_iter().flat_map(Cadence::to_words).collect();
+        }
         for (&(slot, attribute), &number) in &self.trusted {
             let attribute = attribute.to_message();
             encoded.trusted.push(message::TrustedNumber { device: slot.into(), attribute, number });

@@ -40,6 +40,9 @@ pub(super) fn device(device: &Device) -> Json {
     let location = device.location.map(|point| fields!(point: latitude, longitude));
     let properties: Map<_, _> = device.properties.iter().map(|(name, one)| (name.clone(), value(Some(one)))).collect();
     let mut json = fields!(device: name, kind, labels, title; "location": location, "properties": properties);
+    if let Some(seconds) = device.expected_interval_s {
+        json["expected_interval_s"] = seconds.into();
+    }
     if let Some(route) = &device.route {
         json["route"] = fields!(route: gateway, address);
     }
@@ -57,7 +60,12 @@ pub(super) fn twin(twin: &Twin) -> Json {
         (one.attribute.clone(), report)
     });
     let connectivity = twin.connectivity.as_ref();
+    let reporting = twin.reporting.map(|one| {
+        let source = without(one.source().as_str_name(), "INTERVAL_SOURCE_");
+        fields!(one: interval_s, silent_after_s; "source": source)
+    });
     fields!(twin: version, open_commands;
+        "reporting": reporting,
         "device": twin.device.as_ref().map(device),
         "reported": reported.collect::<Map<_, _>>(),
         "desired": desired(&twin.desired),

@@ -9,6 +9,7 @@ use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::short;
 use kvarter_kit::or_empty;
 use kvarter_kit::progress::Progress;
+use kvarter_model::interval::check_interval;
 use kvarter_model::{Class, Kind, check_description, message};
 use kvarter_records::conversion::{Registration, kind_from_public};
 use prost::Message as _;
@@ -196,6 +197,7 @@ fn stored_form(device: Device, kind: &Kind) -> anyhow::Result<Registration> {
     let route = registration.route.as_ref().map(|route| (route.gateway.as_str(), route.address.as_str()));
     check_description(registration.location, registration.title.as_deref(), route, &registration.labels)
         .map_err(anyhow::Error::msg)?;
+    check_interval(registration.expected_interval_s.unwrap_or(0), kind).map_err(anyhow::Error::msg)?;
     let twin = registration.name.short();
     for (name, given) in &mut registration.properties {
         let (_, value) = kind.accept_registered(name, given, &twin).map_err(anyhow::Error::msg)?;
@@ -213,5 +215,6 @@ fn has(before: Device, wanted: &Registration) -> bool {
     before.location == wanted.location
         && before.labels == wanted.labels
         && wanted.title.as_ref().is_none_or(|title| *title == before.title.unwrap_or_default())
+        && wanted.expected_interval_s.is_none_or(|seconds| seconds == before.expected_interval_s.unwrap_or(0))
         && wanted.properties.iter().all(has_property)
 }

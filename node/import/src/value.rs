@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, Point, Value, ValueType, value};
 use kvarter_conventions::unit_symbol;
+use kvarter_model::interval::SET_MAX_S;
 use serde_json::{Value as Json, json};
 
 pub use kvarter_kit::arguments::{kind_name, parse_kind_name};
@@ -19,6 +20,26 @@ pub fn parse_assignment(text: &str) -> Result<(String, String), String> {
         return Err("the name before `=` is empty".to_owned());
     }
     Ok((name.to_owned(), value.to_owned()))
+}
+
+/// Reads a device's expected interval, in seconds. `auto` is 0, which removes it.
+pub fn parse_interval(text: &str) -> Result<u32, String> {
+    let typed = text.trim().to_lowercase();
+    if typed == "auto" {
+        return Ok(0);
+    }
+    let whole = kvarter_kit::parse_duration(&typed).ok().filter(|interval| interval.subsec_nanos() == 0);
+    let seconds = whole.and_then(|interval| u32::try_from(interval.as_secs()).ok());
+    let seconds = seconds.filter(|seconds| (1..=SET_MAX_S).contains(seconds));
+    seconds.ok_or_else(|| format!("`{text}` is no interval: write a time from 1s to 31d, such as 15m or 1h, or `auto`"))
+}
+
+/// The reverse of [`parse_interval`].
+pub fn interval(seconds: u32) -> String {
+    match seconds {
+        0 => "auto".to_owned(),
+        _ => kvarter_conventions::duration_text(std::time::Duration::from_secs(seconds.into())),
+    }
 }
 
 /// Reads the value `typed` for `name`, one of `attributes`. Ranges, lengths and enum values are left to the cluster, since

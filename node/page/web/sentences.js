@@ -106,7 +106,7 @@ function written(part, outer) {
       case "value": return Number.isNaN(Number(value)) ? valueTitle(attribute(values.attribute), value) : shown({ number: Number(value) }, attribute(values.attribute));
       case "kind": return value.split(" or ").map((kind) => t("services-quoted", { title: kindName(kind) })).join(" / ");
       case "district": return listOf(value).ids.map(districtTitle).join(", ");
-      case "duration": return duration(parseInt(value) * (value.endsWith("min") ? 60_000 : 1000));
+      case "duration": return duration(parseInt(value) * ({ h: 3_600_000, min: 60_000 }[value.split(" ")[1]] ?? 1000));
       case "time": return moment(Date.parse(value));
       case "detail": return html`<${Detail} text=${value} />`;
       case "word": return value;

@@ -5,7 +5,7 @@
  * @typedef {{number?: number, integer?: string, boolean?: boolean, text?: string, point?: {latitude?: number, longitude?: number}}} Value
  * @typedef {{
  *   name: string, kind: string, location?: {latitude?: number, longitude?: number}, labels?: Record<string, string>,
- *   title?: string, properties?: Record<string, Value>,
+ *   title?: string, properties?: Record<string, Value>, expectedIntervalS?: number,
  * }} Device
  * @typedef {{attribute: string, value?: Value, observeTime?: string, quality?: string, sentences?: Title, replacedSentences?: Title}} Reported
  * @typedef {{attribute: string, value?: Value, priority?: string, holder?: string, untilTime?: string, caller?: string, bound?: string}} Desired
@@ -14,6 +14,7 @@
  *   connectivity?: {connected?: boolean, changeTime?: string}, version?: string, registerTime?: string, openCommands?: string[],
  *   activity?: {running?: boolean, stepTime?: string}, scheduleSentences?: Title,
  *   recordState?: {status: string, unreviewed?: boolean, overdue?: boolean, countableUntilTime?: string},
+ *   reporting?: {intervalS?: number, source?: string, silentAfterS?: number},
  * }} Twin
  *
  * @typedef {"quiet" | "accent" | "good" | "warning" | "alarm"} Tone A colour with a meaning; `data-tone` gives it to an element.

@@ -111,7 +111,7 @@ impl<'a> Sentences<'a> {
                 let kinds = value.split(" or ").map(|kind| Some(titles.kind(titles.kinds.named(kind)?)));
                 Some(kinds.collect::<Option<Vec<_>>>()?.join(" / "))
             }
-            "duration" => matches!(value.split_once(' '), Some((_, "s" | "min"))).then(|| value.to_owned()),
+            "duration" => matches!(value.split_once(' '), Some((_, "s" | "min" | "h"))).then(|| value.to_owned()),
             "time" => Some(titles.time(value.parse::<Timestamp>().ok()?.as_second())),
             _ => value.parse::<f64>().is_ok().then(|| titles.value(None, "", value)),
         }

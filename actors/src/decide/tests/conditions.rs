@@ -116,7 +116,7 @@ fn a_limit_that_an_operator_holds_wins_over_that_of_the_device() {
 #[test]
 fn a_derived_value_is_no_sign_of_life() {
     let mut shard = attached("waste_container", &["a/dead", "a/alive"]);
-    shard.submit(&[(0, 1, -26 * HOUR_US, ONE), (1, 1, 0, ONE)]);
+    shard.submit(&[(0, 1, -31 * HOUR_US, ONE), (1, 1, 0, ONE)]);
     let values = [(DeviceNumber(0), AttributeNumber(8), Value::Number(1.0))];
     shard.commit(|decider| decider.record_derived(&values, NOW_US));
     assert_eq!(shard.state.device_named("a/dead").unwrap().reported().count(), 2);

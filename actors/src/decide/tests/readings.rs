@@ -63,7 +63,7 @@ fn an_older_reading_is_in_the_feed_but_not_in_the_twin() {
     assert_eq!(value_of(&shard, LEVEL), (crate::Value::Number(10.0), 100, 1));
     assert_eq!(shard.state.version(DeviceNumber(0)), version + 1);
     let Some(fact::Fact::ReadingsReported(reported)) = &shard.facts.facts[0].fact else { panic!("no readings") };
-    assert_eq!(reported.mark, [ReadingMark::new(true, true).0, ReadingMark::new(true, false).0]);
+    assert_eq!(reported.mark, [ReadingMark::new(true, true).0, ReadingMark::new(true, false).sign_of_life().0]);
     assert_eq!(ordinals(&shard.facts.facts[0]), 2);
 }
 

@@ -29,6 +29,7 @@ Examples:
   kvarter twin set works/tower-1 capacity=500 title=Vandtårnet
   kvarter twin set works/pump-1 tank=tower-1
   kvarter twin set street/bin-1 --at 56.15,10.21 --label street=Algade
+  kvarter twin set street/noise-1 --expected-interval 1h
   kvarter twin set centre/school 'openingHours=monday,7:30,16; tuesday,7:30,16'
   kvarter twin set city/forecast prices=@prices.csv
   kvarter twin set harbour/order-7 'expectedBy=2026-12-28 14:00'
@@ -47,7 +48,7 @@ pub(crate) struct Change {
     #[arg(value_parser = DeviceName::from_typed)]
     device: DeviceName,
     /// Attributes to set
-    #[arg(value_name = "ATTRIBUTE=VALUE", value_parser = value::parse_assignment, required_unless_present_any = ["clear", "at", "labels"])]
+    #[arg(value_name = "ATTRIBUTE=VALUE", value_parser = value::parse_assignment, required_unless_present_any = ["clear", "at", "labels", "expected_interval_s"])]
     set: Vec<(String, String)>,
     /// Place of the twin, e.g. 56.15,10.21
     #[arg(long, value_name = "LAT,LON", value_parser = value::parse_place, allow_hyphen_values = true)]
@@ -55,6 +56,9 @@ pub(crate) struct Change {
     /// Set a label and keep the others, e.g. street=Algade; `street=` removes it. Repeat it for more
     #[arg(long = "label", value_name = "NAME=VALUE", value_parser = label)]
     labels: Vec<(String, String)>,
+    /// How often the device reports, e.g. 1h; `auto`: as learnt from its readings
+    #[arg(long = "expected-interval", value_name = "TIME", value_parser = value::parse_interval)]
+    expected_interval_s: Option<u32>,
     /// Deprecated: `kvarter twin release`
     #[arg(long, value_name = "ATTRIBUTE", hide = true)]
     clear: Vec<String>,
@@ -77,6 +81,7 @@ pub(crate) struct Change {
 struct Description {
     title: Option<String>,
     place: Option<Point>,
+    expected_interval_s: Option<u32>,
     /// An empty value removes its label.
     labels: BTreeMap<String, String>,
 }
@@ -94,7 +99,13 @@ impl Change {
             let bytes_max = kvarter_model::TITLE_BYTES_MAX;
             ensure!(title.len() <= bytes_max, "the title has {} bytes, and may have {bytes_max}", title.len());
         }
-        let description = Description { title, place: self.at, labels: self.labels.into_iter().collect() };
+        let expected_interval_s = self.expected_interval_s;
+        if expected_interval_s.is_some() {
+            ensure!(kind.class() == kvarter_api::v1::KindClass::Device, "only devices have an expected interval");
+            ensure!(matches!(self.hold_time, HoldTime::Forever), "an expected interval has no end: leave out --for");
+        }
+        let description =
+            Description { title, place: self.at, expected_interval_s, labels: self.labels.into_iter().collect() };
         let set = self.set.iter().map(|(name, typed)| desired(&kind, name, typed, &zone));
         let set = set.collect::<anyhow::Result<Vec<_>>>()?;
         let is_property =
@@ -236,7 +247,9 @@ impl Description {
             "" => format!("no label {name}"),
             value => format!("label {name}={value}"),
         });
-        title.chain(place).chain(labels)
+        let interval =
+            self.expected_interval_s.map(|seconds| format!("expected interval {}", value::interval(seconds)));
+        title.chain(place).chain(interval).chain(labels)
     }
 
     /// Registers the twin again with all that is not changed, and returns its version.
@@ -244,6 +257,7 @@ impl Description {
         let parts = [
             ("the title", self.title.is_some()),
             ("the place", self.place.is_some()),
+            ("the expected interval", self.expected_interval_s.is_some()),
             ("a label", !self.labels.is_empty()),
         ];
         let parts: Vec<_> = parts.into_iter().filter_map(|(part, is_changed)| is_changed.then_some(part)).collect();
@@ -252,7 +266,15 @@ impl Description {
         labels.retain(|name, _| !self.labels.contains_key(name));
         labels.extend(self.labels.into_iter().filter(|(_, value)| !value.is_empty()));
         let location = self.place.or(location);
-        let device = Device { name, kind, location, labels, title: self.title, ..Device::default() };
+        let device = Device {
+            name,
+            kind,
+            location,
+            labels,
+            title: self.title,
+            expected_interval_s: self.expected_interval_s,
+            ..Device::default()
+        };
         match client.register_all(vec![device]).await? {
             Ok(changed) => Ok(twin.version + changed as u64),
             Err(refused) => anyhow::bail!("{} was not set: {}", parts.join(" or "), refused.reason),

@@ -29,6 +29,9 @@ pub(crate) struct Registration {
     /// Display name, e.g. Bøgevej 12
     #[arg(long)]
     title: Option<String>,
+    /// How often the device reports, e.g. 1h; `auto`: as learnt from its readings
+    #[arg(long = "expected-interval", value_name = "TIME", value_parser = value::parse_interval)]
+    expected_interval_s: Option<u32>,
     /// Properties to set, e.g. capacity=500
     #[arg(value_name = "PROPERTY=VALUE", value_parser = value::parse_assignment)]
     properties: Vec<(String, String)>,
@@ -42,6 +45,7 @@ impl Registration {
             location: self.at,
             labels: self.labels.into_iter().collect(),
             title: self.title,
+            expected_interval_s: self.expected_interval_s,
             ..Device::default()
         };
         let mut warnings = Vec::new();

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use kvarter_api::v1::{Attribute, DesiredValue, Kind, KindClass, Twin, Value, ValueType};
+use kvarter_api::v1::{Attribute, DesiredValue, IntervalSource, Kind, KindClass, Reporting, Twin, Value, ValueType};
 use kvarter_api::{ApiError, Client, DeviceName, Row};
 use kvarter_conventions::{short, unit_symbol};
 use kvarter_import::value;
@@ -142,6 +142,19 @@ pub(crate) fn rows_table(list: &Attribute, rows: &[Row], titles: &BTreeMap<Strin
     table
 }
 
+fn expectation(reporting: Reporting) -> String {
+    let silent = format!("silent after {:#}", jiff::SignedDuration::from_secs(reporting.silent_after_s.into()));
+    let source = match reporting.source() {
+        _ if reporting.interval_s == 0 => return silent,
+        IntervalSource::Learning => return format!("its interval is not learnt yet; {silent}"),
+        IntervalSource::Set => "set",
+        IntervalSource::Learnt => "learnt",
+        IntervalSource::Steering => "from its kind, as an input of a steering service",
+        IntervalSource::Kind | IntervalSource::Unspecified => "from its kind",
+    };
+    format!("expected every {} ({source}); {silent}", value::interval(reporting.interval_s))
+}
+
 struct Shown<'a> {
     twin: &'a Twin,
     kind: &'a Kind,
@@ -184,6 +197,7 @@ impl Shown<'_> {
         if !device.labels.is_empty() {
             lines.push(labels(&device));
         }
+        lines.extend(self.twin.reporting.map(expectation));
         lines.iter().map(|line| line.replace(char::is_control, " ")).collect::<Vec<_>>().join("\n")
     }
 

@@ -1,4 +1,4 @@
-//! Finds the columns that mean the same for all kinds: id, kind, district, title and place.
+//! Finds the columns that mean the same for all kinds: id, kind, district, title, place and expected interval.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -56,11 +56,12 @@ pub(super) enum Field {
     /// Both coordinates in one cell, or a geometry.
     Place,
     Geometry,
+    ExpectedInterval,
 }
 
 impl Field {
     /// The usual headings of each field by preference, normalised by [`plain`]. The first is the field's name.
-    const NAMES: [(Self, &[&str]); 8] = [
+    const NAMES: [(Self, &[&str]); 9] = [
         (Self::Id, &["id", "device", "deviceid", "deveui"]),
         (Self::Kind, &["kind"]),
         (Self::District, &["district"]),
@@ -72,10 +73,12 @@ impl Field {
             &["place", "location", "geopoint2d", "geopoint", "coordinates", "position", "wgs84", "koordinater"],
         ),
         (Self::Geometry, &["geometry", "wkt", "wkbgeometry", "geom", "thegeom", "geometri", "geoshape", "geojson"]),
+        // A column `interval` may as well be about emptying or maintenance.
+        (Self::ExpectedInterval, &["expectedinterval", "reportinginterval", "forventetinterval", "sendeinterval"]),
     ];
 
     pub(super) fn name(self) -> &'static str {
-        self.names()[0]
+        if self == Self::ExpectedInterval { "expected_interval" } else { self.names()[0] }
     }
 
     fn names(self) -> &'static [&'static str] {
@@ -226,6 +229,7 @@ impl Wanted {
         };
         let unlabelled = without_labels(names.clone());
         let coordinates = without_labels(names_by(coordinate_name));
+        let without_units = without_labels(names_by(|heading| plain(&heading.name)));
         // A column `device` has the districts itself.
         let has_districts = self.has_district || find(&names, &["device"]).is_some();
         let mut fields = BTreeMap::new();
@@ -234,6 +238,7 @@ impl Wanted {
                 _ if mapped.contains_key(&field) => mapped[&field],
                 Field::Id => find(&names, usual).or_else(|| foreign_id(&names)),
                 Field::District if !has_districts => find(&names, usual).or(find(&unlabelled, &DANISH_DISTRICTS)),
+                Field::ExpectedInterval => find(&without_units, usual),
                 Field::Geometry => find(&unlabelled, usual),
                 Field::Latitude | Field::Longitude => find(&names, usual).or(find(&coordinates, usual)),
                 _ => find(&names, usual),

@@ -15,7 +15,7 @@ use kvarter_model::modbus;
 use prost::Message as _;
 use serde_json::{Value as Json, json};
 
-use crate::devices::columns::is_field;
+use crate::devices::columns::{Field, is_field};
 use crate::devices::heading::Role;
 use crate::devices::layout::{geometry_attribute, settable};
 use crate::devices::property::is_equivalent;
@@ -170,6 +170,9 @@ impl Cells {
         let known = self.kinds.get(&device.kind);
         let (kind, properties) = known.with_context(|| format!("the kind `{}` is new: try again", device.kind))?;
         let mut cells = BTreeMap::new();
+        if let Some(seconds) = device.expected_interval_s {
+            cells.insert((Role::Property, Field::ExpectedInterval.name().to_owned()), json!(value::interval(seconds)));
+        }
         for attribute in &kind.attributes {
             let name = &attribute.name;
             let reading = twin.reported.iter().find(|one| one.attribute == *name);

@@ -127,6 +127,11 @@ impl Layout {
                 "there is no room for the label `street`; to set it, add --map 'label:street={text}'"
             ));
         }
+        if plain(&heading.name) == "interval" && !columns.has(Field::ExpectedInterval) {
+            return Some(format!(
+                "if `{text}` says how often the devices report, add --map 'expected_interval={text}'"
+            ));
+        }
         if let Some((attribute, _)) = named_by(heading, self.kind.attributes.iter())
             && !is_settable(&self.kind, attribute)
         {

@@ -16,7 +16,7 @@ use super::heading::plain;
 use super::layout::{Layout, STREET_LABEL};
 use super::name::device_name;
 use super::notation::OptionNotation;
-use super::place::PlaceReader;
+use super::place::{PlaceReader, is_missing};
 use super::property::PropertyReader;
 use super::refusal::Refusal;
 use super::{ListOptions, geojson};
@@ -213,8 +213,23 @@ impl List {
         if !title.is_empty() && !is_title_left_out {
             device.title = Some(title.to_owned());
         }
+        device.expected_interval_s = self.expected_interval_s(row)?;
         let labels_left_out = add_labels(&mut device.labels, row, layout, foreign_id);
         Ok(Entry { device, labels_left_out, is_title_left_out })
+    }
+
+    /// A plain number has the unit of its heading.
+    fn expected_interval_s(&self, row: &StringRecord) -> Result<Option<u32>, Refusal> {
+        let Some(column) = self.columns.index(Field::ExpectedInterval) else { return Ok(None) };
+        let cell = self.columns.cell(row, Field::ExpectedInterval);
+        if is_missing(cell) {
+            return Ok(None);
+        }
+        let typed = match &self.columns.headings[column].unit {
+            Some(unit) if cell.bytes().all(|byte| byte.is_ascii_digit()) => format!("{cell} {unit}"),
+            _ => cell.to_owned(),
+        };
+        value::parse_interval(&typed).map(Some).map_err(|reason| Refusal::cell(column, reason))
     }
 }
 

@@ -168,8 +168,8 @@ impl<'l> Survey<'l> {
             let Some(first_kind) = filled.keys().next() else { continue };
             ensure!(
                 filled.keys().any(|kind| property_named(&layouts[kind].kind, name).is_some()),
-                "--map: `{name}` is neither a field (id, kind, district, title, place, geometry, latitude, longitude, x, y) \
-                 nor a property of the list's kinds: see `kvarter kind get {first_kind}`"
+                "--map: `{name}` is neither a field (id, kind, district, title, place, geometry, latitude, longitude, x, y, \
+                 expected_interval) nor a property of the list's kinds: see `kvarter kind get {first_kind}`"
             );
         }
         Ok(())

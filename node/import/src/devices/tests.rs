@@ -310,3 +310,12 @@ fn a_column_of_streets_sets_the_label_that_the_page_uses() {
     assert!(summary.contains("--map 'label:street=Vej'"), "{summary}");
     assert_eq!(labels(wide, "--map label:street=Vej")["street"], "Åvej");
 }
+
+#[test]
+fn a_column_sets_the_expected_interval() {
+    let list = b"id,Expected interval (min)\na,60\nb,1d\nc,auto\nd,\ne,15m\nf,1h\ng,0\nh,32d\n";
+    let imported = import(list, "--kind waste_container --district quay").unwrap();
+    let intervals: Vec<_> = imported.devices.iter().map(|device| device.expected_interval_s).collect();
+    assert_eq!(intervals, [Some(3_600), Some(86_400), Some(0), None, Some(900), Some(3_600)]);
+    assert!(imported.refused[1].contains("`32d` is no interval"), "{:?}", imported.refused);
+}

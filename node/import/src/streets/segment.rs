@@ -116,7 +116,7 @@ pub(super) fn device(name: &DeviceName, segment: &StreetSegment, street: &Street
         labels,
         title: street.name.clone(),
         properties: named_values(properties),
-        route: None,
+        ..Device::default()
     }
 }
 

@@ -84,3 +84,14 @@ page-device-time = Tidspunkt
 page-device-utc-offset = Timer foran UTC
 page-device-remark = Bemærkning
 page-device-too-many-rows = Et regneark kan ikke rumme så mange målinger. Vælg en kortere periode.
+
+page-device-interval = Forventet interval
+page-device-interval-adjust = Tilpas intervallet
+page-device-interval-minutes = Minutter (tomt: automatisk)
+page-device-interval-none = Enheden har intet forventet interval.
+page-device-interval-set = { $interval }, som angivet for denne enhed.
+page-device-interval-learnt = { $interval }, lært af dens målinger.
+page-device-interval-learning = Intervallet er endnu ikke lært.
+page-device-interval-kind = { $interval }, som normalt for dens type.
+page-device-interval-steering = { $interval }, som normalt for dens type. Der læres ikke et andet, da en tjeneste styrer efter denne enhed.
+page-device-interval-silent = Der udløses en alarm efter { $time } uden en måling.

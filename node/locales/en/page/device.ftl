@@ -90,3 +90,14 @@ page-device-time = Time
 page-device-utc-offset = Hours ahead of UTC
 page-device-remark = Remark
 page-device-too-many-rows = A spreadsheet cannot hold so many readings. Choose a shorter period.
+
+page-device-interval = Expected interval
+page-device-interval-adjust = Adjust the interval
+page-device-interval-minutes = Minutes (empty: automatic)
+page-device-interval-none = The device has no expected interval.
+page-device-interval-set = { $interval }, as entered for this device.
+page-device-interval-learnt = { $interval }, learnt from its readings.
+page-device-interval-learning = The interval is not learnt yet.
+page-device-interval-kind = { $interval }, as usual for its kind.
+page-device-interval-steering = { $interval }, as usual for its kind. No other is learnt, since a service steers by this device.
+page-device-interval-silent = An alarm is raised after { $time } without a reading.

@@ -24,7 +24,7 @@ const PATTERNS = {
   attribute: /^\w+/,
   kind: /^\w+( or \w+)*/,
   value: /^[\w-]+(\.\d+)?/,
-  duration: /^\d+ (s|min)/,
+  duration: /^\d+ (s|min|h)/,
   time: /^[\d-]+T[\d:.]+Z/,
 };
 

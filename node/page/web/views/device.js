@@ -16,6 +16,7 @@ import { Advice, adviceOf } from "./device/advice.js";
 import { Values, hasRow, isFact } from "./device/attributes.js";
 import { Commands } from "./device/commands.js";
 import { History } from "./device/history.js";
+import { Interval } from "./device/interval.js";
 import { Now, hasNow } from "./device/now.js";
 import { PlanChart, planOf } from "./device/plan.js";
 import { Problems, Status } from "./device/status.js";
@@ -148,6 +149,7 @@ function Cards({ shown }) {
       ${may("steer", twin.device) && html`<${Commands} key="commands" device=${twin.device} kind=${kind} />`}
       ${!isRecord(kind.name) && table(t("device-properties"), facts)}
       ${table(t("device-modbus"), modbus.filter((one) => hasRow(shown, one)))}
+      ${!isRecord(kind.name) && !isService(kind.name) && html`<${Interval} key="interval" shown=${shown} />`}
       <${Referrers} key="referrers" name=${twin.device.name} />
       <${Technical} key="technical" shown=${shown} />
     </div>

@@ -16,6 +16,7 @@ pub struct Registration {
     pub title: Option<String>,
     pub properties: BTreeMap<String, message::Value>,
     pub route: Option<v1::Route>,
+    pub expected_interval_s: Option<u32>,
 }
 
 impl Registration {
@@ -33,7 +34,7 @@ impl Registration {
             };
             properties.insert(attribute, value);
         }
-        let v1::Device { kind, labels, title, route, .. } = device;
-        Ok(Self { name, kind, location, labels, title, properties, route })
+        let v1::Device { kind, labels, title, route, expected_interval_s, .. } = device;
+        Ok(Self { name, kind, location, labels, title, properties, route, expected_interval_s })
     }
 }

@@ -16,6 +16,8 @@ const DEFAULT = "PRIORITY_DEFAULT";
 const AUTOMATIC = ["PRIORITY_SERVICE", "PRIORITY_SCHEDULE"];
 /** A value older than this many intervals is old. */
 const INTERVALS = 3;
+/** The same for an interval that is set or learnt. */
+const OWN_INTERVALS = 3.5;
 
 /** @param {string} name `{district}/{device}` @returns {{shown: Shown | null, isMissing: boolean, error: Error | null}} */
 export function useTwin(name) {
@@ -42,10 +44,21 @@ export function valuesOf(twin, { name }) {
   };
 }
 
+/** The node's rule for `QUALITY_STALE`, which the page applies by the clock of a replayed device. @param {Shown} shown @param {Attribute} attribute */
+function staleAfterS({ twin, kind }, { intervalS }) {
+  if (!intervalS) return Infinity;
+  const isSet = twin.reporting?.source === "INTERVAL_SOURCE_SET";
+  if (!isSet && twin.reporting?.source !== "INTERVAL_SOURCE_LEARNT") return INTERVALS * intervalS;
+  const ownS = OWN_INTERVALS * (twin.reporting?.intervalS ?? 0);
+  const isShortest = !kind.attributes?.some((one) => !one.derived && !one.property && one.intervalS && one.intervalS < intervalS);
+  return isSet && isShortest ? ownS : Math.max(ownS, INTERVALS * intervalS);
+}
+
 /** The age of an attribute's reading, `Infinity` if it is not known, and whether a newer one is overdue. @param {Shown} shown @param {Attribute} attribute */
-export function ageOf({ twin, device }, attribute) {
+export function ageOf(shown, attribute) {
+  const { twin, device } = shown;
   const ms = ageMs(valuesOf(twin, attribute).reported?.observeTime, device);
-  return { ms, isOld: ms !== Infinity && ms > INTERVALS * (attribute.intervalS || Infinity) * 1000 };
+  return { ms, isOld: ms !== Infinity && ms > staleAfterS(shown, attribute) * 1000 };
 }
 
 /** Whether a command, a service or a schedule controls the device by this attribute, so that people take it over for a while. @param {Shown} shown @param {Attribute} attribute */

@@ -78,6 +78,11 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
         activity: (twin.stepped_us != 0)
             .then(|| v1::ServiceActivity { running: twin.running, step_time: timestamp_if_any(twin.stepped_us) }),
         device,
+        reporting: twin.reporting.map(|reporting| v1::Reporting {
+            interval_s: reporting.interval_s,
+            source: named::<v1::IntervalSource>(reporting.source).into(),
+            silent_after_s: reporting.silent_after_s,
+        }),
         record_state: None,
         schedule_sentences,
     };
@@ -98,7 +103,7 @@ fn properties(twin: &message::Twin, kind: &Kind) -> BTreeMap<String, v1::Value> 
 
 /// `name` is `{district}/{device}`.
 pub(crate) fn device_to_public(name: &str, kind: &str, description: Description) -> v1::Device {
-    let Description { location, labels, title, route } = description;
+    let Description { location, labels, title, route, expected_interval_s } = description;
     let labels = std::sync::Arc::unwrap_or_clone(labels);
     let location = location.map(|location| value::point_to_public(location.into()));
     v1::Device {
@@ -108,6 +113,7 @@ pub(crate) fn device_to_public(name: &str, kind: &str, description: Description)
         labels,
         title,
         route: route.map(|route| v1::Route { gateway: route.gateway, address: route.address }),
+        expected_interval_s,
         ..v1::Device::default()
     }
 }
@@ -146,11 +152,19 @@ pub(crate) fn registration_from_public(
     device: v1::Device,
     field: &str,
 ) -> Result<(DeviceName, message::DeviceRegistration), Status> {
-    let Registration { name, kind, location, labels, title, properties, route } =
+    let Registration { name, kind, location, labels, title, properties, route, expected_interval_s } =
         Registration::from_public(device, field).map_err(status::of_invalid)?;
     let route = route.map(|v1::Route { gateway, address }| Box::new(message::Route { gateway, address }));
-    let registration =
-        message::DeviceRegistration { name: name.short(), kind, location, labels, title, properties, route };
+    let registration = message::DeviceRegistration {
+        name: name.short(),
+        kind,
+        location,
+        labels,
+        title,
+        properties,
+        route,
+        expected_interval_s,
+    };
     Ok((name, registration))
 }
 

@@ -1,0 +1,101 @@
+//! Set and learnt intervals, as alarms and reads show them.
+
+use kvarter_model::interval::{IntervalSource, SET_MAX_S};
+
+use super::conditions::attached;
+use super::*;
+use crate::conditions::{Notes, Scan};
+use crate::version::INTERVALS_VERSION;
+
+/// Lets devices report an attribute now, and then waits.
+fn report(shard: &mut Shard, sources: &[(u32, u16)], wait_us: i64) {
+    let offset_us = shard.now.0 - NOW_US;
+    for (device, attribute) in sources {
+        shard.submit(&[(*device, *attribute, offset_us, ValueRef::Number(4.0))]);
+    }
+    shard.now.0 += wait_us;
+}
+
+fn silent(shard: &Shard, notes: &mut Notes) -> Vec<String> {
+    let conditions = Scan::with_notes(&shard.state, &shard.catalog, shard.now, notes).finish(&[]).conditions;
+    conditions.iter().filter(|it| it.rule.contains("silent")).map(|it| format!("{} {}", it.cause, it.text)).collect()
+}
+
+fn twin(shard: &Shard, name: &str) -> message::Twin {
+    shard.reader().twin_message(shard.state.device_named(name).unwrap())
+}
+
+#[track_caller]
+fn assert_expected(shard: &Shard, name: &str, interval_s: u32, source: IntervalSource) {
+    let reporting = twin(shard, name).reporting.unwrap();
+    assert_eq!((reporting.interval_s, reporting.source), (interval_s, source as u32));
+}
+
+/// Returns the error.
+fn set(shard: &mut Shard, name: &str, kind: &str, expected_interval_s: Option<u32>) -> String {
+    shard.register([message::DeviceRegistration { expected_interval_s, ..device(name, kind) }]).outcomes.remove(0).error
+}
+
+#[test]
+fn hourly_and_daily_sensors_raise_no_alarm_until_one_dies() {
+    for hours in [1, 24] {
+        let mut shard = attached("water_gauge", &["a/sound", "a/dying"]);
+        let mut notes = Notes::default();
+        let both = [(0, 2), (1, 2)];
+        for alive in [0, 2, 2, 2, 1, 1, 1] {
+            report(&mut shard, &both[..alive], hours * HOUR_US);
+            assert_eq!(silent(&shard, &mut notes), [""; 0]);
+        }
+        shard.restart();
+        assert_ne!(twin(&shard, "a/sound").reported[0].quality, 4, "it is not stale");
+        report(&mut shard, &both[..1], 0);
+        assert_eq!(silent(&shard, &mut notes), [format!("a/dying reports nothing, but is expected every {hours} h")]);
+    }
+}
+
+#[test]
+fn a_set_interval_stays_until_it_is_removed() {
+    let mut shard = attached("noise", &["a/meter"]);
+    assert_eq!(set(&mut shard, "a/meter", "noise", Some(600)), "");
+    (0..3).for_each(|_| report(&mut shard, &[(0, 1)], HOUR_US));
+    assert_eq!(set(&mut shard, "a/meter", "noise", None), "");
+    assert!(set(&mut shard, "a/meter", "noise", Some(SET_MAX_S + 1)).contains("31 days"));
+    assert!(set(&mut shard, "a/road", "job", Some(60)).contains("only devices"));
+    shard.restart();
+    assert_expected(&shard, "a/meter", 600, IntervalSource::Set);
+    assert_eq!(silent(&shard, &mut Notes::default()).len(), 1);
+    assert_eq!(set(&mut shard, "a/meter", "noise", Some(0)), "");
+    assert_expected(&shard, "a/meter", 3_600, IntervalSource::Learnt);
+}
+
+#[test]
+fn a_kind_without_intervals_is_watched_once_one_is_set() {
+    let mut shard = Shard::with("probe", &["a/set", "a/unset"]);
+    assert_eq!(set(&mut shard, "a/set", "probe", Some(600)), "");
+    shard.now.0 += HOUR_US;
+    assert_eq!(silent(&shard, &mut Notes::default()), ["a/set has never reported"]);
+}
+
+#[test]
+fn learning_does_not_delay_the_alarm_of_what_a_steering_service_reads() {
+    let mut shard = attached("water_gauge", &["a/pressure", "a/inflow"]);
+    let mut notes = Notes::default();
+    (0..3).for_each(|_| report(&mut shard, &[(0, 1), (1, 2)], HOUR_US));
+    report(&mut shard, &[(1, 2)], 0);
+    assert_eq!(silent(&shard, &mut notes), [""; 0]);
+    let step =
+        message::StepService { name: "a/water-supply".into(), kind: "water_supply".into(), ..Default::default() };
+    super::commands::taken(&mut shard, step);
+    assert_eq!(silent(&shard, &mut notes), ["a/pressure reports nothing, but a service expects it every 15 min"]);
+    assert_expected(&shard, "a/inflow", 3_600, IntervalSource::Learnt);
+    assert_expected(&Shard::with("transformer", &["a/new"]), "a/new", 60, IntervalSource::Steering);
+}
+
+#[test]
+fn nothing_is_learnt_while_older_programs_apply_the_log() {
+    let mut shard = attached("noise", &["a/meter"]);
+    shard.catalog = Catalog::built_in().at(INTERVALS_VERSION - 1, 1);
+    (0..3).for_each(|_| report(&mut shard, &[(0, 1)], HOUR_US));
+    shard.catalog = Catalog::built_in();
+    assert_expected(&shard, "a/meter", 300, IntervalSource::Kind);
+}

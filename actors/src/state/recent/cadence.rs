@@ -1,0 +1,188 @@
+//! Learns how often a device reports, in 20 bytes.
+//!
+//! Time is divided into rounds, and the interval is the median of the longest pause in each of the last rounds. A burst
+//! of messages does not change a round's longest pause, and an outage changes only one round.
+//!
+//! This is part of `apply`. Any change of its results needs a new cluster version.
+
+/// The intervals that can be learnt, minutes. Few steps keep texts stable, and the groups of a scan large.
+const STEPS_MIN: [u32; 19] = [1, 2, 3, 5, 10, 15, 20, 30, 45, 60, 90, 120, 180, 240, 360, 480, 720, 1_080, 1_440];
+
+/// A pause may exceed its step by one part in this many, since the clocks of devices run slow.
+const TOLERANCE_PARTS: u32 = 6;
+
+/// Up to three unusual rounds leave the median alone.
+const ROUNDS: usize = 7;
+
+/// The length of a round by the number of rounds before it, minutes. The first ones are short, for an early result. Each
+/// ends just before a full hour, so that an hourly report ends it in spite of jitter.
+const ROUNDS_MIN: [u32; ROUNDS + 1] = [58, 118, 178, 238, 298, 358, 358, 358];
+
+/// A pause of this many intervals ends its round at once, so that a device that was slowed down raises few alarms.
+const LONG_PAUSE_INTERVALS: u32 = 3;
+
+/// Times are seconds since 1970. Pauses are indexes in [`STEPS_MIN`] plus one; zero: none.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Cadence {
+    /// Of the newest reading; zero: there was none.
+    observed_s: u32,
+    /// When the shard got that reading.
+    arrived_s: u32,
+    round_began_s: u32,
+    /// The longest pause of the current round.
+    current: u8,
+    /// Those of the rounds before it, the newest first.
+    earlier: [u8; ROUNDS],
+}
+
+impl Cadence {
+    /// The length of its stored form.
+    pub(super) const WORDS: usize = 5;
+
+    pub(crate) fn has_begun(self) -> bool {
+        self.observed_s > 0
+    }
+
+    /// `None` during the first round. Zero for a minute or less, which is not resolved.
+    pub(crate) fn interval_s(self) -> Option<u32> {
+        self.median().map(|step| if step == 1 { 0 } else { step_s(step) })
+    }
+
+    /// Adds a sign of life.
+    #[inline]
+    pub(super) fn observe(&mut self, observed_us: i64, arrived_us: i64) {
+        let arrived_s = seconds(arrived_us);
+        // A time from a clock that is ahead would hide the following pauses.
+        let observed_s = seconds(observed_us).min(arrived_s);
+        let is_turned_back = arrived_s < self.arrived_s;
+        if !self.has_begun() || is_turned_back {
+            *self = Self { observed_s, arrived_s, round_began_s: observed_s, ..*self };
+        } else if observed_s > self.observed_s {
+            // A device that sends its readings in batches is silent between these.
+            self.add_pause((observed_s - self.observed_s).max(arrived_s - self.arrived_s));
+            self.observed_s = observed_s;
+            self.arrived_s = arrived_s;
+        }
+    }
+
+    fn add_pause(&mut self, pause_s: u32) {
+        let mut is_long = false;
+        if self.current == 0 || pause_s > step_s(self.current) {
+            self.current = step_of(pause_s);
+            is_long = self.median().is_some_and(|usual| pause_s >= LONG_PAUSE_INTERVALS * step_s(usual));
+        }
+        let end_s = self.observed_s.saturating_add(pause_s);
+        if is_long || end_s.saturating_sub(self.round_began_s) >= ROUNDS_MIN[self.rounds()] * 60 {
+            self.earlier.rotate_right(1);
+            self.earlier[0] = self.current;
+            self.current = 0;
+            self.round_began_s = end_s;
+        }
+    }
+
+    fn rounds(self) -> usize {
+        self.earlier.iter().take_while(|step| **step > 0).count()
+    }
+
+    /// The lower one, if there are two.
+    fn median(mut self) -> Option<u8> {
+        let rounds = self.rounds();
+        let middle = rounds.checked_sub(1)? / 2;
+        self.earlier[..rounds].sort_unstable();
+        Some(self.earlier[middle])
+    }
+
+    pub(super) fn to_words(self) -> [u32; Self::WORDS] {
+        let [a, b, c, older @ ..] = self.earlier;
+        let newer = u32::from_le_bytes([self.current, a, b, c]);
+        [self.observed_s, self.arrived_s, self.round_began_s, newer, u32::from_le_bytes(older)]
+    }
+
+    /// `None`: they are damaged.
+    pub(super) fn from_words(words: &[u32]) -> Option<Self> {
+        let &[observed_s, arrived_s, round_began_s, newer, older] = words else { return None };
+        let steps = ((u64::from(older) << 32) | u64::from(newer)).to_le_bytes();
+        let [current, earlier @ ..] = steps;
+        let is_valid = steps.iter().all(|step| usize::from(*step) <= STEPS_MIN.len());
+        is_valid.then_some(Self { observed_s, arrived_s, round_began_s, current, earlier })
+    }
+}
+
+fn seconds(time_us: i64) -> u32 {
+    u32::try_from(time_us.max(0) / 1_000_000).unwrap_or(u32::MAX)
+}
+
+fn step_s(step: u8) -> u32 {
+    STEPS_MIN[usize::from(step) - 1] * 60
+}
+
+fn step_of(pause_s: u32) -> u8 {
+    let mut step = 1;
+    while usize::from(step) < STEPS_MIN.len() && pause_s > step_s(step) + step_s(step) / TOLERANCE_PARTS {
+        step += 1;
+    }
+    step
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HOURLY: Option<u32> = Some(3_600);
+
+    /// After readings that were observed and arrived in these minutes.
+    fn learnt(minutes: impl IntoIterator<Item = (i64, i64)>) -> Option<u32> {
+        let time_us = |minute: i64| (30_000_000 + minute) * 60_000_000;
+        let mut cadence = Cadence::default();
+        for (observed, arrived) in minutes {
+            cadence.observe(time_us(observed), time_us(arrived));
+            assert_eq!(Cadence::from_words(&cadence.to_words()), Some(cadence));
+        }
+        cadence.interval_s()
+    }
+
+    fn live(minutes: impl IntoIterator<Item = i64>) -> Option<u32> {
+        learnt(minutes.into_iter().map(|minute| (minute, minute)))
+    }
+
+    fn hours(range: std::ops::Range<i64>) -> impl Iterator<Item = i64> {
+        range.map(|hour| hour * 60)
+    }
+
+    #[test]
+    fn the_second_report_shows_the_interval_up_to_a_day() {
+        assert_eq!(live(0..10), None, "messages during the installation");
+        assert_eq!(live((0..10).chain([69])), HOURLY);
+        assert_eq!(live([0, 1_560]), Some(86_400));
+        assert_eq!(live([0, 10_080, 20_160]), Some(86_400));
+    }
+
+    #[test]
+    fn jitter_losses_bursts_and_outages_leave_the_interval_alone() {
+        assert_eq!(live((0..99).map(|hour| hour * 64 + hour % 5)), HOURLY);
+        assert_eq!(live(hours(0..99).filter(|minute| minute % 1_200 != 600)), HOURLY);
+        assert_eq!(live(hours(0..50).chain(3_000..3_900)), HOURLY);
+        assert_eq!(live(hours(0..3).chain(hours(90..92))), HOURLY);
+        assert_eq!(learnt(hours(0..60).map(|at| (at, if at < 2_400 { at } else { 3_600 }))), HOURLY, "sent late");
+    }
+
+    #[test]
+    fn a_device_that_sends_batches_is_expected_as_often_as_these() {
+        assert_eq!(learnt((0..24).map(|index| (index * 5, (index / 12 + 1) * 60))), HOURLY);
+        assert_eq!(learnt((0..120).map(|hour| (hour * 60, (hour / 24 + 1) * 1_440))), Some(86_400));
+    }
+
+    #[test]
+    fn a_changed_interval_is_learnt_also_after_wrong_clocks() {
+        assert_eq!(live((0..3_000).chain(hours(50..55))), HOURLY);
+        assert_eq!(live(hours(0..50).chain((3_000..4_800).step_by(5))), Some(300));
+        assert_eq!(live([900_000, 0, 60]), HOURLY);
+        assert_eq!(learnt([(900, 0), (60, 60)]), HOURLY);
+    }
+
+    #[test]
+    fn damaged_words_are_refused() {
+        assert_eq!(Cadence::from_words(&[1, 1, 1, 0, 20]), None);
+        assert_eq!(Cadence::from_words(&[1]), None);
+    }
+}
