@@ -12,7 +12,8 @@ attributes:
     maximum: 1
     interval_s: 3600
     # A bin may be unused for a weekend. A dead sensor often reads 0, and a covered one 1.
-    plausible: {unchanged_max_s: 259200}
+    # A quiet bin whose sensor has steps of 20 % shows one level for a week.
+    plausible: {unchanged_max_s: 259200, slow_unchanged_max_s: 864000, coarse_step: 0.05}
     description: Filled fraction of the volume; not percent.
   - number: 2
     name: temperature
@@ -156,6 +157,15 @@ attributes:
         unit: SEC
         time: true
     description: Its stops on the tours of today and of the next working day.
+  - number: 122
+    name: trustedLevel
+    title: {en: Level before the last sensor fault}
+    type: number
+    minimum: 0
+    maximum: 1
+    summary: state
+    derived: true
+    description: While fillingLevel is doubted, tours are planned from this level at forecastAt, and fullAt is postponed.
   - number: 200
     name: reason
     title: {en: Reason}

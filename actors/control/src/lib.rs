@@ -46,7 +46,7 @@ pub use gain::{BASELINE, GAIN_METRICS, Gain, Gains, POSSIBLE_GAIN_METRICS};
 pub use guard::{Fault, Finding, Inspection, replay_time};
 pub use input::Input;
 pub use lookups::Lookups;
-pub use plausibility::{Plausibility, Previous};
+pub use plausibility::{Plausibility, Previous, SensorPace};
 pub use reason::{Currency, Explained, PLAN, REASON, Reason, StoredReason};
 pub use scope::Scope;
 pub use service::{Mode, Reach, Reading, STATE_BYTES_MAX, Service};

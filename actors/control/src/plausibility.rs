@@ -4,6 +4,10 @@ use serde::Deserialize;
 
 use crate::Time;
 
+mod pace;
+
+pub use pace::SensorPace;
+
 /// What a sound sensor reports for a numeric attribute. The default accepts everything.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -18,6 +22,12 @@ pub struct Plausibility {
     pub never: Vec<f64>,
     /// Largest step to about 0, which many sensors report when they fail. Zero: any.
     pub step_to_zero_max: f64,
+    /// The [`SensorPace`] of a slow sensor extends `unchanged_max_s` up to this, seconds. Zero: it is the same for all.
+    pub slow_unchanged_max_s: u32,
+    /// A sensor that never changes by less than this is coarse: it rests and then jumps, although it is sound.
+    pub coarse_step: f64,
+    /// Values up to this may stay the same for `slow_unchanged_max_s` at any pace. Zero: none.
+    pub detection_limit: f64,
 }
 
 /// The reading before the one that is checked.
@@ -28,6 +38,7 @@ pub struct Previous {
     /// When this value was first observed, without another one since.
     pub unchanged_since: Time,
     pub is_uncertain: bool,
+    pub pace: SensorPace,
 }
 
 impl Plausibility {
@@ -38,7 +49,7 @@ impl Plausibility {
         }
         let Some(previous) = previous else { return false };
         if value == previous.value {
-            return previous.is_uncertain || self.is_frozen(value, observed.since(previous.unchanged_since).as_secs());
+            return previous.is_uncertain || self.is_frozen(previous, observed);
         }
         let step = (value - previous.value).abs();
         let has_failed = step > self.step_to_zero_max || previous.is_uncertain && self.is_about_zero(previous.value);
@@ -54,7 +65,12 @@ impl Plausibility {
         value.abs() < self.step_to_zero_max / 10.0
     }
 
-    fn is_frozen(&self, value: f64, unchanged_s: u64) -> bool {
-        self.unchanged_max_s > 0 && unchanged_s >= self.unchanged_max_s.into() && !self.may_rest_at.contains(&value)
+    /// Whether the previous value is frozen if it is `observed` again.
+    fn is_frozen(&self, previous: Previous, observed: Time) -> bool {
+        let unchanged_s = observed.since(previous.unchanged_since).as_secs();
+        self.unchanged_max_s > 0
+            && unchanged_s >= self.unchanged_max_s.into()
+            && unchanged_s >= self.rest_max_s(previous)
+            && !self.may_rest_at.contains(&previous.value)
     }
 }

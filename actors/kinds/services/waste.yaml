@@ -217,6 +217,8 @@ texts:
     en: The bin {bin:name} is vandalized.
   full:
     en: The bin {bin:name} is full and on no tour.
+  doubted:
+    en: The bin {bin:name} reports no level that can be trusted, and is due but on no tour.
 inputs:
   - kind: waste_container
     attribute: fillingLevel

@@ -1,6 +1,7 @@
 //! Forecasts when each bin is full, from its own history. The service `waste` plans its tours with that.
 //!
 //! The forecast of a bin whose sensor is silent or frozen starts from its last trusted level, and `forecastAt` says so.
+//! A doubted bin is never forecast as full: its `fullAt` is postponed, and `waste` plans from its `trustedLevel`.
 
 use kvarter_control::kinds::{self, WasteContainer, bin_forecast, waste_container};
 use kvarter_control::{
@@ -120,7 +121,13 @@ impl Service for BinForecast {
             let Some(bin) = scope.item(twin) else { continue };
             let Some(trend) = bin.trend(twin) else { continue };
             let rate = rounded(trend.rate.mean.max(RATE_MIN));
-            let full_s = trend.level.at_s + (1.0 - trend.level.share) / rate * DAY_S;
+            let start = if is_doubted(twin) {
+                scope.derive(twin, waste_container::TRUSTED_LEVEL, trend.level.share);
+                Level::emptied_tomorrow(now_s)
+            } else {
+                trend.level
+            };
+            let full_s = start.at_s + (1.0 - start.share) / rate * DAY_S;
             // A bin without recent levels may have been emptied since.
             let is_recent = twin.filling_level().is_some() || now_s - trend.level.at_s < DAY_S;
             filling_up += usize::from(is_recent && full_s < now_s + DAY_S);
@@ -138,12 +145,22 @@ impl Service for BinForecast {
     }
 }
 
+/// Whether its last level is uncertain or out of range.
+pub(super) fn is_doubted(bin: Twin<'_, WasteContainer>) -> bool {
+    bin.observed(waste_container::FILLING_LEVEL).is_some() && bin.last_known(waste_container::FILLING_LEVEL).is_none()
+}
+
 /// To three decimals.
 fn rounded(share: f64) -> f64 {
     (share * 1e3).round() / 1e3
 }
 
 impl Level {
+    /// At the end of that day in UTC, so that a forecast from it changes once a day.
+    fn emptied_tomorrow(now_s: f64) -> Self {
+        Self { share: 0.0, at_s: ((now_s / DAY_S).floor() + 2.0) * DAY_S }
+    }
+
     fn of(reading: &Reading<'_>) -> Option<Self> {
         Some(Self { share: reading.get(waste_container::FILLING_LEVEL)?, at_s: reading.observed.seconds() })
     }
@@ -153,10 +170,8 @@ impl Bin {
     /// For a frozen sensor, that from before it froze: the repeated levels were wrong, and have lowered the rate.
     fn trend(&self, twin: Twin<'_, WasteContainer>) -> Option<Trend> {
         let accepted_s = self.readings.last()?.at_s;
-        let reported = twin.observed(waste_container::FILLING_LEVEL);
-        let is_refused = twin.filling_level().is_none() && reported.is_some_and(|at| at.seconds() > accepted_s);
         match self.last_change {
-            Some(change) if is_refused && accepted_s - change.level.at_s >= FROZEN_MIN_S => Some(change),
+            Some(change) if is_doubted(twin) && accepted_s - change.level.at_s >= FROZEN_MIN_S => Some(change),
             _ => Some(Trend { level: self.smoothed?, rate: self.rate }),
         }
     }
@@ -233,7 +248,7 @@ mod tests {
     use std::time::Duration;
 
     use kvarter_control::kinds::waste_container::{
-        DATE_LAST_EMPTYING, FILLING_LEVEL, FILLING_RATE, FORECAST_AT, FULL_AT,
+        DATE_LAST_EMPTYING, FILLING_LEVEL, FILLING_RATE, FORECAST_AT, FULL_AT, TRUSTED_LEVEL,
     };
     use kvarter_control::test_harness::{Harness, START};
     use kvarter_control::{Attribute, Time};
@@ -325,14 +340,28 @@ mod tests {
     }
 
     #[test]
-    fn the_forecast_of_a_frozen_sensor_starts_from_when_it_froze() {
+    fn the_forecast_of_a_frozen_sensor_starts_from_when_it_froze_and_does_not_say_full() {
         let mut street = street();
         for hour in 0..14 * 24 {
             report(&mut street, f64::from(hour.min(10 * 24) % 96) / 120.0);
         }
         assert_eq!(day(&street, FORECAST_AT), 10.0);
-        assert!((day(&street, FULL_AT) - 13.0).abs() < 0.3, "{}", day(&street, FULL_AT));
+        assert_eq!(street.reported("bin", TRUSTED_LEVEL), Some(0.4));
+        assert!((rate(&street) - 0.2).abs() < 0.02, "{}", rate(&street));
+        assert!(day(&street, FULL_AT) > 19.0, "{}", day(&street, FULL_AT));
+        assert_eq!(street.metric(bin_forecast::FULL_BY_TOMORROW), Some(0));
         assert_eq!(street.fallback(), "bin: `fillingLevel` is frozen or implausible");
+    }
+
+    #[test]
+    fn a_slow_bin_with_steps_of_a_fifth_is_trusted_after_its_first_step() {
+        let mut street = street();
+        for day in 0..50 {
+            street.report("bin", FILLING_LEVEL, f64::from(day / 6 % 5) / 5.0);
+            street.run();
+            assert_eq!(street.fallback().is_empty(), !(3..6).contains(&day), "day {day}");
+            street.advance(Duration::from_hours(24));
+        }
     }
 
     #[test]

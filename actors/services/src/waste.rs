@@ -136,7 +136,7 @@ impl Service for Waste {
         scope.report_count(waste::VEHICLES_ON_DUTY, roster.on_duty());
         scope.report_count(waste::VEHICLES_IN_BARRED_ZONES, roster.in_barred_zones());
         scope.report_count(waste::PLANNED_BINS, self.bins_on_tours(&town, &roster).len());
-        scope.report_count(waste::FULL_BINS, town.bins.iter().filter(|bin| bin.level(town.now_s) >= 1.0).count());
+        scope.report_count(waste::FULL_BINS, town.bins.iter().filter(|bin| bin.is_full(town.now_s)).count());
     }
 
     fn correct_times(&mut self, correction: &mut Correction) {
@@ -354,8 +354,9 @@ fn keep_orders(scope: &mut Scope<'_, Waste>, town: &Town<'_>, on_tours: &BTreeSe
             Some(Status::Vandalized) => text::vandalized(name),
             // The portal has made a work order.
             _ if bin.is_inaccessible => continue,
-            _ if bin.level(town.now_s) >= 1.0 && !on_tours.contains(&bin.id) => text::full(name),
-            _ => continue,
+            _ if bin.level(town.now_s) < 1.0 || on_tours.contains(&bin.id) => continue,
+            _ if bin.is_doubted() => text::doubted(name),
+            _ => text::full(name),
         };
         needed += 1;
         if needed <= ORDERS_MAX {

@@ -3,7 +3,7 @@
 //!
 //! Only the leader applies the rules. Replicas follow the marks, so that their state does not depend on their catalog.
 
-use kvarter_control::{Plausibility, Previous, Time, ValueRef};
+use kvarter_control::{Plausibility, Previous, SensorPace, Time, ValueRef};
 
 use crate::AttributeNumber;
 use crate::reading::ReadingMark;
@@ -17,6 +17,7 @@ pub(super) struct Checked {
     observed_us: i64,
     unchanged_s: u32,
     is_uncertain: bool,
+    pace: SensorPace,
     /// The last number that was not uncertain.
     pub(super) trusted: Option<f64>,
 }
@@ -30,6 +31,8 @@ pub(super) struct Candidate<'a> {
     pub(super) observed_us: i64,
     /// Its mark without the rule.
     pub(super) mark: ReadingMark,
+    /// Whether all replicas store a pace.
+    pub(super) learns_pace: bool,
 }
 
 impl Candidate<'_> {
@@ -49,11 +52,25 @@ impl Candidate<'_> {
             mark = mark.repeated();
             unchanged_s = still_unchanged_s(last.unchanged_s, last.observed_us, self.observed_us);
         }
+        let mut pace = last.map_or_else(SensorPace::default, |last| last.pace);
+        if let Some(changed) = last.and_then(|last| self.changed_pace(last)) {
+            pace = changed;
+            mark = mark.with_pace(changed);
+        }
         let is_uncertain = mark.is_uncertain();
         let trusted = if is_uncertain { last.and_then(|last| last.trusted) } else { Some(self.number) };
         let Self { attribute, number, observed_us, .. } = self;
-        checked.push(Checked { attribute, number, observed_us, unchanged_s, is_uncertain, trusted });
+        checked.push(Checked { attribute, number, observed_us, unchanged_s, is_uncertain, pace, trusted });
         mark
+    }
+
+    fn changed_pace(self, last: Checked) -> Option<SensorPace> {
+        if self.rule.slow_unchanged_max_s == 0 || !self.learns_pace {
+            return None;
+        }
+        let observed = Time(self.observed_us);
+        let pace = self.rule.pace_after(self.number, observed, last.as_previous(observed));
+        (pace != last.pace).then_some(pace)
     }
 
     fn mark_after(self, last: Option<Checked>) -> ReadingMark {
@@ -75,7 +92,8 @@ impl Checked {
         let Observation { attribute, observed_us, .. } = reading;
         let by_rule = checked.iter().position(|known| known.attribute == attribute).map(|at| checked.swap_remove(at));
         let unchanged_s = if mark.is_withdrawn() { WITHDRAWN_S } else { by_rule.map_or(0, |it| it.unchanged_s) };
-        checked.push(Self { attribute, number, observed_us, unchanged_s, is_uncertain: true, trusted });
+        let pace = by_rule.map_or_else(SensorPace::default, |it| it.pace);
+        checked.push(Self { attribute, number, observed_us, unchanged_s, is_uncertain: true, pace, trusted });
     }
 
     /// Whether it is about this reading of a number. Without a rule, a later good reading does not replace it.
@@ -101,6 +119,7 @@ impl Checked {
             observed_us: reported.observed_us,
             unchanged_s: reported.unchanged_s,
             is_uncertain: reported.is_uncertain(),
+            pace: reported.pace,
             trusted: page.trusted_number(slot, attribute),
         })
     }
@@ -109,13 +128,14 @@ impl Checked {
         if self.is_withdrawn() {
             // After a gap, no value is a jump or frozen. A step to zero is still suspect.
             let value = self.trusted.unwrap_or(self.number);
-            return Previous { value, observed: Time(0), unchanged_since: next, is_uncertain: false };
+            return Previous { value, observed: Time(0), unchanged_since: next, is_uncertain: false, pace: self.pace };
         }
         Previous {
             value: self.number,
             observed: Time(self.observed_us),
             unchanged_since: Time(self.observed_us - i64::from(self.unchanged_s) * 1_000_000),
             is_uncertain: self.is_uncertain,
+            pace: self.pace,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! What readers get of a twin's values. Pages keep them in a denser form, so these are views that are cheap to copy.
 
-use kvarter_control::{Value, ValueRef};
+use kvarter_control::{SensorPace, Value, ValueRef};
 
 use crate::reading::ReadingMark;
 use crate::{AttributeNumber, message};
@@ -14,6 +14,8 @@ pub struct ReportedValue<'a> {
     /// For how long the value had been the same at `observed_us`, seconds. Zero unless the attribute can freeze.
     /// Or [`crate::state::recent::WITHDRAWN_S`].
     pub(crate) unchanged_s: u32,
+    /// What the rule for frozen values has learnt about the sensor.
+    pub(crate) pace: SensorPace,
     pub observed_us: i64,
     pub value: TwinValue<'a>,
 }

@@ -202,6 +202,9 @@ fn doubts(attribute: &str, rule: &Plausibility) -> String {
     let mut cases = Vec::new();
     if rule.unchanged_max_s > 0 {
         let mut case = format!("unchanged for {} s", rule.unchanged_max_s);
+        if rule.slow_unchanged_max_s > 0 {
+            case += &format!(" to {} s, depending on the sensor's pace", rule.slow_unchanged_max_s);
+        }
         if !rule.may_rest_at.is_empty() {
             case += &format!(", except at {}", either(&rule.may_rest_at));
         }

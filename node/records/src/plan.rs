@@ -86,7 +86,7 @@ pub fn add_stops<'a>(
             let record = Record::of(bin);
             let waste_kind = record.variant(STORED_WASTE_KIND).to_owned();
             let has_level = record.has(FILLING_LEVEL) || record.has(FORECAST_AT);
-            let level_percent = has_level.then_some(row.level as f64);
+            let level_percent = (has_level && !record.is_doubted(FILLING_LEVEL)).then_some(row.level as f64);
             tour.stops.push(Stop { time: at, device, is_unloading: false, level_percent, waste_kind });
             if let Some(time) = row.unloading.map(|time| time.to_zoned(zone.clone())) {
                 let device = tour.truck.clone();

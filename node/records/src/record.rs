@@ -83,6 +83,12 @@ impl<'a, K: Kind> Record<'a, K> {
         if reported.quality() == Quality::Good { reported.value.as_ref() } else { None }
     }
 
+    /// Whether the reported value is uncertain or out of range.
+    pub fn is_doubted<T: Type>(&self, attribute: Attribute<K, T>) -> bool {
+        let reported = self.reported.iter().find(|it| it.attribute == attribute.key.name);
+        reported.is_some_and(|it| matches!(it.quality(), Quality::Uncertain | Quality::OutOfRange))
+    }
+
     pub fn observed_at<T: Type>(&self, attribute: Attribute<K, T>) -> Option<Timestamp> {
         let reported = self.reported.iter().find(|it| it.attribute == attribute.key.name)?;
         Timestamp::from_second(reported.observe_time?.seconds).ok()

@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 use crate::{
     Change, Controller, Decisions, Definition, Desired, Identity, Plausibility, Previous, Quality, Reach, Reported,
-    Role, StoredReason, TEXT_BYTES_MAX, Time, TwinId, Twins, Value, ValueRef, kinds,
+    Role, SensorPace, StoredReason, TEXT_BYTES_MAX, Time, TwinId, Twins, Value, ValueRef, kinds,
 };
 
 #[derive(Default)]
@@ -36,6 +36,7 @@ struct Observation {
     value: Value,
     observed: Time,
     unchanged_since: Time,
+    pace: SensorPace,
     quality: Quality,
 }
 
@@ -150,7 +151,8 @@ impl World {
         let previous = last.and_then(|last| {
             let value = last.value.as_ref().number()?;
             let is_uncertain = last.quality == Quality::Uncertain;
-            Some(Previous { value, observed: last.observed, unchanged_since: last.unchanged_since, is_uncertain })
+            let Observation { observed, unchanged_since, pace, .. } = *last;
+            Some(Previous { value, observed, unchanged_since, is_uncertain, pace })
         });
         let plausible = twin.kind.attribute(attribute).map(|attribute| &attribute.plausible);
         let number = value.as_ref().number();
@@ -161,8 +163,12 @@ impl World {
         } else {
             Quality::Good
         };
+        let pace = match (plausible, number, previous) {
+            (Some(rule), Some(number), Some(previous)) => rule.pace_after(number, observed, previous),
+            _ => SensorPace::default(),
+        };
         let unchanged_since = last.filter(|last| last.value == value).map_or(observed, |last| last.unchanged_since);
-        twin.reported.insert(attribute.to_owned(), Observation { value, observed, unchanged_since, quality });
+        twin.reported.insert(attribute.to_owned(), Observation { value, observed, unchanged_since, pace, quality });
         quality
     }
 

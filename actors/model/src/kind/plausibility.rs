@@ -44,6 +44,12 @@ fn rule_fault(rule: &Plausibility) -> Option<&'static str> {
         Some("has only finite values")
     } else if !rule.may_rest_at.is_empty() && rule.unchanged_max_s == 0 {
         Some("has may_rest_at only together with unchanged_max_s")
+    } else if rule.slow_unchanged_max_s > 0 && !(1..rule.slow_unchanged_max_s).contains(&rule.unchanged_max_s) {
+        Some("has slow_unchanged_max_s only together with a shorter unchanged_max_s")
+    } else if ![rule.coarse_step, rule.detection_limit].iter().all(|value| (0.0..f64::MAX).contains(value)) {
+        Some("needs a coarse_step and a detection_limit that are finite and at least 0")
+    } else if rule.slow_unchanged_max_s == 0 && (rule.coarse_step > 0.0 || rule.detection_limit > 0.0) {
+        Some("has coarse_step and detection_limit only together with slow_unchanged_max_s")
     } else {
         None
     }
@@ -63,6 +69,10 @@ mod tests {
             ("type: number, plausible: {change_max: -1}", "finite and at least 0"),
             ("type: number, plausible: {step_to_zero_max: -1}", "finite and at least 0"),
             ("type: number, plausible: {may_rest_at: [0]}", "only together with unchanged_max_s"),
+            ("type: number, plausible: {slow_unchanged_max_s: 9}", "a shorter unchanged_max_s"),
+            ("type: number, plausible: {unchanged_max_s: 9, slow_unchanged_max_s: 9}", "a shorter unchanged_max_s"),
+            ("type: number, plausible: {coarse_step: -1}", "finite and at least 0"),
+            ("type: number, plausible: {detection_limit: 1}", "only together with slow_unchanged_max_s"),
         ] {
             let yaml =
                 format!("{{name: k, description: d, source: s, attributes: [{{number: 1, name: a, {fields}}}]}}");

@@ -41,6 +41,7 @@ impl Town {
             waste_container::FILLING_RATE,
             waste_container::FILLING_DEVIATION,
             waste_container::FORECAST_AT,
+            waste_container::TRUSTED_LEVEL,
             waste_container::DATE_LAST_EMPTYING,
         ];
         for (name, _) in self.bins {

@@ -6,7 +6,7 @@ use kvarter_control::{DAY_S, HOUR_S, Twin};
 use kvarter_routing::{Task, Visit};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::bin_forecast::{USUAL_DEVIATION, USUAL_RATE};
+use crate::bin_forecast::{USUAL_DEVIATION, USUAL_RATE, is_doubted};
 
 /// A truck reaches a bin this long after its shift has begun. Assumed.
 const REACHED_S: f64 = 3.0 * HOUR_S;
@@ -20,6 +20,8 @@ const USUAL_CAPACITY: f64 = 240.0;
 const IMPORTED_AGE_MAX_S: f64 = DAY_S;
 /// The level of a bin of which nothing is known, so that it is visited.
 const UNKNOWN_LEVEL: f64 = 0.9;
+/// A `fullAt` that implies a lower level was postponed because of a doubted sensor. Rounding causes less.
+const IMPLIED_LEVEL_MIN: f64 = -0.001;
 /// A bin up to this level was just emptied, and is not visited again, however fast it fills.
 const EMPTY: f64 = 0.1;
 /// A fire keeps trucks away for this long after its last report, since it often destroys the sensor.
@@ -116,6 +118,15 @@ impl<'a> Bin<'a> {
         self.known.level + self.rate * (at_s - self.known.at_s).max(0.0) / DAY_S
     }
 
+    /// Its level then serves only for planning, and is not shown.
+    pub(super) fn is_doubted(&self) -> bool {
+        is_doubted(self.twin)
+    }
+
+    pub(super) fn is_full(&self, at_s: f64) -> bool {
+        self.level(at_s) >= 1.0 && !self.is_doubted()
+    }
+
     /// When it has this level, if it is not emptied.
     pub(super) fn reaches_s(&self, level: f64) -> f64 {
         self.known.at_s + (level - self.known.level) / self.rate * DAY_S
@@ -196,7 +207,9 @@ impl Known {
         if is_imported && now_s - at_s >= IMPORTED_AGE_MAX_S {
             return None;
         }
-        Some(Self { level: 1.0 - rate * (bin.full_at()? - at_s) / DAY_S, at_s })
+        let implied = 1.0 - rate * (bin.full_at()? - at_s) / DAY_S;
+        let level = if implied < IMPLIED_LEVEL_MIN { bin.trusted_level()? } else { implied };
+        Some(Self { level, at_s })
     }
 
     fn from_sensor(bin: Twin<'_, WasteContainer>) -> Option<Self> {

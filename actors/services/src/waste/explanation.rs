@@ -48,9 +48,9 @@ impl Explanation<'_> {
     fn on_tour(&self, bin: &Bin<'_>, horizon: Horizon, truck: &str, at_s: f64) -> Reason<kinds::Waste> {
         let rules = self.town.rules;
         let at = time(at_s);
-        if !bin.is_known {
+        if !bin.is_known || bin.is_doubted() {
             reason::unknown_level(truck, at)
-        } else if bin.level(self.town.now_s) >= 1.0 {
+        } else if bin.is_full(self.town.now_s) {
             reason::full(truck, at)
         } else if bin.would_overflow(horizon) {
             reason::overflows(bin.rate * 100.0, full_hour(bin), truck, at)

@@ -262,6 +262,26 @@ fn a_bin_whose_sensor_is_frozen_at_zero_is_emptied_after_three_days() {
 }
 
 #[test]
+fn a_doubted_bin_is_emptied_when_it_is_due_and_is_not_called_full() {
+    let mut city = city(&[(900.0, 0.4, 0.3), (-900.0, 0.4, 0.01)]);
+    let frozen_s = city.now.seconds();
+    for _ in 0..3 {
+        city.advance(DAY);
+        for name in ["b/0", "b/1"] {
+            city.report(name, FILLING_LEVEL, 0.4);
+            city.report(name, kinds::waste_container::TRUSTED_LEVEL, 0.4);
+            city.report(name, FORECAST_AT, frozen_s);
+            city.report(name, FULL_AT, frozen_s + 105.0 * DAY_S);
+        }
+    }
+    drive(&mut city, "a/truck", 0.0);
+    plan(&mut city);
+    assert_eq!(bins(&city, "a/truck"), ["b/0"]);
+    assert_eq!(city.metric(waste::FULL_BINS), Some(0));
+    assert!(city.reason("b/0").starts_with("Has reported no level that can be trusted"), "{}", city.reason("b/0"));
+}
+
+#[test]
 fn a_bin_whose_last_report_was_a_fire_is_emptied_again_a_day_later() {
     let mut city = city(&[(900.0, 0.9, 0.3)]);
     city.report("b/0", STATUS, Status::Burning);

@@ -28,6 +28,17 @@ fn lamps_have_a_level_and_lose_their_good_state_with_their_gateway() {
 }
 
 #[test]
+fn a_bin_that_is_stuck_at_full_has_no_level() {
+    let mut shard = Shard::with("waste_container", &["a/bin"]);
+    shard.ask(open(1, "gateway", 1));
+    let levels = [-4, -2, 0].map(|day| {
+        shard.submit(&[(0, 1, day * DAY_US, ValueRef::Number(1.0))]);
+        read(&shard, message::ReadMap::default()).levels[0]
+    });
+    assert_eq!(levels, [100, 100, 255]);
+}
+
+#[test]
 fn a_vehicle_without_a_gateway_is_not_expected_to_report() {
     let mut shard = Shard::with("fleet_vehicle", &["a/sheets", "a/tracked"]);
     shard.ask(patch("a/sheets", "hasGateway", ValueRef::Boolean(false), 0));

@@ -136,6 +136,30 @@ fn a_gateway_can_call_a_value_uncertain_and_its_next_good_one_is_trusted_at_once
     assert_eq!(report_with_doubts(&mut older, &[50.0, -50.0], 9), [1]);
 }
 
+fn slow_tank() -> String {
+    TANK.replace("change_max: 10", "slow_unchanged_max_s: 600, coarse_step: 5")
+}
+
+#[test]
+fn a_pace_is_learnt_in_any_batches_and_outlasts_a_doubt_of_the_gateway() {
+    let levels = [&[20.0; 5][..], &[30.0, -30.0], &[40.0; 5]].concat();
+    for size in [1, 4, 12] {
+        let qualities = report_with_doubts(&mut shard_with(&slow_tank()), &levels, size);
+        assert_eq!(qualities, [1, 1, 1, 2, 2, 1, 2, 1, 1, 1, 1, 1]);
+    }
+}
+
+#[test]
+fn no_pace_is_stored_while_older_programs_are_in_the_cluster() {
+    let pages = [slow_tank(), TANK.replace("change_max: 10, ", "")].map(|kind| {
+        let mut shard = shard_with(&kind);
+        shard.catalog = shard.catalog.clone().at(10, 0);
+        report(&mut shard, &each_minute(&[[20.0; 5], [40.0; 5]].concat()));
+        shard.pages()
+    });
+    assert_eq!(pages[0], pages[1]);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 64, rng_seed: prop::test_runner::RngSeed::Fixed(1), ..Default::default() })]
 

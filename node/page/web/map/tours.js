@@ -1,6 +1,6 @@
 // The tours of a system's vehicles: those under way, from their records, and those planned, from the bins.
 import { twinCounts, version } from "../city.js";
-import { useList } from "../parts.js";
+import { isDoubted, useList } from "../parts.js";
 import { place } from "../place.js";
 import { Content, rowsOf } from "../content.js";
 import { namesOf, resolved } from "../town.js";
@@ -53,7 +53,9 @@ function plannedStops({ vehicle, twin, beginMs = 0, endMs }, bins) {
     const subject = short(bin.device.name);
     const at = pointOf(subject);
     if (!at || resolved(row.vehicle, bin) !== vehicle || row.time * 1000 < beginMs || row.time * 1000 > endMs) return [];
-    const emptying = { subject, action: "empty", at, isServed: false, timeMs: row.time * 1000, expectedLevel: row.level / 100 };
+    const reported = bin.reported?.find(({ attribute }) => attribute === "fillingLevel");
+    const expectedLevel = isDoubted(reported) ? undefined : row.level / 100;
+    const emptying = { subject, action: "empty", at, isServed: false, timeMs: row.time * 1000, expectedLevel };
     const unloading = { subject: "", action: "unload", at: fromLonLat([longitude, latitude]), isServed: false, timeMs: row.unloading * 1000 };
     return row.unloading && twin.device.location ? [emptying, unloading] : [emptying];
   }));

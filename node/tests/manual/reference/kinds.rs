@@ -229,7 +229,15 @@ pub(super) fn meaning(attribute: &Attribute) -> String {
         } else {
             format!(", except at {}", any_of(&rule.may_rest_at))
         };
-        faults.push(format!("unchanged for {}{rest}", duration(rule.unchanged_max_s)));
+        let mut time = duration(rule.unchanged_max_s);
+        if rule.slow_unchanged_max_s > 0 {
+            time += &format!(" (up to {} for a slow sensor", duration(rule.slow_unchanged_max_s));
+            if rule.detection_limit > 0.0 {
+                time += &format!(" or a value of at most {}", amount(rule.detection_limit));
+            }
+            time.push(')');
+        }
+        faults.push(format!("unchanged for {time}{rest}"));
     }
     if rule.change_max > 0.0 {
         faults.push(format!("a change of more than {} a minute", amount(rule.change_max)));
