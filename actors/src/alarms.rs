@@ -4,6 +4,8 @@
 //! gets one alarm, even if it is in several districts. People acknowledge and shelve alarms by attributes of the record.
 
 mod cases;
+mod causes;
+mod groups;
 mod records;
 mod stages;
 #[cfg(test)]
@@ -16,6 +18,7 @@ use std::collections::BTreeMap;
 use prost::Message;
 
 use self::cases::CaseCounts;
+use self::groups::{Raised, Uptime};
 use self::records::{Alarm, Content, RETURN_S, Records, key};
 use self::timers::{Starts, Timers};
 use crate::conditions::Findings;
@@ -54,6 +57,8 @@ pub(crate) struct Alarms {
     /// By the keys of the few conditions that have them.
     #[prost(btree_map = "string, message", tag = "8")]
     case_counts: BTreeMap<String, CaseCounts>,
+    #[prost(message, required, tag = "9")]
+    uptime: Uptime,
 }
 
 impl Service for Alarms {
@@ -69,6 +74,7 @@ impl Service for Alarms {
         let active: Vec<Alarm<'_>> = alarms.iter().copied().filter(|alarm| alarm.is_active()).collect();
         let mut findings = std::mem::take(&mut self.findings.0);
         let mut conditions = by_key(std::mem::take(&mut findings.conditions));
+        let subjects = groups::take_subjects(&mut conditions);
         let mut starts = std::mem::take(&mut self.more_timers.0);
         starts.append(&mut self.timers);
         let mut run = Run {
@@ -78,6 +84,7 @@ impl Service for Alarms {
             findings: &findings,
             timers: Timers::new(city.now.0, starts),
             records: Records::new(&alarms, city.now.seconds()),
+            raised: Vec::new(),
         };
 
         let (overflows, others): (Vec<Alarm<'_>>, Vec<Alarm<'_>>) =
@@ -87,10 +94,12 @@ impl Service for Alarms {
         run.raise_further_cases(city, &mut self.case_counts, &mut unchanged, &mut conditions);
         let new = run.update(city, &unchanged, conditions);
         let due = run.due(new);
-        let deferred = run.raise_most_urgent(city, &others, due);
+        let deferred = run.raise_most_urgent(&others, due);
         for overflow in run.update(city, &overflows, overflow(deferred)).into_values() {
-            run.raise(city, &overflow);
+            run.raise(overflow);
         }
+        self.uptime.note_run(run.now_s);
+        run.write_groups(city, &alarms, &subjects, self.uptime);
 
         let unshelved: Vec<_> = active.iter().filter(|alarm| !alarm.is_shelved(run.now_s)).collect();
         let unacknowledged = unshelved.iter().filter(|alarm| !alarm.is_acknowledged()).count();
@@ -113,6 +122,8 @@ struct Run<'a, 'r> {
     absences: BTreeMap<String, &'r Absence>,
     timers: Timers,
     records: Records<'a>,
+    /// Written at the end of the run, when their groups are known.
+    raised: Vec<Raised>,
 }
 
 impl Run<'_, '_> {
@@ -204,12 +215,7 @@ impl Run<'_, '_> {
 
     /// Raises alarms by severity, and within one severity first for the rules that have the fewest. Returns the
     /// conditions that have to wait.
-    fn raise_most_urgent(
-        &mut self,
-        city: &mut Scope<'_, Alarms>,
-        active: &[Alarm<'_>],
-        due: Vec<Condition>,
-    ) -> Vec<Condition> {
+    fn raise_most_urgent(&mut self, active: &[Alarm<'_>], due: Vec<Condition>) -> Vec<Condition> {
         let mut counts: BTreeMap<(String, usize), usize> = BTreeMap::new();
         for alarm in active {
             *counts.entry((alarm.rule().to_owned(), alarm.severity_rank())).or_default() += 1;
@@ -226,7 +232,7 @@ impl Run<'_, '_> {
         let mut deferred = Vec::new();
         for (ordinal, condition) in queue {
             if spent < CHANGES_MAX && (total < ACTIVE_MAX || ordinal <= RULE_ALARMS_MIN) {
-                spent += self.raise(city, &condition);
+                spent += self.raise(condition);
                 total += 1;
             } else {
                 deferred.push(condition);
@@ -236,11 +242,11 @@ impl Run<'_, '_> {
     }
 
     /// Returns the cost.
-    fn raise(&mut self, city: &mut Scope<'_, Alarms>, condition: &Condition) -> usize {
-        let (name, content) = self.records.raise(condition, self.now_s);
-        city.keep_record::<kinds::Alarm>(&name, condition.location.map(Into::into), &content);
-        city.label_record::<kinds::Alarm>(&name, condition.labels.clone());
-        cost(&content)
+    fn raise(&mut self, condition: Condition) -> usize {
+        let (name, content) = self.records.raise(&condition, self.now_s);
+        let cost = cost(&content);
+        self.raised.push(Raised { name, content, condition });
+        cost
     }
 }
 

@@ -19,6 +19,7 @@ mod rules;
 mod schedules;
 mod services_off;
 mod silence;
+mod subjects;
 mod survey;
 
 use std::cmp::Reverse;
@@ -187,6 +188,7 @@ impl<'a> Scan<'a> {
         conditions.extend(silence::by_cause(&silent.collect::<Vec<_>>(), &active_keys));
 
         conditions.iter_mut().for_each(|condition| self.finish_labels(condition));
+        self.add_subjects(&mut conditions);
 
         let omitted = split_off_excess(&mut conditions);
         let answered_keys = keys(&conditions);
@@ -382,6 +384,7 @@ impl Condition {
             self.members.push(name);
         }
         self.since_us = self.since_us.min(other.since_us);
+        self.subjects.extend(other.subjects);
         self.is_easing &= other.is_easing;
         self.raise_severity(&other.severity);
     }

@@ -102,6 +102,11 @@ attributes:
     type: text
     refers_to: [incident]
     description: While this incident is open, receivers get its messages instead of those of the alarm.
+  - number: 15
+    name: sameCauseAs
+    title: {en: Same cause as}
+    type: text
+    description: The first alarm with the same cause. Receivers that got that alarm get this one only if it is critical.
 # The rules of the cluster itself. Those of a kind have their titles there.
 alarm_titles:
   silent: {en: No readings}

@@ -1,5 +1,8 @@
 //! What people have done with an alarm, for the service `alarms` and for clients. Times are seconds since 1970.
 
+/// The alarm that notifiers raise while the cluster is down. It has no record.
+pub const OUTAGE: &str = "cluster_unreachable";
+
 /// An alarm that is raised again has to be acknowledged again.
 pub fn is_acknowledged(acknowledged_s: Option<f64>, raised_s: Option<f64>) -> bool {
     acknowledged_s.is_some() && acknowledged_s >= raised_s

@@ -1,5 +1,7 @@
 //! How conditions become alarms, and when these are cleared.
 
+mod causes;
+
 use std::time::Duration;
 
 use kvarter_control::test_harness::{Harness, START};

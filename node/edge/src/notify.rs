@@ -8,6 +8,7 @@ mod channel;
 mod config;
 mod format;
 mod glossary;
+mod groups;
 mod heartbeat;
 mod incidents;
 mod lease;

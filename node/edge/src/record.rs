@@ -46,6 +46,12 @@ pub struct Alarm {
     pub(super) member_count: u64,
     pub(super) members: Vec<String>,
     pub(super) note: String,
+    /// The name of the first alarm with the same cause; empty if there is no earlier one.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(super) same_cause_as: String,
+    /// Only in messages.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) related: Option<Related>,
     /// When it was last cleared, also if it has returned since.
     #[serde(skip)]
     pub(super) last_cleared_s: i64,
@@ -75,6 +81,14 @@ pub(super) struct WorkDetails {
     pub(crate) crew: String,
 }
 
+/// The other active alarms with the same cause.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct Related {
+    pub(super) count: usize,
+    /// The first of them.
+    pub(super) alarms: Vec<Alarm>,
+}
+
 /// How incidents affect the delivery of an alarm.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Routing {
@@ -88,7 +102,7 @@ pub(super) struct Routing {
 
 impl Alarm {
     /// Names of the alarms that the notifier raises itself. No record has an underscore in its name.
-    pub(super) const OUTAGE: &'static str = "cluster_unreachable";
+    pub(super) const OUTAGE: &'static str = kvarter_model::alarm::OUTAGE;
     pub(super) const SAMPLE: &'static str = "notifier_test";
 
     /// An alarm that is raised now, outside of the cluster.
@@ -124,6 +138,8 @@ impl Alarm {
             member_count: content.whole(alarm::MEMBER_COUNT).unwrap_or(0).try_into().unwrap_or_default(),
             members: content.rows::<Members>(None).into_iter().map(|row| row.member).collect(),
             note: text(alarm::NOTE),
+            same_cause_as: text(alarm::SAME_CAUSE_AS),
+            related: None,
             last_cleared_s: number(alarm::CLEARED_AT),
             routing: Routing { incident: text(alarm::INCIDENT), ..Routing::default() },
             version: twin.version,
@@ -133,6 +149,11 @@ impl Alarm {
 
     pub(super) fn has_record(&self) -> bool {
         ![Self::OUTAGE, Self::SAMPLE].contains(&&*self.name)
+    }
+
+    /// The name of the first alarm with its cause, which may be its own.
+    pub(super) fn group(&self) -> &str {
+        if self.same_cause_as.is_empty() { &self.name } else { &self.same_cause_as }
     }
 
     pub(super) fn named_members(&self) -> &[String] {
@@ -154,7 +175,9 @@ impl Alarm {
         let named = self.named_members();
         let more = if self.member_count > named.len() as u64 { ", …" } else { "" };
         let who = if named.is_empty() { who } else { format!("{who} ({}{more})", named.join(", ")) };
-        format!("{who}: {}", self.description).replace(char::is_control, " ")
+        let first = &self.same_cause_as;
+        let group = if first.is_empty() { String::new() } else { format!(" (same cause as {first})") };
+        format!("{who}: {}{group}", self.description).replace(char::is_control, " ")
     }
 }
 

@@ -49,6 +49,10 @@ notification-members = { $count ->
     [one] { $count } berørt enhed: { $titles }
    *[other] { $count } berørte enheder: { $titles }
 }
+notification-related = { $event ->
+   *[raised] Andre alarmer med samme årsag ({ $count }): { $alarms }
+    [cleared] Stadig aktive, og sendes hvis de varer ved ({ $count }): { $alarms }
+}
 notification-district = Kvarter: { $district }
 notification-since = Siden den { $time }
 notification-period = Fra den { $begin } til den { $end }

@@ -60,6 +60,10 @@ notification-members = { $count ->
     [one] { $count } affected device: { $titles }
    *[other] { $count } affected devices: { $titles }
 }
+notification-related = { $event ->
+   *[raised] Other alarms with the same cause ({ $count }): { $alarms }
+    [cleared] Still active, and sent if they last ({ $count }): { $alarms }
+}
 notification-district = District: { $district }
 notification-since = Since { $time }
 notification-period = From { $begin } to { $end }

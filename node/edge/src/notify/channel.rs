@@ -62,10 +62,11 @@ impl<'a> Channel<'a> {
         receiver: &'a Receiver,
         store: &'a Store,
         glossary: &'a watch::Sender<Glossary>,
-        ledger: Ledger,
+        mut ledger: Ledger,
         outcome: watch::Sender<Outcome>,
         log: Log,
     ) -> Self {
+        ledger.groups.routes_by_severity = receiver.format().is_some_and(Format::tracks_alarms);
         let is_pagerduty = matches!(receiver.format(), Some(Format::PagerDuty { .. }));
         let changes_max = if is_pagerduty { PAGERDUTY_CHANGES_MAX } else { usize::MAX };
         Self {

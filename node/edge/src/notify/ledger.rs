@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::groups::{self, Groups};
 use super::incidents::{INCIDENT, MESSAGE};
 use super::notice::{Change, Event, Notice};
 use crate::record::{Alarm, Severity, State};
@@ -15,10 +16,12 @@ pub(super) struct Ledger {
     has_baseline: bool,
     /// Alarms whose end the receiver has to get, as they were last delivered.
     open: BTreeMap<String, Alarm>,
-    /// Cleared alarms that need no message, with the times at which they were raised.
+    /// Alarms whose end needs no message, with the times at which they were raised.
     closed: BTreeMap<String, i64>,
     /// A notice that perhaps was delivered. It is repeated unchanged, so that the receiver can recognise it.
     pub(super) pending: Option<Notice>,
+    #[serde(default)]
+    pub(super) groups: Groups,
 }
 
 /// The state file of earlier releases: when each alarm was raised, and its last event.
@@ -53,7 +56,18 @@ impl Ledger {
         let mut changes: Vec<_> = removed.map(|known| Change::ended(known, now_s)).collect();
         changes.extend(alarms.iter().filter_map(|alarm| self.change(alarm, severity)));
         self.has_baseline = true;
-        changes.sort_by_key(|change| (change.event == Event::Cleared, Reverse(change.alarm.severity)));
+        let urgency = |change: &Change| (change.event == Event::Cleared, Reverse(change.alarm.severity));
+        changes.sort_by_key(urgency);
+        self.groups.update(alarms, &self.open, severity, now_s);
+        for Change { alarm, .. } in self.groups.withhold(&mut changes, &self.open) {
+            self.closed.insert(alarm.name, alarm.raised_s);
+        }
+        for change in changes.iter().filter(|change| change.event != Event::Cleared) {
+            // It may have been withheld until now, and may end before it is delivered.
+            self.closed.remove(&change.alarm.name);
+        }
+        groups::add_related(&mut changes, alarms);
+        changes.sort_by_key(urgency);
         changes
     }
 
@@ -78,6 +92,9 @@ impl Ledger {
     pub(super) fn confirm(&mut self, change: &Change) {
         let alarm = &change.alarm;
         if change.event == Event::Cleared {
+            if alarm.name == Alarm::OUTAGE {
+                self.groups.outage_end_s = Some(alarm.cleared_s);
+            }
             self.open.remove(&alarm.name);
             self.closed.insert(alarm.name.clone(), alarm.raised_s);
         } else if change.event == Event::Acknowledged
@@ -88,7 +105,7 @@ impl Ledger {
             known.state = alarm.state;
         } else {
             self.closed.remove(&alarm.name);
-            self.open.insert(alarm.name.clone(), Alarm { members: Vec::new(), ..alarm.clone() });
+            self.open.insert(alarm.name.clone(), Alarm { members: Vec::new(), related: None, ..alarm.clone() });
         }
     }
 

@@ -68,7 +68,9 @@ pub(super) struct Watcher<'a> {
 
 impl Snapshot {
     pub(super) fn new(alarms: Vec<Alarm>, work_orders: WorkOrders) -> Self {
-        let essentials = |it: &Alarm| json!([it.name, it.raised_s, it.state, it.severity, it.description]).to_string();
+        let essentials = |it: &Alarm| {
+            json!([it.name, it.raised_s, it.state, it.severity, it.description]).to_string() + &it.same_cause_as
+        };
         let mut content: String = alarms.iter().filter(|it| !it.routing.is_muted).map(essentials).collect();
         for order in work_orders.as_deref().unwrap_or_default() {
             content += &essentials(order);

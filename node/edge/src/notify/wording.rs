@@ -97,7 +97,7 @@ impl<'a> Wording<'a> {
         // A description is in the present tense, but it alone tells the alarms without a source apart.
         let is_outdated = change.event == Event::Cleared && self.source(alarm).is_some();
         let description = if is_outdated { None } else { self.description(alarm) };
-        let mut details = vec![description, self.members(alarm), self.district(alarm)];
+        let mut details = vec![description, self.members(alarm), self.related(change), self.district(alarm)];
         details.extend(alarm.work_order.iter().flat_map(|order| self.work_details(order)));
         details.extend([Some(self.period(alarm)), self.link(alarm)]);
         paragraph(&self.headline(change), details)
@@ -209,6 +209,17 @@ impl<'a> Wording<'a> {
             titles.push("…".to_owned());
         }
         Some(text!(self.language, "notification-members", count = alarm.member_count, titles = titles.join("; ")))
+    }
+
+    fn related(self, change: &Change) -> Option<String> {
+        let related = change.alarm.related.as_ref()?;
+        let mut summaries: Vec<String> = related.alarms.iter().map(|alarm| self.summary(alarm)).collect();
+        if related.count > summaries.len() {
+            summaries.push("…".to_owned());
+        }
+        let event = word(&change.event);
+        let alarms = summaries.join("; ");
+        Some(text!(self.language, "notification-related", event = event, count = related.count, alarms = alarms))
     }
 
     fn district(self, alarm: &Alarm) -> Option<String> {

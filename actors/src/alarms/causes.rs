@@ -1,0 +1,196 @@
+//! Finds the alarms that have the same cause as an earlier one. Pure. Start at [`first_alarms`].
+//!
+//! An alarm follows earlier ones if they explain each of its subjects: the subject is linked to theirs, and has shown no
+//! sign of life since. No alarm waits for its cause, so the first of a group may be a symptom.
+
+use std::collections::BTreeMap;
+
+use kvarter_conventions::Point;
+use kvarter_model::alarm::OUTAGE;
+
+use super::timers::Timers;
+use crate::message::ConditionSubject;
+
+/// Time to connect again after a cause has ended. Longer than the pauses of gateways and connectors.
+const RECOVERY_MIN_S: u32 = 120;
+/// Enough for a sensor that reports daily.
+pub(super) const RECOVERY_MAX_S: u32 = 36 * 3_600;
+/// For an alarm whose condition is not found. Longer than the usual delays of clearing.
+const CLEARING_S: u32 = 300;
+/// An alarm that nothing explains any more stays in its group for its time of recovery, but at most this long.
+const UNEXPLAINED_MAX_S: u32 = 1_200;
+
+/// Devices within this distance are in one building or on one pole.
+const SITE_M: f64 = 15.0;
+/// The same in the units of [`Point::latitude_e7`], rounded up.
+const SITE_LATITUDE_E7: i32 = 1_400;
+
+/// An active or recently cleared alarm. Times are seconds since 1970.
+#[derive(Clone, Default)]
+pub(super) struct Candidate<'a> {
+    pub(super) name: &'a str,
+    pub(super) raised_s: f64,
+    pub(super) cleared_s: Option<f64>,
+    /// Whether this run raises it.
+    pub(super) is_new: bool,
+    /// The first alarm of its group so far.
+    pub(super) first: Option<&'a str>,
+    /// `None`: its condition was not found.
+    pub(super) subjects: Option<&'a [ConditionSubject]>,
+    pub(super) recovery_s: u32,
+    /// The gateway and the devices that its record names as lost.
+    pub(super) lost: Vec<&'a str>,
+    /// Whether it stands for a time in which the whole cluster was down.
+    pub(super) explains_all: bool,
+    /// Whether it may come from a device that gets no orders, as before a restore is confirmed.
+    pub(super) needs_orders: bool,
+}
+
+impl Candidate<'_> {
+    /// An outage of the cluster has no record, since only notifiers can report it.
+    pub(super) fn outage(end_s: f64) -> Self {
+        Self { name: OUTAGE, raised_s: end_s, cleared_s: Some(end_s), explains_all: true, ..Self::default() }
+    }
+
+    fn recovery_s(&self) -> u32 {
+        if self.subjects.is_some() { self.recovery_s.clamp(RECOVERY_MIN_S, RECOVERY_MAX_S) } else { CLEARING_S }
+    }
+
+    fn is_recovering(&self, since_s: f64, now_s: f64) -> bool {
+        (0.0..f64::from(self.recovery_s())).contains(&(now_s - since_s))
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Link<'a> {
+    Named(&'a str),
+    /// The readings of this device are not trusted.
+    Doubted(&'a str),
+    Cluster,
+    Orders,
+}
+
+#[derive(Clone, Copy)]
+struct Explanation<'a> {
+    first: &'a str,
+    /// What was alive after this time has a fault of its own.
+    until_s: f64,
+    cleared_s: Option<f64>,
+}
+
+/// What the alarms so far explain.
+#[derive(Default)]
+struct Explanations<'a> {
+    /// For each link, one explanation of each group, since a thousand alarms may have the same.
+    by_link: BTreeMap<Link<'a>, Vec<Explanation<'a>>>,
+    by_latitude: BTreeMap<i32, Vec<(Point, Explanation<'a>)>>,
+}
+
+impl<'a> Explanations<'a> {
+    /// `first` is the first alarm of the group, which began at `began_s`.
+    fn add(&mut self, alarm: &Candidate<'a>, first: &'a str, began_s: f64) {
+        let own = Explanation { first, until_s: alarm.raised_s, cleared_s: alarm.cleared_s };
+        if alarm.explains_all {
+            self.insert(Link::Cluster, own);
+            if alarm.cleared_s.is_none() {
+                self.insert(Link::Orders, Explanation { until_s: f64::INFINITY, ..own });
+            }
+        }
+        alarm.lost.iter().for_each(|name| self.insert(Link::Named(name), own));
+        for subject in alarm.subjects.unwrap_or_default() {
+            if subject.is_doubted {
+                self.insert(Link::Doubted(&subject.name), Explanation { until_s: f64::INFINITY, ..own });
+            }
+            if subject.alive_s as f64 > alarm.raised_s {
+                continue;
+            }
+            self.insert(Link::Named(&subject.name), own);
+            // Otherwise a group could creep from neighbour to neighbour.
+            let shared = Explanation { until_s: began_s, ..own };
+            subject.links.iter().for_each(|link| self.insert(Link::Named(link), shared));
+            if first == alarm.name
+                && let Some(point) = subject.location.map(Point::from)
+            {
+                self.by_latitude.entry(point.latitude_e7).or_default().push((point, own));
+            }
+        }
+    }
+
+    fn insert(&mut self, link: Link<'a>, new: Explanation<'a>) {
+        let known = self.by_link.entry(link).or_default();
+        match known.iter_mut().find(|it| it.first == new.first && it.cleared_s == new.cleared_s) {
+            Some(same) => same.until_s = same.until_s.max(new.until_s),
+            None => known.push(new),
+        }
+    }
+
+    /// The group of the alarm's first subject, if all its subjects are explained.
+    fn group_of(&self, alarm: &Candidate<'a>, now_s: f64) -> Option<&'a str> {
+        let mut groups = alarm.subjects?.iter().map(|subject| self.explain(alarm, subject, now_s));
+        let first = groups.next()??;
+        groups.all(|group| group.is_some()).then_some(first)
+    }
+
+    fn explain(&self, alarm: &Candidate<'a>, subject: &'a ConditionSubject, now_s: f64) -> Option<&'a str> {
+        let names = [&subject.name].into_iter().chain(&subject.needs).chain(&subject.links);
+        let doubt = subject.is_doubted.then_some(Link::Doubted(&subject.name));
+        let orders = alarm.needs_orders.then_some(Link::Orders);
+        let links = names.map(|name| Link::Named(name)).chain(doubt).chain([Link::Cluster]).chain(orders);
+        let linked = links.filter_map(|link| self.by_link.get(&link)).flatten().copied();
+        let near = subject.location.into_iter().flat_map(|point| self.near(point.into()));
+        let applies = |it: &Explanation<'a>| {
+            // When a gateway returns, its slow devices are overdue until their next reports.
+            let is_current = it.cleared_s.is_none_or(|end_s| alarm.is_new && alarm.is_recovering(end_s, now_s));
+            is_current && it.first != alarm.name && subject.alive_s as f64 <= it.until_s
+        };
+        linked.chain(near).find(applies).map(|explanation| explanation.first)
+    }
+
+    fn near(&self, point: Point) -> impl Iterator<Item = Explanation<'a>> {
+        let south = point.latitude_e7.saturating_sub(SITE_LATITUDE_E7);
+        let north = point.latitude_e7.saturating_add(SITE_LATITUDE_E7);
+        let band = self.by_latitude.range(south..=north).flat_map(|(_, sites)| sites);
+        band.filter(move |(site, _)| site.distance_m(point) <= SITE_M).map(|(_, explanation)| *explanation)
+    }
+}
+
+/// For each active alarm that follows another, the first alarm of its group. The `alarms` are in the order in which
+/// they were raised.
+pub(super) fn first_alarms<'a>(
+    alarms: &[Candidate<'a>],
+    timers: &mut Timers,
+    now_s: f64,
+) -> BTreeMap<&'a str, &'a str> {
+    let by_name: BTreeMap<&str, &Candidate<'a>> = alarms.iter().map(|alarm| (alarm.name, alarm)).collect();
+    let mut explanations = Explanations::default();
+    let mut firsts = BTreeMap::new();
+    for alarm in alarms {
+        let previous = alarm.first.and_then(|first| by_name.get(first).copied());
+        // An alarm that was raised again stands for another fault.
+        let previous = previous.filter(|first| first.raised_s <= alarm.raised_s);
+        let first = if alarm.cleared_s.is_some() {
+            previous.map(|first| first.name)
+        } else {
+            let kept = || previous.filter(|first| stays_with(alarm, first, timers, now_s)).map(|first| first.name);
+            let first = explanations.group_of(alarm, now_s).or_else(kept);
+            firsts.extend(first.map(|first| (alarm.name, first)));
+            first
+        };
+        let first = first.unwrap_or(alarm.name);
+        explanations.add(alarm, first, by_name[first].raised_s);
+    }
+    firsts
+}
+
+/// Whether an alarm that nothing explains any more may still end by itself.
+fn stays_with(alarm: &Candidate<'_>, first: &Candidate<'_>, timers: &mut Timers, now_s: f64) -> bool {
+    if alarm.subjects.is_some_and(<[_]>::is_empty) {
+        return false;
+    }
+    if first.cleared_s.is_none() && (alarm.subjects.is_none() || first.subjects.is_none()) {
+        return true;
+    }
+    let delay_s = alarm.recovery_s().min(UNEXPLAINED_MAX_S);
+    let has_lasted = timers.run(&format!("unexplained:{}", alarm.name), delay_s.into(), 0);
+    !has_lasted || first.cleared_s.is_some_and(|end_s| alarm.is_recovering(end_s, now_s))
+}

@@ -1,0 +1,165 @@
+//! Writes into `sameCauseAs` what [`causes`] finds. A new alarm gets it in the step that raises it, so that no notifier
+//! sees the alarm without it.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use kvarter_control::kinds::{self, alarm};
+use kvarter_control::{Scope, Value};
+use prost::Message;
+
+use super::causes::{self, Candidate, RECOVERY_MAX_S};
+use super::records::{Alarm, Content, key};
+use super::{Alarms, CHANGES_MAX, Run};
+use crate::kind::severity_rank;
+use crate::message::{Condition, ConditionSubject};
+
+/// The source and the members of their alarms are out of contact.
+const LOSS_RULES: [&str; 5] = ["gateway_gone", "gateway_silent", "silent", "offline", "modbus_unreachable"];
+/// Their alarms also come from sound devices that get no orders.
+const ORDER_RULES: [&str; 3] = ["ignored", "not_handed_back", "service_problem"];
+const RESTORE_RULE: &str = "restore_waits";
+
+/// The time of the last run is renewed this often, so that most runs leave the stored state as it is.
+const RENEWAL_S: f64 = 30.0;
+/// A gap of this length after that time is an outage, and no change of the leader.
+const OUTAGE_MIN_S: f64 = 90.0;
+
+/// Notices an outage of the cluster by a gap between the runs of the service. Times are seconds since 1970.
+#[derive(Clone, Copy, PartialEq, Message)]
+pub(super) struct Uptime {
+    #[prost(double, optional, tag = "1")]
+    ran_s: Option<f64>,
+    #[prost(double, optional, tag = "2")]
+    outage_end_s: Option<f64>,
+}
+
+impl Uptime {
+    pub(super) fn note_run(&mut self, now_s: f64) {
+        let gap_s = self.ran_s.map(|ran_s| now_s - ran_s);
+        if gap_s >= Some(OUTAGE_MIN_S) {
+            self.outage_end_s = Some(now_s);
+        }
+        if gap_s.is_none_or(|gap_s| !(0.0..RENEWAL_S).contains(&gap_s)) {
+            self.ran_s = Some(now_s);
+        }
+        self.outage_end_s = self.outage_end_s.filter(|end_s| *end_s <= now_s);
+    }
+}
+
+/// The subjects and the time of recovery of each condition, by its key.
+pub(super) type Subjects = BTreeMap<String, (Vec<ConditionSubject>, u32)>;
+
+pub(super) fn take_subjects(conditions: &mut BTreeMap<String, Condition>) -> Subjects {
+    conditions.iter_mut().map(|(key, it)| (key.clone(), (std::mem::take(&mut it.subjects), it.recovery_s))).collect()
+}
+
+/// An alarm that this run raises.
+pub(super) struct Raised {
+    pub(super) name: String,
+    pub(super) content: Content,
+    pub(super) condition: Condition,
+}
+
+/// Orders alarms of the same time: first a restore, then the most severe, then that with the most lost devices.
+type Precedence = Reverse<(bool, usize, usize)>;
+
+impl Run<'_, '_> {
+    /// Writes the alarms that were raised, and the changes in the groups of the other `alarms`.
+    pub(super) fn write_groups(
+        &mut self,
+        city: &mut Scope<'_, Alarms>,
+        alarms: &[Alarm<'_>],
+        subjects: &Subjects,
+        uptime: Uptime,
+    ) {
+        let raised = std::mem::take(&mut self.raised);
+        let records: BTreeMap<&str, Alarm<'_>> = alarms.iter().map(|alarm| (alarm.name(), *alarm)).collect();
+        let mut candidates = Vec::new();
+        let has_subjects = subjects.values().any(|(subjects, _)| !subjects.is_empty());
+        let follows = |alarm: &Alarm<'_>| alarm.is_active() && alarm.0.same_cause_as().is_some_and(|it| !it.is_empty());
+        // A cluster that is being upgraded still has the earlier kind.
+        if city.has_attribute(alarm::SAME_CAUSE_AS.key) && (has_subjects || alarms.iter().any(follows)) {
+            candidates = self.candidates(&records, &raised, subjects, uptime);
+        }
+        let firsts = causes::first_alarms(&candidates, &mut self.timers, self.now_s);
+        let change = |name: &str| -> Option<(&'static str, Value)> {
+            let first = firsts.get(name).copied().unwrap_or_default();
+            let known = records.get(name).and_then(|alarm| alarm.0.same_cause_as()).unwrap_or_default();
+            (first != known).then(|| alarm::SAME_CAUSE_AS.with(first))
+        };
+        for Raised { name, content, condition } in &raised {
+            let content: Content = content.iter().cloned().chain(change(name)).collect();
+            city.keep_record::<kinds::Alarm>(name, condition.location.map(Into::into), &content);
+            city.label_record::<kinds::Alarm>(name, condition.labels.clone());
+        }
+        let active = alarms.iter().filter(|alarm| alarm.is_active()).map(|alarm| alarm.name());
+        for (name, value) in active.filter_map(|name| Some((name, change(name)?))).take(CHANGES_MAX) {
+            city.keep_record::<kinds::Alarm>(name, None, &[value]);
+        }
+    }
+
+    fn candidates<'c>(
+        &self,
+        records: &BTreeMap<&str, Alarm<'c>>,
+        raised: &'c [Raised],
+        subjects: &'c Subjects,
+        uptime: Uptime,
+    ) -> Vec<Candidate<'c>> {
+        let new: BTreeSet<&str> = raised.iter().map(|it| it.name.as_str()).collect();
+        let since_s = self.now_s - f64::from(RECOVERY_MAX_S);
+        let recent = records.values().filter(|alarm| alarm.is_active() || alarm.0.cleared_at() >= Some(since_s));
+        let mut all: Vec<(Precedence, Candidate<'c>)> = Vec::new();
+        all.extend(uptime.outage_end_s.map(|end_s| ranked(Candidate::outage(end_s), 0)));
+        for alarm in recent.filter(|alarm| !new.contains(alarm.name())) {
+            // The list is JSON, and names need no escapes.
+            let members = alarm.0.members().unwrap_or_default().split('"').skip(1).step_by(2);
+            let mut candidate = described(alarm.name(), alarm.rule(), alarm.cause(), members, subjects);
+            candidate.raised_s = alarm.0.raised_at().unwrap_or(self.now_s);
+            candidate.first = alarm.0.same_cause_as();
+            if !alarm.is_active() {
+                candidate.cleared_s = alarm.0.cleared_at();
+                candidate.subjects = None;
+            }
+            all.push(ranked(candidate, alarm.severity_rank()));
+        }
+        for Raised { name, content, condition } in raised {
+            let members = condition.members.iter().map(String::as_str);
+            let mut candidate = described(name, &condition.rule, &condition.cause, members, subjects);
+            candidate.is_new = true;
+            let has_returned = content.iter().all(|(attribute, _)| *attribute != alarm::RAISED_AT.key.name);
+            candidate.raised_s = match records.get(name.as_str()).and_then(|alarm| alarm.0.raised_at()) {
+                Some(raised_s) if has_returned => raised_s,
+                _ => self.now_s,
+            };
+            all.push(ranked(candidate, severity_rank(&condition.severity)));
+        }
+        all.sort_by(|(rank, one), (other_rank, other)| {
+            one.raised_s.total_cmp(&other.raised_s).then(rank.cmp(other_rank)).then(one.name.cmp(other.name))
+        });
+        all.into_iter().map(|(_, candidate)| candidate).collect()
+    }
+}
+
+fn described<'c>(
+    name: &'c str,
+    rule: &str,
+    cause: &'c str,
+    members: impl Iterator<Item = &'c str>,
+    subjects: &'c Subjects,
+) -> Candidate<'c> {
+    let found = subjects.get(&key(rule, cause));
+    Candidate {
+        name,
+        subjects: found.map(|(subjects, _)| subjects.as_slice()),
+        recovery_s: found.map_or(0, |(_, recovery_s)| *recovery_s),
+        lost: if LOSS_RULES.contains(&rule) { members.chain([cause]).collect() } else { Vec::new() },
+        explains_all: rule == RESTORE_RULE,
+        needs_orders: ORDER_RULES.contains(&rule),
+        ..Candidate::default()
+    }
+}
+
+fn ranked(candidate: Candidate<'_>, severity_rank: usize) -> (Precedence, Candidate<'_>) {
+    (Reverse((candidate.explains_all, severity_rank, candidate.lost.len())), candidate)
+}

@@ -1,0 +1,244 @@
+//! Says what a condition is about, if it can share its cause with others: a loss of contact, a doubted sensor, or what
+//! follows from these. The service `alarms` compares the subjects. A condition without any is always notified.
+
+use std::collections::BTreeSet;
+
+use kvarter_control::kinds::{self, connector, part, pump, receiver, water_pump};
+use kvarter_control::{Kind as _, ValueRef, resolve};
+use kvarter_conventions::district_of_short;
+use kvarter_model::modbus;
+use kvarter_model::part::RECORD_PREFIX;
+
+use super::{Scan, gateways};
+use crate::kind::{Class, Kind};
+use crate::message::{Condition, ConditionSubject};
+use crate::state::TwinRef;
+use crate::{DeviceNumber, ReportedValue, TwinValue};
+
+const SOURCE_FAILING: &str = "source_failing";
+const UNREACHABLE: &str = "modbus_unreachable";
+/// Beside the first rule of silence in each kind. Later ones are meant as reminders.
+const DEVICE_RULES: [&str; 8] = [
+    UNREACHABLE,
+    "modbus_failing",
+    "offline",
+    "station_offline",
+    "uncertain",
+    "out_of_range",
+    "ignored",
+    "not_handed_back",
+];
+/// The attributes by which a gateway reports that it has lost a device.
+const OFFLINE: [&str; 2] = ["offline", "stationOffline"];
+
+/// On the twin of a connector, with the name of its part.
+const CONNECTOR_LABEL: &str = "connector";
+/// The link between all parts and notifiers, which run in the same processes.
+const EDGE: &str = "edge";
+
+/// A condition with more devices is too large to be explained by the alarms of single devices.
+const STATION_DEVICES_MAX: u32 = 20;
+/// As in the service `flood`: a pump without a `station` serves the nearest one within this distance.
+const STATION_DISTANCE_MAX_M: f64 = 300.0;
+/// Also ends a circle of references.
+const UPSTREAM_DEPTH_MAX: usize = 4;
+
+/// A gateway may report the loss of a device this much later, which is no sign of life of the device.
+const LOSS_REPORT_S: i64 = 120;
+/// Time for a device to follow when the one upstream stops reporting: the usual interval of lamps and cabinets.
+const UPSTREAM_LEAD_S: i64 = 900;
+/// Longer than the period of any steering service.
+const SERVICE_RECOVERY_S: u32 = 1_200;
+
+impl<'a> Scan<'a> {
+    pub(crate) fn add_subjects(&self, conditions: &mut [Condition]) {
+        let failing = conditions.iter().filter(|condition| condition.rule == SOURCE_FAILING);
+        let failing: BTreeSet<String> = failing.filter_map(|it| gateway(self.twin_named(&it.cause)?.0)).collect();
+        for condition in conditions {
+            condition.subjects = self.subjects(condition).unwrap_or_default();
+            if !condition.subjects.is_empty() {
+                condition.recovery_s = self.recovery_s(condition).unwrap_or_default();
+            }
+            if condition.rule == UNREACHABLE {
+                // A connector that reaches none of its devices has lost their network.
+                for subject in &mut condition.subjects {
+                    subject.links.extend(subject.needs.iter().filter(|it| failing.contains(*it)).cloned());
+                }
+            }
+        }
+    }
+
+    fn subjects(&self, condition: &Condition) -> Option<Vec<ConditionSubject>> {
+        let rule = condition.rule.as_str();
+        if [gateways::GONE, gateways::SILENT].contains(&rule) {
+            return Some(self.of_members(condition));
+        }
+        let (twin, kind) = self.twin_named(&condition.cause)?;
+        let of_edge = |renewed_at| ConditionSubject {
+            links: vec![EDGE.to_owned()],
+            ..subject(twin.name(), seconds(twin, kind, renewed_at))
+        };
+        match rule {
+            "service_problem" | "schedule_problem" => self.of_problem(&condition.text, twin, kind),
+            "part_down" => Some(vec![of_edge(part::RENEWED_AT.key.name)]),
+            "unserved" => Some(vec![of_edge(receiver::RENEWED_AT.key.name)]),
+            SOURCE_FAILING => {
+                let accepted_s = seconds(twin, kind, connector::LAST_ACCEPTED_AT.key.name);
+                Some(vec![subject(&gateway(twin)?, accepted_s.saturating_sub(LOSS_REPORT_S))])
+            }
+            _ if self.is_first_silence(rule, twin) || DEVICE_RULES.contains(&rule) => {
+                let mut subjects = self.of_members(condition);
+                subjects.push(self.of_device(twin, kind));
+                Some(subjects)
+            }
+            _ => None,
+        }
+    }
+
+    /// `None`: the service's minimum is enough.
+    fn recovery_s(&self, condition: &Condition) -> Option<u32> {
+        if condition.rule == "service_problem" {
+            return Some(SERVICE_RECOVERY_S);
+        }
+        let is_gateway = condition.rule == gateways::SILENT;
+        let (twin, _) = self.twin_named(if is_gateway { condition.members.first()? } else { &condition.cause })?;
+        if !is_gateway && !self.is_first_silence(&condition.rule, twin) {
+            return None;
+        }
+        // Silence takes three intervals, so the next report is due within half of that.
+        u32::try_from(self.kinds[twin.kind()].silent_after_us(twin)? / 2_000_000).ok()
+    }
+
+    fn is_first_silence(&self, rule: &str, twin: TwinRef<'_>) -> bool {
+        self.kinds[twin.kind()].expectation(twin).is_some_and(|expectation| expectation.first_rule().name == rule)
+    }
+
+    /// Each of a few members, or one subject for many.
+    fn of_members(&self, condition: &Condition) -> Vec<ConditionSubject> {
+        let members: Vec<_> = condition.members.iter().filter_map(|name| self.twin_named(name)).collect();
+        let mut subjects: Vec<ConditionSubject> = if condition.member_count <= STATION_DEVICES_MAX {
+            members.iter().map(|(twin, kind)| self.of_device(*twin, kind)).collect()
+        } else {
+            let latest_s = members.iter().map(|(twin, kind)| alive_s(*twin, kind)).max();
+            vec![subject(&condition.cause, latest_s.unwrap_or_default())]
+        };
+        if let Some((twin, _)) = members.iter().find(|(twin, _)| twin.kind() == kinds::Connector::NAME)
+            && let Some(name) = twin.labels().get(CONNECTOR_LABEL)
+        {
+            let part = format!("{RECORD_PREFIX}{name}");
+            subjects.iter_mut().for_each(|subject| subject.links.push(part.clone()));
+        }
+        subjects
+    }
+
+    fn of_device(&self, twin: TwinRef<'a>, kind: &'a Kind) -> ConditionSubject {
+        let own_s = alive_s(twin, kind);
+        let mut links = Vec::from_iter(self.station(twin, kind));
+        if let Some(ValueRef::Text(address)) = value(twin, kind, modbus::ADDRESS)
+            && !address.is_empty()
+        {
+            links.push(format!("{} {address}", district_of_short(twin.name())));
+        }
+        let upstream = |(twin, kind): &(TwinRef<'a>, &'a Kind)| self.twin_named(&twin.target(kind, "upstream")?);
+        let chain = std::iter::successors(Some((twin, kind)), upstream).skip(1).take(UPSTREAM_DEPTH_MAX);
+        // One that still reports, or never did, is no common cause.
+        let stopped = chain.take_while(|(twin, kind)| {
+            twin.last_sign_of_life_us(kind).is_some() && alive_s(*twin, kind) <= own_s + UPSTREAM_LEAD_S
+        });
+        links.extend(stopped.map(|(twin, _)| twin.name().to_owned()));
+        let rules = &self.kinds[twin.kind()];
+        let is_doubted = rules.uncertain(twin).is_some() || rules.out_of_range(twin).is_some();
+        ConditionSubject {
+            needs: Vec::from_iter(gateway(twin)),
+            links,
+            location: twin.location().map(Into::into),
+            is_doubted,
+            ..subject(twin.name(), own_s)
+        }
+    }
+
+    /// The level sensor or the tank that a pump serves.
+    fn station(&self, twin: TwinRef<'_>, kind: &Kind) -> Option<String> {
+        if kind.name == kinds::WaterPump::NAME {
+            return twin.target(kind, water_pump::TANK.key.name);
+        }
+        let named = twin.target(kind, pump::STATION.key.name);
+        if named.is_some() || kind.name != kinds::Pump::NAME {
+            return named;
+        }
+        let here = twin.location()?;
+        let levels = self.state.of_kind_in(kinds::FloodLevel::NAME, district_of_short(twin.name()), DeviceNumber(0));
+        let distances = levels.filter_map(|level| Some((level.location()?.distance_m(here), level)));
+        let (distance_m, nearest) = distances.min_by(|one, other| one.0.total_cmp(&other.0))?;
+        (distance_m <= STATION_DISTANCE_MAX_M).then(|| nearest.name().to_owned())
+    }
+
+    /// The devices that the problem of a service or a schedule names. `None` if a part of it is about something else.
+    fn of_problem(&self, text: &str, owner: TwinRef<'_>, kind: &Kind) -> Option<Vec<ConditionSubject>> {
+        let mut text = text.to_owned();
+        for input in kind.inputs.iter().filter(|input| input.without.contains(';')) {
+            text = text.replace(input.without.trim_end_matches('.'), "");
+        }
+        let mut subjects = Vec::new();
+        for problem in text.split("; ") {
+            let mut named = leading_words(problem).map(|word| self.of_input(word, owner));
+            subjects.push(named.next()??);
+            subjects.extend(named.flatten());
+        }
+        Some(subjects)
+    }
+
+    /// A service also releases a sound pump whose station has failed. The subject is then that station.
+    fn of_input(&self, name: &str, owner: TwinRef<'_>) -> Option<ConditionSubject> {
+        let Some((twin, kind)) = self.twin_named(&resolve(name, owner.name())) else {
+            // A service of the city also names devices of other shards.
+            return name.contains('/').then(|| subject(name, 0));
+        };
+        if kind.class != Class::Device {
+            return None;
+        }
+        let own = self.of_device(twin, kind);
+        let station = self.station(twin, kind).and_then(|station| self.twin_named(&station));
+        let station = station.map(|(twin, kind)| self.of_device(twin, kind));
+        Some(station.filter(|station| station.is_doubted || station.alive_s < own.alive_s).unwrap_or(own))
+    }
+
+    fn twin_named(&self, name: &str) -> Option<(TwinRef<'a>, &'a Kind)> {
+        let twin = self.state.device_named(name)?;
+        Some((twin, self.kinds.get(twin.kind())?.kind))
+    }
+}
+
+/// A problem is stored only as text. It names its devices first: "a, b: `level` is missing", or "a is dry, b is dry".
+fn leading_words(problem: &str) -> impl Iterator<Item = &str> {
+    problem.split(", ").filter_map(|item| item.split([' ', ':']).next())
+}
+
+fn subject(name: &str, alive_s: i64) -> ConditionSubject {
+    ConditionSubject { name: name.to_owned(), alive_s, ..ConditionSubject::default() }
+}
+
+fn alive_s(twin: TwinRef<'_>, kind: &Kind) -> i64 {
+    let last_s = twin.last_sign_of_life_us(kind).unwrap_or(twin.registered_us()) / 1_000_000;
+    let is_offline = OFFLINE.iter().any(|name| value(twin, kind, name) == Some(ValueRef::Boolean(true)));
+    // The Modbus connector repeats the last values of a lost device as uncertain.
+    if is_offline || twin.reported().any(ReportedValue::is_uncertain) { last_s - LOSS_REPORT_S } else { last_s }
+}
+
+fn gateway(twin: TwinRef<'_>) -> Option<String> {
+    let id = twin.session()?;
+    Some(gateways::cause(id, twin.state.stream(id)?))
+}
+
+fn value<'t>(twin: TwinRef<'t>, kind: &Kind, attribute: &str) -> Option<ValueRef<'t>> {
+    let attribute = kind.attribute_named(attribute)?;
+    twin.value(attribute).map(TwinValue::as_ref).or_else(|| Some(twin.in_force(attribute.number)?.as_ref()))
+}
+
+/// The time in an attribute, or else that of the twin's registration.
+fn seconds(twin: TwinRef<'_>, kind: &Kind, attribute: &str) -> i64 {
+    match value(twin, kind, attribute) {
+        Some(ValueRef::Integer(time_s)) => time_s,
+        _ => twin.registered_us() / 1_000_000,
+    }
+}
