@@ -95,6 +95,19 @@ impl Mark {
         }
     }
 
+    /// For the command line.
+    pub fn meaning(self) -> &'static str {
+        match self {
+            Self::FalseReading => "false readings were ignored, and the use is complete",
+            Self::Overflow => "the counter overflowed, and the use is complete",
+            Self::Late => "the count came late, so its use is spread over the time since the last change",
+            Self::Reset => "the counter began again at 0, so use just before that is missing",
+            Self::Jump => "the count jumped, as when a meter is exchanged, and that step is in no total",
+            Self::Still => "the counter stopped abruptly, so it is stuck or its load is off",
+            Self::Unconfirmed => "the last readings do not fit, and are in no total until later ones explain them",
+        }
+    }
+
     /// Whether the step's amount is all that was used.
     pub fn is_complete(self) -> bool {
         matches!(self, Self::FalseReading | Self::Overflow | Self::Late)

@@ -14,6 +14,7 @@ use futures::future::try_join_all;
 use jiff::Timestamp;
 use kvarter_api::v1::{Attribute, HistoryPoint, Kind, KindClass};
 use kvarter_api::{Client, DeviceName};
+use kvarter_conventions::counter::Mark;
 use kvarter_import::sheet::{Dialect, Writer};
 use kvarter_kit::history_pages::{HISTORY_SEARCHES_MAX, HistoryPages};
 use kvarter_kit::{counted, time};
@@ -77,6 +78,7 @@ struct Totals {
     rows: usize,
     out_of_range: u64,
     uncertain: u64,
+    marks: BTreeSet<String>,
     retention_days: u64,
     /// The earliest begin of history among the devices' shards.
     history_begin: Option<Timestamp>,
@@ -229,9 +231,13 @@ impl Export<'_> {
     }
 
     fn report(&self, totals: &Totals, devices: usize, from: Timestamp) -> Vec<String> {
-        let Totals { rows, out_of_range, uncertain, retention_days, history_begin, sums_until, warnings } = totals;
+        let Totals { rows, out_of_range, uncertain, marks, retention_days, history_begin, sums_until, warnings } =
+            totals;
         let begin = time::show(from, self.span.zone());
         let mut lines = vec![format!("{} of {}, from {begin}", counted(*rows, "row"), counted(devices, "device"))];
+        for mark in Mark::ALL.into_iter().filter(|mark| marks.contains(mark.name())) {
+            lines.push(format!("in rows with the mark `{}`, {}", mark.name(), mark.meaning()));
+        }
         if *uncertain > 0 {
             lines.push(format!("{uncertain} values are uncertain and count in no summary; --by raw has them"));
         }
@@ -283,6 +289,7 @@ impl Series<'_> {
         while self.points.is_empty()
             && let Some(page) = self.pages.next().await?
         {
+            self.totals.marks.extend(page.points.iter().flat_map(|point| point.marks.clone()));
             let timed = |point| Some((columns.time_of(&point, self.attribute)?, point));
             self.points = page.points.into_iter().filter_map(timed).collect();
             self.totals.out_of_range += page.out_of_range_count;
@@ -301,6 +308,7 @@ impl Totals {
         self.rows += other.rows;
         self.out_of_range += other.out_of_range;
         self.uncertain += other.uncertain;
+        self.marks.extend(other.marks);
         self.retention_days = self.retention_days.max(other.retention_days);
         self.history_begin = self.history_begin.into_iter().chain(other.history_begin).min();
         self.sums_until = self.sums_until.max(other.sums_until);

@@ -3,9 +3,13 @@
 //! Readings can be late, so any file may have the next row. Rows are therefore read in batches: each has the earliest
 //! rows that fit, and the next one continues at the time where it ended.
 
+mod counting;
+
 use std::collections::{BTreeSet, HashSet};
 use std::ops::Range;
 use std::sync::Arc;
+
+use kvarter_conventions::counter::Source;
 
 use crate::file::{Reader, Times};
 use crate::row::{Event, Row, Series, Value};
@@ -39,13 +43,22 @@ pub struct Search<'a> {
     series: Series<'a>,
     undone_imports: BTreeSet<String>,
     has_only_changes: bool,
+    counted_by: Source,
     is_cancelled: &'a dyn Fn() -> bool,
 }
 
 impl<'a> Search<'a> {
     /// `recent` are the rows from [`Draft::find`](crate::Draft::find). `is_cancelled` is called before each file.
     pub fn new(shelf: &'a Shelf, recent: Vec<Row>, series: Series<'a>, is_cancelled: &'a dyn Fn() -> bool) -> Self {
-        Self { shelf, recent, series, undone_imports: BTreeSet::new(), has_only_changes: false, is_cancelled }
+        Self {
+            shelf,
+            recent,
+            series,
+            undone_imports: BTreeSet::new(),
+            has_only_changes: false,
+            counted_by: Source::Program,
+            is_cancelled,
+        }
     }
 
     /// Leaves out the readings of the imports with these ids.
@@ -56,6 +69,11 @@ impl<'a> Search<'a> {
     /// Whether a value is stored only when it changes, as services do. It then holds for any time, unless it is a counter's.
     pub fn of_changes(self, has_only_changes: bool) -> Self {
         Self { has_only_changes, ..self }
+    }
+
+    /// What keeps the count, if the series is a counter's. The default is a program.
+    pub fn counted_by(self, counted_by: Source) -> Self {
+        Self { counted_by, ..self }
     }
 
     /// The kinds that devices of this name had when they were retired, at `from_us` or later; in the order of the log.
@@ -73,19 +91,30 @@ impl<'a> Search<'a> {
 
     /// Each reading, or summaries of equal parts of the span.
     pub fn summarize(&self, query: Query) -> Result<Found, SearchError> {
-        let mut summarizer = Summarizer::new(query, self.row_before(query)?);
-        self.scan(query.from_us..query.until_us, |row| summarizer.push(row))?;
-        summarizer.finish(self.reading_after(query)?)
+        let before = self.row_before(query)?;
+        let after = self.reading_after(query)?;
+        let borders_us: Vec<i64> = (0..=query.points_max as u128).map(|index| query.part_start_us(index)).collect();
+        let mut tally = self.begin_tally(query, &borders_us, before.as_ref())?;
+        let mut summarizer = Summarizer::new(query, before);
+        self.scan(query.from_us..query.until_us, |row| {
+            tally.iter_mut().for_each(|tally| tally.push(&row));
+            summarizer.push(row)
+        })?;
+        self.finish_tally(query, tally, after.as_ref(), summarizer.finish(after.as_ref())?)
     }
 
     /// Summaries of the periods between `borders_us`, which must rise from the begin of the span to its end.
     pub fn summarize_periods(&self, query: Query, borders_us: &[i64]) -> Result<Found, SearchError> {
-        let mut periods = Periods::new(query, borders_us, self.row_before(query)?);
+        let before = self.row_before(query)?;
+        let after = self.reading_after(query)?;
+        let mut tally = self.begin_tally(query, borders_us, before.as_ref())?;
+        let mut periods = Periods::new(query, borders_us, before);
         self.scan(query.from_us..query.until_us, |row| {
+            tally.iter_mut().for_each(|tally| tally.push(&row));
             periods.push(row);
             Ok(())
         })?;
-        periods.finish(self.reading_after(query)?.as_ref())
+        self.finish_tally(query, tally, after.as_ref(), periods.finish(after.as_ref())?)
     }
 
     /// The first readings of a span, as many as fit into an answer.

@@ -5,11 +5,14 @@
 
 mod part;
 mod periods;
+mod tally;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
+use kvarter_conventions::counter::Mark;
 use part::{Balance, Part};
 pub(crate) use periods::Periods;
+pub(crate) use tally::Tally;
 
 use crate::row::{Event, Row, Value};
 use crate::search::SearchError;
@@ -30,7 +33,7 @@ pub enum Aggregation {
     /// The circular mean over time of degrees. `minimum` is the attribute's: -1 marks an unknown direction, and a lower
     /// one begins the circle instead of 0.
     Direction { minimum: f64 },
-    /// Also [`Point::increase`].
+    /// Also [`Point::increase`] and [`Point::marks`].
     Counter,
     /// Also [`Point::increase`], for a total that may fall. It changes at its readings, and is never reset.
     Balance,
@@ -58,6 +61,13 @@ impl Query {
         !reading.is_uncertain() && !self.is_out_of_range(reading)
     }
 
+    /// Where one of the equal parts of the span begins.
+    pub(crate) fn part_start_us(&self, index: u128) -> i64 {
+        let width_us = u128::from(self.until_us.abs_diff(self.from_us));
+        let offset_us = u64::try_from((index * width_us).div_ceil(self.points_max as u128)).expect("within the span");
+        self.from_us.saturating_add_unsigned(offset_us)
+    }
+
     fn is_out_of_range(&self, reading: &Row) -> bool {
         let Some(number) = reading.value.number() else { return false };
         self.minimum.is_some_and(|minimum| number < minimum) || self.maximum.is_some_and(|maximum| number > maximum)
@@ -79,8 +89,10 @@ pub struct Point {
     /// The time that the point summarises. For a counter, the time of its increase.
     pub from_us: i64,
     pub until_us: i64,
-    /// `None`: it is neither a counter nor a balance, or there is no other reading to compare with.
+    /// `None`: it is neither a counter nor a balance, or nothing is known of its change.
     pub increase: Option<f64>,
+    /// What a counter did in this time besides plain counting.
+    pub marks: BTreeSet<Mark>,
     /// In the order of their first appearance; empty for a single reading.
     pub states: Vec<State>,
     /// It is a single reading with that quality.
@@ -174,9 +186,9 @@ impl Summarizer {
     }
 
     /// `next` is the first reading after the span, for a counter.
-    pub(crate) fn finish(mut self, next: Option<Row>) -> Result<Found, SearchError> {
-        if let (Some(open), Some(held), Some(next)) = (&mut self.open, &self.held, next) {
-            open.count_up(held, &next, held.time_us..self.query.until_us);
+    pub(crate) fn finish(mut self, next: Option<&Row>) -> Result<Found, SearchError> {
+        if let (Some(open), Some(held), Some(_)) = (&mut self.open, &self.held, next) {
+            open.cover_count(held.time_us..self.query.until_us);
         }
         self.end_held(self.query.now_us);
         self.close()?;
@@ -195,7 +207,7 @@ impl Summarizer {
         {
             if let Some(held) = &self.held {
                 open.hold(held, reading.time_us);
-                open.count_up(held, &reading, held.time_us..open.span.end);
+                open.cover_count(held.time_us..open.span.end);
             }
             self.close()?;
         }
@@ -204,7 +216,7 @@ impl Summarizer {
         if let Some(held) = &self.held {
             open.hold(held, reading.time_us);
             // Parts without readings have no point, so this one gets their share of the increase.
-            open.count_up(held, &reading, held.time_us.max(self.closed_us)..reading.time_us);
+            open.cover_count(held.time_us.max(self.closed_us)..reading.time_us);
         }
         open.add(&reading, self.balance.change_to(&reading));
         self.balance.set(&reading);
@@ -217,13 +229,11 @@ impl Summarizer {
         let Some(singles) = &mut self.singles else { return Ok(()) };
         let mut point = Point::of(reading);
         let from_us = self.held.as_ref().map_or(reading.time_us, |held| held.time_us.max(self.query.from_us));
-        point.increase = match (self.query.aggregation, &self.held) {
-            _ if !self.query.trusts(reading) => None,
-            (Aggregation::Counter, Some(held)) => part::increase(held, reading, &(from_us..reading.time_us)),
-            _ => self.balance.change_to(reading),
-        };
-        if point.increase.is_some() {
-            point.from_us = from_us;
+        if self.query.trusts(reading) {
+            point.increase = self.balance.change_to(reading);
+            if point.increase.is_some() || self.query.aggregation == Aggregation::Counter {
+                point.from_us = from_us;
+            }
         }
         singles.push(point)
     }
@@ -263,6 +273,7 @@ impl Point {
             from_us: reading.time_us,
             until_us: reading.time_us,
             increase: None,
+            marks: BTreeSet::new(),
             states: Vec::new(),
             is_uncertain: reading.is_uncertain(),
             import: reading.import().map(str::to_owned),

@@ -96,6 +96,10 @@ report-indicators-without-data = { $count ->
     [one] { $count } nøgletal havde ingen data i denne periode.
    *[other] { $count } nøgletal havde ingen data i denne periode.
 }
+report-indicator-marked = { $count ->
+    [one] Tælleren blev nulstillet eller sprang på { $count } dag. Den ukendte del indgår ikke i summen.
+   *[other] Tælleren blev nulstillet eller sprang på { $count } dage. Den ukendte del indgår ikke i summen.
+}
 report-indicators-lead = Datadækning er den del af perioden og af sensorerne, der havde gyldige data. Summer dækker kun den tid, hvor nøgletallene blev opgjort, og bruger ingen antagne priser, så de kan afvige fra gevinsterne ovenfor. Besparelser er opgjort i forhold til de sammenligningsgrundlag, der er nævnt dér.
 report-value = Værdi
 report-completeness = Datadækning

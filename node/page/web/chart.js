@@ -8,7 +8,7 @@ import { language, locale, number, plainValue, shortMoment, shown, t, timeOfDay,
 /**
  * @typedef {{
  *   time: string, value?: Value, minimum?: number, mean?: number, maximum?: number, count?: string, beginTime?: string, endTime?: string,
- *   increase?: number, uncertain?: boolean, states?: {value?: Value, durationS?: number}[], sentences?: Title,
+ *   increase?: number, marks?: string[], uncertain?: boolean, states?: {value?: Value, durationS?: number}[], sentences?: Title,
  * }} Point
  * @typedef {{table: (number | null)[][], line: object, scale: object, axis: {values: (chart: any, splits: number[]) => string[], [option: string]: unknown}}} Drawing
  *   Columns, and options of uPlot for them.
@@ -49,7 +49,7 @@ function numberAxis(symbol) {
   return { values: (/** @type {any} */ _, /** @type {number[]} */ splits) => splits.map((split) => label(split, splits.length > 1 ? 6 : 2)) };
 }
 
-/** Columns without a band or gaps. @param {number[][]} rows time and value */
+/** Columns without a band or gaps. @param {(number | null)[][]} rows time and value */
 const lineColumns = (rows) => [rows.map(([time]) => time), rows.map(() => null), rows.map(() => null), rows.map(([, value]) => value), rows.map(() => null)];
 
 /** @param {Point[]} points @param {Attribute} attribute @returns {Drawing} */
@@ -74,11 +74,12 @@ function directions(points, { minimum = 0, unit: code }) {
 
 /** The increase in an hour, so that points of different lengths can be compared. @param {Point[]} points @param {Attribute} attribute @returns {Drawing} */
 function rates(points, attribute) {
-  /** @type {[number, number][]} */
+  /** @type {[number, number | null][]} */
   const rows = [];
-  for (const { time, beginTime = time, endTime = time, increase } of points) {
+  for (const { time, beginTime = time, endTime = time, increase, marks } of points) {
     const hours = (seconds(endTime) - seconds(beginTime)) / 3600;
     if (increase !== undefined && hours > 0) rows.push([seconds(beginTime), increase / hours], [seconds(endTime), increase / hours]);
+    else if (marks) rows.push([seconds(beginTime), null]);
   }
   return { table: lineColumns(rows), line: {}, scale: {}, axis: numberAxis(`${unit(attribute.unit)}/h`) };
 }

@@ -52,7 +52,7 @@ async fn imported_readings_teach_a_service_once_and_come_back_as_csv() {
         meter,2023-10-27T22:00:00Z,100\nmeter,2023-10-28T10:00:00Z,-1\nmeter,2023-10-30T23:00:00Z,173";
     assert_eq!(import(&fleet, meter, &[]).await, [3, 0, 0]);
     let days = export(&fleet, "a/meter waterConsumption --from 2023-10-28 --to 2023-10-31 --by day", 4).await;
-    let expected = ["a/meter,2023-10-28,24,1,24", "a/meter,2023-10-29,25,0,25", "a/meter,2023-10-30,24,0,24"];
+    let expected = ["a/meter,2023-10-28,24,1,24,", "a/meter,2023-10-29,25,0,25,", "a/meter,2023-10-30,24,0,24,"];
     assert_eq!(days.lines().skip(1).collect::<Vec<_>>(), expected);
 }
 

@@ -94,9 +94,9 @@ impl Pace {
         !self.days.is_empty() && self.days.iter().all(|day| day.pause_min_us > 0)
     }
 
-    /// Whether it has risen, and in each reading.
+    /// Whether it has risen in each reading, on more than one day.
     pub(super) fn never_pauses(&self) -> bool {
-        !self.days.is_empty() && self.days.iter().all(|day| day.pause_max_us == 0)
+        self.days.len() > 1 && self.days.iter().all(|day| day.pause_max_us == 0)
     }
 
     /// Whether it counts about the same every day.

@@ -1,1 +1,158 @@
-//! Sound and faulty counters.
+//! Sound and faulty counters with a reading each hour.
+
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+use super::*;
+
+const HOURS: usize = 20 * 24;
+
+fn steps_of(source: Source, counts: &[f64]) -> Vec<Step> {
+    let mut counter = Counter::new(source);
+    let mut steps: Vec<Step> =
+        (0..).zip(counts).flat_map(|(hour, count)| counter.push(hour * HOUR_US, *count)).collect();
+    steps.extend(counter.pending());
+    steps
+}
+
+fn steps(counts: &[f64]) -> Vec<Step> {
+    steps_of(Source::meter("KWH"), counts)
+}
+
+fn total(steps: &[Step]) -> f64 {
+    steps.iter().filter_map(|step| step.amount).sum()
+}
+
+fn marks(steps: &[Step]) -> Vec<Mark> {
+    let mut marks: Vec<Mark> = steps.iter().filter_map(|step| step.mark).collect();
+    marks.dedup();
+    marks
+}
+
+/// `used` gets the hour and its random number from 0 to 1.
+fn counts(noise: &[f64], used: impl Fn(usize, f64) -> f64) -> Vec<f64> {
+    let mut count = 5e3;
+    let next = |(hour, random): (usize, &f64)| {
+        count += used(hour, *random);
+        count
+    };
+    noise.iter().enumerate().map(next).collect()
+}
+
+fn lamps(hour: usize, random: f64) -> f64 {
+    if hour % 24 < 14 { 6.0 + random } else { 0.0 }
+}
+
+fn noise() -> impl Strategy<Value = Vec<f64>> {
+    prop::collection::vec(0.0..1.0, HOURS)
+}
+
+#[test]
+fn a_few_readings_are_enough() {
+    use Mark::{FalseReading, Jump, Overflow, Reset, Unconfirmed};
+    let cases: &[(&[f64], f64, &[Mark])] = &[
+        (&[64_500.0, 64_501.0, 0.0, 64_502.0], 2.0, &[FalseReading]),
+        (&[500.0, 0.0, 0.0, 501.0, 0.0, 502.0, 0.0, 503.0], 3.0, &[FalseReading]),
+        (&[0.0, 0.0, 500.0, 501.0], 1.0, &[Jump]),
+        (&[0.0, 500.0, 0.0, 501.0, 502.0], 2.0, &[Jump, FalseReading]),
+        (&[0.0, 80.0, 80.125], 0.125, &[Jump]),
+        (&[0.0, 500.0], 0.0, &[Unconfirmed]),
+        (&[500.0, 501.0, 0.0, 0.0], 1.0, &[Unconfirmed]),
+        (&[500.0, 501.0, 9e6], 1.0, &[Unconfirmed]),
+        (&[500.0, 501.0, 9e6, 0.0, 9e7, 503.0], 3.0, &[FalseReading]),
+        (&[9e6, 500.0, 501.0], 1.0, &[Jump]),
+        (&[500.0, 501.0, 9e3, 9_001.0, 9_002.0, 505.0], 5.0, &[FalseReading]),
+        (&[500.0, 501.0, 5e3, 5_001.0, 9e3, 9_001.0, 9_002.0], 4.0, &[Jump]),
+        (&[500.0, 501.0, 0.0, 1.0, 2.0], 3.0, &[Reset]),
+        (&[6.0, 10.0, 0.0, 4.0, 8.0, 12.0], 16.0, &[Reset]),
+        (&[500.0, 501.0, 0.0, 300.0, 301.0, 302.0], 3.0, &[Reset, Jump]),
+        (&[99_990.0, 99_997.0, 4.0, 11.0], 21.0, &[Overflow]),
+        (&[65_526.0, 65_533.0, 4.0, 11.0], 21.0, &[Overflow]),
+        (&[0.0, 420.0, 730.0, 1_020.0], 1_020.0, &[]),
+        (&[500.0, 501.0, 502.0, 802.0, 1_102.0], 602.0, &[]),
+    ];
+    for (counts, used, expected) in cases {
+        let steps = steps(counts);
+        assert_eq!((total(&steps), &marks(&steps)[..]), (*used, *expected), "{counts:?}");
+    }
+}
+
+#[test]
+fn a_program_may_rise_by_any_amount_and_a_sum_that_loses_a_part_is_not_counted_again() {
+    let steps = steps_of(Source::Program, &[0.0, 1.0, 9e3, 8_990.0, 6e3, 6_010.0, 5.0]);
+    assert_eq!((total(&steps), marks(&steps)), (9_005.0, vec![Mark::Jump, Mark::Reset]));
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(32) })]
+
+    #[test]
+    fn sound_counters_lose_nothing(noise in noise()) {
+        let rain = |hour: usize, random: f64| if noise[hour / 6] < 0.1 { (150.0 * random.powi(4)).ceil() / 5.0 } else { 0.0 };
+        let charger = |_, random: f64| if random < 0.02 { 4e3 * random } else { 0.005 };
+        let heating = |hour: usize, random: f64| (20.0 - hour as f64 / 12.0 + 4.0 * random).max(0.0);
+        let school = |hour: usize, random: f64| if hour / 24 % 7 > 1 { 50.0 * lamps(hour, random) } else { 0.0 };
+        let profiles: [&dyn Fn(usize, f64) -> f64; 5] = [&lamps, &rain, &charger, &heating, &school];
+        for (index, used) in profiles.into_iter().enumerate() {
+            let counts = counts(&noise, used);
+            let steps = steps(&counts);
+            prop_assert!((total(&steps) - (counts[HOURS - 1] - counts[0])).abs() < 1e-6, "profile {index}");
+            prop_assert_eq!(marks(&steps), [], "profile {}", index);
+        }
+    }
+
+    #[test]
+    fn each_fault_gets_its_mark_and_adds_no_use(noise in noise(), begin in 120..300_usize, hours in 40..100_usize) {
+        let sound = counts(&noise, lamps);
+        let used = sound[HOURS - 1] - sound[0];
+        let for_a_while = |hour: usize, count: f64| if hour < begin + hours { count } else { sound[hour] };
+        let check = |mark: Mark, missing_max: f64, shown: &dyn Fn(usize) -> f64| {
+            let counts: Vec<f64> = (0..HOURS).map(|hour| if hour < begin { sound[hour] } else { shown(hour) }).collect();
+            let steps = steps(&counts);
+            assert_eq!(marks(&steps), [mark]);
+            assert!((-1e-6..missing_max + 1e-6).contains(&(used - total(&steps))), "{mark:?}");
+        };
+        check(Mark::FalseReading, 0.0, &|hour| for_a_while(hour, 0.0));
+        check(Mark::FalseReading, 0.0, &|hour| for_a_while(hour, 4e9));
+        check(Mark::FalseReading, 0.0, &|hour| if noise[hour] < 0.3 { for_a_while(hour, 0.0) } else { sound[hour] });
+        check(Mark::Reset, 7.0, &|hour| sound[hour] - sound[begin]);
+        check(Mark::Jump, 7.0, &|hour| sound[hour] + 200.0);
+        check(Mark::Jump, 7.0, &|hour| sound[hour] - 200.0);
+        check(Mark::Late, 0.0, &|hour| for_a_while(hour, sound[begin]));
+        check(Mark::Late, 98.0, &|hour| sound[begin.max(hour / 24 * 24)]);
+        check(Mark::Still, used, &|_| sound[begin]);
+    }
+
+    #[test]
+    fn a_count_that_is_renewed_daily_belongs_to_the_day_before(noise in noise(), first in 0..23_usize) {
+        let sound = counts(&noise, lamps);
+        let counts: Vec<f64> = (first..HOURS).map(|hour| sound[hour / 24 * 24]).collect();
+        let steps = steps(&counts);
+        prop_assert!((total(&steps) - (sound[HOURS - 24] - sound[0])).abs() < 1e-6);
+        for step in steps.iter().filter(|step| step.amount != Some(0.0)).skip(1) {
+            prop_assert_eq!((step.until_us - step.from_us, step.mark), (DAY_US, Some(Mark::Late)));
+        }
+    }
+
+    #[test]
+    fn any_readings_give_steps_without_gaps_and_a_small_state(
+        readings in prop::collection::vec((0..DAY_US, prop_oneof![Just(0.0), Just(7.0), 0.0..50.0, -1e9..1e9]), 2..200),
+    ) {
+        let source = Source::meter("KWH");
+        let mut counter = Counter::new(source);
+        let mut steps = Vec::new();
+        let mut time_us = 0;
+        for (gap_us, count) in readings {
+            time_us += gap_us;
+            steps.extend(counter.push(time_us, count));
+            let bytes = counter.to_bytes();
+            prop_assert!(bytes.len() < 600);
+            prop_assert_eq!(Counter::from_bytes(source, &bytes), Some(counter.clone()));
+            prop_assert_eq!(Counter::from_bytes(source, &bytes[..bytes.len() - 1]), None);
+        }
+        steps.extend(counter.pending());
+        prop_assert!(steps.is_sorted_by(|one, next| one.until_us == next.from_us));
+        prop_assert_eq!(steps.last().map(|step| step.until_us), Some(time_us));
+        prop_assert!(steps.iter().all(|step| step.amount.map_or(step.mark.is_some(), |amount| amount >= 0.0)));
+    }
+}

@@ -11,6 +11,8 @@ const JUMP_FACTOR: f64 = 10.0;
 const FIRST_ZERO_FACTOR: f64 = 200.0;
 /// A counter that began again is below this share of its last reading.
 const RESET_SHARE: f64 = 0.9;
+/// A program that began again is at most at this share. A sum of which only one part began again stays higher.
+const RESTART_SHARE: f64 = 0.1;
 /// A register holds at least this many ordinary rises. A smaller count is near some round number by chance.
 const REGISTER_RISES_MIN: f64 = 20.0;
 /// Binary registers, which count in units down to thousandths.
@@ -40,10 +42,20 @@ pub(super) struct Change<'a> {
 impl Change<'_> {
     pub(super) fn evaluate(&self, source: Source) -> Verdict {
         match source {
-            Source::Program if self.may_be_reset() => Verdict::Accept(Some(self.to.value), Some(Mark::Reset)),
-            Source::Program => Verdict::Accept(Some(self.rise()), None),
+            Source::Program => self.evaluate_true_value(),
             Source::Meter { .. } if self.rise() < 0.0 => self.evaluate_fall(),
             Source::Meter { burst } => self.evaluate_rise(burst),
+        }
+    }
+
+    /// Needs no other values, so it also works on history that was reduced to sums by day.
+    fn evaluate_true_value(&self) -> Verdict {
+        if !self.may_be_reset() {
+            Verdict::Accept(Some(self.rise()), None)
+        } else if self.to.value <= RESTART_SHARE * self.from.value {
+            Verdict::Accept(Some(self.to.value), Some(Mark::Reset))
+        } else {
+            Verdict::Accept(None, Some(Mark::Jump))
         }
     }
 
@@ -111,11 +123,12 @@ impl Change<'_> {
     /// Of the rises before and after this change, without false readings.
     fn peak_around(&self) -> Peak {
         let mut peak = self.pace.peak();
+        let is_lifetime = self.rise() > self.from.value;
         let mut last = self.to;
         for (index, next) in self.later.iter().enumerate() {
             let rest = &self.later[index + 1..];
-            // Nothing can refute the last value, so it is evidence only if there is no other.
-            let is_evidence = !rest.is_empty() || last == self.to;
+            // Only the very next rise can vouch for more than the counter's whole life, or without a value after it.
+            let is_evidence = last == self.to || !rest.is_empty() && !is_lifetime;
             if is_evidence && next.value > last.value && !is_spike(last, *next, rest) {
                 peak = peak.max(Peak::of(next.value - last.value, next.first_us.saturating_sub(last.first_us)));
                 last = *next;
@@ -177,7 +190,8 @@ impl Change<'_> {
     }
 }
 
-/// Whether one of the `later` values goes on from `from` instead of `to`. A zero proves nothing.
+/// Whether the `later` values go on from `from` instead of `to`. A zero proves nothing.
 fn is_spike(from: Plateau, to: Plateau, later: &[Plateau]) -> bool {
-    later.iter().any(|later| later.value != 0.0 && (from.value..to.value).contains(&later.value))
+    let first_lower = later.iter().find(|later| later.value != 0.0 && later.value < to.value);
+    first_lower.is_some_and(|lower| lower.value >= from.value)
 }

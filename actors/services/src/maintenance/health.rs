@@ -6,6 +6,7 @@ use std::time::Duration;
 use kvarter_control::kinds::Luminaire;
 use kvarter_control::kinds::maintenance::text;
 use kvarter_control::{Time, Twin, stored_times};
+use kvarter_conventions::counter::{Counter, Source};
 use prost::Message;
 
 use super::power::{Power, Sample};
@@ -17,6 +18,9 @@ const DAY_US: i64 = 86_400_000_000;
 
 /// What a counter has added in a longer gap belongs to several days, and is left out.
 const COUNT_GAP_MAX: Duration = Duration::from_hours(36);
+
+/// A lamp that starts or fails every five minutes counts about this much in a night.
+const DRIVER: Source = Source::Meter { burst: 200.0 };
 
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Health {
@@ -50,9 +54,35 @@ struct Count {
     total: f64,
     #[prost(int64, tag = "2")]
     observed_us: i64,
+    /// The last reading with another total; its time is 0 if there is none.
+    #[prost(double, tag = "3")]
+    earlier_total: f64,
+    #[prost(int64, tag = "4")]
+    earlier_us: i64,
 }
 
-stored_times!(Count { observed_us: forget });
+stored_times!(Count { observed_us: forget, earlier_us: forget });
+
+impl Count {
+    /// Returns what was counted since the last reading. The rule gets three readings, since its whole state is too large
+    /// to store for each lamp.
+    fn advance(&mut self, at: Time, total: f64) -> Option<f64> {
+        let last = *self;
+        self.observed_us = at.0;
+        if total == last.total {
+            return Some(0.0);
+        }
+        *self = Self { total, observed_us: at.0, earlier_total: last.total, earlier_us: last.observed_us };
+        let readings = [(last.earlier_us, last.earlier_total), (last.observed_us, last.total), (at.0, total)];
+        let mut counter = Counter::new(DRIVER);
+        let mut steps = Vec::new();
+        for (time_us, total) in readings.into_iter().filter(|(time_us, _)| *time_us != 0) {
+            steps.extend(counter.push(time_us, total));
+        }
+        steps.extend(counter.pending());
+        steps.last()?.amount_in(&(last.observed_us..at.0))
+    }
+}
 
 pub(super) struct Finding {
     pub(super) days_left: f64,
@@ -69,11 +99,13 @@ impl Health {
         days.add(day_of(at), value);
     }
 
-    /// A counter that has fallen was reset.
     pub(super) fn add_count(&mut self, signal: Signal, at: Time, total: f64) {
-        let Some(last) = self.counts.insert(signal as u32, Count { total, observed_us: at.0 }) else { return };
-        if total >= last.total && at.since(Time(last.observed_us)) <= COUNT_GAP_MAX {
-            self.add(signal, at, total - last.total);
+        let count = self.counts.entry(signal as u32).or_default();
+        let is_recent = count.observed_us != 0 && at.since(Time(count.observed_us)) <= COUNT_GAP_MAX;
+        if let Some(counted) = count.advance(at, total)
+            && is_recent
+        {
+            self.add(signal, at, counted);
         }
     }
 
@@ -121,4 +153,17 @@ impl Health {
 
 pub(super) fn day_of(time: Time) -> i64 {
     time.0 / DAY_US
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn false_zeros_and_another_driver_add_no_starts() {
+        let mut count = Count::default();
+        let days = (1..).zip([500.0, 501.0, 0.0, 0.0, 504.0, 505.0, 3_000.0, 3_001.0]);
+        let starts: Vec<_> = days.map(|(day, total)| count.advance(Time(day * DAY_US), total)).collect();
+        assert_eq!(starts, [None, Some(1.0), None, Some(0.0), Some(1.0), Some(1.0), None, Some(1.0)]);
+    }
 }

@@ -47,8 +47,6 @@ impl Plant for District {
         (battery::TEMPERATURE.key, &[SensorFault::Jumping]),
         (solar::TEMPERATURE.key, &[SensorFault::Jumping]),
         (luminaire::ACTIVE_POWER.key, &[SensorFault::Jumping]),
-        (luminaire::SWITCH_ON_COUNT.key, &[SensorFault::Jumping]),
-        (luminaire::ERROR_COUNT.key, &[SensorFault::Jumping]),
         // It looks like a dark lamp.
         (luminaire::ACTIVE_POWER.key, &[SensorFault::Zero]),
     ];

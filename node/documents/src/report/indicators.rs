@@ -22,6 +22,8 @@ pub struct Indicator {
     pub value: Option<f64>,
     /// Percent, over all days that have begun.
     pub completeness: f64,
+    /// Days on which its counter was reset or has jumped, so that a part of the total is missing.
+    pub marked_days: usize,
 }
 
 /// The indicators of a service, group after group. Most services have none.
@@ -81,6 +83,7 @@ impl Indicator {
             group: kind.texts.get(&attribute.group).cloned().unwrap_or_default(),
             value: (weights > 0.0).then(|| rounded(value)),
             completeness: mean(days.iter().map(|(_, weight)| *weight)).map_or(0.0, rounded),
+            marked_days: values.points.iter().filter(|day| !day.marks.is_empty()).count(),
         }
     }
 

@@ -324,6 +324,9 @@ fn indicator(words: Words<'_>, indicator: &Indicator) -> Markup {
     let name = html! {
         (language.translated(&attribute.title).unwrap_or(&attribute.name)) ", " (words.summary(attribute)) " "
         small { (formula) " " span lang="en" { (attribute.standard) } }
+        @if indicator.marked_days > 0 {
+            " " strong { (text!(language, "report-indicator-marked", count = indicator.marked_days)) }
+        }
     };
     let value = words.quantity(indicator.value_in(&words.report.currency), &attribute.unit);
     row(&name, &[value, words.quantity(Some(indicator.completeness), "P1")], None)

@@ -269,7 +269,14 @@ fn indicators_have_their_own_csv_in_the_chosen_currency() {
     let attribute = Attribute { name: "saved".to_owned(), unit: "EUR".to_owned(), ..Attribute::default() };
     let mut report = report(Vec::new());
     let group = kvarter_api::v1::Title::default();
-    report.indicators.push(indicators::Indicator { attribute, group, value: Some(1.25), completeness: 50.0 });
+    report.indicators.push(indicators::Indicator {
+        attribute,
+        group,
+        value: Some(1.25),
+        completeness: 50.0,
+        marked_days: 2,
+    });
+    assert!(page::html(&report, language("en"), None).contains("Its counter was reset or jumped on"));
     let content = sheet::indicators_csv(&report, language("da"), Dialect { decimal_comma: true }).unwrap();
     assert_eq!(String::from_utf8(content).unwrap().lines().last(), Some("saved;saved;;gennemsnit;SEK;12,5;50"));
 }
@@ -294,6 +301,7 @@ fn the_page_and_the_sheets_have_no_word_from_outside_the_catalogues() {
         group,
         value: None,
         completeness: 0.0,
+        marked_days: 0,
     });
 
     let pseudo = language("en-XA");

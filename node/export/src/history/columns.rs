@@ -1,6 +1,6 @@
 //! The columns of an export, and their cells. Pure.
 //!
-//! `time` is local and has whole seconds, since spreadsheets read nothing else as a time. The last columns make it exact.
+//! `time` is local and has whole seconds, since spreadsheets read nothing else as a time. Later columns make it exact.
 
 use std::io::{self, Write};
 
@@ -64,7 +64,7 @@ impl Columns {
         let begin = point.begin_time?;
         let age_s = begin.seconds - point.time?.seconds;
         let is_known = if attribute.summary == Summary::Counter.name() {
-            point.increase.is_some()
+            point.increase.is_some() || !point.marks.is_empty()
         } else if attribute.summary == Summary::Balance.name() {
             // Without a reading, a total that has rested looks like one whose service did not run.
             false
@@ -89,6 +89,9 @@ impl Columns {
             Resolution::Day | Resolution::Month => &["hours"],
         };
         last.iter().try_for_each(|heading| writer.text(heading))?;
+        for attribute in self.attributes.iter().filter(|attribute| self.has_marks(attribute)) {
+            writer.text(&format!("{} marks", attribute.name))?;
+        }
         writer.end_row()
     }
 
@@ -127,7 +130,15 @@ impl Columns {
                 writer.number(end.duration_since(time).as_secs_f64() / 3_600.0)?;
             }
         }
+        for (_, point) in self.attributes.iter().zip(points).filter(|(attribute, _)| self.has_marks(attribute)) {
+            writer.text(&point.as_ref().map(|point| point.marks.join(" ")).unwrap_or_default())?;
+        }
         writer.end_row()
+    }
+
+    /// Marks come after all other columns, which keep the positions that they have in earlier releases.
+    fn has_marks(&self, attribute: &Attribute) -> bool {
+        self.resolution != Resolution::Raw && attribute.summary == Summary::Counter.name()
     }
 
     fn statistics(&self, attribute: &Attribute) -> &'static [Statistic] {

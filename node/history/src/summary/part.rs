@@ -8,9 +8,6 @@ use crate::row::{Event, Row, Value};
 /// Different values that a point names.
 const STATES_MAX: usize = 16;
 
-/// A counter that falls below this share of its last reading began again at 0. A smaller fall is a correction.
-const RESET_SHARE: f64 = 0.9;
-
 /// The direction that vehicles report while they know none.
 const DIRECTION_UNKNOWN: f64 = -1.0;
 
@@ -30,11 +27,7 @@ impl Part {
         let width_us = u128::from(query.until_us.abs_diff(query.from_us));
         let parts = query.points_max as u128;
         let index = u128::from(reading.time_us.abs_diff(query.from_us)) * parts / width_us;
-        let start_us = |index: u128| {
-            let offset_us = u64::try_from((index * width_us).div_ceil(parts)).expect("within the span");
-            query.from_us.saturating_add_unsigned(offset_us)
-        };
-        Self::new(start_us(index)..start_us(index + 1), reading, query.aggregation)
+        Self::new(query.part_start_us(index)..query.part_start_us(index + 1), reading, query.aggregation)
     }
 
     /// `reading` lies in the span or holds at its start, and is not added yet.
@@ -76,12 +69,9 @@ impl Part {
         }
     }
 
-    /// For a counter, adds the share of the increase between two readings that falls into `during`.
-    pub(super) fn count_up(&mut self, earlier: &Row, later: &Row, during: Range<i64>) {
-        if self.aggregation == Aggregation::Counter
-            && let Some(increase) = increase(earlier, later, &during)
-        {
-            *self.point.increase.get_or_insert(0.0) += increase;
+    /// For a counter, extends the time whose increase the point gets.
+    pub(super) fn cover_count(&mut self, during: Range<i64>) {
+        if self.aggregation == Aggregation::Counter {
             self.cover(&during);
         }
     }
@@ -163,18 +153,6 @@ impl Balance {
     pub(super) fn change_to(&self, reading: &Row) -> Option<f64> {
         Some(reading.value.number()? - self.last?)
     }
-}
-
-/// The increase of a counter in `during`, which lies between two consecutive readings. It is assumed to be steady.
-pub(super) fn increase(earlier: &Row, later: &Row, during: &Range<i64>) -> Option<f64> {
-    let before = earlier.value.number()?;
-    let after = later.value.number()?;
-    let is_reset = (0.0..before * RESET_SHARE).contains(&after);
-    let whole = if is_reset { after } else { after - before };
-    if *during == (earlier.time_us..later.time_us) {
-        return Some(whole);
-    }
-    Some(whole * (during.end - during.start) as f64 / (later.time_us - earlier.time_us) as f64)
 }
 
 /// Degrees from 0, or from a lower `minimum`. Rounded to tenths, so that north is 0 and not 359.999.

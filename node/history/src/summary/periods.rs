@@ -40,14 +40,14 @@ impl Periods {
         match row.event {
             Event::Reported if !self.query.trusts(&row) => self.found.count_untrusted(&row),
             Event::Reported => {
-                self.end_held(row.time_us, Some(&row));
+                self.end_held(row.time_us);
                 let change = self.balance.change_to(&row);
                 self.part(self.index_at(row.time_us), &row).add(&row, change);
                 self.balance.set(&row);
                 self.held = Some(row);
             }
             Event::Retired => {
-                self.end_held(row.time_us, None);
+                self.end_held(row.time_us);
                 self.balance.set(&row);
             }
             Event::Desired | Event::Released | Event::Command => {}
@@ -56,7 +56,7 @@ impl Periods {
 
     /// `next` is the first reading after the span, for a counter.
     pub(crate) fn finish(mut self, next: Option<&Row>) -> Result<Found, SearchError> {
-        self.end_held(next.map_or(self.query.now_us, |next| next.time_us), next);
+        self.end_held(next.map_or(self.query.now_us, |next| next.time_us));
         let mut points = Points::default();
         for part in self.parts.into_iter().flatten() {
             let span = part.span.clone();
@@ -65,18 +65,14 @@ impl Periods {
         Ok(Found { points: points.points, ..self.found })
     }
 
-    /// Adds the held value to each period before `until_us`, with the period's share of the increase to `next`.
-    fn end_held(&mut self, until_us: i64, next: Option<&Row>) {
+    /// Adds the held value to each period before `until_us`.
+    fn end_held(&mut self, until_us: i64) {
         let Some(held) = self.held.take() else { return };
         for index in self.index_at(held.time_us)..self.parts.len() {
             if self.borders_us[index] >= until_us {
                 break;
             }
-            let part = self.part(index, &held);
-            part.hold(&held, until_us);
-            if let Some(next) = next {
-                part.count_up(&held, next, held.time_us.max(part.span.start)..until_us.min(part.span.end));
-            }
+            self.part(index, &held).hold(&held, until_us);
         }
     }
 

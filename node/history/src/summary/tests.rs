@@ -1,5 +1,6 @@
 //! Each aggregation, with times in minutes.
 
+use kvarter_conventions::counter::Source;
 use proptest::prelude::*;
 
 use super::*;
@@ -26,7 +27,17 @@ fn periods(rows: &[Row], splits: &[i64], end: i64, aggregation: Aggregation) -> 
     let borders_us: Vec<i64> = [&[0], splits, &[end]].concat().iter().map(|minute| minute * MINUTE_US).collect();
     let mut periods = Periods::new(query, &borders_us, rows.iter().rfind(|row| row.time_us < 0).cloned());
     rows.iter().filter(|row| (0..query.until_us).contains(&row.time_us)).for_each(|row| periods.push(row.clone()));
-    periods.finish(rows.iter().find(|row| row.time_us >= query.until_us)).unwrap().points
+    let found = periods.finish(rows.iter().find(|row| row.time_us >= query.until_us)).unwrap();
+    counted(found, rows, query, &borders_us).points
+}
+
+fn counted(mut found: Found, rows: &[Row], query: Query, borders_us: &[i64]) -> Found {
+    if query.aggregation == Aggregation::Counter {
+        let mut tally = Tally::new(query, borders_us, Source::meter("KWH"));
+        rows.iter().for_each(|row| tally.push(row));
+        tally.share_out(&mut found.points);
+    }
+    found
 }
 
 /// Summarises the minutes from 0 until `end`, which is the present. `rows` may reach beyond them.
@@ -37,7 +48,9 @@ fn summarize(rows: &[Row], end: i64, points_max: usize, aggregation: Aggregation
     for row in rows.iter().filter(|row| (0..until_us).contains(&row.time_us)) {
         summarizer.push(row.clone())?;
     }
-    summarizer.finish(rows.iter().find(|row| row.time_us >= until_us).cloned())
+    let found = summarizer.finish(rows.iter().find(|row| row.time_us >= until_us))?;
+    let borders_us: Vec<i64> = (0..=points_max as u128).map(|index| query.part_start_us(index)).collect();
+    Ok(counted(found, rows, query, &borders_us))
 }
 
 fn means(rows: &[Row], end: i64, points_max: usize, aggregation: Aggregation) -> Vec<f64> {
@@ -100,7 +113,7 @@ fn a_counter_shows_its_increase_in_each_part() {
 }
 
 #[test]
-fn a_counter_that_is_reset_counts_on_and_a_small_fall_is_a_correction() {
+fn a_counter_that_is_reset_counts_on_and_a_dip_is_ignored() {
     assert_eq!(increases(&numbers([(0, 100.0), (1, 110.0), (2, 5.0), (3, 15.0)]), 9, 1), [Some(25.0)]);
     assert_eq!(increases(&numbers([(0, 100.0), (1, 110.0), (2, 109.0), (3, 115.0)]), 9, 1), [Some(15.0)]);
 }

@@ -101,6 +101,7 @@ fn point(point: &Point) -> HistoryPoint {
         begin_time: Some(timestamp(point.from_us)),
         end_time: Some(timestamp(point.until_us)),
         increase: point.increase,
+        marks: point.marks.iter().map(|mark| mark.name().to_owned()).collect(),
         states: point.states.iter().map(state).collect(),
         ..HistoryPoint::default()
     }

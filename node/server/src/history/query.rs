@@ -5,9 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_actors::message::{Failure, FailureReason};
-use kvarter_actors::{Attribute, City, Kind};
+use kvarter_actors::{Attribute, City, Class, Kind};
 use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::ShardId;
+use kvarter_control::kinds::connector;
+use kvarter_conventions::counter::Source;
 use kvarter_conventions::district_of_short;
 use kvarter_history::{Found, Gap, Query, SUMS_DAYS, Search, SearchError, Series, is_dated};
 use kvarter_languages::Languages;
@@ -174,6 +176,9 @@ fn search(
     if attribute.as_ref().is_some_and(Attribute::is_personal) {
         return Ok(Some((answer::history(&Found::default(), attribute.as_ref(), begins_us), Vec::new())));
     }
+    let unit = attribute.as_ref().map_or("", |attribute| attribute.unit.as_str());
+    let source = if is_lasting || is_program(replica, &query.device) { Source::Program } else { Source::meter(unit) };
+    let search = search.counted_by(source);
     let summary = Query {
         from_us: query.from_us,
         until_us: query.until_us,
@@ -204,6 +209,15 @@ fn search(
         answer::add_sentences(&mut history, &found, &catalog, &wording);
     }
     Ok(Some((history, gaps)))
+}
+
+/// Whether the twin is that of a service or a connector.
+fn is_program(replica: &Replica, device: &str) -> bool {
+    let catalog = replica.city.catalog().borrow().clone();
+    let view = replica.city.view(replica.shard);
+    let registered = view.as_ref().and_then(|view| view.state.identity(view.state.find(device)?));
+    let kind = registered.and_then(|(_, kind)| catalog.kind(kind));
+    kind.is_some_and(|kind| kind.class == Class::Service || kind.name == connector::STATUS.key.kind)
 }
 
 /// The attribute in the kind of the registered device, or else of a retired one with its name. One that is personal

@@ -2,6 +2,7 @@
 
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, HistoryEvent, HistoryPoint, HistoryState, TwinHistory, Value};
+use kvarter_conventions::counter::Mark;
 use kvarter_conventions::unit_symbol;
 use kvarter_import::value;
 use kvarter_kit::time;
@@ -36,10 +37,16 @@ pub(super) fn lines(history: &TwinHistory, attribute: &Attribute, zone: &TimeZon
             lines.push(format!("{:25}  no values for {} min", "", missing_s / 60));
         }
         before = Some(seconds(point));
-        let line = format!("{}  {:32} {bar}", local(time, zone), describe(point, attribute, zone));
+        let mut described = describe(point, attribute, zone);
+        if !point.marks.is_empty() {
+            described = format!("{described} [{}]", point.marks.join(", "));
+        }
+        let line = format!("{}  {described:32} {bar}", local(time, zone));
         lines.push(line.trim_end().to_owned());
     }
     lines.extend(events.map(|event| event_line(event, attribute, zone)));
+    let is_shown = |mark: &Mark| points.iter().flat_map(|point| &point.marks).any(|name| name == mark.name());
+    lines.extend(Mark::ALL.into_iter().filter(is_shown).map(|mark| format!("{}: {}", mark.name(), mark.meaning())));
     if history.out_of_range_count > 0 {
         lines.push(format!("values out of range, which count in no summary: {}", history.out_of_range_count));
     }
@@ -74,6 +81,8 @@ fn describe(point: &HistoryPoint, attribute: &Attribute, zone: &TimeZone) -> Str
     } else if let Some(increase) = point.increase {
         let total = if attribute.summary == Summary::Balance.name() { "total" } else { "meter at" };
         format!("{}, {total} {last}", with_unit(increase, attribute))
+    } else if !point.marks.is_empty() {
+        format!("use unknown, meter at {last}")
     } else if point.states.len() > 1 {
         let state = |state: &HistoryState| {
             let value =
@@ -163,6 +172,15 @@ fn sortable(time: Timestamp) -> (i64, i32) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_mark_is_shown_and_explained() {
+        let point = HistoryPoint { value: Some(900.0.into()), marks: vec!["jump".to_owned()], ..Default::default() };
+        let history = TwinHistory { points: vec![point], ..TwinHistory::default() };
+        let lines = lines(&history, &Attribute::default(), &TimeZone::UTC);
+        assert_eq!(lines[0].trim(), "use unknown, meter at 900 [jump]");
+        assert!(lines[1].starts_with("jump: the count jumped"), "{lines:?}");
+    }
 
     #[test]
     fn a_time_reads_as_a_time_also_in_a_summary() {

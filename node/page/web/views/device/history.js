@@ -52,6 +52,16 @@ function isInRange({ mean }, { minimum = -Infinity, maximum = Infinity }) {
   return mean === undefined || (mean >= minimum && mean <= maximum);
 }
 
+/** What a counter did besides plain counting, from the first such time to the last. @param {{points: Point[]}} props */
+function CounterMarks({ points }) {
+  const names = [...new Set(points.flatMap(({ marks = [] }) => marks))];
+  return names.map((name) => {
+    const marked = points.filter(({ marks }) => marks?.includes(name));
+    const times = [marked[0].beginTime, marked[marked.length - 1].endTime].map((time) => moment(Date.parse(time ?? "")));
+    return html`<p key=${name}><${Badge} state="warning">${times.join(" – ")}<//> ${t(`device-mark-${name.replaceAll("_", "-")}`)}</p>`;
+  });
+}
+
 /** @param {{shown: Shown, attribute: Attribute, period: Period}} props */
 function Course({ shown, attribute, period }) {
   const { twin, device } = shown;
@@ -85,6 +95,7 @@ function Course({ shown, attribute, period }) {
       : html`<${Lines} items=${points} text=${pointText} nowMs=${deviceNow(device)} label=${label} />`)}
     ${kept.data?.sumsUntilTime && html`<p class="quiet">${t("device-history-only-sums")}</p>`}
     ${kept.data?.uncertainCount && html`<p><${Badge} state="warning">${t("device-uncertain-values", { count: Number(kept.data.uncertainCount) })}<//></p>`}
+    <${CounterMarks} points=${points} />
     ${outOfRange > 0 && html`<p><${Badge} state="warning">${t("device-values-out-of-range", { count: outOfRange })}<//></p>`}
     ${events.length > 0 && html`<details><summary>${t("device-events")}</summary>
       <${Lines} items=${events} text=${(/** @type {Event} */ event) => eventText(event, shown, attribute)} label=${t("device-events")} />
