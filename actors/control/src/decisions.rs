@@ -24,6 +24,8 @@ pub struct Decisions {
     pub changed_items: Vec<TwinId>,
     /// The service has left some of its devices to their local control.
     pub has_released: bool,
+    /// As in [`crate::Scope::report_unlit`].
+    pub unlit_share: Option<f64>,
     /// They raise the service's alarm, until a run no longer has them.
     pub problems: Vec<String>,
     /// What was learnt and is now discarded. Each is a problem for a day.

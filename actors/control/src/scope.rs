@@ -87,6 +87,11 @@ impl<'a, S: Service> Scope<'a, S> {
         (reported.quality == crate::Quality::Good).then_some((reported.value, reported.observed))
     }
 
+    /// Whether the stored kind has the attribute. During an upgrade, it may be that of the earlier program.
+    pub fn has_attribute(&self, key: crate::AttributeKey) -> bool {
+        self.view.twins.role(key.kind, key.name).is_some()
+    }
+
     /// Whether twins of a kind report the attribute themselves.
     pub fn is_measured(&self, kind: &str, attribute: &str) -> bool {
         self.view.twins.role(kind, attribute) == Some(crate::Role::Measured)
@@ -411,6 +416,11 @@ impl<S: Service> Scope<'_, S> {
         for (metric, value) in metrics.into_iter().zip(total.parts()) {
             self.decisions.metrics.extend(value.map(|value| (metric, Value::Number(value).rounded())));
         }
+    }
+
+    /// The share of the lamps that should give light now and do not, 0 to 1. A trial must not take that for a saving.
+    pub fn report_unlit(&mut self, share: f64) {
+        self.decisions.unlit_share = Some(share);
     }
 
     /// Names the baseline against which it counts now, with its settings. The template is a noun phrase.

@@ -30,6 +30,11 @@ attributes:
     type: number
     unit: CEL
     description: Mean of the buildings in use.
+  - number: 14
+    name: settlingDays
+    title: {en: Days to settle in a trial}
+    type: integer
+    description: What its heaviest building needs after a change of control. A new trial does not measure these days of a block.
   - number: 20
     name: comfortTemperature
     title: {en: Comfort temperature}
@@ -153,6 +158,8 @@ safe_state:
   previousAirFlow: 75
   heatPrice: 80
 texts:
+  silent:
+    en: has not reported for three hours, so it counts no gain
   invalid_closing:
     en: 'row {row} of `closingDays` is ignored: it needs a first day, a last day that is not earlier, and a group'
   no_hours:

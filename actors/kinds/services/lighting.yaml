@@ -198,6 +198,8 @@ safe_state:
   fullLightFrom: 25
   switching: service
 texts:
+  silent:
+    en: has not reported for two hours and may be dark, so it counts no gain
   no_traffic_yet:
     en: has not reported `intensity` yet, so its lamps follow other sensors or give full light
   traffic_stuck:

@@ -80,8 +80,7 @@ impl Service for Buildings {
     const RUNS_WITH: &[&str] = &[Building::NAME];
     const SENSORS: &[AttributeKey] = &[kinds::building::TEMPERATURE.key];
     const READS: &[AttributeKey] = &[PEOPLE_OCCUPANCY.key, PRICES];
-    // Both controls bring a building to its comfort temperature on each day of use, so a day is enough to settle. Eight
-    // weeks give nine pairs.
+    // A light building settles in a day, and eight weeks then give nine pairs. `settlingDays` asks for more.
     const TRIAL: Option<TrialDesign> = Some(TrialDesign {
         settling_days: 1,
         measured_days: 2,
@@ -104,6 +103,7 @@ impl Service for Buildings {
             swing: PriceSwing::of(&prices),
         };
         let mut heated = 0;
+        let mut settling_days = 1;
         let mut gain = Gain::of(0.0);
         let mut comfort = Comfort::default();
         for building in scope.twins::<Building>() {
@@ -113,6 +113,7 @@ impl Service for Buildings {
             gain += savings::estimate(scope, building, &mut model, &heating, &district);
             comfort.observe(scope, building, &heating);
             heated += usize::from(heating.is_heated);
+            settling_days = settling_days.max(model.settling_days());
             scope.store(building, model);
         }
         if prices.is_empty() {
@@ -125,6 +126,7 @@ impl Service for Buildings {
         comfort.report(scope);
         baseline::report(scope);
         scope.report_count(buildings::HEATED_BUILDINGS, heated);
+        scope.report_count(buildings::SETTLING_DAYS, settling_days);
         scope.count_gain(&mut self.gains, gain);
     }
 

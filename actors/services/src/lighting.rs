@@ -3,11 +3,12 @@
 //!
 //! `twilight` says when it is dark under the measured `sky`, and `traffic` and `presence` what the sensors near a lamp see.
 //! `timer` is for lamps without any. `power` says what a lamp draws, `cabinet` does so for lamps that share a meter, and
-//! `energy` adds it up.
+//! `energy` adds it up, without the lamps of an `outage`.
 
 mod cabinet;
 mod energy;
 mod nearby;
+mod outage;
 mod power;
 mod presence;
 mod sky;
@@ -75,6 +76,8 @@ struct Light {
     /// The level under the town's previous control.
     previous: f64,
     is_dark: bool,
+    /// Twilight is over at its location, and no control may switch it off.
+    must_be_lit: bool,
     /// Its photocell keeps it off, under any control.
     is_held_off: bool,
     reason: Reason<kinds::Lighting>,
@@ -157,6 +160,7 @@ impl<'a> District<'a> {
                 target: by_day,
                 previous: by_day,
                 is_dark: false,
+                must_be_lit: false,
                 is_held_off: false,
                 reason: reason_by_day(by_day),
             };
@@ -182,7 +186,8 @@ impl<'a> District<'a> {
         };
         let is_held_off = is_ready && target > 0.0 && lamp.dimming_level().is_some_and(|level| level <= 0.0);
         let reason = if is_held_off { reason::photocell() } else { reason };
-        Light { target, previous, is_dark, is_held_off, reason }
+        let must_be_lit = lamp.place().is_some() && sun_deg < sky::CIVIL_DEG.start && minimum > 0.0;
+        Light { target, previous, is_dark, must_be_lit, is_held_off, reason }
     }
 
     /// The fraction of its road's peak from which a lamp gives full light. For a given mean level that drivers meet,

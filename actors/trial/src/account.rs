@@ -108,6 +108,11 @@ impl Metered {
         self.is_lost || self.in_gaps_kwh > METER_GAPS_SHARE_MAX * self.magnitude_kwh()
     }
 
+    /// Whether a day with this sum is lost.
+    pub(crate) fn is_unusable(self) -> bool {
+        self.is_lost || self.in_gaps_kwh > GAPS_SHARE_MAX * self.magnitude_kwh()
+    }
+
     /// Also above zero for exports.
     pub(crate) fn magnitude_kwh(self) -> f64 {
         self.amounts.energy_kwh.unwrap_or(0.0).abs()
@@ -170,7 +175,7 @@ impl Day {
     pub(crate) fn close(&mut self, sum: Metered, scale: f64) {
         self.metered = Metered {
             amounts: sum.counted().map(|counted| counted.times(scale).into()).unwrap_or_default(),
-            is_lost: sum.is_lost || sum.in_gaps_kwh > GAPS_SHARE_MAX * sum.magnitude_kwh(),
+            is_lost: sum.is_unusable(),
             in_gaps_kwh: 0.0,
         };
     }
@@ -200,6 +205,9 @@ pub(crate) struct Account {
     pub(crate) side_effects: Vec<TimeMean>,
     #[prost(message, repeated, tag = "11")]
     pub(crate) days: Vec<Day>,
+    /// The share of the lamps that failed to light.
+    #[prost(message, required, tag = "12")]
+    pub(crate) unlit: TimeMean,
 }
 
 impl Account {

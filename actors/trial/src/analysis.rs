@@ -41,6 +41,11 @@ pub struct TrialResult {
     pub money: Option<MeasuredGain>,
     pub co2: Option<MeasuredGain>,
     pub side_effects: Vec<SideEffect>,
+    /// The first twins that could not measure some day, without their district, and how many there are in all.
+    #[serde(default)]
+    pub faulty_meters: Vec<String>,
+    #[serde(default)]
+    pub faulty_meter_count: usize,
 }
 
 /// The previous control's use minus the service's. All amounts are for one day, in the unit of their [`Quantity`].
@@ -132,6 +137,8 @@ pub(crate) fn analyse(plan: &TrialPlan, accounts: &[Account]) -> TrialResult {
         money: measure(plan, accounts, Quantity::Money),
         co2: measure(plan, accounts, Quantity::Co2),
         side_effects: plan.side_effects.iter().enumerate().map(side_effect).collect(),
+        faulty_meters: Vec::new(),
+        faulty_meter_count: 0,
     }
 }
 

@@ -73,14 +73,16 @@ pub enum Mark {
     OtherBaseline = 16,
     /// The service did not run for hours, as before a restore.
     Interrupted = 32,
-    /// Meters with over a third of the use were silent, were reset, or jumped, on each measured day.
+    /// Meters with over a third of the use were faulty on each measured day.
     NoData = 64,
     /// Some meters were faulty, so both blocks of the pair are measured by the others.
     FewerMeters = 128,
+    /// More lamps failed to light than in the other block of its pair, which would look like a saving.
+    Unlit = 256,
 }
 
 impl Mark {
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Operator,
         Self::Incident,
         Self::Released,
@@ -89,6 +91,7 @@ impl Mark {
         Self::Interrupted,
         Self::NoData,
         Self::FewerMeters,
+        Self::Unlit,
     ];
 
     /// Whether the block's pair is left out of the result. Settings, incidents and releases may be effects of the

@@ -54,7 +54,7 @@ impl MeterHistory {
             let rates = Rates { electricity: price, export: price, ..Rates::default() };
             let outdoor_c = value_at(&self.temperatures, now);
             let sunshine = value_at(&self.sunshine, now);
-            ledger.observe(&Observation { now, rates, outdoor_c, sunshine, ..Observation::default() });
+            ledger.observe(plan, &Observation { now, rates, outdoor_c, sunshine, ..Observation::default() });
             now = now.plus_seconds(HOUR_S);
         }
         ledger

@@ -12,18 +12,13 @@ use prost::Message;
 
 use crate::account::{Account, Amounts, Day, TimeMean};
 use crate::meter::{Increase, Meter};
+use crate::open_blocks::OpenBlocks;
 use crate::prices::{Rates, RecentRates};
-use crate::{Arm, Carrier, Mark, Marks, Quantity, Sample, TrialPlan, calendar, sum};
+use crate::{Arm, Carrier, Mark, Marks, Sample, TrialPlan, calendar, sum};
 
-/// A block waits this long after its end for the readings of a meter. Some meters send theirs once a day.
+/// A block waits this long after its end for the next rise of each counter, which shows that it was not stuck. Some
+/// meters send their readings once a day.
 const WAIT: Duration = Duration::from_hours(26);
-
-/// An increase is spread evenly over the time between two readings. If that is longer than this for each measured day,
-/// it is a gap, whose energy may go to the wrong block or get the wrong price.
-const SPREAD_MAX: Duration = Duration::from_hours(3);
-
-/// A meter with such gaps is faulty, whether or not the others make up for it.
-const GAP_MAX: Duration = Duration::from_hours(12);
 
 /// After a longer time without a decision, the devices may have been under the wrong control for much of a block.
 const PAUSE_MAX: Duration = Duration::from_hours(2);
@@ -47,6 +42,7 @@ pub(crate) struct Observation<'a> {
     pub(crate) baseline: Option<&'a str>,
     /// The service's own totals.
     pub(crate) gains: Amounts,
+    pub(crate) unlit_share: Option<f64>,
     /// In the order of the plan.
     pub(crate) side_effects: Vec<Option<f64>>,
 }
@@ -159,45 +155,30 @@ impl Ledger {
 
     /// Ignores counters that were not added.
     pub(crate) fn on_reading(&mut self, plan: &TrialPlan, name: &str, reading: Sample) {
-        let mut day_begin = self.open_from();
+        let begin = self.open_from();
         let Some(meter) = self.meters.get_mut(name) else { return };
-        let Some(Increase { from, until, energy_kwh }) = meter.on_reading(reading) else { return };
-        let carrier = meter.carrier();
-        meter.has_lost_day = false;
-        let is_short = until.since(from) <= SPREAD_MAX * plan.measured_days.into();
-        let open = self.accounts[self.closed as usize..].iter();
-        let days = open.flat_map(|account| account.days.iter().map(move |day| (account, day)));
-        let closed_days = (self.closed % 2 * plan.block_days()) as usize;
-        for (index, (account, day)) in (closed_days..).zip(days) {
-            if day_begin >= until || energy_kwh == Some(0.0) {
-                break;
-            }
-            let begin = from.max(day_begin);
-            let end = until.min(day.end());
-            day_begin = day.end();
-            if begin >= end {
-                continue;
-            }
-            let Some(energy_kwh) = energy_kwh else {
-                meter.day_mut(index).is_lost = true;
-                meter.has_lost_day = true;
-                continue;
-            };
-            let share = end.since(begin).div_duration_f64(until.since(from));
-            meter.day_mut(index).add(self.rates.value(carrier, share * energy_kwh, begin, end));
-            let is_inside = from >= account.measured_from() && until <= account.end();
-            let is_certain = is_short || is_inside && plan.main == Quantity::Energy;
-            if !is_certain {
-                meter.day_mut(index).in_gaps_kwh += energy_kwh;
-                meter.has_lost_day |= until.since(from) > GAP_MAX;
-            }
+        let first = self.closed as usize;
+        let open = OpenBlocks { plan, rates: &self.rates, first, begin, accounts: &self.accounts[first..] };
+        for increase in meter.on_reading(plan, reading) {
+            meter.has_lost_day = false;
+            open.book(meter, increase);
         }
     }
 
-    /// The counters that give no data now: they are silent, or their last increase could not be used.
-    pub(crate) fn faulty_meters(&self) -> Vec<&str> {
-        let is_faulty = |meter: &Meter| meter.has_lost_day || Time(self.now_us).since(meter.read_until()) > WAIT;
+    /// The counters that give no data now: they are silent or stand still, or their last increase could not be used.
+    pub(crate) fn faulty_meters(&self, plan: &TrialPlan) -> Vec<&str> {
+        let is_old = |time: Time| Time(self.now_us).since(time) > WAIT;
+        let is_faulty = |meter: &Meter| {
+            let is_unknown = |increase: &Increase| increase.energy_kwh.is_none();
+            let is_stuck = is_old(meter.settled_until()) && meter.pending(plan).iter().any(is_unknown);
+            meter.has_lost_day || is_stuck || is_old(meter.read_until())
+        };
         self.meters.iter().filter(|(_, meter)| is_faulty(meter)).map(|(name, _)| name.as_str()).collect()
+    }
+
+    /// The counters that could not measure some day of the closed blocks.
+    pub(crate) fn meters_with_lost_days(&self) -> Vec<&str> {
+        self.meters.iter().filter(|(_, meter)| meter.has_failed).map(|(name, _)| name.as_str()).collect()
     }
 
     /// Whether blocks with this [`Observation::baseline`] are left out.
@@ -206,7 +187,7 @@ impl Ledger {
     }
 
     /// Ignores a time that is not later than the last one.
-    pub(crate) fn observe(&mut self, observation: &Observation<'_>) {
+    pub(crate) fn observe(&mut self, plan: &TrialPlan, observation: &Observation<'_>) {
         let (last, now) = (Time(self.now_us), observation.now);
         if now <= last {
             return;
@@ -220,7 +201,7 @@ impl Ledger {
             self.mark(block, observation);
             add_means(&mut self.accounts[block], observation, now.since(last).min(PAUSE_MAX), gained);
         }
-        self.close_blocks(now);
+        self.close_blocks(plan, now);
     }
 
     fn mark_pause(&mut self, from: Time, until: Time) {
@@ -246,20 +227,26 @@ impl Ledger {
         }
     }
 
-    fn close_blocks(&mut self, now: Time) {
-        let read_until = self.meters.values().map(Meter::read_until).min().unwrap_or_default();
+    fn close_blocks(&mut self, plan: &TrialPlan, now: Time) {
+        let settled = self.meters.values().map(Meter::settled_until).min().unwrap_or_default();
         while let Some(account) = self.accounts.get(self.closed as usize) {
-            let is_read = read_until >= account.end();
+            let is_read = settled >= account.end();
             if now < account.end() || !is_read && now.since(account.end()) < WAIT {
                 break;
             }
-            self.close_block();
+            self.close_block(plan);
         }
-        self.rates.forget_before(read_until.max(self.open_from()).min(now));
+        self.rates.forget_before(settled.max(self.open_from()).min(now));
     }
 
-    fn close_block(&mut self) {
+    fn close_block(&mut self, plan: &TrialPlan) {
         let block = self.closed as usize;
+        let accounts = &self.accounts[block..=block];
+        let closing = OpenBlocks { plan, rates: &self.rates, first: block, begin: self.open_from(), accounts };
+        for meter in self.meters.values_mut() {
+            meter.pending(plan).into_iter().for_each(|increase| closing.book(meter, increase));
+        }
+        let dead_before = self.begin().plus_seconds(-WAIT.as_secs_f64());
         let pair = &mut self.accounts[block - block % 2..=block];
         let ends: Vec<Time> = pair.iter().flat_map(|account| &account.days).map(Day::end).collect();
         let mut meters: Vec<&mut Meter> = self.meters.values_mut().collect();
@@ -267,7 +254,7 @@ impl Ledger {
             let read_days = ends.partition_point(|end| *end <= meter.read_until());
             (read_days..ends.len()).for_each(|index| meter.day_mut(index).is_lost = true);
         }
-        sum::add_up(pair, &mut meters);
+        sum::add_up(pair, &mut meters, dead_before);
         if pair.len() == 2 {
             self.meters.values_mut().for_each(|meter| meter.forget_days(ends.len()));
         }
@@ -290,6 +277,7 @@ fn add_means(account: &mut Account, observation: &Observation<'_>, elapsed: Dura
     if observation.now <= account.measured_from() {
         return;
     }
+    account.unlit.add(observation.unlit_share, seconds);
     account.side_effects.resize(observation.side_effects.len(), TimeMean::default());
     for (mean, value) in account.side_effects.iter_mut().zip(&observation.side_effects) {
         mean.add(*value, seconds);

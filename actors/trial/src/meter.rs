@@ -1,16 +1,19 @@
-//! One counter of a trial: turns its readings into increases, and finds those that cannot be true.
+//! One counter of a trial with its days. [`kvarter_conventions::counter`] says what its readings mean.
+
+use std::time::Duration;
 
 use kvarter_control::kinds::{electricity_meter, heat_meter};
-use kvarter_control::{HOUR_S, Time, mean, stored_times};
+use kvarter_control::{Time, stored_times};
+use kvarter_conventions::counter::{Mark, Step};
 use prost::{Enumeration, Message};
 
 use crate::account::Metered;
+use crate::stored_counter::StoredCounter;
+use crate::{Quantity, TrialPlan};
 
-/// A counter has jumped, as after an exchange, if it rises this many times faster than ever before.
-const JUMP_FACTOR: f64 = 50.0;
-
-/// Below this it has not jumped: a charger or a pump may have been on standby until now.
-const JUMP_MIN_KW: f64 = 500.0;
+/// What is compared night by night is in use every night. Other loads may rest for a long weekend.
+const NIGHTLY_REST_MAX: Duration = Duration::from_hours(24);
+const REST_MAX: Duration = Duration::from_hours(5 * 24);
 
 /// A value at a time.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -51,26 +54,27 @@ pub(crate) struct Meter {
     read_us: i64,
     #[prost(double, tag = "3")]
     count_kwh: f64,
-    #[prost(double, tag = "4")]
-    peak_kw: f64,
-    /// The last reading does not follow from the one before it. It may be a single wrong one, so the increase after it
-    /// is unknown, too.
-    #[prost(bool, tag = "5")]
-    is_doubtful: bool,
+    // Earlier versions use the tags 4 and 5.
     /// Its last increase could not be used.
     #[prost(bool, tag = "6")]
     pub(crate) has_lost_day: bool,
     /// From the first day of the first pair that is not closed.
     #[prost(message, repeated, tag = "7")]
     days: Vec<Metered>,
-    /// Its share of the use of all meters when it last had a good day, 0 to 1. Zero if it never had one.
+    /// Its share of the use of all meters in the last pair that it measured, 0 to 1. Zero if there was none.
     #[prost(double, tag = "8")]
     pub(crate) share: f64,
+    #[prost(message, required, tag = "9")]
+    counter: StoredCounter,
+    /// It could not measure some day of a closed block.
+    #[prost(bool, tag = "10")]
+    pub(crate) has_failed: bool,
 }
 
 stored_times!(Meter { read_us: restart });
 
 /// The time between two readings.
+#[derive(Clone, Copy)]
 pub(crate) struct Increase {
     pub(crate) from: Time,
     pub(crate) until: Time,
@@ -100,33 +104,58 @@ impl Meter {
         self.days.drain(..count.min(self.days.len()));
     }
 
-    /// The mean of the good ones among its first `days`.
-    pub(crate) fn daily_kwh(&self, days: usize) -> Option<f64> {
-        mean((0..days).map(|index| self.day(index)).filter(|day| !day.is_faulty()).map(Metered::magnitude_kwh))
+    /// What it has counted in its first `days`. `None`: one of them is lost.
+    pub(crate) fn total_kwh(&self, days: usize) -> Option<f64> {
+        (0..days).map(|index| self.day(index)).map(|day| (!day.is_lost).then(|| day.magnitude_kwh())).sum()
     }
 
-    /// `None`: the reading is not newer than the last one.
-    pub(crate) fn on_reading(&mut self, reading: Sample) -> Option<Increase> {
+    /// Later readings may still change what it has counted after this time.
+    pub(crate) fn settled_until(&self) -> Time {
+        Time(self.counter.0.settled_until_us().unwrap_or(self.read_us).min(self.read_us))
+    }
+
+    /// Returns the increases that the reading settles.
+    pub(crate) fn on_reading(&mut self, plan: &TrialPlan, reading: Sample) -> Vec<Increase> {
         let from = self.read_until();
-        if reading.time <= from {
-            return None;
+        if reading.time <= from || !reading.value.is_finite() {
+            return Vec::new();
         }
-        let is_first = self.read_us == 0;
-        let energy_kwh = reading.value - self.count_kwh;
-        // Counters rise in steps, so a short time would exaggerate the power.
-        let power_kw = energy_kwh / (reading.time.since(from).as_secs_f64() / HOUR_S).max(1.0);
-        let limit_kw = if self.peak_kw > 0.0 { JUMP_MIN_KW.max(JUMP_FACTOR * self.peak_kw) } else { f64::MAX };
-        let follows = is_first || (0.0..=limit_kw).contains(&power_kw);
-        let is_known = follows && !is_first && !self.is_doubtful;
-        if is_known {
-            self.peak_kw = self.peak_kw.max(power_kw);
-        } else if self.is_doubtful && power_kw > limit_kw {
-            // The load may really have grown.
-            self.peak_kw *= 2.0;
+        let mut increases = Vec::new();
+        if self.read_us == 0 {
+            increases.push(Increase { from, until: reading.time, energy_kwh: None });
+        } else if self.counter.0.read_until_us() != Some(self.read_us) {
+            // An earlier version has stored the ledger, or the clocks were corrected.
+            self.counter.clear();
+            self.counter.0.push(self.read_us, self.count_kwh);
         }
-        self.is_doubtful = !follows;
+        let steps = self.counter.0.push(reading.time.0, reading.value);
+        increases.extend(steps.into_iter().map(|step| self.increase(plan, step)));
         self.read_us = reading.time.0;
         self.count_kwh = reading.value;
-        Some(Increase { from, until: reading.time, energy_kwh: is_known.then_some(energy_kwh) })
+        increases
+    }
+
+    /// The increases after [`Self::settled_until`], if no further reading comes.
+    pub(crate) fn pending(&self, plan: &TrialPlan) -> Vec<Increase> {
+        let mut increases: Vec<_> =
+            self.counter.0.pending().into_iter().map(|step| self.increase(plan, step)).collect();
+        increases.retain(|increase| increase.from < self.read_until());
+        increases
+    }
+
+    fn increase(&self, plan: &TrialPlan, step: Step) -> Increase {
+        let from = Time(step.from_us);
+        let until = Time(step.until_us);
+        let is_idle = step.amount == Some(0.0) && !self.may_rest(plan, until.since(from));
+        let is_measured = step.mark.is_none_or(Mark::is_complete) && !is_idle;
+        Increase { from, until, energy_kwh: if is_measured { step.amount } else { None } }
+    }
+
+    /// Otherwise it is stuck or its load has failed, and neither says anything about the control.
+    fn may_rest(&self, plan: &TrialPlan, rest: Duration) -> bool {
+        // A reserve pump or a charger may never be used.
+        let has_load = self.share > 0.0 || plan.main == Quantity::Energy && self.count_kwh > 0.0;
+        let rest_max = if plan.measured_days == 1 { NIGHTLY_REST_MAX } else { REST_MAX };
+        rest <= rest_max || !has_load || self.carrier() == Carrier::Export
     }
 }

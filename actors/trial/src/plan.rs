@@ -16,6 +16,9 @@ pub const PAIRS_MIN: u16 = 5;
 /// The record has room for the blocks of this many weeks.
 pub const WEEKS_MAX: u32 = 52;
 
+/// With more, the blocks of a pair are too far apart to have the same season.
+const SETTLING_DAYS_MAX: u8 = 7;
+
 /// Counters in one trial. Each step of the service stores their last readings.
 pub const METERS_MAX: usize = 500;
 
@@ -93,6 +96,8 @@ pub enum TrialPlanError {
     Length { weeks_min: u32 },
     #[error("a trial lasts at most {WEEKS_MAX} weeks: give it fewer")]
     TooLong,
+    #[error("a block of this service needs {days_min} to {SETTLING_DAYS_MAX} days to settle")]
+    Settling { days_min: u8 },
     #[error("the plan is above {PLAN_BYTES_MAX} bytes: measure a kind instead of many twins")]
     TooLarge,
     #[error("the plan is not valid ({0}): start trials with `kvarter trial start`")]
@@ -101,11 +106,13 @@ pub enum TrialPlanError {
 
 impl TrialPlan {
     /// A plan with as many pairs as fit into `weeks`. The caller adds [`Self::baseline`] and [`Self::announcement`].
+    /// Without `settling_days`, it has the fewest that the service allows.
     pub fn new(
         definition: &Definition,
         district: &str,
         measures: &[Measure<'_>],
         weeks: u32,
+        settling_days: Option<u32>,
         seed: u32,
     ) -> Result<Self, TrialPlanError> {
         let service = definition.twin_name(district);
@@ -115,7 +122,7 @@ impl TrialPlan {
             counters: counters(&design, district, measures)?,
             service,
             pairs: 0,
-            settling_days: design.settling_days,
+            settling_days: checked_settling_days(&design, settling_days)?,
             measured_days: design.measured_days,
             seed,
             analysis: ANALYSIS.to_owned(),
@@ -173,6 +180,11 @@ impl TrialPlan {
         u32::from(self.settling_days) + u32::from(self.measured_days)
     }
 
+    /// The ledger has the days of a pair for each counter, and must fit into the service's state.
+    pub fn meters_max(&self) -> usize {
+        if self.settling_days > 1 { METERS_MAX / 2 } else { METERS_MAX }
+    }
+
     /// The length of the trial.
     pub fn days(&self) -> u32 {
         2 * u32::from(self.pairs) * self.block_days()
@@ -201,6 +213,14 @@ pub(crate) fn split_mix(state: u64) -> u64 {
 
 fn check_is_no_protection(service: &str) -> Result<(), TrialPlanError> {
     if last_part(service) == Flood::NAME { Err(TrialPlanError::Protects(service.to_owned())) } else { Ok(()) }
+}
+
+fn checked_settling_days(design: &TrialDesign, asked: Option<u32>) -> Result<u8, TrialPlanError> {
+    let days_min = design.settling_days;
+    match asked.map_or(Ok(days_min), u8::try_from) {
+        Ok(days) if (days_min..=SETTLING_DAYS_MAX).contains(&days) => Ok(days),
+        Ok(_) | Err(_) => Err(TrialPlanError::Settling { days_min }),
+    }
 }
 
 fn counters(design: &TrialDesign, district: &str, measures: &[Measure<'_>]) -> Result<Vec<Counter>, TrialPlanError> {
@@ -247,6 +267,13 @@ mod tests {
         meters: &[cabinet::ENERGY_CONSUMED.key, electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT.key],
         side_effects: &[],
     };
+
+    #[test]
+    fn a_block_may_settle_for_longer_than_the_service_needs_but_not_for_shorter() {
+        let design = TrialDesign { settling_days: 1, ..DESIGN };
+        let days = [None, Some(4), Some(0), Some(8), Some(257)].map(|asked| checked_settling_days(&design, asked).ok());
+        assert_eq!(days, [Some(1), Some(4), None, None, None]);
+    }
 
     #[test]
     fn a_meter_counts_once_however_often_it_is_named() {

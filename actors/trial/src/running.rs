@@ -22,7 +22,7 @@ const PRICE_AGE_MAX_S: f64 = 7_500.0;
 /// Older weather says little about the present one.
 const WEATHER_AGE_MAX_S: f64 = 6.0 * HOUR_S;
 
-/// Meters that a problem names.
+/// Meters that a problem or a result names. Both have little room.
 const NAMED_METERS: usize = 3;
 
 pub struct RunningTrial {
@@ -78,16 +78,20 @@ impl RunningTrial {
         let [energy_kwh, eur, co2_kg] = GAIN_METRICS.map(metric);
         let measured_c = current(ctx, weather::TEMPERATURE.key, WEATHER_AGE_MAX_S);
         let sunshine = current(ctx, weather::SOLAR_RADIATION.key, WEATHER_AGE_MAX_S);
-        self.ledger.observe(&Observation {
-            now: ctx.now,
-            marks,
-            rates: rates(ctx),
-            outdoor_c: measured_c.or_else(|| ctx.forecast.temperatures.at(ctx.now.seconds())),
-            sunshine: sunshine.or_else(|| ctx.forecast.solar_radiation.at(ctx.now.seconds())),
-            baseline: decisions.metrics.get(BASELINE).and_then(Value::text),
-            gains: Amounts { energy_kwh, eur, co2_kg },
-            side_effects: self.plan.side_effects.iter().map(|name| metric(name)).collect(),
-        });
+        self.ledger.observe(
+            &self.plan,
+            &Observation {
+                now: ctx.now,
+                marks,
+                rates: rates(ctx),
+                outdoor_c: measured_c.or_else(|| ctx.forecast.temperatures.at(ctx.now.seconds())),
+                sunshine: sunshine.or_else(|| ctx.forecast.solar_radiation.at(ctx.now.seconds())),
+                baseline: decisions.metrics.get(BASELINE).and_then(Value::text),
+                gains: Amounts { energy_kwh, eur, co2_kg },
+                unlit_share: decisions.unlit_share,
+                side_effects: self.plan.side_effects.iter().map(|name| metric(name)).collect(),
+            },
+        );
     }
 
     /// A named twin counts even if it is silent, unless the plan has another counter of it: few meters have them all.
@@ -117,8 +121,7 @@ impl RunningTrial {
         if self.ledger.is_complete() {
             return problems;
         }
-        let mut twins: Vec<&str> = self.ledger.faulty_meters().into_iter().map(twin_of).collect();
-        twins.dedup();
+        let twins = twins_of(self.ledger.faulty_meters(&self.plan));
         if !twins.is_empty() {
             problems.push(text::trial_lacks_meters(first_of(&twins, NAMED_METERS)));
         }
@@ -136,7 +139,10 @@ impl RunningTrial {
             values.push(BLOCKS.with(&encode_blocks(self.ledger.closed())));
         }
         if self.ledger.is_complete() {
-            let result = analyse(&self.plan, self.ledger.closed());
+            let mut result = analyse(&self.plan, self.ledger.closed());
+            let faulty = twins_of(self.ledger.meters_with_lost_days());
+            result.faulty_meter_count = faulty.len();
+            result.faulty_meters = faulty.into_iter().take(NAMED_METERS).map(str::to_owned).collect();
             values.push(RESULT.with(&serde_json::to_string(&result).expect("it has no maps")));
         }
         values
@@ -147,9 +153,11 @@ fn meter_name(twin: &str, attribute: &str) -> String {
     format!("{} {attribute}", last_part(twin))
 }
 
-/// The twin of a [`meter_name`], without its district.
-fn twin_of(meter: &str) -> &str {
-    meter.split_once(' ').map_or(meter, |(twin, _)| twin)
+/// The twins of sorted [`meter_name`]s, without their district.
+fn twins_of(meters: Vec<&str>) -> Vec<&str> {
+    let mut twins: Vec<&str> = meters.into_iter().filter_map(|meter| meter.split(' ').next()).collect();
+    twins.dedup();
+    twins
 }
 
 fn sample(twins: &dyn Twins, id: TwinId, attribute: &str) -> Option<Sample> {

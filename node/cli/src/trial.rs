@@ -68,6 +68,10 @@ pub(super) struct StartArguments {
     /// How long it runs, up to 52. Four times as many weeks show a gain of about half the size
     #[arg(long)]
     weeks: u32,
+    /// Days at the beginning of each block that are not measured, up to 7; heavy buildings need several [default: as many
+    /// as the service needs]
+    #[arg(long, value_name = "DAYS")]
+    settling_days: Option<u32>,
     /// Check the plan and say how small a gain it could show, but start nothing
     #[arg(long)]
     dry_run: bool,
@@ -112,10 +116,11 @@ impl Call for WithLanguages<'_, TrialCommand> {
 
 impl StartArguments {
     async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
-        let Self { service, mut meters, weeks, dry_run } = self;
+        let Self { service, mut meters, weeks, settling_days, dry_run } = self;
         let service = service.or_else(|| take_service(&mut meters));
         let service = service.context("name the service with its district, such as harbour/lighting")?;
-        let response = client.start_trial(StartTrialRequest { service, meters, weeks, validate_only: dry_run }).await?;
+        let request = StartTrialRequest { service, meters, weeks, validate_only: dry_run, settling_days };
+        let response = client.start_trial(request).await?;
         let trial = response.trial.unwrap_or_default();
         let claim = match (response.started, dry_run) {
             (true, _) => "is started, and begins at the next noon",

@@ -97,7 +97,7 @@ pub(crate) fn end_of(trial: &Trial) -> Option<jiff::Timestamp> {
 /// The verdict, and a tile for each gain. A measure without a difference has only its interval.
 fn outcome(finding: Finding<'_>) -> Markup {
     let language = finding.language;
-    let caveats = [finding.doubts(), finding.omissions()].concat().join(" ");
+    let caveats = [finding.doubts(), finding.omissions(), finding.disclosures()].concat().join(" ");
     html! {
         p.verdict { strong { (finding.verdict()) } " " (finding.statement()) }
         @if finding.gains().is_empty() && !finding.trial.blocks.is_empty() {

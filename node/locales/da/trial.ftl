@@ -21,6 +21,8 @@ trial-whole-loss = I samme takt ville { $days } dage med tjenesten give et tab p
 trial-whole-loss-money = I samme takt ville { $days } dage med tjenesten give et tab på i alt { $amount } (95 %-interval: { $range }) og { $money } (95 %-interval: { $money_range }).
 trial-without-money = Beløb mangler, da for få par havde priser.
 trial-without-co2 = CO₂ mangler, da for få par havde tal for det.
+trial-faulty-meters = Målere, der ikke kunne måle alle døgn: { $meters } ({ $count } i alt).
+trial-stopped-before = Tidligere forsøg med denne tjeneste blev standset uden resultat: { $trials }. Begynder man forfra, indtil tallene ser gode ud, overvurderes besparelsen.
 trial-not-shown = Ingen forskel påvist
 trial-doubt-energy = For energi blev der ikke påvist nogen forskel: Intervallet omfatter nul. At flytte forbrug til billigere timer kan ændre udgiften uden at ændre energiforbruget.
 trial-doubt-money = For penge blev der ikke påvist nogen forskel: Intervallet omfatter nul. Beløbet afhænger også af priserne, som svinger, så det kræver et længere forsøg end energi.
@@ -61,7 +63,7 @@ trial-side-effect = I gennemsnit
 trial-previous-control = Hidtidig styring
 trial-service = Tjeneste
 trial-no-marks = Ingen blok er markeret for en operatørs indstilling, en hændelse, målerfejl, en pause i tjenesten eller en ændring af den hidtidige styring.
-trial-failures-stay = Dage og nætter med fejl på sensorer, lamper eller andet udstyr indgår i resultatet, fordi byen også vil have dem fremover.
+trial-failures-stay = Dage og nætter med fejl på sensorer eller andet udstyr indgår i resultatet, fordi byen også vil have dem fremover.
 trial-mark-operator = { $count ->
     [one] I { $count } blok gik en operatørs indstilling forud; sådanne blokke indgår i resultatet.
    *[other] I { $count } blokke gik en operatørs indstilling forud; sådanne blokke indgår i resultatet.
@@ -89,6 +91,10 @@ trial-mark-not-automatic = { $count ->
 trial-mark-baseline-changed = { $count ->
     [one] I { $count } blok havde den hidtidige styring andre indstillinger.
    *[other] I { $count } blokke havde den hidtidige styring andre indstillinger.
+}
+trial-mark-unlit = { $count ->
+    [one] I { $count } blok var der lamper, som ikke lyste, og det er ingen besparelse.
+   *[other] I { $count } blokke var der lamper, som ikke lyste, og det er ingen besparelse.
 }
 trial-mark-interrupted = { $count ->
     [one] I { $count } blok kørte tjenesten ikke i flere timer.

@@ -24,6 +24,8 @@ trial-whole-loss = At that rate, { $days } days with the service would lose { $a
 trial-whole-loss-money = At that rate, { $days } days with the service would lose { $amount } (95 % interval: { $range }) and { $money } (95 % interval: { $money_range }).
 trial-without-money = Money is missing, since too few pairs had prices.
 trial-without-co2 = CO₂ is missing, since too few pairs had figures for it.
+trial-faulty-meters = Meters that could not measure some days: { $meters } ({ $count } in all).
+trial-stopped-before = Earlier trials of this service were stopped without a result: { $trials }. Starting again until the figures look good would overstate the saving.
 trial-not-shown = No difference shown
 trial-doubt-energy = For energy, no difference was shown: its interval includes zero. Moving use to cheaper hours can change the cost without changing the energy.
 trial-doubt-money = For money, no difference was shown: its interval includes zero. It also depends on prices, which vary, so it needs a longer trial than energy.
@@ -66,7 +68,7 @@ trial-side-effect = On average
 trial-previous-control = Previous control
 trial-service = Service
 trial-no-marks = No block is marked for an operator's setting, an incident, faulty meters, a pause of the service or a changed previous control.
-trial-failures-stay = Days and nights with failed sensors, lamps or other equipment stay in the result, because the town will have them too.
+trial-failures-stay = Days and nights with failed sensors or other equipment stay in the result, because the town will have them too.
 trial-mark-operator = { $count ->
     [one] In { $count } block, an operator's setting went first; such blocks stay in the result.
    *[other] In { $count } blocks, an operator's setting went first; such blocks stay in the result.
@@ -95,6 +97,10 @@ trial-mark-baseline-changed = { $count ->
     [one] In { $count } block, the previous control had other settings.
    *[other] In { $count } blocks, the previous control had other settings.
 }
+trial-mark-unlit = { $count ->
+    [one] In { $count } block, lamps failed to light, which is no saving.
+   *[other] In { $count } blocks, lamps failed to light, which is no saving.
+}
 trial-mark-interrupted = { $count ->
     [one] In { $count } block, the service did not run for hours.
    *[other] In { $count } blocks, the service did not run for hours.
@@ -106,7 +112,7 @@ trial-same-blocks = { $count ->
 }
 # There are at least two.
 trial-shared-blocks = Some of these disturbances were in the same blocks, so { $count } blocks were disturbed in all.
-# Follows the last four marks, and counts each pair once.
+# Follows the last five marks, and counts each pair once.
 trial-pairs-left-out = { $count ->
     [one] That leaves out { $count } pair.
    *[other] That leaves out { $count } pairs.

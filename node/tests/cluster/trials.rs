@@ -64,7 +64,12 @@ impl Street {
 }
 
 fn request(weeks: u32) -> StartTrialRequest {
-    StartTrialRequest { service: SERVICE.to_owned(), meters: vec!["cabinet-1".to_owned()], weeks, validate_only: false }
+    StartTrialRequest {
+        service: SERVICE.to_owned(),
+        meters: vec!["cabinet-1".to_owned()],
+        weeks,
+        ..StartTrialRequest::default()
+    }
 }
 
 async fn trial_when(fleet: &Fleet, what: &str, holds: impl Fn(&Trial) -> bool) -> Trial {
@@ -189,4 +194,10 @@ async fn a_trial_switches_the_lamp_across_a_restore_and_a_killed_leader_and_meas
     let written = run(&fleet, &format!("trial report {SERVICE} --out {}", page.display())).await;
     assert!(written.contains("a gain was shown"), "{written}");
     assert!(std::fs::read_to_string(page).unwrap().contains(RECORD));
+
+    run(&fleet, &format!("trial start {SERVICE} --measure cabinet-1 --weeks 8 --settling-days 2")).await;
+    let stopped = fleet.client().stop_trial(SERVICE).await.unwrap();
+    assert_eq!(stopped.plan.unwrap().settling_days, 2);
+    fleet.client().start_trial(request(2)).await.unwrap();
+    assert_eq!(fleet.client().trial(SERVICE).await.unwrap().stopped_before, [stopped.name]);
 }

@@ -20,6 +20,10 @@ const USUAL_COOLING_PER_H: f64 = 0.02;
 /// Even the heaviest building has a time constant below 500 hours. Assumed.
 const COOLING_MIN_PER_H: f64 = 0.002;
 
+/// A building needs another day to settle above each of these time constants, hours. Assumed: walls follow heated rooms
+/// several times faster than the whole building cools.
+const HEAVY_FROM_H: [f64; 2] = [72.0, 144.0];
+
 /// Heating begins this many times as early as it usually must, and some hours before that.
 const START_FACTOR: f64 = 1.3;
 const START_RESERVE_H: f64 = 0.25;
@@ -138,6 +142,11 @@ impl ThermalModel {
     /// The time in which an unheated building loses two thirds of its warmth.
     pub(super) fn time_constant_h(&self) -> f64 {
         1.0 / self.cooling.known().unwrap_or(USUAL_COOLING_PER_H).max(COOLING_MIN_PER_H)
+    }
+
+    /// The days after a change of control in which its walls still give or take heat.
+    pub(super) fn settling_days(&self) -> usize {
+        1 + HEAVY_FROM_H.iter().filter(|hours| self.time_constant_h() > **hours).count()
     }
 
     /// The expected indoor temperature after some hours with this set point.

@@ -4,7 +4,7 @@
 //! uses the measured temperature, so that errors of the model do not count as savings.
 
 use kvarter_control::kinds::building::{
-    AIR_FLOW, ENERGY_CONSUMED, FAN_RATING, HEAT_PUMP_POWER, TEMPERATURE_SETPOINT, YEARLY_HEAT,
+    AIR_FLOW, ENERGY_CONSUMED, FAN_RATING, HEAT_PUMP_POWER, TEMPERATURE, TEMPERATURE_SETPOINT, YEARLY_HEAT,
 };
 use kvarter_control::kinds::buildings::text;
 use kvarter_control::kinds::{Building, buildings};
@@ -32,6 +32,13 @@ const UNHEATED_K: f64 = 1.0;
 /// A meter that has read too much is ignored for this long, hours: in a wrong unit, its low readings look plausible.
 const DISTRUST_H: f64 = 24.0;
 
+/// A building that is silent for longer may have no power, or get no orders, hours. It reports at least once an hour.
+const SILENCE_MAX_H: f64 = 3.0;
+
+/// A building ignores its order if it still reports a set point that is higher by this, kelvin, after this many hours.
+const ROUNDING_K: f64 = 0.5;
+const FOLLOWS_WITHIN_H: f64 = 0.25;
+
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(crate) struct Comparison {
     /// The modelled indoor temperatures under the service and under the baseline.
@@ -56,6 +63,9 @@ pub(crate) struct Comparison {
     /// What is left of [`DISTRUST_H`].
     #[prost(double, tag = "8")]
     distrust_h: f64,
+    /// How long the reported set point has been above the ordered one.
+    #[prost(double, tag = "9")]
+    above_order_h: f64,
 }
 
 /// What the service and the baseline each give a building.
@@ -105,6 +115,10 @@ pub(super) fn estimate(
         }
     }
     model.comparison = Some(comparison);
+    if gain.amount != 0.0 && is_silent(building, scope.now) {
+        scope.remark_on_gain(building, text::SILENT);
+        return Gain::of(0.0);
+    }
     gain
 }
 
@@ -148,9 +162,23 @@ impl Comparison {
             return Controls { own: held_c, fixed: held_c };
         }
         match scope.mode() {
-            Mode::Automatic => Controls { own: heating.setpoint_c, fixed },
+            Mode::Automatic => {
+                Controls { own: self.kept_setpoint_c(scope, building).unwrap_or(heating.setpoint_c), fixed }
+            }
             Mode::Advise | Mode::Off => Controls { own: conditions.setpoint_c(self.is_heated, occupancy, 0.0), fixed },
         }
+    }
+
+    /// The set point of a building that ignores a lower order. It is released only hours later.
+    fn kept_setpoint_c(&mut self, scope: &Scope<'_, Buildings>, building: Twin<'_, Building>) -> Option<f64> {
+        let reported_c = building.temperature_setpoint()?;
+        if building.ordered(TEMPERATURE_SETPOINT).is_none_or(|ordered_c| reported_c <= ordered_c + ROUNDING_K) {
+            self.above_order_h = 0.0;
+            return None;
+        }
+        self.above_order_h += scope.elapsed.as_secs_f64() / HOUR_S;
+        let age_h = scope.now.since(building.observed(TEMPERATURE_SETPOINT)?).as_secs_f64() / HOUR_S;
+        (self.above_order_h - age_h > FOLLOWS_WITHIN_H).then_some(reported_c)
     }
 
     /// The fitted one, or else one from the heat pump's mean power or from `yearlyHeat`.
@@ -257,6 +285,12 @@ impl Energy {
     }
 }
 
+fn is_silent(building: Twin<'_, Building>, now: Time) -> bool {
+    let attributes = [TEMPERATURE, TEMPERATURE_SETPOINT, AIR_FLOW, HEAT_PUMP_POWER, ENERGY_CONSUMED];
+    let latest = attributes.into_iter().filter_map(|attribute| building.observed(attribute)).max();
+    latest.is_none_or(|latest| now.since(latest).as_secs_f64() / HOUR_S > SILENCE_MAX_H)
+}
+
 fn has_failed(building: Twin<'_, Building>, energy: Energy) -> bool {
     let temperatures = building.temperature().zip(building.temperature_setpoint());
     let is_cold = temperatures.is_some_and(|(indoor_c, setpoint_c)| indoor_c < setpoint_c - UNHEATED_K);
@@ -270,6 +304,7 @@ fn air_shares(scope: &Scope<'_, Buildings>, building: Twin<'_, Building>, is_use
         Mode::Advise | Mode::Off => settled_percent(scope, building, is_used),
     };
     let own = own_percent.unwrap_or(0.0) / 100.0;
-    let is_set = own_percent.is_some() && building.overridden(AIR_FLOW).is_none();
+    let have_fans_failed = own <= 0.0 && building.ordered(AIR_FLOW) > Some(0.0);
+    let is_set = own_percent.is_some() && !have_fans_failed && building.overridden(AIR_FLOW).is_none();
     Controls { own, fixed: if is_set { baseline::air_percent(scope, is_used) / 100.0 } else { own } }
 }

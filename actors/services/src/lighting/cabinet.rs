@@ -4,7 +4,7 @@
 //! since the brighter lamps are often the larger ones. It shows which share of the curve each lamp has.
 
 use kvarter_control::kinds::{Cabinet, Luminaire, cabinet, lighting};
-use kvarter_control::{Scope, Service as _, Twin};
+use kvarter_control::{Scope, Service as _, Twin, mean};
 
 use super::power::{Curve, LEVEL_MARGIN, is_since_level, rating_w, store, stored};
 use super::{Lighting, minimum};
@@ -44,6 +44,12 @@ fn observe(
     levels: &[f64],
     watts: f64,
 ) {
+    let mean_level = mean(levels.iter().copied()).unwrap_or_default();
+    curve.is_unlit = curve.is_too_low(mean_level, watts);
+    // Full light is learnt even so. Beside a wrong reading of it, all right ones would look unlit for ever.
+    if curve.is_unlit && common_level(levels).is_none_or(|level| level < 100.0 - LEVEL_MARGIN) {
+        return;
+    }
     let learned = learned_shares(scope, lamps);
     let assumed = rated_shares(lamps).unwrap_or_else(|| equal_shares(lamps));
     let shares = learned.as_ref().unwrap_or(&assumed);

@@ -3,8 +3,8 @@
 use kvarter_control::kinds::{Luminaire, lighting, luminaire};
 use kvarter_control::{HOUR_S, Mode, Scope, Twin, mean};
 
-use super::power::Power;
-use super::{Light, Lighting};
+use super::power::{Power, reports_defect};
+use super::{Light, Lighting, outage};
 use crate::prices::electricity_saved;
 
 /// A lamp follows its desired level if it is off by no more than this, percent. Drivers round to their own steps.
@@ -18,12 +18,16 @@ pub(super) struct Draw {
     saved_w: f64,
     /// The levels that lamps report in the dark, percent.
     levels: Vec<f64>,
+    /// The lamps that must give light now, and those of them that do not.
+    due: u32,
+    unlit: u32,
+    has_silent_lamp: bool,
 }
 
 impl Draw {
     pub(super) fn add(
         &mut self,
-        scope: &Scope<'_, Lighting>,
+        scope: &mut Scope<'_, Lighting>,
         lamp: Twin<'_, Luminaire>,
         power: Option<&Power>,
         light: &Light,
@@ -32,18 +36,31 @@ impl Draw {
         if light.is_dark && !light.is_held_off {
             self.levels.extend(reported);
         }
+        let is_overridden = lamp.overridden(luminaire::DIMMING_LEVEL).is_some();
+        let is_broken = power.map_or_else(|| reports_defect(lamp), |power| power.is_broken);
+        if light.must_be_lit && !is_overridden {
+            self.due += 1;
+            self.unlit += u32::from(is_broken || outage::is_off_at_night(lamp));
+        }
         let Some(power) = power else { return };
-        if power.is_broken || light.is_held_off {
+        // After an outage of the service, a dark lamp still follows its order from the day.
+        let stays_dark = light.target > 0.0 && outage::reported_off(lamp).is_some();
+        if is_broken || stays_dark {
             self.used_w += power.watts(0.0);
             return;
         }
         self.used_w += power.watts(reported.unwrap_or(light.previous));
-        if lamp.overridden(luminaire::DIMMING_LEVEL).is_some() || scope.is_released(lamp) {
+        if is_overridden || scope.is_released(lamp) {
             return;
         }
         let caused = if scope.mode() == Mode::Automatic { followed_level(lamp) } else { Some(light.target) };
-        if let Some(level) = caused {
-            self.saved_w += power.watts(light.previous) - power.watts(level);
+        let Some(level) = caused else { return };
+        let saved_w = power.watts(light.previous) - power.watts(level);
+        if saved_w <= 0.0 || !outage::is_silent(lamp, scope.now) {
+            self.saved_w += saved_w;
+        } else if !self.has_silent_lamp {
+            self.has_silent_lamp = true;
+            scope.remark_on_gain(lamp, lighting::text::SILENT);
         }
     }
 }
@@ -63,6 +80,9 @@ impl Lighting {
         self.baseline_kwh = self.used_kwh + self.gains.achieved_amount();
         scope.report(lighting::ENERGY_SAVED, self.gains.achieved_amount());
         scope.report(lighting::ENERGY_USED, self.used_kwh);
+        if draw.due > 0 {
+            scope.report_unlit(f64::from(draw.unlit) / f64::from(draw.due));
+        }
         if let Some(level) = mean(draw.levels.iter().copied()) {
             scope.report(lighting::LIGHT_LEVEL, level);
         }

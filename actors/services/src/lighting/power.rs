@@ -49,9 +49,9 @@ pub(crate) struct Curve {
     dimmed_level: f64,
     #[prost(double, optional, tag = "4")]
     full_w: Option<f64>,
-    /// At its last reading with a level above 0, a lamp drew too little to give light.
+    /// At its last reading with a level above 0, it drew too little to give light.
     #[prost(bool, tag = "5")]
-    is_unlit: bool,
+    pub(super) is_unlit: bool,
     /// A lamp's part of its cabinet's curve, as the cabinet's meter has shown it.
     #[prost(double, optional, tag = "6")]
     pub(super) share: Option<f64>,
@@ -92,6 +92,12 @@ pub(super) fn learn(
     for (name, indexes) in fed {
         let Some(cabinet) = scope.find::<Cabinet>(&name) else { continue };
         let group: Vec<_> = indexes.iter().map(|index| lamps[*index]).collect();
+        let is_unlit = stored(scope, cabinet).is_unlit;
+        for index in indexes.iter().filter(|index| !has_meter(lamps[**index])) {
+            if let Some(by_rating) = &mut powers[*index] {
+                by_rating.is_broken |= is_unlit;
+            }
+        }
         let Some((curve, shares)) = cabinet::learn(scope, cabinet, &group, may_learn) else { continue };
         // Its other loads have no limit, but do not follow the level.
         let swing_max_w: f64 = group.iter().map(|lamp| limit_w(*lamp, median_w)).sum();
@@ -101,7 +107,7 @@ pub(super) fn learn(
         }
         for (index, share) in indexes.into_iter().zip(shares) {
             if !has_meter(lamps[index]) {
-                powers[index] = Some(Power { curve, share, is_broken: reports_defect(lamps[index]) });
+                powers[index] = Some(Power { curve, share, is_broken: curve.is_unlit || reports_defect(lamps[index]) });
             }
         }
     }
@@ -151,7 +157,7 @@ pub(super) fn is_since_level(power: Option<Time>, lamp: Twin<'_, Luminaire>) -> 
     power.zip(level).is_some_and(|(power, level)| level.since(power).as_secs_f64() <= REPORT_SPAN_S)
 }
 
-fn reports_defect(lamp: Twin<'_, Luminaire>) -> bool {
+pub(super) fn reports_defect(lamp: Twin<'_, Luminaire>) -> bool {
     matches!(lamp.status(), Some(Status::DefectiveLamp | Status::BrokenLantern))
 }
 
@@ -179,6 +185,13 @@ impl Curve {
     /// Whether less light never takes more power.
     fn rises(self) -> bool {
         self.readings_w().is_sorted_by(|darker_w, brighter_w| *darker_w <= SCATTER_FACTOR_MAX * brighter_w)
+    }
+
+    /// Whether a cabinet draws too little for lamps at this level.
+    pub(super) fn is_too_low(self, level: f64, watts: f64) -> bool {
+        let off_w = self.off_w.unwrap_or(0.0);
+        let swing_w = self.full_w.map_or(0.0, |full_w| full_w - off_w);
+        level > LEVEL_MARGIN && watts - off_w <= LIT_SHARE_MIN * swing_w * level / 100.0
     }
 
     fn observe_lamp(&mut self, level: f64, watts: f64, rating_w: Option<f64>, max_w: f64) {

@@ -8,7 +8,9 @@ use super::*;
 use crate::account::Metered;
 use crate::record::encode_blocks;
 use crate::test_harness::plan;
-use crate::{Consumption, WEEKS_MAX};
+use crate::{Consumption, Quantity, WEEKS_MAX};
+
+mod faults;
 
 /// A trial with one meter that draws 1 kW, and a price of 100 EUR/MWh.
 struct Nights {
@@ -29,7 +31,7 @@ impl Nights {
 
     fn decide(&mut self, hour: f64, price: f64) {
         let rates = Rates { electricity: Some(price), ..Rates::default() };
-        self.ledger.observe(&Observation { now: at(hour), rates, ..Observation::default() });
+        self.ledger.observe(&self.plan, &Observation { now: at(hour), rates, ..Observation::default() });
     }
 
     /// `count` gives the reading of each full hour, if there is one.
@@ -81,18 +83,18 @@ fn a_long_gap_over_a_border_costs_no_block_if_it_has_little_of_the_energy() {
 }
 
 #[test]
-fn a_reset_a_jump_and_a_single_wrong_reading_cost_only_their_blocks() {
+fn a_reset_and_a_jump_cost_only_their_blocks_and_a_false_zero_costs_none() {
     let expected = [Some(24.0), None, Some(24.0)];
     assert_eq!(nights(72, |hour| Some(hour % 40.0 + if hour < 40.0 { 100.0 } else { 0.0 })), expected);
     assert_eq!(nights(72, |hour| Some(if hour < 30.0 { hour } else { hour + 9e4 })), expected);
-    assert_eq!(nights(72, |hour| Some(if hour == 24.0 { 0.0 } else { hour + 200.0 })), [None, None, Some(24.0)]);
+    assert_eq!(nights(72, |hour| Some(if hour == 24.0 { 0.0 } else { hour + 200.0 })), [Some(24.0); 3]);
 }
 
 #[test]
 fn a_dead_or_stuck_meter_gives_no_data_and_never_a_zero() {
     assert_eq!(nights(73, |hour| (hour < 30.0).then_some(hour)), [Some(24.0)], "the second block still waits");
     assert_eq!(nights(74, |hour| (hour < 30.0).then_some(hour)), [Some(24.0), None]);
-    assert_eq!(nights(48, |hour| Some(hour.min(24.0))), [Some(24.0), None]);
+    assert_eq!(nights(74, |hour| Some(hour.min(24.0))), [Some(24.0), None]);
     assert_eq!(nights(48, |hour| (hour > 5.0).then_some(hour)), [None, Some(24.0)]);
 }
 
@@ -133,15 +135,15 @@ fn nothing_stands_in_for_a_large_meter_or_for_one_that_never_had_data() {
 #[test]
 fn a_meter_is_faulty_while_it_is_silent_or_its_readings_are_too_far_apart() {
     let mut trial = Nights::new(plan(0, 1, 5));
-    trial.read(0.0, 0.0);
+    (-6..=0).map(f64::from).for_each(|hour| trial.read(hour, 100.0 + hour));
     trial.decide(26.0, 100.0);
-    assert!(trial.ledger.faulty_meters().is_empty());
+    assert!(trial.ledger.faulty_meters(&trial.plan).is_empty());
     trial.decide(27.0, 100.0);
-    assert_eq!(trial.ledger.faulty_meters(), ["m"]);
-    trial.read(27.0, 27.0);
-    assert_eq!(trial.ledger.faulty_meters(), ["m"]);
-    trial.read(28.0, 28.0);
-    assert!(trial.ledger.faulty_meters().is_empty());
+    assert_eq!(trial.ledger.faulty_meters(&trial.plan), ["m"]);
+    trial.read(27.0, 127.0);
+    assert_eq!(trial.ledger.faulty_meters(&trial.plan), ["m"]);
+    trial.read(28.0, 128.0);
+    assert!(trial.ledger.faulty_meters(&trial.plan).is_empty());
 }
 
 #[test]
@@ -172,7 +174,7 @@ fn readings_that_arrive_a_day_late_get_the_prices_of_their_times() {
         trial.decide(hour, if hour < 6.0 { 500.0 } else { 100.0 });
     }
     for hour in (0..=40).map(f64::from) {
-        trial.read(hour, 1_000.0 * hour.min(8.0));
+        trial.read(hour, 1_000.0 * (hour.min(8.0) + (hour - 24.0).max(0.0)));
     }
     trial.decide(41.0, 100.0);
     let counted = Consumption { energy_kwh: 8_000.0, eur: Some(6.0 * 500.0 + 2.0 * 100.0), co2_kg: None };
@@ -187,7 +189,7 @@ fn the_last_price_and_co2_stand_in_for_missing_ones_for_a_day() {
         let rate = is_known.then_some(if hour < 6.0 { 500.0 } else { 100.0 });
         let rates = Rates { electricity: rate, co2: rate, ..Rates::default() };
         trial.read(hour, 1_000.0 * hour);
-        trial.ledger.observe(&Observation { now: at(hour), rates, ..Observation::default() });
+        trial.ledger.observe(&trial.plan, &Observation { now: at(hour), rates, ..Observation::default() });
     }
     for quantity in [Quantity::Money, Quantity::Co2] {
         let blocks: Vec<_> = trial.ledger.closed().iter().map(|it| it.usable(quantity).map(f64::round)).collect();
@@ -202,7 +204,7 @@ fn time_without_decisions_and_another_baseline_leave_blocks_out() {
         trial.read(hour, hour);
         let baseline = Some(if hour == 100.0 { "lighting.timer" } else { "lighting.full" });
         if !(40.0..60.0).contains(&hour) {
-            trial.ledger.observe(&Observation { now: at(hour), baseline, ..Observation::default() });
+            trial.ledger.observe(&trial.plan, &Observation { now: at(hour), baseline, ..Observation::default() });
         }
     }
     let marks: Vec<_> = trial.ledger.closed().iter().map(|account| account.marks().iter().next()).collect();
@@ -243,4 +245,29 @@ fn a_correction_of_the_clocks_costs_only_its_block() {
     }
     trial.ledger.correct_times(at(6.0));
     assert_eq!(trial.run(48, Some), [None, Some(24.0)]);
+}
+
+#[test]
+fn a_block_with_more_unlit_lamps_than_the_other_of_its_pair_is_left_out() {
+    let mut trial = Nights::new(plan(0, 1, 5));
+    for hour in (0..=96).map(f64::from) {
+        trial.read(hour, hour);
+        let unlit_share = Some(if (6.0..9.0).contains(&hour) { 1.0 } else { 0.1 });
+        trial.ledger.observe(&trial.plan, &Observation { now: at(hour), unlit_share, ..Observation::default() });
+    }
+    let marks: Vec<_> = trial.ledger.closed().iter().map(|account| account.marks().iter().next()).collect();
+    assert_eq!(marks, [Some(Mark::Unlit), None, None, None]);
+}
+
+#[test]
+fn a_meter_that_an_earlier_version_has_stored_goes_on_from_its_last_reading() {
+    let mut stored = Vec::new();
+    prost::encoding::sint64::encode(2, &at(0.0).0, &mut stored);
+    prost::encoding::double::encode(3, &500.0, &mut stored);
+    prost::encoding::double::encode(4, &1.0, &mut stored);
+    let mut trial = Nights::new(plan(0, 1, 5));
+    trial.ledger.meters.insert("m".to_owned(), Meter::decode(&*stored).unwrap());
+    trial.read(1.0, 501.0);
+    assert_eq!(Ledger::decode(&*trial.ledger.encode_to_vec()).unwrap(), trial.ledger);
+    assert_eq!(trial.run(48, |hour| Some(500.0 + hour)), [Some(24.0); 2]);
 }

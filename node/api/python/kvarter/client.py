@@ -238,6 +238,7 @@ class Client:
                 with self._nodes.channel(endpoint) as channel:
                     asked = method(channel)(request, timeout=timeout_s, metadata=_call_metadata())
                     answer = await asked
+                self._nodes.note_working(endpoint)
                 for key, leader in await asked.initial_metadata() or ():
                     if key == LEADER_KEY and district and isinstance(leader, str):
                         self._leaders[district] = leader
@@ -307,13 +308,17 @@ class Client:
         location: tuple[float, float] | None = None,
         labels: Mapping[str, str] | None = None,
         properties: Mapping[str, Typed | None] | None = None,
+        expected_interval_s: int | None = None,
     ) -> bool:
         """Registers a device or a record, or updates it. Returns whether anything changed.
 
         What is not given stays as it is. An empty title removes the title, and a property that is `None` is removed.
         `location` is latitude and longitude. Raises `KvarterError` if the cluster rejects the device.
+        `expected_interval_s` says how often the device reports; with 0, that is learnt again.
         """
         message = twin_pb2.Device(name=device_in_full(device), kind=kind, title=title, labels=labels)
+        if expected_interval_s is not None:
+            message.expected_interval_s = expected_interval_s
         if properties:
             declared = await self.kind(kind)
             for name, value in properties.items():
@@ -391,14 +396,23 @@ class Client:
         return await self.call(lambda node: twin_pb2_grpc.TwinServiceStub(node).PatchDesired, request, device=device)
 
     async def start_trial(
-        self, service: str, meters: Iterable[str], weeks: int, *, dry_run: bool = False
+        self,
+        service: str,
+        meters: Iterable[str],
+        weeks: int,
+        *,
+        dry_run: bool = False,
+        settling_days: int | None = None,
     ) -> trial_pb2.StartTrialResponse:
         """Starts a trial of `{district}/{service}` against the town's previous control.
 
         `meters` are devices of that district, or kinds. With `dry_run`, it only announces what the trial could show.
+        The first `settling_days` of each block are not measured; by default, as many as the service needs.
         """
         names = [meters] if isinstance(meters, str) else meters
-        request = trial_pb2.StartTrialRequest(service=service, meters=names, weeks=weeks, validate_only=dry_run)
+        request = trial_pb2.StartTrialRequest(
+            service=service, meters=names, weeks=weeks, validate_only=dry_run, settling_days=settling_days
+        )
         return await self.call(
             lambda node: trial_pb2_grpc.TrialServiceStub(node).StartTrial,
             request,

@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 use crate::json::{fields, time};
 
 pub(super) fn trial(trial: &Trial) -> Json {
-    fields!(trial: name, block_count, time_zone;
+    fields!(trial: name, block_count, time_zone, stopped_before;
         "plan": trial.plan.as_ref().map(plan),
         "state": word(trial.state().as_str_name(), "TRIAL_STATE_"),
         "control": word(trial.control().as_str_name(), "TRIAL_CONTROL_"),
@@ -46,7 +46,7 @@ fn result(result: &TrialResult) -> Json {
     let covariates = result.adjusted_for().map(|covariate| word(covariate.as_str_name(), "TRIAL_COVARIATE_"));
     let side_effects = result.side_effects.iter().map(|effect| fields!(effect: attribute, with_service, with_baseline));
     let marks = result.marks.iter().map(|marked| fields!(marked: count; "mark": mark(marked.mark())));
-    fields!(result: pairs_used, pairs_left_out, estimate_per_day;
+    fields!(result: pairs_used, pairs_left_out, estimate_per_day, faulty_meters, faulty_meter_count;
         "verdict": word(result.verdict().as_str_name(), "TRIAL_VERDICT_"),
         "gains": result.gains.iter().map(gain).collect::<Vec<_>>(),
         "adjusted_for": covariates.collect::<Vec<_>>(),

@@ -27,7 +27,7 @@ const PAIRS_MIN: u32 = 5;
 const FEW_SPARE_PAIRS: u32 = 2;
 
 /// The marks in the order in which they are counted, each as the end of a sentence about blocks.
-const MARKS: [(TrialMark, &str); 8] = [
+const MARKS: [(TrialMark, &str); 9] = [
     (TrialMark::Operator, "with an operator's setting"),
     (TrialMark::Incident, "with an incident"),
     (TrialMark::Released, "with released devices"),
@@ -36,6 +36,7 @@ const MARKS: [(TrialMark, &str); 8] = [
     (TrialMark::NotAutomatic, "with the service not automatic"),
     (TrialMark::BaselineChanged, "with other settings of the previous control"),
     (TrialMark::Interrupted, "with the service interrupted"),
+    (TrialMark::Unlit, "with lamps that failed to light"),
 ];
 
 /// `kind` is that of the service.
@@ -44,6 +45,7 @@ pub(super) fn with_state(trial: &Trial, kind: &Kind, with_blocks: bool) -> Strin
     let mut lines = vec![headline(trial)];
     lines.extend(plan(trial));
     lines.extend(progress(trial, &planned));
+    lines.extend(trial.stopped_before.iter().map(|name| row("earlier", &format!("{name} was stopped"))));
     if let Some(result) = &trial.result {
         lines.extend(findings(result, &planned, kind));
     }
@@ -215,6 +217,10 @@ fn findings(result: &TrialResult, plan: &TrialPlan, kind: &Kind) -> Vec<String> 
         analysis += &format!("; adjusted for {}", covariates.join(", "));
     }
     let mut lines = vec![row("analysis", &analysis)];
+    if result.faulty_meter_count > 0 {
+        let count = counted(result.faulty_meter_count as usize, "meter");
+        lines.push(row("faulty", &format!("{} ({count} in all)", result.faulty_meters.join(", "))));
+    }
     if result.gains.is_empty() {
         return lines;
     }

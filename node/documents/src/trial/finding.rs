@@ -149,6 +149,25 @@ impl<'a> Finding<'a> {
         omissions
     }
 
+    /// Names the meters that failed, and the service's earlier trials that were stopped.
+    pub(super) fn disclosures(self) -> Vec<String> {
+        let listed = |names: &[String]| names.iter().map(|name| last_part(name)).collect::<Vec<_>>().join(", ");
+        let mut sentences = Vec::new();
+        if let Some(result) = self.result().filter(|result| result.faulty_meter_count > 0) {
+            let meters = listed(&result.faulty_meters);
+            sentences.push(text!(
+                self.language,
+                "trial-faulty-meters",
+                meters = meters,
+                count = result.faulty_meter_count
+            ));
+        }
+        if !self.trial.stopped_before.is_empty() {
+            sentences.push(text!(self.language, "trial-stopped-before", trials = listed(&self.trial.stopped_before)));
+        }
+        sentences
+    }
+
     /// In a gain, or in the plot of the blocks.
     pub(super) fn shows_money(self) -> bool {
         let has_priced_block = self.trial.blocks.iter().any(|block| block.money_eur.is_some());
@@ -354,6 +373,7 @@ fn mark_id(mark: TrialMark) -> Option<&'static str> {
         TrialMark::NotAutomatic => Some("trial-mark-not-automatic"),
         TrialMark::BaselineChanged => Some("trial-mark-baseline-changed"),
         TrialMark::Interrupted => Some("trial-mark-interrupted"),
+        TrialMark::Unlit => Some("trial-mark-unlit"),
         TrialMark::Unspecified => None,
     }
 }

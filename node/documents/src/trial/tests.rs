@@ -35,7 +35,7 @@ fn the_page_says_what_was_saved_against_what_how_sure_that_is_and_what_else_chan
         "25.0 %",
         "At that rate, 8 days with the service would save 200 kWh (95 % interval: 160 to 240 kWh) and 300 DKK",
         "300 DKK (95 % interval: 240 to 360 DKK).",
-        "failed sensors, lamps or other equipment stay in the result",
+        "failed sensors or other equipment stay in the result",
         "20 to 30 kWh",
         "37.50 DKK",
         "30 to 45 DKK",
@@ -219,4 +219,15 @@ fn the_page_has_no_word_from_outside_the_catalogues() {
     let mut words = untranslated(&text);
     words.retain(|word| !["DKK", "kWh"].contains(word));
     assert!(words.is_empty(), "{words:?}");
+}
+
+#[test]
+fn the_page_names_faulty_meters_and_earlier_trials_that_were_stopped() {
+    let mut trial = Trial { stopped_before: vec!["quay/trial-lamps-7".to_owned()], ..finished() };
+    let result = trial.result.as_mut().unwrap();
+    result.faulty_meters = vec!["quay/cabinet-3".to_owned()];
+    result.faulty_meter_count = 1;
+    for tag in ["en", "da"] {
+        assert_has(&page(&trial, tag), &["trial-lamps-7", "cabinet-3"]);
+    }
 }

@@ -46,7 +46,8 @@ impl TrialService for Trials {
     async fn get_trial(&self, request: Request<GetTrialRequest>) -> Result<Response<Trial>, Status> {
         let (caller, request) = Caller::of(request)?;
         let stored = TrialRecord::required(&caller, &request.name).await?;
-        Ok(Response::new(public::trial(&stored, &caller)))
+        let stopped_before = stored.stopped_before(&caller).await?;
+        Ok(Response::new(Trial { stopped_before, ..public::trial(&stored, &caller) }))
     }
 
     async fn list_trials(&self, request: Request<ListTrialsRequest>) -> Result<Response<ListTrialsResponse>, Status> {

@@ -126,7 +126,7 @@ impl TrialsPlan {
                 service: format!("{name}/{}", self.town.service().replace('_', "-")),
                 meters: vec![self.town.meter().kind().name().to_owned()],
                 weeks: self.weeks,
-                validate_only: false,
+                ..v1::StartTrialRequest::default()
             };
             let trial = client.start_trial(request).await?.trial.unwrap_or_default();
             let plan = trial.plan.unwrap_or_default();

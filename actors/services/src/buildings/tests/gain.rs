@@ -270,3 +270,44 @@ fn a_trial_runs_fixed_times_and_a_constant_air_flow_and_reports_the_comfort() {
     town.run();
     assert!(town.ordered("hall", AIR_FLOW).unwrap() >= 30.0, "the CO2 limit stays in force");
 }
+
+#[test]
+fn a_silent_building_stops_gaining() {
+    let mut hall = Hall::new();
+    hall.play(2, report_power);
+    let gains_kwh = [(); 16].map(|()| {
+        hall.town.report("mast", weather::TEMPERATURE, 0.0);
+        hall.town.run_after(HOUR / 2);
+        hall.town.gain().amount
+    });
+    assert!(gains_kwh[0] != gains_kwh[5] && gains_kwh[5] == gains_kwh[15], "{gains_kwh:?}");
+}
+
+#[test]
+fn fans_that_stand_still_against_their_order_gain_nothing() {
+    let mut town = town();
+    town.set("hall", building::FAN_RATING, 10.0);
+    town.report("hall", AIR_FLOW, 0.0);
+    town.report("hall", PEOPLE_OCCUPANCY, 9);
+    town.run();
+    town.run_after(HOUR / 2);
+    assert_eq!(town.gain().amount, 0.0);
+}
+
+#[test]
+fn a_building_that_cools_slowly_gets_more_days_to_settle() {
+    let days = [30.0, 100.0, 250.0].map(|time_constant_h: f64| {
+        let mut town = town();
+        town.set("hall", OPENING_HOURS, WORKING_WEEK);
+        let mut indoor_c = 20.5_f64;
+        for step in 0..5 * 48 {
+            town.advance(HOUR / 2);
+            town.report("hall", TEMPERATURE, indoor_c + f64::from(step % 2) / 100.0);
+            town.run();
+            let setpoint_c = town.ordered("hall", TEMPERATURE_SETPOINT).unwrap();
+            indoor_c = setpoint_c.clamp(indoor_c * (1.0 - 0.5 / time_constant_h), indoor_c + 0.5);
+        }
+        town.metric(buildings::SETTLING_DAYS)
+    });
+    assert_eq!(days, [Some(1), Some(2), Some(3)]);
+}

@@ -181,7 +181,8 @@ fn a_meter_far_above_the_other_lamps_does_not_change_their_light() {
 
 #[test]
 fn a_lamp_that_is_broken_or_that_a_person_has_set_is_no_gain() {
-    let faults: [fn(&mut Harness); 4] = [
+    let faults: [fn(&mut Harness); 5] = [
+        |street| street.report("lamp", luminaire::POWER_STATE, luminaire::PowerState::Off),
         |street| street.report("lamp", STATUS, Status::DefectiveLamp),
         |street| meter(street, 30.0, 2.0),
         |street| street.report("lamp", DIMMING_LEVEL, 0.0),
@@ -229,4 +230,38 @@ fn advice_counts_what_its_levels_would_have_gained() {
     assert_eq!(level_after(&mut street, 30, 0), None);
     assert_eq!([street.gain().amount, street.possible_gain().amount], [0.0, 0.028], "70 % of 80 W");
     assert!(street.reason("lamp").starts_with("Advice only: Dimmed to its minimum of 30 %"));
+}
+
+#[test]
+fn a_lamp_that_keeps_its_order_from_the_day_after_dusk_saves_nothing() {
+    let mut street = street();
+    assert_eq!(level_after(&mut street, 15 * 60, 0), Some(0.0));
+    street.report("lamp", DIMMING_LEVEL, 0.0);
+    for _ in 0..6 {
+        assert_eq!(gain_kwh(&mut street), 0.0);
+    }
+    assert_eq!(street.decisions.unlit_share, Some(0.0), "it may have gone on since its report");
+    street.report("lamp", DIMMING_LEVEL, 0.0);
+    street.run_after(MINUTE);
+    assert_eq!(street.decisions.unlit_share, Some(1.0));
+}
+
+#[test]
+fn a_silent_lamp_stops_saving_and_is_named() {
+    let mut street = empty_street();
+    street.report("lamp", DIMMING_LEVEL, 30.0);
+    assert_eq!([(); 5].map(|()| gain_kwh(&mut street)), [0.028, 0.028, 0.028, 0.028, 0.0]);
+    assert!(street.fallback().contains("lamp has not reported for two hours"), "{}", street.fallback());
+}
+
+#[test]
+fn lamps_save_nothing_while_their_cabinet_shows_that_they_are_dark() {
+    let mut street = unrated_street();
+    meter_cabinet(&mut street, [100.0; 10], 640.0);
+    meter_cabinet(&mut street, [0.0; 10], 0.0);
+    let gains = [192.0, 0.0, 192.0].map(|lamps_w| {
+        meter_cabinet(&mut street, MINIMA, lamps_w);
+        gain_kwh(&mut street)
+    });
+    assert_eq!(gains, [0.064, 0.0, 0.064]);
 }

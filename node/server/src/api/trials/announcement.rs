@@ -37,6 +37,7 @@ pub(super) async fn of(
     let used = meters.counters.iter().zip(&history.counters).filter(|(counter, _)| counter.carrier != Carrier::Export);
     let usages: Vec<_> = used.map(|(counter, past)| Usage::of(&counter.twin, &past.readings)).collect();
     warnings.extend(usage::warnings(&usages));
+    warnings.extend(usage::rare_renewals(&usages));
     let plan = plan.clone();
     let zone = caller.time_zone().clone();
     let announced = spawn_blocking(move || announce(&plan, &history, &zone)).await;

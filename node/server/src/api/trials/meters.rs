@@ -133,7 +133,7 @@ impl Meters {
         let mut meters = Self { counters: Vec::new(), unread: Vec::new(), place };
         for counter in &plan.counters {
             let twins = asked.twins_of(caller, counter).await?;
-            status::check_count("meters", meters.counters.len() + twins.len(), METERS_MAX, "counters or more")?;
+            status::check_count("meters", meters.counters.len() + twins.len(), plan.meters_max(), "counters or more")?;
             // A meter needs the first counter of its kind. Few have the others, such as that of exports.
             let is_needed = plan.counters.iter().find(|first| first.kind == counter.kind) == Some(counter);
             for twin in &twins {

@@ -35,6 +35,7 @@ pub(super) fn trial(record: &TrialRecord, caller: &Caller) -> v1::Trial {
         result: trial.result.as_ref().map(|found| result(found, trial)),
         control: present.map_or(TrialControl::Unspecified, |block| control(block.arm)).into(),
         time_zone: caller.time_zone().iana_name().unwrap_or("UTC").to_owned(),
+        stopped_before: Vec::new(),
     }
 }
 
@@ -124,6 +125,7 @@ fn result(result: &TrialResult, trial: &Trial) -> v1::TrialResult {
         mark: mark(own).into(),
         count: count(trial.blocks.iter().filter(|block| block.marks.has(own)).count()),
     };
+    let district = district_of_short(&trial.plan.service);
     v1::TrialResult {
         verdict: verdict.into(),
         pairs_used: count(result.pairs),
@@ -133,6 +135,8 @@ fn result(result: &TrialResult, trial: &Trial) -> v1::TrialResult {
         side_effects: side_effects.collect(),
         estimate_per_day: main.and_then(|main| main.estimated_per_day),
         marks: Mark::ALL.into_iter().map(marked).filter(|marked| marked.count > 0).collect(),
+        faulty_meters: result.faulty_meters.iter().map(|twin| format!("{district}/{twin}")).collect(),
+        faulty_meter_count: count(result.faulty_meter_count),
     }
 }
 
@@ -161,6 +165,7 @@ fn mark(mark: Mark) -> TrialMark {
         Mark::Interrupted => TrialMark::Interrupted,
         Mark::NoData => TrialMark::NoData,
         Mark::FewerMeters => TrialMark::FewerMeters,
+        Mark::Unlit => TrialMark::Unlit,
     }
 }
 

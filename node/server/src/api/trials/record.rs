@@ -46,14 +46,27 @@ impl TrialRecord {
 
     /// The trial of `{district}/{service}` with the highest number.
     pub(super) async fn latest(caller: &Caller, service: &str) -> Result<Option<Self>, Status> {
+        Self::twins_of(caller, service).await?.last().map(|twin| Self::of(twin, caller.time_zone())).transpose()
+    }
+
+    /// The names of its service's earlier trials that were stopped.
+    pub(super) async fn stopped_before(&self, caller: &Caller) -> Result<Vec<String>, Status> {
+        let mut twins = Self::twins_of(caller, &self.trial.plan.service).await?;
+        twins.retain(|twin| number_of(&twin.name) < number_of(&self.name));
+        twins.retain(|twin| value(twin, STATUS.key.number) == Some(ValueRef::Text(RecordStatus::Stopped.name())));
+        Ok(twins.into_iter().map(|twin| twin.name).collect())
+    }
+
+    /// The records of all trials of `{district}/{service}`, the oldest first.
+    async fn twins_of(caller: &Caller, service: &str) -> Result<Vec<message::Twin>, Status> {
         let parent = format!("districts/{}", district_of_short(service));
         let selection = Selection::from_public(&parent, kind(caller)?, None, None, &caller.catalog())?;
-        let mut twins = Vec::new();
+        let mut twins: Vec<message::Twin> = Vec::new();
         let mut page_token = String::new();
         loop {
             let page = match list::page(caller, &selection, &page_token, list::PAGE_SIZE_MAX).await {
                 // The district does not exist, or is hidden from the caller.
-                Err(status) if status.code() == Code::NotFound => return Ok(None),
+                Err(status) if status.code() == Code::NotFound => return Ok(Vec::new()),
                 page => page?,
             };
             twins.extend(page.twins);
@@ -62,8 +75,9 @@ impl TrialRecord {
                 break;
             }
         }
-        let own = twins.iter().filter(|twin| service_of(&twin.name).is_some_and(|(owner, _)| owner == service));
-        own.max_by_key(|twin| number_of(&twin.name)).map(|twin| Self::of(twin, caller.time_zone())).transpose()
+        twins.retain(|twin| service_of(&twin.name).is_some_and(|(owner, _)| owner == service));
+        twins.sort_by_key(|twin| number_of(&twin.name));
+        Ok(twins)
     }
 
     pub(super) fn is_active(&self) -> bool {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use kvarter_access::{Permission, Role, Target};
 use kvarter_actors::message::{Failure, FailureReason};
 use kvarter_api::v1::{BatchGetTwinsRequest, StartTrialRequest, StartTrialResponse, Twin, Value};
+use kvarter_control::kinds::buildings::SETTLING_DAYS;
 use kvarter_control::{BASELINE, Definition, Mode};
 use kvarter_conventions::DeviceName;
 use kvarter_trial::{Trial, TrialPlan, TrialPlanError, TrialState, record_name};
@@ -22,24 +23,34 @@ use crate::api::twins::batch;
 const SETTINGS_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) async fn start(caller: &Caller, request: StartTrialRequest) -> Result<StartTrialResponse, Status> {
-    let StartTrialRequest { service, meters, weeks, validate_only } = request;
+    let StartTrialRequest { service, meters, weeks, validate_only, settling_days } = request;
     let name = record::parse_name(&service, "service")?;
     await_settings(caller, &name).await?;
     let (twin, definition) = read_service(caller, &name).await?;
     let asked = Asked::read(caller, name.district(), &meters).await?;
     let seed = u32::try_from(caller.ports().random.next_u64() >> 32).expect("it has 32 bits");
-    let mut plan = match TrialPlan::new(&definition, name.district(), &asked.measures(), weeks, seed) {
+    let latest = TrialRecord::latest(caller, &service).await?;
+    let active = latest.as_ref().filter(|latest| latest.is_active());
+    let needed_days = needed_settling_days(&twin);
+    // A repeated request means the same plan, although the service has learnt more since.
+    let planned_days = active.map(|active| u32::from(active.trial.plan.settling_days));
+    let settling_days = settling_days.or(planned_days).or(needed_days);
+    let mut plan = match TrialPlan::new(&definition, name.district(), &asked.measures(), weeks, settling_days, seed) {
         Err(TrialPlanError::NotAMeter { measured, .. }) => {
             return Err(asked.refuse(caller, &definition, &measured).await?);
         }
         plan => plan.map_err(|error| refusal(&error))?,
     };
 
-    let latest = TrialRecord::latest(caller, &service).await?;
-    if let Some(active) = latest.as_ref().filter(|latest| latest.is_active()) {
+    if let Some(active) = active {
         return repeated(active, &plan, caller);
     }
     let mut warnings = Vec::new();
+    if let Some(days) = needed_days.filter(|days| *days > u32::from(plan.settling_days)) {
+        warnings.push(format!(
+            "the heaviest building needs {days} days to settle: with fewer, stored heat counts as a gain"
+        ));
+    }
     if !is_automatic(&twin) {
         let fault =
             format!("{service} is not automatic, so it steers nothing: `kvarter service set {service} automatic`");
@@ -110,6 +121,7 @@ fn refusal(error: &TrialPlanError) -> Status {
     let field = match error {
         TrialPlanError::Protects(_) | TrialPlanError::WithoutTrial(_) => "service",
         TrialPlanError::Length { .. } | TrialPlanError::TooLong => "weeks",
+        TrialPlanError::Settling { .. } => "settling_days",
         _ => "meters",
     };
     status::invalid(field, error.to_string())
@@ -118,13 +130,22 @@ fn refusal(error: &TrialPlanError) -> Status {
 /// The answer to a request for `plan` while the service has the trial `active`.
 fn repeated(active: &TrialRecord, plan: &TrialPlan, caller: &Caller) -> Result<StartTrialResponse, Status> {
     let TrialRecord { name, trial } = active;
-    if trial.plan.counters != plan.counters || trial.plan.pairs != plan.pairs {
+    if trial.plan.counters != plan.counters
+        || trial.plan.pairs != plan.pairs
+        || trial.plan.settling_days != plan.settling_days
+    {
         return Err(status::limit(format!(
             "{name} has not ended, and its plan cannot be changed: wait for its result, or give that up with \
              `kvarter trial stop {name}`"
         )));
     }
     Ok(StartTrialResponse { trial: Some(public::trial(active, caller)), ..StartTrialResponse::default() })
+}
+
+/// `None`: the service does not learn that.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a small positive count")]
+fn needed_settling_days(service: &Twin) -> Option<u32> {
+    service.value(SETTLING_DAYS.key.name).and_then(Value::number).map(|days| days as u32)
 }
 
 fn is_automatic(service: &Twin) -> bool {

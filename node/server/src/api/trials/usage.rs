@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use kvarter_api::v1::TrialMeterUse;
-use kvarter_control::{DAY_S, first_of};
+use kvarter_control::{DAY_S, Time, first_of};
+use kvarter_conventions::counter::{Counter, Mark, Source, Step};
 use kvarter_trial::Sample;
 
 use super::meters::NAMED_TWINS;
@@ -12,6 +13,8 @@ use super::meters::NAMED_TWINS;
 const RECENT: Duration = Duration::from_hours(14 * 24);
 /// A counter stands still after this many days without a change. A weekend without use is shorter.
 const STILL_DAYS_MIN: f64 = 4.0;
+/// Use that is known only for so long a time, days, may belong to either of two blocks.
+const COARSE_DAYS_MIN: f64 = 0.25;
 /// A counter in Wh shows 1,000 times its use. Meters of one service seldom differ by this factor.
 const WRONG_UNIT_FACTOR: f64 = 200.0;
 
@@ -21,33 +24,34 @@ pub(super) struct Usage {
     /// `None`: its recent readings cover less than a day.
     kwh_per_day: Option<f64>,
     unchanged_days: f64,
+    /// Most of its recent use came in steps of [`COARSE_DAYS_MIN`] or more.
+    is_coarse: bool,
     /// Over all its readings before the last change. `None`: they cover less than a day.
     earlier_kwh_per_day: Option<f64>,
 }
 
 impl Usage {
-    /// `readings` are counts in the order of time. A reset of the counter is left out.
+    /// `readings` are counts in the order of time. Times with unknown use are left out.
     pub(super) fn of(twin: &str, readings: &[Sample]) -> Self {
-        let mut usage =
-            Self { twin: twin.to_owned(), kwh_per_day: None, unchanged_days: 0.0, earlier_kwh_per_day: None };
-        let Some(last) = readings.last() else { return usage };
-        let mut kwh = 0.0;
-        let mut days = 0.0;
-        let mut all_kwh = 0.0;
-        for (earlier, later) in readings.iter().zip(&readings[1..]) {
-            let increase_kwh = later.value - earlier.value;
-            let step_days = later.time.since(earlier.time).as_secs_f64() / DAY_S;
-            usage.unchanged_days = if increase_kwh == 0.0 { usage.unchanged_days + step_days } else { 0.0 };
-            all_kwh += increase_kwh.max(0.0);
-            if increase_kwh >= 0.0 && last.time.since(later.time) < RECENT {
-                kwh += increase_kwh;
-                days += step_days;
-            }
+        let mut counter = Counter::new(Source::meter("KWH"));
+        let mut steps: Vec<_> =
+            readings.iter().flat_map(|reading| counter.push(reading.time.0, reading.value)).collect();
+        steps.extend(counter.pending());
+        let end = Time(counter.read_until_us().unwrap_or_default());
+        let rest = steps.last().filter(|step| step.amount == Some(0.0) || step.mark == Some(Mark::Still));
+        let unchanged_days = rest.map_or(0.0, days);
+        steps.retain(|step| step.mark.is_none_or(Mark::is_complete));
+        let mut recent = steps.clone();
+        recent.retain(|step| end.since(Time(step.until_us)) < RECENT);
+        steps.pop_if(|step| step.amount == Some(0.0));
+        let (coarse, fine): (Vec<Step>, Vec<Step>) = recent.iter().partition(|step| days(step) >= COARSE_DAYS_MIN);
+        Self {
+            twin: twin.to_owned(),
+            kwh_per_day: kwh_per_day(&recent),
+            unchanged_days,
+            is_coarse: kwh(&coarse) > kwh(&fine),
+            earlier_kwh_per_day: kwh_per_day(&steps),
         }
-        usage.kwh_per_day = (days >= 1.0).then_some(kwh / days);
-        let earlier_days = last.time.since(readings[0].time).as_secs_f64() / DAY_S - usage.unchanged_days;
-        usage.earlier_kwh_per_day = (earlier_days >= 1.0).then_some(all_kwh / earlier_days);
-        usage
     }
 
     pub(super) fn stands_still(&self) -> bool {
@@ -63,6 +67,32 @@ impl Usage {
     pub(super) fn into_public(self) -> TrialMeterUse {
         TrialMeterUse { meter: self.twin, kwh_per_day: self.kwh_per_day }
     }
+}
+
+fn days(step: &Step) -> f64 {
+    Time(step.until_us).since(Time(step.from_us)).as_secs_f64() / DAY_S
+}
+
+fn kwh(steps: &[Step]) -> f64 {
+    steps.iter().filter_map(|step| step.amount).sum()
+}
+
+/// `None`: they cover less than a day.
+fn kwh_per_day(steps: &[Step]) -> Option<f64> {
+    let days: f64 = steps.iter().map(days).sum();
+    (days >= 1.0).then(|| kwh(steps) / days)
+}
+
+/// Names the meters whose counts change only a few times a day.
+pub(super) fn rare_renewals(usages: &[Usage]) -> Option<String> {
+    let names: Vec<&str> = usages.iter().filter(|usage| usage.is_coarse).map(|usage| usage.twin.as_str()).collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "the counts of {} change only every six hours or less often, so the trial may end without a result: have \
+             them renewed and reported each hour",
+            first_of(&names, NAMED_TWINS)
+        )
+    })
 }
 
 pub(super) fn warnings(usages: &[Usage]) -> Vec<String> {
@@ -102,7 +132,7 @@ fn standstill(usages: &[Usage]) -> Option<String> {
     let names: Vec<String> = still.map(|usage| format!("{} ({:.0} days)", usage.twin, usage.unchanged_days)).collect();
     (!names.is_empty()).then(|| {
         format!(
-            "a counter that stands still measures nothing: repair {}, or measure other meters",
+            "a counter that stands still measures nothing, and can cost the result: repair {}, or measure other meters",
             first_of(&names, NAMED_TWINS)
         )
     })
@@ -110,14 +140,19 @@ fn standstill(usages: &[Usage]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_control::Time;
-
     use super::*;
 
     /// With a reading on each of 21 days.
     fn usage(twin: &str, count_kwh: impl Fn(f64) -> f64) -> Usage {
         let reading = |day: f64| Sample { time: Time(0).plus_seconds(day * DAY_S), value: count_kwh(day) };
         Usage::of(twin, &(0..=20_u8).map(f64::from).map(reading).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn a_false_zero_is_no_use_and_a_daily_count_is_named() {
+        let daily = usage("a/daily", |day| if day == 12.0 { 0.0 } else { 5_000.0 + 19.0 * day });
+        assert_eq!(daily.kwh_per_day, Some(19.0));
+        assert!(rare_renewals(&[daily]).unwrap().contains("a/daily"));
     }
 
     #[test]

@@ -12,6 +12,7 @@ import { writerOf } from "./trial.js";
 
 const WEEKS = [2, 4, 6, 8, 12, 16, 26, 36, 52];
 const WEEKS_USUAL = 8;
+const SETTLING_DAYS = [1, 2, 3, 4, 5, 6, 7];
 /** Of more meters, the page offers only all together. */
 const CHOICES_MAX = 50;
 
@@ -52,7 +53,8 @@ function Form({ twins, meterKinds, onStart }) {
   const submit = (/** @type {SubmitEvent} */ event) => {
     event.preventDefault();
     const form = new FormData(/** @type {HTMLFormElement} */ (event.target));
-    setRequest({ service: short(device.name), meters: hasChoice ? form.getAll("meter") : [kind], weeks: Number(form.get("weeks")) });
+    const settling = form.get("settling") ? { settlingDays: Number(form.get("settling")) } : {};
+    setRequest({ service: short(device.name), meters: hasChoice ? form.getAll("meter") : [kind], weeks: Number(form.get("weeks")), ...settling });
   };
   const start = async () => {
     await startTrial({ ...request });
@@ -66,6 +68,9 @@ function Form({ twins, meterKinds, onStart }) {
         ${kinds.map((one) => html`<option key=${one} value=${one}>${kindName(one)} (${number(metersOf(one).length)})</option>`)}
       </select></label>` : html`<p>${t("trials-no-meters", { kinds: meterKinds.map(kindName).join(", ") })}</p>`}
       <label class="field">${t("trials-weeks")}<select name="weeks">${WEEKS.map((weeks) => html`<option value=${weeks} selected=${weeks === WEEKS_USUAL}>${number(weeks)}</option>`)}</select></label>
+      ${device.kind === "buildings" && html`<label class="field">${t("trials-settling")}<select name="settling">
+        <option value="">${t("trials-settling-as-needed")}</option>${SETTLING_DAYS.map((days) => html`<option value=${days}>${number(days)}</option>`)}
+      </select></label>`}
       ${hasChoice && html`<${Meters} names=${names} />`}
       <button class="main" aria-haspopup="dialog" disabled=${!kind}>${t("trials-check")}</button>
     </form>

@@ -14,7 +14,7 @@ import { BlockBars, Interval } from "./plots.js";
  * @typedef {{beginTime: string, control?: string, energyKwh?: number, moneyEur?: number, marks?: string[], leftOut?: boolean}} Block
  * @typedef {{measure: string, perDay?: number, lowPerDay?: number, highPerDay?: number, baselinePerDay?: number}} Gain
  * @typedef {{
- *   verdict: string, pairsUsed?: number, gains?: Gain[], adjustedFor?: string[], estimatePerDay?: number,
+ *   verdict: string, pairsUsed?: number, gains?: Gain[], adjustedFor?: string[], estimatePerDay?: number, faultyMeters?: string[], faultyMeterCount?: number,
  *   sideEffects?: {attribute: string, withService?: number, withBaseline?: number}[],
  * }} Result
  * @typedef {{
@@ -73,7 +73,7 @@ function Baseline({ plan }) {
 }
 
 /** @param {{plan: Plan, result: Result, currency: Currency}} props */
-function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedFor = [], sideEffects = [], estimatePerDay }, currency }) {
+function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedFor = [], sideEffects = [], estimatePerDay, faultyMeters = [], faultyMeterCount = 0 }, currency }) {
   const figure = (/** @type {Gain} */ gain) => {
     const { measure, perDay = 0, lowPerDay = 0, highPerDay = 0 } = gain;
     const { figure: figureOf, text } = writerOf(measure, currency);
@@ -92,6 +92,7 @@ function Outcome({ plan, result: { verdict, gains = [], pairsUsed = 0, adjustedF
     ${gains.length > 0 && html`<div class="figures results">${gains.map(figure)}</div>`}
     <${Baseline} plan=${plan} />
     ${main && html`<${Interval} gain=${main} title=${optionalText(`trials-measure-${codeOf(main.measure)}`)} text=${text} />`}
+    ${faultyMeterCount > 0 && html`<p>${t("trials-faulty-meters", { meters: faultyMeters.join(", "), count: faultyMeterCount })}</p>`}
     ${doubted.map(({ measure }) => html`<p class="small quiet">${optionalText(`trials-doubt-${codeOf(measure)}`)}</p>`)}
     ${gains.length > 0 && lacks(MONEY) && html`<p class="small quiet">${t("trials-without-money")}</p>`}
     ${gains.length > 0 && lacks("TRIAL_MEASURE_CO2") && html`<p class="small quiet">${t("trials-without-co2")}</p>`}
@@ -122,7 +123,10 @@ function Blocks({ trial: { name, plan }, currency }) {
   const { data, error } = useRead("TrialService/GetTrial", { name }, BLOCKS_EVERY_MS);
   /** @type {Block[]} */
   const blocks = data?.blocks ?? [];
-  if (blocks.length === 0) return html`<${ReadStatus} error=${error} />`;
+  /** @type {string[]} */
+  const stopped = data?.stoppedBefore ?? [];
+  const earlier = stopped.length > 0 && html`<p class="small">${t("trials-stopped-before", { trials: stopped.join(", ") })}</p>`;
+  if (blocks.length === 0) return html`${earlier}<${ReadStatus} error=${error} />`;
   const { text } = writerOf(plan.mainMeasure, currency);
   const rows = blocks.map(({ beginTime, control, energyKwh, moneyEur, marks = [], leftOut = false }) => {
     const counted = plan.mainMeasure === MONEY ? moneyEur : energyKwh;
@@ -135,7 +139,7 @@ function Blocks({ trial: { name, plan }, currency }) {
   const hasData = rows.some(({ amount }) => amount !== null);
   const isMetered = blocks.some(({ energyKwh }) => energyKwh !== undefined);
   const absence = isMetered ? t("trials-blocks-without-prices") : t("trials-blocks-without-data");
-  return html`${hasData ? html`<${BlockBars} rows=${rows} count=${2 * plan.pairs} text=${text} />` : html`<p>${absence}</p>`}
+  return html`${earlier}${hasData ? html`<${BlockBars} rows=${rows} count=${2 * plan.pairs} text=${text} />` : html`<p>${absence}</p>`}
     <${Marks} blocks=${blocks} />
     <details><summary>${t("trials-blocks-as-table")}</summary><table class="gain-table small">
       <thead><tr><th>${t("trials-block")}</th><th class="number">${t("trials-use")}</th></tr></thead>
