@@ -477,8 +477,11 @@ class Client:
             endpoint, begun = self._choose(""), time.monotonic()
             with self._nodes.channel(endpoint) as channel:
                 yield channel
+            if time.monotonic() - begun >= STEADY_S:
+                self._nodes.note_working(endpoint)
+                tries = 0
             self._leave("", endpoint)
-            tries = 1 if time.monotonic() - begun >= STEADY_S else tries + 1
+            tries += 1
             await pause(tries)
 
     @asynccontextmanager

@@ -16,6 +16,8 @@ from typing import Any
 import grpc.aio
 
 CONNECT_TIMEOUT_S = 2.0
+GONE_AFTER_S = 5.0
+"""A load balancer fails briefly whenever a node stops, so it is given up only when it has failed for this long."""
 PROBE_PAUSE_S = 60.0
 """Time until an address that could not be reached is tested again."""
 REPLACEMENT_PAUSE_S = 0.5
@@ -28,6 +30,9 @@ class Nodes:
         """The next one first."""
         random.shuffle(self.endpoints)
         self._configured = frozenset(self.endpoints)
+        self._balancer = self.endpoints[0] if len(self.endpoints) == 1 else None
+        """A single address counts as a load balancer's until the cluster names it as a node's own."""
+        self._balancer_trusted_until_s = math.inf
         self._connect = connect
         self._members: set[str] = set()
         self._reached = set(self.endpoints)
@@ -35,7 +40,7 @@ class Nodes:
         self._replaced_s: dict[str, float] = {}
         self._current: dict[str, grpc.aio.Channel] = {}
         self._addresses: dict[grpc.aio.Channel, str] = {}
-        """Of all open channels, including replaced ones that are still in use."""
+        """It has all open channels, including replaced ones that are still in use."""
         self._users: Counter[grpc.aio.Channel] = Counter()
         self._tasks: set[asyncio.Task[None]] = set()
 
@@ -62,9 +67,19 @@ class Nodes:
     def address(self, channel: grpc.aio.Channel) -> str:
         return self._addresses.get(channel, "")
 
+    def note_working(self, endpoint: str) -> None:
+        """Forgets the earlier failures of `endpoint`."""
+        if endpoint == self._balancer:
+            self._balancer_trusted_until_s = math.inf
+
     def leave(self, endpoint: str) -> None:
         """Makes the next call go to another node, or at least over another connection."""
-        if self.endpoints[0] == endpoint:
+        now_s = time.monotonic()
+        if endpoint == self._balancer:
+            self._balancer_trusted_until_s = min(self._balancer_trusted_until_s, now_s + GONE_AFTER_S)
+        # A balancer knows which nodes are ready, while the address of a pod changes with each restart.
+        stays = endpoint == self._balancer and now_s < self._balancer_trusted_until_s
+        if self.endpoints[0] == endpoint and not stays:
             self.endpoints.append(self.endpoints.pop(0))
         if endpoint not in self._configured:
             self._reached.discard(endpoint)
@@ -74,6 +89,8 @@ class Nodes:
     def set_members(self, addresses: Iterable[str]) -> None:
         """Takes the present nodes of the cluster in turn, as far as they can be reached."""
         members = set(addresses)
+        if self._balancer in members:
+            self._balancer = None
         for former in (self._members - members).intersection(self.endpoints):
             self.endpoints.remove(former)
             if former in self._configured:

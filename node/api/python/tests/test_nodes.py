@@ -2,9 +2,9 @@
 
 import asyncio
 import unittest
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, patch
 
-from kvarter.nodes import Nodes
+from kvarter.nodes import GONE_AFTER_S, Nodes
 
 
 def connect(address: str) -> AsyncMock:
@@ -38,3 +38,21 @@ class Choice(unittest.IsolatedAsyncioTestCase):
             self.nodes.set_members(members)
             await asyncio.sleep(0)
         self.assertEqual(self.nodes.endpoints, ["third:1", "first:1"])
+
+    async def test_a_balancer_is_given_up_only_when_it_keeps_failing(self) -> None:
+        self.nodes.set_members(["second:1"])
+        await asyncio.sleep(0)
+        self.assertEqual(self.choice_after_failure(0), "first:1")
+        self.nodes.note_working("first:1")
+        for now_s, chosen in [(60, "first:1"), (62, "first:1"), (60 + GONE_AFTER_S, "second:1")]:
+            self.assertEqual(self.choice_after_failure(now_s), chosen)
+
+    async def test_a_single_address_of_a_member_is_left_after_one_failure(self) -> None:
+        self.nodes.set_members(["first:1", "second:1"])
+        await asyncio.sleep(0)
+        self.assertEqual(self.choice_after_failure(0), "second:1")
+
+    def choice_after_failure(self, now_s: float) -> str:
+        with patch("time.monotonic", return_value=now_s):
+            self.nodes.leave("first:1")
+        return self.nodes.choose()
