@@ -16,9 +16,15 @@ const CHECKED_AT_COMMIT_MAX: usize = 8;
 #[derive(Default)]
 pub(super) struct DeviceSpans {
     /// By device and id.
-    commands: BTreeMap<(DeviceNumber, String), Span>,
+    commands: BTreeMap<(DeviceNumber, String), DeviceSpan>,
     /// With the `traceparent` of their change.
-    desired: BTreeMap<DeviceNumber, (String, Span)>,
+    desired: BTreeMap<DeviceNumber, (String, DeviceSpan)>,
+}
+
+struct DeviceSpan {
+    span: Span,
+    /// The name is kept for the log.
+    device: String,
 }
 
 impl DeviceSpans {
@@ -79,7 +85,7 @@ impl DeviceSpans {
     }
 
     fn all(&self) -> impl Iterator<Item = &Span> {
-        self.commands.values().chain(self.desired.values().map(|(_, span)| span))
+        self.commands.values().chain(self.desired.values().map(|(_, span)| span)).map(|waiting| &waiting.span)
     }
 }
 
@@ -90,26 +96,26 @@ impl Drop for DeviceSpans {
     }
 }
 
-fn set_outcome(span: &Span, outcome: &'static str) {
+fn set_outcome(DeviceSpan { span, device }: &DeviceSpan, outcome: &'static str) {
     span.set("kvarter.outcome", outcome);
     if matches!(outcome, "failed" | "expired" | "not_reported") {
         span.fail(outcome);
         let _current = span.enter();
-        tracing::info!(outcome, "a device did not follow a traced command or desired value");
+        tracing::info!(%device, outcome, "a device did not follow a traced command or desired value");
     }
 }
 
-fn of_command(twin: TwinRef<'_>, command: &message::CommandRecord) -> Span {
-    let span = of_device(twin, &command.traceparent);
-    span.set("kvarter.command.action", &command.action);
-    span
+fn of_command(twin: TwinRef<'_>, command: &message::CommandRecord) -> DeviceSpan {
+    let waiting = of_device(twin, &command.traceparent);
+    waiting.span.set("kvarter.command.action", &command.action);
+    waiting
 }
 
-fn of_device(twin: TwinRef<'_>, traceparent: &str) -> Span {
+fn of_device(twin: TwinRef<'_>, traceparent: &str) -> DeviceSpan {
     let span = Span::child_of("device actor", SpanKind::Internal, traceparent);
     span.set("kvarter.device", twin.name());
     if twin.open_sessions().next().is_none() {
         span.add_event("no gateway is connected", []);
     }
-    span
+    DeviceSpan { span, device: twin.name().to_owned() }
 }

@@ -183,11 +183,13 @@ impl<'a> Change<'a> {
         let mut moved = BTreeMap::new();
         for old in self.leaving() {
             let aside = self.set_aside(old)?;
-            lines.push(format!(
-                "retired {}: its files are in {}, and return if you add it again",
-                old.name,
-                aside.display()
-            ));
+            let (name, place) = (&old.name, aside.display());
+            lines.push(match self.arriving().find(|new| new.name == *name) {
+                Some(new) => {
+                    format!("changed the hosts of {name} to {}: its old files are in {place}", new.hosts.join(","))
+                }
+                None => format!("retired {name}: its files are in {place}, and return if you add it again"),
+            });
             moved.insert(&old.dir, aside);
         }
         for new in self.arriving() {
@@ -204,12 +206,14 @@ impl<'a> Change<'a> {
                 std::fs::rename(&origin.dir, dir).with_context(|| dir.display().to_string())?;
                 // It gets a new one: the authority may have changed, and the key was on a machine that has left.
                 std::fs::remove_file(dir.join("node.pem")).with_context(|| dir.display().to_string())?;
-                lines.push(format!("added {name} with its earlier files: repeat any later change of settings there"));
+                lines.push(format!("{name} has its earlier files again: repeat any later change of settings there"));
                 continue;
             }
             let from = moved.get(&origin.dir).unwrap_or(&origin.dir);
             copy_directory(from, dir, &IDENTITY_FILES).with_context(|| dir.display().to_string())?;
-            lines.push(format!("added {name} with the settings of {}", origin.name));
+            if origin.name != *name {
+                lines.push(format!("added {name} with the settings of {}", origin.name));
+            }
             for key in OWN_SETTINGS {
                 if let Some(value) = settings.value(&key.split('.').collect::<Vec<_>>()) {
                     lines.push(format!("warning: check that {key} = {value} is right in {}", settings.file.display()));

@@ -218,5 +218,7 @@ fn a_mistyped_host_is_corrected_by_the_command_in_the_refusal() {
     let refusal = town.call("replace kv1 kv4.example").unwrap_err().to_string();
     assert!(refusal.ends_with(" kv4 kv4=kv4.example`"), "{refusal}");
     let steps = town.call("replace kv4 kv4=kv4.example").unwrap();
+    assert!(steps.contains("changed the hosts of kv4 to kv4.example"), "{steps}");
+    assert!(!steps.contains("retired kv4") && !steps.contains("added kv4"), "{steps}");
     assert!(steps.contains("If kv4.exmaple has ever joined") && steps.contains("start nothing yet"), "{steps}");
 }
