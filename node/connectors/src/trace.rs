@@ -22,7 +22,7 @@ impl OrderTrace {
         self.delivery.is_sampled()
     }
 
-    /// Of a device's desired values, the latest sampled ones are followed.
+    /// The trace follows the latest sampled change of a device's desired values.
     pub(crate) fn supersede(&mut self, later: Self) {
         if later.is_sampled() {
             self.delivery.set("kvarter.delivery.skipped", "superseded");

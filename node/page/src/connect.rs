@@ -271,7 +271,7 @@ pub(crate) async fn read(body: Body) -> Result<Bytes, HttpError> {
     }
 }
 
-/// Of the `received` headers, only the trace context is passed on.
+/// The call gets only the trace context from the `received` headers.
 fn call_of<M>(message: M, requester: &Requester, received: &HeaderMap) -> tonic::Request<M> {
     let (mut headers, mut extensions) = (HeaderMap::new(), Extensions::new());
     for name in ["traceparent", "tracestate"] {

@@ -47,7 +47,7 @@ pub(super) struct Report {
     /// Empty once they are in a batch.
     readings: Vec<Reading>,
     alias: u32,
-    /// Of the caller's span, if that is sampled.
+    /// It identifies the caller's span, if that is sampled.
     traceparent: String,
     outcomes: Vec<CommittedReading>,
     unacknowledged: usize,
