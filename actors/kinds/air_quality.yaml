@@ -104,7 +104,7 @@ attributes:
     title: {en: Suspected fault}
     type: boolean
     derived: true
-    description: It has disagreed with its neighbours for hours, and is probably broken.
+    description: It has disagreed with its neighbours or its own past for hours, and is probably broken.
   - number: 131
     name: unusuallyHigh
     title: {en: Unusually polluted air}
@@ -125,6 +125,8 @@ attributes:
 alarms:
   - 'episode low: unusuallyHigh = true'
   - 'offline medium: offline = true for 30s'
+  - 'suspect low: suspect = true'
 alarm_titles:
   episode: {en: Unusually polluted air}
   offline: {en: No contact with the device}
+  suspect: {en: Suspected fault}

@@ -60,7 +60,7 @@ attributes:
     title: {en: Suspected fault}
     type: boolean
     derived: true
-    description: It has disagreed with its neighbours for hours, and is probably broken.
+    description: It has disagreed with its neighbours or its own past for hours, and is probably broken.
   - number: 131
     name: unusuallyHigh
     title: {en: Unusually loud}
@@ -75,5 +75,7 @@ attributes:
     description: Why its service decided as it did.
 alarms:
   - 'episode low: unusuallyHigh = true'
+  - 'suspect low: suspect = true'
 alarm_titles:
   episode: {en: Unusually loud}
+  suspect: {en: Suspected fault}

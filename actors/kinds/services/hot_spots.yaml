@@ -21,7 +21,7 @@ attributes:
     title: {en: Suspect sensors}
     type: integer
     minimum: 0
-    description: Sensors that have disagreed with their neighbours for hours.
+    description: Sensors that have disagreed with their neighbours or their own past for hours.
   - number: 13
     name: no2
     title: {en: NO2}
@@ -131,6 +131,8 @@ reasons:
     en: 'Probably defective: its {measure:name} was far from that of both neighbours in {hours} of the last 24 hours, and did not rise and fall with it.'
   impossible:
     en: 'Probably defective: its {measure:name} was higher than in any street in {hours} of the last 24 hours, unlike that of its neighbours.'
+  too_low:
+    en: 'Probably defective: its {measure:name} was far below what is usual at this place in {hours} of the last 24 hours.'
   still_suspect:
     en: Probably still defective, since it has too few readings to show otherwise.
   unknown:
@@ -150,7 +152,7 @@ safe_state:
   nightUntil: 7
 texts:
   disagrees:
-    en: Its readings have disagreed with all its neighbours for hours.
+    en: Its readings have disagreed with its neighbours or its own past for hours.
 inputs:
   - kind: noise
     attribute: LAeq

@@ -3,20 +3,24 @@
 //!
 //! The hours of a measure count only while its sensor reports it and is not frozen.
 
+mod checks;
 mod day;
 mod episodes;
 mod measure;
+mod series;
 mod suspects;
 
 use kvarter_control::kinds::hot_spots::{reason, text};
 use kvarter_control::kinds::{self, AirQuality, Noise, air_quality, hot_spots, noise};
 use kvarter_control::{Attribute, AttributeKey, Explained, Kind, Reading, Reason, Scope, Service, Twin, mean};
+use kvarter_conventions::Point;
 use prost::Message;
 
 use crate::work_orders::{order_work, withdraw_work};
-use day::{Day, Hour, hour_of};
+use day::{Day, hour_of};
 use episodes::District;
 use measure::{Limits, MEASURES, Measure};
+use series::{AGES, Series};
 
 /// All other state is stored with the sensors.
 #[derive(Clone, PartialEq, Message)]
@@ -46,9 +50,19 @@ const OF_STATIONS: Outputs<AirQuality> = Outputs {
 /// A sensor with the hours that can be trusted.
 struct Sensor<'a, K> {
     twin: Twin<'a, K>,
-    day: Day,
-    /// One of its measures is silent, frozen or out of range.
-    has_failed: bool,
+    place: Option<Point>,
+    day: &'a Day,
+    /// Of the measures that have not failed.
+    series: Vec<Series<'a>>,
+    was_suspect: bool,
+    failed: Vec<Failed<'a>>,
+}
+
+/// A measure that is silent, frozen or out of range.
+struct Failed<'a> {
+    series: Series<'a>,
+    /// Of its last reading, trusted or not.
+    reported_hour: i64,
 }
 
 /// What one run finds in the sensors of both kinds.
@@ -60,8 +74,8 @@ struct Survey<'a> {
     suspects: usize,
     worst: &'a str,
     worst_excess: f64,
-    /// Of the sensors that are not suspect.
-    hours: Vec<Hour>,
+    /// By measure: the hourly means of the sensors that are not suspect.
+    means: [Vec<f64>; 4],
 }
 
 impl Service for HotSpots {
@@ -81,13 +95,12 @@ impl Service for HotSpots {
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let mut survey = Survey { had_widespread_episode: self.has_widespread_episode, ..Survey::default() };
         let limits = Limits::new(scope);
-        let meters = sensors(scope, &[noise::LAEQ]);
+        let meters = sensors(scope, &[noise::LAEQ], &OF_METERS);
         survey.add_kind(scope, &meters, &OF_METERS, &limits);
-        let stations = sensors(scope, &[air_quality::NO2, air_quality::PM10, air_quality::PM25]);
+        let stations = sensors(scope, &[air_quality::NO2, air_quality::PM10, air_quality::PM25], &OF_STATIONS);
         survey.add_kind(scope, &stations, &OF_STATIONS, &limits);
-        for measure in &MEASURES {
-            let hours = survey.hours.iter().filter(|hour| hour.measure == measure.number);
-            if let Some((metric, mean)) = measure.mean.zip(mean(hours.map(|hour| hour.mean))) {
+        for (measure, means) in MEASURES.iter().zip(&survey.means) {
+            if let Some((metric, mean)) = measure.mean.zip(mean(means.iter().copied())) {
                 scope.report(metric, mean);
             }
         }
@@ -100,21 +113,40 @@ impl Service for HotSpots {
 }
 
 /// Those that have never reported only get their reason.
-fn sensors<'a, K: Explained>(scope: &mut Scope<'a, HotSpots>, attributes: &[Attribute<K, f64>]) -> Vec<Sensor<'a, K>> {
+fn sensors<'a, K: Explained>(
+    scope: &mut Scope<'a, HotSpots>,
+    attributes: &[Attribute<K, f64>],
+    outputs: &Outputs<K>,
+) -> Vec<Sensor<'a, K>> {
     let mut sensors = Vec::new();
     for twin in scope.twins::<K>() {
-        let Some(stored) = scope.item(twin) else {
+        let Some(day) = scope.item(twin) else {
             scope.explain(twin, reason::unknown());
             continue;
         };
-        let mut day = stored.clone();
-        let failed = attributes.iter().filter(|attribute| twin.get(**attribute).is_none());
-        for measure in failed.filter_map(|attribute| Measure::of(attribute.key)) {
-            day.hours.retain(|hour| hour.measure != measure.number);
+        let was_suspect = twin.get(outputs.suspect) == Some(true);
+        let mut sensor = Sensor { twin, place: twin.place(), day, series: Vec::new(), was_suspect, failed: Vec::new() };
+        for attribute in attributes {
+            let is_reported = |measure: &&Measure| day.hours.iter().any(|hour| hour.measure == measure.number);
+            let Some(measure) = Measure::of(attribute.key).filter(is_reported) else { continue };
+            let series = Series::new(day, measure, hour_of(scope.now));
+            if twin.get(*attribute).is_some() {
+                sensor.series.push(series);
+            } else if let Some(observed) = twin.observed(*attribute) {
+                sensor.failed.push(Failed { series, reported_hour: hour_of(observed) });
+            }
         }
-        sensors.push(Sensor { twin, has_failed: day.hours.len() < stored.hours.len(), day });
+        sensors.push(sensor);
     }
     sensors
+}
+
+impl<K> Sensor<'_, K> {
+    /// In how many of the last day's hours something was above its limit, and how far in all of them together.
+    fn above(&self, limits: &Limits) -> (u32, f64) {
+        let excess = |age| self.series.iter().filter_map(|series| series.excess(age, limits)).reduce(f64::max);
+        (0..AGES).filter_map(excess).fold((0, 0.0), |(hours, sum), excess| (hours + 1, sum + excess))
+    }
 }
 
 impl<'a> Survey<'a> {
@@ -125,28 +157,32 @@ impl<'a> Survey<'a> {
         outputs: &Outputs<K>,
         limits: &Limits,
     ) {
-        let mut sound = Vec::new();
+        let trusted = sensors.iter().filter(|sensor| !sensor.was_suspect);
+        let series: Vec<&Series<'_>> = trusted.flat_map(|sensor| &sensor.series).collect();
+        let district = District::new(&series, limits, self.had_widespread_episode);
+        self.has_widespread_episode |= district.has_episode();
         for sensor in sensors {
-            let was_suspect = sensor.twin.get(outputs.suspect) == Some(true);
-            let suspicion = suspects::suspicion(sensor, sensors, was_suspect, limits.now);
+            let suspicion = suspects::suspicion(sensor, sensors);
+            let mut changed_day = checks::checked_day(sensor, &district);
+            if suspicion.is_some() && !sensor.was_suspect {
+                changed_day.get_or_insert_with(|| sensor.day.clone()).distrust();
+            }
+            if let Some(day) = changed_day {
+                scope.store(sensor.twin, day);
+            }
             scope.derive(sensor.twin, outputs.suspect, suspicion.is_some());
             let order = format!("check-{:.57}", sensor.twin.name());
             if let Some(why) = suspicion {
                 self.suspects += 1;
-                scope.derive(sensor.twin, outputs.hours_above_limit, sensor.day.above(limits).0.into());
+                scope.derive(sensor.twin, outputs.hours_above_limit, sensor.above(limits).0.into());
                 scope.derive(sensor.twin, outputs.unusually_high, false);
                 scope.explain(sensor.twin, why);
                 order_work(scope, &order, sensor.twin, text::DISAGREES);
-            } else {
-                withdraw_work(scope, &order);
-                sound.push(sensor);
+                continue;
             }
-        }
-        let days: Vec<&Day> = sound.iter().map(|sensor| &sensor.day).collect();
-        let district = District::new(&days, limits);
-        self.has_widespread_episode |= district.has_episode(self.had_widespread_episode);
-        for sensor in sound {
-            let episode = district.local_episode(&sensor.day, sensor.twin.get(outputs.unusually_high) == Some(true));
+            withdraw_work(scope, &order);
+            let had_episode = sensor.twin.get(outputs.unusually_high) == Some(true);
+            let episode = sensor.series.iter().find_map(|series| district.local_episode(series, had_episode));
             scope.derive(sensor.twin, outputs.unusually_high, episode.is_some());
             let verdict = self.add_sound(scope, sensor, outputs, limits);
             scope.explain(sensor.twin, episode.unwrap_or(verdict));
@@ -161,12 +197,15 @@ impl<'a> Survey<'a> {
         outputs: &Outputs<K>,
         limits: &Limits,
     ) -> Reason<kinds::HotSpots> {
-        let (hours, excess) = sensor.day.above(limits);
+        let (hours, excess) = sensor.above(limits);
         scope.derive(sensor.twin, outputs.hours_above_limit, hours.into());
-        self.hours.extend_from_slice(&sensor.day.hours);
-        if sensor.day.hours.is_empty() {
-            return reason::unknown();
+        for Series { measure, .. } in &sensor.series {
+            let hours = sensor.day.hours.iter().filter(|hour| hour.measure == measure.number);
+            self.means[measure.index()].extend(hours.map(|hour| hour.mean));
         }
+        let Some(most_often_above) = sensor.series.iter().max_by_key(|series| series.hours_above(limits)) else {
+            return reason::unknown();
+        };
         let hours_min = scope.setting(hot_spots::HOURS_AT_LEAST).unwrap_or_default();
         if i64::from(hours) < hours_min {
             return reason::no_hot_spot(hours.into(), hours_min as f64);
@@ -176,7 +215,7 @@ impl<'a> Survey<'a> {
             self.worst = sensor.twin.name();
             self.worst_excess = excess;
         }
-        reason::hot_spot(hours.into(), sensor.day.most_often_above(limits).name)
+        reason::hot_spot(hours.into(), most_often_above.measure.name)
     }
 }
 

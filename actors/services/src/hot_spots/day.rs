@@ -1,17 +1,24 @@
-//! What is stored about a sensor: the hourly means of its last day, and the usual mean of each hour of the day.
+//! What is stored about a sensor: the hourly means of its last day, the usual mean of each hour of the day, and how much
+//! it varies around that.
 
 use kvarter_control::Time;
 use prost::Message;
 
-use super::measure::{Limits, MEASURES, Measure};
+use super::measure::Measure;
 
 pub(super) const HOUR_US: i64 = 3_600 * 1_000_000;
 pub(super) const DAY_H: i64 = 24;
 
 /// An hour is learnt after this time, when it is no longer compared with what is usual.
 const LEARNT_AFTER_H: i64 = 6;
-/// How far one day moves what is usual. So a lasting change raises alarms for some days.
-const LEARNING_RATE: f64 = 0.25;
+/// The usual mean rests on about so many days, so that a weekend or a storm moves it little.
+const USUAL_DAYS: u32 = 10;
+/// The spread rests on about two weeks, which have several kinds of weather. It begins at zero.
+const SPREAD_H: f64 = 336.0;
+/// After so many days, a usual mean has seen more than one kind of weather.
+const SETTLED_DAYS: u32 = 7;
+/// A usual mean that no day has confirmed for 30 days is replaced, since the place may have changed for good.
+const OUTDATED_AFTER_H: i64 = 30 * DAY_H;
 
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Day {
@@ -20,7 +27,10 @@ pub(crate) struct Day {
     pub(super) hours: Vec<Hour>,
     /// For each measure and hour of the day: the last hour that was learnt, with a geometric mean over the days.
     #[prost(message, repeated, tag = "2")]
-    usual: Vec<Hour>,
+    pub(super) usual: Vec<Hour>,
+    /// By [`Measure::number`].
+    #[prost(double, repeated, tag = "3")]
+    spreads: Vec<f64>,
 }
 
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -34,71 +44,109 @@ pub(super) struct Hour {
     /// Mean of the amounts.
     #[prost(double, tag = "3")]
     pub(super) mean: f64,
+    /// The readings in the mean, or the days in a usual one. Older programs have stored 0 days.
     #[prost(uint32, tag = "4")]
-    readings: u32,
+    samples: u32,
+    /// Set by the first decision after the hour. A service that is off learns without it.
+    #[prost(message, optional, tag = "5")]
+    pub(super) check: Option<Check>,
+}
+
+/// How an hour compares with the sensor's past and with its district.
+#[derive(Clone, Copy, PartialEq, Message)]
+pub(super) struct Check {
+    /// The logarithm of the mean divided by the expected one. `None` while there is no usual mean.
+    #[prost(double, optional, tag = "1")]
+    pub(super) deviation: Option<f64>,
+    /// The mean is lower than the place can explain.
+    #[prost(bool, tag = "2")]
+    pub(super) is_too_low: bool,
+    #[prost(bool, tag = "3")]
+    pub(super) was_suspect: bool,
 }
 
 impl Day {
     pub(super) fn observe(&mut self, measure: &Measure, hour: i64, amount: f64) {
         let number = measure.number;
-        if let Some(known) = self.hours.iter_mut().find(|known| known.measure == number && known.hour == hour) {
-            known.readings += 1;
-            known.mean += (amount - known.mean) / f64::from(known.readings);
+        if let Some(known) = self.hour_mut(measure, hour) {
+            known.samples += 1;
+            known.mean += (amount - known.mean) / f64::from(known.samples);
             return;
         }
         // Later hours exist if time was turned back.
         self.hours.retain(|known| known.measure != number || (hour - DAY_H..=hour).contains(&known.hour));
-        self.hours.push(Hour { measure: number, hour, mean: amount, readings: 1 });
-        self.learn(measure, hour - LEARNT_AFTER_H);
-    }
-
-    fn learn(&mut self, measure: &Measure, until: i64) {
-        for past in self.hours.iter().filter(|past| past.measure == measure.number && past.hour <= until) {
-            let mean = past.mean.max(measure.least);
-            match self.usual.iter_mut().find(|usual| usual.recurs_at(measure, past.hour)) {
-                Some(usual) if usual.hour == past.hour => {}
-                Some(usual) => {
-                    let factor = (mean / usual.mean).clamp(measure.unusual.recip(), measure.unusual);
-                    usual.mean *= factor.powf(LEARNING_RATE);
-                    usual.hour = past.hour;
-                }
-                None => self.usual.push(Hour { mean, readings: 0, ..*past }),
-            }
+        let known = self.hours.iter().filter(|known| known.measure == number);
+        let previous = known.map(|known| known.hour).max().unwrap_or(hour);
+        self.hours.push(Hour { measure: number, hour, mean: amount, samples: 1, check: None });
+        for passed in previous + 1..=hour {
+            self.learn(measure, passed - LEARNT_AFTER_H);
         }
     }
 
-    pub(super) fn mean(&self, measure: &Measure, hour: i64) -> Option<f64> {
-        self.hours.iter().find(|known| known.measure == measure.number && known.hour == hour).map(|known| known.mean)
+    pub(super) fn hour_mut(&mut self, measure: &Measure, hour: i64) -> Option<&mut Hour> {
+        self.hours.iter_mut().find(|known| known.measure == measure.number && known.hour == hour)
     }
 
-    /// The highest usual mean of this hour of the day and of those beside it, since rush hours and summer time shift.
-    pub(super) fn usual(&self, measure: &Measure, hour: i64) -> Option<f64> {
-        let at = |hour| self.usual.iter().find(|usual| usual.recurs_at(measure, hour)).map(|usual| usual.mean);
-        Some([hour - 1, hour + 1].into_iter().filter_map(at).fold(at(hour)?, f64::max))
+    /// The mean size of the sensor's deviations, as a logarithm.
+    pub(super) fn spread(&self, measure: &Measure) -> f64 {
+        self.spreads.get(measure.index()).copied().unwrap_or(0.0)
     }
 
-    /// In how many of the last day's hours something was above its limit, and how far in all of them together. To
-    /// compare noise with air, that is measured in the factors by which places rarely differ.
-    pub(super) fn above(&self, limits: &Limits) -> (u32, f64) {
-        let excess =
-            |hour| MEASURES.iter().filter_map(|measure| self.excess(measure, hour, limits)).fold(0.0, f64::max);
-        let above = (limits.now - DAY_H..limits.now).map(excess).filter(|excess| *excess > 0.0);
-        above.fold((0, 0.0), |(hours, sum), excess| (hours + 1, sum + excess))
+    /// The sensor has become suspect. Its last day is not learnt, nor is a usual mean kept that rests on one day.
+    pub(super) fn distrust(&mut self) {
+        self.usual.retain(|usual| usual.samples != 1);
+        for check in self.hours.iter_mut().filter_map(|hour| hour.check.as_mut()) {
+            check.was_suspect = true;
+        }
     }
 
-    pub(super) fn most_often_above(&self, limits: &Limits) -> &'static Measure {
-        let hours_above = |measure: &&Measure| {
-            (limits.now - DAY_H..limits.now).filter(|hour| self.excess(measure, *hour, limits) > Some(0.0)).count()
-        };
-        MEASURES.iter().max_by_key(hours_above).expect("there are measures")
+    fn learn(&mut self, measure: &Measure, hour: i64) {
+        let Some(past) = self.hour_mut(measure, hour).copied() else { return };
+        let check = past.check.unwrap_or_default();
+        if check.is_too_low || check.was_suspect {
+            return;
+        }
+        if let Some(deviation) = check.deviation {
+            self.learn_spread(measure, deviation);
+        }
+        let first = Hour { mean: past.mean.max(measure.least), samples: 1, check: None, ..past };
+        match self.usual.iter_mut().find(|usual| usual.recurs_at(measure, hour)) {
+            Some(usual) if usual.hour == hour => {}
+            Some(usual) if usual.is_outdated(hour) => *usual = first,
+            Some(usual) => {
+                let factor = (first.mean / usual.mean).clamp(measure.unusual.recip(), measure.unusual);
+                usual.samples = (usual.samples + 1).clamp(2, USUAL_DAYS);
+                usual.mean *= factor.powf(f64::from(usual.samples).recip());
+                usual.hour = hour;
+            }
+            None => self.usual.push(first),
+        }
     }
 
-    fn excess(&self, measure: &Measure, hour: i64, limits: &Limits) -> Option<f64> {
-        Some((self.mean(measure, hour)? / limits.at(measure, hour)).log(measure.apart))
+    fn learn_spread(&mut self, measure: &Measure, deviation: f64) {
+        if self.spreads.len() <= measure.index() {
+            self.spreads.resize(measure.index() + 1, 0.0);
+        }
+        let spread = &mut self.spreads[measure.index()];
+        // One episode must not hide the next.
+        let size = deviation.abs().min(measure.margin(*spread).ln() / 2.0);
+        *spread += (size - *spread) / SPREAD_H;
     }
 }
 
 impl Hour {
+    pub(super) fn is_settled(&self) -> bool {
+        self.samples >= SETTLED_DAYS
+    }
+
+    pub(super) fn is_too_low(&self) -> bool {
+        self.check.is_some_and(|check| check.is_too_low)
+    }
+
+    pub(super) fn is_outdated(&self, now: i64) -> bool {
+        now - self.hour > OUTDATED_AFTER_H
+    }
+
     fn recurs_at(&self, measure: &Measure, hour: i64) -> bool {
         self.measure == measure.number && (self.hour - hour) % DAY_H == 0
     }

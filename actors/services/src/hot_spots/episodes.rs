@@ -6,26 +6,28 @@
 use kvarter_control::kinds::{self, hot_spots::reason};
 use kvarter_control::{Reason, median};
 
-use super::day::Day;
 use super::measure::{Limits, MEASURES, Measure};
+use super::series::Series;
 
 /// An episode begins after so many high hours in a row, and ends after as many others. A siren is shorter.
 const EPISODE_H: usize = 2;
 /// These hours are looked for among the last ones, since some sensors report late.
-const RECENT_H: i64 = 4;
+const RECENT_H: usize = 4;
 /// The median of fewer sensors does not show what they have in common.
 const SENSORS_MIN: usize = 3;
 
 /// The sensors of one kind.
 pub(super) struct District<'a> {
     limits: &'a Limits,
-    /// The latest first.
-    hours: Vec<CommonHour>,
+    had_episode: bool,
+    /// By measure and age.
+    hours: [[Option<CommonHour>; RECENT_H]; 4],
 }
 
+#[derive(Clone, Copy)]
 struct CommonHour {
-    measure: u32,
-    hour: i64,
+    /// The median of [`Series::ratio`].
+    ratio: Option<f64>,
     /// The median of the sensors' rises.
     rise: f64,
     /// At least half of the sensors were high.
@@ -42,56 +44,60 @@ struct Level {
 }
 
 impl<'a> District<'a> {
-    pub(super) fn new(days: &[&Day], limits: &'a Limits) -> Self {
-        let common = |measure: &Measure, hour| {
-            let levels: Vec<Level> = days.iter().filter_map(|day| Level::of(day, measure, hour, limits)).collect();
+    pub(super) fn new(series: &[&Series<'_>], limits: &'a Limits, had_episode: bool) -> Self {
+        let common = |measure: &Measure, age| {
+            let series = series.iter().filter(|series| series.measure.number == measure.number);
+            let levels: Vec<Level> = series.clone().filter_map(|series| Level::of(series, age, limits)).collect();
             if levels.len() < SENSORS_MIN {
                 return None;
             }
-            let high = levels.iter().filter(|level| level.is_high(measure)).count();
+            let high = levels.iter().filter(|level| level.is_high(measure.unusual, had_episode)).count();
             let rise = median(levels.iter().map(|level| level.rise))?;
-            Some(CommonHour { measure: measure.number, hour, rise, is_high: 2 * high >= levels.len() })
+            let ratio = median(series.filter_map(|series| series.ratio(age)));
+            Some(CommonHour { ratio, rise, is_high: 2 * high >= levels.len() })
         };
-        let mut hours = Vec::new();
-        for measure in &MEASURES {
-            hours.extend(recent_hours(limits).filter_map(|hour| common(measure, hour)));
-        }
-        Self { limits, hours }
+        let hours = MEASURES.each_ref().map(|measure| std::array::from_fn(|age| common(measure, age)));
+        Self { limits, had_episode, hours }
     }
 
-    pub(super) fn has_episode(&self, had_episode: bool) -> bool {
-        MEASURES.iter().any(|measure| {
-            let hours = self.hours.iter().filter(|common| common.measure == measure.number).take(EPISODE_H);
-            is_episode(hours.filter(|common| common.is_high).count(), had_episode)
+    pub(super) fn has_episode(&self) -> bool {
+        self.hours.iter().any(|hours| {
+            let high = hours.iter().flatten().take(EPISODE_H).filter(|common| common.is_high);
+            is_episode(high.count(), self.had_episode)
         })
+    }
+
+    /// The factor by which most sensors differ from their usual level; known only for recent hours.
+    pub(super) fn ratio(&self, measure: &Measure, age: usize) -> Option<f64> {
+        self.hours[measure.index()].get(age)?.as_ref()?.ratio
     }
 
     /// The reason for an episode of this sensor alone.
-    pub(super) fn local_episode(&self, day: &Day, had_episode: bool) -> Option<Reason<kinds::HotSpots>> {
-        MEASURES.iter().find_map(|measure| {
-            let levels = recent_hours(self.limits).filter_map(|hour| self.local_level(day, measure, hour));
-            let high: Vec<Level> = levels.take(EPISODE_H).filter(|level| level.is_high(measure)).collect();
-            is_episode(high.len(), had_episode).then(|| high[0].explain(measure))
-        })
+    pub(super) fn local_episode(&self, series: &Series<'_>, had_episode: bool) -> Option<Reason<kinds::HotSpots>> {
+        let levels = (0..RECENT_H).filter_map(|age| self.local_level(series, age));
+        let high: Vec<Level> =
+            levels.take(EPISODE_H).filter(|level| level.is_high(series.margin, had_episode)).collect();
+        is_episode(high.len(), had_episode).then(|| high[0].explain(series.measure))
     }
 
     /// Without the rise that the sensors have in common.
-    fn local_level(&self, day: &Day, measure: &Measure, hour: i64) -> Option<Level> {
-        let level = Level::of(day, measure, hour, self.limits)?;
-        let common = self.hours.iter().find(|common| common.measure == measure.number && common.hour == hour);
+    fn local_level(&self, series: &Series<'_>, age: usize) -> Option<Level> {
+        let level = Level::of(series, age, self.limits)?;
+        let common = self.hours[series.measure.index()][age];
         Some(Level { rise: level.rise / common.map_or(1.0, |common| common.rise.max(1.0)), ..level })
     }
 }
 
 impl Level {
-    fn of(day: &Day, measure: &Measure, hour: i64, limits: &Limits) -> Option<Self> {
-        let mean = day.mean(measure, hour)?;
-        let limit = limits.at(measure, hour);
-        Some(Self { mean, limit, rise: mean / day.usual(measure, hour).unwrap_or(limit) })
+    fn of(series: &Series<'_>, age: usize, limits: &Limits) -> Option<Self> {
+        let mean = series.mean(age)?;
+        let limit = limits.at(series.measure, age);
+        Some(Self { mean, limit, rise: mean / series.usual_max(age).unwrap_or(limit) })
     }
 
-    fn is_high(self, measure: &Measure) -> bool {
-        self.mean > self.limit && self.rise > measure.unusual
+    /// Half of the margin, in decibels, continues an episode. So a level near the margin raises one alarm.
+    fn is_high(self, margin: f64, had_episode: bool) -> bool {
+        self.mean > self.limit && self.rise > if had_episode { margin.sqrt() } else { margin }
     }
 
     fn explain(self, measure: &Measure) -> Reason<kinds::HotSpots> {
@@ -101,11 +107,6 @@ impl Level {
             reason::air_episode(self.mean, measure.name, self.limit)
         }
     }
-}
-
-/// The latest first.
-fn recent_hours(limits: &Limits) -> impl Iterator<Item = i64> {
-    (limits.now - RECENT_H..limits.now).rev()
 }
 
 fn is_episode(high_hours: usize, had_episode: bool) -> bool {

@@ -5,6 +5,14 @@ use kvarter_control::{Attribute, AttributeKey, Scope, Time};
 
 use super::HotSpots;
 use super::day::{DAY_H, HOUR_US, hour_of};
+use super::series::AGES;
+
+/// An episode is so many spreads above what is expected. Chosen on half a year of noise from Dublin.
+const MARGIN_SPREADS: f64 = 6.5;
+/// A steady sensor has this part of [`Measure::unusual`] as its margin, in decibels. Chosen on simulated towns.
+const MARGIN_MIN: f64 = 0.92;
+/// Sensors in the same air have up to this spread, which is about 15 %. It gives no leeway.
+const ORDINARY_SPREAD: f64 = 0.15;
 
 pub(super) struct Measure {
     /// Stored hours refer to it. It is also the index in [`MEASURES`].
@@ -21,6 +29,10 @@ pub(super) struct Measure {
     pub(super) apart: f64,
     /// Factor by which an hour rarely exceeds the same hour of other days. Assumed.
     pub(super) unusual: f64,
+    /// A sensor may be lower by so many spreads more, since a site at the edge of town gets clean air with some winds.
+    leeway_spreads: f64,
+    /// Factor by which a sound sensor does not stay below its usual level for most of a day.
+    pub(super) fall: f64,
     /// No street has a higher amount for hours. Assumed.
     pub(super) ceiling: f64,
 }
@@ -37,6 +49,9 @@ pub(super) static MEASURES: [Measure; 4] = [
         apart: 100.0,
         // 6 dB.
         unusual: 4.0,
+        leeway_spreads: 0.0,
+        // 12 dB.
+        fall: 16.0,
         // 110 dB.
         ceiling: 1e11,
     },
@@ -62,12 +77,28 @@ impl Measure {
             least: 3.0,
             apart: 4.0,
             unusual: 2.0,
+            leeway_spreads: 2.0,
+            fall: 4.0,
             ceiling: 1_000.0,
         }
     }
 
     pub(super) fn of(attribute: AttributeKey) -> Option<&'static Self> {
         MEASURES.iter().find(|measure| measure.attribute == attribute)
+    }
+
+    pub(super) fn index(&self) -> usize {
+        self.number as usize
+    }
+
+    /// The factor above its expected level at which a sensor with this spread has an episode.
+    pub(super) fn margin(&self, spread: f64) -> f64 {
+        (MARGIN_SPREADS * spread).exp().clamp(self.unusual.powf(MARGIN_MIN), self.apart)
+    }
+
+    /// The further factor by which a sensor with this spread may be low without being suspect.
+    pub(super) fn leeway(&self, spread: f64) -> f64 {
+        if spread > ORDINARY_SPREAD { (self.leeway_spreads * spread).exp() } else { 1.0 }
     }
 
     pub(super) fn is_noise(&self) -> bool {
@@ -80,13 +111,12 @@ impl Measure {
     }
 }
 
-/// The limits in the day before `now`, as amounts.
+/// The limits in the last 24 full hours, as amounts.
 pub(super) struct Limits {
-    /// The current hour.
-    pub(super) now: i64,
     by_measure: [f64; 4],
     night_noise: f64,
-    night_hours: Vec<i64>,
+    /// By age.
+    is_night: [bool; AGES],
 }
 
 impl Limits {
@@ -95,20 +125,15 @@ impl Limits {
         let limit = |measure: &Measure, setting| measure.amount(scope.setting(setting).unwrap_or(f64::INFINITY));
         let from = scope.setting(hot_spots::NIGHT_FROM).unwrap_or_default();
         let night_h = (scope.setting(hot_spots::NIGHT_UNTIL).unwrap_or_default() - from).rem_euclid(DAY_H);
-        let is_night = |hour: &i64| (scope.local_hour(Time(hour * HOUR_US)) - from).rem_euclid(DAY_H) < night_h;
+        let is_night = |hour: i64| (scope.local_hour(Time(hour * HOUR_US)) - from).rem_euclid(DAY_H) < night_h;
         Self {
-            now,
             by_measure: MEASURES.each_ref().map(|measure| limit(measure, measure.limit)),
             night_noise: limit(&MEASURES[0], hot_spots::NIGHT_NOISE_LIMIT),
-            night_hours: (now - DAY_H..now).filter(is_night).collect(),
+            is_night: std::array::from_fn(|age| is_night(now - 1 - age as i64)),
         }
     }
 
-    pub(super) fn at(&self, measure: &Measure, hour: i64) -> f64 {
-        if measure.is_noise() && self.night_hours.contains(&hour) {
-            self.night_noise
-        } else {
-            self.by_measure[measure.number as usize]
-        }
+    pub(super) fn at(&self, measure: &Measure, age: usize) -> f64 {
+        if measure.is_noise() && self.is_night[age] { self.night_noise } else { self.by_measure[measure.index()] }
     }
 }

@@ -2,16 +2,17 @@
 //!
 //! Both may be far from their neighbours. But a real place has the same traffic peaks, nights and weather, so its level
 //! rises and falls with theirs. That of a sensor which is stuck, erratic or has a large offset does not.
+//! A sensor is also suspect if [`super::checks`] finds most of its hours too low for its own place.
 
 use kvarter_control::kinds::{self, hot_spots::reason};
 use kvarter_control::{Kind, Reason, mean};
 
 use super::Sensor;
-use super::day::{DAY_H, Day};
-use super::measure::{MEASURES, Measure};
+use super::measure::Measure;
+use super::series::{AGES, Series};
 
-/// Number of nearest neighbours to compare with. With one, it would be unclear which of the two is defective.
-const NEIGHBOURS: usize = 2;
+/// The neighbours of an hour are among so many nearest sensors, since some lack that hour.
+const CANDIDATES: usize = 8;
 
 /// What makes a sensor suspect.
 #[derive(Clone, Copy)]
@@ -20,12 +21,14 @@ struct Evidence {
     apart_h: usize,
     /// In these hours, it followed their changes by less than this part.
     response: f64,
+    /// Or else: hours of the last day that were too low for its place.
+    too_low_h: usize,
 }
 
 /// Road works and festivals are mostly shorter.
-const TO_BEGIN: Evidence = Evidence { apart_h: 18, response: 0.3 };
+const TO_BEGIN: Evidence = Evidence { apart_h: 18, response: 0.3, too_low_h: 18 };
 /// Less, so that a work order does not come and go.
-const TO_STAY: Evidence = Evidence { apart_h: 12, response: 0.6 };
+const TO_STAY: Evidence = Evidence { apart_h: 12, response: 0.6, too_low_h: 6 };
 
 /// Neighbours whose logarithm has a lower standard deviation give nothing to follow. This is 10 %, or 0.4 dB.
 const VARIATION_MIN: f64 = 0.1;
@@ -40,17 +43,18 @@ struct Pair {
 }
 
 /// Why `sensor`, which is one of `sensors`, is probably defective.
-pub(super) fn suspicion<K: Kind>(
-    sensor: &Sensor<'_, K>,
-    sensors: &[Sensor<'_, K>],
-    was_suspect: bool,
-    now: i64,
-) -> Option<Reason<kinds::HotSpots>> {
-    let needed = if was_suspect { TO_STAY } else { TO_BEGIN };
-    let neighbours = neighbours(sensor, sensors);
-    for measure in &MEASURES {
-        let apart = |hour| pair_apart(&sensor.day, &neighbours, measure, hour);
-        let pairs: Vec<Pair> = (now - DAY_H..now).filter_map(apart).collect();
+pub(super) fn suspicion<K: Kind>(sensor: &Sensor<'_, K>, sensors: &[Sensor<'_, K>]) -> Option<Reason<kinds::HotSpots>> {
+    let needed = if sensor.was_suspect { TO_STAY } else { TO_BEGIN };
+    for series in sensor.series.iter().chain(sensor.failed.iter().map(|failed| &failed.series)) {
+        let too_low_h = hours_too_low(series);
+        if too_low_h >= needed.too_low_h {
+            return Some(reason::too_low(series.measure.name, too_low_h as f64));
+        }
+    }
+    for series in &sensor.series {
+        let measure = series.measure;
+        let neighbours = neighbours(sensor, sensors, measure);
+        let pairs: Vec<Pair> = (0..AGES).filter_map(|age| pair_apart(series, &neighbours, age)).collect();
         let above_ceiling_h = pairs.iter().filter(|pair| pair.own > measure.ceiling.ln()).count();
         if above_ceiling_h >= ABOVE_CEILING_H {
             return Some(reason::impossible(measure.name, above_ceiling_h as f64));
@@ -59,22 +63,45 @@ pub(super) fn suspicion<K: Kind>(
             return Some(reason::suspect(measure.name, pairs.len() as f64));
         }
     }
-    // Only readings can clear a suspect sensor.
-    let has_readings = |hour: &i64| sensor.day.hours.iter().any(|known| known.hour == *hour);
-    let lacks_readings = sensor.has_failed || (now - DAY_H..now).filter(has_readings).count() < TO_BEGIN.apart_h;
-    (was_suspect && lacks_readings).then(reason::still_suspect)
+    (sensor.was_suspect && lacks_readings(sensor)).then(reason::still_suspect)
 }
 
-/// `None` unless the sensor was much higher, or much lower, than all neighbours.
-fn pair_apart(day: &Day, neighbours: &[&Day], measure: &Measure, hour: i64) -> Option<Pair> {
-    let own = day.mean(measure, hour)?.max(measure.least);
+/// Readings get lost, so a gap between two low hours counts too, for up to half of the result.
+fn hours_too_low(series: &Series<'_>) -> usize {
+    let mut low_h = 0;
+    let mut gaps_h = 0;
+    let mut previous_low = None;
+    for (age, hour) in series.hours.iter().enumerate() {
+        let Some(hour) = hour else { continue };
+        if hour.is_too_low() {
+            low_h += 1;
+            gaps_h += previous_low.map_or(0, |previous| age - previous - 1);
+        }
+        previous_low = hour.is_too_low().then_some(age);
+    }
+    low_h + gaps_h.min(low_h)
+}
+
+/// Only readings can clear a suspect sensor. Those near zero cannot, since a dead sensor is right in clean air.
+fn lacks_readings<K>(sensor: &Sensor<'_, K>) -> bool {
+    let is_sparse = |series: &Series<'_>| {
+        series.hours.iter().flatten().filter(|hour| hour.mean > series.measure.least).count() < TO_STAY.apart_h
+    };
+    !sensor.failed.is_empty() || sensor.series.iter().any(is_sparse)
+}
+
+/// `None` unless the sensor was much higher, or much lower, than both of its nearest neighbours. With one neighbour, it
+/// would be unclear which of the two is defective.
+fn pair_apart(series: &Series<'_>, neighbours: &[&Series<'_>], age: usize) -> Option<Pair> {
+    let measure = series.measure;
+    let own = series.mean(age)?.max(measure.least);
     // An hour of zeros is more often a dead sensor than clean air, so it is no evidence against another one.
-    let others = neighbours.iter().filter_map(|day| day.mean(measure, hour)).filter(|other| *other > 0.0);
-    let near: Vec<f64> = others.map(|other| other.max(measure.least)).take(NEIGHBOURS).collect();
+    let hours = neighbours.iter().filter_map(|other| other.hours[age]);
+    let mut sound = hours.filter(|hour| hour.mean > 0.0 && !hour.is_too_low());
+    let near = [sound.next()?, sound.next()?].map(|hour| hour.mean.max(measure.least));
     let is_higher = near.iter().all(|other| own > other * measure.apart);
-    let is_lower = near.iter().all(|other| own * measure.apart < *other);
-    let neighbours = mean(near.iter().map(|other| other.ln()))?;
-    (near.len() == NEIGHBOURS && (is_higher || is_lower)).then(|| Pair { own: own.ln(), neighbours })
+    let is_lower = near.iter().all(|other| own * measure.apart * series.leeway < *other);
+    (is_higher || is_lower).then(|| Pair { own: own.ln(), neighbours: near[0].ln().midpoint(near[1].ln()) })
 }
 
 /// The slope of the sensor's level over that of its neighbours, by least squares.
@@ -85,11 +112,22 @@ fn response(pairs: &[Pair]) -> Option<f64> {
     (variance.sqrt() >= VARIATION_MIN).then(|| covariance / variance)
 }
 
-/// The other sensors with a known location, the nearest first.
-fn neighbours<'a, K: Kind>(sensor: &Sensor<'_, K>, sensors: &'a [Sensor<'_, K>]) -> Vec<&'a Day> {
-    let others = sensors.iter().filter(|other| other.twin.name() != sensor.twin.name());
-    let distance_m = |other: &Sensor<'_, K>| Some(sensor.twin.place()?.distance_m(other.twin.place()?));
-    let mut near: Vec<(f64, &Day)> = others.filter_map(|other| Some((distance_m(other)?, &other.day))).collect();
-    near.sort_by(|(one_m, _), (other_m, _)| one_m.total_cmp(other_m));
-    near.into_iter().map(|(_, day)| day).collect()
+/// The nearest other sensors of this measure, the nearest first.
+fn neighbours<'a, K>(sensor: &Sensor<'a, K>, sensors: &'a [Sensor<'a, K>], measure: &Measure) -> Vec<&'a Series<'a>> {
+    let Some(here) = sensor.place else { return Vec::new() };
+    // A district is small enough to be flat, which saves the trigonometry for each pair of sensors.
+    let east_scale = (f64::from(here.latitude_e7) / 1e7).to_radians().cos();
+    let mut near: Vec<(f64, &Series<'_>)> = Vec::with_capacity(CANDIDATES + 1);
+    for other in sensors.iter().filter(|other| !std::ptr::eq(*other, sensor)) {
+        let series = other.series.iter().find(|series| series.measure.number == measure.number);
+        let Some((there, series)) = other.place.zip(series) else { continue };
+        let north = f64::from(there.latitude_e7) - f64::from(here.latitude_e7);
+        let east = (f64::from(there.longitude_e7) - f64::from(here.longitude_e7)) * east_scale;
+        let square = north * north + east * east;
+        if near.get(CANDIDATES - 1).is_none_or(|(furthest, _)| square < *furthest) {
+            near.insert(near.partition_point(|(nearer, _)| *nearer <= square), (square, series));
+            near.truncate(CANDIDATES);
+        }
+    }
+    near.into_iter().map(|(_, series)| series).collect()
 }

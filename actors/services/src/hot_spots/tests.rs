@@ -180,3 +180,101 @@ fn two_neighbours_that_read_zero_make_no_sound_sensor_suspect() {
     assert_eq!(street.reported("road", air_quality::SUSPECT), Some(false));
     assert_eq!(street.metric(hot_spots::WORST_HOT_SPOT), Some("road"));
 }
+
+/// The hours in which a flag of the first sensor becomes true.
+fn onsets(sensors: &[Levels], days: i64, flag: Attribute<Noise, bool>) -> Vec<i64> {
+    let mut street = street(LAEQ, sensors);
+    let is_set = |street: &Harness| street.reported(sensors[0].0, flag) == Some(true);
+    let mut onsets = Vec::new();
+    for hour in DAY_H + 1..days * DAY_H {
+        let was_set = is_set(&street);
+        play(&mut street, LAEQ, sensors, hour..hour + 1);
+        if is_set(&street) && !was_set {
+            onsets.push(hour);
+        }
+    }
+    onsets
+}
+
+/// 56 dB by night and 62 dB by day.
+fn road(hour: i64) -> f64 {
+    50.0 + 12.0 * rhythm(hour)
+}
+
+#[test]
+fn a_meter_that_reads_too_little_for_days_is_suspect_once_and_recovers_without_an_episode() {
+    let sensors: [Levels; 1] = [("damp", |hour| road(hour) - if (72..264).contains(&hour) { 18.0 } else { 0.0 })];
+    assert_eq!(onsets(&sensors, 14, noise::SUSPECT), [91]);
+    assert_eq!(onsets(&sensors, 14, noise::UNUSUALLY_HIGH), [0; 0]);
+    let mut street = street(LAEQ, &sensors);
+    play(&mut street, LAEQ, &sensors, 25..264);
+    assert_eq!(street.in_force("check-damp", STATUS), Some(Status::Open));
+    street.restart();
+    play(&mut street, LAEQ, &sensors, 264..288);
+    assert_eq!(street.in_force("check-damp", STATUS), Some(Status::Withdrawn));
+}
+
+#[test]
+fn a_dead_meter_is_suspect_although_half_of_its_hours_are_missing() {
+    let sensors: [Levels; 1] = [("dead", |hour| if hour < 72 { road(hour) } else { 30.6 })];
+    let mut street = street(LAEQ, &sensors);
+    play(&mut street, LAEQ, &sensors, 25..78);
+    street.advance(10 * HOUR);
+    play(&mut street, LAEQ, &sensors, 88..96);
+    assert_eq!(street.reported("dead", noise::SUSPECT), Some(true));
+}
+
+#[test]
+fn a_meter_that_freezes_at_its_noise_floor_is_suspect() {
+    let sensors: [Levels; 1] = [("dead", road)];
+    let mut street = street(LAEQ, &sensors);
+    play(&mut street, LAEQ, &sensors, 25..72);
+    for _ in 0..DAY_H {
+        street.advance(HOUR);
+        street.report("dead", LAEQ, 30.6);
+        street.run();
+    }
+    assert_eq!(street.reported("dead", noise::SUSPECT), Some(true));
+}
+
+#[test]
+fn the_end_of_road_works_makes_no_meter_suspect() {
+    let works = |hour| if hour < 96 && hour % DAY_H >= 4 { 80.0 } else { road(hour) };
+    assert_eq!(onsets(&[("works", works)], 6, noise::SUSPECT), [0; 0]);
+}
+
+#[test]
+fn a_place_that_stays_much_quieter_is_accepted_after_a_month() {
+    let sensors: [Levels; 1] = [("closed", |hour| road(hour) - if hour < 72 { 0.0 } else { 18.0 })];
+    let mut street = street(LAEQ, &sensors);
+    play(&mut street, LAEQ, &sensors, 25..32 * DAY_H);
+    assert_eq!(street.reported("closed", noise::SUSPECT), Some(true));
+    play(&mut street, LAEQ, &sensors, 32 * DAY_H..37 * DAY_H);
+    assert_eq!(street.reported("closed", noise::SUSPECT), Some(false));
+}
+
+#[test]
+fn a_windy_place_learns_a_wider_margin_and_still_has_an_episode_with_fireworks() {
+    let beach = |hour: i64| match hour {
+        560..563 => 90.0,
+        _ if hour / DAY_H % 3 == 2 => 70.0,
+        _ => 60.0,
+    };
+    let mut episodes = onsets(&[("beach", beach)], 24, noise::UNUSUALLY_HIGH);
+    episodes.retain(|hour| *hour > 14 * DAY_H);
+    assert_eq!(episodes, [562]);
+}
+
+#[test]
+fn a_blocked_inlet_is_suspect_but_a_wind_that_clears_the_district_is_not() {
+    fn air(hour: i64) -> f64 {
+        rhythm(hour) * if (192..222).contains(&hour) { 10.0 } else { 100.0 }
+    }
+    let blocked = |hour| air(hour) * if hour < 222 { 1.0 } else { 0.1 };
+    let sensors: [Levels; 3] = [("one", air), ("two", air), ("blocked", blocked)];
+    let mut street = street(NO2, &sensors);
+    play(&mut street, NO2, &sensors, 25..222);
+    assert_eq!(street.metric(hot_spots::SUSPECT_SENSORS), Some(0));
+    play(&mut street, NO2, &sensors, 222..246);
+    assert_eq!(street.names::<WorkOrder>(), ["a/check-blocked"]);
+}
