@@ -7,6 +7,7 @@ mod links;
 mod page;
 mod reference;
 mod repository;
+mod services;
 
 /// The program under test.
 const PROGRAM: &str = env!("CARGO_BIN_EXE_kvarter");
