@@ -4,26 +4,26 @@ class: service
 about: things
 description: Detects and locates leaks in the water network, and proposes the valves to close.
 source: night flow; signatures from the Hazen-Williams equation
-headline: 'suspects {leaks} leak(s)'
+headline: 'suspects {suspicions} leak(s)'
 attributes:
   - number: 10
     name: leaks
-    title: {en: Suspected leaks}
+    title: {en: Leak suspected}
     type: integer
     minimum: 0
     maximum: 1
-    description: Suspected leaks. The service tracks one at a time.
+    description: It is 1 while the service suspects any leak.
   - number: 11
     name: workOrder
     title: {en: Work order}
     type: text
-    description: Name of the work order of the present leak.
+    description: Name of the work order of the newest leak.
   - number: 12
     name: hoursKnown
     title: {en: Time since detection}
     type: integer
     unit: HUR
-    description: Counted since the present leak was found.
+    description: Counted since the newest leak was found.
   - number: 13
     name: fallback
     title: {en: Fallback}
@@ -65,6 +65,12 @@ attributes:
     type: text
     bytes_max: 3000
     description: The pipes and gauges that it cannot use, each with the reason; empty if it uses all.
+  - number: 20
+    name: suspicions
+    title: {en: Suspected leaks}
+    type: integer
+    minimum: 0
+    description: Each has a work order, and a zone can have several.
   - number: 190
     name: completeness
     title: {en: Gauges with sound data}
@@ -105,8 +111,17 @@ texts:
     en: is not used, since it lacks readings of today or of three earlier weeks
   never_reported:
     en: has never reported
+  # Work orders of earlier versions have this text.
   night_flow:
     en: 'The night flow of this zone is {excess:1} m³/h above the usual one: look for a leak.'
+  night_rise:
+    en: 'The night flow through {meter:name} is {excess:1} m³/h above the usual one, first seen at {since:time}. Look for a leak in its zone.'
+  burst:
+    en: 'About {excess:1} m³/h more than before has been flowing through {meter:name} since {since:time}. Look for a leak in its zone.'
+  located:
+    en: '{leak:text} It is in the zone of {meter:name}, and was first seen at {since:time}.'
+  now_usual:
+    en: '{leak:text} No repair was seen within {days} days, so this flow now counts as usual. It may still be a leak.'
   leak:
     en: A leak of about {flow:1} m³/h near node {node:word}. The last day of the gauges shows it with {score:1} standard deviations; {least} open a work order.
   with_valves:

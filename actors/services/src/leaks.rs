@@ -1,10 +1,12 @@
 //! Leaks in a water network: finds them, says where they are, and proposes the valves to close. It closes none.
 //!
-//! Each hour, `comparison` compares the last day of each gauge with its usual week (`series`). A large or lasting rise
-//! of a zone's night flow (`alarm`, `night`, `steady`) is a leak. With a map of the pipes (`survey`, `network`), the pattern
-//! of all gauges finds it sooner, and places it (`fit`). `drift` keeps drifting gauges from looking like a leak.
+//! Each hour, `comparison` evaluates the last day of each gauge. A zone's inflow that stays above its recent days is a
+//! `burst`. Where a zone follows its usual week (`series`, `regularity`), a far smaller rise of its night flow is a leak
+//! (`alarm`, `night`, `steady`). With a map of the pipes (`survey`, `network`), the pattern of all gauges finds and places it
+//! (`fit`), without their `drift`. `suspicion` turns these findings into work orders.
 
 mod alarm;
+mod burst;
 mod cholesky;
 mod comparison;
 mod drift;
@@ -14,9 +16,11 @@ mod imported;
 mod network;
 mod night;
 mod noise;
+mod regularity;
 mod series;
 mod steady;
 mod survey;
+mod suspicion;
 
 use std::time::Duration;
 
@@ -26,13 +30,13 @@ use kvarter_control::{AttributeKey, Kind as _, Reading, Scope, Service, Time, Tw
 use prost::Message;
 
 use crate::names::first_few;
-use crate::work_orders::{order_work, withdraw_work};
 use comparison::Record;
 use fit::Leak;
 use imported::Imported;
 use network::Network;
 use series::{DAY_H, Hour, Series};
 use survey::Survey;
+use suspicion::{ACCEPTED_H, Location, Suspicion};
 
 const HOUR_US: i64 = 3_600_000_000;
 
@@ -47,29 +51,26 @@ const NAMES_MAX: usize = 25;
 const FOUND_SCORE: f64 = 5.5;
 const OVER_SCORE: f64 = 3.0;
 
-/// The place of a leak is corrected for this long, hours.
-const PLACED_H: i64 = DAY_H;
-
-/// The flow of a leak that lasts this long is learnt as a new use, hours.
-const ACCEPTED_H: i64 = 14 * DAY_H;
-
 #[derive(Message)]
 pub(crate) struct Leaks {
     /// Local hours since 1970, as are the next two: the last one that was evaluated.
     #[prost(int64, tag = "1")]
     hour: i64,
-    /// The first and the last one with the latest leak.
+    /// The first and the last one with the latest leak on the map, during which its gauges do not learn.
     #[prost(int64, tag = "2")]
     first_hour: i64,
     #[prost(int64, tag = "3")]
     last_hour: i64,
-    /// The pipe or gauge of its work order, and the text.
+    /// Only in states of earlier versions: the pipe or gauge of their one work order, and its text.
     #[prost(string, tag = "4")]
     device: String,
     #[prost(string, tag = "5")]
     task: String,
     #[prost(message, required, tag = "6")]
     network: Unstored<Network>,
+    /// The newest is the last.
+    #[prost(message, repeated, tag = "7")]
+    suspicions: Vec<Suspicion>,
 }
 
 impl Service for Leaks {
@@ -101,41 +102,42 @@ impl Service for Leaks {
         if self.hour > 0 && scope.local_hour(scope.now) > self.hour + DAY_H && !scope.is_time_confirmed() {
             return;
         }
-        let was_leaking = self.is_leaking();
+        let was_leaking = self.has_leak_on_map();
         let gauges = used_gauges(scope);
         if let Some(limit) = gauge_limit(scope) {
             scope.report_problem(text::at_limit(limit));
         }
-        let hour = self.begin_hour(scope.local_hour(scope.now) - 1);
         let survey = Survey::new(&scope.twins(), &gauges);
         if !survey.left_out.is_empty() {
             scope.report_problem(text::incomplete_map(first_few(&survey.left_out)));
         }
         self.network.0.update(&survey.pipes, &survey.gauges, survey.nodes.len());
-        let comparison = comparison::compare(scope, &gauges, &self.network.0, hour);
+        self.adopt_earlier_order(&survey, &gauges);
+        let hour = self.begin_hour(scope.local_hour(scope.now) - 1);
+        let comparison = comparison::compare(scope, &gauges, &self.network.0, &self.suspicions, hour);
         let score_min = if was_leaking { OVER_SCORE } else { FOUND_SCORE };
-        let fit = fit::fit(&self.network.0, comparison.deviations, score_min);
+        let fit = fit::fit(&self.network.0, comparison.deviations, &comparison.irregular_uses, score_min);
         for gauge in fit.faulty_gauges {
             scope.fall_back(gauges[gauge], text::DISAGREES);
         }
 
-        if fit.leak.is_some() || comparison.rising_zone.is_some() {
+        for zone in &comparison.zones {
+            suspicion::follow_zone(&mut self.suspicions, zone, self.hour, scope);
+        }
+        if let Some(leak) = fit.leak {
+            let location = self.locate(leak, &survey, &gauges);
+            suspicion::follow_location(&mut self.suspicions, location, self.hour, scope);
+        }
+        self.suspicions.retain(|suspicion| suspicion.keep_work_order(scope, hour.number));
+        self.report_suspicions(scope);
+
+        let is_on_map = |meter: &str| comparison.zones.iter().all(|zone| zone.meter != meter || zone.is_on_map);
+        if self.suspicions.iter().any(|suspicion| is_on_map(&suspicion.meter)) {
             self.last_hour = self.hour;
             if !was_leaking {
                 self.first_hour = self.hour;
             }
         }
-        if let Some(leak) = fit.leak
-            && self.hour <= self.first_hour + PLACED_H
-        {
-            self.place(leak, &survey);
-        } else if let Some((zone, excess_m3_h)) = comparison.rising_zone
-            && !was_leaking
-        {
-            zone.name().clone_into(&mut self.device);
-            self.task = text::night_flow(excess_m3_h);
-        }
-        self.keep_work_order(scope);
     }
 
     fn report_status(&self, scope: &mut Scope<'_, Self>) {
@@ -170,7 +172,7 @@ impl Service for Leaks {
 }
 
 impl Leaks {
-    fn is_leaking(&self) -> bool {
+    fn has_leak_on_map(&self) -> bool {
         self.last_hour == self.hour && self.hour > 0
     }
 
@@ -179,6 +181,9 @@ impl Leaks {
         if self.last_hour > number {
             self.last_hour = number - 1;
         }
+        if number < self.hour {
+            self.suspicions.iter_mut().for_each(|suspicion| suspicion.turn_back(self.hour - number));
+        }
         let had_no_leak = number - DAY_H > self.last_hour;
         let is_new_use = self.last_hour > self.first_hour + ACCEPTED_H;
         let hour = Hour { number, previous: self.hour, learns: had_no_leak || is_new_use };
@@ -186,28 +191,43 @@ impl Leaks {
         hour
     }
 
-    fn place(&mut self, leak: Leak, survey: &Survey<'_>) {
+    fn adopt_earlier_order(&mut self, survey: &Survey<'_>, gauges: &[Twin<'_, WaterGauge>]) {
+        let device = std::mem::take(&mut self.device);
+        let task = std::mem::take(&mut self.task);
+        if device.is_empty() || !self.has_leak_on_map() {
+            return;
+        }
+        let order = format!("leak-{}", self.first_hour);
+        let mut suspicion =
+            Suspicion { order, first_hour: self.first_hour, last_hour: self.hour, task, ..Suspicion::default() };
+        if let Some(pipe) = survey.twins.iter().position(|pipe| pipe.name() == device) {
+            let meter = survey.pipes[pipe].ends.into_iter().flatten().find_map(|node| self.network.0.meter_of(node));
+            suspicion.meter = meter.map_or("", |meter| gauges[meter].name()).to_owned();
+            suspicion.pipe = device;
+        } else {
+            suspicion.meter = device;
+        }
+        self.suspicions.push(suspicion);
+    }
+
+    fn locate<'a>(&self, leak: Leak, survey: &Survey<'a>, gauges: &[Twin<'a, WaterGauge>]) -> Location<'a> {
         let network = &self.network.0;
-        survey.twins[network.pipe_at(leak.node)].name().clone_into(&mut self.device);
-        self.task = text::leak(leak.flow_m3_h, &survey.nodes[leak.node], leak.score, FOUND_SCORE);
+        let meter = network.meter_of(leak.node).map_or("", |meter| gauges[meter].name());
+        let mut task = text::leak(leak.flow_m3_h, &survey.nodes[leak.node], leak.score, FOUND_SCORE);
         let valves: Vec<&str> =
             network.valves_around(leak.node).iter().map(|pipe| survey.twins[*pipe].name()).collect();
         if !valves.is_empty() {
-            self.task = text::with_valves(&self.task, first_of(&valves, NAMES_MAX));
+            task = text::with_valves(&task, first_of(&valves, NAMES_MAX));
         }
+        Location { meter, pipe: survey.twins[network.pipe_at(leak.node)].name(), task, score: leak.score }
     }
 
-    fn keep_work_order(&self, scope: &mut Scope<'_, Self>) {
-        let order = format!("leak-{}", self.first_hour);
-        let is_leaking = self.is_leaking();
-        match (scope.find::<WaterPipe>(&self.device), scope.find::<WaterGauge>(&self.device)) {
-            (Some(pipe), _) if is_leaking => order_work(scope, &order, pipe, &self.task),
-            (_, Some(gauge)) if is_leaking => order_work(scope, &order, gauge, &self.task),
-            _ => withdraw_work(scope, &order),
-        }
-        scope.report(leaks::LEAKS, is_leaking.into());
-        scope.report(leaks::WORK_ORDER, if is_leaking { &order } else { "" });
-        scope.report(leaks::HOURS_KNOWN, if is_leaking { (self.hour - self.first_hour).max(0) } else { 0 });
+    fn report_suspicions(&self, scope: &mut Scope<'_, Self>) {
+        let newest = self.suspicions.last();
+        scope.report_count(leaks::SUSPICIONS, self.suspicions.len());
+        scope.report(leaks::LEAKS, newest.is_some().into());
+        scope.report(leaks::WORK_ORDER, newest.map_or("", |newest| &newest.order));
+        scope.report(leaks::HOURS_KNOWN, newest.map_or(0, |newest| self.hour - newest.first_hour));
     }
 }
 
@@ -239,3 +259,5 @@ fn is_inflow(gauge: Twin<'_, WaterGauge>) -> bool {
 
 #[cfg(test)]
 pub(crate) mod tests;
+#[cfg(test)]
+mod zone_tests;

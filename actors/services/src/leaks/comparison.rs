@@ -2,17 +2,20 @@
 
 use kvarter_control::kinds::leaks::text;
 use kvarter_control::kinds::{WaterGauge, WaterPump, WaterTank, water_gauge};
-use kvarter_control::{Scope, Twin, mean};
+use kvarter_control::{Scope, Twin, mean, median};
 use prost::Message;
 
+use super::burst::{Burst, RecentFlows};
 use super::drift::{self, Drift};
 use super::fit::Deviation;
 use super::imported::Imported;
 use super::network::Network;
 use super::night::{self, Nights};
 use super::noise::{self, Noise};
+use super::regularity::Regularity;
 use super::series::{self, DAY_H, Day, Hour, Series};
-use super::steady::SteadyFlow;
+use super::steady::{self, SteadyFlow};
+use super::suspicion::{self, ACCEPTED_H, REPAIRED_SHARE, Suspicion};
 use super::{INFLUENCES_MAX, Leaks, days_to_learn, hour_of, is_inflow};
 use crate::change::{Means, Rise};
 use crate::rate::Rate;
@@ -20,8 +23,9 @@ use crate::rate::Rate;
 /// A gauge is evaluated if so many hours of its last day are known.
 const KNOWN_HOURS_MIN: usize = 18;
 
-/// A night counts as usual once the excess of a leak has fallen to this share.
-const REPAIRED_SHARE: f64 = 1.0 / 3.0;
+/// The standard deviation of an irregular zone's use, in mean deviations. It is 1.25 for normal noise, but seasons begin
+/// suddenly.
+const IRREGULAR_FACTOR: f64 = 2.0;
 
 /// What is stored for a gauge, or for a pump or tank, whose influence on the gauges is taken out.
 #[derive(Clone, PartialEq, Message)]
@@ -54,6 +58,13 @@ pub(crate) struct Record {
     nights: Option<Nights>,
     #[prost(message, optional, tag = "11")]
     steady_flow: Option<SteadyFlow>,
+    #[prost(message, optional, tag = "12")]
+    recent_flows: Option<RecentFlows>,
+    #[prost(message, optional, tag = "13")]
+    regularity: Option<Regularity>,
+    /// Hours until the last day of a meter has no suspected leak.
+    #[prost(int64, tag = "14")]
+    suspected_h: i64,
 }
 
 /// The device of a [`Record`].
@@ -97,39 +108,58 @@ impl<'a> Sensor<'a> {
     }
 }
 
+#[derive(Default)]
 pub(super) struct Comparison<'a> {
-    /// For the gauges that have enough readings.
+    /// For the gauges on the map that have enough readings.
     pub(super) deviations: Vec<Deviation>,
-    /// The meter of a zone whose night flow has risen, and by how much, m³/h.
-    pub(super) rising_zone: Option<(Twin<'a, WaterGauge>, f64)>,
+    /// For each irregular zone on the map: the standard deviation that its use adds, by gauge.
+    pub(super) irregular_uses: Vec<Vec<f64>>,
+    pub(super) zones: Vec<Zone<'a>>,
+}
+
+/// What the inflow of a zone shows in an hour.
+pub(super) struct Zone<'a> {
+    pub(super) meter: &'a str,
+    pub(super) is_on_map: bool,
+    /// One that is not known yet.
+    pub(super) burst: Option<Burst>,
+    /// See [`RecentFlows::base_m3_h`].
+    pub(super) base_m3_h: Option<f64>,
+    /// See [`RecentFlows::median_excess_m3_h`].
+    pub(super) excess_m3_h: Option<f64>,
+    /// For as long as the night flow of a regular zone is too high.
+    pub(super) night_excess_m3_h: Option<f64>,
 }
 
 pub(super) fn compare<'a>(
     scope: &mut Scope<'a, Leaks>,
     gauges: &[Twin<'a, WaterGauge>],
     network: &Network,
+    suspicions: &[Suspicion],
     hour: Hour,
 ) -> Comparison<'a> {
     let mut sensors: Vec<_> = gauges.iter().copied().map(Sensor::Gauge).collect();
     sensors.extend(used_influences(scope));
-    let mut records = add_hour(scope, &sensors, gauges, hour);
+    let mut records = add_hour(scope, &sensors, gauges, network, hour);
     let all_series: Vec<&Series> = records.iter().flat_map(|record| &record.series).collect();
     let days = series::unexplained(&all_series, gauges.len(), hour.number);
 
     let has_learnt = days_to_learn(scope, gauges) == 0;
-    let mut comparison = Comparison { deviations: Vec::new(), rising_zone: None };
+    let mut comparison = Comparison::default();
     for (index, (gauge, day)) in gauges.iter().copied().zip(&days).enumerate() {
         let record = &mut records[index];
-        if is_inflow(gauge) && hour.number > hour.previous {
-            record.evaluate_inflow(day, hour);
+        let is_on_map = network.is_on_map(index);
+        if is_inflow(gauge) {
+            let own_hour = Hour { learns: record.learns(is_on_map, hour), ..hour };
+            comparison.zones.push(record.evaluate_zone(gauge.name(), is_on_map, day, suspicions, own_hour));
         }
-        if record.night_flow.is_found() {
-            comparison.rising_zone.get_or_insert((gauge, record.night_excess_m3_h));
+        if is_on_map && let Some(share) = record.irregular_share() {
+            comparison.irregular_uses.push(network.effects_of_use(index, IRREGULAR_FACTOR * share));
         }
         match noise::of(index, &days, network).and_then(|noise| record.deviation(index, day, &noise)) {
-            Some(deviation) => comparison.deviations.push(deviation),
+            Some(deviation) if is_on_map => comparison.deviations.push(deviation),
             None if has_learnt => name_unused(scope, gauge),
-            None => {}
+            _ => {}
         }
     }
     let known = |record: &Record| record.drift.unwrap_or_else(Drift::unknown);
@@ -161,6 +191,7 @@ fn add_hour<'a>(
     scope: &mut Scope<'a, Leaks>,
     sensors: &[Sensor<'a>],
     gauges: &[Twin<'a, WaterGauge>],
+    network: &Network,
     hour: Hour,
 ) -> Vec<Record> {
     let ended = hour_of(scope.now) - 1;
@@ -179,11 +210,15 @@ fn add_hour<'a>(
         records.push(record);
         values.extend(own);
     }
+    let learns: Vec<bool> =
+        (0..gauges.len()).map(|gauge| records[gauge].learns(network.is_on_map(gauge), hour)).collect();
     let mut all_series: Vec<&mut Series> = records.iter_mut().flat_map(|record| &mut record.series).collect();
     if all_series.iter().any(|series| series.has_learnt_other_than(values.len() - gauges.len())) {
         scope.report_loss(text::LEARNS_ANEW);
     }
-    series::add_hour(&mut all_series, gauges.len(), &values, hour);
+    series::add_hour(&mut all_series, gauges.len(), &values, hour, |index| {
+        learns.get(index).copied().unwrap_or(hour.learns)
+    });
     records
 }
 
@@ -227,6 +262,60 @@ impl Record {
             variance: own / hours + day.unobserved_variance,
             shared,
         })
+    }
+
+    /// A leak keeps the meter of its zone from learning, and on the map all gauges, since it moves their pressures.
+    fn learns(&self, is_on_map: bool, hour: Hour) -> bool {
+        if is_on_map { hour.learns } else { self.suspected_h == 0 }
+    }
+
+    fn irregular_share(&self) -> Option<f64> {
+        self.regularity?.irregular_share()
+    }
+
+    fn evaluate_zone<'a>(
+        &mut self,
+        meter: &'a str,
+        is_on_map: bool,
+        day: &Day,
+        suspicions: &[Suspicion],
+        hour: Hour,
+    ) -> Zone<'a> {
+        let oldest = suspicions.iter().find(|suspicion| suspicion.meter == meter);
+        self.suspected_h = if oldest.is_some() { DAY_H } else { (self.suspected_h - 1).max(0) };
+        if self.night_flow.is_found() && oldest.is_some_and(|oldest| hour.number >= oldest.first_hour + ACCEPTED_H) {
+            self.accept_flow(day);
+        } else if hour.number > hour.previous {
+            self.evaluate_inflow(day, hour);
+        }
+        // A leak in another zone moves pumps and tanks beyond what was learnt, so their correction alone proves nothing.
+        let has_leak_elsewhere = oldest.is_none() && !suspicions.is_empty();
+        let is_within_correction = day.explained.iter().any(|explained| -explained > self.night_excess_m3_h);
+        if self.irregular_share().is_some()
+            || (has_leak_elsewhere && self.night_flow.is_found() && is_within_correction)
+        {
+            self.night_flow = Rise::default();
+        }
+        if hour.learns && oldest.is_none() && !self.night_flow.is_found() && hour.number % DAY_H == steady::LAST_HOUR {
+            self.regularity.get_or_insert_default().learn(day);
+        }
+        let recent = self.recent_flows.get_or_insert_default();
+        recent.add(day, hour.number);
+        Zone {
+            meter,
+            is_on_map,
+            burst: recent.burst(suspicion::known_since(suspicions, meter, hour.number), day.unobserved_variance),
+            base_m3_h: oldest.and_then(|_| recent.base_m3_h()),
+            excess_m3_h: oldest.and_then(|_| recent.median_excess_m3_h()),
+            night_excess_m3_h: self.night_flow.is_found().then_some(self.night_excess_m3_h),
+        }
+    }
+
+    /// Takes the extra flow of the last day as usual, so that it is not found again.
+    fn accept_flow(&mut self, day: &Day) {
+        self.series[0].shift(median(day.hours.iter().flatten().copied()).unwrap_or_default());
+        self.nights = None;
+        self.night_flow = Rise::default();
     }
 
     fn evaluate_inflow(&mut self, day: &Day, hour: Hour) {

@@ -46,11 +46,16 @@ pub(super) struct Fit {
     pub(super) faulty_gauges: Vec<usize>,
 }
 
-/// Finds a leak with a score above `score_min`.
-pub(super) fn fit(network: &Network, mut deviations: Vec<Deviation>, score_min: f64) -> Fit {
+/// Finds a leak with a score above `score_min`. Each of the `irregular_uses` is a standard deviation by gauge.
+pub(super) fn fit(
+    network: &Network,
+    mut deviations: Vec<Deviation>,
+    irregular_uses: &[Vec<f64>],
+    score_min: f64,
+) -> Fit {
     let mut faulty_gauges = Vec::new();
     loop {
-        let evidence = Evidence::new(network, &deviations);
+        let evidence = Evidence::new(network, &deviations, irregular_uses);
         let leaks: Vec<Explanation> = (0..network.nodes()).map(|node| evidence.leak_at(node)).collect();
         let best_score = leaks.iter().map(|leak| leak.score).fold(0.0, f64::max);
         if best_score <= score_min {
@@ -78,14 +83,15 @@ struct Explanation {
 }
 
 impl<'a> Evidence<'a> {
-    fn new(network: &'a Network, deviations: &'a [Deviation]) -> Self {
+    fn new(network: &'a Network, deviations: &'a [Deviation], irregular_uses: &[Vec<f64>]) -> Self {
         let common = common_change(deviations);
         let noise = Cholesky::new(deviations.len(), |row, column| {
             let Deviation { gauge, mean, variance, shared } = deviations[row];
             let own = if row == column { variance + (MAP_ERROR * (mean - common * shared)).powi(2) } else { 0.0 };
             let other = &deviations[column];
             let together = shared * other.shared * (1.0 + (MAP_ERROR * common).powi(2));
-            BASELINE_UNCERTAINTY * (network.covariance[gauge][other.gauge] + together + own)
+            let irregular: f64 = irregular_uses.iter().map(|effects| effects[gauge] * effects[other.gauge]).sum();
+            BASELINE_UNCERTAINTY * (irregular + network.covariance[gauge][other.gauge] + together + own)
         });
         let measured = noise.whiten(deviations.iter().map(|deviation| deviation.mean).collect());
         Self { network, deviations, noise, measured }

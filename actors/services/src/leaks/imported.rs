@@ -14,8 +14,8 @@ use super::series::{self, DAY_H, Hour, Series};
 use super::{GAUGES_MAX, HOUR_US, INFLUENCES_MAX, Leaks, hour_of};
 use crate::change::Means;
 
-/// The newest hours of a device that are kept: six weeks. More would not fit into its stored state.
-const HOURS_MAX: usize = 6 * 7 * 24;
+/// The newest hours of a device that are kept: five weeks. More would not fit into its stored state.
+const HOURS_MAX: usize = 5 * 7 * 24;
 
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Imported {
@@ -100,7 +100,13 @@ fn replay(scope: &Scope<'_, Leaks>, sources: &[Source<'_>], gauges: usize) -> Ve
         let inflow_m3_h: Option<f64> = meters.map(|meter| meter.imported.mean(hour)).sum();
         let values = sources.iter().flat_map(|source| source.sensor.values(source.imported.mean(hour), inflow_m3_h));
         let number = scope.local_hour(Time((hour + 1) * HOUR_US)) - 1;
-        series::add_hour(&mut all, gauges, &values.collect::<Vec<_>>(), Hour { number, previous, learns: true });
+        series::add_hour(
+            &mut all,
+            gauges,
+            &values.collect::<Vec<_>>(),
+            Hour { number, previous, learns: true },
+            |_| true,
+        );
         previous = number;
     }
     learnt

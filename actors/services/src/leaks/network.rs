@@ -62,8 +62,9 @@ struct Feed {
 pub(super) struct Network {
     pipes: Vec<Pipe>,
     gauges: Vec<Gauge>,
-    /// By node.
+    /// Both by node.
     links: Vec<Vec<Link>>,
+    use_m3_h: Vec<f64>,
     /// By gauge and node: the change of its reading for a leak of 1 m³/h.
     pub(super) signatures: Vec<Vec<f64>>,
     /// By gauge: the change of its reading if all use were doubled.
@@ -80,6 +81,22 @@ impl Network {
 
     pub(super) fn is_inflow(&self, gauge: usize) -> bool {
         self.gauges[gauge].is_inflow
+    }
+
+    pub(super) fn is_on_map(&self, gauge: usize) -> bool {
+        self.gauges[gauge].node.is_some()
+    }
+
+    /// The gauge that measures the inflow of a node's zone.
+    pub(super) fn meter_of(&self, node: usize) -> Option<usize> {
+        (0..self.gauges.len()).find(|gauge| self.is_inflow(*gauge) && self.signatures[*gauge][node] > 0.0)
+    }
+
+    /// By gauge: the change of its reading if the use in a meter's zone rose by a share.
+    pub(super) fn effects_of_use(&self, meter: usize, share: f64) -> Vec<f64> {
+        let by_node = self.signatures[meter].iter().zip(&self.use_m3_h);
+        let extra_m3_h: Vec<f64> = by_node.map(|(inside, use_m3_h)| share * inside * use_m3_h).collect();
+        self.signatures.iter().map(|signature| dot(signature, &extra_m3_h)).collect()
     }
 
     pub(super) fn pipe_at(&self, node: usize) -> usize {
@@ -156,6 +173,7 @@ impl Network {
         self.signatures = gauges.iter().map(signature).collect();
         self.use_effects = self.signatures.iter().map(|signature| dot(signature, &use_m3_h)).collect();
         self.covariance = self.covariance_of_gauges(&use_m3_h);
+        self.use_m3_h = use_m3_h;
     }
 
     fn eliminate(&self) -> Elimination {

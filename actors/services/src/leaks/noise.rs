@@ -31,8 +31,12 @@ pub(super) fn of(gauge: usize, days: &[Day], network: &Network) -> Option<Noise>
         products / squares
     };
     let hours = 1..days[gauge].hours.len();
-    let own_steps = hours.clone().filter_map(|hour| Some(step(gauge, hour)? - effect(gauge) * change_of_use(hour)));
-    Some(Noise { total: variance(hours.filter_map(|hour| step(gauge, hour)))?, own: variance(own_steps)? })
+    let total = variance(hours.clone().filter_map(|hour| step(gauge, hour)))?;
+    if effect(gauge) == 0.0 {
+        return Some(Noise { total, own: total });
+    }
+    let own_steps = hours.filter_map(|hour| Some(step(gauge, hour)? - effect(gauge) * change_of_use(hour)));
+    Some(Noise { total, own: variance(own_steps)? })
 }
 
 fn variance(steps: impl Iterator<Item = f64>) -> Option<f64> {

@@ -10,8 +10,8 @@ use super::cholesky::{Cholesky, dot};
 
 pub(super) const DAY_H: i64 = 24;
 const WEEK_H: i64 = 7 * DAY_H;
-const DAY_SLOTS: usize = 24;
-const WEEK_SLOTS: usize = 7 * DAY_SLOTS;
+pub(super) const DAY_SLOTS: usize = 24;
+pub(super) const WEEK_SLOTS: usize = 7 * DAY_SLOTS;
 
 /// An hour of the week is known after so many weeks, and is the mean of about so many.
 const WEEKS_MIN: u8 = 3;
@@ -43,6 +43,8 @@ pub(super) struct Day {
     pub(super) hours: Vec<Option<f64>>,
     /// The same hours as they were measured.
     pub(super) readings: Vec<Option<f64>>,
+    /// The part of each reading that pumps and tanks explain.
+    pub(super) explained: Vec<f64>,
     /// What pumps and tanks add to the variance of a reading.
     pub(super) influence_variance: f64,
     /// What silent pumps and tanks may add to the variance of the day's mean.
@@ -90,6 +92,11 @@ impl Series {
         }
     }
 
+    /// Takes a steady extra flow as usual.
+    pub(super) fn shift(&mut self, extra: f64) {
+        self.means.iter_mut().for_each(|mean| *mean += extra);
+    }
+
     fn learnt_hours(&self) -> usize {
         self.weeks.iter().copied().map(usize::from).sum()
     }
@@ -128,14 +135,22 @@ impl Series {
     }
 }
 
-/// Adds the `values` of an hour to `all`, of which so many are gauges.
-pub(super) fn add_hour(all: &mut [&mut Series], gauges: usize, values: &[Option<f64>], hour: Hour) {
+/// Adds the `values` of an hour to `all`, of which so many are gauges. `learns` says by index which of them learn.
+pub(super) fn add_hour(
+    all: &mut [&mut Series],
+    gauges: usize,
+    values: &[Option<f64>],
+    hour: Hour,
+    learns: impl Fn(usize) -> bool,
+) {
     let influences = all.len() - gauges;
     all.iter_mut().for_each(|series| series.prepare(hour, influences));
-    if hour.learns && hour.number > hour.previous {
+    if hour.number > hour.previous {
         let yesterday = hour.number - DAY_H;
         let deviations: Option<Vec<f64>> = all[gauges..].iter().map(|series| series.deviation(yesterday, 1)).collect();
-        all.iter_mut().for_each(|series| series.learn(yesterday, deviations.as_deref()));
+        for index in (0..all.len()).filter(|index| learns(*index)) {
+            all[index].learn(yesterday, deviations.as_deref());
+        }
     }
     for (series, value) in all.iter_mut().zip(values) {
         series.day[slot(hour.number, DAY_H)] = value.unwrap_or(f64::NAN);
@@ -150,12 +165,14 @@ pub(super) fn unexplained(all: &[&Series], gauges: usize, last_hour: i64) -> Vec
         (last_hour - DAY_H + 1..=last_hour).map(|hour| Regression::new(influences, hour)).collect();
     let day = |gauge: &&Series| {
         let all_weights = with_all.whiten(gauge.products.clone());
-        let mut hours = Vec::new();
-        let mut unobserved = Vec::new();
+        let mut hours = Vec::with_capacity(DAY_SLOTS);
+        let mut explained = Vec::with_capacity(DAY_SLOTS);
+        let mut unobserved = Vec::with_capacity(DAY_SLOTS);
         for regression in &regressions {
             let weights = regression.equations.whiten(gauge.products.clone());
-            let explained = dot(&weights, &regression.deviations);
-            hours.push(gauge.deviation(regression.hour, WEEKS_MIN).map(|deviation| deviation - explained));
+            let influence = dot(&weights, &regression.deviations);
+            explained.push(influence);
+            hours.push(gauge.deviation(regression.hour, WEEKS_MIN).map(|deviation| deviation - influence));
             unobserved.push((dot(&all_weights, &all_weights) - dot(&weights, &weights)).max(0.0));
         }
         // The first week adds no products. A pump may run all day, so its effect does not average out.
@@ -163,6 +180,7 @@ pub(super) fn unexplained(all: &[&Series], gauges: usize, last_hour: i64) -> Vec
         let readings = regressions.iter().map(|regression| gauge.day[slot(regression.hour, DAY_H)]);
         Day {
             hours,
+            explained,
             readings: readings.map(|reading| reading.is_finite().then_some(reading)).collect(),
             influence_variance: dot(&all_weights, &all_weights) / summed_hours as f64,
             unobserved_variance: mean(unobserved.into_iter()).unwrap_or_default() / summed_hours as f64,

@@ -10,7 +10,7 @@ use super::night::{DEVIATION_MIN_M3_H, END_HOUR, Excess};
 use super::series::{DAY_H, Day, Hour};
 
 /// The local hours up to this one are evaluated as they end. By day, a holiday could look like a leak.
-const LAST_HOUR: i64 = END_HOUR + 2;
+pub(super) const LAST_HOUR: i64 = END_HOUR + 2;
 
 /// A leak has lasted at least so many hours.
 const HOURS_MIN: usize = 3;
@@ -83,13 +83,16 @@ impl SteadyFlow {
     /// Takes the day that ends with `hour`, and returns the leak that it shows.
     pub(super) fn evaluate(&mut self, day: &Day, hour: Hour) -> Option<Excess> {
         let local_hour = hour.number.rem_euclid(DAY_H);
+        if local_hour > LAST_HOUR {
+            return None;
+        }
         let is_known = self.days >= DAYS_MIN;
         let mut samples = samples(day, hour);
         if is_known {
             self.remove_outlier(&mut samples);
         }
         let begins_now = day.hours.last().is_some_and(Option::is_some);
-        if local_hour > LAST_HOUR || samples.len() < HOURS_MIN || !begins_now {
+        if samples.len() < HOURS_MIN || !begins_now {
             return None;
         }
         self.hour_variances.resize(day.hours.len(), 0.0);

@@ -98,7 +98,9 @@ fn a_leak_is_placed_with_its_valve_and_a_faulty_gauge_is_no_leak() {
     let mut town = town(28, SOUND);
     let task = pass(&mut town, 2, LEAK).unwrap();
     assert!(task.contains("m³/h near node 3. The last day of the gauges shows it with "), "{task}");
-    assert!(task.ends_with("5.5 open a work order. The valves of these pipes isolate it: to-west."), "{task}");
+    assert!(task.contains("5.5 open a work order. The valves of these pipes isolate it: to-west."), "{task}");
+    assert!(task.contains("It is in the zone of meter, and was first seen at 2026-02-02T"), "{task}");
+    assert_eq!(town.names::<kinds::WorkOrder>().len(), 1);
     assert_eq!(pass(&mut town, 3, SOUND), None);
     assert_eq!(pass(&mut town, 1, Scene { error_bar: -0.3, ..SOUND }), None);
 }
@@ -199,8 +201,8 @@ fn the_influence_of_a_pump_is_learnt_from_an_import_of_any_length() {
 fn without_a_map_the_night_flow_finds_a_leak_in_one_night() {
     let mut town = town_without_map();
     assert_eq!(pass(&mut town, 28, SOUND), None);
-    let task = pass(&mut town, 1, Scene { leak_m3_h: 2.5, ..SOUND }).unwrap();
-    assert!(task.starts_with("The night flow of this zone is 2."), "{task}");
+    let task = pass(&mut town, 1, Scene { leak_m3_h: 0.8, ..SOUND }).unwrap();
+    assert!(task.starts_with("The night flow through meter is 0."), "{task}");
     assert_eq!(pass(&mut town, 4, SOUND), None);
 }
 
@@ -295,4 +297,16 @@ fn influences_that_are_learnt_anew_are_a_problem() {
     town.report("new", water_tank::LEVEL, 50.0);
     town.run_after(HOUR);
     assert!(town.problem().starts_with("it learns the influence of pumps and tanks anew"), "{}", town.problem());
+}
+
+#[test]
+fn the_open_work_order_of_an_earlier_version_stays_the_only_one() {
+    let mut town = town(28, SOUND);
+    pass(&mut town, 2, LEAK).unwrap();
+    let service = town.service::<Leaks>();
+    service.device = service.suspicions.remove(0).pipe;
+    service.task = "earlier".to_owned();
+    let order = format!("leak-{}", service.first_hour);
+    assert_eq!(pass(&mut town, 1, LEAK).as_deref(), Some("earlier"));
+    assert_eq!(town.metric(leaks::WORK_ORDER), Some(&*order));
 }

@@ -1,0 +1,95 @@
+//! Zones with one meter each and no map. They draw 20 m³/h at night and 50 by day, and the weather moves that by 5 %.
+
+use kvarter_control::kinds::water_gauge::INFLOW;
+use kvarter_control::kinds::{WaterGauge, WorkOrder, leaks, work_order};
+use kvarter_control::test_harness::{HOUR, Harness, START};
+
+use super::{DAY_H, Leaks, hour_of};
+
+/// Returns the texts of the open work orders. `flow_m3_h` gets a meter, the hours since the start, and the use.
+fn pass(town: &mut Harness, hours: i64, flow_m3_h: impl Fn(&str, i64, f64) -> Option<f64>) -> Vec<String> {
+    let meters = town.names::<WaterGauge>();
+    for _ in 0..hours {
+        let hour = hour_of(town.now) - hour_of(START);
+        let usual_m3_h = if hour % DAY_H < 6 { 20.0 } else { 50.0 };
+        for quarter in 0..4 {
+            let use_m3_h = usual_m3_h * (1.0 + 0.05 * (hour as f64 / 11.0).sin()) + 0.1 * f64::from(quarter);
+            for meter in &meters {
+                if let Some(flow_m3_h) = flow_m3_h(meter, hour, use_m3_h) {
+                    town.report(meter, INFLOW, flow_m3_h);
+                }
+            }
+            town.advance(HOUR / 4);
+        }
+        town.run();
+    }
+    town.restart();
+    let mut orders = town.names::<WorkOrder>();
+    orders.retain(|order| town.in_force(order, work_order::STATUS) == Some(work_order::Status::Open));
+    orders.iter().map(|order| town.in_force(order, work_order::DESCRIPTION).unwrap().to_owned()).collect()
+}
+
+fn leaking(east_m3_h: f64, west_m3_h: f64) -> impl Fn(&str, i64, f64) -> Option<f64> {
+    move |meter, _, use_m3_h| Some(use_m3_h + if meter == "a/east" { east_m3_h } else { west_m3_h })
+}
+
+/// After ten sound days.
+fn town(meters: &[&str]) -> Harness {
+    let mut town = Harness::new::<Leaks>();
+    meters.iter().for_each(|meter| town.register::<WaterGauge>(meter, None));
+    pass(&mut town, 10 * DAY_H, leaking(0.0, 0.0));
+    town
+}
+
+#[test]
+fn each_burst_has_its_own_work_order_until_it_is_repaired() {
+    let mut town = town(&["east", "west"]);
+    let first = pass(&mut town, 4, leaking(20.0, 0.0));
+    assert!(
+        first[0].contains("m³/h more than before has been flowing through east since 2026-01-14T23:00:00Z."),
+        "{first:?}"
+    );
+    assert_eq!(pass(&mut town, DAY_H, leaking(20.0, 20.0)).len(), 2);
+    assert!(town.metric(leaks::WORK_ORDER).unwrap().ends_with("-west"));
+    assert_eq!(pass(&mut town, DAY_H, leaking(40.0, 20.0)).len(), 3);
+    assert!(town.metric(leaks::WORK_ORDER).unwrap().ends_with("-east"));
+    assert_eq!(pass(&mut town, 2 * DAY_H, leaking(20.0, 0.0)), first);
+    assert_eq!(pass(&mut town, DAY_H, leaking(0.0, 0.0)), [""; 0]);
+    assert_eq!(town.names::<WorkOrder>().len(), 3);
+}
+
+#[test]
+fn a_lasting_step_becomes_usual_and_its_work_order_says_so() {
+    let mut town = town(&["east"]);
+    assert_eq!(pass(&mut town, 14 * DAY_H, leaking(30.0, 0.0)).len(), 1);
+    let order = town.metric(leaks::WORK_ORDER).unwrap().to_owned();
+    assert_eq!(pass(&mut town, DAY_H, leaking(30.0, 0.0)), [""; 0]);
+    assert!(town.in_force(&order, work_order::DESCRIPTION).unwrap().contains("No repair was seen within 14 days"));
+    assert_eq!(pass(&mut town, DAY_H, leaking(60.0, 0.0)).len(), 1);
+}
+
+#[test]
+fn a_season_irrigation_a_gap_and_a_dead_meter_are_no_leak_and_hide_none() {
+    let mut town = town(&["east"]);
+    let summer = |_: &str, hour: i64, use_m3_h: f64| match hour / DAY_H {
+        30..33 => None,
+        40..46 => Some(0.0),
+        35.. if (1..4).contains(&(hour % DAY_H)) => Some(use_m3_h + 30.0),
+        day => Some(use_m3_h + 0.1 * (day - 10) as f64),
+    };
+    for day in 10..50 {
+        assert_eq!(pass(&mut town, DAY_H, summer), [""; 0], "day {day}");
+    }
+    assert_eq!(town.names::<WorkOrder>().len(), 0);
+    assert_eq!(pass(&mut town, DAY_H, |meter, hour, use_m3_h| summer(meter, hour, use_m3_h + 15.0)).len(), 1);
+}
+
+#[test]
+fn a_silent_meter_keeps_its_work_order_and_a_retired_one_does_not() {
+    let mut town = town(&["east"]);
+    let open = pass(&mut town, DAY_H, leaking(20.0, 0.0));
+    assert_eq!(open.len(), 1);
+    assert_eq!(pass(&mut town, 3 * DAY_H, |_, _, _| None), open);
+    town.retire("east");
+    assert_eq!(pass(&mut town, 1, |_, _, _| None), [""; 0]);
+}
