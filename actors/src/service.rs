@@ -28,6 +28,7 @@ mod listed_twins;
 mod placement;
 mod problems;
 mod reader_actor;
+pub mod replay;
 mod router;
 mod step;
 #[cfg(test)]

@@ -15,7 +15,8 @@ use kvarter_languages::Source;
 use kvarter_telemetry::ExportDefaults;
 
 use crate::{
-    backup, certs, dev, doctor, edge, kubernetes, languages, packaging, restore, server, servers, setup, telemetry,
+    backup, certs, dev, doctor, edge, kubernetes, languages, packaging, replay, restore, server, servers, setup,
+    telemetry,
 };
 pub use groups::COMMAND_GROUPS;
 
@@ -56,6 +57,8 @@ enum Subject {
     Node(server::NodeArguments),
     /// Start a cluster of three nodes and a simulated town on this machine
     Dev(dev::DevArguments),
+    /// Play a town's recorded readings through the services, and write what they would have reported
+    Replay(Box<replay::ReplayArguments>),
     /// Run the connectors, the notifier, the portal, the archive and backups of a town from one file
     Edge(Box<edge::EdgeArguments>),
     Portal(Box<kvarter_portal::PortalArguments>),
@@ -132,6 +135,7 @@ fn dispatch(subject: Subject, export: Option<&ExportDefaults>) -> anyhow::Result
     match subject {
         Subject::Node(arguments) => server::run(&arguments, &languages),
         Subject::Dev(arguments) => runtime()?.block_on(dev::run(arguments, &languages)),
+        Subject::Replay(arguments) => arguments.run(&languages),
         Subject::Edge(arguments) => arguments.run(&languages),
         Subject::Portal(arguments) => arguments.run(&languages),
         Subject::Status(command) => command.run(),

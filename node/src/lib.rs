@@ -12,6 +12,7 @@ mod edge;
 mod kubernetes;
 mod languages;
 mod packaging;
+mod replay;
 mod restore;
 mod server;
 mod servers;

@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 
 use futures::future::join_all;
-use kvarter_cluster::{Cluster, ShardId};
+use kvarter_cluster::{Cluster, ShardId, Timestamp};
 use kvarter_control::Twins as _;
 use kvarter_control::kinds::alarm::text;
 use kvarter_conventions::is_drill_district;
 
-use super::nodes;
+use super::{Scan, nodes};
 use crate::message::{self, Absence, ActiveAlarm, Condition, Failure, shard_reply::Reply, shard_request::Request};
-use crate::service::ListedTwins;
+use crate::service::{FIRST_SHARD, ListedTwins};
+use crate::{Catalog, ShardState};
 
 const UNCHECKED: &str = "shard_unchecked";
 
@@ -58,19 +59,46 @@ impl Findings {
 pub(crate) fn begin_survey(cluster: &Cluster, alarms: &ListedTwins<'_>) -> (Findings, Vec<ActiveAlarm>) {
     let mut findings = Findings { conditions: nodes::conditions(cluster), ..Findings::default() };
     let mut active = Vec::new();
-    for alarm in alarms.of_kind("alarm").into_iter().filter(|alarm| alarms.content(*alarm, "status") == "active") {
-        let text = |attribute| alarms.content(alarm, attribute).to_owned();
-        let rule = text("rule");
-        let cause = text("alertSource");
-        if nodes::is_unknown(cluster, &rule, &text("description")) {
-            findings.absences.push(Absence { rule, cause, is_unknown: true, clear_after_s: None });
-            continue;
+    for (alarm, description) in active_alarms(alarms) {
+        if nodes::is_unknown(cluster, &alarm.rule, description) {
+            findings.absences.push(Absence {
+                rule: alarm.rule,
+                cause: alarm.cause,
+                is_unknown: true,
+                clear_after_s: None,
+            });
+        } else {
+            active.push(alarm);
         }
-        // The list is JSON, and names need no escapes.
-        let member = text("members").split('"').nth(1).unwrap_or_default().to_owned();
-        active.push(ActiveAlarm { rule, cause, member });
     }
     (findings, active)
+}
+
+/// The findings of a replay, which has one shard and no nodes.
+pub(crate) fn survey_alone(
+    state: &ShardState,
+    catalog: &Catalog,
+    now: Timestamp,
+    alarms: &ListedTwins<'_>,
+) -> Findings {
+    let active: Vec<ActiveAlarm> = active_alarms(alarms).map(|(alarm, _)| alarm).collect();
+    let mut findings = Findings::default();
+    findings.add(FIRST_SHARD, Scan::new(state, catalog, now).finish(&active));
+    findings
+}
+
+/// Each with its description.
+fn active_alarms<'a>(alarms: &'a ListedTwins<'_>) -> impl Iterator<Item = (ActiveAlarm, &'a str)> {
+    let active = alarms.of_kind("alarm").into_iter().filter(|alarm| alarms.content(*alarm, "status") == "active");
+    active.map(move |alarm| {
+        let text = |attribute| alarms.content(alarm, attribute);
+        // The list is JSON, and names need no escapes.
+        let member = text("members").split('"').nth(1).unwrap_or_default().to_owned();
+        (
+            ActiveAlarm { rule: text("rule").to_owned(), cause: text("alertSource").to_owned(), member },
+            text("description"),
+        )
+    })
 }
 
 /// Asks all shards with `call` for their conditions and about the `active` alarms, and adds that to the `findings`.

@@ -13,8 +13,7 @@ use futures::FutureExt as _;
 use kvarter_cluster::{LogIndex, ShardId, Timestamp};
 use kvarter_control::kinds::WorkOrder;
 use kvarter_control::kinds::alarm::text;
-use kvarter_control::{Context, Decisions, Definition, Kind as _, Mode, Time, UNOBSERVED_MAX, ValueRef};
-use kvarter_conventions::district_of_short;
+use kvarter_control::{Context, Definition, Kind as _, Mode, Time, UNOBSERVED_MAX, ValueRef};
 use kvarter_trace::Span;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::{oneshot, watch};
@@ -341,8 +340,7 @@ impl Running {
         Mode::named(Some(ValueRef::Text(own.content(kvarter_control::TwinId(0), Mode::ATTRIBUTE))))
     }
 
-    /// Returns the step without its cursors and state, and its delivery: the desired values for other districts, and all
-    /// derived values.
+    /// As [`CityMemory::decide`].
     fn decide(
         &mut self,
         twins: &ListedTwins<'_>,
@@ -365,41 +363,11 @@ impl Running {
             forecast: &forecast,
             runs_baseline: false,
         };
-        let mut decisions = self.memory.controller.decide(&ctx);
-        if mode == Mode::Off {
-            decisions.derived.clear();
-        }
-        decisions.metrics.extend(self.memory.controller.report_status(&ctx).metrics);
-        if let Some(kind) = catalog.kind(self.service.kind) {
-            step::fit_to_catalog(&mut decisions, kind, catalog);
-        }
+        let lasting = self.undelivered.as_ref().filter(|(since, _)| since.elapsed() >= FAILING_MAX);
+        let problem = lasting.map(|(_, reason)| text::cannot_steer(reason));
+        let steps = self.memory.decide(self.service.kind, &ctx, mode, catalog, problem);
         self.ctx.city.counters.add_service_time(self.service.kind, began.elapsed());
-
-        let Decisions { desired, records, derived, input_time, metrics, mut problems, losses, .. } = decisions;
-        if let Some((_, reason)) = self.undelivered.as_ref().filter(|(since, _)| since.elapsed() >= FAILING_MAX) {
-            problems.push(text::cannot_steer(reason));
-        }
-        self.memory.problems.set_standing(&problems);
-        losses.iter().for_each(|loss| self.memory.problems.add_loss(loss, now));
-        let (own, mut elsewhere): (Vec<_>, Vec<_>) =
-            desired.into_iter().partition(|it| district_of_short(&it.twin) == CITY);
-        let refused_elsewhere = step::remove_invalid(&mut elsewhere, twins, catalog);
-        // In a replay, derived values get the time of the devices, so that they are in the same history as the readings.
-        let observed_us = if Time(now.0).since(input_time) > UNOBSERVED_MAX { input_time.0 } else { now.0 };
-        let elsewhere =
-            message::StepService { derived: step::derived(derived), observed_us, ..step::with_desired(elsewhere) };
-        let step = message::StepService {
-            name: self.name.clone(),
-            kind: self.service.kind.to_owned(),
-            figures: step::metrics(&metrics),
-            observed_us: now.0,
-            records: step::registrations(records),
-            elsewhere: elsewhere.wishes.clone(),
-            refused_elsewhere,
-            problem: Some(self.memory.problems.text(now)),
-            ..step::with_desired(own)
-        };
-        (step, elsewhere)
+        steps
     }
 
     async fn commit(

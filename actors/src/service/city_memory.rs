@@ -1,4 +1,4 @@
-//! The stored state of a city-wide service, and the readings that it processes. Pure.
+//! The stored state of a city-wide service, the readings that it processes, and its decisions. Pure.
 //!
 //! Its state is stored together with the positions up to which it has read the feeds, so a crash loses and repeats no
 //! reading.
@@ -8,13 +8,14 @@ use std::time::Duration;
 
 use jiff::tz::TimeZone;
 use kvarter_cluster::{ShardId, Timestamp};
-use kvarter_control::{Controller, Definition, Reading, STATE_BYTES_MAX};
+use kvarter_control::{Context, Controller, Decisions, Definition, Mode, Reading, STATE_BYTES_MAX, UNOBSERVED_MAX};
+use kvarter_conventions::district_of_short;
 use prost::Message;
 
-use crate::message;
-use crate::service::FIRST_SHARD;
 use crate::service::city_router::CityBatch;
 use crate::service::problems::Problems;
+use crate::service::{FIRST_SHARD, step};
+use crate::{CITY, Catalog, message};
 
 /// Older desired values are not sent again: they are out of date, and shards remember a delivery only for a minute.
 const DELIVERY_AGE_MAX: Duration = Duration::from_secs(50);
@@ -97,6 +98,51 @@ impl CityMemory {
         self.delivery
             .take()
             .filter(|delivery| Duration::from_micros(now.0.abs_diff(delivery.observed_us)) < DELIVERY_AGE_MAX)
+    }
+
+    /// Returns the step without its cursors and state, and its delivery: the desired values for other districts, and all
+    /// derived values. `problem` is reported beside the service's own.
+    pub(super) fn decide(
+        &mut self,
+        kind: &str,
+        ctx: &Context<'_>,
+        mode: Mode,
+        catalog: &Catalog,
+        problem: Option<String>,
+    ) -> (message::StepService, message::StepService) {
+        let now = Timestamp(ctx.now.0);
+        let mut decisions = self.controller.decide(ctx);
+        if mode == Mode::Off {
+            decisions.derived.clear();
+        }
+        decisions.metrics.extend(self.controller.report_status(ctx).metrics);
+        if let Some(kind) = catalog.kind(kind) {
+            step::fit_to_catalog(&mut decisions, kind, catalog);
+        }
+
+        let Decisions { desired, records, derived, input_time, metrics, mut problems, losses, .. } = decisions;
+        problems.extend(problem);
+        self.problems.set_standing(&problems);
+        losses.iter().for_each(|loss| self.problems.add_loss(loss, now));
+        let (own, mut elsewhere): (Vec<_>, Vec<_>) =
+            desired.into_iter().partition(|it| district_of_short(&it.twin) == CITY);
+        let refused_elsewhere = step::remove_invalid(&mut elsewhere, ctx.twins, catalog);
+        // In a replay, derived values get the time of the devices, so that they are in the same history as the readings.
+        let observed_us = if ctx.now.since(input_time) > UNOBSERVED_MAX { input_time.0 } else { now.0 };
+        let elsewhere =
+            message::StepService { derived: step::derived(derived), observed_us, ..step::with_desired(elsewhere) };
+        let step = message::StepService {
+            name: ctx.service.to_owned(),
+            kind: kind.to_owned(),
+            figures: step::metrics(&metrics),
+            observed_us: now.0,
+            records: step::registrations(records),
+            elsewhere: elsewhere.wishes.clone(),
+            refused_elsewhere,
+            problem: Some(self.problems.text(now)),
+            ..step::with_desired(own)
+        };
+        (step, elsewhere)
     }
 
     pub(super) fn process(&mut self, shard: ShardId, batch: &CityBatch) {

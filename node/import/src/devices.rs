@@ -20,6 +20,7 @@ mod preview;
 mod property;
 mod references;
 mod refusal;
+mod replay;
 mod summary;
 mod survey;
 #[cfg(test)]
@@ -46,6 +47,7 @@ pub use notation::OptionNotation;
 pub use pass::Purpose;
 use pass::{Cluster, Outcome};
 pub use preview::run as read_list;
+pub use replay::ReplayLists;
 pub use summary::Summary;
 use survey::Survey;
 
@@ -66,8 +68,9 @@ pub struct ListOptions {
     /// Sheet of the workbook; by default the first with a column of ids
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
-    /// Columns of properties, and of the fields id, kind, district, title, place, geometry, latitude, longitude, x and
-    /// y. To state a column's unit, write `binCapacity[m3]=Size`; for a label, `label:street=Vej`
+    /// Columns of properties, and of the fields id, kind, district, title, expected_interval, place, geometry,
+    /// latitude, longitude, x and y. To state a column's unit, write `binCapacity[m3]=Size`; for a label,
+    /// `label:street=Vej`
     #[arg(long, value_name = "FIELD=COLUMN", value_delimiter = ',')]
     map: Vec<Mapping>,
     /// Columns that become labels; by default the first eight that have no other meaning

@@ -2,12 +2,13 @@
 //!
 //! `table` reads and checks the whole file, with the help of `columns`, `devices`, `times`, `values` and
 //! `statements`. `intervals` sums use into a counter, which `counters` joins to history. `upload` then sends the
-//! values that history lacks.
+//! values that history lacks. A [`Recording`] keeps them for a replay instead.
 
 mod columns;
 mod counters;
 mod devices;
 mod intervals;
+mod recording;
 mod report;
 mod series;
 mod statements;
@@ -20,7 +21,7 @@ mod upload;
 mod values;
 mod zones;
 
-use std::path::PathBuf;
+use std::path::Path;
 
 use jiff::tz::TimeZone;
 use kvarter_api::{Client, DistrictName};
@@ -28,8 +29,10 @@ use kvarter_kit::time;
 use serde_json::Value as Json;
 
 use crate::sheet::{Content, DecimalMark, Sheet};
-use devices::Devices;
+pub use devices::Devices;
+pub use recording::Recording;
 use report::Report;
+pub use series::{Reading, Series};
 use table::Table;
 
 /// The parent of the imports of all districts.
@@ -37,11 +40,9 @@ pub const ALL_DISTRICTS: &str = "districts/-";
 
 #[derive(Debug, Default, clap::Args)]
 pub struct ReadingsOptions {
-    /// CSV file or workbook
-    file: PathBuf,
     /// District of the devices [default: any, if only one has a device of that name]
     #[arg(long, value_parser = DistrictName::from_typed)]
-    district: Option<DistrictName>,
+    pub district: Option<DistrictName>,
     /// The device of all rows, for the file of one logger
     #[arg(long, value_name = "DEVICE")]
     device: Option<String>,
@@ -68,13 +69,13 @@ pub struct ReadingsOptions {
     /// Time zone of times without an offset, such as UTC, or +01:00 for a clock without summer time [default: the one
     /// that the file states, or else the city's]
     #[arg(long, value_name = "ZONE", value_parser = time::parse_zone, allow_hyphen_values = true)]
-    time_zone: Option<TimeZone>,
+    pub time_zone: Option<TimeZone>,
     /// Form of the times, as for strptime, such as '%m/%d/%Y %I:%M %p'
     #[arg(long, value_name = "FORMAT")]
     time_format: Option<String>,
     /// Decimal mark, for numbers such as 1.100 in a file that does not show it
     #[arg(long, value_enum, value_name = "MARK")]
-    decimal: Option<DecimalMark>,
+    pub decimal: Option<DecimalMark>,
     /// Sheet of a workbook [default: the first with readings]
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
@@ -89,8 +90,8 @@ struct Pairs(Vec<(String, String)>);
 
 impl ReadingsOptions {
     /// Returns the report, for programs and for people. A dry run changes nothing.
-    pub async fn import(&self, client: &Client, dry_run: bool) -> anyhow::Result<(Json, String)> {
-        let sheet = self.open()?;
+    pub async fn import(&self, client: &Client, file: &Path, dry_run: bool) -> anyhow::Result<(Json, String)> {
+        let sheet = self.open(file)?;
         let now = time::city_now(client).await?;
         let devices = Devices::list(client, self.district.clone()).await?;
         let mut table = Table::read(&sheet, self, &devices, &now)?;
@@ -100,16 +101,16 @@ impl ReadingsOptions {
         let id = upload::choose_id(client, series).await?;
         report.comparison = upload::remove_known(client, series, &id).await?;
         if !dry_run && report.comparison.new > 0 {
-            let title = self.file.file_name().unwrap_or_default().to_string_lossy().into_owned();
+            let title = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
             upload::send(client, series, &id, &title).await?;
             report.import_id = Some(id);
         }
         Ok((report.to_json(), report.to_string()))
     }
 
-    fn open(&self) -> anyhow::Result<Sheet> {
+    fn open(&self, file: &Path) -> anyhow::Result<Sheet> {
         let map = self.mappings();
-        Sheet::read(&Content::open(&self.file)?, self.sheet.as_deref(), |cells| columns::score(cells, &map))
+        Sheet::read(&Content::open(file)?, self.sheet.as_deref(), |cells| columns::score(cells, &map))
     }
 
     /// From `--map`: the name of a field or an attribute, and its column.

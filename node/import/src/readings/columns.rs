@@ -255,8 +255,10 @@ fn check_fields(
         let is_there = headings.iter().any(|heading| heading.is_named(column));
         ensure!(is_there || !is_needed, "{sheet} has no column `{column}`, only {found}");
     }
+    let names_both = |column: usize| headings[column].name.contains(':') && !fields.values().any(|it| *it == column);
+    let has_device_columns = options.attribute.is_some() || (0..headings.len()).any(names_both);
     ensure!(
-        fields.contains_key(&Field::Device) || options.device.is_some() || options.attribute.is_some(),
+        fields.contains_key(&Field::Device) || options.device.is_some() || has_device_columns,
         "{sheet} has no column `device`, only {found}: name it with --map device=COLUMN. If all rows are of one device, \
          set --device DISTRICT/DEVICE. If each device has a column, set --attribute ATTRIBUTE"
     );

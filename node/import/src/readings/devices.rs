@@ -7,7 +7,7 @@ use kvarter_api::v1::{Device, Kind, KindClass};
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::{ID_LABEL, last_part, name_part};
 
-pub(super) struct Devices {
+pub struct Devices {
     pub(super) kinds: Vec<Kind>,
     all: Vec<Registered>,
     /// Indexes in `all`, by the id that `twin import` has kept as a label, and by the last part of the name.
@@ -23,7 +23,7 @@ pub(super) struct Registered {
 
 impl Devices {
     /// Those of a district, or of the city.
-    pub(super) async fn list(client: &Client, district: Option<DistrictName>) -> anyhow::Result<Self> {
+    pub async fn list(client: &Client, district: Option<DistrictName>) -> anyhow::Result<Self> {
         let mut devices = Self::new(client.kinds().await?);
         let mut pages = client.twins(TwinSelection { district, class: KindClass::Device, ..TwinSelection::default() });
         while let Some(page) = pages.next().await? {

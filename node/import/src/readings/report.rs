@@ -90,11 +90,9 @@ impl Report {
             "dry_run": self.is_dry_run,
         })
     }
-}
 
-impl fmt::Display for Report {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Comparison { new, known, conflicting, conflicting_imports, retention_days, warnings } = &self.comparison;
+    /// Says how the file is read.
+    pub(super) fn describe_file(&self, f: &mut impl fmt::Write) -> fmt::Result {
         let table = &self.table;
         let [first, last] = [self.first, self.last].map(|time| time::show(time, &table.zone));
         writeln!(f, "{}: readings of {} from {first} to {last}", self.file, counted(self.devices, "device"))?;
@@ -118,6 +116,21 @@ impl fmt::Display for Report {
         if table.left_out.len() > REASONS_MAX {
             writeln!(f, "left out for {} more reasons, which --json lists", table.left_out.len() - REASONS_MAX)?;
         }
+        for (device, time) in self.ended_early.iter().take(REASONS_MAX) {
+            writeln!(f, "warning: the readings of {device} end early, at {}", time::show(*time, &table.zone))?;
+        }
+        if self.ended_early.len() > REASONS_MAX {
+            let more = self.ended_early.len() - REASONS_MAX;
+            writeln!(f, "warning: so do those of {more} more devices, which --json lists")?;
+        }
+        table.warnings.iter().try_for_each(|warning| writeln!(f, "warning: {warning}"))
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Comparison { new, known, conflicting, conflicting_imports, retention_days, warnings } = &self.comparison;
+        self.describe_file(f)?;
         if *conflicting > 0 {
             let values = counted(*conflicting, "value");
             writeln!(f, "left out: {values}: history has another value for the same time, and keeps it")?;
@@ -128,14 +141,7 @@ impl fmt::Display for Report {
         if conflicting_imports.len() > REASONS_MAX {
             writeln!(f, "and {} more imports, which --json lists", conflicting_imports.len() - REASONS_MAX)?;
         }
-        for (device, time) in self.ended_early.iter().take(REASONS_MAX) {
-            writeln!(f, "warning: the readings of {device} end early, at {}", time::show(*time, &table.zone))?;
-        }
-        if self.ended_early.len() > REASONS_MAX {
-            let more = self.ended_early.len() - REASONS_MAX;
-            writeln!(f, "warning: so do those of {more} more devices, which --json lists")?;
-        }
-        table.warnings.iter().chain(warnings).try_for_each(|warning| writeln!(f, "warning: {warning}"))?;
+        warnings.iter().try_for_each(|warning| writeln!(f, "warning: {warning}"))?;
         if *new == 0 {
             return write!(f, "nothing is new: history has {known} of these values already");
         }

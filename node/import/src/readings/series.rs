@@ -1,6 +1,7 @@
 //! The readings of one attribute of one device. Pure.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap};
 
 use anyhow::ensure;
 use kvarter_api::DeviceName;
@@ -9,11 +10,11 @@ use kvarter_api::v1::Value;
 use super::times::{self, Moment};
 use super::values::Values;
 
-pub(super) struct Series {
-    pub(super) device: DeviceName,
-    pub(super) attribute: String,
+pub struct Series {
+    pub device: DeviceName,
+    pub attribute: String,
     /// In the order of time, once they are sorted.
-    pub(super) readings: Vec<Reading>,
+    pub readings: Vec<Reading>,
     pub(super) is_counter: bool,
     /// The file has the use in each interval, which is summed into a counter.
     pub(super) is_summed: bool,
@@ -24,10 +25,10 @@ pub(super) struct Series {
 }
 
 #[derive(PartialEq)]
-pub(super) struct Reading {
+pub struct Reading {
     /// Microseconds since 1970.
-    pub(super) time_us: i64,
-    pub(super) value: Value,
+    pub time_us: i64,
+    pub value: Value,
     /// History has it from another import.
     pub(super) is_shared: bool,
 }
@@ -88,4 +89,15 @@ impl Series {
         );
         Ok(())
     }
+}
+
+/// The readings of sorted series in the order of time, each with the index of its series.
+pub(super) fn by_time(all: &[Series]) -> impl Iterator<Item = (usize, &Reading)> {
+    let entry = |series: usize, index: usize| Some(Reverse((all[series].readings.get(index)?.time_us, series, index)));
+    let mut next: BinaryHeap<_> = (0..all.len()).filter_map(|series| entry(series, 0)).collect();
+    std::iter::from_fn(move || {
+        let Reverse((_, series, index)) = next.pop()?;
+        next.extend(entry(series, index + 1));
+        Some((series, &all[series].readings[index]))
+    })
 }

@@ -156,7 +156,8 @@ impl<'a> Reader<'a> {
         };
         let mut column_devices = BTreeMap::new();
         for column in columns.values.iter().filter(|_| columns.has_one_for_each_device) {
-            let heading = Heading::new(&sheet.header()[*column]);
+            let text = &sheet.header()[*column];
+            let heading = Heading::new(if options.attribute.is_some() { text } else { split_heading(text).0 });
             let device = find(&heading.text)?.map_or_else(|| find(&heading.name), |device| Ok(Some(device)))?;
             column_devices.extend(device.map(|device| (*column, device)));
         }
@@ -212,7 +213,8 @@ impl<'a> Reader<'a> {
                 continue;
             };
             let name = self.columns.index(Field::Attribute).map(|_| self.columns.cell(row, Field::Attribute));
-            let name = name.or(self.options.attribute.as_deref()).unwrap_or(&header[column]);
+            let heading = if row_device.is_some() { &header[column] } else { split_heading(&header[column]).1 };
+            let name = name.or(self.options.attribute.as_deref()).unwrap_or(heading);
             let Some(index) = self.find_values(device, name) else { continue };
             let values = &mut self.values[index];
             let row_unit = self.statements.row_unit(row, self.columns.units_of(column), values);
@@ -368,4 +370,9 @@ impl<'a> Reader<'a> {
         left_out.extend(self.omitted.iter().map(|(reason, count)| format!("{}: {reason}", counted(*count, "value"))));
         left_out
     }
+}
+
+/// The device and the attribute in a heading such as `zone-1:inflow (l/s)`.
+fn split_heading(text: &str) -> (&str, &str) {
+    text.rsplit_once(':').map_or((text, text), |(device, attribute)| (device.trim(), attribute.trim()))
 }

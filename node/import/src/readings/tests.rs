@@ -37,10 +37,10 @@ fn table(content: &str, options: &[&str]) -> Result<Table, String> {
     }
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, content).unwrap();
-    let words = [&["readings", file.path().to_str().unwrap()], options].concat();
+    let words = [&["readings"], options].concat();
     let arguments = <Command as clap::Parser>::parse_from(words).arguments;
     let now = "2026-12-23T12:00:00+01:00[Europe/Copenhagen]".parse().unwrap();
-    let table = arguments.open().and_then(|sheet| Table::read(&sheet, &arguments, &devices(), &now));
+    let table = arguments.open(file.path()).and_then(|sheet| Table::read(&sheet, &arguments, &devices(), &now));
     table.map_err(|error| error.to_string())
 }
 
@@ -181,4 +181,34 @@ fn a_device_whose_readings_end_early_is_named() {
     let table = table(&format!("Beholdernr.,time,fillingLevel\n{rows}"), &[]).unwrap();
     let names: Vec<_> = report::ended_early(&table).into_iter().map(|(device, _)| device).collect();
     assert_eq!(names, ["town/bin-1"]);
+}
+
+#[test]
+fn a_heading_may_name_both_device_and_attribute() {
+    let lines = read("time,gauge:inflow (l/s),town/bin-1:fillingLevel\n2026-12-01T13:00Z,10,0.5", &[]);
+    assert_eq!(lines, ["town/bin-1 fillingLevel 12-01 13:00:00 0.5", "town/gauge inflow 12-01 13:00:00 36"]);
+}
+
+fn recorded(contents: [&str; 2], options: &ReadingsOptions) -> anyhow::Result<Vec<f64>> {
+    let dir = tempfile::tempdir().unwrap();
+    let files = ["a.csv", "b.csv"].map(|name| dir.path().join(name));
+    files.iter().zip(contents).for_each(|(file, content)| std::fs::write(file, content).unwrap());
+    let recording = Recording::read(&files, options, &devices(), &"2026-12-23T12:00Z[UTC]".parse().unwrap())?;
+    Ok(recording.by_time().map(|(_, reading)| reading.number()).collect())
+}
+
+#[test]
+fn the_files_of_a_recording_may_overlap_and_have_any_order() {
+    let later = "device,time,inflow\ngauge,2026-12-02,2\ngauge,2026-12-03,3";
+    let earlier = "device,time,inflow\ngauge,2026-12-01,1\ngauge,2026-12-02,2";
+    assert_eq!(recorded([later, earlier], &ReadingsOptions::default()).unwrap(), [1.0, 2.0, 3.0]);
+}
+
+#[test]
+fn a_summed_counter_continues_in_the_next_file_of_a_recording() {
+    let later = "device,time,totalActiveEnergyImport\nmeter,2026-12-03,4\nmeter,2026-12-04,3";
+    let earlier = "device,time,totalActiveEnergyImport\nmeter,2026-12-01,2\nmeter,2026-12-02,1";
+    let options = ReadingsOptions { per_interval: true, ..ReadingsOptions::default() };
+    assert_eq!(recorded([later, earlier], &options).unwrap(), [0.0, 2.0, 3.0, 7.0, 10.0]);
+    assert!(recorded([later, later], &options).unwrap_err().to_string().contains("overlap"));
 }

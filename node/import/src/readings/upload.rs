@@ -1,7 +1,6 @@
 //! Compares readings with history, and sends those that it lacks in the order of time.
 
-use std::cmp::Reverse;
-use std::collections::{BTreeSet, BinaryHeap};
+use std::collections::BTreeSet;
 
 use anyhow::anyhow;
 use futures::stream::{self, StreamExt as _};
@@ -16,7 +15,7 @@ use kvarter_kit::time;
 use prost::Message as _;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::series::Series;
+use super::series::{self, Series};
 use crate::readings::ALL_DISTRICTS;
 use crate::value;
 
@@ -173,18 +172,13 @@ fn next_batch(readings: &mut impl Iterator<Item = (ImportedReading, bool)>) -> E
 
 /// The readings of all series in the order of time, each with whether another import has it.
 fn by_time(all: &[Series]) -> impl Iterator<Item = (ImportedReading, bool)> {
-    let entry = |series: usize, index: usize| Some(Reverse((all[series].readings.get(index)?.time_us, series, index)));
-    let mut next: BinaryHeap<_> = (0..all.len()).filter_map(|series| entry(series, 0)).collect();
-    std::iter::from_fn(move || {
-        let Reverse((time_us, series, index)) = next.pop()?;
-        next.extend(entry(series, index + 1));
-        let Series { device, attribute, readings, .. } = &all[series];
-        let reading = ImportedReading {
-            device: last_part(device.as_str()).to_owned(),
-            attribute: attribute.clone(),
-            observe_time: Some(kvarter_records::conversion::timestamp(time_us)),
-            value: Some(readings[index].value.clone()),
+    series::by_time(all).map(|(index, reading)| {
+        let imported = ImportedReading {
+            device: last_part(all[index].device.as_str()).to_owned(),
+            attribute: all[index].attribute.clone(),
+            observe_time: Some(kvarter_records::conversion::timestamp(reading.time_us)),
+            value: Some(reading.value.clone()),
         };
-        Some((reading, readings[index].is_shared))
+        (imported, reading.is_shared)
     })
 }

@@ -1,0 +1,180 @@
+//! Plays recorded readings through one shard, its services and its alarms, on the recording's clock. Pure.
+//!
+//! It calls the code that a leader's actors call, one part after the other. Deliberately not here: Raft, history,
+//! schedules, and devices that react. `actors/docs/decisions/replay.md` has the reasons.
+
+mod city_service;
+mod journal;
+mod shard;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jiff::tz::TimeZone;
+use kvarter_cluster::{LogIndex, Timestamp};
+use kvarter_control::{Definition, Reach, Time};
+
+use self::city_service::CityService;
+use self::shard::Shard;
+use crate::alarms::Alarms;
+use crate::message::{self, Failure};
+use crate::service::city_router::CityRouter;
+use crate::service::instance::Instance;
+use crate::service::router::{InstanceId, Router};
+use crate::{AttributeNumber, Catalog, DeviceNumber, ShardState, ValueRef};
+pub use journal::{Episode, Journal};
+
+/// Without readings, a step grows to this share of the gap so far. A stray date then costs little time.
+const GAP_SHARE: f64 = 0.01;
+
+/// Readings in one entry. With the longest texts they stay below its limit.
+const ENTRY_READINGS_MAX: usize = 10_000;
+
+/// What a replay begins with.
+pub struct ReplayTown {
+    pub catalog: Catalog,
+    /// Without that of alarms.
+    pub services: Vec<Definition>,
+    pub time_zone: TimeZone,
+    pub devices: Vec<message::DeviceRegistration>,
+}
+
+pub struct Replay {
+    shard: Shard,
+    router: Router,
+    instances: BTreeMap<InstanceId, Instance>,
+    city_router: CityRouter,
+    /// That of alarms is the last.
+    city_services: Vec<CityService>,
+    step: Duration,
+    /// The readings of the current step, which began at their `base_us`.
+    waiting: message::Readings,
+    journal: Journal,
+}
+
+impl Replay {
+    /// Registers the devices at `begin`, and connects them through one gateway. Services and alarms run once in each
+    /// `step`, which must not be zero.
+    pub fn new(town: ReplayTown, begin: Time, step: Duration) -> Result<Self, Failure> {
+        let mut shard = Shard::new(town.catalog, town.time_zone, begin);
+        let (of_districts, mut of_city): (Vec<_>, Vec<_>) =
+            town.services.into_iter().partition(|service| service.reach == Reach::District);
+        let router = Router::new(of_districts, &shard.state, LogIndex(0));
+        shard.connect(&town.devices)?;
+        of_city.retain(|service| town.devices.iter().any(|device| service.runs_with.contains(&device.kind.as_str())));
+        of_city.push(Definition::of::<Alarms>());
+        let mut city_router = CityRouter::default();
+        Ok(Self {
+            city_services: of_city
+                .into_iter()
+                .map(|service| CityService::new(service, &mut city_router, begin))
+                .collect(),
+            shard,
+            router,
+            instances: BTreeMap::new(),
+            city_router,
+            step,
+            waiting: message::Readings::default(),
+            journal: Journal::default(),
+        })
+    }
+
+    /// The numbers of an attribute of `{district}/{device}`.
+    pub fn find(&self, device: &str, attribute: &str) -> Option<(DeviceNumber, AttributeNumber)> {
+        let twin = self.shard.state.device_named(device)?;
+        Some((twin.number(), self.shard.catalog.kind(twin.kind())?.attribute_named(attribute)?.number))
+    }
+
+    /// Readings must come in the order of time. Fails if the shard refuses them, or a step of a service.
+    pub fn report(
+        &mut self,
+        device: DeviceNumber,
+        attribute: AttributeNumber,
+        observed: Time,
+        value: ValueRef<'_>,
+    ) -> Result<(), Failure> {
+        if !self.waiting.is_empty() && observed.since(Time(self.waiting.base_us)) >= self.step {
+            self.submit()?;
+            self.run()?;
+            self.wait_until(observed)?;
+        } else if self.waiting.len() == ENTRY_READINGS_MAX {
+            self.submit()?;
+            self.run()?;
+        }
+        if self.waiting.is_empty() {
+            self.waiting.base_us = observed.0;
+        }
+        self.waiting.push(device, attribute, observed.0, value);
+        self.shard.now = observed;
+        Ok(())
+    }
+
+    /// Returns what has happened, and the twins at the last reading.
+    pub fn finish(mut self) -> Result<(Journal, ShardState), Failure> {
+        self.submit()?;
+        self.run()?;
+        Ok((self.journal, self.shard.state))
+    }
+
+    fn submit(&mut self) -> Result<(), Failure> {
+        self.journal.rejected += self.shard.submit(std::mem::take(&mut self.waiting))?;
+        Ok(())
+    }
+
+    /// Runs the steps before the `next` reading. The last one is just before it, where the delay of an alarm about the
+    /// previous value has run longest.
+    fn wait_until(&mut self, next: Time) -> Result<(), Failure> {
+        let gap_begin = self.shard.now;
+        let end = Time(next.0 - 1);
+        while next.since(self.shard.now) > self.step / 2 {
+            let step = self.step.max(self.shard.now.since(gap_begin).mul_f64(GAP_SHARE));
+            self.shard.now = self.shard.now.plus_seconds(step.as_secs_f64()).min(end);
+            self.run()?;
+        }
+        Ok(())
+    }
+
+    fn run(&mut self) -> Result<(), Failure> {
+        self.shard.sweep();
+        self.read_entries();
+        for id in self.router.instances() {
+            self.run_in_district(id)?;
+        }
+        for service in &mut self.city_services {
+            service.run(&mut self.shard, &mut self.city_router)?;
+        }
+        self.read_entries();
+        Ok(())
+    }
+
+    fn read_entries(&mut self) {
+        let entries = std::mem::take(&mut self.shard.unread);
+        let Shard { state, catalog, applied, .. } = &self.shard;
+        self.city_router.read(self.router.position(), &entries, *applied, catalog);
+        for entry in &entries {
+            self.router.read(entry.index, &entry.facts, state, catalog);
+            self.journal.read(&entry.facts, state, catalog);
+        }
+    }
+
+    fn run_in_district(&mut self, id: InstanceId) -> Result<(), Failure> {
+        let Self { shard, router, instances, .. } = self;
+        let now = Timestamp(shard.now.0);
+        let instance = instances.entry(id).or_insert_with(|| {
+            let definition = router.definition(id).clone();
+            Instance::new(definition, router.name(id), router.members(id), router.seen(id), shard.context(), now)
+        });
+        instance.process(router.batch(id), shard.context(), now);
+        while let Some(request) = instance.due_request(now) {
+            shard.ask(request).map_err(|failure| of_service(&router.name(id), failure))?;
+            instance.on_committed(now);
+        }
+        Ok(())
+    }
+}
+
+fn of_service(service: &str, failure: Failure) -> Failure {
+    Failure { message: format!("{service}: {}", super::problems::failure_cause(&failure)), ..failure }
+}

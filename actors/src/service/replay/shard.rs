@@ -1,0 +1,114 @@
+//! The shard of a replay: it applies each request at once, and has one gateway. Pure.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use jiff::tz::TimeZone;
+use kvarter_cluster::{LogIndex, StateMachine as _, Timestamp};
+use kvarter_control::{Forecast, Time};
+
+use crate::message::{self, Failure, ShardRequest, shard_reply::Reply, shard_request::Request};
+use crate::service::{FIRST_SHARD, ServiceContext};
+use crate::{Catalog, Decider, FeedEntry, Limits, ShardState, StreamId};
+
+const STREAM: StreamId = StreamId(1);
+
+/// Longer than any gap in a recording.
+const STREAM_AGE_MAX: Duration = Duration::from_hours(100 * 365 * 24);
+
+/// The limit of a registration.
+const REQUEST_DEVICES_MAX: usize = 1_000;
+
+static NO_FORECAST: Forecast = Forecast::NONE;
+
+pub(super) struct Shard {
+    pub(super) state: ShardState,
+    pub(super) catalog: Catalog,
+    pub(super) now: Time,
+    pub(super) applied: LogIndex,
+    /// The entries that services have yet to read.
+    pub(super) unread: Vec<FeedEntry>,
+    time_zone: TimeZone,
+    limits: Limits,
+    /// The number of the gateway's last batch.
+    sequence: u64,
+}
+
+impl Shard {
+    pub(super) fn new(catalog: Catalog, time_zone: TimeZone, now: Time) -> Self {
+        Self {
+            state: ShardState::default(),
+            catalog,
+            now,
+            applied: LogIndex(0),
+            unread: Vec::new(),
+            time_zone,
+            limits: Limits { stream_age_max: STREAM_AGE_MAX, ..Limits::default() },
+            sequence: 0,
+        }
+    }
+
+    pub(super) fn context(&self) -> ServiceContext<'_> {
+        ServiceContext::new(&self.state, &self.catalog, &self.time_zone, &NO_FORECAST, self.now)
+    }
+
+    /// Registers the devices, and attaches them to the gateway.
+    pub(super) fn connect(&mut self, devices: &[message::DeviceRegistration]) -> Result<(), Failure> {
+        self.ask(Request::OpenStream(message::OpenStream {
+            stream: STREAM.to_message(),
+            client: "recording".to_owned(),
+            node: 1,
+            issued_us: self.now.0,
+            ..Default::default()
+        }))?;
+        for part in devices.chunks(REQUEST_DEVICES_MAX) {
+            let request = message::RegisterDevices { devices: part.to_vec(), ..Default::default() };
+            if let Reply::DevicesRegistered(registered) = self.ask(Request::RegisterDevices(request))?
+                && let Some(refused) = registered.outcomes.iter().find(|outcome| !outcome.error.is_empty())
+            {
+                return Err(Failure::invalid("devices", &refused.error));
+            }
+            let names = part.iter().map(|device| device.name.clone()).collect();
+            self.ask(Request::AttachDevices(message::AttachDevices { stream: STREAM.to_message(), names }))?;
+        }
+        Ok(())
+    }
+
+    /// Returns how many of the readings were rejected.
+    pub(super) fn submit(&mut self, readings: message::Readings) -> Result<usize, Failure> {
+        self.sequence += 1;
+        let reply = self.ask(Request::SubmitReadings(message::SubmitReadings {
+            stream: STREAM.to_message(),
+            previous: self.sequence - 1,
+            sequence: self.sequence,
+            readings: Some(readings),
+            ..Default::default()
+        }))?;
+        Ok(if let Reply::ReadingsSubmitted(submitted) = reply { submitted.rejections.len() } else { 0 })
+    }
+
+    /// Ends the desired values and records whose time is over.
+    pub(super) fn sweep(&mut self) {
+        if self.state.twins_due_us().is_some_and(|due_us| due_us <= self.now.0) {
+            self.commit(|decider| decider.sweep(usize::MAX));
+        }
+    }
+
+    pub(super) fn ask(&mut self, request: Request) -> Result<Reply, Failure> {
+        let decision = self.commit(|decider| decider.decide(&ShardRequest::new(FIRST_SHARD, request)));
+        match decision.expect("a replay asks only for changes").reply_at(self.applied) {
+            Reply::Failure(failure) => Err(failure),
+            reply => Ok(reply),
+        }
+    }
+
+    fn commit<T>(&mut self, decide: impl FnOnce(&mut Decider<'_>) -> T) -> T {
+        let mut decider = Decider::new(&self.state, &self.catalog, &self.limits, Timestamp(self.now.0));
+        let outcome = decide(&mut decider);
+        let facts = decider.finish();
+        self.applied.0 += 1;
+        self.state.apply(self.applied, &facts);
+        self.unread.push(FeedEntry { index: self.applied, facts: Arc::new(facts) });
+        outcome
+    }
+}

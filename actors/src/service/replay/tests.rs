@@ -1,0 +1,58 @@
+//! Replays of two water gauges that report once an hour.
+
+use kvarter_control::HOUR_S;
+
+use super::*;
+use crate::request::samples;
+
+fn hour(count: u32) -> Time {
+    Time(samples::NOW_US).plus_seconds(f64::from(count) * HOUR_S)
+}
+
+/// `north` gives the inflow of that gauge by the hour. The other one is sound.
+fn replay(hours: impl Iterator<Item = u32>, north: impl Fn(u32) -> Option<f64>) -> Journal {
+    let is_needed =
+        |kind: &&std::sync::Arc<crate::Kind>| ["water_gauge", "alarm", "alarms"].contains(&kind.name.as_str());
+    let town = ReplayTown {
+        catalog: Catalog::built_in().kinds().filter(is_needed).map(|kind| crate::Kind::clone(kind)).collect(),
+        services: Vec::new(),
+        time_zone: TimeZone::UTC,
+        devices: ["a/north", "a/south"].map(|name| samples::device(name, "water_gauge")).to_vec(),
+    };
+    let mut replay = Replay::new(town, hour(0), Duration::from_mins(15)).unwrap();
+    for count in hours {
+        for (name, inflow) in [("a/north", north(count)), ("a/south", sound(count))] {
+            let Some(inflow) = inflow else { continue };
+            let (device, attribute) = replay.find(name, "inflow").unwrap();
+            replay.report(device, attribute, hour(count), ValueRef::Number(inflow)).unwrap();
+        }
+    }
+    replay.finish().unwrap().0
+}
+
+fn sound(count: u32) -> Option<f64> {
+    Some(20.0 + f64::from(count % 7))
+}
+
+#[test]
+fn a_sensor_that_fails_twice_has_two_alarms_at_the_times_of_the_recording() {
+    let journal = replay(0..60, |count| sound(count).filter(|_| !(24..36).contains(&count) && count < 48));
+    let alarms: Vec<_> = journal.alarms.iter().map(|it| (it.device.as_str(), it.cause.as_str(), it.end)).collect();
+    assert_eq!(alarms, [("a/north", "silent", Some(hour(36))), ("a/north", "silent", None)]);
+    assert!((hour(25)..=hour(28)).contains(&journal.alarms[0].begin), "{:?}", journal.alarms[0]);
+}
+
+#[test]
+fn a_frozen_value_is_one_doubt_until_the_sensor_recovers() {
+    let journal = replay(0..80, |count| if (24..72).contains(&count) { Some(21.5) } else { sound(count) });
+    let [doubt] = &journal.doubts[..] else { panic!("{:?}", journal.doubts) };
+    assert_eq!((doubt.device.as_str(), doubt.text.as_str(), doubt.end), ("a/north", "21.5", Some(hour(72))));
+    assert_eq!(doubt.begin, hour(72 - u32::try_from(doubt.readings).unwrap()));
+}
+
+#[test]
+fn a_gap_of_ten_years_is_one_alarm() {
+    let journal = replay((0..24).chain(87_600..87_602), sound);
+    let alarms: Vec<_> = journal.alarms.iter().map(|alarm| (alarm.cause.as_str(), alarm.end)).collect();
+    assert_eq!(alarms, [("gateway_silent", Some(hour(87_600)))]);
+}

@@ -1,0 +1,132 @@
+//! `kvarter replay`: plays a town's own files through the services, and writes what they would have reported.
+//!
+//! A throw-away node takes the lists (`registry`). `play` then runs its devices on the recording's clock, and `page` and
+//! `sheet` show the `outcome`.
+
+mod outcome;
+mod page;
+mod play;
+mod plot;
+mod registry;
+mod settings;
+mod sheet;
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::{Context as _, ensure};
+use jiff::tz::TimeZone;
+use kvarter_actors::replay::ReplayTown;
+use kvarter_import::devices::ReplayLists;
+use kvarter_import::readings::{ReadingsOptions, Recording};
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
+use kvarter_languages::Source;
+
+use self::outcome::Outcome;
+use self::registry::Registry;
+use self::settings::Setting;
+
+const HELP: &str = "\
+Examples:
+  kvarter replay --devices meters.csv inflow.xlsx --attribute inflow --unit inflow=l/s   a column for each meter
+  kvarter replay --devices bins.csv --kind waste_container 2024.csv 2025.csv --language da
+  kvarter replay --devices monitors.csv noise.csv --set hot_spots.noiseLimit=60 --out stricter.html
+
+The smallest list has the columns `id` and `kind`, such as water_gauge, waste_container, noise or air_quality. Readings \
+have the columns device, time and one for each attribute, or any other form that `kvarter import readings` reads.
+
+It needs no running cluster, and calls none. It writes one HTML page, and beside it CSV files of all work orders, alarms \
+and doubted readings. Plants do not react in a recording, so services that steer only advise.";
+
+/// The ends of the names of the CSV files, in the order of [`Outcome::lists`].
+const SHEETS: [&str; 3] = ["orders.csv", "alarms.csv", "doubts.csv"];
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = HELP)]
+pub(crate) struct ReplayArguments {
+    /// CSV files or workbooks with the readings
+    #[arg(value_name = "READINGS", required = true)]
+    files: Vec<PathBuf>,
+    /// File of the page; the CSV files begin with the same name. Earlier ones are replaced
+    #[arg(long, value_name = "FILE", default_value = "replay.html")]
+    out: PathBuf,
+    /// Language of the page and the CSV, e.g. da
+    #[arg(long, default_value = "en")]
+    language: String,
+    /// Time zone of the town, by which services know nights and weekdays [default: --time-zone if that names a place, or
+    /// else Europe/Copenhagen]
+    #[arg(long, value_name = "ZONE", value_parser = time::parse_zone)]
+    town_zone: Option<TimeZone>,
+    /// A setting of a service, e.g. hot_spots.noiseLimit=60; repeat it for more
+    #[arg(long = "set", value_name = "SERVICE.SETTING=VALUE")]
+    settings: Vec<Setting>,
+    /// Time between two runs of the services and alarms, 1s to 15m [default: the interval of the fastest sensor, within 1m
+    /// to 15m]
+    #[arg(long, value_name = "TIME", value_parser = play::parse_step)]
+    step: Option<Duration>,
+    /// Print the figures as JSON; the page and the CSV files are still written
+    #[arg(long)]
+    json: bool,
+    #[command(flatten, next_help_heading = "The list")]
+    lists: ReplayLists,
+    #[command(flatten, next_help_heading = "The readings")]
+    readings: ReadingsOptions,
+}
+
+impl ReplayArguments {
+    pub(crate) fn run(self, languages: &Source) -> anyhow::Result<ExitCode> {
+        self.check_paths()?;
+        let language = languages.load().find(&self.language)?;
+        let catalog = settings::catalog(&self.settings)?;
+        let registered = Box::pin(Registry::read(&self.lists, &self.readings, self.zone_name()?));
+        let Registry { kinds, zone, ids, devices } = crate::arguments::runtime()?.block_on(registered)?;
+        let recording = Recording::read(&self.files, &self.readings, &ids, &time::now().to_zoned(zone.clone()))?;
+
+        let step = self.step.unwrap_or_else(|| play::default_step(&recording));
+        let services = settings::services();
+        let town = ReplayTown { catalog, services, time_zone: zone.clone(), devices };
+        let (journal, twins) = play::play(town, &recording, step)?;
+        let outcome = Outcome { recording, journal, twins, kinds, zone, step, language };
+
+        write(&self.out, page::html(&outcome, &self.settings).as_bytes())?;
+        for (end, episodes) in SHEETS.into_iter().zip(outcome.lists()) {
+            write(&self.out.with_extension(end), &sheet::csv(&outcome, episodes)?)?;
+        }
+        let written: Vec<String> = self.outputs().map(|path| path.display().to_string()).collect();
+        let mut json = outcome.to_json();
+        json["written"] = written.clone().into();
+        Output::new(self.json).say(&json, format!("{outcome}\nwrote {}", written.join(", ")))?;
+        Ok(ExitCode::SUCCESS)
+    }
+
+    fn outputs(&self) -> impl Iterator<Item = PathBuf> {
+        std::iter::once(self.out.clone()).chain(SHEETS.map(|end| self.out.with_extension(end)))
+    }
+
+    fn check_paths(&self) -> anyhow::Result<()> {
+        kvarter_cli::check_page_path(&self.out)?;
+        let replaced: Vec<PathBuf> = self.outputs().filter_map(|path| path.canonicalize().ok()).collect();
+        for file in self.lists.devices.iter().chain(&self.files) {
+            file.metadata().with_context(|| format!("cannot read {}", file.display()))?;
+            let is_replaced = file.canonicalize().is_ok_and(|path| replaced.contains(&path));
+            ensure!(!is_replaced, "{} would be replaced: leave it out, or choose another --out", file.display());
+        }
+        Ok(())
+    }
+
+    /// `None`: the default of a node.
+    fn zone_name(&self) -> anyhow::Result<Option<&str>> {
+        match &self.town_zone {
+            Some(zone) => zone.iana_name().map(Some).context("--town-zone needs a name, such as Europe/Rome"),
+            None => {
+                Ok(self.readings.time_zone.as_ref().and_then(TimeZone::iana_name).filter(|name| name.contains('/')))
+            }
+        }
+    }
+}
+
+fn write(path: &Path, content: &[u8]) -> anyhow::Result<()> {
+    std::fs::write(path, content).with_context(|| format!("cannot write {}", path.display()))
+}

@@ -1,0 +1,155 @@
+//! What a replay has found, with the figures and words that its page, its CSV and its summary share. Pure.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+use jiff::tz::TimeZone;
+use jiff::{Timestamp, Zoned};
+use kvarter_actors::replay::{Episode, Journal};
+use kvarter_actors::{AttributeNumber, ShardState, TwinRef, ValueRef};
+use kvarter_api::v1::Kind;
+use kvarter_control::kinds::{Alarm, Alarms};
+use kvarter_control::{DAY_S, Kind as _, POSSIBLE_GAIN_METRICS, Time};
+use kvarter_conventions::last_part;
+use kvarter_import::readings::Recording;
+use kvarter_kit::counted;
+use kvarter_languages::{Language, text};
+use kvarter_records::catalog::Kinds;
+use kvarter_records::sentences::Sentences;
+use kvarter_records::titles::in_words;
+use serde_json::json;
+
+pub(super) struct Outcome {
+    pub(super) recording: Recording,
+    pub(super) journal: Journal,
+    /// At the end.
+    pub(super) twins: ShardState,
+    pub(super) kinds: Kinds,
+    pub(super) zone: TimeZone,
+    pub(super) step: Duration,
+    pub(super) language: Language,
+}
+
+impl Outcome {
+    pub(super) fn lists(&self) -> [&[Episode]; 3] {
+        [&self.journal.orders, &self.journal.alarms, &self.journal.doubts]
+    }
+
+    pub(super) fn begin(&self) -> Time {
+        Time(self.recording.series.iter().map(|series| series.readings[0].time_us).min().unwrap_or_default())
+    }
+
+    pub(super) fn end(&self) -> Time {
+        let last = self.recording.series.iter().filter_map(|series| series.readings.last());
+        Time(last.map(|reading| reading.time_us).max().unwrap_or_default())
+    }
+
+    pub(super) fn days(&self) -> f64 {
+        self.end().since(self.begin()).as_secs_f64() / DAY_S
+    }
+
+    /// Devices with readings.
+    pub(super) fn sensor_count(&self) -> usize {
+        self.recording.series.chunk_by(|one, other| one.device == other.device).count()
+    }
+
+    /// Per 100 sensors and day. A shorter recording counts as a day.
+    pub(super) fn rate(&self, count: usize) -> f64 {
+        100.0 * count as f64 / self.sensor_count() as f64 / self.days().max(1.0)
+    }
+
+    pub(super) fn doubted_count(&self) -> usize {
+        self.journal.doubts.iter().map(|doubt| doubt.readings).sum()
+    }
+
+    pub(super) fn doubted_percent(&self) -> f64 {
+        100.0 * self.doubted_count() as f64 / self.recording.reading_count() as f64
+    }
+
+    pub(super) fn local(&self, time: Time) -> Zoned {
+        Timestamp::from_microsecond(time.0).unwrap_or_default().to_zoned(self.zone.clone())
+    }
+
+    /// The twins of the services that have run, except that of alarms.
+    pub(super) fn services(&self) -> impl Iterator<Item = TwinRef<'_>> {
+        let twins = self.twins.services().filter_map(|record| self.twins.device_named(&record.name));
+        twins.filter(|twin| twin.kind() != Alarms::NAME)
+    }
+
+    pub(super) fn reported<'a>(&self, twin: TwinRef<'a>, attribute: &str) -> Option<ValueRef<'a>> {
+        let number = AttributeNumber::from_message(self.kinds.attribute(twin.kind(), attribute)?.number)?;
+        Some(twin.reported_attribute(number)?.value.as_ref())
+    }
+
+    pub(super) fn kind_of(&self, twin: &str) -> Option<&Kind> {
+        self.kinds.named(self.twins.device_named(twin)?.kind())
+    }
+
+    /// A twin's name, with its title if it has one. Other sources of alarms are the gateway and groups of devices.
+    pub(super) fn title(&self, name: &str) -> String {
+        let Some(twin) = self.twins.device_named(name) else { return text!(self.language, "replay-several") };
+        let districts = self.twins.districts().filter(|(district, _)| *district != kvarter_actors::CITY);
+        let name = if districts.count() > 1 { name } else { last_part(name) };
+        twin.title().map_or_else(|| name.to_owned(), |title| format!("{title} ({name})"))
+    }
+
+    pub(super) fn rule_title(&self, alarm: &Episode) -> String {
+        let mut kinds = self.kind_of(&alarm.device).into_iter().chain(self.kinds.named(Alarm::NAME));
+        let title = kinds.find_map(|kind| self.language.translated(&kind.alarm_titles.get(&alarm.cause)?.title));
+        title.map_or_else(|| in_words(&alarm.cause), str::to_owned)
+    }
+
+    pub(super) fn attribute_title<'a>(&'a self, twin: &str, name: &'a str) -> &'a str {
+        let attribute = self.kind_of(twin).and_then(|kind| self.kinds.attribute(&kind.name, name));
+        attribute.and_then(|attribute| self.language.translated(&attribute.title)).unwrap_or(name)
+    }
+
+    /// Translates stored texts about the twin `source`.
+    pub(super) fn sentences<'a>(&'a self, source: &'a str) -> Sentences<'a> {
+        Sentences {
+            kind: self.kind_of(source),
+            source,
+            ..Sentences::without_twins(self.language, &self.kinds, &self.zone)
+        }
+    }
+
+    pub(super) fn to_json(&self) -> serde_json::Value {
+        let mut by_rule: BTreeMap<&str, usize> = BTreeMap::new();
+        self.journal.alarms.iter().for_each(|alarm| *by_rule.entry(&alarm.cause).or_default() += 1);
+        let service = |twin: TwinRef<'_>| {
+            let [gain, eur, co2_kg] = POSSIBLE_GAIN_METRICS.map(|name| self.reported(twin, name)?.number());
+            json!({ "name": twin.name(), "possible_gain": gain, "possible_eur": eur, "possible_co2_kg": co2_kg })
+        };
+        json!({
+            "first_time": self.local(self.begin()).timestamp().to_string(),
+            "last_time": self.local(self.end()).timestamp().to_string(),
+            "sensors": self.sensor_count(),
+            "readings": self.recording.reading_count(),
+            "doubted_readings": self.doubted_count(),
+            "rejected_readings": self.journal.rejected,
+            "work_orders": self.journal.orders.len(),
+            "alarms": self.journal.alarms.len(),
+            "alarms_by_rule": by_rule,
+            "alarms_per_100_sensors_and_day": self.rate(self.journal.alarms.len()),
+            "services": self.services().map(service).collect::<Vec<_>>(),
+            "files": self.recording.reports,
+        })
+    }
+}
+
+/// The summary for the terminal.
+impl fmt::Display for Outcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Journal { alarms, orders, rejected, .. } = &self.journal;
+        let readings = counted(self.recording.reading_count(), "reading");
+        let days = counted(self.days().ceil(), "day");
+        writeln!(f, "played {readings} of {} over {days}", counted(self.sensor_count(), "sensor"))?;
+        if *rejected > 0 {
+            writeln!(f, "  {}", counted(rejected, "rejected reading"))?;
+        }
+        writeln!(f, "  {}", counted(orders.len(), "work order"))?;
+        writeln!(f, "  {}: {:.2} per 100 sensors and day", counted(alarms.len(), "alarm"), self.rate(alarms.len()))?;
+        write!(f, "  {}: {:.2} %", counted(self.doubted_count(), "doubted reading"), self.doubted_percent())
+    }
+}

@@ -1,0 +1,117 @@
+//! Plots a sensor's readings, with its work orders, alarms and doubts in lanes below them. Pure.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use kvarter_actors::replay::Episode;
+use kvarter_control::Time;
+use kvarter_conventions::unit_symbol;
+use kvarter_documents::report::Scale;
+use kvarter_import::readings::{Reading, Series};
+use kvarter_languages::text;
+use maud::{Markup, html};
+
+use super::outcome::Outcome;
+
+/// Each takes about 8 kB.
+const PLOTS_MAX: usize = 100;
+
+/// These are in the units of the picture, which is 720 wide and 150 high.
+const LEFT: f64 = 50.0;
+const WIDTH: f64 = 668.0;
+const TOP: f64 = 8.0;
+const HEIGHT: f64 = 96.0;
+const LANE: f64 = 8.0;
+const LABELS_Y: f64 = 146.0;
+const MARK_WIDTH_MIN: f64 = 1.5;
+
+/// A column shows the range of its readings. With a year, that is about a day.
+const COLUMNS: f64 = 334.0;
+
+/// The class and the label of each of [`Outcome::lists`].
+const LANES: [(&str, &str); 3] = [("order", "replay-orders"), ("alarm", "replay-alarms"), ("doubt", "replay-doubts")];
+
+/// The episodes of one device, for each lane.
+type Marks<'a> = [Vec<&'a Episode>; 3];
+
+/// Sensors with the most work orders are first, and then those with the most alarms.
+pub(super) fn all(outcome: &Outcome) -> Markup {
+    let mut by_device: BTreeMap<&str, Marks<'_>> = BTreeMap::new();
+    for (lane, episodes) in outcome.lists().into_iter().enumerate() {
+        episodes.iter().for_each(|episode| by_device.entry(&episode.device).or_default()[lane].push(episode));
+    }
+    let none = Marks::default();
+    let numeric = outcome.recording.series.iter().filter(|series| series.readings[0].value.number().is_some());
+    let mut plots: Vec<_> =
+        numeric.map(|it| (it, by_device.get(it.device.short().as_str()).unwrap_or(&none))).collect();
+    plots.sort_by_key(|(_, marks)| Reverse(marks.each_ref().map(Vec::len)));
+    html! {
+        p.lead {
+            (text!(outcome.language, "replay-plots-lead"))
+            @for (class, label) in LANES { " " span.legend { span.key.(class) {} (text!(outcome.language, label)) } }
+        }
+        @for (series, marks) in plots.iter().take(PLOTS_MAX) { (plot(outcome, series, marks)) }
+        @if plots.len() > PLOTS_MAX {
+            p.caution { (text!(outcome.language, "replay-more-plots", count = plots.len() - PLOTS_MAX)) }
+        }
+    }
+}
+
+fn plot(outcome: &Outcome, series: &Series, marks: &Marks<'_>) -> Markup {
+    let language = outcome.language;
+    let device = series.device.short();
+    let end = outcome.end();
+    let times = Scale { low: outcome.begin().seconds(), high: end.seconds() + 1.0 };
+    let x = |time: Time| tenths(LEFT + WIDTH * times.share(time.seconds()));
+
+    let attribute = outcome.kind_of(&device).and_then(|kind| outcome.kinds.attribute(&kind.name, &series.attribute));
+    let unit = attribute.map_or("", |attribute| unit_symbol(&attribute.unit));
+    let (values, tick_step) = Scale::of(without_outliers(series).into_iter()).rounded();
+    let y = |value: f64| tenths(TOP + HEIGHT * (1.0 - values.share(value).clamp(0.0, 1.0)));
+    let column = |reading: &Reading| (COLUMNS * times.share(Time(reading.time_us).seconds())).floor();
+    let range = |readings: &[Reading]| {
+        let numbers = readings.iter().filter_map(|reading| reading.value.number());
+        let low = numbers.clone().fold(f64::INFINITY, f64::min);
+        let high = numbers.fold(f64::NEG_INFINITY, f64::max);
+        format!("M{} {}V{}", tenths(LEFT + 1.0 + column(&readings[0]) * WIDTH / COLUMNS), y(low), y(high))
+    };
+    let ranges: String = series.readings.chunk_by(|one, other| column(one) == column(other)).map(range).collect();
+
+    let title = outcome.title(&device);
+    let is_of_series = |episode: &&&Episode| episode.readings == 0 || episode.cause == series.attribute;
+    html! {
+        figure {
+            figcaption { span { (title) } small { (outcome.attribute_title(&device, &series.attribute)) " " (unit) } }
+            svg viewBox="0 0 720 150" role="img" aria-label=(title) {
+                @for (tick, label) in values.ticks(tick_step, language) {
+                    line.grid x1=(LEFT) x2=(LEFT + WIDTH) y1=(y(tick)) y2=(y(tick)) {}
+                    text.tick x=(LEFT - 6.0) y=(y(tick)) { (label) }
+                }
+                path.readings d=(ranges) {}
+                @for (lane, episodes) in marks.iter().enumerate() {
+                    @for episode in episodes.iter().filter(is_of_series) {
+                        @let width = tenths(x(episode.end.unwrap_or(end)) - x(episode.begin)).max(MARK_WIDTH_MIN);
+                        @let top = TOP + HEIGHT + LANE * (lane as f64 + 0.6);
+                        rect.(LANES[lane].0) x=(x(episode.begin)) y=(top) width=(width) height=(LANE - 1.0) {}
+                    }
+                }
+                @for (share, class) in [(0.0, "first"), (0.25, ""), (0.5, ""), (0.75, ""), (1.0, "last")] {
+                    @let time = Time::from_seconds(times.low + share * (times.high - times.low));
+                    text.(class) x=(x(time)) y=(LABELS_Y) { (language.date(outcome.local(time).date())) }
+                }
+            }
+        }
+    }
+}
+
+/// The lowest and the highest number, without the outermost thousandth. A sensor's error code would flatten the plot.
+fn without_outliers(series: &Series) -> [f64; 2] {
+    let mut numbers: Vec<f64> = series.readings.iter().filter_map(|reading| reading.value.number()).collect();
+    numbers.sort_unstable_by(f64::total_cmp);
+    let outliers = numbers.len() / 1_000;
+    [numbers[outliers], numbers[numbers.len() - 1 - outliers]]
+}
+
+fn tenths(number: f64) -> f64 {
+    (number * 10.0).round() / 10.0
+}

@@ -1,0 +1,112 @@
+//! Registers the lists of a replay on a throw-away node, which checks them as a town's cluster would.
+//!
+//! The node listens on loopback and has its own authority. It ends, and its directory is deleted, before the readings are read.
+
+use std::fs::File;
+use std::process::{Child, Stdio};
+use std::time::Duration;
+
+use anyhow::{Context as _, anyhow, bail};
+use jiff::tz::TimeZone;
+use kvarter_actors::message::DeviceRegistration;
+use kvarter_api::v1::KindClass;
+use kvarter_api::{Client, TwinSelection};
+use kvarter_cluster::{Ports, VERSION_MAX};
+use kvarter_import::devices::ReplayLists;
+use kvarter_import::readings::{Devices, ReadingsOptions};
+use kvarter_kit::{ConnectionArguments, time};
+use kvarter_records::catalog::Kinds;
+use tokio::time::{Instant, sleep};
+
+use crate::dev::{Home, HomeOptions};
+
+const START_TIMEOUT: Duration = Duration::from_secs(120);
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// Variables that begin so could connect the node to another cluster, to its backups, or to its monitoring.
+const FOREIGN_VARIABLES: [&str; 3] = ["KVARTER_NODE__", "OTEL_", "NOTIFY_SOCKET"];
+
+pub(super) struct Registry {
+    /// With their translations.
+    pub(super) kinds: Kinds,
+    pub(super) zone: TimeZone,
+    pub(super) ids: Devices,
+    pub(super) devices: Vec<DeviceRegistration>,
+}
+
+/// Dropping it kills the process.
+struct ThrowAwayNode(Child);
+
+impl Registry {
+    pub(super) async fn read(
+        lists: &ReplayLists,
+        readings: &ReadingsOptions,
+        zone: Option<&str>,
+    ) -> anyhow::Result<Self> {
+        let dir = tempfile::Builder::new()
+            .prefix("kvarter-replay-")
+            .tempdir()
+            .context("cannot create a temporary directory")?;
+        let options = HomeOptions { clean: false, nodes: 1, shards: 1, random: &*Ports::system().random, map: None };
+        let home = Home::open(dir.path(), &options)?;
+        let mut node = ThrowAwayNode::start(&home, zone)?;
+        let client = node.connect(&home).await?;
+        lists.register(&client, readings).await?;
+
+        let mut devices = Vec::new();
+        let district = readings.district.clone();
+        let mut pages = client.twins(TwinSelection { district, class: KindClass::Device, ..TwinSelection::default() });
+        while let Some(page) = pages.next().await? {
+            for device in page.into_iter().filter_map(|twin| twin.device) {
+                devices.push(kvarter_server::registration_from_public(device, "device")?.1);
+            }
+        }
+        if devices.is_empty() {
+            bail!("the list has no device{}", if readings.district.is_some() { " in that --district" } else { "" });
+        }
+        devices.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(Self {
+            kinds: Kinds::new(client.kinds().await?),
+            zone: time::city_zone(&client).await?,
+            ids: Devices::list(&client, readings.district.clone()).await?,
+            devices,
+        })
+    }
+}
+
+impl ThrowAwayNode {
+    fn start(home: &Home, zone: Option<&str>) -> anyhow::Result<Self> {
+        let mut command = home.fleet().node_command(1, &std::env::current_exe()?, None);
+        command.arg("--stop-with-stdin");
+        let is_foreign = |name: &str| FOREIGN_VARIABLES.iter().any(|prefix| name.starts_with(prefix));
+        command.env_clear().envs(crate::server::environment().filter(|(name, _)| !is_foreign(name)));
+        command.env("KVARTER_NODE__DISK__BALLAST_BYTES", "0").env("KVARTER_NODE__DISK__FREE_MIN_PERCENT", "0");
+        command.envs(zone.map(|zone| ("KVARTER_NODE__CITY__TIME_ZONE", zone)));
+        command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(File::create(home.fleet().node_log(1))?);
+        Ok(Self(command.spawn().context("the replay's node cannot be started")?))
+    }
+
+    async fn connect(&mut self, home: &Home) -> anyhow::Result<Client> {
+        let connection = ConnectionArguments::of_profile(home.fleet().client_profile());
+        let deadline = Instant::now() + START_TIMEOUT;
+        while self.0.try_wait()?.is_none() && Instant::now() < deadline {
+            if let Ok(client) = connection.connect().await
+                && let Ok(status) = client.cluster_status().await
+                && status.cluster_version == VERSION_MAX
+                && status.shards.iter().all(|shard| shard.leader.is_some())
+            {
+                return Ok(client);
+            }
+            sleep(PAUSE).await;
+        }
+        let log = std::fs::read_to_string(home.fleet().node_log(1))?;
+        Err(anyhow!("the replay's node has not started: {}", log.lines().last().unwrap_or("it has logged nothing")))
+    }
+}
+
+impl Drop for ThrowAwayNode {
+    fn drop(&mut self) {
+        // If this fails, the node ends with its standard input.
+        drop(self.0.kill().and_then(|()| self.0.wait()));
+    }
+}

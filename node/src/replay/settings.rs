@@ -1,0 +1,91 @@
+//! The services of a replay, with their modes and settings. Pure.
+
+use std::fmt;
+use std::str::FromStr;
+
+use anyhow::{Context as _, anyhow, ensure};
+use jiff::tz::TimeZone;
+use kvarter_actors::{Catalog, Class, Definition, Kind, Mode};
+use kvarter_control::Kind as _;
+use kvarter_control::kinds::{CityFigures, HotSpots, Leaks, Maintenance};
+use kvarter_records::conversion::{kind_to_public, value};
+
+/// These steer no device, and order work only when they are automatic.
+const DETECTORS: [&str; 3] = [HotSpots::NAME, Leaks::NAME, Maintenance::NAME];
+
+/// `hot_spots.noiseLimit=60`
+#[derive(Clone, Debug)]
+pub(super) struct Setting {
+    service: String,
+    name: String,
+    value: String,
+}
+
+/// The city's indicators are left out, since the page does not show them.
+pub(super) fn services() -> Vec<Definition> {
+    kvarter_services::all().into_iter().filter(|service| service.kind != CityFigures::NAME).collect()
+}
+
+/// The built-in kinds, whose defaults are the modes and `settings` of the replay.
+pub(super) fn catalog(settings: &[Setting]) -> anyhow::Result<Catalog> {
+    let mut kinds: Vec<Kind> = Catalog::built_in().kinds().map(|kind| Kind::clone(kind)).collect();
+    for detector in kinds.iter_mut().filter(|kind| DETECTORS.contains(&kind.name.as_str())) {
+        detector.safe_state.insert(Mode::ATTRIBUTE.into(), Mode::Automatic.name().into());
+    }
+    for setting in settings {
+        setting.apply(&mut kinds).with_context(|| format!("--set {setting}"))?;
+    }
+    Ok(kinds.into_iter().collect())
+}
+
+impl Setting {
+    fn apply(&self, kinds: &mut [Kind]) -> anyhow::Result<()> {
+        let kind = kinds.iter_mut().find(|kind| kind.class == Class::Service && kind.name == self.service);
+        let names: Vec<&str> = services().iter().map(|service| service.kind).collect();
+        let kind = kind.with_context(|| format!("there is no such service, only {}", names.join(", ")))?;
+        let is_mode = self.name == Mode::ATTRIBUTE;
+        ensure!(!is_mode || self.value == Mode::Off.name(), "a replay chooses the mode; you can only set it to `off`");
+
+        let known = kind.attributes.iter().filter(|attribute| attribute.writable);
+        let names: Vec<&str> = known.clone().map(|attribute| attribute.name.as_str()).collect();
+        let attribute = known.into_iter().find(|attribute| attribute.name == self.name);
+        let attribute = attribute.with_context(|| format!("there is no such setting, only {}", names.join(", ")))?;
+        let typed =
+            kvarter_import::value::parse_as(&kind_to_public(kind).attributes, &self.name, &self.value, &TimeZone::UTC)?;
+        let accepted = attribute.accept(Some(&value::from_public(Some(typed), &self.name)?));
+        kind.safe_state.insert(self.name.clone(), accepted.map_err(|problem| anyhow!(problem))?);
+        Ok(())
+    }
+}
+
+impl FromStr for Setting {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        const FORM: &str = "write SERVICE.SETTING=VALUE, such as hot_spots.noiseLimit=60";
+        let (key, value) = text.split_once('=').ok_or(FORM)?;
+        let (service, name) = key.split_once('.').ok_or(FORM)?;
+        Ok(Self { service: service.replace('-', "_"), name: name.to_owned(), value: value.to_owned() })
+    }
+}
+
+impl fmt::Display for Setting {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}={}", self.service, self.name, self.value)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_setting_becomes_the_default_and_a_wrong_one_is_named() {
+        let with = |text: &str| catalog(&[text.parse().unwrap()]).map_err(|error| format!("{error:#}"));
+        let catalog = with("hot-spots.noiseLimit=60,5").unwrap();
+        assert_eq!(catalog.kind("hot_spots").unwrap().safe_state["noiseLimit"].as_ref().number(), Some(60.5));
+        assert!(with("hot_spots.noise=60").unwrap_err().contains("noiseLimit"));
+        assert!(with("hot_spots.noiseLimit=loud").unwrap_err().contains("`noiseLimit`"));
+        assert!(with("lighting.mode=automatic").unwrap_err().contains("`off`"));
+    }
+}
