@@ -13,7 +13,7 @@ attributes:
     maximum: 2000
     interval_s: 600
     # Some sensors repeat the mean of an hour in whole numbers, and read 0 in clean air.
-    plausible: {unchanged_max_s: 21600, may_rest_at: [0]}
+    plausible: {unchanged_max_s: 21600, may_rest_at: [0], slow_unchanged_max_s: 172800, coarse_step: 2, detection_limit: 5}
   - number: 2
     name: pm10
     title: {en: PM10}
@@ -23,7 +23,7 @@ attributes:
     maximum: 2000
     interval_s: 600
     # Some sensors repeat the mean of an hour in whole numbers, and read 0 in clean air.
-    plausible: {unchanged_max_s: 21600, may_rest_at: [0]}
+    plausible: {unchanged_max_s: 21600, may_rest_at: [0], slow_unchanged_max_s: 172800, coarse_step: 2, detection_limit: 5}
   - number: 3
     name: pm25
     title: {en: PM2.5}
@@ -33,7 +33,7 @@ attributes:
     maximum: 2000
     interval_s: 600
     # Some sensors repeat the mean of an hour in whole numbers, and read 0 in clean air.
-    plausible: {unchanged_max_s: 21600, may_rest_at: [0]}
+    plausible: {unchanged_max_s: 21600, may_rest_at: [0], slow_unchanged_max_s: 172800, coarse_step: 2, detection_limit: 5}
   - number: 4
     name: o3
     title: {en: Ozone}

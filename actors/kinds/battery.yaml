@@ -51,7 +51,7 @@ attributes:
     maximum: 120
     interval_s: 300
     # A battery that rests indoors may keep its temperature for more than a day.
-    plausible: {unchanged_max_s: 172800}
+    plausible: {unchanged_max_s: 172800, slow_unchanged_max_s: 604800, coarse_step: 0.5}
   - number: 6
     name: capacity
     title: {en: Capacity}

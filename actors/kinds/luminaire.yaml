@@ -85,7 +85,7 @@ attributes:
     maximum: 150
     interval_s: 3600
     # Outdoors it changes between day and night.
-    plausible: {unchanged_max_s: 86400}
+    plausible: {unchanged_max_s: 86400, slow_unchanged_max_s: 259200, coarse_step: 0.5}
     description: Temperature of the lamp (TALQ).
   - number: 9
     name: voltage

@@ -14,7 +14,7 @@ attributes:
     maximum: 150
     interval_s: 300
     # A meter with steps of 1 dB may show one level for some hours of a quiet night.
-    plausible: {unchanged_max_s: 21600}
+    plausible: {unchanged_max_s: 21600, slow_unchanged_max_s: 43200, coarse_step: 0.5}
     description: Equivalent continuous level, A-weighted decibels.
   - number: 2
     name: LAmax

@@ -43,7 +43,7 @@ attributes:
     maximum: 120
     interval_s: 300
     # Outdoors it changes between day and night.
-    plausible: {unchanged_max_s: 86400}
+    plausible: {unchanged_max_s: 86400, slow_unchanged_max_s: 259200, coarse_step: 0.5}
   - number: 5
     name: powerLimit
     title: {en: Power limit}

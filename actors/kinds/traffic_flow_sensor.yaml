@@ -24,7 +24,7 @@ attributes:
     maximum: 250
     interval_s: 300
     # Many sensors repeat their last speed while the road is empty.
-    plausible: {unchanged_max_s: 86400, may_rest_at: [0]}
+    plausible: {unchanged_max_s: 86400, may_rest_at: [0], slow_unchanged_max_s: 259200, coarse_step: 2}
     description: Mean speed of these vehicles.
   - number: 3
     name: travelTime

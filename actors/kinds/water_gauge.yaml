@@ -21,7 +21,7 @@ attributes:
     minimum: -100000
     maximum: 100000
     interval_s: 900
-    plausible: {unchanged_max_s: 10800, may_rest_at: [0]}
+    plausible: {unchanged_max_s: 10800, may_rest_at: [0], slow_unchanged_max_s: 43200, coarse_step: 0.5}
     description: Net inflow, excluding water that fills tanks or passes on to other zones.
   - number: 3
     name: node

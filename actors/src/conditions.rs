@@ -44,7 +44,7 @@ use crate::{Catalog, DeviceNumber, LABEL_KEY_BYTES_MAX, LABELS_MAX, StreamId};
 pub use health::{CountsByName, TownHealth};
 pub(crate) use notes::Notes;
 pub(crate) use rules::KindRules;
-pub(crate) use survey::{Findings, begin_survey, survey};
+pub(crate) use survey::{Findings, begin_survey, survey, survey_alone};
 
 /// The members of a condition are named up to this size, and all are counted.
 const MEMBERS_BYTES_MAX: usize = 9_900;
@@ -95,7 +95,7 @@ impl<'a> Scan<'a> {
         Self {
             state,
             now,
-            kinds: catalog.kinds().map(|kind| (&*kind.name, KindRules::new(kind))).collect(),
+            kinds: catalog.kinds().map(|kind| (&*kind.name, KindRules::new(kind, catalog))).collect(),
             conditions: Vec::new(),
             gateways: Gateways::new(state, now),
             references: BrokenReferences::default(),
@@ -138,7 +138,7 @@ impl<'a> Scan<'a> {
         }
         let last_us = twin.last_sign_of_life_us(rules.kind);
         let is_gateway_lost = self.gateways.add(twin, rules, last_us);
-        if !is_gateway_lost && let Some(silent_after_us) = rules.silent_after_us() {
+        if !is_gateway_lost && let Some(silent_after_us) = rules.silent_after_us(twin) {
             self.expected.push(Expected {
                 device: twin.number(),
                 gateway: twin.session(),
@@ -234,9 +234,10 @@ impl<'a> Scan<'a> {
         }
         let twin = self.state.device(expected.device)?;
         let last_us = expected.has_reported.then_some(expected.since_us);
-        let KindRules { kind, of_silence: rules, .. } = self.kinds.get(twin.kind())?;
-        let met = rules.partition_point(|rule| rule.lasting_us() < silent_us);
-        Some(Silent { twin, kind, rules: &rules[..met], last_us })
+        let of_kind = self.kinds.get(twin.kind())?;
+        let expectation = of_kind.expectation(twin)?;
+        let rules = expectation.rules_met(silent_us).collect();
+        Some(Silent { twin, kind: of_kind.kind, expectation, rules, last_us })
     }
 
     /// The device of an alarm; for that of a gateway or a group, its first member.
@@ -260,13 +261,15 @@ impl<'a> Scan<'a> {
         };
         match rules.named(&alarm.rule) {
             Some(_) if self.is_switched_off(&alarm.rule, &alarm.cause) => false,
-            Some(rule) if rule.trigger == Trigger::Silent => is_overdue(rule.lasting_us()),
+            Some(rule) if rule.trigger == Trigger::Silent => {
+                rules.expectation(twin).is_some_and(|expectation| is_overdue(expectation.met_after_us(rule)))
+            }
             Some(rule) => matches!(rules::evaluate(rule, rules.kind, twin), Verdict::Unknown),
             // A gateway that starts again has a new stream, but that is no reading.
-            None if alarm.rule == gateways::SILENT => rules.silent_after_us().is_some_and(is_overdue),
+            None if alarm.rule == gateways::SILENT => rules.silent_after_us(twin).is_some_and(is_overdue),
             // The stream of a lost gateway expires, although its devices have no other.
             None if alarm.rule == gateways::GONE => {
-                twin.session().is_none() && rules.silent_after_us().is_some_and(is_overdue)
+                twin.session().is_none() && rules.silent_after_us(twin).is_some_and(is_overdue)
             }
             None => false,
         }

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use crate::{AttributeNumber, DeviceNumber, message};
-use kvarter_control::{ValueRef, point_bits, point_from_bits};
+use kvarter_control::{SensorPace, ValueRef, point_bits, point_from_bits};
 
 /// Maximum size of one shard batch in an entry, bytes. The largest request of a gateway, with all readings for a
 /// single shard, just fits into one.
@@ -59,6 +59,8 @@ impl ReadingMark {
     const REPEATED: u32 = 64;
     const SHARED: u32 = 128;
     const WITHDRAWN: u32 = 256;
+    /// The highest byte is the sensor's new [`SensorPace`].
+    const PACED: u32 = 1 << 23;
 
     pub fn new(is_in_range: bool, is_late: bool) -> Self {
         let quality = if is_in_range { Self::GOOD } else { Self::OUT_OF_RANGE };
@@ -111,6 +113,16 @@ impl ReadingMark {
     /// The reading has the value that the twin has, and replicas count for how long.
     pub(crate) fn repeated(self) -> Self {
         Self(self.0 | Self::REPEATED)
+    }
+
+    /// The reading changes the pace that replicas keep for its sensor.
+    pub(crate) fn with_pace(self, pace: SensorPace) -> Self {
+        Self(self.0 | Self::PACED | u32::from_be_bytes([pace.to_bits(), 0, 0, 0]))
+    }
+
+    /// `None`: it stays as it is.
+    pub(crate) fn pace(self) -> Option<SensorPace> {
+        (self.0 & Self::PACED != 0).then(|| SensorPace::from_bits(self.0.to_be_bytes()[0]))
     }
 
     pub(crate) fn is_repeated(self) -> bool {

@@ -23,7 +23,7 @@ actors/conventions | conventions | tokio prost tonic          |
 actors/routing     | routing     | tokio prost tonic          | conventions
 node/voting        | voting      | tokio prost tonic          |
 node/geo           | geo         | tokio prost tonic          |
-node/history       | history     | tokio prost tonic openraft |
+node/history       | history     | tokio prost tonic openraft | conventions
 node/languages     | languages   | tokio prost tonic          |
 node/login         | login       | prost tonic                |
 node/page          | page        | ractor RAFT                | api features languages login
@@ -41,7 +41,7 @@ simulator/city     | simulator   | ractor RAFT                | api conventions 
 simulator/bench    | bench       | ractor RAFT                | api connectors conventions import kit local model records routing simulator
 node/server        | server      | RAFT                       | access actors api cluster control conventions history languages page records schedule services telemetry trace trial
 node/cli           | cli         | ractor RAFT maud           | access api connectors control conventions documents edge export geo import kit languages login model records schedule services trace voting
-node               | node        | RAFT                       | access actors api cli cluster connectors control conventions edge export import kit languages local portal records server services simulator telemetry
+node               | node        | RAFT                       | access actors api cli cluster connectors control conventions documents edge export import kit languages local portal records server services simulator telemetry
 chaos              | chaos       |                            | actors api bench cluster connectors conventions history kit languages local server simulator
 chaos/fuzz         | fuzz        | RAFT                       | access actors cluster login server
 chaos/testing      | testing     | ractor RAFT                | features

@@ -193,6 +193,12 @@ texts:
     en: '{attribute:attribute} is frozen or implausible'
   silent:
     en: reports nothing
+  silent_with_interval:
+    en: 'reports nothing, but is expected every {interval:duration}'
+  silent_input:
+    en: 'reports nothing, but a service expects it every {interval:duration}'
+  silent_while_learning:
+    en: 'has reported nothing for more than a day, and its interval is not learnt yet'
   never_reported:
     en: has never reported
   group:

@@ -65,7 +65,8 @@ macro_rules! same_fields {
             alternative, without, without_in)
     };
     (Plausibility: $then:ident!($($arguments:tt)*)) => {
-        $then!($($arguments)* unchanged_max_s, may_rest_at, change_max, never, step_to_zero_max)
+        $then!($($arguments)* unchanged_max_s, may_rest_at, change_max, never, step_to_zero_max,
+            slow_unchanged_max_s, coarse_step, detection_limit)
     };
 }
 

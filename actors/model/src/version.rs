@@ -51,5 +51,6 @@ versions! {
     SUMS_VERSION = 10: "sums of history",
     TURN_BACK_VERSION = 11: "turning a shard's time back",
     INTERVALS_VERSION = 11: "expected intervals of devices",
+    PACE_VERSION = 11: "learning how long a sensor rests",
     ORPHANS_VERSION = 11: "closing streams that no node serves",
 }

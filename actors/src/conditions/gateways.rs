@@ -164,6 +164,6 @@ fn lost(id: StreamId, stream: &Stream, since_us: i64) -> Condition {
 }
 
 /// One client may have several gateways.
-fn cause(id: StreamId, stream: &Stream) -> String {
+pub(super) fn cause(id: StreamId, stream: &Stream) -> String {
     format!("{} {:.8}", truncate(&stream.client, CLIENT_BYTES_MAX), id.to_string())
 }

@@ -1,18 +1,14 @@
 //! The alarm rules of a kind, and what a rule about values says about one twin.
 
-use std::time::Duration;
+use kvarter_model::interval::{Expectation, SilenceRules};
 
-use crate::kind::{AlarmRule, Attribute, Class, Kind, Limit, Trigger, is_named};
+use crate::kind::{AlarmRule, Attribute, Kind, Limit, Trigger, is_named};
 use crate::message::Condition;
 use crate::state::TwinRef;
-use crate::{AttributeNumber, ReportedValue, TwinValue};
+use crate::{AttributeNumber, Catalog, ReportedValue, TwinValue};
 use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::{ideas, open_data, reports};
 use kvarter_control::{AttributeKey, ValueRef};
-
-/// Without a time of its own, a device is silent after this many of its shortest intervals, but not before this time.
-const INTERVALS: u32 = 3;
-const SILENT_MIN: Duration = Duration::from_secs(300);
 
 /// As in [`crate::ReportedValue::quality`].
 const OUT_OF_RANGE: u8 = 3;
@@ -33,8 +29,7 @@ const CASES: [(AttributeKey, &[AttributeKey]); 4] = [
 pub(crate) struct KindRules<'a> {
     pub(super) kind: &'a Kind,
     pub(super) of_values: Vec<AlarmRule>,
-    /// The shortest time first. Empty if nothing is expected regularly.
-    pub(super) of_silence: Vec<AlarmRule>,
+    of_silence: &'a SilenceRules,
     /// The properties that name other twins.
     pub(super) references: Vec<&'a Attribute>,
     /// The kind's property of this name. A twin in which it is false is not expected to report.
@@ -42,33 +37,18 @@ pub(crate) struct KindRules<'a> {
 }
 
 impl<'a> KindRules<'a> {
-    pub(crate) fn new(kind: &'a Kind) -> Self {
+    pub(crate) fn new(kind: &'a Kind, catalog: &'a Catalog) -> Self {
         // The catalog has only kinds with valid rules.
         let rules = kind.alarms.iter().filter_map(|text| AlarmRule::parse(text, kind).ok());
-        let (mut of_silence, of_values): (Vec<_>, Vec<_>) = rules.partition(|rule| rule.trigger == Trigger::Silent);
-        let signs = kind.attributes.iter().filter(|attribute| kind.is_sign_of_life(attribute));
-        let interval_s = signs.map(|attribute| attribute.interval_s).filter(|interval_s| *interval_s > 0).min();
-        if of_silence.is_empty() && interval_s.is_some() && kind.class == Class::Device {
-            of_silence.push(AlarmRule {
-                name: "silent".to_owned(),
-                severity: "medium".to_owned(),
-                trigger: Trigger::Silent,
-                lasting: Duration::ZERO,
-                clear_after: None,
-            });
-        }
-        let interval = Duration::from_secs(interval_s.unwrap_or(0).into());
-        for rule in of_silence.iter_mut().filter(|rule| rule.lasting.is_zero()) {
-            rule.lasting = (interval * INTERVALS).max(SILENT_MIN);
-        }
-        of_silence.sort_by_key(|rule| rule.lasting);
+        let of_values = rules.filter(|rule| rule.trigger != Trigger::Silent).collect();
+        let of_silence = catalog.silence_rules(&kind.name).expect("the kind is from this catalog");
         let has_gateway = kind.attribute_named("hasGateway").filter(|it| it.property).map(|it| it.number);
         let references = kind.attributes.iter().filter(|it| it.property && it.is_reference()).collect();
         Self { kind, of_values, of_silence, references, has_gateway }
     }
 
     pub(super) fn named(&self, name: &str) -> Option<&AlarmRule> {
-        self.of_values.iter().chain(&self.of_silence).find(|rule| rule.name == name)
+        self.of_values.iter().find(|rule| rule.name == name).or_else(|| self.of_silence.named(name))
     }
 
     pub(crate) fn lacks_gateway(&self, twin: TwinRef<'_>) -> bool {
@@ -77,8 +57,12 @@ impl<'a> KindRules<'a> {
     }
 
     /// Without a reading for this time, a device is silent; `None`: nothing is expected regularly.
-    pub(crate) fn silent_after_us(&self) -> Option<i64> {
-        self.of_silence.first().map(AlarmRule::lasting_us)
+    pub(crate) fn silent_after_us(&self, twin: TwinRef<'_>) -> Option<i64> {
+        self.expectation(twin).map(Expectation::silent_after_us)
+    }
+
+    pub(super) fn expectation(&self, twin: TwinRef<'_>) -> Option<Expectation<'a>> {
+        twin.expectation(self.kind, self.of_silence)
     }
 
     /// A sensor that reports impossible values is as blind for the rules with limits as a silent one.

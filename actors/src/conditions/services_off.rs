@@ -24,6 +24,7 @@ const DERIVED: &[(&str, &[AttributeKey])] = &[
             waste_container::FILLING_RATE.key,
             waste_container::FILLING_DEVIATION.key,
             waste_container::FORECAST_AT.key,
+            waste_container::TRUSTED_LEVEL.key,
             waste_container::DATE_LAST_EMPTYING.key,
         ],
     ),

@@ -16,7 +16,7 @@ use crate::message::{
 use crate::reading::{PART_BYTES_MAX, Reading, ReadingMark, UNCERTAIN_OFFSET};
 use crate::state::page;
 use crate::state::recent::{self, Observation};
-use crate::version::{GUARDS_VERSION, INTERVALS_VERSION, WITHDRAWALS_VERSION};
+use crate::version::{GUARDS_VERSION, INTERVALS_VERSION, PACE_VERSION, WITHDRAWALS_VERSION};
 use crate::{AttributeNumber, DeviceNumber, StreamId};
 use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, Plausibility, READING_LEAD_MAX_US, Value, ValueRef};
 
@@ -243,7 +243,9 @@ impl Decider<'_> {
             && self.catalog.knows(GUARDS_VERSION)
         {
             let Observation { attribute, observed_us, .. } = observation;
-            mark = Candidate { rule, attribute, number, observed_us, mark }.check(&mut touched.checked, page, slot);
+            let learns_pace = self.catalog.knows(PACE_VERSION);
+            let candidate = Candidate { rule, attribute, number, observed_us, mark, learns_pace };
+            mark = candidate.check(&mut touched.checked, page, slot);
         }
         if valid.is_sign_of_life && outcome == Outcome::Stored && self.catalog.knows(INTERVALS_VERSION) {
             mark = mark.sign_of_life();

@@ -42,6 +42,7 @@ mod rounds;
 mod schedules;
 mod services;
 mod streams;
+mod subjects;
 mod time;
 mod trials;
 mod vendors;

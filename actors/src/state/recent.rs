@@ -14,7 +14,7 @@ use crate::state::header::KindIndex;
 use crate::state::page;
 use crate::state::reported::{ReportedValue, TwinValue};
 use crate::{AttributeNumber, DeviceNumber, message};
-use kvarter_control::ValueRef;
+use kvarter_control::{SensorPace, ValueRef};
 
 mod cadence;
 mod rings;
@@ -153,10 +153,12 @@ impl RecentPage {
             return;
         }
         self.raise_version(slot);
+        let mut pace = SensorPace::default();
         let mut unchanged_s = if mark.is_withdrawn() { WITHDRAWN_S } else { 0 };
         let found = self.values.find(slot, attribute);
         if let Ok(index) = found {
             let old = self.values.at(index);
+            pace = old.pace;
             self.rings.keep_replaced(slot, observation_of(old));
             let key = (slot_byte(slot), attribute);
             match (old.is_uncertain(), mark.is_uncertain()) {
@@ -168,11 +170,12 @@ impl RecentPage {
                 unchanged_s = still_unchanged_s(old.unchanged_s, old.observed_us, observed_us);
             }
         }
+        let pace = mark.pace().unwrap_or(pace);
         let value = TwinValue(value);
         self.values.put(
             slot,
             found,
-            ReportedValue { quality: mark.quality(), attribute, unchanged_s, observed_us, value },
+            ReportedValue { quality: mark.quality(), attribute, unchanged_s, pace, observed_us, value },
         );
         self.rings.push(slot, Kept::Reported(attribute));
     }
@@ -218,6 +221,9 @@ impl RecentPage {
         }
         encoded.reported = Some(columns);
         encoded.quality = all().map(|reported| u32::from(reported.quality)).collect();
+        if all().any(|reported| reported.pace != SensorPace::default()) {
+            encoded.pace = all().map(|reported| u32::from(reported.pace.to_bits())).collect();
+        }
         if all().any(|reported| reported.unchanged_s > 0) {
             encoded.unchanged_s = all().map(|reported| reported.unchanged_s).collect();
         }
@@ -275,6 +281,7 @@ fn decode_values(decoded: &message::RecentPage) -> Result<ValueColumns, DamagedB
         let reported = ReportedValue {
             quality: ReadingMark(*quality).quality(),
             attribute: attribute_from(reading.attribute)?,
+            pace: pace_from(decoded.pace.get(index).copied().unwrap_or(0))?,
             unchanged_s: decoded.unchanged_s.get(index).copied().unwrap_or(0),
             observed_us: reading.observed_us,
             value: TwinValue(reading.value.ok_or_else(|| page::damaged("value of a reported attribute"))?),
@@ -282,6 +289,10 @@ fn decode_values(decoded: &message::RecentPage) -> Result<ValueColumns, DamagedB
         values.put(slot, values.find(slot, reported.attribute), reported);
     }
     Ok(values)
+}
+
+fn pace_from(bits: u32) -> Result<SensorPace, DamagedBytes> {
+    u8::try_from(bits).map(SensorPace::from_bits).map_err(|error| page::damaged(format!("pace: {error}")))
 }
 
 fn slot_from(device: u32) -> Result<usize, DamagedBytes> {

@@ -58,6 +58,7 @@ pub use call::with_client;
 use call::{ClientCommand, exit_code};
 pub use data::publish_examples;
 pub use incident::apply_example_playbooks;
+pub use report::check_path as check_page_path;
 pub use restore::ConfirmRestoreArguments;
 
 // The commands that the help lists before the backups.

@@ -101,7 +101,7 @@ impl ReportArguments {
 }
 
 /// Reading may take minutes, so a wrong path is refused before it.
-pub(super) fn check_path(page: &Path) -> anyhow::Result<()> {
+pub fn check_path(page: &Path) -> anyhow::Result<()> {
     ensure!(
         page.extension().is_some_and(|end| end == "html"),
         "--out names the page: write a name such as december.html"

@@ -33,13 +33,12 @@ pub use baselines::{Baseline, Comparison, ComparisonRow};
 pub use currency::Currency;
 pub use gains::{Absence, Account, District, Gain, Report, Service};
 pub use indicators::Indicator;
-pub use page::html;
-pub(crate) use page::{STYLE, render};
+pub use page::{STYLE, html, render};
 pub use period::Period;
-pub(crate) use plot::Scale;
+pub use plot::Scale;
 pub use sheet::{csv, indicators_csv, rounded};
-pub use words::Words;
-pub(crate) use words::{NOT_COUNTED, figure, quantity, symbol};
+pub(crate) use words::{NOT_COUNTED, figure, symbol};
+pub use words::{Words, quantity};
 
 /// `prices` are by the name of a service's kind. Fails for a period without data, with the reason.
 pub async fn read(

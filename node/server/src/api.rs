@@ -17,7 +17,7 @@ mod call_context;
 mod caller;
 mod cluster_status;
 mod commands;
-mod conversion;
+pub(crate) mod conversion;
 mod feed;
 mod gateway;
 mod imports;

@@ -37,6 +37,7 @@ mod personal_data;
 mod properties;
 mod queries;
 mod released;
+mod replay;
 mod replicas;
 mod restart;
 mod routing;

@@ -99,6 +99,18 @@ fn bytes_of(page: &RecentPage) -> Vec<u8> {
     bytes
 }
 
+#[test]
+fn a_pace_outlasts_later_readings_and_a_restore() {
+    let pace = SensorPace::from_bits(u8::MAX);
+    let good = ReadingMark::new(true, false);
+    let mut page = RecentPage::default();
+    page.report(0, AttributeNumber(1), 1, ValueRef::Number(1.0), good.with_pace(pace));
+    page.report(0, AttributeNumber(1), 2, ValueRef::Number(2.0), good.doubted());
+    let restored = RecentPage::decode(&bytes_of(&page)).unwrap();
+    let reported = restored.reported(0, AttributeNumber(1)).unwrap();
+    assert_eq!((reported.pace, reported.quality), (pace, 2));
+}
+
 /// Few choices, so that changes meet each other.
 fn change() -> impl Strategy<Value = Change> {
     use proptest::sample::select;

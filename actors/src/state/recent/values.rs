@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use kvarter_control::{ValueRef, point_bits, point_from_bits};
+use kvarter_control::{SensorPace, ValueRef, point_bits, point_from_bits};
 
 use super::SLOTS;
 use crate::AttributeNumber;
@@ -14,6 +14,10 @@ const SHARED_TEXT_BYTES: usize = 32;
 
 /// Texts that are searched for an equal one: four for each device. It bounds the time of a reading.
 const SEARCHED_TEXTS: usize = 4 * SLOTS;
+
+/// A quality is at most 3, which leaves six bits of its byte for the pace.
+const QUALITY_BITS: u8 = 2;
+const QUALITY_MASK: u8 = (1 << QUALITY_BITS) - 1;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Form {
@@ -32,7 +36,7 @@ struct Row {
     bits: u64,
     attribute: AttributeNumber,
     form: Form,
-    quality: u8,
+    pace_and_quality: u8,
 }
 
 impl Row {
@@ -79,7 +83,9 @@ impl ValueColumns {
 
     #[inline]
     pub(super) fn at(&self, index: usize) -> ReportedValue<'_> {
-        let Row { observed_us, bits, attribute, form, quality } = self.rows[index];
+        let Row { observed_us, bits, attribute, form, pace_and_quality } = self.rows[index];
+        let quality = pace_and_quality & QUALITY_MASK;
+        let pace = SensorPace::from_bits(pace_and_quality >> QUALITY_BITS);
         let value = match form {
             Form::Number => ValueRef::Number(f64::from_bits(bits)),
             Form::Integer => ValueRef::Integer(bits.cast_signed()),
@@ -88,12 +94,12 @@ impl ValueColumns {
             Form::Point => ValueRef::Point(point_from_bits(bits)),
         };
         let unchanged_s = self.unchanged_s.get(index).copied().unwrap_or(0);
-        ReportedValue { quality, attribute, unchanged_s, observed_us, value: TwinValue(value) }
+        ReportedValue { quality, attribute, unchanged_s, pace, observed_us, value: TwinValue(value) }
     }
 
     /// Stores a value at the result of [`Self::find`].
     pub(super) fn put(&mut self, slot: usize, found: Result<usize, usize>, reported: ReportedValue<'_>) {
-        let ReportedValue { quality, attribute, unchanged_s, observed_us, value } = reported;
+        let ReportedValue { quality, attribute, unchanged_s, pace, observed_us, value } = reported;
         let old_text = found.ok().and_then(|index| self.rows[index].text_index());
         let (form, bits) = match value.as_ref() {
             ValueRef::Number(number) => (Form::Number, number.to_bits()),
@@ -102,7 +108,8 @@ impl ValueColumns {
             ValueRef::Text(text) => (Form::Text, self.put_text(old_text, text) as u64),
             ValueRef::Point(point) => (Form::Point, point_bits(point)),
         };
-        let row = Row { observed_us, bits, attribute, form, quality };
+        let pace_and_quality = (pace.to_bits() << QUALITY_BITS) | (quality & QUALITY_MASK);
+        let row = Row { observed_us, bits, attribute, form, pace_and_quality };
         let (Ok(index) | Err(index)) = found;
         if found.is_ok() {
             self.rows[index] = row;

@@ -1,5 +1,7 @@
 //! `kvarter import readings`: old readings for history, and for the services that learn from them.
 
+use std::path::PathBuf;
+
 use kvarter_api::Client;
 use kvarter_import::readings::ReadingsOptions;
 use kvarter_kit::output::Output;
@@ -16,13 +18,15 @@ fillingLevel=%
   kvarter import readings use.csv --map totalActiveEnergyImport=Forbrug --per-interval
 
 The file has the columns device, time and one for each attribute, or a row for each value: device, time, attribute, \
-value. Rows may have any order. A unit or a time zone that the file states, as in `fillingLevel (%)`, is used. The \
+value. Headings may also be DEVICE:ATTRIBUTE. Rows may have any order. A unit or a time zone that the file states, as in `fillingLevel (%)`, is used. The \
 devices must be registered, and may have the ids that `kvarter twin import` read.
 
 The values enter history, and services learn from them. Twins keep their values, so no device is controlled and no \
 alarm is raised. Values that history has already are left out, so a second run changes nothing. \
 `kvarter import undo` removes the values of an import.")]
 pub(crate) struct ReadingsArguments {
+    /// CSV file or workbook
+    file: PathBuf,
     #[command(flatten)]
     options: ReadingsOptions,
     /// Show how the file is read, and change nothing
@@ -32,7 +36,7 @@ pub(crate) struct ReadingsArguments {
 
 impl ReadingsArguments {
     pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
-        let (json, text) = Box::pin(self.options.import(client, self.dry_run)).await?;
+        let (json, text) = Box::pin(self.options.import(client, &self.file, self.dry_run)).await?;
         Ok(output.say(&json, text)?)
     }
 }

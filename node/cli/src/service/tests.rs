@@ -296,7 +296,7 @@ fn a_list_sums_the_districts_of_a_service() {
     let stopped = Some(ServiceActivity { running: false, step_time: ago(600) });
     let services = [
         twin("a/flood", "flood", &[]),
-        Twin { activity: stopped, ..saying(twin("a/leaks", "leaks", &[]), "leaks", 1) },
+        Twin { activity: stopped, ..saying(twin("a/leaks", "leaks", &[]), "suspicions", 1) },
         lighting("a/lighting", "automatic", 1.5),
         saying(lighting("b/lighting", "off", 2.25), "fallback", "sensor: `intensity` is older than 15 min"),
     ];

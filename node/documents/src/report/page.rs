@@ -11,7 +11,7 @@ use super::measured;
 use super::plot::{self, Bar, Scale};
 use super::words::{MINUS, NOT_COUNTED, Words, figure};
 
-pub(crate) const STYLE: &str = include_str!("page.css");
+pub const STYLE: &str = include_str!("page.css");
 
 /// Rows of a service's table of districts. The last one sums up all that remain.
 const DISTRICT_ROWS: usize = 12;
@@ -45,7 +45,7 @@ pub fn html(report: &Report, language: Language, town: Option<&str>) -> String {
 }
 
 /// With a no-break space before each percent sign, since many are inside the texts of catalogues and kinds.
-pub(crate) fn render(page: Markup) -> String {
+pub fn render(page: Markup) -> String {
     page.into_string().replace(" %", "\u{a0}%")
 }
 

@@ -21,20 +21,20 @@ const STEPS: f64 = 4.0;
 
 /// A range of values that includes 0.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Scale {
-    pub(crate) low: f64,
-    pub(crate) high: f64,
+pub struct Scale {
+    pub low: f64,
+    pub high: f64,
 }
 
 impl Scale {
-    pub(crate) fn of(values: impl Iterator<Item = f64> + Clone) -> Self {
+    pub fn of(values: impl Iterator<Item = f64> + Clone) -> Self {
         let low = values.clone().fold(0.0, f64::min);
         let high = values.fold(0.0, f64::max);
         Self { low, high: if high > low { high } else { 1.0 } }
     }
 
     /// The scale with round ends, and the distance of its ticks: 1, 2 or 5 times a power of ten.
-    pub(crate) fn rounded(self) -> (Self, f64) {
+    pub fn rounded(self) -> (Self, f64) {
         let least = (self.high - self.low) / STEPS;
         let power = 10_f64.powf(least.log10().floor());
         let step = power * [1.0, 2.0, 5.0].into_iter().find(|factor| factor * power >= least).unwrap_or(10.0);
@@ -42,7 +42,7 @@ impl Scale {
     }
 
     /// The ticks of a rounded scale, and their labels.
-    pub(crate) fn ticks(self, step: f64, language: Language) -> Vec<(f64, String)> {
+    pub fn ticks(self, step: f64, language: Language) -> Vec<(f64, String)> {
         let decimals =
             (0..).zip([1.0, 0.1, 0.01, 0.001]).find(|(_, least)| step >= *least).map_or(4, |(count, _)| count);
         let ticks = (0..).map(|index| self.low + f64::from(index) * step);
@@ -51,7 +51,7 @@ impl Scale {
     }
 
     /// From 0 at `low` to 1 at `high`.
-    pub(crate) fn share(self, value: f64) -> f64 {
+    pub fn share(self, value: f64) -> f64 {
         (value - self.low) / (self.high - self.low)
     }
 }

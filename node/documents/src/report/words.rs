@@ -157,7 +157,7 @@ pub(crate) fn figure(amount: f64, unit: &str, language: Language) -> String {
 }
 
 /// An amount with the symbol of its unit, which is a code. Money must be in `currency`.
-pub(crate) fn quantity(amount: f64, unit: &str, language: Language, currency: &Currency) -> String {
+pub fn quantity(amount: f64, unit: &str, language: Language, currency: &Currency) -> String {
     format!("{} {}", figure(amount, unit, language), symbol(unit, language, currency)).trim_end().to_owned()
 }
 

@@ -65,6 +65,13 @@ page-device-wrong-days = Vælg en første dag og en sidste dag, som ikke ligger 
 page-device-history-incomplete = Historikken er ufuldstændig
 page-device-history-only-sums = Fra den ældre del af perioden er der kun summer pr. dag tilbage.
 page-device-no-history = Der blev ikke meldt noget i perioden.
+page-device-mark-false-reading = Fejlaflæsninger er ignoreret, og forbruget er fuldstændigt.
+page-device-mark-overflow = Tælleren løb over, og forbruget er fuldstændigt.
+page-device-mark-late = Tællerstanden kom sent, så forbruget er fordelt over tiden siden sidste ændring.
+page-device-mark-reset = Tælleren begyndte forfra ved 0, så forbruget lige inden mangler.
+page-device-mark-jump = Tællerstanden sprang, som når en måler udskiftes, og springet indgår ikke i nogen sum.
+page-device-mark-still = Tælleren standsede brat, så den sidder fast, eller forbruget er afbrudt.
+page-device-mark-unconfirmed = De seneste aflæsninger passer ikke og indgår ikke i nogen sum, før senere aflæsninger forklarer dem.
 page-device-uncertain-values = { $count ->
     [one] { $count } værdi er usikker: fastlåst eller usandsynlig.
    *[other] { $count } værdier er usikre: fastlåst eller usandsynlig.

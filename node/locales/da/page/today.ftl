@@ -88,7 +88,7 @@ page-today-count-buildings-heatedBuildings = { $count ->
     [one] { $count } bygning opvarmes
    *[other] { $count } bygninger opvarmes
 }
-page-today-count-leaks-leaks = { $count ->
+page-today-count-leaks-suspicions = { $count ->
     [0] ingen lækage fundet
     [one] { $count } mulig lækage
    *[other] { $count } mulige lækager

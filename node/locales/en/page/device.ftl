@@ -71,6 +71,13 @@ page-device-wrong-days = Choose a first day, and a last day that is not before i
 page-device-history-incomplete = This history is incomplete
 page-device-history-only-sums = Of the older part of this period, only sums by day remain.
 page-device-no-history = Nothing was reported in this period.
+page-device-mark-false-reading = False readings were ignored, and the use is complete.
+page-device-mark-overflow = The counter overflowed, and the use is complete.
+page-device-mark-late = The count came late, so its use is spread over the time since the last change.
+page-device-mark-reset = The counter began again at 0, so use just before that is missing.
+page-device-mark-jump = The count jumped, as when a meter is exchanged, and that step is in no total.
+page-device-mark-still = The counter stopped abruptly, so it is stuck or its load is off.
+page-device-mark-unconfirmed = The last readings do not fit, and are in no total until later ones explain them.
 page-device-uncertain-values = { $count ->
     [one] { $count } value is uncertain: frozen or implausible.
    *[other] { $count } values are uncertain: frozen or implausible.

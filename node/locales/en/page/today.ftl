@@ -97,7 +97,7 @@ page-today-count-buildings-heatedBuildings = { $count ->
     [one] { $count } building heated
    *[other] { $count } buildings heated
 }
-page-today-count-leaks-leaks = { $count ->
+page-today-count-leaks-suspicions = { $count ->
     [0] no leak found
     [one] { $count } suspected leak
    *[other] { $count } suspected leaks

@@ -18,7 +18,7 @@ pub fn to_public(value: message::Value) -> v1::Value {
     v1::Value { kind }
 }
 
-pub(crate) fn borrowed(value: &v1::Value) -> Option<ValueRef<'_>> {
+pub fn borrowed(value: &v1::Value) -> Option<ValueRef<'_>> {
     Some(match value.kind.as_ref()? {
         value::Kind::Number(number) => ValueRef::Number(*number),
         value::Kind::Integer(integer) => ValueRef::Integer(*integer),

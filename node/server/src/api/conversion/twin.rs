@@ -148,7 +148,7 @@ fn attribute(kind: Option<&Kind>, number: u32) -> Option<&Attribute> {
 }
 
 /// A device to register, under `field` of the request. Its shard checks kind, labels and properties.
-pub(crate) fn registration_from_public(
+pub fn registration_from_public(
     device: v1::Device,
     field: &str,
 ) -> Result<(DeviceName, message::DeviceRegistration), Status> {
