@@ -46,7 +46,7 @@ impl ReplayLists {
                 file: file.clone(),
                 kind: self.kind.clone(),
                 district: Some(readings.district.clone().unwrap_or(DistrictName::from_typed(DISTRICT)?)),
-                crs: self.crs,
+                crs: self.crs.clone(),
                 sheet: self.devices_sheet.clone(),
                 map: self.devices_map.clone(),
                 skip: self.skip.clone(),
