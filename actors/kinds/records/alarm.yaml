@@ -106,7 +106,7 @@ attributes:
     name: sameCauseAs
     title: {en: Same cause as}
     type: text
-    description: The first alarm with the same cause. Receivers that got that alarm get this one only if it is critical.
+    description: The first alarm with the same cause. Receivers that got that alarm get this one only if it is critical or more severe.
 # The rules of the cluster itself. Those of a kind have their titles there.
 alarm_titles:
   silent: {en: No readings}

@@ -19,7 +19,10 @@ pub const SET_MAX_S: u32 = 31 * 86_400;
 const SILENT_MIN_US: i64 = 300 * SECOND_US;
 
 /// Until its interval is known, a device may be a daily one with a slow clock.
-const LEARNING_SILENT_US: i64 = 30 * 3_600 * SECOND_US;
+pub const LEARNING_SILENT_US: i64 = 30 * 3_600 * SECOND_US;
+
+/// However fast its peers are, such a device may be an hourly one that loses two reports.
+pub const LEARNING_SILENT_MIN_US: i64 = 210 * 60 * SECOND_US;
 
 /// Services of the whole city act on these kinds, and a shard cannot see whether those run.
 const CITY_INPUTS: [&str; 5] = [
@@ -72,6 +75,8 @@ pub struct Expectation<'a> {
     /// Zero: only a rule says when it is silent.
     pub interval_s: u32,
     pub source: IntervalSource,
+    /// For how long it may be quiet while its interval is unknown.
+    learning_us: i64,
     of_kind: &'a SilenceRules,
 }
 
@@ -161,11 +166,18 @@ impl SilenceRules {
             (_, ObservedInterval::Seconds(seconds)) => (seconds, IntervalSource::Learnt),
             (_, ObservedInterval::Pending) => (self.shortest_s, IntervalSource::Learning),
         };
-        Some(Expectation { interval_s, source, of_kind: self })
+        Some(Expectation { interval_s, source, learning_us: LEARNING_SILENT_US, of_kind: self })
     }
 }
 
 impl<'a> Expectation<'a> {
+    /// Until its own interval is known, the twin is silent as soon as peers with this one would be.
+    #[must_use]
+    pub fn among_peers(self, interval_s: u32) -> Self {
+        let peer = Self { interval_s, source: IntervalSource::Learnt, ..self };
+        Self { learning_us: peer.overdue_us().clamp(LEARNING_SILENT_MIN_US, LEARNING_SILENT_US), ..self }
+    }
+
     /// Without a reading for this time, the twin is silent.
     pub fn silent_after_us(self) -> i64 {
         self.met_after_us(self.first_rule())
@@ -187,7 +199,7 @@ impl<'a> Expectation<'a> {
         match self.source {
             IntervalSource::Set if has_own_time => self.overdue_us().max(rule.lasting_us()),
             _ if has_own_time => rule.lasting_us(),
-            IntervalSource::Learning => self.overdue_us().max(LEARNING_SILENT_US),
+            IntervalSource::Learning => self.overdue_us().max(self.learning_us),
             _ => self.overdue_us().max(SILENT_MIN_US),
         }
     }

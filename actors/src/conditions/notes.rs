@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use fnv::FnvHashMap;
 use kvarter_cluster::{LogIndex, Timestamp};
+use kvarter_model::interval::{Expectation, IntervalSource, LEARNING_SILENT_MIN_US};
 
 use super::{Expected, RulesByKind, Scan, is_suspect, may_have_alarms, references};
 use crate::state::changes::devices_on;
@@ -54,12 +55,24 @@ struct Group {
     /// Whether their gateway has to stay connected for them.
     needs_gateway: bool,
     has_reported: bool,
+    is_learning: bool,
     silent_after_us: Option<i64>,
 }
 
 impl Group {
-    const SUSPECT: Self =
-        Self { is_suspect: true, gateway: None, needs_gateway: false, has_reported: false, silent_after_us: None };
+    const SUSPECT: Self = Self {
+        is_suspect: true,
+        gateway: None,
+        needs_gateway: false,
+        has_reported: false,
+        is_learning: false,
+        silent_after_us: None,
+    };
+
+    /// Whether the twin may be silent by what its peers have shown since its note.
+    fn depends_on_peers(&self, note: &Note, now: Timestamp) -> bool {
+        self.is_learning && now.0.saturating_sub(note.since_us) > LEARNING_SILENT_MIN_US
+    }
 
     fn needed_gateway(&self) -> Option<StreamId> {
         if self.needs_gateway { self.gateway } else { None }
@@ -140,12 +153,14 @@ impl Notes {
             self.shared_streams.extend(twin.twin.sessions().map(|id| (id, twin.state.stream_state(id))));
         }
         let last_us = twin.last_sign_of_life_us(rules.kind);
+        let expectation = rules.expectation(twin);
         let group = Group {
             is_suspect: false,
             gateway: twin.session(),
             needs_gateway: !twin.has_reported_only_properties(rules.kind),
             has_reported: last_us.is_some(),
-            silent_after_us: rules.silent_after_us(twin),
+            is_learning: expectation.is_some_and(|it| it.source == IntervalSource::Learning),
+            silent_after_us: expectation.map(Expectation::silent_after_us),
         };
         Some((group, last_us.unwrap_or(twin.registered_us())))
     }
@@ -186,7 +201,7 @@ impl<'a> Scan<'a> {
         let mut newest_us = vec![None; notes.groups.len()];
         notes.iter().for_each(|(device, note)| {
             let group = note.group as usize;
-            if !is_checked[group] {
+            if !is_checked[group] && !notes.groups[group].depends_on_peers(note, self.now) {
                 newest_us[group] = newest_us[group].max(Some(note.since_us));
             } else if let Some(twin) = self.state.device(device) {
                 self.check(twin);
@@ -202,6 +217,7 @@ impl<'a> Scan<'a> {
         notes.iter().for_each(|(device, note)| {
             let group = note.group as usize;
             if Some(note.since_us) <= overdue_us[group]
+                && !notes.groups[group].depends_on_peers(note, self.now)
                 && let Group { gateway, has_reported, silent_after_us: Some(silent_after_us), .. } = notes.groups[group]
             {
                 self.expected.push(Expected {

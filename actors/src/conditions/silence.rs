@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use kvarter_control::kinds::alarm::text;
 use kvarter_conventions::district_of_short;
-use kvarter_model::interval::{Expectation, IntervalSource};
+use kvarter_model::interval::{Expectation, IntervalSource, LEARNING_SILENT_US};
 
 use super::Keys;
 use crate::DeviceNumber;
@@ -52,6 +52,9 @@ impl Silent<'_> {
         match source {
             _ if self.last_us.is_none() => text::NEVER_REPORTED.to_owned(),
             _ if interval_s == 0 => text::SILENT.to_owned(),
+            IntervalSource::Learning if self.expectation.silent_after_us() < LEARNING_SILENT_US => {
+                text::SILENT.to_owned()
+            }
             IntervalSource::Learning => text::SILENT_WHILE_LEARNING.to_owned(),
             IntervalSource::Steering => text::silent_input(interval_text(interval_s)),
             IntervalSource::Kind | IntervalSource::Set | IntervalSource::Learnt => {

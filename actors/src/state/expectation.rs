@@ -1,11 +1,18 @@
 //! Applies the [`SilenceRules`] of a kind to one twin.
 
-use kvarter_model::interval::{Expectation, ObservedInterval, SilenceRules};
+use kvarter_model::interval::{Expectation, IntervalSource, ObservedInterval, SilenceRules};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::state::{ShardState, TwinRef, page, recent};
 use crate::version::INTERVALS_VERSION;
 use crate::{AttributeNumber, Catalog, Kind};
+
+/// A twin's peers are on this many pages before and after its own: they were registered at about the same time.
+const PEER_PAGES: u32 = 4;
+/// More devices without an interval are probably a slower model, and not broken.
+const STRAGGLERS_MAX: u32 = 3;
+/// The same holds if they are more than a tenth.
+const PEERS_PER_STRAGGLER: u32 = 9;
 
 impl TwinRef<'_> {
     /// How often it should report. `None`: nothing is expected regularly.
@@ -23,12 +30,39 @@ impl TwinRef<'_> {
             (is_new || self.reported_attribute(attribute).is_some())
                 && self.state.of_kind_beside(service, self.name()).any(|it| self.state.service(it.name()).is_some())
         };
-        rules.expectation(self.twin.identity.expected_interval_s(), observed, is_read)
+        let expectation = rules.expectation(self.twin.identity.expected_interval_s(), observed, is_read)?;
+        if expectation.source == IntervalSource::Learning
+            && let Some(interval_s) = self.interval_of_peers_s(number)
+        {
+            return Some(expectation.among_peers(interval_s));
+        }
+        Some(expectation)
+    }
+
+    /// The longest interval among the twins of its kind around its page, if nearly all of them have shown one.
+    fn interval_of_peers_s(self, own_page: u32) -> Option<u32> {
+        let kind = Some(self.twin.identity.kind);
+        let numbers = own_page.saturating_sub(PEER_PAGES)..=own_page + PEER_PAGES;
+        let mut longest_s = None;
+        let mut peers = 0;
+        let mut stragglers = 0;
+        for page in numbers.filter_map(|number| self.state.recent.page(number)) {
+            for slot in (0..recent::PER_PAGE as usize).filter(|slot| page.kind(*slot) == kind) {
+                let interval_s = page.cadence(slot).interval_s();
+                longest_s = longest_s.max(interval_s);
+                match interval_s {
+                    Some(_) => peers += 1,
+                    None if stragglers == STRAGGLERS_MAX => return None,
+                    None => stragglers += 1,
+                }
+            }
+        }
+        longest_s.filter(|_| peers >= PEERS_PER_STRAGGLER * stragglers)
     }
 }
 
 impl ShardState {
-    /// A hash of what [`TwinRef::expectation`] depends on, besides the twin and the kinds.
+    /// A hash of what [`TwinRef::expectation`] depends on, besides the twin, its peers and the kinds.
     pub(crate) fn expectations_hash(&self, catalog: &Catalog) -> u64 {
         let seed = u64::from(catalog.knows(INTERVALS_VERSION));
         self.services().fold(seed, |hash, service| xxh3_64_with_seed(service.name.as_bytes(), hash))

@@ -8,6 +8,7 @@ mod span;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 use std::io::Write;
+use std::time::Duration;
 
 use anyhow::{bail, ensure};
 use futures::future::try_join_all;
@@ -55,16 +56,24 @@ impl fmt::Display for NotRegistered {
     }
 }
 
-/// The devices of an export, each with the name of its kind, and the attributes to write of each kind.
+/// The devices of an export, and the attributes to write of each kind.
 #[derive(Default)]
 struct Selection {
-    devices: Vec<(DeviceName, String)>,
+    devices: Vec<Exported>,
     attributes: BTreeMap<String, Vec<Attribute>>,
+}
+
+struct Exported {
+    name: DeviceName,
+    kind: String,
+    /// How often it is expected to report; zero: unknown.
+    interval_s: u32,
 }
 
 /// One attribute of one device.
 struct Series<'a> {
     attribute: &'a Attribute,
+    device_interval_s: u32,
     /// Its index in the [`Columns`].
     column: usize,
     pages: HistoryPages<'a>,
@@ -111,11 +120,11 @@ impl Export<'_> {
         let mut silent = Vec::new();
         for (index, devices) in selection.devices.chunks(HISTORY_SEARCHES_MAX).enumerate() {
             progress(index * HISTORY_SEARCHES_MAX, selection.devices.len());
-            let opened = devices.iter().map(|(device, kind)| self.open(device, &indexed[&**kind], &borders, &columns));
-            for ((device, _), series) in devices.iter().zip(try_join_all(opened).await?) {
-                let written = write_device(&mut writer, &columns, &device.short(), series).await?;
+            let opened = devices.iter().map(|device| self.open(device, &indexed[&*device.kind], &borders, &columns));
+            for (device, series) in devices.iter().zip(try_join_all(opened).await?) {
+                let written = write_device(&mut writer, &columns, &device.name.short(), series).await?;
                 if written.rows == 0 {
-                    silent.push(device.short());
+                    silent.push(device.name.short());
                 }
                 totals.add(written);
             }
@@ -133,6 +142,7 @@ impl Export<'_> {
 
     /// The device may be retired. History then knows its attributes, but only by their names.
     async fn select_one(&self, device: DeviceName) -> anyhow::Result<Selection> {
+        let mut interval_s = 0;
         let kind = match kind_of(&device, self.client).await {
             Err(error) if error.is_not_found() => {
                 if self.attributes.is_empty() {
@@ -146,9 +156,14 @@ impl Export<'_> {
                 }
                 if kind.attributes.is_empty() { return Err(error.into()) } else { kind }
             }
-            kind => kind?,
+            Err(error) => return Err(error.into()),
+            Ok(kind) => {
+                let twin = self.client.twins_named(std::slice::from_ref(&device), Duration::ZERO).await?.pop();
+                interval_s = twin.and_then(|twin| twin.reporting).map_or(0, |reporting| reporting.interval_s);
+                kind
+            }
         };
-        self.select(vec![(device, kind.name.clone())], &[kind])
+        self.select(vec![Exported { name: device, kind: kind.name.clone(), interval_s }], &[kind])
     }
 
     async fn select_matching(&self, query: &Query) -> anyhow::Result<Selection> {
@@ -162,8 +177,10 @@ impl Export<'_> {
         while let Some(mut page) = pages.next().await? {
             has_matches |= !page.is_empty();
             page.retain(|twin| is_exported(twin, &selection));
-            for device in page.into_iter().filter_map(|twin| twin.device) {
-                devices.push((device.name.parse::<DeviceName>()?, device.kind));
+            for twin in page {
+                let Some(device) = twin.device else { continue };
+                let interval_s = twin.reporting.map_or(0, |reporting| reporting.interval_s);
+                devices.push(Exported { name: device.name.parse()?, kind: device.kind, interval_s });
             }
         }
         ensure!(has_matches, matches::none_text(&selection, self.client).await);
@@ -172,8 +189,8 @@ impl Export<'_> {
     }
 
     /// Leaves out the devices that have none of the attributes.
-    fn select(&self, devices: Vec<(DeviceName, String)>, kinds: &[Kind]) -> anyhow::Result<Selection> {
-        let used: BTreeSet<&str> = devices.iter().map(|(_, kind)| kind.as_str()).collect();
+    fn select(&self, devices: Vec<Exported>, kinds: &[Kind]) -> anyhow::Result<Selection> {
+        let used: BTreeSet<&str> = devices.iter().map(|device| device.kind.as_str()).collect();
         let mut selection = Selection::default();
         for kind in kinds.iter().filter(|kind| used.contains(kind.name.as_str())) {
             let attributes = self.attributes_of(kind)?;
@@ -187,7 +204,7 @@ impl Export<'_> {
         }
         ensure!(!selection.attributes.is_empty(), "these devices measure nothing: name the attributes to write");
         selection.devices = devices;
-        selection.devices.retain(|(_, kind)| selection.attributes.contains_key(kind));
+        selection.devices.retain(|device| selection.attributes.contains_key(&device.kind));
         Ok(selection)
     }
 
@@ -212,7 +229,7 @@ impl Export<'_> {
     /// Reads the first points of each attribute.
     async fn open<'a>(
         &'a self,
-        device: &DeviceName,
+        device: &Exported,
         attributes: &[(usize, &'a Attribute)],
         borders: &'a [Timestamp],
         columns: &Columns,
@@ -220,10 +237,19 @@ impl Export<'_> {
         let mut all = Vec::new();
         for &(column, attribute) in attributes {
             let pages = match self.resolution {
-                Resolution::Raw => HistoryPages::raw(self.client, device, &attribute.name, borders[0], borders[1]),
-                _ => HistoryPages::periods(self.client, device, &attribute.name, borders),
+                Resolution::Raw => {
+                    HistoryPages::raw(self.client, &device.name, &attribute.name, borders[0], borders[1])
+                }
+                _ => HistoryPages::periods(self.client, &device.name, &attribute.name, borders),
             };
-            let mut series = Series { attribute, column, pages, points: VecDeque::new(), totals: Totals::default() };
+            let mut series = Series {
+                attribute,
+                device_interval_s: device.interval_s,
+                column,
+                pages,
+                points: VecDeque::new(),
+                totals: Totals::default(),
+            };
             series.fill(columns).await?;
             all.push(series);
         }
@@ -290,7 +316,7 @@ impl Series<'_> {
             && let Some(page) = self.pages.next().await?
         {
             self.totals.marks.extend(page.points.iter().flat_map(|point| point.marks.clone()));
-            let timed = |point| Some((columns.time_of(&point, self.attribute)?, point));
+            let timed = |point| Some((columns.time_of(&point, self.attribute, self.device_interval_s)?, point));
             self.points = page.points.into_iter().filter_map(timed).collect();
             self.totals.out_of_range += page.out_of_range_count;
             self.totals.uncertain += page.uncertain_count;

@@ -54,6 +54,22 @@ fn hourly_and_daily_sensors_raise_no_alarm_until_one_dies() {
 }
 
 #[test]
+fn one_new_sensor_that_stops_among_hourly_ones_is_silent_but_several_may_be_daily() {
+    let names: Vec<String> = (0..60).map(|number| format!("a/gauge-{number}")).collect();
+    let all: Vec<(u32, u16)> = (0..60).map(|device| (device, 2)).collect();
+    for (quiet, expected) in [(1, vec!["a/gauge-0 reports nothing"]), (4, vec![])] {
+        let mut shard = attached("water_gauge", &names.iter().map(String::as_str).collect::<Vec<_>>());
+        let mut notes = Notes::default();
+        for first in [0, quiet, quiet, quiet] {
+            report(&mut shard, &all[first..], HOUR_US);
+            assert_eq!(silent(&shard, &mut notes), [""; 0]);
+        }
+        report(&mut shard, &all[quiet..], 0);
+        assert_eq!(silent(&shard, &mut notes), expected);
+    }
+}
+
+#[test]
 fn a_set_interval_stays_until_it_is_removed() {
     let mut shard = attached("noise", &["a/meter"]);
     assert_eq!(set(&mut shard, "a/meter", "noise", Some(600)), "");

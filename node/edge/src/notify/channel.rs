@@ -147,9 +147,10 @@ impl<'a> Channel<'a> {
     fn must_wait(&self, view: &View) -> bool {
         let is_paced =
             self.receiver.topic == Topic::Alarms && !self.receiver.format().is_some_and(Format::tracks_alarms);
+        let alarms = view.latest().and_then(|it| self.relevant(it));
         is_paced
             && view.outage.is_none()
-            && view.latest().is_some_and(|it| self.pace.must_wait(&it.alarms, view.now_s()))
+            && alarms.is_some_and(|alarms| self.pace.must_wait(&alarms, &self.ledger, view.now_s()))
     }
 
     fn next_notice(&mut self, view: &View, role: &Role) -> Option<Notice> {

@@ -13,6 +13,8 @@ use crate::record::{Alarm, Related, Severity, State};
 const RELATED_MAX: usize = 5;
 /// Alarms that follow an outage begin within this time after its end, seconds.
 const OUTAGE_AFTERMATH_S: u64 = 3_600;
+/// It follows the less severe alarms of a connector's devices, and tells people nothing new.
+const SUMMARY_RULE: &str = "source_failing";
 
 /// What one receiver knows of groups.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -21,7 +23,7 @@ pub(super) struct Groups {
     notified: BTreeMap<String, Severity>,
     /// The end of the last outage of the cluster that it was sent, seconds since 1970.
     pub(super) outage_end_s: Option<i64>,
-    /// The receiver routes by severity, so an alarm stands for none that is more severe.
+    /// The receiver routes by severity, so it also needs an alarm of [`SUMMARY_RULE`].
     #[serde(skip)]
     pub(super) routes_by_severity: bool,
 }
@@ -58,9 +60,10 @@ impl Groups {
         let mut notified = self.notified.clone();
         changes.sort_by_key(|change| !change.alarm.same_cause_as.is_empty());
         let is_withheld = |Change { event, alarm }: &mut Change| {
-            let is_covered = notified.get(alarm.group()).is_some_and(|known| {
-                alarm.severity != Severity::Critical && (!self.routes_by_severity || *known >= alarm.severity)
-            });
+            let is_summary = alarm.rule == SUMMARY_RULE && !self.routes_by_severity;
+            let is_covered = notified
+                .get(alarm.group())
+                .is_some_and(|known| alarm.severity != Severity::Critical && (is_summary || *known >= alarm.severity));
             let is_first = alarm.same_cause_as.is_empty();
             if is_covered && !is_first && !open.contains_key(&alarm.name) {
                 return true;
@@ -154,12 +157,16 @@ mod tests {
     }
 
     #[test]
-    fn a_pager_also_gets_a_more_severe_alarm_of_the_group() {
+    fn a_more_severe_alarm_is_sent_but_a_summary_only_to_a_pager() {
         let first = Alarm { severity: Severity::Medium, ..alarm("first") };
-        for (routes_by_severity, count) in [(false, 1), (true, 2)] {
+        for (rule, routes_by_severity, count) in
+            [("silent", false, 1), (SUMMARY_RULE, false, 0), (SUMMARY_RULE, true, 1)]
+        {
             let mut ledger = Ledger::default();
             ledger.groups.routes_by_severity = routes_by_severity;
-            assert_eq!(deliver(&mut ledger, Severity::Medium, &[&first, &following("a", "first")]).len(), count);
+            deliver(&mut ledger, Severity::Medium, &[&first]);
+            let later = Alarm { rule: rule.to_owned(), ..following("a", "first") };
+            assert_eq!(deliver(&mut ledger, Severity::Medium, &[&first, &later]).len(), count);
         }
     }
 

@@ -60,7 +60,13 @@ impl Columns {
     }
 
     /// The time of the row to which a point belongs. `None`: it says nothing about its period.
-    pub(super) fn time_of(&self, point: &HistoryPoint, attribute: &Attribute) -> Option<jiff::Timestamp> {
+    /// `device_s` is the expected interval of its device.
+    pub(super) fn time_of(
+        &self,
+        point: &HistoryPoint,
+        attribute: &Attribute,
+        device_s: u32,
+    ) -> Option<jiff::Timestamp> {
         let begin = point.begin_time?;
         let age_s = begin.seconds - point.time?.seconds;
         let is_known = if attribute.summary == Summary::Counter.name() {
@@ -69,7 +75,7 @@ impl Columns {
             // Without a reading, a total that has rested looks like one whose service did not run.
             false
         } else {
-            attribute.interval_s == 0 || age_s <= INTERVALS * i64::from(attribute.interval_s)
+            attribute.interval_s == 0 || age_s <= INTERVALS * i64::from(attribute.interval_s.max(device_s))
         };
         match self.resolution {
             Resolution::Raw => point.time.map(time::from_message),
@@ -207,4 +213,20 @@ fn offset_hours(time: &Zoned) -> f64 {
 /// To six decimals, which hides the errors of sums.
 fn rounded(number: f64) -> f64 {
     (number * 1e6).round() / 1e6
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_hour_between_two_reports_of_a_slow_sensor_has_a_row() {
+        let mut point = HistoryPoint::default();
+        point.time.get_or_insert_default().seconds = 0;
+        point.begin_time.get_or_insert_default().seconds = 3_600;
+        let attribute = Attribute { interval_s: 300, ..Attribute::default() };
+        let columns = Columns::new(Resolution::Hour, TimeZone::UTC);
+        assert!(columns.time_of(&point, &attribute, 7_200).is_some());
+        assert!(columns.time_of(&point, &attribute, 300).is_none());
+    }
 }

@@ -13,7 +13,7 @@ use kvarter_control::{Kind, ValueRef};
 
 use super::super::ledger::Ledger;
 use super::super::notice::{Change, Event};
-use super::super::pace::Pace;
+use super::super::pace::{Pace, is_urgent};
 use super::super::test_harness;
 use super::alertmanager::Route;
 use super::planted::{Cause, END_S, Evening, ONSET_S, PlantedAlarm, TICK_S};
@@ -38,6 +38,8 @@ struct Town {
     harness: Harness,
     ledger: Ledger,
     pace: Pace,
+    /// The times of the messages with a new critical alarm.
+    urgent_s: Vec<i64>,
     /// By the index in the evening, which is also in the name.
     alarms: BTreeMap<usize, Alarm>,
     messages: Vec<(i64, Vec<Change>)>,
@@ -62,6 +64,7 @@ impl Town {
             harness,
             ledger: Ledger::default(),
             pace: Pace::default(),
+            urgent_s: Vec::new(),
             alarms: BTreeMap::new(),
             messages: Vec::new(),
         };
@@ -154,10 +157,14 @@ impl Town {
             checked_s,
             START_S + now_s,
         );
-        if self.pace.must_wait(&all, START_S + now_s) {
+        let all = Vec::from_iter(&all);
+        if self.pace.must_wait(&all, &self.ledger, START_S + now_s) {
             return;
         }
-        let mut changes = self.ledger.changes(&Vec::from_iter(&all), Severity::Medium, START_S + now_s);
+        if all.iter().any(|alarm| is_urgent(alarm, &self.ledger)) {
+            self.urgent_s.push(now_s);
+        }
+        let mut changes = self.ledger.changes(&all, Severity::Medium, START_S + now_s);
         changes.iter().for_each(|change| self.ledger.confirm(change));
         changes.retain(|change| change.event != Event::Acknowledged);
         if !changes.is_empty() {
@@ -283,15 +290,17 @@ fn ordinary_evenings_have_few_false_incidents() {
 }
 
 #[test]
-fn a_storm_of_a_thousand_alarms_is_at_most_ten_messages_in_ten_minutes() {
+fn a_storm_of_a_thousand_alarms_is_at_most_ten_messages_in_ten_minutes_besides_critical_ones() {
     let rules =
         [("flood_level", "high_water", alarm::Severity::High), ("luminaire", "silent", alarm::Severity::Medium)];
     let span = ONSET_S..ONSET_S + 600;
     let worst = [Some(rules[0]), Some(rules[1]), None].map(|rule| {
         let storms: Vec<_> = seeds(1_000..1_001).take(5).map(|seed| Evening::storm(seed, rule)).collect();
-        let own = storms
-            .iter()
-            .map(|it| Town::play(it, span.end, false).messages.iter().filter(|it| span.contains(&it.0)).count());
+        let own = storms.iter().map(|storm| {
+            let town = Town::play(storm, span.end, false);
+            println!("{} messages with a new critical alarm", town.urgent_s.len());
+            town.messages.iter().filter(|it| span.contains(&it.0) && !town.urgent_s.contains(&it.0)).count()
+        });
         let own: Vec<_> = own.collect();
         let grouped = storms
             .iter()
