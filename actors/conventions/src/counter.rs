@@ -24,6 +24,9 @@ pub const MEMORY_US: i64 = 8 * DAY_US;
 /// A doubtful value waits for this many further changes.
 pub const LOOKAHEAD: usize = 4;
 
+/// A jump of more than this many bursts is no use, however often it comes.
+const BURSTS_MAX: f64 = 10.0;
+
 /// What keeps the count.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Source {
@@ -100,7 +103,7 @@ impl Mark {
         match self {
             Self::FalseReading => "false readings were ignored, and the use is complete",
             Self::Overflow => "the counter overflowed, and the use is complete",
-            Self::Late => "the count came late, so its use is spread over the time since the last change",
+            Self::Late => "the count came late, so its use is spread over the time since the count before it",
             Self::Reset => "the counter began again at 0, so use just before that is missing",
             Self::Jump => "the count jumped, as when a meter is exchanged, and that step is in no total",
             Self::Still => "the counter stopped abruptly, so it is stuck or its load is off",
@@ -181,7 +184,7 @@ impl Counter {
     pub fn pending(&self) -> Vec<Step> {
         let mut ended = self.clone();
         let mut steps = ended.settle(true);
-        steps.extend(ended.pause());
+        steps.extend(ended.plateaus.first().and_then(|accepted| ended.pause(*accepted)));
         if let [accepted, .., last] = ended.plateaus[..] {
             let mark = Some(Mark::Unconfirmed);
             steps.push(Step { from_us: accepted.last_us, until_us: last.last_us, amount: None, mark });
@@ -218,14 +221,19 @@ impl Counter {
 
     /// Moves on to the first value that waits.
     fn accept(&mut self, amount: Option<f64>, mark: Option<Mark>, steps: &mut Vec<Step>) {
-        let is_late = mark == Some(Mark::Late);
-        if !is_late {
-            steps.extend(self.pause());
-        }
         let from = self.plateaus.remove(0);
+        let to = self.plateaus[0];
+        let from_us = if mark == Some(Mark::Late) { self.pace.late_from_us(from, to) } else { from.last_us };
+        steps.extend(self.pause(Plateau { last_us: from_us, ..from }));
+        let rise = to.value - from.value;
+        if mark == Some(Mark::Jump)
+            && matches!(self.source, Source::Meter { burst } if (burst..BURSTS_MAX * burst).contains(&rise))
+        {
+            self.pace.learn_jump(rise);
+        }
         let step = Step {
-            from_us: if is_late { from.first_us } else { from.last_us },
-            until_us: self.plateaus[0].first_us,
+            from_us,
+            until_us: to.first_us,
             amount,
             mark: mark.or(self.has_skipped.then_some(Mark::FalseReading)),
         };
@@ -235,10 +243,9 @@ impl Counter {
     }
 
     /// The time for which the accepted value was repeated.
-    fn pause(&self) -> Option<Step> {
-        let accepted = self.plateaus.first().filter(|accepted| accepted.duration_us() > 0)?;
+    fn pause(&self, accepted: Plateau) -> Option<Step> {
         let is_still = self.source != Source::Program && self.pace.is_standstill(accepted.duration_us());
-        Some(Step {
+        (accepted.duration_us() > 0).then_some(Step {
             from_us: accepted.first_us,
             until_us: accepted.last_us,
             amount: (!is_still).then_some(0.0),

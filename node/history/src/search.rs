@@ -14,7 +14,7 @@ use kvarter_conventions::counter::Source;
 use crate::file::{Reader, Times};
 use crate::row::{Event, Row, Series, Value};
 use crate::shelf::{HistoryError, Shelf};
-use crate::summary::{Aggregation, Found, Periods, Point, Query, Summarizer};
+use crate::summary::{Aggregation, Found, Periods, Point, Query, Summarizer, Tally};
 
 /// Memory for the rows of a batch: about 300,000 numbers.
 const BATCH_BYTES_MAX: usize = if cfg!(test) { 16 << 10 } else { 16 << 20 };
@@ -94,27 +94,22 @@ impl<'a> Search<'a> {
         let before = self.row_before(query)?;
         let after = self.reading_after(query)?;
         let borders_us: Vec<i64> = (0..=query.points_max as u128).map(|index| query.part_start_us(index)).collect();
-        let mut tally = self.begin_tally(query, &borders_us, before.as_ref())?;
-        let mut summarizer = Summarizer::new(query, before);
-        self.scan(query.from_us..query.until_us, |row| {
-            tally.iter_mut().for_each(|tally| tally.push(&row));
-            summarizer.push(row)
-        })?;
-        self.finish_tally(query, tally, after.as_ref(), summarizer.finish(after.as_ref())?)
+        let mut summarizer = Summarizer::new(query, before.clone());
+        let tally =
+            self.scan_and_tally(query, &borders_us, [before.as_ref(), after.as_ref()], |row| summarizer.push(row))?;
+        Ok(with_use(summarizer.finish(after.as_ref())?, tally))
     }
 
     /// Summaries of the periods between `borders_us`, which must rise from the begin of the span to its end.
     pub fn summarize_periods(&self, query: Query, borders_us: &[i64]) -> Result<Found, SearchError> {
         let before = self.row_before(query)?;
         let after = self.reading_after(query)?;
-        let mut tally = self.begin_tally(query, borders_us, before.as_ref())?;
-        let mut periods = Periods::new(query, borders_us, before);
-        self.scan(query.from_us..query.until_us, |row| {
-            tally.iter_mut().for_each(|tally| tally.push(&row));
+        let mut periods = Periods::new(query, borders_us, before.clone());
+        let tally = self.scan_and_tally(query, borders_us, [before.as_ref(), after.as_ref()], |row| {
             periods.push(row);
             Ok(())
         })?;
-        self.finish_tally(query, tally, after.as_ref(), periods.finish(after.as_ref())?)
+        Ok(with_use(periods.finish(after.as_ref())?, tally))
     }
 
     /// The first readings of a span, as many as fit into an answer.
@@ -241,6 +236,13 @@ impl<'a> Search<'a> {
         }
         Ok(())
     }
+}
+
+fn with_use(mut found: Found, tally: Option<Tally<'_>>) -> Found {
+    if let Some(tally) = tally {
+        tally.share_out(&mut found.points);
+    }
+    found
 }
 
 fn ends_a_value(row: &Row, query: Query) -> bool {

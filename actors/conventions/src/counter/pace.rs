@@ -11,6 +11,10 @@ const STANDSTILL_MIN_US: i64 = 36 * HOUR_US;
 const EVEN_SHARE: f64 = 0.6;
 /// Whole days that it takes to see that.
 const EVEN_DAYS_MIN: usize = 3;
+/// A rise of more than this many times the largest one includes a renewal that was missed.
+const ONE_RENEWAL_FACTOR: f64 = 1.5;
+/// A jump is remembered as a rise of this share, so that the next one counts as use up to twice its size.
+const JUMP_SHARE: f64 = 0.2;
 
 /// The largest of some rises.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -54,11 +58,16 @@ pub(super) struct Pace {
     pub(super) period_us: i64,
     /// The last rise was [`Mark::Late`].
     pub(super) was_late: bool,
+    /// The time of the last [`Mark::Reset`]; 0: none.
+    pub(super) reset_us: i64,
 }
 
 impl Pace {
     /// `step` has left the value `from`.
     pub(super) fn learn(&mut self, from: Plateau, step: &Step) {
+        if step.mark == Some(Mark::Reset) {
+            self.reset_us = step.until_us;
+        }
         let Some(amount) = step.amount.filter(|amount| *amount > 0.0) else { return };
         let period_us = step.until_us.saturating_sub(from.first_us);
         let mut peak = Peak::of(amount, period_us);
@@ -83,6 +92,27 @@ impl Pace {
                 self.days.push(DayOfUse { number, peak, amount, pause_min_us: pause_us, pause_max_us: pause_us });
             }
         }
+    }
+
+    /// A meter is not exchanged twice in a week, but a bus may charge that often.
+    pub(super) fn learn_jump(&mut self, rise: f64) {
+        if let Some(day) = self.days.last_mut() {
+            day.peak.rise = day.peak.rise.max(JUMP_SHARE * rise);
+        }
+    }
+
+    /// Whether it began again at this time on a recent day, as a count of today's rain does.
+    pub(super) fn is_reset_due(&self, time_us: i64) -> bool {
+        let since_us = time_us.saturating_sub(self.reset_us).saturating_add(HOUR_US);
+        self.reset_us != 0 && (DAY_US..MEMORY_US).contains(&since_us) && since_us % DAY_US <= 2 * HOUR_US
+    }
+
+    /// When the use of a late rise began. Renewals without use do not show, as those of a lamp by day.
+    pub(super) fn late_from_us(&self, from: Plateau, to: Plateau) -> i64 {
+        let is_one_renewal = to.value - from.value <= ONE_RENEWAL_FACTOR * self.peak().rise;
+        let renewed_us = to.first_us.saturating_sub(self.period_us).min(from.last_us);
+        let has_rested = renewed_us.saturating_sub(from.first_us) > self.period_us / 2;
+        if self.was_late && self.rises_singly() && is_one_renewal && has_rested { renewed_us } else { from.first_us }
     }
 
     pub(super) fn peak(&self) -> Peak {

@@ -11,7 +11,7 @@ impl Counter {
         let length = |length: usize| u8::try_from(length).expect("lookahead and memory are short");
         let mut bytes = vec![VERSION, self.has_skipped.into(), self.pace.was_late.into()];
         bytes.extend([self.plateaus.len(), self.pace.days.len()].map(length));
-        bytes.extend(self.pace.period_us.to_le_bytes());
+        bytes.extend([self.pace.period_us, self.pace.reset_us].map(i64::to_le_bytes).as_flattened());
         for plateau in &self.plateaus {
             bytes.extend(plateau.value.to_le_bytes());
             bytes.extend([plateau.first_us, plateau.last_us].map(i64::to_le_bytes).as_flattened());
@@ -29,7 +29,8 @@ impl Counter {
             return None;
         };
         let mut words = numbers.as_chunks::<8>().0.iter().copied();
-        let pace = Pace { days: Vec::new(), period_us: i64::from_le_bytes(words.next()?), was_late: was_late != 0 };
+        let [period_us, reset_us] = [words.next()?, words.next()?].map(i64::from_le_bytes);
+        let pace = Pace { days: Vec::new(), period_us, was_late: was_late != 0, reset_us };
         let mut counter = Self { source, plateaus: Vec::new(), has_skipped: has_skipped != 0, pace };
         for _ in 0..plateaus {
             let value = f64::from_le_bytes(words.next()?);

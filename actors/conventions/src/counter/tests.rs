@@ -68,6 +68,10 @@ fn a_few_readings_are_enough() {
         (&[500.0, 501.0, 0.0, 300.0, 301.0, 302.0], 3.0, &[Reset, Jump]),
         (&[99_990.0, 99_997.0, 4.0, 11.0], 21.0, &[Overflow]),
         (&[65_526.0, 65_533.0, 4.0, 11.0], 21.0, &[Overflow]),
+        (&[500.0, 501.0, 502e3, 503e3, 504e3, 505e3, 506e3, 507e3, 508.0], 8.0, &[FalseReading]),
+        (&[500e3, 501e3, 502.0, 503.0], 1_001.0, &[Jump]),
+        (&[180.0, 244.0, 308.0, 372.0, 436.0, 500.0, 564.0, 563.5, 563.75], 384.25, &[FalseReading]),
+        (&[500.0, 501.0, 701.0, 702.0, 703.0, 704.0, 705.0, 905.0, 906.0], 206.0, &[Jump]),
         (&[0.0, 420.0, 730.0, 1_020.0], 1_020.0, &[]),
         (&[500.0, 501.0, 502.0, 802.0, 1_102.0], 602.0, &[]),
     ];
@@ -81,6 +85,30 @@ fn a_few_readings_are_enough() {
 fn a_program_may_rise_by_any_amount_and_a_sum_that_loses_a_part_is_not_counted_again() {
     let steps = steps_of(Source::Program, &[0.0, 1.0, 9e3, 8_990.0, 6e3, 6_010.0, 5.0]);
     assert_eq!((total(&steps), marks(&steps)), (9_005.0, vec![Mark::Jump, Mark::Reset]));
+}
+
+#[test]
+fn a_count_of_each_day_may_pass_that_of_the_day_before_at_once() {
+    let wet_day = (0..24).map(|hour| f64::from(3 * hour));
+    let showers = [2.0, 3.0, 4.0].into_iter().flat_map(|rain| [[0.0; 12], [rain; 12]]).flatten();
+    assert_eq!(total(&steps(&wet_day.chain(showers).collect::<Vec<_>>())), 69.0 + 9.0);
+}
+
+#[test]
+fn an_exchange_in_a_gap_of_days_is_no_use() {
+    let mut counts = counts(&[0.0; HOURS], |hour, _| if hour == 300 { 4e3 } else { lamps(hour, 0.0) });
+    counts[250..350].fill(f64::NAN);
+    assert_eq!(marks(&steps(&counts)), [Mark::Jump]);
+}
+
+#[test]
+fn renewals_put_no_use_into_the_pause_of_a_lamp() {
+    let sound = counts(&[0.0; HOURS], lamps);
+    for hours in [2_u8, 3, 4] {
+        let counts: Vec<f64> = (0..HOURS).map(|hour| sound[hour - hour % usize::from(hours)]).collect();
+        let rises = steps(&counts).into_iter().filter(|step| step.amount > Some(0.0));
+        assert_eq!(rises.map(|step| step.until_us - step.from_us).max(), Some(i64::from(hours) * HOUR_US));
+    }
 }
 
 proptest! {

@@ -7,8 +7,14 @@ use super::{DAY_US, HOUR_US, LOOKAHEAD, Mark, Plateau, Source};
 const ORDINARY_FACTOR: f64 = 2.0;
 /// A single rise of more than this many times the largest one before and after it is no use.
 const JUMP_FACTOR: f64 = 10.0;
+/// The same for the mean pace in a gap of days, beside the peak of a whole week.
+const GAP_FACTOR: f64 = 3.0;
 /// The same for a rise from a first reading of 0, however small it is.
 const FIRST_ZERO_FACTOR: f64 = 200.0;
+/// A count in Wh instead of kWh is this many times too high.
+const UNIT_FACTOR: f64 = 1e3;
+/// A fall by less than this share of the largest rise is noise in the last digits.
+const NOISE_SHARE: f64 = 0.01;
 /// A counter that began again is below this share of its last reading.
 const RESET_SHARE: f64 = 0.9;
 /// A program that began again is at most at this share. A sum of which only one part began again stays higher.
@@ -43,7 +49,8 @@ impl Change<'_> {
     pub(super) fn evaluate(&self, source: Source) -> Verdict {
         match source {
             Source::Program => self.evaluate_true_value(),
-            Source::Meter { .. } if self.rise() < 0.0 => self.evaluate_fall(),
+            Source::Meter { burst } if self.rise() < 0.0 => self.evaluate_fall(burst),
+            Source::Meter { burst } if self.is_in_wrong_unit(burst) => self.evaluate_wrong_unit(),
             Source::Meter { burst } => self.evaluate_rise(burst),
         }
     }
@@ -54,6 +61,19 @@ impl Change<'_> {
             Verdict::Accept(Some(self.rise()), None)
         } else if self.to.value <= RESTART_SHARE * self.from.value {
             Verdict::Accept(Some(self.to.value), Some(Mark::Reset))
+        } else {
+            Verdict::Accept(None, Some(Mark::Jump))
+        }
+    }
+
+    /// Its rises are too high as well, so they vouch for nothing. After a day, the new unit may be the right one.
+    fn evaluate_wrong_unit(&self) -> Verdict {
+        if is_spike(self.from, self.to, self.later) {
+            Verdict::Skip
+        } else if self.may_wait || self.later.is_empty() {
+            Verdict::Wait
+        } else if self.gap_us() < DAY_US {
+            Verdict::Skip
         } else {
             Verdict::Accept(None, Some(Mark::Jump))
         }
@@ -84,7 +104,7 @@ impl Change<'_> {
         }
     }
 
-    fn evaluate_fall(&self) -> Verdict {
+    fn evaluate_fall(&self, burst: f64) -> Verdict {
         if self.comes_back() {
             return Verdict::Skip;
         }
@@ -93,10 +113,14 @@ impl Change<'_> {
             return Verdict::Wait;
         }
         let ordinary = ORDINARY_FACTOR * self.peak_around().within(self.gap_us());
+        let in_old_unit = UNIT_FACTOR * self.to.value - self.from.value;
+        let is_other_unit = self.to.value > burst && (0.0..=ordinary).contains(&in_old_unit);
         if let Some(amount) = self.overflow(ordinary) {
             Verdict::Accept(Some(amount), Some(Mark::Overflow))
-        } else if self.may_be_reset() && self.to.value <= ordinary {
+        } else if self.may_be_reset() && self.to.value <= ordinary && !is_other_unit {
             Verdict::Accept(Some(self.to.value), Some(Mark::Reset))
+        } else if -self.rise() < NOISE_SHARE * self.pace.peak().rise {
+            Verdict::Accept(Some(0.0), Some(Mark::FalseReading))
         } else {
             Verdict::Accept(None, Some(Mark::Jump))
         }
@@ -114,6 +138,12 @@ impl Change<'_> {
     /// The time since the change before this one.
     fn period_us(&self) -> i64 {
         self.to.first_us.saturating_sub(self.from.first_us)
+    }
+
+    /// A count that has just begun may truly grow by that factor.
+    fn is_in_wrong_unit(&self, burst: f64) -> bool {
+        let young_max = burst.max(self.pace.peak().rise);
+        self.from.value > young_max && self.to.value >= UNIT_FACTOR * self.from.value
     }
 
     fn may_be_reset(&self) -> bool {
@@ -147,11 +177,16 @@ impl Change<'_> {
             return is_large && rise > JUMP_FACTOR * self.from.value;
         }
         let is_first_zero = self.from.value == 0.0 && self.pace.days.is_empty();
-        is_large && rise > JUMP_FACTOR * usual || is_first_zero && rise > FIRST_ZERO_FACTOR * usual
+        let factor = if days > 2.0 && self.pace.days.len() >= 7 { GAP_FACTOR } else { JUMP_FACTOR };
+        is_large && rise > factor * usual || is_first_zero && rise > FIRST_ZERO_FACTOR * usual
     }
 
     /// Whether the rise is too large for the time since the last reading, but not for the time since the last change.
     fn makes_up_for_pause(&self) -> bool {
+        // Zeros between two meters are no pause.
+        if self.from.value == 0.0 && self.pace.reset_us != 0 {
+            return false;
+        }
         let peak = self.peak_around();
         let in_gap = if self.to.duration_us() > 0 { self.pace.peak() } else { peak }.within(self.gap_us());
         self.rise() > ORDINARY_FACTOR * in_gap && self.rise() <= ORDINARY_FACTOR * peak.per_us * self.period_us() as f64
@@ -171,6 +206,10 @@ impl Change<'_> {
     /// Whether the counter returns to its old count, other than by counting up to it after a reset.
     fn comes_back(&self) -> bool {
         let Some(index) = self.later.iter().position(|later| later.value >= self.from.value) else { return false };
+        let is_one_rise = self.from.value <= ORDINARY_FACTOR * self.pace.peak().rise;
+        if is_one_rise && self.pace.is_reset_due(self.to.first_us) {
+            return false;
+        }
         let Some(below) = self.later[..index].last() else { return true };
         let last_rise = self.later[index].value - below.value;
         let ordinary = ORDINARY_FACTOR * self.pace.peak().rise.max(below.value - self.to.value);

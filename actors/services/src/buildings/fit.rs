@@ -3,6 +3,7 @@
 use kvarter_control::kinds::Building;
 use kvarter_control::kinds::building::{ENERGY_CONSUMED, TEMPERATURE};
 use kvarter_control::{DAY_S, HOUR_S, Time, Twin, UNOBSERVED_MAX, stored_times};
+use kvarter_conventions::counter::{Counter, Mark, Source};
 use prost::Message;
 
 use super::balance::{AIR, HeatBalance, Step, TERMS, Temperatures, efficiency};
@@ -54,6 +55,9 @@ pub(crate) struct Fit {
     /// When the counter last had more than the building can draw, seconds since 1970.
     #[prost(double, optional, tag = "6")]
     jumped_s: Option<f64>,
+    /// The [`Counter`] of `energyConsumed` at the ends of samples. Empty if the heat pump has always had its own meter.
+    #[prost(bytes = "vec", tag = "7")]
+    counter: Vec<u8>,
 }
 
 stored_times!(Fit { sample: discard, jumped_s: restart });
@@ -124,14 +128,28 @@ impl Fit {
         let is_counted = sample.add(building, indoor_c, step);
         if sample.hours >= SAMPLE_MIN_H && (is_counted || building.energy_consumed().is_none()) {
             let is_heating_weather = (step.outdoor_c + ABOVE_OUTDOOR_MIN_K..INDOOR_MAX_C).contains(&indoor_c);
-            if let Some(energy_kwh) = sample.heating_kwh(building).filter(|_| is_heating_weather) {
+            let mark = if sample.heat_pump_kwh.is_none() { self.mark_count(building, now) } else { None };
+            if let Some(energy_kwh) = sample.heating_kwh(building).filter(|_| is_heating_weather && mark.is_none()) {
                 self.learn(&sample, energy_kwh, step.outdoor_c);
                 let usual_air_kw_k = size::fan_rating_kw(building).map(|rating_kw| USUAL_AIR_PER_K * rating_kw);
                 (0..PASSES).for_each(|_| self.improve(usual_air_kw_k));
             }
             sample = Sample::begin(building, indoor_c, sample.walls_behind_k, now);
+            sample.counter_kwh.take_if(|_| mark == Some(Mark::Unconfirmed));
         }
         self.sample = Some(sample);
+    }
+
+    /// Gives the present count to the rule for counters. `None`: it follows from the last one by plain use.
+    fn mark_count(&mut self, building: Twin<'_, Building>, now: Time) -> Option<Mark> {
+        let source = Source::meter("KWH");
+        // It begins anew after the clocks were set back.
+        let stored = Counter::from_bytes(source, &self.counter).filter(|stored| stored.read_until_us() < Some(now.0));
+        let mut counter = stored.unwrap_or_else(|| Counter::new(source));
+        let mut steps = counter.push(now.0, building.energy_consumed()?);
+        steps.extend(counter.pending());
+        self.counter = counter.to_bytes();
+        steps.last()?.mark
     }
 
     fn learn(&mut self, sample: &Sample, energy_kwh: f64, outdoor_c: f64) {

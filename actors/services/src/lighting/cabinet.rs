@@ -46,8 +46,9 @@ fn observe(
 ) {
     let mean_level = mean(levels.iter().copied()).unwrap_or_default();
     curve.is_unlit = curve.is_too_low(mean_level, watts);
-    // Full light is learnt even so. Beside a wrong reading of it, all right ones would look unlit for ever.
-    if curve.is_unlit && common_level(levels).is_none_or(|level| level < 100.0 - LEVEL_MARGIN) {
+    // Weak full light is learnt even so. Beside a wrong reading of it, all right ones would look unlit for ever.
+    let is_full = common_level(levels).is_some_and(|level| level >= 100.0 - LEVEL_MARGIN);
+    if curve.is_unlit && (!is_full || curve.is_as_off(watts)) {
         return;
     }
     let learned = learned_shares(scope, lamps);

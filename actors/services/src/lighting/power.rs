@@ -194,6 +194,11 @@ impl Curve {
         level > LEVEL_MARGIN && watts - off_w <= LIT_SHARE_MIN * swing_w * level / 100.0
     }
 
+    /// Whether a cabinet draws no more than with its lamps off.
+    pub(super) fn is_as_off(self, watts: f64) -> bool {
+        watts <= SCATTER_FACTOR_MAX * self.off_w.unwrap_or(0.0)
+    }
+
     fn observe_lamp(&mut self, level: f64, watts: f64, rating_w: Option<f64>, max_w: f64) {
         if level > LEVEL_MARGIN {
             // Beside a wrong reading at full light, all right ones would look unlit, and never replace it.

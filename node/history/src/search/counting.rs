@@ -6,7 +6,7 @@ use kvarter_conventions::counter::{MEMORY_US, Source};
 
 use super::{NEIGHBOUR_DISTANCE_MAX_US, Search, SearchError};
 use crate::row::{Event, Row};
-use crate::summary::{Aggregation, Found, Query, Tally};
+use crate::summary::{Aggregation, Query, Tally};
 
 /// Most meters have risen within this time before any reading: a day.
 const USUAL_PAUSE_US: i64 = 24 * 3_600 * 1_000_000;
@@ -14,58 +14,76 @@ const USUAL_PAUSE_US: i64 = 24 * 3_600 * 1_000_000;
 const FIRST_LOOK_US: i64 = 3_600 * 1_000_000;
 
 impl Search<'_> {
-    /// A tally that has the rows up to `before`, the last one before the span. `None`: the series is no counter.
-    pub(super) fn begin_tally<'b>(
+    /// Visits the rows of the span, and tallies them if the series is a counter's. `before` and `after` are its neighbours.
+    pub(super) fn scan_and_tally<'b>(
         &self,
         query: Query,
         borders_us: &'b [i64],
-        before: Option<&Row>,
+        [before, after]: [Option<&Row>; 2],
+        mut visit: impl FnMut(Row) -> Result<(), SearchError>,
     ) -> Result<Option<Tally<'b>>, SearchError> {
+        let span = query.from_us..query.until_us;
         if query.aggregation != Aggregation::Counter {
-            return Ok(None);
+            return self.scan(span, visit).map(|()| None);
         }
-        let empty = || Tally::new(query, borders_us, self.counted_by);
-        let mut tally = empty();
-        let Some(before) = before.filter(|row| row.event == Event::Reported) else { return Ok(Some(tally)) };
-        if self.counted_by == Source::Program {
-            tally.push(before);
-            return Ok(Some(tally));
-        }
-        // The rule's memory ends at the last rise, so a meter that has paused for longer is read again from earlier.
-        for pause_us in [USUAL_PAUSE_US, NEIGHBOUR_DISTANCE_MAX_US] {
-            let risen_us = before.time_us.saturating_sub(pause_us);
-            tally = empty();
-            self.feed(&mut tally, risen_us.saturating_sub(MEMORY_US)..query.from_us)?;
-            if tally.settled_until_us() >= Some(risen_us) && tally.has_risen() {
-                break;
+        let mut tally = Tally::new(query, borders_us, self.counted_by);
+        let mut unread_past = None;
+        match before.filter(|row| row.event == Event::Reported) {
+            None => {}
+            Some(before) if self.counted_by == Source::Program => tally.push(before),
+            // The past costs less than a second pass over a long span.
+            Some(before) if span.end.saturating_sub(span.start) > MEMORY_US => {
+                tally = self.tally_past(query, borders_us, before)?
             }
+            Some(before) => {
+                self.feed(&mut tally, before.time_us.saturating_sub(USUAL_PAUSE_US)..span.start)?;
+                unread_past = Some(before);
+            }
+        }
+        self.scan(span.clone(), |row| {
+            tally.push(&row);
+            visit(row)
+        })?;
+        self.settle(&mut tally, query, after)?;
+        if let Some(before) = unread_past
+            && !tally.is_plain()
+        {
+            tally = self.tally_past(query, borders_us, before)?;
+            self.feed(&mut tally, span)?;
+            self.settle(&mut tally, query, after)?;
         }
         Ok(Some(tally))
     }
 
-    /// Reads on from `after`, the first reading after the span, until the span is settled. Adds the use to `found`.
-    pub(super) fn finish_tally(
-        &self,
-        query: Query,
-        tally: Option<Tally<'_>>,
-        after: Option<&Row>,
-        mut found: Found,
-    ) -> Result<Found, SearchError> {
-        let Some(mut tally) = tally else { return Ok(found) };
-        if let Some(after) = after {
-            tally.push(after);
-            let end_us = after.time_us.saturating_add(NEIGHBOUR_DISTANCE_MAX_US);
-            let mut from_us = after.time_us;
-            let mut look_us = FIRST_LOOK_US;
-            while from_us < end_us && tally.settled_until_us().is_some_and(|settled_us| settled_us < query.until_us) {
-                let until_us = from_us.saturating_add(look_us).min(end_us);
-                self.feed(&mut tally, from_us..until_us)?;
-                from_us = until_us;
-                look_us *= 2;
-            }
+    /// A tally with all that the rule remembers at `before`, the last reading before the span.
+    fn tally_past<'b>(&self, query: Query, borders_us: &'b [i64], before: &Row) -> Result<Tally<'b>, SearchError> {
+        let since = |risen_us: i64| {
+            let mut tally = Tally::new(query, borders_us, self.counted_by);
+            self.feed(&mut tally, risen_us.saturating_sub(MEMORY_US)..query.from_us).map(|()| tally)
+        };
+        let risen_us = before.time_us.saturating_sub(USUAL_PAUSE_US);
+        let tally = since(risen_us)?;
+        if tally.settled_until_us() >= Some(risen_us) && tally.has_risen() {
+            return Ok(tally);
         }
-        tally.share_out(&mut found.points);
-        Ok(found)
+        // The rule's memory ends at the last rise, so a meter that has paused for longer is read again from earlier.
+        since(before.time_us.saturating_sub(NEIGHBOUR_DISTANCE_MAX_US))
+    }
+
+    /// Reads on from `after`, the first reading after the span, until the span is settled.
+    fn settle(&self, tally: &mut Tally<'_>, query: Query, after: Option<&Row>) -> Result<(), SearchError> {
+        let Some(after) = after else { return Ok(()) };
+        tally.push(after);
+        let end_us = after.time_us.saturating_add(NEIGHBOUR_DISTANCE_MAX_US);
+        let mut from_us = after.time_us;
+        let mut look_us = FIRST_LOOK_US;
+        while from_us < end_us && tally.settled_until_us().is_some_and(|settled_us| settled_us < query.until_us) {
+            let until_us = from_us.saturating_add(look_us).min(end_us);
+            self.feed(tally, from_us..until_us)?;
+            from_us = until_us;
+            look_us *= 2;
+        }
+        Ok(())
     }
 
     fn feed(&self, tally: &mut Tally<'_>, span: Range<i64>) -> Result<(), SearchError> {
@@ -118,6 +136,16 @@ mod tests {
 
     fn total(points: &[Point]) -> f64 {
         points.iter().filter_map(|point| point.increase).sum()
+    }
+
+    #[test]
+    fn one_earlier_day_is_enough_unless_the_meter_has_a_fault() {
+        let borders_us = [24 * HOUR_US, 48 * HOUR_US];
+        for (fault, begin) in (0..7).map(|fault| (fault, 28)).chain([(0, HOURS)]) {
+            let mut tally = Tally::new(query(borders_us[0], borders_us[1], 1), &borders_us, Source::meter("KWH"));
+            cabinet(fault, begin, 5).iter().for_each(|row| tally.push(row));
+            assert_eq!(tally.is_plain(), begin == HOURS, "{fault}");
+        }
     }
 
     proptest! {

@@ -2,10 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use kvarter_conventions::counter::{Counter, Mark, Source, Step};
+use kvarter_conventions::counter::{Counter, LOOKAHEAD, Mark, Source, Step};
 
 use super::{Point, Query};
 use crate::row::{Event, Row};
+
+/// Only the days before it tell what a longer pause or gap means: a day.
+const PLAIN_STEP_MAX_US: i64 = 24 * 3_600 * 1_000_000;
 
 pub(crate) struct Tally<'a> {
     query: Query,
@@ -14,7 +17,42 @@ pub(crate) struct Tally<'a> {
     source: Source,
     counter: Counter,
     stretches: Vec<Stretch>,
-    has_risen: bool,
+    course: Course,
+}
+
+/// What the steps up to the end of the span were like.
+#[derive(Clone, Copy, Default)]
+struct Course {
+    rises: usize,
+    fastest_per_us: f64,
+    was_rising: bool,
+    /// In consecutive readings before the span, so the counter is not renewed rarely.
+    has_risen_twice: bool,
+    has_doubt: bool,
+}
+
+impl Course {
+    fn add(&mut self, step: Step, query: Query) {
+        // A pause at the end of the span may belong to the rise after it.
+        if step.from_us >= query.until_us && self.was_rising {
+            return;
+        }
+        let duration_us = step.until_us.saturating_sub(step.from_us);
+        let per_us = step.amount.unwrap_or(0.0) / duration_us as f64;
+        let is_rising = per_us > 0.0;
+        if step.until_us <= query.from_us {
+            self.rises += usize::from(is_rising);
+            self.has_risen_twice |= is_rising && self.was_rising;
+        } else {
+            // It may have caught up after standing still.
+            self.has_doubt |= !self.was_rising && per_us > 2.0 * self.fastest_per_us;
+        }
+        self.has_doubt |= step.mark.is_some() || duration_us > PLAIN_STEP_MAX_US;
+        if self.was_rising {
+            self.fastest_per_us = self.fastest_per_us.max(per_us);
+        }
+        self.was_rising = is_rising;
+    }
 }
 
 /// Consecutive steps without a border between them.
@@ -25,7 +63,14 @@ struct Stretch {
 
 impl<'a> Tally<'a> {
     pub(crate) fn new(query: Query, borders_us: &'a [i64], source: Source) -> Self {
-        Self { query, borders_us, source, counter: Counter::new(source), stretches: Vec::new(), has_risen: false }
+        Self {
+            query,
+            borders_us,
+            source,
+            counter: Counter::new(source),
+            stretches: Vec::new(),
+            course: Course::default(),
+        }
     }
 
     /// Takes rows in the order of time.
@@ -44,9 +89,16 @@ impl<'a> Tally<'a> {
         self.counter.settled_until_us()
     }
 
-    /// Whether any use was settled, also before the span.
+    /// Whether any use was settled before the span.
     pub(crate) fn has_risen(&self) -> bool {
-        self.has_risen
+        self.course.rises > 0
+    }
+
+    /// Whether the counter has only counted, so that earlier rows would change nothing in the span.
+    pub(crate) fn is_plain(&self) -> bool {
+        let mut course = self.course;
+        self.counter.pending().into_iter().for_each(|step| course.add(step, self.query));
+        course.rises > LOOKAHEAD && course.has_risen_twice && !course.has_doubt
     }
 
     /// Sets the increase and the marks of each point, for the time that it covers.
@@ -68,7 +120,7 @@ impl<'a> Tally<'a> {
     }
 
     fn add(&mut self, step: Step) {
-        self.has_risen |= step.amount > Some(0.0);
+        self.course.add(step, self.query);
         if step.until_us <= self.query.from_us || step.from_us >= self.query.until_us {
             return;
         }

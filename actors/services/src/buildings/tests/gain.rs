@@ -162,6 +162,17 @@ fn a_counter_that_jumps_once_keeps_its_heat_balance() {
 }
 
 #[test]
+fn false_zeros_of_a_counter_keep_its_heat_balance() {
+    let mut hall = Hall::new();
+    hall.energy_kwh = 1e5;
+    hall.play(2, |town, power_kw, energy_kwh| {
+        let is_zero = town.now.seconds() / HOUR_S % 8.0 < 2.0;
+        report_counter(town, power_kw, if is_zero { 0.0 } else { energy_kwh });
+    });
+    assert!(!hall.town.fallback().contains("too high"), "{}", hall.town.fallback());
+}
+
+#[test]
 fn a_service_that_is_behind_learns_no_heat_balance_from_later_readings() {
     let is_learnt = [0.0, HOUR_S].map(|behind_s| {
         let mut hall = Hall { behind_s, ..Hall::new() };

@@ -265,3 +265,13 @@ fn lamps_save_nothing_while_their_cabinet_shows_that_they_are_dark() {
     });
     assert_eq!(gains, [0.064, 0.0, 0.064]);
 }
+
+#[test]
+fn an_outage_at_full_light_is_not_learnt_as_the_power_of_the_lamps() {
+    let mut street = unrated_street();
+    for (level, lamps_w) in [(100.0, 640.0), (0.0, 0.0), (100.0, 1.0)] {
+        meter_cabinet(&mut street, [level; 10], lamps_w);
+    }
+    meter_cabinet(&mut street, MINIMA, 192.0);
+    assert_eq!(gain_kwh(&mut street), 0.064);
+}

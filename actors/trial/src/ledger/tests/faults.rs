@@ -71,6 +71,13 @@ fn false_zeros_overflows_and_renewals_at_noon_cost_nothing() {
 }
 
 #[test]
+fn renewals_every_few_hours_give_a_result() {
+    for fault in [Fault::Renewed(2, 1), Fault::Renewed(3, 1), Fault::Renewed(4, 2), Fault::Renewed(6, 0)] {
+        assert_eq!(fault.outcome(3, 1).0, Some(true), "{fault:?}");
+    }
+}
+
+#[test]
 fn a_meter_that_fails_once_is_named_beside_a_result() {
     for fault in [Fault::Reset(226), Fault::Exchanged(226), Fault::StuckForTwoDays(226)] {
         assert_eq!(fault.outcome(1, 1), (Some(true), "0".to_owned()), "{fault:?}");
