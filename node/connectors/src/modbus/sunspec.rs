@@ -42,7 +42,7 @@ const END: u16 = 0xFFFF;
 const COMMON: u16 = 1;
 const IDENTITY_LENGTH: u16 = 64;
 
-const HIDDEN_BATTERY: &str = "its battery registers give no reply; if it has a battery, that counts as solar power";
+const HIDDEN_BATTERY: &str = "its battery registers cannot be read; if it has a battery, that counts as solar power";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Settings {
@@ -60,7 +60,10 @@ pub(super) struct Discovery {
     has_marker: bool,
     /// It has reached [`END`].
     has_end: bool,
-    /// The request for the first of SolarEdge's batteries has got no reply, and none is known.
+    /// A request has got no reply.
+    has_silence: bool,
+    /// The registers of SolarEdge's first battery cannot be read, and no battery is known. Some inverters refuse them
+    /// although they have one (WillCodeForCats/solaredge-modbus-multi#22).
     may_hide_battery: bool,
     batteries: BatterySearch,
     identity: Option<Identity>,
@@ -116,6 +119,7 @@ impl Discovery {
             bases: BASES.to_vec(),
             has_marker: false,
             has_end: false,
+            has_silence: false,
             may_hide_battery: false,
             batteries: BatterySearch::default(),
             identity: None,
@@ -170,12 +174,12 @@ impl Discovery {
 
     /// Goes on without a reply to [`Self::next`]. Some devices ignore a request for registers that they lack.
     pub(super) fn take_silence(&mut self) {
-        self.may_hide_battery = matches!(self.step, Step::Battery(0)) && self.batteries.sections().next().is_none();
+        self.has_silence = true;
         self.take(None);
     }
 
     pub(super) fn is_complete(&self) -> bool {
-        self.doubt().is_none()
+        self.has_end && !(self.has_silence && self.may_hide_battery)
     }
 
     /// What it may have missed.
@@ -226,6 +230,8 @@ impl Discovery {
                 return Step::Battery(index + 1);
             }
         }
+        self.may_hide_battery =
+            index == 0 && self.batteries.sections().next().is_none() && Role::Solar.is_possible(&self.sections);
         self.sections.extend(self.batteries.sections());
         Step::Done
     }

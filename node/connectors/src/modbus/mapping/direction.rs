@@ -3,8 +3,11 @@
 use kvarter_api::v1::{Attribute, ValueType};
 use serde::Deserialize;
 
+use super::down::Target;
 use super::file::DirectionKeys;
+use super::register_map::Content;
 use super::slot::Slot;
+use crate::modbus::register::Registers;
 
 /// The contents of a register that holds the sign of a value.
 #[derive(Clone, Copy, Debug)]
@@ -23,6 +26,14 @@ pub(super) enum SignedPart {
     Positive,
     /// The magnitude of a negative value, and 0 for a positive one.
     Negative,
+}
+
+/// Written in this order, a battery's power is always between the old and the new one, also if a write fails.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum SignedWrite {
+    LowerPart,
+    Direction,
+    HigherPart,
 }
 
 impl DirectionCodes {
@@ -59,6 +70,29 @@ impl SignedPart {
             Self::Negative if value > 0.0 => 0.0,
             _ => value.abs(),
         }
+    }
+}
+
+/// Sorts the contents of directions and parts by [`SignedWrite`], if all are read back. Others keep their places.
+pub(super) fn sort_signed_writes(contents: &mut [Content], targets: &[Target], registers: &Registers) {
+    let mut places = Vec::new();
+    let mut writes = Vec::new();
+    for (place, (slot, wanted)) in contents.iter().copied().enumerate() {
+        let Some(target) = targets.iter().find(|target| target.slot == slot && target.splits_sign()) else { continue };
+        let Some(words) = registers.words(slot.block()).filter(|_| target.is_read_back) else { return };
+        let write = if target.direction.is_some() {
+            SignedWrite::Direction
+        } else if target.number(wanted).abs() <= target.number(slot.content(&words)).abs() {
+            SignedWrite::LowerPart
+        } else {
+            SignedWrite::HigherPart
+        };
+        places.push(place);
+        writes.push((write, (slot, wanted)));
+    }
+    writes.sort_by_key(|(write, _)| *write);
+    for (place, (_, content)) in places.into_iter().zip(writes) {
+        contents[place] = content;
     }
 }
 

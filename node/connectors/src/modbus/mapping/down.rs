@@ -115,9 +115,13 @@ impl Target {
 
     /// Whether it takes a number, and these two contents stand for about the same one.
     pub(super) fn is_about(&self, shown: u64, wanted: u64) -> bool {
-        let number = |content: u64| self.slot.decode(content) - self.scale.down(0.0);
         let takes_number = self.values.is_empty() && self.take.is_none() && self.direction.is_none();
-        takes_number && is_near(number(shown), number(wanted))
+        takes_number && is_near(self.number(shown), self.number(wanted))
+    }
+
+    /// A content in the device's unit, without the offset.
+    pub(super) fn number(&self, content: u64) -> f64 {
+        self.slot.decode(content) - self.scale.down(0.0)
     }
 
     /// The content for a desired value. One that does not fit is refused.

@@ -7,7 +7,7 @@ use kvarter_kit::value_to_json as to_json;
 use serde_json::Value as Json;
 
 use super::address::{AddressBase, BASE_ADVICE, merged};
-use super::direction::check_parts;
+use super::direction::{check_parts, sort_signed_writes};
 use super::down::{Control, Feed, REPEAT_ADVICE, Target};
 use super::file::{DownKeys, File, RuleKeys, at};
 use super::rule::{Reading, Rule};
@@ -230,7 +230,9 @@ impl Model for RegisterMap {
     }
 
     fn take(&self, attribute: &str, value: &Value, registers: &Registers) -> Result<Vec<Write>, Refusal> {
-        self.encode(&self.contents(attribute, value)?, registers)
+        let mut contents = self.contents(attribute, value)?;
+        sort_signed_writes(&mut contents, &self.attributes[attribute].targets, registers);
+        self.encode(&contents, registers)
     }
 
     fn has_about(&self, attribute: &str, value: &Value, registers: &Registers) -> bool {

@@ -14,7 +14,7 @@ use crate::observation::{Field, Refusal};
 
 pub(super) const INVERTER: &[u16] = &[101, 111, 701];
 const RATINGS: &[u16] = &[120, 121, 702];
-const STORAGE: &[u16] = &[124, 713, 802];
+pub(super) const STORAGE: &[u16] = &[124, 713, 802];
 /// They tell the power of a battery from that of panels.
 const DC_INPUTS: &[u16] = &[160, 714];
 pub(super) const METER: &[u16] = &[201, 211];

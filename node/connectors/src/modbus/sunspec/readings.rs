@@ -5,6 +5,7 @@
 use kvarter_records::kinds::{battery, electricity_meter, solar};
 use serde_json::Value as Json;
 
+use super::plant::STORAGE;
 use super::point::Type::{Acc32, F32, I16, I32, U16, U64};
 use super::point::{Point, Poll, find, plain, scaled};
 use super::{Maker, solaredge};
@@ -37,7 +38,8 @@ const POWER_MAX: [Point; 4] =
 const LIMIT_TOLERANCE: f64 = 10.0;
 /// `DERTyp`, with its values for PV, and for PV with storage.
 const PLANT_TYPE: Point = plain(120, 0, U16);
-const WITH_PANELS: [f64; 2] = [4.0, 82.0];
+const WITH_PANELS: [f64; 2] = [4.0, HYBRID];
+const HYBRID: f64 = 82.0;
 
 /// `SoC`, `ChaState`.
 const CHARGE: [Point; 3] = [scaled(713, 2, U16, 6), scaled(802, 9, U16, 54), scaled(124, 6, U16, 20)];
@@ -149,9 +151,11 @@ fn battery_rating_w(poll: Poll<'_>) -> Option<f64> {
     ratings.into_iter().flatten().reduce(f64::min)
 }
 
-/// Many inverters have the models of storage also without a battery.
+/// Many inverters have the models of storage also without a battery. Without those models, the nameplate decides.
 fn has_battery(poll: Poll<'_>) -> bool {
+    let lacks_models = STORAGE.iter().all(|model| find(poll.sections, *model).is_none());
     find(poll.sections, solaredge::BATTERY).is_some()
+        || (lacks_models && poll.number(PLANT_TYPE) == Some(HYBRID))
         || [&CHARGE[..], &CAPACITY[..], &[RATE_MAX][..]].into_iter().any(|points| !poll.ratings(points).is_empty())
 }
 

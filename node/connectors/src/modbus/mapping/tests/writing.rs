@@ -168,3 +168,17 @@ fn targets_that_would_lose_the_sign_are_refused() {
         assert!(refusal.contains(cause), "{refusal}");
     }
 }
+
+#[test]
+fn a_change_of_sign_passes_only_powers_between_the_old_and_the_new_one() {
+    let discharging = registers(&[(Holding, 0, 0xBB), (Holding, 1, 5_000), (Holding, 2, 0)]);
+    let first_write = |targets: &str, power_kw: f64| {
+        words(map(&battery(targets)).take("powerSetpoint", &power_kw.into(), &discharging).unwrap())[0]
+    };
+    for targets in [format!("{DIRECTION}, {MAGNITUDE}"), format!("{MAGNITUDE}, {DIRECTION}")] {
+        assert_eq!(first_write(&targets, -0.1), (Holding, 1, 100));
+        assert_eq!(first_write(&targets, -9.0), (Holding, 0, 0xAA));
+    }
+    let parts = "{holding: 40003, part: negative}, {holding: 40002, part: positive}";
+    assert_eq!(first_write(parts, -2.0), (Holding, 1, 0));
+}

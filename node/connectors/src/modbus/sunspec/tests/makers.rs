@@ -59,3 +59,10 @@ fn each_meter_and_inverter_of_a_unit_is_read() {
     assert!(device.take("solar", "powerLimit", 50.0).is_err(), "only the second inverter has a control");
     assert!(device.discover().model("electricity_meter", 3, &STEERS).unwrap_err().contains("has only 2"));
 }
+
+#[test]
+fn a_battery_that_is_only_on_the_nameplate_is_no_solar_power() {
+    let mut device = inverter();
+    device.set(120, &[(0, 82)]);
+    assert!(is_unknown(&device.report("solar")["activePower"]));
+}

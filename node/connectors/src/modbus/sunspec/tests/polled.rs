@@ -239,11 +239,13 @@ fn a_battery_whose_registers_fail_does_not_become_solar_power() {
 }
 
 #[test]
-fn an_inverter_that_ignores_the_request_for_batteries_is_read() {
-    let mut roof = Roof::new();
-    roof.plant = solaredge(&[]);
-    roof.fault = Some((0, LineError::Timeout(TIMEOUT)));
-    roof.run(700);
-    assert!(roof.powers.len() > 60, "{}", roof.powers.len());
-    assert_eq!(roof.twin.condition(), Some(ModbusStatus::Ok.because(HIDDEN_BATTERY)));
+fn an_inverter_that_ignores_or_refuses_the_request_for_batteries_is_read_with_a_warning() {
+    for error in [LineError::Timeout(TIMEOUT), REFUSED] {
+        let mut roof = Roof::new();
+        roof.plant = solaredge(&[]);
+        roof.fault = Some((0, error));
+        roof.run(700);
+        assert!(roof.powers.len() > 60, "{}", roof.powers.len());
+        assert_eq!(roof.twin.condition(), Some(ModbusStatus::Ok.because(HIDDEN_BATTERY)));
+    }
 }
