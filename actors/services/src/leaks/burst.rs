@@ -66,15 +66,23 @@ pub(super) struct RecentFlows {
     /// Local hours since 1970.
     #[prost(int64, tag = "2")]
     hour: i64,
+    #[prost(uint64, tag = "3")]
+    added_hours: u64,
 }
 
 impl RecentFlows {
+    /// Whether it has existed for long enough to find a burst.
+    pub(super) fn has_learnt(&self) -> bool {
+        self.added_hours > (WEEK_SLOTS + DAY_SLOTS) as u64
+    }
+
     /// Takes the whole day that ends with `hour`, since the zeros of a dead meter are discarded afterwards.
     #[expect(clippy::cast_possible_truncation, reason = "meters have fewer than seven digits")]
     pub(super) fn add(&mut self, day: &Day, hour: i64) {
         // No time passes when the clocks are turned back.
         let passed = usize::try_from(hour - self.hour).unwrap_or(0).min(KEPT_HOURS);
         self.hour = hour;
+        self.added_hours += 1;
         self.flows_m3_h.resize(KEPT_HOURS, f32::NAN);
         self.flows_m3_h.rotate_right(passed);
         self.flows_m3_h[..passed].fill(f32::NAN);

@@ -291,7 +291,9 @@ impl Record {
         // A leak in another zone moves pumps and tanks beyond what was learnt, so their correction alone proves nothing.
         let has_leak_elsewhere = oldest.is_none() && !suspicions.is_empty();
         let is_within_correction = day.explained.iter().any(|explained| -explained > self.night_excess_m3_h);
-        if self.irregular_share().is_some()
+        // In the first days after an upgrade, only the night flow can show a leak.
+        let finds_bursts = self.recent_flows.as_ref().is_some_and(RecentFlows::has_learnt);
+        if (finds_bursts && self.irregular_share().is_some())
             || (has_leak_elsewhere && self.night_flow.is_found() && is_within_correction)
         {
             self.night_flow = Rise::default();
@@ -342,6 +344,29 @@ impl Record {
         }
         if alarm.is_some() {
             self.night_flow.confirm();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_night_flow_of_an_irregular_zone_counts_until_bursts_can_be_found() {
+        let day = Day {
+            hours: vec![Some(10.0); 24],
+            readings: vec![Some(50.0); 24],
+            explained: vec![0.0; 24],
+            influence_variance: 0.0,
+            unobserved_variance: 0.0,
+        };
+        let mut record = Record::default();
+        record.regularity.get_or_insert_default().learn(&day);
+        record.night_flow.confirm();
+        for number in 0..9 * DAY_H {
+            let zone = record.evaluate_zone("east", false, &day, &[], Hour { number, previous: number, learns: false });
+            assert_eq!(zone.night_excess_m3_h.is_some(), number <= 8 * DAY_H, "{number}");
         }
     }
 }

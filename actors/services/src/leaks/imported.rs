@@ -46,7 +46,11 @@ impl Imported {
     }
 
     /// An hour later. They are kept for a day, since further files may follow.
-    pub(super) fn aged(self) -> Option<Self> {
+    pub(super) fn aged(mut self) -> Option<Self> {
+        // Earlier versions have stored six weeks.
+        while self.means.len() > HOURS_MAX {
+            self.means.pop_first();
+        }
         (self.age_h < DAY_H).then(|| Self { age_h: self.age_h + 1, ..self })
     }
 
@@ -110,4 +114,15 @@ fn replay(scope: &Scope<'_, Leaks>, sources: &[Source<'_>], gauges: usize) -> Ve
         previous = number;
     }
     learnt
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_longer_import_of_an_earlier_version_is_shortened() {
+        let stored = Imported { means: (0..42 * DAY_H).map(|hour| (hour, 1.0)).collect(), ..Imported::default() };
+        assert_eq!(stored.aged().unwrap().means.keys().next(), Some(&(7 * DAY_H)));
+    }
 }
