@@ -94,6 +94,7 @@ pub(crate) enum Event<T> {
 }
 
 #[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "most actions are answers, and a box would be an allocation for each")]
 pub(crate) enum Action<T> {
     /// Send `GatherOver` to the own mailbox, after the messages in it.
     Gather,

@@ -93,6 +93,7 @@ fn totals(outcome: &Outcome) -> Markup {
 fn episodes(outcome: &Outcome, episodes: &[Episode]) -> Markup {
     let language = outcome.language;
     let rows = episodes.iter().map(|episode| {
+        let latest = if episode.last_text.is_empty() { &episode.text } else { &episode.last_text };
         let lasted = episode.end.map(|end| duration(end.since(episode.begin), language));
         html! {
             td { (moment(outcome, episode.begin)) }
@@ -100,7 +101,7 @@ fn episodes(outcome: &Outcome, episodes: &[Episode]) -> Markup {
             td { (outcome.title(&episode.device)) }
             td {
                 @if !episode.severity.is_empty() { strong { (outcome.rule_title(episode)) } ": " }
-                (outcome.sentences(&episode.device).translate(&episode.text))
+                (outcome.sentences(&episode.device).translate(latest))
             }
         }
     });

@@ -76,7 +76,7 @@ impl Registry {
 
 impl ThrowAwayNode {
     fn start(home: &Home, zone: Option<&str>) -> anyhow::Result<Self> {
-        let mut command = home.fleet().node_command(1, &std::env::current_exe()?, None);
+        let mut command = home.fleet().node_command(1, &std::env::current_exe()?, None).into_std();
         command.arg("--stop-with-stdin");
         let is_foreign = |name: &str| FOREIGN_VARIABLES.iter().any(|prefix| name.starts_with(prefix));
         command.env_clear().envs(crate::server::environment().filter(|(name, _)| !is_foreign(name)));

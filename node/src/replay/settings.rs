@@ -43,8 +43,10 @@ impl Setting {
         let kind = kinds.iter_mut().find(|kind| kind.class == Class::Service && kind.name == self.service);
         let names: Vec<&str> = services().iter().map(|service| service.kind).collect();
         let kind = kind.with_context(|| format!("there is no such service, only {}", names.join(", ")))?;
-        let is_mode = self.name == Mode::ATTRIBUTE;
-        ensure!(!is_mode || self.value == Mode::Off.name(), "a replay chooses the mode; you can only set it to `off`");
+        ensure!(
+            self.name != Mode::ATTRIBUTE,
+            "a replay chooses the mode itself, since recorded devices follow no order"
+        );
 
         let known = kind.attributes.iter().filter(|attribute| attribute.writable);
         let names: Vec<&str> = known.clone().map(|attribute| attribute.name.as_str()).collect();
@@ -86,6 +88,6 @@ mod tests {
         assert_eq!(catalog.kind("hot_spots").unwrap().safe_state["noiseLimit"].as_ref().number(), Some(60.5));
         assert!(with("hot_spots.noise=60").unwrap_err().contains("noiseLimit"));
         assert!(with("hot_spots.noiseLimit=loud").unwrap_err().contains("`noiseLimit`"));
-        assert!(with("lighting.mode=automatic").unwrap_err().contains("`off`"));
+        assert!(with("lighting.mode=automatic").unwrap_err().contains("chooses the mode"));
     }
 }

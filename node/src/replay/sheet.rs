@@ -7,7 +7,7 @@ use kvarter_import::sheet::{Dialect, Writer};
 
 use super::outcome::Outcome;
 
-const COLUMNS: [&str; 7] = ["begin", "end", "device", "cause", "severity", "readings", "text"];
+const COLUMNS: [&str; 8] = ["begin", "end", "device", "cause", "severity", "readings", "text", "last_text"];
 
 /// Times are the town's, in the form that spreadsheets convert.
 pub(super) fn csv(outcome: &Outcome, episodes: &[Episode]) -> io::Result<Vec<u8>> {
@@ -29,6 +29,7 @@ pub(super) fn csv(outcome: &Outcome, episodes: &[Episode]) -> io::Result<Vec<u8>
             sheet.text("")?;
             sheet.text(&outcome.sentences(&episode.device).translate(&episode.text))?;
         }
+        sheet.text(&outcome.sentences(&episode.device).translate(&episode.last_text))?;
         sheet.end_row()?;
     }
     sheet.finish()?;

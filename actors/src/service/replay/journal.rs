@@ -20,6 +20,8 @@ pub struct Episode {
     pub cause: String,
     /// The first description of an alarm or a work order, in English; or the first doubted value.
     pub text: String,
+    /// The last description of a work order.
+    pub last_text: String,
     /// Empty unless it is an alarm.
     pub severity: String,
     /// The number of doubted readings.
@@ -104,9 +106,11 @@ impl Journal {
 
     fn note_order(&mut self, record: TwinRef<'_>, kind: &Kind, now: Time) {
         let end = setting::is_closed(kind, record).then_some(now);
+        let description = text(record, kind, work_order::DESCRIPTION.key);
         let last = self.last_of_record.get(&record.number()).map(|index| &mut self.orders[*index]);
         if let Some(open) = last.filter(|last| last.end.is_none()) {
             open.end = end;
+            open.last_text = description;
         } else if end.is_none() {
             let service = record.desired().find_map(|wish| record.state.device_named(&wish.holder));
             self.last_of_record.insert(record.number(), self.orders.len());
@@ -114,7 +118,8 @@ impl Journal {
                 begin: now,
                 device: resolve(&text(record, kind, work_order::DEVICE.key), record.name()),
                 cause: service.map_or("", TwinRef::kind).to_owned(),
-                text: text(record, kind, work_order::DESCRIPTION.key),
+                text: description.clone(),
+                last_text: description,
                 ..Episode::default()
             });
         }
