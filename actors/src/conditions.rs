@@ -233,6 +233,9 @@ impl<'a> Scan<'a> {
             return None;
         }
         let twin = self.state.device(expected.device)?;
+        if self.gateways.is_catching_up(twin) {
+            return None;
+        }
         let last_us = expected.has_reported.then_some(expected.since_us);
         let of_kind = self.kinds.get(twin.kind())?;
         let expectation = of_kind.expectation(twin)?;

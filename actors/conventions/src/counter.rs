@@ -101,7 +101,7 @@ impl Mark {
     /// For the command line.
     pub fn meaning(self) -> &'static str {
         match self {
-            Self::FalseReading => "false readings were ignored, and the use is complete",
+            Self::FalseReading => "false readings before this count were ignored, and the use is complete",
             Self::Overflow => "the counter overflowed, and the use is complete",
             Self::Late => "the count came late, so its use is spread over the time since the count before it",
             Self::Reset => "the counter began again at 0, so use just before that is missing",

@@ -159,6 +159,9 @@ impl SilenceRules {
             (Some(set_s), _) => (set_s, IntervalSource::Set),
             _ if !self.is_watched => return None,
             _ if !self.may_learn => (self.shortest_s, IntervalSource::Kind),
+            (_, ObservedInterval::Seconds(seconds)) if seconds == self.shortest_s && !is_steering_input() => {
+                (self.shortest_s, IntervalSource::Learnt)
+            }
             (_, ObservedInterval::Seconds(seconds)) if seconds <= self.shortest_s => {
                 (self.shortest_s, IntervalSource::Kind)
             }

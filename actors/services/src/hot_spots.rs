@@ -55,6 +55,8 @@ struct Sensor<'a, K> {
     /// Of the measures that have not failed.
     series: Vec<Series<'a>>,
     was_suspect: bool,
+    /// Its sound readings are all too old. It keeps its last count of hours, since zero would claim a quiet day.
+    is_silent: bool,
     failed: Vec<Failed<'a>>,
 }
 
@@ -125,7 +127,10 @@ fn sensors<'a, K: Explained>(
             continue;
         };
         let was_suspect = twin.get(outputs.suspect) == Some(true);
-        let mut sensor = Sensor { twin, place: twin.place(), day, series: Vec::new(), was_suspect, failed: Vec::new() };
+        let is_silent = attributes.iter().all(|attribute| twin.get(*attribute).is_none())
+            && attributes.iter().any(|attribute| twin.last_known(*attribute).is_some());
+        let mut sensor =
+            Sensor { twin, place: twin.place(), day, series: Vec::new(), was_suspect, is_silent, failed: Vec::new() };
         for attribute in attributes {
             let is_reported = |measure: &&Measure| day.hours.iter().any(|hour| hour.measure == measure.number);
             let Some(measure) = Measure::of(attribute.key).filter(is_reported) else { continue };
@@ -171,10 +176,12 @@ impl<'a> Survey<'a> {
                 scope.store(sensor.twin, day);
             }
             scope.derive(sensor.twin, outputs.suspect, suspicion.is_some());
+            if !sensor.is_silent {
+                scope.derive(sensor.twin, outputs.hours_above_limit, sensor.above(limits).0.into());
+            }
             let order = format!("check-{:.57}", sensor.twin.name());
             if let Some(why) = suspicion {
                 self.suspects += 1;
-                scope.derive(sensor.twin, outputs.hours_above_limit, sensor.above(limits).0.into());
                 scope.derive(sensor.twin, outputs.unusually_high, false);
                 scope.explain(sensor.twin, why);
                 order_work(scope, &order, sensor.twin, text::DISAGREES);
@@ -184,7 +191,7 @@ impl<'a> Survey<'a> {
             let had_episode = sensor.twin.get(outputs.unusually_high) == Some(true);
             let episode = sensor.series.iter().find_map(|series| district.local_episode(series, had_episode));
             scope.derive(sensor.twin, outputs.unusually_high, episode.is_some());
-            let verdict = self.add_sound(scope, sensor, outputs, limits);
+            let verdict = self.add_sound(scope, sensor, limits);
             scope.explain(sensor.twin, episode.unwrap_or(verdict));
         }
     }
@@ -192,13 +199,11 @@ impl<'a> Survey<'a> {
     /// Returns why the sensor is a hot spot or not.
     fn add_sound<K: Kind>(
         &mut self,
-        scope: &mut Scope<'_, HotSpots>,
+        scope: &Scope<'_, HotSpots>,
         sensor: &Sensor<'a, K>,
-        outputs: &Outputs<K>,
         limits: &Limits,
     ) -> Reason<kinds::HotSpots> {
         let (hours, excess) = sensor.above(limits);
-        scope.derive(sensor.twin, outputs.hours_above_limit, hours.into());
         for Series { measure, .. } in &sensor.series {
             let hours = sensor.day.hours.iter().filter(|hour| hour.measure == measure.number);
             self.means[measure.index()].extend(hours.map(|hour| hour.mean));

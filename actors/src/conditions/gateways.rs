@@ -1,11 +1,13 @@
 //! The gateways of a shard's devices: which are lost, and what time it is for their devices.
 //!
-//! A gateway may replay what happened long ago. So its clock is the newest observation of its devices.
+//! A gateway may replay what happened long ago. So its clock is the newest observation of its devices. A connector's
+//! own twin keeps that clock at the present, so there the arrival of readings shows a backlog.
 
 use std::collections::{BTreeMap, HashSet};
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
+use kvarter_control::{Kind as _, kinds};
 
 use super::rules::KindRules;
 use crate::StreamId;
@@ -19,6 +21,9 @@ pub(super) const SILENT: &str = "gateway_silent";
 
 /// A gateway may take this long to connect again.
 const GONE_AFTER_US: i64 = 30_000_000;
+
+/// A device's backlog has ended after this time without a newer reading. A sender may pause for a minute to retry.
+const BACKLOG_PAUSE_MAX_US: i64 = 90_000_000;
 
 /// Leaves room for the stream's id in the source of an alarm.
 const CLIENT_BYTES_MAX: usize = TEXT_BYTES_MAX - 9;
@@ -37,6 +42,7 @@ pub(super) struct Gateway<'a> {
     silent_after_us: Option<i64>,
     /// With the devices that have lost it.
     lost: Option<Condition>,
+    is_connector: bool,
 }
 
 impl Gateway<'_> {
@@ -71,6 +77,7 @@ impl<'a> Gateways<'a> {
         }
         let now = self.now;
         let Some(gateway) = self.add_in_contact(id, silent_after_us, last_us) else { return false };
+        gateway.is_connector |= is_connector(twin);
         let stream = gateway.stream;
         let since_us = if stream.is_open { stream.used_us } else { twin.connectivity().1 };
         let after_us = if stream.is_open { silent_after_us } else { Some(GONE_AFTER_US) };
@@ -89,8 +96,13 @@ impl<'a> Gateways<'a> {
         last_us: Option<i64>,
     ) -> Option<&mut Gateway<'a>> {
         let stream = self.state.stream(id)?;
-        let gateway =
-            self.by_stream.entry(id).or_insert(Gateway { stream, clock_us: None, silent_after_us: None, lost: None });
+        let gateway = self.by_stream.entry(id).or_insert(Gateway {
+            stream,
+            clock_us: None,
+            silent_after_us: None,
+            lost: None,
+            is_connector: false,
+        });
         if let Some(after_us) = silent_after_us {
             gateway.clock_us = gateway.clock_us.max(last_us);
             gateway.silent_after_us = Some(gateway.silent_after_us.map_or(after_us, |least| least.min(after_us)));
@@ -153,9 +165,20 @@ impl<'a> Gateways<'a> {
         if self.of(twin).is_some_and(Gateway::is_replaying) { self.clock_us(twin.session()) } else { self.now.0 }
     }
 
+    /// Whether a connector is still delivering ever newer readings of a device, however old these are.
+    pub(super) fn is_catching_up(&self, twin: TwinRef<'_>) -> bool {
+        let pause_us = self.now.0.saturating_sub(twin.last_arrival_us());
+        pause_us < BACKLOG_PAUSE_MAX_US && self.of(twin).is_some_and(|gateway| gateway.is_connector)
+    }
+
     fn of(&self, twin: TwinRef<'_>) -> Option<&Gateway<'a>> {
         self.by_stream.get(&twin.session()?)
     }
+}
+
+/// Whether it is the twin in which a connector reports its status.
+pub(super) fn is_connector(twin: TwinRef<'_>) -> bool {
+    twin.kind() == kinds::Connector::NAME
 }
 
 fn lost(id: StreamId, stream: &Stream, since_us: i64) -> Condition {

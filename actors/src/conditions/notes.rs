@@ -11,7 +11,7 @@ use fnv::FnvHashMap;
 use kvarter_cluster::{LogIndex, Timestamp};
 use kvarter_model::interval::{Expectation, IntervalSource, LEARNING_SILENT_MIN_US};
 
-use super::{Expected, RulesByKind, Scan, is_suspect, may_have_alarms, references};
+use super::{Expected, RulesByKind, Scan, gateways, is_suspect, may_have_alarms, references};
 use crate::state::changes::devices_on;
 use crate::state::{ShardState, TwinRef};
 use crate::{Catalog, Class, DeviceNumber, Kind, StreamId};
@@ -138,7 +138,8 @@ impl Notes {
             return None;
         }
         let rules = kinds.get(twin.kind())?;
-        if is_suspect(twin, rules) {
+        // Each scan has to see which gateways are connectors.
+        if is_suspect(twin, rules) || gateways::is_connector(twin) {
             return Some((Group::SUSPECT, 0));
         }
         if rules.kind.class == Class::Record {

@@ -39,6 +39,12 @@ impl TwinRef<'_> {
         Some(expectation)
     }
 
+    /// When the shard got its newest sign of life; zero if that is not known.
+    pub(crate) fn last_arrival_us(self) -> i64 {
+        let (number, slot) = page::place(self.number.0, recent::PER_PAGE);
+        self.state.recent.page(number).map_or(0, |page| page.cadence(slot).arrived_us())
+    }
+
     /// The longest interval among the twins of its kind around its page, if nearly all of them have shown one.
     fn interval_of_peers_s(self, own_page: u32) -> Option<u32> {
         let kind = Some(self.twin.identity.kind);

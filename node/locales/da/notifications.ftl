@@ -54,6 +54,7 @@ notification-related = { $event ->
     [cleared] Stadig aktive, og sendes hvis de varer ved ({ $count }): { $alarms }
 }
 notification-district = Kvarter: { $district }
+notification-last-reading = Seneste måling: { $time }
 notification-since = Siden den { $time }
 notification-period = Fra den { $begin } til den { $end }
 notification-ordered = Bestilt den { $time }

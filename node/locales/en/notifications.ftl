@@ -65,6 +65,7 @@ notification-related = { $event ->
     [cleared] Still active, and sent if they last ({ $count }): { $alarms }
 }
 notification-district = District: { $district }
+notification-last-reading = Last reading: { $time }
 notification-since = Since { $time }
 notification-period = From { $begin } to { $end }
 notification-ordered = Ordered on { $time }

@@ -59,6 +59,13 @@ fn a_sensor_above_the_limit_for_long_enough_is_a_hot_spot() {
 }
 
 #[test]
+fn a_silent_sensor_keeps_its_hours_above_the_limit() {
+    let mut street = street(LAEQ, &[("bar", |_| 50.0)]);
+    play(&mut street, LAEQ, &[], 0..4);
+    assert!(street.reported("bar", noise::HOURS_ABOVE_LIMIT) > Some(0));
+}
+
+#[test]
 fn the_night_has_its_own_noise_limit_in_local_time() {
     // The first hour that is played begins at 01:00.
     let mut street = street(LAEQ, &[("bar", |_| 50.0), ("bakery", |hour| if hour == 5 { 50.0 } else { 40.0 })]);

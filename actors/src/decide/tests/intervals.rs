@@ -70,6 +70,32 @@ fn one_new_sensor_that_stops_among_hourly_ones_is_silent_but_several_may_be_dail
 }
 
 #[test]
+fn a_connectors_only_sensor_is_not_silent_until_its_backlog_stops() {
+    let mut shard = Shard::new();
+    shard.ask(register([device("a/gauge", "water_gauge"), device("a/http", "connector")]));
+    shard.ask(open(1, "gateway", 1));
+    shard.ask(attach(1, &["a/gauge", "a/http"]));
+    let mut notes = Notes::default();
+    shard.now.0 += 10 * HOUR_US;
+    for minute in 0..5 {
+        let offset_us = shard.now.0 - NOW_US;
+        shard.submit(&[(1, 1, offset_us, ValueRef::Text("ok"))]);
+        if minute < 3 {
+            shard.submit(&[(0, 2, minute * HOUR_US, ValueRef::Number(4.0))]);
+        }
+        assert_eq!(silent(&shard, &mut notes).len(), usize::from(minute == 4), "minute {minute}");
+        shard.now.0 += HOUR_US / 60;
+    }
+}
+
+#[test]
+fn a_device_that_shows_the_interval_of_its_kind_has_learnt_it() {
+    let mut shard = attached("water_gauge", &["a/inflow"]);
+    (0..6).for_each(|_| report(&mut shard, &[(0, 2)], HOUR_US / 4));
+    assert_expected(&shard, "a/inflow", 900, IntervalSource::Learnt);
+}
+
+#[test]
 fn a_set_interval_stays_until_it_is_removed() {
     let mut shard = attached("noise", &["a/meter"]);
     assert_eq!(set(&mut shard, "a/meter", "noise", Some(600)), "");

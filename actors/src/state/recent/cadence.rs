@@ -43,6 +43,11 @@ impl Cadence {
         self.observed_s > 0
     }
 
+    /// When the shard got the newest reading; zero: there was none.
+    pub(crate) fn arrived_us(self) -> i64 {
+        i64::from(self.arrived_s) * 1_000_000
+    }
+
     /// `None` during the first round. Zero for a minute or less, which is not resolved.
     pub(crate) fn interval_s(self) -> Option<u32> {
         self.median().map(|step| if step == 1 { 0 } else { step_s(step) })

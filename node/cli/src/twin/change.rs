@@ -99,6 +99,11 @@ impl Change {
             let bytes_max = kvarter_model::TITLE_BYTES_MAX;
             ensure!(title.len() <= bytes_max, "the title has {} bytes, and may have {bytes_max}", title.len());
         }
+        for (name, typed) in &self.set {
+            let is_interval = name.replace(['_', '-'], "").eq_ignore_ascii_case("expectedinterval");
+            let is_attribute = kind.attributes.iter().any(|attribute| attribute.name == *name);
+            ensure!(is_attribute || !is_interval, "`{name}` is no attribute: write --expected-interval {typed}");
+        }
         let expected_interval_s = self.expected_interval_s;
         if expected_interval_s.is_some() {
             ensure!(kind.class() == kvarter_api::v1::KindClass::Device, "only devices have an expected interval");

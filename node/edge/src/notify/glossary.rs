@@ -7,7 +7,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use kvarter_api::v1::Twin;
+use kvarter_api::v1::{ReportedAttribute, Twin};
 use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_control::resolve;
 use kvarter_conventions::{district_of_short, last_part};
@@ -45,7 +45,7 @@ pub(super) struct Glossary {
     /// `None` until the cluster has answered.
     pub(super) zone: Option<TimeZone>,
     pub(super) kinds: Kinds,
-    /// Without their readings. `None`: it was not found.
+    /// Their readings have only names and times. `None`: it was not found.
     pub(super) twins: BTreeMap<DeviceName, Option<Twin>>,
     pub(super) configured_page: Option<String>,
     page_of_cluster: Option<String>,
@@ -137,6 +137,14 @@ async fn read_status(client: &Client, digest: String, glossary: &watch::Sender<G
     read.map(drop)
 }
 
+fn without_value(reading: &ReportedAttribute) -> ReportedAttribute {
+    ReportedAttribute {
+        attribute: reading.attribute.clone(),
+        observe_time: reading.observe_time,
+        ..ReportedAttribute::default()
+    }
+}
+
 /// Twins that cannot be read count as not found until the next refresh, so that no poll waits for them.
 async fn read_twins(
     client: &Client,
@@ -156,7 +164,8 @@ async fn read_twins(
         }
         for twin in read.iter().flatten() {
             let Some(name) = twin.device.as_ref().and_then(|device| device.name.parse().ok()) else { continue };
-            let twin = Twin { device: twin.device.clone(), desired: twin.desired.clone(), ..Twin::default() };
+            let reported = twin.reported.iter().map(without_value).collect();
+            let twin = Twin { device: twin.device.clone(), reported, desired: twin.desired.clone(), ..Twin::default() };
             known.twins.insert(name, Some(twin));
         }
     });

@@ -99,7 +99,7 @@ impl<'a> Wording<'a> {
         let description = if is_outdated { None } else { self.description(alarm) };
         let mut details = vec![description, self.members(alarm), self.related(change), self.district(alarm)];
         details.extend(alarm.work_order.iter().flat_map(|order| self.work_details(order)));
-        details.extend([Some(self.period(alarm)), self.link(alarm)]);
+        details.extend([self.last_reading(alarm), Some(self.period(alarm)), self.link(alarm)]);
         paragraph(&self.headline(change), details)
     }
 
@@ -235,6 +235,20 @@ impl<'a> Wording<'a> {
             order.location.as_ref().map(|location| text!(language, "notification-location", location = location)),
             (order.due_s > 0).then(|| text!(language, "notification-due", time = self.titles().time(order.due_s))),
         ]
+    }
+
+    /// Of a device that is still silent.
+    fn last_reading(self, alarm: &Alarm) -> Option<String> {
+        if alarm.rule != "silent" || alarm.state == State::Cleared {
+            return None;
+        }
+        let twin = self.titles().find_twin(&alarm.source)?;
+        let kind = self.kind_of(alarm)?;
+        let is_measured = |name: &str| kind.attributes.iter().any(|it| it.name == name && !it.derived && !it.property);
+        let readings = twin.reported.iter().filter(|reading| is_measured(&reading.attribute));
+        let last_s = readings.filter_map(|reading| Some(reading.observe_time?.seconds)).max()?;
+        let time = self.titles().time(last_s);
+        (last_s < alarm.raised_s).then(|| text!(self.language, "notification-last-reading", time = time))
     }
 
     fn period(self, alarm: &Alarm) -> String {

@@ -116,6 +116,8 @@ pub(super) fn is_field(heading: &str) -> bool {
 pub(super) struct Mapping {
     pub(super) target: Target,
     pub(super) column: String,
+    /// The unit in `expected_interval[min]=Interval`.
+    pub(super) interval_unit: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -135,6 +137,10 @@ impl FromStr for Mapping {
     fn from_str(text: &str) -> Result<Self, String> {
         let (target, column) = text.split_once('=').ok_or("write FIELD=COLUMN or PROPERTY=COLUMN, e.g. id=PoleNo")?;
         let heading = Heading::new(target);
+        if heading.role.is_none() && Field::named(&heading.name) == Some(Field::ExpectedInterval) {
+            let target = Target::Field(Field::ExpectedInterval);
+            return Ok(Self { target, column: column.to_owned(), interval_unit: heading.unit });
+        }
         let target = match Field::named(target) {
             Some(field) => Target::Field(field),
             None if heading.role == Some(Role::Label) => {
@@ -143,7 +149,7 @@ impl FromStr for Mapping {
             None if target.ends_with([']', ')']) => Target::Property { name: heading.name, unit: heading.unit },
             None => Target::Property { name: heading.rest, unit: None },
         };
-        Ok(Self { target, column: column.to_owned() })
+        Ok(Self { target, column: column.to_owned(), interval_unit: None })
     }
 }
 

@@ -69,7 +69,11 @@ impl List {
         let is_geojson = geojson::is_json(&content.start()?);
         let (sheet, own_crs) = if is_geojson {
             ensure!(options.sheet.is_none(), "GeoJSON has no sheets: do not name one");
-            let geometry = Mapping { target: Target::Field(Field::Geometry), column: geojson::GEOMETRY.to_owned() };
+            let geometry = Mapping {
+                target: Target::Field(Field::Geometry),
+                column: geojson::GEOMETRY.to_owned(),
+                interval_unit: None,
+            };
             wanted.mappings.insert(0, geometry);
             geojson::read(content)?
         } else {
@@ -218,14 +222,15 @@ impl List {
         Ok(Entry { device, labels_left_out, is_title_left_out })
     }
 
-    /// A plain number has the unit of its heading.
+    /// A plain number has the unit that `--map` gives, or else that of its heading.
     fn expected_interval_s(&self, row: &StringRecord) -> Result<Option<u32>, Refusal> {
         let Some(column) = self.columns.index(Field::ExpectedInterval) else { return Ok(None) };
         let cell = self.columns.cell(row, Field::ExpectedInterval);
         if is_missing(cell) {
             return Ok(None);
         }
-        let typed = match &self.columns.headings[column].unit {
+        let mapped_unit = self.wanted.mappings.iter().find_map(|mapping| mapping.interval_unit.as_ref());
+        let typed = match mapped_unit.or(self.columns.headings[column].unit.as_ref()) {
             Some(unit) if cell.bytes().all(|byte| byte.is_ascii_digit()) => format!("{cell} {unit}"),
             _ => cell.to_owned(),
         };

@@ -137,6 +137,9 @@ fn kind_lines(list: &List, layout: &Layout, group: &Group, filled: &[u64]) -> Ve
         };
         lines.push(format!("  {}{source}: {}{}", attribute.name, devices(values.count), range.trim_end()));
     }
+    for (seconds, count) in &group.intervals {
+        lines.push(format!("  expected interval {}: {}", crate::value::interval(*seconds), devices(*count)));
+    }
     lines
 }
 

@@ -38,6 +38,8 @@ pub(super) struct Group {
     pub(super) count: u64,
     /// By attribute.
     pub(super) properties: BTreeMap<String, Values>,
+    /// How many get each expected interval, by its seconds.
+    pub(super) intervals: BTreeMap<u32, u64>,
 }
 
 #[derive(Default)]
@@ -125,6 +127,9 @@ impl<'l> Survey<'l> {
         }
         let group = self.groups.entry(&layout.kind.name).or_default();
         group.count += 1;
+        if let Some(seconds) = device.expected_interval_s {
+            *group.intervals.entry(seconds).or_default() += 1;
+        }
         for (attribute, value) in device.properties {
             let values = group.properties.entry(attribute).or_default();
             values.count += 1;

@@ -312,6 +312,12 @@ fn a_column_of_streets_sets_the_label_that_the_page_uses() {
 }
 
 #[test]
+fn a_mapping_gives_the_unit_of_the_expected_interval() {
+    let bins = devices("id,Interval\na,60\n", &format!("{BINS} --map expected_interval[min]=Interval"));
+    assert_eq!(bins[0].expected_interval_s, Some(3_600));
+}
+
+#[test]
 fn a_column_sets_the_expected_interval() {
     let list = b"id,Expected interval (min)\na,60\nb,1d\nc,auto\nd,\ne,15m\nf,1h\ng,0\nh,32d\n";
     let imported = import(list, "--kind waste_container --district quay").unwrap();

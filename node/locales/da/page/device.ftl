@@ -94,7 +94,8 @@ page-device-too-many-rows = Et regneark kan ikke rumme så mange målinger. Væl
 
 page-device-interval = Forventet interval
 page-device-interval-adjust = Tilpas intervallet
-page-device-interval-minutes = Minutter (tomt: automatisk)
+page-device-interval-time = Interval, fx 15m eller 1h (tomt: automatisk)
+page-device-interval-invalid = Skriv en tid fra 1s til 31d med enhed, fx 15m, 1h 30m eller 1d.
 page-device-interval-none = Enheden har intet forventet interval.
 page-device-interval-set = { $interval }, som angivet for denne enhed.
 page-device-interval-learnt = { $interval }, lært af dens målinger.

@@ -100,7 +100,8 @@ page-device-too-many-rows = A spreadsheet cannot hold so many readings. Choose a
 
 page-device-interval = Expected interval
 page-device-interval-adjust = Adjust the interval
-page-device-interval-minutes = Minutes (empty: automatic)
+page-device-interval-time = Interval, such as 15m or 1h (empty: automatic)
+page-device-interval-invalid = Write a time from 1s to 31d with its unit, such as 15m, 1h 30m or 1d.
 page-device-interval-none = The device has no expected interval.
 page-device-interval-set = { $interval }, as entered for this device.
 page-device-interval-learnt = { $interval }, learnt from its readings.

@@ -38,7 +38,8 @@ pub(super) fn lines(history: &TwinHistory, attribute: &Attribute, zone: &TimeZon
         before = Some(seconds(point));
         let mut described = describe(point, attribute, zone);
         if !point.marks.is_empty() {
-            described = format!("{described} [{}]", point.marks.join(", "));
+            let marks: Vec<String> = point.marks.iter().map(|name| mark_text(name)).collect();
+            described = format!("{described} [{}]", marks.join(", "));
         }
         let line = format!("{}  {described:32} {bar}", local(time, zone));
         lines.push(line.trim_end().to_owned());
@@ -175,6 +176,11 @@ fn sortable(time: Timestamp) -> (i64, i32) {
     (time.seconds, time.nanos)
 }
 
+/// The mark of false readings is on the sound count that follows them.
+fn mark_text(name: &str) -> String {
+    if name == Mark::FalseReading.name() { format!("after {name}") } else { name.to_owned() }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -186,6 +192,7 @@ mod tests {
         let lines = lines(&history, &Attribute::default(), &TimeZone::UTC);
         assert_eq!(lines[0].trim(), "use unknown, meter at 900 [jump]");
         assert!(lines[1].starts_with("jump: the count jumped"), "{lines:?}");
+        assert_eq!(mark_text("false_reading"), "after false_reading");
     }
 
     #[test]

@@ -1,5 +1,6 @@
 // How often a device is expected to report, and a form to set that.
 import { may } from "../../access.js";
+import { InputError } from "../../parse.js";
 import { InlineForm } from "../../parts.js";
 import { Card } from "../../parts/layout.js";
 import { readRegistration, register } from "../../twins.js";
@@ -8,20 +9,40 @@ import { exactDuration, t } from "../../words.js";
 
 /** @typedef {import("./twin.js").Shown} Shown */
 
-/** From a second to 31 days, as in the API. */
-const MINUTES_MIN = 0.01;
-const MINUTES_MAX = 31 * 24 * 60;
+/** 31 days, as in the API. */
+const SECONDS_MAX = 31 * 86_400;
+/** @type {Record<string, number>} */
+const UNIT_SECONDS = { d: 86_400, h: 3600, m: 60, s: 1 };
+const PART = /(\d+(?:[.,]\d{1,2})?)\s*(days?|d|hours?|hrs?|h|minutes?|mins?|m|seconds?|secs?|s)\s*/g;
+
+/** The seconds of a time such as `1h 30m`, as on the command line. Zero means automatic. @param {string} text */
+function parseInterval(text) {
+  const typed = text.trim().toLowerCase();
+  if (typed === "" || typed === "auto") return 0;
+  const parts = [...typed.matchAll(PART)].map(([, number, unit]) => Number(number.replace(",", ".")) * UNIT_SECONDS[unit[0]]);
+  const seconds = Number(parts.reduce((sum, part) => sum + part, 0).toFixed(2));
+  const isValid = typed.replace(PART, "") === "" && Number.isInteger(seconds) && seconds >= 1 && seconds <= SECONDS_MAX;
+  if (!isValid) throw new InputError(t("device-interval-invalid"));
+  return seconds;
+}
+
+/** In the largest unit that is exact. @param {number} seconds */
+function intervalText(seconds) {
+  const [unit, size] = Object.entries(UNIT_SECONDS).find(([, one]) => seconds % one === 0) ?? ["s", 1];
+  return `${seconds / size}${unit}`;
+}
 
 /** @param {{shown: Shown, close: () => void}} props */
 function IntervalForm({ shown: { twin, again }, close }) {
   const { name, expectedIntervalS } = twin.device;
-  const [initial] = useState(expectedIntervalS ? expectedIntervalS / 60 : "");
+  const [initial] = useState(expectedIntervalS ? intervalText(expectedIntervalS) : "");
   const submit = async (/** @type {FormData} */ form) => {
-    await register({ ...(await readRegistration(name)), expectedIntervalS: Math.round(Number(form.get("minutes")) * 60) });
+    const seconds = parseInterval(String(form.get("interval")));
+    await register({ ...(await readRegistration(name)), expectedIntervalS: seconds });
     again();
   };
   return html`<${InlineForm} submit=${submit} close=${close}>
-    <label>${t("device-interval-minutes")} <input name="minutes" type="number" step="any" min=${MINUTES_MIN} max=${MINUTES_MAX} defaultValue=${initial} /></label>
+    <label>${t("device-interval-time")} <input name="interval" autocomplete="off" defaultValue=${initial} /></label>
   <//>`;
 }
 
