@@ -45,7 +45,7 @@ pub(super) struct Glossary {
     /// `None` until the cluster has answered.
     pub(super) zone: Option<TimeZone>,
     pub(super) kinds: Kinds,
-    /// Their readings have only names and times. `None`: it was not found.
+    /// Only those that can be silent have readings, without values. `None`: it was not found.
     pub(super) twins: BTreeMap<DeviceName, Option<Twin>>,
     pub(super) configured_page: Option<String>,
     page_of_cluster: Option<String>,
@@ -164,7 +164,8 @@ async fn read_twins(
         }
         for twin in read.iter().flatten() {
             let Some(name) = twin.device.as_ref().and_then(|device| device.name.parse().ok()) else { continue };
-            let reported = twin.reported.iter().map(without_value).collect();
+            let reported =
+                if twin.reporting.is_some() { twin.reported.iter().map(without_value).collect() } else { Vec::new() };
             let twin = Twin { device: twin.device.clone(), reported, desired: twin.desired.clone(), ..Twin::default() };
             known.twins.insert(name, Some(twin));
         }

@@ -2,7 +2,7 @@
 
 use jiff::tz::TimeZone;
 use kvarter_api::DeviceName;
-use kvarter_api::v1::{Device, Twin};
+use kvarter_api::v1::{Device, ReportedAttribute, Twin};
 use kvarter_languages::test_harness::{language, untranslated};
 use kvarter_records::catalog::Kinds;
 use kvarter_records::{new_record, set};
@@ -67,6 +67,18 @@ Alarm (high): High water – Æø, Åvå
     assert_eq!(text("en"), english);
     let danish = text("da");
     assert!(danish.contains(" er 1,25 m, og grænsen er 0,8 m\n") && danish.contains("2026 kl. 17.49\n"), "{danish}");
+}
+
+#[test]
+fn a_message_about_silence_has_the_time_of_the_last_reading() {
+    let mut town = town();
+    let mut reading = ReportedAttribute { attribute: "currentLevel".to_owned(), ..ReportedAttribute::default() };
+    reading.observe_time.get_or_insert_default().seconds = RAISED_S - 3_600;
+    let name = DeviceName::from_short("quay/gauge").unwrap();
+    town.twins.get_mut(&name).unwrap().as_mut().unwrap().reported.push(reading);
+    let silent = of_rule("silent", "quay/gauge", "reports nothing");
+    let text = Wording { language: language("en"), glossary: &town }.complete(raised([silent])).text;
+    assert!(text.contains("Last reading: 18 December 2026 at 16:49"), "{text}");
 }
 
 #[test]
