@@ -92,10 +92,12 @@ impl<'a> Scan<'a> {
     }
 
     fn empty(state: &'a ShardState, catalog: &'a Catalog, now: Timestamp) -> Self {
+        // Parsing the rules of all kinds would take longer than checking a small shard.
+        let used = catalog.kinds().filter(|kind| state.header().is_some_and(|it| it.kind_index(&kind.name).is_some()));
         Self {
             state,
             now,
-            kinds: catalog.kinds().map(|kind| (&*kind.name, KindRules::new(kind, catalog))).collect(),
+            kinds: used.map(|kind| (&*kind.name, KindRules::new(kind, catalog))).collect(),
             conditions: Vec::new(),
             gateways: Gateways::new(state, now),
             references: BrokenReferences::default(),

@@ -81,14 +81,14 @@ impl ReplayArguments {
         let language = languages.load().find(&self.language)?;
         let catalog = settings::catalog(&self.settings)?;
         let registered = Box::pin(Registry::read(&self.lists, &self.readings, self.zone_name()?));
-        let Registry { kinds, zone, ids, devices } = crate::arguments::runtime()?.block_on(registered)?;
+        let Registry { kinds, zone, ids, devices, listed } = crate::arguments::runtime()?.block_on(registered)?;
         let recording = Recording::read(&self.files, &self.readings, &ids, &time::now().to_zoned(zone.clone()))?;
 
         let step = self.step.unwrap_or_else(|| play::default_step(&recording));
         let services = settings::services();
         let town = ReplayTown { catalog, services, time_zone: zone.clone(), devices };
         let (journal, twins) = play::play(town, &recording, step)?;
-        let outcome = Outcome { recording, journal, twins, kinds, zone, step, language };
+        let outcome = Outcome { recording, journal, twins, listed, kinds, zone, step, language };
 
         write(&self.out, page::html(&outcome, &self.settings).as_bytes())?;
         for (end, episodes) in SHEETS.into_iter().zip(outcome.lists()) {

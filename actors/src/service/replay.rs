@@ -29,6 +29,9 @@ pub use journal::{Episode, Journal};
 /// Without readings, a step grows to this share of the gap so far. A stray date then costs little time.
 const GAP_SHARE: f64 = 0.01;
 
+/// Without readings, a district's service that counts no gain runs this often, to notice that its inputs are old.
+const IDLE_PERIOD: Duration = Duration::from_hours(1);
+
 /// Readings in one entry. With the longest texts they stay below its limit.
 const ENTRY_READINGS_MAX: usize = 10_000;
 
@@ -139,14 +142,24 @@ impl Replay {
     fn run(&mut self) -> Result<(), Failure> {
         self.shard.sweep();
         self.read_entries();
+        let with_readings = self.router.due_instances();
         for id in self.router.instances() {
-            self.run_in_district(id)?;
+            if with_readings.binary_search(&id).is_ok() || !self.may_rest(id) {
+                self.run_in_district(id)?;
+            }
         }
         for service in &mut self.city_services {
             service.run(&mut self.shard, &mut self.city_router)?;
         }
         self.read_entries();
         Ok(())
+    }
+
+    fn may_rest(&self, id: InstanceId) -> bool {
+        let Shard { state, catalog, now, .. } = &self.shard;
+        let counts_gain = catalog.kind(self.router.definition(id).kind).is_some_and(|kind| !kind.baseline.is_empty());
+        let stepped = state.service(&self.router.name(id)).map_or(0, |record| record.stepped_us);
+        !counts_gain && now.since(Time(stepped)) < IDLE_PERIOD
     }
 
     fn read_entries(&mut self) {

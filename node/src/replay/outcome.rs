@@ -8,16 +8,18 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, Zoned};
 use kvarter_actors::replay::{Episode, Journal};
 use kvarter_actors::{AttributeNumber, ShardState, TwinRef, ValueRef};
-use kvarter_api::v1::Kind;
+use kvarter_api::DeviceName;
+use kvarter_api::v1::{Kind, Twin};
 use kvarter_control::kinds::{Alarm, Alarms};
 use kvarter_control::{DAY_S, Kind as _, POSSIBLE_GAIN_METRICS, Time};
 use kvarter_conventions::last_part;
+use kvarter_documents::report::{Currency, quantity};
 use kvarter_import::readings::Recording;
 use kvarter_kit::counted;
 use kvarter_languages::{Language, text};
 use kvarter_records::catalog::Kinds;
 use kvarter_records::sentences::Sentences;
-use kvarter_records::titles::in_words;
+use kvarter_records::titles::{Titles, in_words};
 use serde_json::json;
 
 pub(super) struct Outcome {
@@ -25,6 +27,7 @@ pub(super) struct Outcome {
     pub(super) journal: Journal,
     /// At the end.
     pub(super) twins: ShardState,
+    pub(super) listed: BTreeMap<DeviceName, Option<Twin>>,
     pub(super) kinds: Kinds,
     pub(super) zone: TimeZone,
     pub(super) step: Duration,
@@ -82,6 +85,13 @@ impl Outcome {
         Some(twin.reported_attribute(number)?.value.as_ref())
     }
 
+    /// One of the [`POSSIBLE_GAIN_METRICS`] with its unit. `None`: the service has counted nothing.
+    pub(super) fn possible(&self, service: TwinRef<'_>, metric: &str) -> Option<String> {
+        let amount = self.reported(service, metric)?.number().filter(|amount| *amount != 0.0)?;
+        let currency = Currency::new("EUR", None).expect("euros need no rate");
+        Some(quantity(amount, &self.kinds.attribute(service.kind(), metric)?.unit, self.language, &currency))
+    }
+
     pub(super) fn kind_of(&self, twin: &str) -> Option<&Kind> {
         self.kinds.named(self.twins.device_named(twin)?.kind())
     }
@@ -107,11 +117,8 @@ impl Outcome {
 
     /// Translates stored texts about the twin `source`.
     pub(super) fn sentences<'a>(&'a self, source: &'a str) -> Sentences<'a> {
-        Sentences {
-            kind: self.kind_of(source),
-            source,
-            ..Sentences::without_twins(self.language, &self.kinds, &self.zone)
-        }
+        let titles = Titles { language: self.language, kinds: &self.kinds, zone: Some(&self.zone), twins: Some(&self.listed) };
+        Sentences { titles, kind: self.kind_of(source), source }
     }
 
     pub(super) fn to_json(&self) -> serde_json::Value {
@@ -147,6 +154,12 @@ impl fmt::Display for Outcome {
         writeln!(f, "played {readings} of {} over {days}", counted(self.sensor_count(), "sensor"))?;
         if *rejected > 0 {
             writeln!(f, "  {}", counted(rejected, "rejected reading"))?;
+        }
+        for service in self.services() {
+            let [gain, ..] = POSSIBLE_GAIN_METRICS;
+            if let Some(amount) = self.possible(service, gain) {
+                writeln!(f, "  possible gain of {}, estimated: {amount}", service.name())?;
+            }
         }
         writeln!(f, "  {}", counted(orders.len(), "work order"))?;
         writeln!(f, "  {}: {:.2} per 100 sensors and day", counted(alarms.len(), "alarm"), self.rate(alarms.len()))?;

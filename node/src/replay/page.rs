@@ -7,9 +7,9 @@ use std::time::Duration;
 use kvarter_actors::replay::Episode;
 use kvarter_actors::{TwinRef, ValueRef};
 use kvarter_api::v1::Kind;
-use kvarter_control::{DAY_S, HOUR_S, POSSIBLE_GAIN_METRICS, Time};
+use kvarter_control::{BASELINE, Currency, DAY_S, GAIN_METRICS, HOUR_S, POSSIBLE_GAIN_METRICS, StoredReason, Time};
 use kvarter_conventions::district_of_short;
-use kvarter_documents::report::{Currency, STYLE, quantity, render};
+use kvarter_documents::report::{STYLE, render};
 use kvarter_languages::{Language, text};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
@@ -183,20 +183,29 @@ fn gain(outcome: &Outcome, twin: TwinRef<'_>, kind: &Kind) -> Markup {
     let Some(baseline) = language.translated(&kind.baseline) else {
         return html! { p { (text!(language, "replay-no-gain")) } };
     };
-    let currency = Currency::new("EUR", None).expect("euros need no rate");
-    let shown = |name| {
-        let amount = outcome.reported(twin, name)?.number().filter(|amount| *amount != 0.0)?;
-        Some((name, quantity(amount, &outcome.kinds.attribute(&kind.name, name)?.unit, language, &currency)))
-    };
-    let figures: Vec<_> = POSSIBLE_GAIN_METRICS.into_iter().filter_map(shown).collect();
+    let baseline = baseline_in_force(outcome, twin, kind).unwrap_or_else(|| baseline.to_owned());
+    // The titles of the achieved gains say what is counted.
+    let metrics = GAIN_METRICS.into_iter().zip(POSSIBLE_GAIN_METRICS);
+    let figures: Vec<_> = metrics.filter_map(|(name, possible)| Some((name, outcome.possible(twin, possible)?))).collect();
+    let has_loss = POSSIBLE_GAIN_METRICS.into_iter().filter_map(|name| outcome.reported(twin, name)?.number()).any(|it| it < 0.0);
     html! {
         @if figures.is_empty() {
             p { (text!(language, "replay-gain-not-shown")) }
         } @else {
             p.figures { @for (name, figure) in figures { span { (outcome.attribute_title(twin.name(), name)) " " strong { (figure) } } } }
             p { (text!(language, if kind.rough { "replay-rough-gain" } else { "replay-gain" }, baseline = baseline)) }
+            @if has_loss { p.caution { (text!(language, "replay-loss")) } }
         }
     }
+}
+
+fn baseline_in_force(outcome: &Outcome, twin: TwinRef<'_>, kind: &Kind) -> Option<String> {
+    let language = outcome.language;
+    let ValueRef::Text(stored) = outcome.reported(twin, BASELINE)? else { return None };
+    let baseline = StoredReason::parse(stored)?;
+    let template = language.translated(&kind.reasons.get(baseline.code)?.title)?;
+    let date = |time| language.date(outcome.zone.to_datetime(time).date());
+    Some(baseline.fill(template, &language.decimal_separator(), &Currency::default(), &date))
 }
 
 /// A sentence for each input that the files have less often than the service needs it.

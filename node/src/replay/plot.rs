@@ -28,6 +28,9 @@ const MARK_WIDTH_MIN: f64 = 1.5;
 /// A column shows the range of its readings. With a year, that is about a day.
 const COLUMNS: f64 = 334.0;
 
+/// The line is interrupted where a sensor pauses for so many of its usual intervals.
+const GAP_INTERVALS: u32 = 4;
+
 /// The class and the label of each of [`Outcome::lists`].
 const LANES: [(&str, &str); 3] = [("order", "replay-orders"), ("alarm", "replay-alarms"), ("doubt", "replay-doubts")];
 
@@ -69,13 +72,18 @@ fn plot(outcome: &Outcome, series: &Series, marks: &Marks<'_>) -> Markup {
     let (values, tick_step) = Scale::of(without_outliers(series).into_iter()).rounded();
     let y = |value: f64| tenths(TOP + HEIGHT * (1.0 - values.share(value).clamp(0.0, 1.0)));
     let column = |reading: &Reading| (COLUMNS * times.share(Time(reading.time_us).seconds())).floor();
-    let range = |readings: &[Reading]| {
+    let gap_min = GAP_INTERVALS * series.usual_interval().unwrap_or_default();
+    let mut ranges = String::new();
+    let mut previous = None;
+    for readings in series.readings.chunk_by(|one, other| column(one) == column(other)) {
         let numbers = readings.iter().filter_map(|reading| reading.value.number());
         let low = numbers.clone().fold(f64::INFINITY, f64::min);
         let high = numbers.fold(f64::NEG_INFINITY, f64::max);
-        format!("M{} {}V{}", tenths(LEFT + 1.0 + column(&readings[0]) * WIDTH / COLUMNS), y(low), y(high))
-    };
-    let ranges: String = series.readings.chunk_by(|one, other| column(one) == column(other)).map(range).collect();
+        let is_joined = previous.is_some_and(|previous| Time(readings[0].time_us).since(previous) < gap_min);
+        let left = tenths(LEFT + 1.0 + column(&readings[0]) * WIDTH / COLUMNS);
+        ranges += &format!("{}{left} {}V{}", if is_joined { 'L' } else { 'M' }, y(low), y(high));
+        previous = readings.last().map(|last| Time(last.time_us));
+    }
 
     let title = outcome.title(&device);
     let is_of_series = |episode: &&&Episode| episode.readings == 0 || episode.cause == series.attribute;

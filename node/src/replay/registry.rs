@@ -2,6 +2,7 @@
 //!
 //! The node listens on loopback and has its own authority. It ends, and its directory is deleted, before the readings are read.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::process::{Child, Stdio};
 use std::time::Duration;
@@ -9,9 +10,9 @@ use std::time::Duration;
 use anyhow::{Context as _, anyhow, bail};
 use jiff::tz::TimeZone;
 use kvarter_actors::message::DeviceRegistration;
-use kvarter_api::v1::KindClass;
-use kvarter_api::{Client, TwinSelection};
-use kvarter_cluster::{Ports, VERSION_MAX};
+use kvarter_api::v1::{KindClass, Twin};
+use kvarter_api::{Client, DeviceName, TwinSelection};
+use kvarter_cluster::Ports;
 use kvarter_import::devices::ReplayLists;
 use kvarter_import::readings::{Devices, ReadingsOptions};
 use kvarter_kit::{ConnectionArguments, time};
@@ -32,6 +33,8 @@ pub(super) struct Registry {
     pub(super) zone: TimeZone,
     pub(super) ids: Devices,
     pub(super) devices: Vec<DeviceRegistration>,
+    /// The same devices, for their titles in sentences.
+    pub(super) listed: BTreeMap<DeviceName, Option<Twin>>,
 }
 
 /// Dropping it kills the process.
@@ -54,11 +57,14 @@ impl Registry {
         lists.register(&client, readings).await?;
 
         let mut devices = Vec::new();
+        let mut listed = BTreeMap::new();
         let district = readings.district.clone();
         let mut pages = client.twins(TwinSelection { district, class: KindClass::Device, ..TwinSelection::default() });
         while let Some(page) = pages.next().await? {
-            for device in page.into_iter().filter_map(|twin| twin.device) {
-                devices.push(kvarter_server::registration_from_public(device, "device")?.1);
+            for twin in page {
+                let (name, device) = kvarter_server::registration_from_public(twin.device.clone().unwrap_or_default(), "device")?;
+                devices.push(device);
+                listed.insert(name, Some(twin));
             }
         }
         if devices.is_empty() {
@@ -70,6 +76,7 @@ impl Registry {
             zone: time::city_zone(&client).await?,
             ids: Devices::list(&client, readings.district.clone()).await?,
             devices,
+listed,
         })
     }
 }
@@ -92,7 +99,6 @@ impl ThrowAwayNode {
         while self.0.try_wait()?.is_none() && Instant::now() < deadline {
             if let Ok(client) = connection.connect().await
                 && let Ok(status) = client.cluster_status().await
-                && status.cluster_version == VERSION_MAX
                 && status.shards.iter().all(|shard| shard.leader.is_some())
             {
                 return Ok(client);

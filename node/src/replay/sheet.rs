@@ -2,12 +2,13 @@
 
 use std::io;
 
+use kvarter_actors::TwinRef;
 use kvarter_actors::replay::Episode;
 use kvarter_import::sheet::{Dialect, Writer};
 
 use super::outcome::Outcome;
 
-const COLUMNS: [&str; 8] = ["begin", "end", "device", "cause", "severity", "readings", "text", "last_text"];
+const COLUMNS: [&str; 9] = ["begin", "end", "device", "title", "cause", "severity", "readings", "text", "last_text"];
 
 /// Times are the town's, in the form that spreadsheets convert.
 pub(super) fn csv(outcome: &Outcome, episodes: &[Episode]) -> io::Result<Vec<u8>> {
@@ -20,6 +21,7 @@ pub(super) fn csv(outcome: &Outcome, episodes: &[Episode]) -> io::Result<Vec<u8>
         sheet.time(shown(episode.begin))?;
         sheet.time(episode.end.map(shown).unwrap_or_default())?;
         sheet.text(&episode.device)?;
+        sheet.text(outcome.twins.device_named(&episode.device).and_then(TwinRef::title).unwrap_or_default())?;
         sheet.text(&episode.cause)?;
         sheet.text(&episode.severity)?;
         if episode.readings > 0 {

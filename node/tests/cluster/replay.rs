@@ -38,11 +38,11 @@ fn a_replay_finds_a_burst_and_a_dead_meter_and_ignores_the_cluster_of_its_enviro
     assert_eq!(totals["doubted_readings"], 0);
 
     let read = |name| std::fs::read_to_string(dir.path().join(name)).unwrap();
-    assert!(read("replay.orders.csv").contains(",town/north,leaks,"));
+    assert!(read("replay.orders.csv").contains(",town/north,<b>North,leaks,"));
     assert!(
         read("replay.alarms.csv")
             .lines()
-            .any(|row| row.starts_with("2025-01-27") && row.contains(",,town/south,silent,"))
+            .any(|row| row.starts_with("2025-01-27") && row.contains(",,town/south,South,silent,"))
     );
     let page = read("replay.html");
     assert!(page.contains("&lt;b&gt;North (north)") && !page.contains("replay-"));

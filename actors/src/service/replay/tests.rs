@@ -11,10 +11,8 @@ fn hour(count: u32) -> Time {
 
 /// `north` gives the inflow of that gauge by the hour. The other one is sound.
 fn replay(hours: impl Iterator<Item = u32>, north: impl Fn(u32) -> Option<f64>) -> Journal {
-    let is_needed =
-        |kind: &&std::sync::Arc<crate::Kind>| ["water_gauge", "alarm", "alarms"].contains(&kind.name.as_str());
     let town = ReplayTown {
-        catalog: Catalog::built_in().kinds().filter(is_needed).map(|kind| crate::Kind::clone(kind)).collect(),
+        catalog: Catalog::built_in(),
         services: Vec::new(),
         time_zone: TimeZone::UTC,
         devices: ["a/north", "a/south"].map(|name| samples::device(name, "water_gauge")).to_vec(),
@@ -55,4 +53,12 @@ fn a_gap_of_ten_years_is_one_alarm() {
     let journal = replay((0..24).chain(87_600..87_602), sound);
     let alarms: Vec<_> = journal.alarms.iter().map(|alarm| (alarm.cause.as_str(), alarm.end)).collect();
     assert_eq!(alarms, [("gateway_silent", Some(hour(87_600)))]);
+}
+
+#[test]
+fn a_meter_that_sticks_raises_one_alarm_also_at_zero() {
+    for (inflow, rule) in [(0.0, "no_inflow"), (21.5, "uncertain")] {
+        let journal = replay(0..40, |count| if count < 12 { sound(count) } else { Some(inflow) });
+        assert_eq!(journal.alarms.iter().map(|alarm| alarm.cause.as_str()).collect::<Vec<_>>(), [rule]);
+    }
 }

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context as _, ensure};
+use anyhow::ensure;
 use kvarter_api::{Client, DistrictName};
 use kvarter_geo::Crs;
 use kvarter_kit::counted;
@@ -15,6 +15,8 @@ use crate::value;
 
 /// The district of devices for which neither the list nor an option names one.
 const DISTRICT: &str = "town";
+
+const OPTIONS: &str = "for the list, write --devices-map instead of --map, and --devices-sheet instead of --sheet";
 
 #[derive(Debug, clap::Args)]
 pub struct ReplayLists {
@@ -53,10 +55,8 @@ impl ReplayLists {
                 decimal: readings.decimal,
                 ..ListOptions::default()
             };
-            let import = ListImport::check(client, &options).await;
-            let import =
-                import.context("the list, whose --map and --sheet are --devices-map and --devices-sheet here")?;
-            note(&import.summary);
+            let import = ListImport::check(client, &options).await.inspect_err(|_| note(OPTIONS))?;
+            note(format_args!("{}\n{OPTIONS}", import.summary));
             let print_refusal = |row: u64, reason: &str| {
                 note(format!("{} {row} is refused: {reason}", import.row_word()));
                 Ok(())

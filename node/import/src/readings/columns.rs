@@ -352,6 +352,10 @@ pub(super) fn score(cells: &[&str], map: &[(String, String)]) -> usize {
     let fields = find_fields(&headings, map, &[]);
     let mapped = map.iter().filter(|(_, column)| headings.iter().any(|heading| heading.is_named(column)));
     let has_time = fields.contains_key(&Field::Time) || fields.contains_key(&Field::Date);
+    // A workbook may begin with a sheet of its devices.
+    if !has_time && !fields.contains_key(&Field::Until) {
+        return 0;
+    }
     fields.len() + mapped.count() + 2 * usize::from(has_time)
 }
 

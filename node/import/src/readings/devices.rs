@@ -13,6 +13,8 @@ pub struct Devices {
     /// Indexes in `all`, by the id that `twin import` has kept as a label, and by the last part of the name.
     by_id: HashMap<String, Vec<usize>>,
     by_name: HashMap<String, Vec<usize>>,
+    /// A title counts only if it is unique, and no id or name fits.
+    by_title: HashMap<String, Vec<usize>>,
 }
 
 pub(super) struct Registered {
@@ -34,7 +36,7 @@ impl Devices {
     }
 
     pub(super) fn new(kinds: Vec<Kind>) -> Self {
-        Self { kinds, all: Vec::new(), by_id: HashMap::new(), by_name: HashMap::new() }
+        Self { kinds, all: Vec::new(), by_id: HashMap::new(), by_name: HashMap::new(), by_title: HashMap::new() }
     }
 
     pub(super) fn add(&mut self, device: &Device) -> anyhow::Result<()> {
@@ -43,6 +45,9 @@ impl Devices {
         if let Some(id) = device.labels.get(ID_LABEL) {
             self.by_id.entry(id.clone()).or_default().push(self.all.len());
         }
+        if let Some(title) = &device.title {
+ self.by_title.entry(title.clone()).or_default().push(self.all.len());
+}
         self.by_name.entry(last_part(&device.name).to_owned()).or_default().push(self.all.len());
         self.all.push(Registered { name: device.name.parse()?, kind });
         Ok(())
@@ -79,6 +84,8 @@ impl Devices {
         // An id that is a name itself has no label.
         let mut exact: Vec<_> = by_id.into_iter().chain(by_name).collect();
         exact.dedup_by_key(|device| device.name.clone());
-        if exact.is_empty() { in_district(self.by_name.get(&name_part(id))) } else { exact }
+        let named = if exact.is_empty() { in_district(self.by_name.get(&name_part(id))) } else { exact };
+        let titled = in_district(self.by_title.get(id));
+        if named.is_empty() && titled.len() == 1 { titled } else { named }
     }
 }

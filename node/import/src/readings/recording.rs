@@ -13,6 +13,10 @@ use super::table::Table;
 use super::{Devices, ReadingsOptions};
 use crate::sheet::rounded;
 
+const DAY_US: i64 = 86_400_000_000;
+/// A meter may be read once a month.
+const GAP_DAYS_MIN: i64 = 31;
+
 pub struct Recording {
     /// One for each device and attribute, in the order of their names. None is empty.
     pub series: Vec<Series>,
@@ -47,7 +51,20 @@ impl Recording {
                 _ => recording.series.push(part),
             }
         }
+        if let Some(warning) = recording.gap_warning() {
+            note(&warning);
+            recording.description += &format!("{warning}\n");
+        }
         Ok(recording)
+    }
+
+    /// A mistyped year makes a gap that is longer than all the rest.
+    fn gap_warning(&self) -> Option<String> {
+        let mut days: Vec<i64> = self.by_time().map(|(_, reading)| reading.time_us.div_euclid(DAY_US)).collect();
+        days.dedup();
+        let gap = days.windows(2).map(|pair| pair[1] - pair[0]).max()?;
+        let rest = days.last()? - days.first()? - gap;
+        (gap > rest.max(GAP_DAYS_MIN)).then(|| format!("warning: no device has a reading for {gap} days: check the first and the last time"))
     }
 
     /// Each reading with the index of its series.

@@ -24,7 +24,8 @@ fn devices() -> Devices {
     ] {
         let labels = id.map(|id| ("id".to_owned(), id.to_owned())).into_iter().collect();
         let name = format!("districts/{district}/devices/{name}");
-        devices.add(&Device { name, kind: kind.to_owned(), labels, ..Device::default() }).unwrap();
+        let title = (kind == "water_gauge").then(|| "Nørre Å".to_owned());
+        devices.add(&Device { name, kind: kind.to_owned(), labels, title, ..Device::default() }).unwrap();
     }
     devices
 }
@@ -187,6 +188,16 @@ fn a_device_whose_readings_end_early_is_named() {
 fn a_heading_may_name_both_device_and_attribute() {
     let lines = read("time,gauge:inflow (l/s),town/bin-1:fillingLevel\n2026-12-01T13:00Z,10,0.5", &[]);
     assert_eq!(lines, ["town/bin-1 fillingLevel 12-01 13:00:00 0.5", "town/gauge inflow 12-01 13:00:00 36"]);
+}
+
+#[test]
+fn a_device_is_found_by_its_title() {
+    assert_eq!(read("time,Nørre Å\n2026-12-01T13:00Z,10", &["--attribute=inflow"]), ["town/gauge inflow 12-01 13:00:00 10"]);
+}
+
+#[test]
+fn a_sheet_with_a_list_of_devices_is_not_taken_for_readings() {
+    assert_eq!(columns::score(&["Målernr", "Navn"], &[]), 0);
 }
 
 fn recorded(contents: [&str; 2], options: &ReadingsOptions) -> anyhow::Result<Vec<f64>> {

@@ -58,7 +58,8 @@ function CounterMarks({ points }) {
   return names.map((name) => {
     const marked = points.filter(({ marks }) => marks?.includes(name));
     const times = [marked[0].beginTime, marked[marked.length - 1].endTime].map((time) => moment(Date.parse(time ?? "")));
-    return html`<p key=${name}><${Badge} state="warning">${times.join(" – ")}<//> ${t(`device-mark-${name.replaceAll("_", "-")}`)}</p>`;
+    const mark = /** @type {import("../../language.js").Member<"device-mark">} */ (name.replaceAll("_", "-"));
+    return html`<p key=${name}><${Badge} state="warning">${times.join(" – ")}<//> ${t(`device-mark-${mark}`)}</p>`;
   });
 }
 
