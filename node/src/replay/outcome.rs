@@ -117,7 +117,8 @@ impl Outcome {
 
     /// Translates stored texts about the twin `source`.
     pub(super) fn sentences<'a>(&'a self, source: &'a str) -> Sentences<'a> {
-        let titles = Titles { language: self.language, kinds: &self.kinds, zone: Some(&self.zone), twins: Some(&self.listed) };
+        let titles =
+            Titles { language: self.language, kinds: &self.kinds, zone: Some(&self.zone), twins: Some(&self.listed) };
         Sentences { titles, kind: self.kind_of(source), source }
     }
 

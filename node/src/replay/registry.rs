@@ -62,7 +62,8 @@ impl Registry {
         let mut pages = client.twins(TwinSelection { district, class: KindClass::Device, ..TwinSelection::default() });
         while let Some(page) = pages.next().await? {
             for twin in page {
-                let (name, device) = kvarter_server::registration_from_public(twin.device.clone().unwrap_or_default(), "device")?;
+                let (name, device) =
+                    kvarter_server::registration_from_public(twin.device.clone().unwrap_or_default(), "device")?;
                 devices.push(device);
                 listed.insert(name, Some(twin));
             }
@@ -76,7 +77,7 @@ impl Registry {
             zone: time::city_zone(&client).await?,
             ids: Devices::list(&client, readings.district.clone()).await?,
             devices,
-listed,
+            listed,
         })
     }
 }

@@ -46,8 +46,8 @@ impl Devices {
             self.by_id.entry(id.clone()).or_default().push(self.all.len());
         }
         if let Some(title) = &device.title {
- self.by_title.entry(title.clone()).or_default().push(self.all.len());
-}
+            self.by_title.entry(title.clone()).or_default().push(self.all.len());
+        }
         self.by_name.entry(last_part(&device.name).to_owned()).or_default().push(self.all.len());
         self.all.push(Registered { name: device.name.parse()?, kind });
         Ok(())

@@ -64,7 +64,8 @@ impl Recording {
         days.dedup();
         let gap = days.windows(2).map(|pair| pair[1] - pair[0]).max()?;
         let rest = days.last()? - days.first()? - gap;
-        (gap > rest.max(GAP_DAYS_MIN)).then(|| format!("warning: no device has a reading for {gap} days: check the first and the last time"))
+        (gap > rest.max(GAP_DAYS_MIN))
+            .then(|| format!("warning: no device has a reading for {gap} days: check the first and the last time"))
     }
 
     /// Each reading with the index of its series.

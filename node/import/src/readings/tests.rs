@@ -192,7 +192,10 @@ fn a_heading_may_name_both_device_and_attribute() {
 
 #[test]
 fn a_device_is_found_by_its_title() {
-    assert_eq!(read("time,Nørre Å\n2026-12-01T13:00Z,10", &["--attribute=inflow"]), ["town/gauge inflow 12-01 13:00:00 10"]);
+    assert_eq!(
+        read("time,Nørre Å\n2026-12-01T13:00Z,10", &["--attribute=inflow"]),
+        ["town/gauge inflow 12-01 13:00:00 10"]
+    );
 }
 
 #[test]
