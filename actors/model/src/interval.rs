@@ -25,8 +25,10 @@ pub const LEARNING_SILENT_US: i64 = 30 * 3_600 * SECOND_US;
 pub const LEARNING_SILENT_MIN_US: i64 = 210 * 60 * SECOND_US;
 
 /// Services of the whole city act on these kinds, and a shard cannot see whether those run.
-const CITY_INPUTS: [&str; 5] = [
+/// A cabinet must be silent no later than its lamps, since its alarm stands for theirs.
+const NEVER_LEARNT: [&str; 6] = [
     kinds::Bus::NAME,
+    kinds::Cabinet::NAME,
     kinds::ElectricityPrice::NAME,
     kinds::FleetVehicle::NAME,
     kinds::FloodLevel::NAME,
@@ -120,7 +122,7 @@ impl SilenceRules {
             is_watched,
             shortest_s: shortest_s.unwrap_or(0),
             may_learn: is_regular && !has_own_time && catalog.knows(INTERVALS_VERSION),
-            is_always_steering_input: CITY_INPUTS.contains(&kind.name.as_str()),
+            is_always_steering_input: NEVER_LEARNT.contains(&kind.name.as_str()),
             readers: Vec::new(),
         };
         catalog.kinds().for_each(|service| silence.add_reader(service, kind, catalog));
