@@ -64,8 +64,10 @@ impl Plausibility {
     pub(super) fn rest_max_s(&self, previous: Previous) -> u64 {
         // Two readings are often equal by chance, however far they are apart.
         let is_first_repeat = previous.unchanged_since == previous.observed;
-        let is_weak_evidence = is_first_repeat || self.is_undetectable(previous.value);
-        self.allowance_s(if is_weak_evidence { GRADE_MAX.into() } else { previous.pace.grade() })
+        if is_first_repeat && self.extension_max_s() > 0 {
+            return u64::MAX;
+        }
+        self.allowance_s(if self.is_undetectable(previous.value) { GRADE_MAX.into() } else { previous.pace.grade() })
     }
 
     fn extension_max_s(&self) -> u64 {
@@ -179,6 +181,7 @@ mod tests {
 
     #[test]
     fn a_sensor_that_reports_rarely_needs_three_equal_readings() {
-        assert_eq!(trusted(&Plausibility { unchanged_max_s: 3_600, ..bin() }, &[(20, 5)]), [2]);
+        let rule = Plausibility { unchanged_max_s: 3_600, slow_unchanged_max_s: 43_200, ..bin() };
+        assert_eq!(trusted(&rule, &[(20, 5)]), [2]);
     }
 }

@@ -50,9 +50,9 @@ fn a_frozen_value_is_one_doubt_until_the_sensor_recovers() {
 
 #[test]
 fn a_gap_of_ten_years_is_one_alarm() {
-    let journal = replay((0..24).chain(87_601..87_603), sound);
+    let journal = replay((0..24).chain(87_600..87_602), sound);
     let alarms: Vec<_> = journal.alarms.iter().map(|alarm| (alarm.cause.as_str(), alarm.end)).collect();
-    assert_eq!(alarms, [("gateway_silent", Some(hour(87_601)))]);
+    assert_eq!(alarms, [("gateway_silent", Some(hour(87_600)))]);
 }
 
 #[test]
