@@ -6,6 +6,8 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Kind, KindClass, Twin};
+use kvarter_control::Kind as _;
+use kvarter_control::kinds::Alarm;
 use kvarter_conventions::{last_part, unit_symbol};
 use kvarter_languages::{Language, text};
 use kvarter_model::CITY;
@@ -72,6 +74,13 @@ impl<'a> Titles<'a> {
 
     pub(crate) fn kind(self, kind: &Kind) -> String {
         self.language.translated(&kind.title).map_or_else(|| in_words(&kind.name), str::to_owned)
+    }
+
+    /// The title of an alarm's rule. `kind` is that of its source.
+    pub fn alarm_rule(self, kind: Option<&Kind>, rule: &str) -> String {
+        let mut kinds = kind.into_iter().chain(self.kinds.named(Alarm::NAME));
+        let title = kinds.find_map(|kind| self.language.translated(&kind.alarm_titles.get(rule)?.title));
+        title.map_or_else(|| in_words(rule), str::to_owned)
     }
 
     /// A number with its unit, or the title of an enum's value.

@@ -10,7 +10,7 @@ use kvarter_actors::replay::{Episode, Journal};
 use kvarter_actors::{AttributeNumber, ShardState, TwinRef, ValueRef};
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Kind, Twin};
-use kvarter_control::kinds::{Alarm, Alarms};
+use kvarter_control::kinds::Alarms;
 use kvarter_control::{DAY_S, Kind as _, POSSIBLE_GAIN_METRICS, Time};
 use kvarter_conventions::last_part;
 use kvarter_documents::report::{Currency, quantity};
@@ -19,7 +19,7 @@ use kvarter_kit::counted;
 use kvarter_languages::{Language, text};
 use kvarter_records::catalog::Kinds;
 use kvarter_records::sentences::Sentences;
-use kvarter_records::titles::{Titles, in_words};
+use kvarter_records::titles::Titles;
 use serde_json::json;
 
 pub(super) struct Outcome {
@@ -105,9 +105,7 @@ impl Outcome {
     }
 
     pub(super) fn rule_title(&self, alarm: &Episode) -> String {
-        let mut kinds = self.kind_of(&alarm.device).into_iter().chain(self.kinds.named(Alarm::NAME));
-        let title = kinds.find_map(|kind| self.language.translated(&kind.alarm_titles.get(&alarm.cause)?.title));
-        title.map_or_else(|| in_words(&alarm.cause), str::to_owned)
+        self.titles().alarm_rule(self.kind_of(&alarm.device), &alarm.cause)
     }
 
     pub(super) fn attribute_title<'a>(&'a self, twin: &str, name: &'a str) -> &'a str {
@@ -117,9 +115,11 @@ impl Outcome {
 
     /// Translates stored texts about the twin `source`.
     pub(super) fn sentences<'a>(&'a self, source: &'a str) -> Sentences<'a> {
-        let titles =
-            Titles { language: self.language, kinds: &self.kinds, zone: Some(&self.zone), twins: Some(&self.listed) };
-        Sentences { titles, kind: self.kind_of(source), source }
+        Sentences { titles: self.titles(), kind: self.kind_of(source), source }
+    }
+
+    fn titles(&self) -> Titles<'_> {
+        Titles { language: self.language, kinds: &self.kinds, zone: Some(&self.zone), twins: Some(&self.listed) }
     }
 
     pub(super) fn to_json(&self) -> serde_json::Value {

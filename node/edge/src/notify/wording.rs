@@ -11,7 +11,7 @@ use kvarter_languages::{Language, text};
 use kvarter_model::CITY;
 use kvarter_records::kinds::{Incident, Playbook, incident, work_order};
 use kvarter_records::sentences::Sentences;
-use kvarter_records::titles::{Titles, in_words};
+use kvarter_records::titles::Titles;
 use kvarter_records::{Record, translation};
 
 use super::glossary::Glossary;
@@ -138,19 +138,12 @@ impl<'a> Wording<'a> {
                 let words = translation::of_pair::<Playbook>(language, &alarm.description, "");
                 text!(language, "notification-quote", words = words)
             }
-            _ => self.task(alarm).unwrap_or_else(|| self.rule_title(alarm)),
+            _ => self.task(alarm).unwrap_or_else(|| self.titles().alarm_rule(self.kind_of(alarm), &alarm.rule)),
         };
         match self.source(alarm) {
             Some(source) => text!(language, "notification-summary", problem = problem, source = source),
             None => problem,
         }
-    }
-
-    /// Those of the cluster's own rules are in the kind `alarm`.
-    fn rule_title(self, alarm: &Alarm) -> String {
-        let mut kinds = self.kind_of(alarm).into_iter().chain(self.glossary.kinds.named("alarm"));
-        let title = kinds.find_map(|kind| self.language.translated(&kind.alarm_titles.get(&alarm.rule)?.title));
-        title.map_or_else(|| in_words(&alarm.rule), str::to_owned)
     }
 
     /// `None` if it is no work order.
