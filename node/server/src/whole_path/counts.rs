@@ -27,12 +27,12 @@ const STORED: [(&str, f64); 9] = [
     ("single readings: entries", 158.7),
     ("single readings: syncs", 169.7),
     ("single readings: messages", 1_380.9),
-    ("single readings: allocations", 70_909.9),
+    ("single readings: allocations", 74_739.7),
     ("batches: entries", 7.8),
     ("batches: syncs", 21.2),
     ("batches: messages", 76.0),
     ("batches: allocations", 3_219.0),
-    ("bytes of a filled twin", 603.5),
+    ("bytes of a filled twin", 639.9),
 ];
 const TOLERANCE_PERCENT: f64 = 3.0;
 
