@@ -3,9 +3,11 @@
 //! `.ci/instructions` counts this test's instructions for two values of `KVARTER_READINGS`. Both runs last equally long in
 //! simulated time, so periodic work cancels out. Nothing here may depend on real time.
 //!
-//! `counts` has the same path on three nodes. `failover` tests readings, roles and hand-back when one of them fails.
+//! `commands` has the path of a command. `counts` has that of a reading on three nodes. `failover` tests readings, roles
+//! and hand-back when one of them fails.
 
 mod backups;
+mod commands;
 mod counts;
 mod failover;
 mod new_kinds;
@@ -21,6 +23,7 @@ use kvarter_api::v1::{
     OpenStream, Reading, ReadingBatch, Value, connect_request, connect_response, reading,
 };
 use kvarter_history::{Search, Series};
+use kvarter_testing::WAIT_MAX;
 use opentelemetry_sdk::trace::{Sampler, SdkTracerProvider};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, interval_at, sleep_until, timeout};
@@ -45,13 +48,8 @@ const PHASE: Duration = Duration::from_secs(4);
 
 #[tokio::test(start_paused = true)]
 async fn readings_reach_a_service_and_a_file_of_history() {
-    let readings = std::env::var("KVARTER_READINGS").map_or(ROUND_READINGS, |text| text.parse().unwrap());
+    let readings = counted_work("KVARTER_READINGS").unwrap_or(ROUND_READINGS);
     assert!(readings.is_multiple_of(ROUND_READINGS), "KVARTER_READINGS must be a multiple of {ROUND_READINGS}");
-    // The provider is global, and the test has its process to itself only when its instructions are counted.
-    if std::env::var_os("KVARTER_READINGS").is_some() {
-        let sampler = Sampler::ParentBased(Box::new(Sampler::TraceIdRatioBased(0.0)));
-        opentelemetry::global::set_tracer_provider(SdkTracerProvider::builder().with_sampler(sampler).build());
-    }
     let rounds = readings / ROUND_READINGS;
     let hour_end = Instant::now() + 2 * PHASE;
     let started = SimulatedCluster::start(1, hour_end, &GRANTS);
@@ -86,6 +84,17 @@ async fn readings_reach_a_service_and_a_file_of_history() {
     let series = Series { device: "quay/bin-0", attribute: "status" };
     let found = Search::new(&files, Vec::new(), series, &|| false).page(OBSERVED_US..HOUR_END_US).unwrap();
     assert_eq!(found.points.len(), rounds as usize);
+}
+
+/// The number in `variable`, which is set when a test's instructions are counted. It then has its process to itself, so
+/// this also sets the global provider: tracing is on and samples nothing, unless `KVARTER_TRACING` is `off`.
+fn counted_work(variable: &str) -> Option<u32> {
+    let count = std::env::var(variable).ok()?.parse().unwrap();
+    if std::env::var("KVARTER_TRACING").as_deref() != Ok("off") {
+        let sampler = Sampler::ParentBased(Box::new(Sampler::TraceIdRatioBased(0.0)));
+        opentelemetry::global::set_tracer_provider(SdkTracerProvider::builder().with_sampler(sampler).build());
+    }
+    Some(count)
 }
 
 fn name(alias: u32) -> String {
@@ -135,15 +144,18 @@ impl TestGateway {
         self.requests.send(ConnectRequest { message: Some(message) }).await.unwrap();
     }
 
+    async fn response(&mut self) -> connect_response::Message {
+        let response = timeout(WAIT_MAX, self.responses.message()).await.expect("a response").unwrap();
+        response.expect("the stream stays open").message.unwrap()
+    }
+
     /// Returns when the readings are acknowledged.
     async fn report(&mut self, readings: &[Reading]) {
         self.sequence += 1;
         let batch = ReadingBatch { sequence: self.sequence, readings: readings.to_vec(), ..Default::default() };
         self.send(connect_request::Message::Readings(batch)).await;
         loop {
-            let response = timeout(PHASE, self.responses.message()).await.expect("an answer").unwrap();
-            let response = response.expect("the stream stays open");
-            if let Some(connect_response::Message::Acknowledged(acknowledged)) = response.message {
+            if let connect_response::Message::Acknowledged(acknowledged) = self.response().await {
                 self.stored = acknowledged.totals.expect("the devices are attached").stored;
                 return;
             }

@@ -10,7 +10,7 @@ use kvarter_api::v1::{
     ReleaseConfirmation, RevokeRoleRequest, RoleBinding, Value, connect_request, connect_response, reading,
 };
 use kvarter_cluster::ShardId;
-use kvarter_testing::{WAIT_MAX, eventually};
+use kvarter_testing::eventually;
 use tokio::time::{Instant, timeout};
 use tonic::Code;
 
@@ -45,20 +45,15 @@ async fn town() -> (SimulatedCluster, ShardId) {
 async fn connect(node: &SimulatedNode, stream: String) -> (TestGateway, String) {
     let open = OpenStream { stream, hand_back: HandBack::Confirmed.into(), ..OpenStream::default() };
     let mut gateway = TestGateway::open(node.api_as(GATEWAY), open, vec![PUMP.to_owned()]).await;
-    match response(&mut gateway).await {
+    match gateway.response().await {
         connect_response::Message::Opened(opened) => (gateway, opened.stream),
         other => panic!("{other:?}"),
     }
 }
 
-async fn response(gateway: &mut TestGateway) -> connect_response::Message {
-    let response = timeout(WAIT_MAX, gateway.responses.message()).await.expect("a response").unwrap();
-    response.expect("the stream stays open").message.unwrap()
-}
-
 /// The next desired value or release that `is_awaited`.
 async fn desired(gateway: &mut TestGateway, is_awaited: fn(&DesiredAttribute) -> bool) -> DesiredAttribute {
-    eventually("a delivery", async || match response(gateway).await {
+    eventually("a delivery", async || match gateway.response().await {
         connect_response::Message::Desired(state) => state.attributes.into_iter().find(is_awaited),
         _ => None,
     })
