@@ -273,17 +273,18 @@ async fn history_is_summarised_as_the_kind_declares_also_after_retirement() {
     let mast = ["a/mast", "weather", "windDirection"];
     let lamp = ["a/lamp", "luminaire", "dimmingLevel"];
     let meter = ["a/meter", "water_meter", "waterConsumption"];
+    let counts = [(500, 90.0), (400, 95.0), (300, 2.0), (200, 4.0)].map(|(minutes, count)| (minutes, Number(count)));
     for (series, values, expected) in [
         (door, vec![(600, Boolean(false)), (315, Boolean(true)), (300, Boolean(false))], "true for 15 min"),
         (mast, vec![(600, Number(350.0)), (300, Number(10.0))], ":00  0 °"),
         (lamp, vec![(900, Number(0.0)), (60, Number(100.0)), (30, Number(100.0))], ":00  10 %, 0 to 100"),
-        (meter, vec![(500, Number(90.0)), (400, Number(95.0)), (300, Number(2.0))], ":00  7 m³, meter at 2 m³"),
+        (meter, counts.to_vec(), ":00  9 m³, meter at 4 m³ [reset]"),
     ] {
         upload(&fleet, series, now_s * 1_000_000, values).await;
         shows(series, expected).await;
     }
     fleet.command(&["twin", "retire", "a/meter"]).await;
-    shows(meter, ":00  7 m³, meter at 2 m³").await;
+    shows(meter, ":00  9 m³, meter at 4 m³ [reset]").await;
     fleet.command(&["twin", "register", "a/meter", "--kind", "water_meter"]).await;
     let has_line = async || {
         let lines = fleet.command(&["twin", "history", "a/meter", "waterConsumption"]).await;

@@ -91,7 +91,9 @@ impl Catalog {
 }
 
 /// Parts of descriptions that the first two releases did not have.
-const SAID_SINCE: [&str; 4] = [
+const SAID_SINCE: [&str; 6] = [
+    " or its own past",
+    " or their own past",
     "; a fraction in the source model",
     "; -1 is not known",
     ", and S0008 for manual",
