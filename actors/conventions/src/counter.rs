@@ -180,6 +180,19 @@ impl Counter {
         self.settle(false)
     }
 
+    /// Like [`Self::push`], when readings since the last one are left out because they were plain use.
+    pub fn push_last_of_several(&mut self, time_us: i64, value: f64) -> Vec<Step> {
+        let [from] = self.plateaus[..] else { return self.push(time_us, value) };
+        if !(from.value < value && value.is_finite() && from.last_us < time_us) {
+            return self.push(time_us, value);
+        }
+        let step = Step { from_us: from.last_us, until_us: time_us, amount: Some(value - from.value), mark: None };
+        let steps = self.pause(from).into_iter().chain([step]).collect();
+        self.pace.learn_sum(from, &step);
+        self.plateaus[0] = Plateau { value, first_us: time_us, last_us: time_us };
+        steps
+    }
+
     /// The steps from [`Self::settled_until_us`] to the last reading, if no further reading comes.
     pub fn pending(&self) -> Vec<Step> {
         let mut ended = self.clone();

@@ -13,8 +13,6 @@ const EVEN_SHARE: f64 = 0.6;
 const EVEN_DAYS_MIN: usize = 3;
 /// A rise of more than this many times the largest one includes a renewal that was missed.
 const ONE_RENEWAL_FACTOR: f64 = 1.5;
-/// A jump is remembered as a rise of this share, so that the next one counts as use up to twice its size.
-const JUMP_SHARE: f64 = 0.2;
 
 /// The largest of some rises.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -46,6 +44,8 @@ pub(super) struct DayOfUse {
     pub(super) number: i64,
     pub(super) peak: Peak,
     pub(super) amount: f64,
+    /// The largest rise that was taken for an exchange of the meter.
+    pub(super) jump: f64,
     /// For how long the value was repeated before a rise.
     pub(super) pause_min_us: i64,
     pub(super) pause_max_us: i64,
@@ -78,18 +78,33 @@ impl Pace {
         }
         self.period_us = period_us;
         self.was_late = step.mark == Some(Mark::Late);
-        let number = step.until_us.div_euclid(DAY_US);
         let pause_us = from.duration_us();
+        let number = step.until_us.div_euclid(DAY_US);
+        self.add(DayOfUse { number, peak, amount, jump: 0.0, pause_min_us: pause_us, pause_max_us: pause_us });
+    }
+
+    /// `step` is the sum of several ordinary rises, and says nothing about the size of one.
+    pub(super) fn learn_sum(&mut self, from: Plateau, step: &Step) {
+        self.was_late = false;
+        self.add(DayOfUse {
+            number: step.until_us.div_euclid(DAY_US),
+            amount: step.amount.unwrap_or(0.0),
+            pause_max_us: from.duration_us(),
+            ..DayOfUse::default()
+        });
+    }
+
+    fn add(&mut self, new: DayOfUse) {
         match self.days.last_mut() {
-            Some(day) if day.number == number => {
-                day.peak = day.peak.max(peak);
-                day.amount += amount;
-                day.pause_min_us = day.pause_min_us.min(pause_us);
-                day.pause_max_us = day.pause_max_us.max(pause_us);
+            Some(day) if day.number == new.number => {
+                day.peak = day.peak.max(new.peak);
+                day.amount += new.amount;
+                day.pause_min_us = day.pause_min_us.min(new.pause_min_us);
+                day.pause_max_us = day.pause_max_us.max(new.pause_max_us);
             }
             _ => {
-                self.days.retain(|day| day.number > number - MEMORY_US / DAY_US);
-                self.days.push(DayOfUse { number, peak, amount, pause_min_us: pause_us, pause_max_us: pause_us });
+                self.days.retain(|day| day.number > new.number - MEMORY_US / DAY_US);
+                self.days.push(new);
             }
         }
     }
@@ -97,8 +112,12 @@ impl Pace {
     /// A meter is not exchanged twice in a week, but a bus may charge that often.
     pub(super) fn learn_jump(&mut self, rise: f64) {
         if let Some(day) = self.days.last_mut() {
-            day.peak.rise = day.peak.rise.max(JUMP_SHARE * rise);
+            day.jump = day.jump.max(rise);
         }
+    }
+
+    pub(super) fn largest_jump(&self) -> f64 {
+        self.days.iter().map(|day| day.jump).fold(0.0, f64::max)
     }
 
     /// Whether it began again at this time on a recent day, as a count of today's rain does.

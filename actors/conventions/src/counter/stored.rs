@@ -17,7 +17,7 @@ impl Counter {
             bytes.extend([plateau.first_us, plateau.last_us].map(i64::to_le_bytes).as_flattened());
         }
         for day in &self.pace.days {
-            bytes.extend([day.peak.rise, day.peak.per_us, day.amount].map(f64::to_le_bytes).as_flattened());
+            bytes.extend([day.peak.rise, day.peak.per_us, day.amount, day.jump].map(f64::to_le_bytes).as_flattened());
             bytes.extend([day.number, day.pause_min_us, day.pause_max_us].map(i64::to_le_bytes).as_flattened());
         }
         bytes
@@ -38,13 +38,15 @@ impl Counter {
             counter.plateaus.push(Plateau { value, first_us, last_us });
         }
         for _ in 0..days {
-            let [rise, per_us, amount] = [words.next()?, words.next()?, words.next()?].map(f64::from_le_bytes);
+            let [rise, per_us, amount, jump] =
+                [words.next()?, words.next()?, words.next()?, words.next()?].map(f64::from_le_bytes);
             let [number, pause_min_us, pause_max_us] =
                 [words.next()?, words.next()?, words.next()?].map(i64::from_le_bytes);
             counter.pace.days.push(DayOfUse {
                 number,
                 peak: Peak { rise, per_us },
                 amount,
+                jump,
                 pause_min_us,
                 pause_max_us,
             });

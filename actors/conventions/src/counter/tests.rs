@@ -102,6 +102,19 @@ fn an_exchange_in_a_gap_of_days_is_no_use() {
 }
 
 #[test]
+fn three_days_in_the_wrong_unit_and_a_spike_after_an_exchange_add_no_use() {
+    let sound = counts(&[0.0; HOURS], |_, _| 1.0);
+    let mut in_wh = sound.clone();
+    in_wh[250..322].iter_mut().for_each(|count| *count *= 1e3);
+    assert_eq!((total(&steps(&in_wh)), marks(&steps(&in_wh))), (479.0, vec![Mark::FalseReading]));
+
+    let mut exchanged = sound;
+    exchanged[250..].iter_mut().for_each(|count| *count += 900.0);
+    exchanged[310] += 300.0;
+    assert_eq!((total(&steps(&exchanged)), marks(&steps(&exchanged))), (478.0, vec![Mark::Jump, Mark::FalseReading]));
+}
+
+#[test]
 fn renewals_put_no_use_into_the_pause_of_a_lamp() {
     let sound = counts(&[0.0; HOURS], lamps);
     for hours in [2_u8, 3, 4] {

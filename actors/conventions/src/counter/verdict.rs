@@ -1,7 +1,7 @@
 //! Decides what one change of a counter's value means, from its pace and from the values that follow.
 
 use super::pace::{Pace, Peak};
-use super::{DAY_US, HOUR_US, LOOKAHEAD, Mark, Plateau, Source};
+use super::{DAY_US, HOUR_US, LOOKAHEAD, MEMORY_US, Mark, Plateau, Source};
 
 /// A rise of up to this many times the largest recent one is ordinary.
 const ORDINARY_FACTOR: f64 = 2.0;
@@ -66,13 +66,14 @@ impl Change<'_> {
         }
     }
 
-    /// Its rises are too high as well, so they vouch for nothing. After a day, the new unit may be the right one.
+    /// Its rises are too high as well, so they vouch for nothing. When the rule has forgotten the old unit, the new one
+    /// may be right.
     fn evaluate_wrong_unit(&self) -> Verdict {
         if is_spike(self.from, self.to, self.later) {
             Verdict::Skip
         } else if self.may_wait || self.later.is_empty() {
             Verdict::Wait
-        } else if self.gap_us() < DAY_US {
+        } else if self.gap_us() < MEMORY_US {
             Verdict::Skip
         } else {
             Verdict::Accept(None, Some(Mark::Jump))
@@ -178,7 +179,8 @@ impl Change<'_> {
         }
         let is_first_zero = self.from.value == 0.0 && self.pace.days.is_empty();
         let factor = if days > 2.0 && self.pace.days.len() >= 7 { GAP_FACTOR } else { JUMP_FACTOR };
-        is_large && rise > factor * usual || is_first_zero && rise > FIRST_ZERO_FACTOR * usual
+        let has_jumped_before = rise <= ORDINARY_FACTOR * self.pace.largest_jump();
+        is_large && rise > factor * usual && !has_jumped_before || is_first_zero && rise > FIRST_ZERO_FACTOR * usual
     }
 
     /// Whether the rise is too large for the time since the last reading, but not for the time since the last change.
