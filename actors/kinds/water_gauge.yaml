@@ -48,8 +48,8 @@ alarms:
   - 'low_pressure high: pressure < 2 hysteresis 0.2 for 15m'
   - 'high_pressure medium: pressure > 8 hysteresis 0.2 for 15m'
   # A dead meter often reads 0. With this limit, a frozen inflow raises an alarm too.
-  - 'no_inflow low: inflow < 0.001 for 24h'
+  - 'no_inflow medium: inflow < 0.001 for 24h'
 alarm_titles:
   low_pressure: {en: Low pressure}
   high_pressure: {en: High pressure}
-  no_inflow: {en: No inflow for a day}
+  no_inflow: {en: No inflow or a reverse flow for a day}

@@ -152,7 +152,7 @@ fn twin_bytes(describe: fn(&mut message::DeviceRegistration, u32)) -> i64 {
 
 #[test]
 fn a_filled_twin_of_a_city_takes_a_few_hundred_bytes() {
-    assert!(twin_bytes(|_, _| {}) < 425);
+    assert!(twin_bytes(|_, _| {}) < 450);
 }
 
 #[test]
@@ -162,7 +162,7 @@ fn a_title_and_a_property_that_neighbours_share_add_little_to_a_twin() {
         let transformer = format!("copenhagen-123/transformer-{}", number / 100);
         device.properties.insert("upstream".to_owned(), ValueRef::Text(&transformer).to_message());
     });
-    assert!(bytes < 490);
+    assert!(bytes < 525);
 }
 
 fn size_after(years: u32) -> Size {

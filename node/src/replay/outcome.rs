@@ -22,6 +22,9 @@ use kvarter_records::sentences::Sentences;
 use kvarter_records::titles::Titles;
 use serde_json::json;
 
+/// Services learn weekly profiles, and what a tank or a battery holds at the end is not valued.
+const GAIN_DAYS_MIN: f64 = 28.0;
+
 pub(super) struct Outcome {
     pub(super) recording: Recording,
     pub(super) journal: Journal,
@@ -52,14 +55,20 @@ impl Outcome {
         self.end().since(self.begin()).as_secs_f64() / DAY_S
     }
 
+    /// Whether a gain over its days is largely chance.
+    pub(super) fn is_short(&self) -> bool {
+        self.days() < GAIN_DAYS_MIN
+    }
+
     /// Devices with readings.
     pub(super) fn sensor_count(&self) -> usize {
         self.recording.series.chunk_by(|one, other| one.device == other.device).count()
     }
 
-    /// Per 100 sensors and day. A shorter recording counts as a day.
+    /// Per 100 sensors and day. Listed ones without readings count, since they raise alarms. A shorter recording counts as
+    /// a day.
     pub(super) fn rate(&self, count: usize) -> f64 {
-        100.0 * count as f64 / self.sensor_count() as f64 / self.days().max(1.0)
+        100.0 * count as f64 / self.listed.len() as f64 / self.days().max(1.0)
     }
 
     pub(super) fn doubted_count(&self) -> usize {
@@ -153,13 +162,17 @@ impl fmt::Display for Outcome {
         let readings = counted(self.recording.reading_count(), "reading");
         let days = counted(self.days().ceil(), "day");
         writeln!(f, "played {readings} of {} over {days}", counted(self.sensor_count(), "sensor"))?;
+        if self.listed.len() > self.sensor_count() {
+            writeln!(f, "  {} without readings", counted(self.listed.len() - self.sensor_count(), "listed device"))?;
+        }
         if *rejected > 0 {
             writeln!(f, "  {}", counted(rejected, "rejected reading"))?;
         }
         for service in self.services() {
             let [gain, ..] = POSSIBLE_GAIN_METRICS;
             if let Some(amount) = self.possible(service, gain) {
-                writeln!(f, "  possible gain of {}, estimated: {amount}", service.name())?;
+                let caution = if self.is_short() { " (under four weeks, so largely chance)" } else { "" };
+                writeln!(f, "  possible gain of {}, estimated: {amount}{caution}", service.name())?;
             }
         }
         writeln!(f, "  {}", counted(orders.len(), "work order"))?;

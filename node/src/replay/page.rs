@@ -43,6 +43,7 @@ pub(super) fn html(outcome: &Outcome, settings: &[Setting]) -> String {
                 main {
                     (totals(outcome))
                     h2 { (text!(language, "replay-orders")) }
+                    @for remark in outcome.services().filter_map(|twin| remark(outcome, twin, "learning")) { p.caution { (remark) } }
                     (episodes(outcome, &outcome.journal.orders))
                     h2 { (text!(language, "replay-alarms")) }
                     (alarms_by_rule(outcome))
@@ -162,20 +163,21 @@ fn doubts(outcome: &Outcome) -> Markup {
 fn service(outcome: &Outcome, twin: TwinRef<'_>) -> Markup {
     let language = outcome.language;
     let kind = outcome.kinds.named(twin.kind()).expect("the node has the built-in kinds");
-    let remark = |attribute| match outcome.reported(twin, attribute)? {
-        ValueRef::Text(text) if !text.is_empty() => Some(outcome.sentences(twin.name()).translate(text)),
-        _ => None,
-    };
     html! {
         article.possible {
             h3 { (language.translated(&kind.title).unwrap_or(&kind.name)) " " small { (twin.name()) } }
             (gain(outcome, twin, kind))
             @for caution in slow_inputs(outcome, twin, kind) { p.caution { (caution) } }
-            @for remark in ["learning", "fallback"].into_iter().filter_map(remark) {
-                p.method { (text!(language, "replay-at-end", remark = remark)) }
-            }
+            @if let Some(remark) = remark(outcome, twin, "fallback") { p.method { (remark) } }
         }
     }
+}
+
+/// What an attribute of a service says at the end of the recording.
+fn remark(outcome: &Outcome, service: TwinRef<'_>, attribute: &str) -> Option<String> {
+    let ValueRef::Text(text) = outcome.reported(service, attribute)? else { return None };
+    let remark = format!("{}: {}", service.name(), outcome.sentences(service.name()).translate(text));
+    (!text.is_empty()).then(|| text!(outcome.language, "replay-at-end", remark = remark))
 }
 
 fn gain(outcome: &Outcome, twin: TwinRef<'_>, kind: &Kind) -> Markup {
@@ -196,6 +198,7 @@ fn gain(outcome: &Outcome, twin: TwinRef<'_>, kind: &Kind) -> Markup {
         } @else {
             p.figures { @for (name, figure) in figures { span { (outcome.attribute_title(twin.name(), name)) " " strong { (figure) } } } }
             p { (text!(language, if kind.rough { "replay-rough-gain" } else { "replay-gain" }, baseline = baseline)) }
+            @if outcome.is_short() { p.caution { (text!(language, "replay-short")) } }
             @if has_loss { p.caution { (text!(language, "replay-loss")) } }
         }
     }

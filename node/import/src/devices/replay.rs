@@ -56,7 +56,9 @@ impl ReplayLists {
                 ..ListOptions::default()
             };
             let import = ListImport::check(client, &options).await.inspect_err(|_| note(OPTIONS))?;
-            note(format_args!("{}\n{OPTIONS}", import.summary));
+            note(
+                import.summary.to_string().replace("--map ", "--devices-map ").replace("--sheet ", "--devices-sheet "),
+            );
             let print_refusal = |row: u64, reason: &str| {
                 note(format!("{} {row} is refused: {reason}", import.row_word()));
                 Ok(())
