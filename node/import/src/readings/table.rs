@@ -185,7 +185,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// An invalid row adds no value.
+    /// An invalid row adds no value, except those of other devices if each device has a column.
     fn add_row(&mut self, line: u64, row: &StringRecord) -> Result<(), String> {
         let header = self.sheet.header();
         if row.iter().skip(header.len()).any(|cell| !cell.is_empty()) {
@@ -205,6 +205,7 @@ impl<'a> Reader<'a> {
             return Ok(());
         }
         let mut read = Vec::new();
+        let mut outcome = Ok(());
         for index in 0..self.columns.values.len() {
             let column = self.columns.values[index];
             let Some(text) = row.get(column).filter(|text| !text.is_empty()) else { continue };
@@ -220,16 +221,19 @@ impl<'a> Reader<'a> {
             let row_unit = self.statements.row_unit(row, self.columns.units_of(column), values);
             let column_units = self.statements.column_units(column);
             let cell = Cell { text, column, numbers: &self.numbers, row_unit, column_units };
-            if let Some(value) = values.read(cell, self.times.now.time_zone())? {
-                read.push((device, index, value));
-            } else {
-                self.missing += 1;
-                *self.omitted.entry(format!("`{text}` is not a value, and counts as missing")).or_default() += 1;
+            match values.read(cell, self.times.now.time_zone()) {
+                Ok(Some(value)) => read.push((device, index, value)),
+                Ok(None) => {
+                    self.missing += 1;
+                    *self.omitted.entry(format!("`{text}` is not a value, and counts as missing")).or_default() += 1;
+                }
+                Err(problem) if row_device.is_some() => return Err(problem),
+                Err(problem) => outcome = outcome.and(Err(format!("column `{}`: {problem}", header[column]))),
             }
         }
         // Exports have a row without values for the hour that summer time skips.
         if read.is_empty() {
-            return Ok(());
+            return outcome;
         }
         let moment = self.times.read(row, &self.columns)?;
         self.has_end_of_day |= moment.is_end_of_day;
@@ -241,7 +245,7 @@ impl<'a> Reader<'a> {
             let new = || Series::new(device.name.clone(), values);
             series.or_insert_with(new).add(moment, end_us, value);
         }
-        Ok(())
+        outcome
     }
 
     /// Whether the row has no time, no number and no registered device, as a row of units has not.

@@ -158,6 +158,15 @@ fn a_file_that_might_be_misread_is_refused_with_the_next_step() {
 }
 
 #[test]
+fn an_unreadable_cell_names_its_column_and_costs_no_other_device_its_reading() {
+    let content = "time,town/bin-1,town/bin-2\n2026-12-01,0.1,n.d.\n2026-12-02,0.2,0.3\n";
+    let error = table(content, &["--attribute", "fillingLevel"]).err().unwrap();
+    assert!(error.contains("line 2: column `town/bin-2`"), "{error}");
+    let table = table(content, &["--attribute", "fillingLevel", "--skip-invalid"]).unwrap();
+    assert_eq!(Vec::from_iter(table.series.iter().map(|series| series.readings.len())), [2, 1]);
+}
+
+#[test]
 fn a_full_time_wins_over_a_date_and_a_heading_gives_the_zone() {
     for content in [
         "device,date,timestamp,fillingLevel\ntown/bin-1,2026-12-02,2026-12-01T23:30:00Z,0.5\n",
