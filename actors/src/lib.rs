@@ -85,3 +85,6 @@ pub mod message {
 
     include!(concat!(env!("OUT_DIR"), "/kvarter.city.v1.rs"));
 }
+
+/// Key of the document that says which devices keep summaries of their history. Only a new town gets one by itself.
+pub const SUMMARY_POLICY: &str = "summary-policy";

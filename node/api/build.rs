@@ -2,7 +2,7 @@
 
 use std::{env, error::Error, fs, path::PathBuf};
 
-const PROTOS: [&str; 24] = [
+const PROTOS: [&str; 25] = [
     "kvarter/v1/access.proto",
     "kvarter/v1/audit.proto",
     "kvarter/v1/cluster_admin.proto",
@@ -13,6 +13,7 @@ const PROTOS: [&str; 24] = [
     "kvarter/v1/gateway.proto",
     "kvarter/v1/hand_back.proto",
     "kvarter/v1/history.proto",
+    "kvarter/v1/history_service.proto",
     "kvarter/v1/import.proto",
     "kvarter/v1/kind.proto",
     "kvarter/v1/map.proto",

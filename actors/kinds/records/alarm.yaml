@@ -313,6 +313,8 @@ texts:
     en: 'no replica has replaced a damaged file of its history: check the disk, then restore or delete `history/*/*.damaged`'
   history_lacks_room:
     en: 'its history lacks room, and is deleted early: raise `history.bytes`, enlarge the disk, or lower `history.days`'
+  summaries_lack_room:
+    en: 'its summaries lack room, so hours end early: raise `history.summary_bytes`, or lower `history.hourly_days`'
   cannot_scrub:
     en: 'it cannot remove erased and expired data from its files: give its disk more room; its log has the reason'
   many_denials:

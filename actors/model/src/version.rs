@@ -53,4 +53,6 @@ versions! {
     INTERVALS_VERSION = 11: "expected intervals of devices",
     PACE_VERSION = 11: "learning how long a sensor rests",
     ORPHANS_VERSION = 11: "closing streams that no node serves",
+    MERGING_VERSION = 11: "merged files of history",
+    SUMMARIES_VERSION = 11: "summaries of devices",
 }

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures::future::try_join_all;
 use kvarter_cluster::{Cluster, MetaError, MetaView};
 use kvarter_conventions::Backoff;
@@ -18,7 +19,7 @@ use crate::city::{CallContext, FeedEntry, Inner};
 use crate::kind_changes::KindChanges;
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::version::{ACCESS_VERSION, GUARDS_VERSION, RETIREMENT_VERSION, WISHES_VERSION};
-use crate::{Catalog, DocumentError, Kind, KindError, recovery};
+use crate::{Catalog, DocumentError, Kind, KindError, SUMMARY_POLICY, recovery};
 
 const RETRY_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(5) };
 
@@ -40,7 +41,7 @@ pub(crate) async fn load_built_in(cluster: Arc<Cluster>, loaded: watch::Sender<u
     loop {
         let meta = cluster.meta();
         let renewal = blocking(|| built_in.renewal(&meta.documents, meta.version())).await;
-        let Renewal { documents, refused, is_complete } = renewal;
+        let Renewal { mut documents, refused, is_complete } = renewal;
         let count = documents.len();
         if count == 0 {
             loaded.send_replace(meta.version());
@@ -52,6 +53,9 @@ pub(crate) async fn load_built_in(cluster: Arc<Cluster>, loaded: watch::Sender<u
                 Some(Ok(_)) => continue,
                 Some(Err(_)) | None => return,
             }
+        }
+        if built_in.kinds().all(|kind| !meta.documents.contains_key(&kind.document_key())) {
+            documents.push((SUMMARY_POLICY.to_owned(), Some(Bytes::new())));
         }
         match stop.run_until_cancelled(cluster.put_documents(documents, Some(meta.documents_version))).await {
             Some(Ok(_)) => {

@@ -1,6 +1,6 @@
 //! Imports of old readings, one per page. Their readings are only in history, which leaves out those of undone imports.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_cluster::{DamagedBytes, PageContent};
 
@@ -44,9 +44,12 @@ impl ShardState {
         pages.filter(|(_, page)| fits(district, &page.import.district) && fits(id, &page.import.id)).collect()
     }
 
-    /// The ids of a district's undone imports.
-    pub fn undone_imports(&self, district: &str) -> BTreeSet<String> {
-        let imports = self.imports_of(district, "").into_iter().map(|(_, page)| &page.import);
-        imports.filter(|import| import.is_undone()).map(|import| import.id.clone()).collect()
+    /// The ids of the undone imports, by district.
+    pub fn undone_imports(&self) -> BTreeMap<String, BTreeSet<String>> {
+        let mut ids = BTreeMap::<_, BTreeSet<_>>::new();
+        for (_, page) in self.imports.iter().filter(|(_, page)| page.import.is_undone()) {
+            ids.entry(page.import.district.clone()).or_default().insert(page.import.id.clone());
+        }
+        ids
     }
 }

@@ -379,7 +379,7 @@ fn undone_imports_have_the_bytes_that_they_always_had() {
     let facts = [Fact::ImportExtended(extended), Fact::ImportUndone(message::ImportUndone { page: 3 })];
     let facts = facts.map(|fact| message::Fact { fact: Some(fact), caller: "client:mette".into() }).into();
     let facts = message::Facts { format: 1, time_us: TIME_US, facts, ..Default::default() };
-    assert!(check_entry(&facts, "imports").undone_imports("old-town").contains("3f9a01c2"));
+    assert!(check_entry(&facts, "imports").undone_imports()["old-town"].contains("3f9a01c2"));
 }
 
 /// Since cluster version 10.

@@ -12,6 +12,7 @@ mod calls;
 mod cluster;
 mod commands;
 mod gate;
+mod history;
 mod imports;
 mod kinds;
 mod members;
@@ -36,6 +37,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 pub use bulk::RefusedDevice;
+pub use history::HistoryStream;
 pub use services::{headline, headline_text, shown_decimals};
 pub use subscription::Subscription;
 pub use twins::{TwinPages, TwinSelection};

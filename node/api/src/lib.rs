@@ -53,8 +53,8 @@ mod values;
 mod warning;
 
 pub use client::{
-    Client, CommandWatch, CommandWaves, RefusedDevice, Subscription, TwinPages, TwinSelection, headline, headline_text,
-    shown_decimals,
+    Client, CommandWatch, CommandWaves, HistoryStream, RefusedDevice, Subscription, TwinPages, TwinSelection, headline,
+    headline_text, shown_decimals,
 };
 pub use clock::ClusterClock;
 pub use code::code_name;
@@ -82,6 +82,9 @@ pub const REQUEST_BYTES_MAX: usize = 4 << 20;
 
 /// Services in one request to check inputs or to list gains.
 pub const SERVICES_MAX: usize = 1_000;
+
+/// Names × attributes × border times in one request for published history.
+pub const PUBLISHED_POINTS_MAX: usize = 100_000;
 
 /// Size of the largest response that nodes send and clients accept, bytes. When a gateway stream ends, one message of
 /// the feed has a fact for each of its devices, possibly hundreds of thousands.

@@ -37,6 +37,7 @@ mod schedule;
 mod secret;
 mod service;
 mod subjects;
+mod summaries;
 mod table;
 mod timetable;
 mod tour;
@@ -86,6 +87,8 @@ pub enum Command {
     Feed(ClientCommand<feed::FeedCommand>),
     /// Read and check the files that `feed archive` writes
     History(history::HistoryArguments),
+    /// Choose which devices keep hours and days when their readings expire
+    Summaries(ClientCommand<summaries::SummariesCommand>),
     /// Show the kinds of devices, and add your own
     Kind(ClientCommand<kind::KindCommand>),
     /// Copy your own kinds, the settings of services, schedules and roles to another cluster
@@ -167,6 +170,7 @@ impl Command {
             Self::Timetable(command) => command.run(),
             Self::Service(command) => command.run(),
             Self::Trial(command) => command.run_with(languages),
+            Self::Summaries(command) => command.run(),
             Self::Data(command) => command.run(),
             Self::Link(command) => command.run(),
             Self::Vote(arguments) => arguments.run(),

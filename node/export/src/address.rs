@@ -21,7 +21,7 @@ use tonic::service::Routes;
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
 
-use crate::history::{Export, NotRegistered, Period, Resolution};
+use crate::history::{Export, Grouping, NotRegistered, Period, Resolution};
 use crate::query::Query;
 use crate::twins;
 
@@ -54,6 +54,8 @@ struct HistoryParameters {
     period: Period,
     #[arg(long, value_enum, ignore_case = true, default_value = "raw")]
     by: Resolution,
+    #[arg(long)]
+    group: Option<Grouping>,
     #[arg(long, action = ArgAction::Set, value_parser = BoolishValueParser::new(), default_value = "false")]
     decimal_comma: bool,
     /// Accept a file although a node warns that values may be missing.
@@ -96,13 +98,14 @@ impl TwinsParameters {
 
 impl HistoryParameters {
     async fn write(self, client: &Client, file: impl Write) -> anyhow::Result<()> {
-        let Self { device, query, attributes, period, by, decimal_comma, incomplete } = self;
+        let Self { device, query, attributes, period, by, group, decimal_comma, incomplete } = self;
         let span = period.span(time::city_zone(client).await?)?;
         ensure!(
             device.is_some() == query.is_all(),
             "name either one device, as device=DISTRICT/DEVICE, or a filter such as kind=garage"
         );
-        let export = Export { client, span, resolution: by, attributes, dialect: Dialect { decimal_comma } };
+        let export =
+            Export { client, span, resolution: by, attributes, grouping: group, dialect: Dialect { decimal_comma } };
         let remarks = Box::pin(export.write(device, &query, file, |_, _| ())).await?;
         match remarks.gaps.first() {
             Some(gap) if !incomplete => {

@@ -1,6 +1,5 @@
 //! The files that only backups need: one with the rows of a draft, and one that ends where a restored log does.
 
-use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -8,8 +7,9 @@ use bytes::Bytes;
 use parquet::errors::ParquetError;
 
 use crate::draft::Draft;
-use crate::file::{self, Reader};
-use crate::row::{Event, Row, Value};
+use crate::file::{self, Footer, Reader};
+use crate::in_order::each_series;
+use crate::row::{Event, Row};
 
 impl Draft {
     /// The content of a file with its rows.
@@ -59,19 +59,14 @@ impl Cut {
 
     /// The content of the shorter file.
     pub fn apply(&self, content: Bytes) -> Result<Vec<u8>, ParquetError> {
-        let reader = Reader::new(content.clone(), content)?;
-        let mut draft = Draft::after(0);
-        draft.is_sums = reader.is_sums();
-        draft.reach(1, self.until_us);
-        for group in reader.groups() {
-            reader.read(group, None, |device, attribute, row| {
-                let names = (&*String::from_utf8_lossy(device), &*String::from_utf8_lossy(attribute));
-                if !self.is_later(names, &row) {
-                    push(&mut draft, names, &row);
-                }
-            })?;
-        }
-        draft.to_file()
+        let reader = Reader::of(content)?;
+        file::write(Footer { committed_us: self.until_us, ..reader.footer() }, |writer| {
+            each_series(std::slice::from_ref(&reader), |series, of_files| {
+                let mut rows = of_files.concat();
+                rows.retain(|row| !self.is_later((series.device, series.attribute), row));
+                writer.push(series, &rows)
+            })
+        })
     }
 
     fn is_later(&self, names: (&str, &str), row: &Row) -> bool {
@@ -92,24 +87,10 @@ fn reading((device, attribute): (&str, &str), row: &Row) -> Reading {
     }
 }
 
-/// Rows come in the order of their series.
-pub(crate) fn push(draft: &mut Draft, names: (&str, &str), row: &Row) {
-    let last = u32::try_from(draft.series.len()).ok().and_then(|count| count.checked_sub(1));
-    let series = match last {
-        Some(last) if draft.names(last) == names => last,
-        _ => draft.named_series(names.0, names.1),
-    };
-    let value = match &row.value {
-        Value::Number(number) => Value::Number(*number),
-        Value::Text(text) => Value::Text(Cow::Borrowed(&**text)),
-        Value::None => Value::None,
-    };
-    draft.push(series, row.event, row.time_us, &value, &row.who);
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Value;
 
     type Sent = (&'static str, i64, &'static str);
 
@@ -135,7 +116,7 @@ mod tests {
         let file = draft(&[&EARLIER[..], &LATER, &AFTER_THE_LOG].concat()).to_file().unwrap();
         let cut = Cut::new(20, earlier, &draft(&LATER), ["later".to_owned()].into());
         let file = Bytes::from(cut.apply(file.into()).unwrap());
-        let reader = Reader::new(file.clone(), file).unwrap();
+        let reader = Reader::of(file).unwrap();
         let mut rows = Vec::new();
         let note = |device: &[u8], _: &[u8], row: Row| {
             rows.push(format!("{} {} [{}]", device.escape_ascii(), row.time_us, row.who))

@@ -35,13 +35,11 @@ pub struct Draft {
     /// The size of the last entry, and of the one that is being added. Long values count as several rows.
     last_entry_rows: usize,
     next_entry_rows: usize,
-    /// It is for a file that has only sums by day.
-    pub(crate) is_sums: bool,
     pub(crate) series: Vec<DraftSeries>,
     /// The series of the numbers of a device and an attribute.
     numbers: FnvHashMap<(u32, u32), u32>,
     pub(crate) texts: Texts,
-    rows: Vec<DraftRow>,
+    pub(crate) rows: Vec<DraftRow>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -205,15 +203,33 @@ impl Draft {
 
     /// The rows of a series, in the order of the log.
     pub fn find(&self, series: Series<'_>) -> Vec<Row> {
-        let row = |index: RowIndex| &self.rows[index.get() as usize - 1];
+        let of_device = self.series.iter().filter(|known| self.texts[known.device] == *series.device);
+        let mut indexes: Vec<usize> = of_device.flat_map(|known| self.row_indexes(known)).collect();
+        indexes.sort_unstable();
+        let of_device = indexes.into_iter().map(|index| self.rows[index]);
+        let of_series = of_device.filter(|row| series.includes(row.event, self.names(row.series).1.as_bytes()));
+        of_series.map(|row| self.row(row)).collect()
+    }
+
+    /// Appends the readings and retirements of each of the sorted `series` to its item of `found`, in the order of the log.
+    pub fn find_many(&self, series: &[Series<'_>], found: &mut [Vec<Row>]) {
         let mut indexes = Vec::new();
-        for of_device in self.series.iter().filter(|known| self.texts[known.device] == *series.device) {
-            indexes.extend(std::iter::successors(of_device.last_row, |index| row(*index).previous));
+        for known in &self.series {
+            let names = (self.texts[known.device].as_bytes(), self.texts[known.attribute].as_bytes());
+            for wanted in Series::among(series, names) {
+                indexes.extend(self.row_indexes(known).map(|index| (wanted, index)));
+            }
         }
         indexes.sort_unstable();
-        let of_device = indexes.into_iter().map(row);
-        let of_series = of_device.filter(|row| series.includes(row.event, self.names(row.series).1.as_bytes()));
-        of_series.map(|row| self.row(*row)).collect()
+        for (wanted, index) in indexes.into_iter().filter(|(_, index)| self.rows[*index].event.ends_a_value()) {
+            found[wanted].push(self.row(self.rows[index]));
+        }
+    }
+
+    /// From the last to the first.
+    fn row_indexes(&self, series: &DraftSeries) -> impl Iterator<Item = usize> {
+        let index = |row: RowIndex| row.get() as usize - 1;
+        std::iter::successors(series.last_row.map(index), move |later| self.rows[*later].previous.map(index))
     }
 
     pub(crate) fn row(&self, row: DraftRow) -> Row {

@@ -5,24 +5,32 @@
 //! has, so a search reads only the groups of its device.
 
 mod checksums;
+mod columns;
+mod footer;
 mod reader;
 mod runs;
 mod text_column;
+mod text_reader;
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use parquet::basic::{Compression, Encoding};
 use parquet::data_type::{DataType, DoubleType, Int64Type};
 use parquet::errors::ParquetError;
-use parquet::file::metadata::KeyValue;
+use parquet::file::metadata::ParquetMetaData;
 use parquet::file::properties::{EnabledStatistics, WriterProperties, WriterVersion};
 use parquet::file::writer::{SerializedFileWriter, SerializedRowGroupWriter};
 use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::{ColumnPath, SchemaDescriptor};
-pub use reader::is_sound;
-pub(crate) use reader::{Group, Reader, Times};
 
+pub(crate) use self::columns::{Names, StoredRow};
+pub(crate) use self::footer::Detail;
+pub use self::footer::Footer;
+pub(crate) use self::reader::{Group, Reader, Times};
+pub use self::reader::{footer_of, is_sound};
 use crate::draft::{Draft, DraftRow, DraftValue, TextId};
+use crate::row::{Row, Series, Value};
 
 const SCHEMA: &str = "message history {
   REQUIRED BYTE_ARRAY device (UTF8);
@@ -42,11 +50,6 @@ const NUMBER: usize = 4;
 const TEXT: usize = 5;
 const WHO: usize = 6;
 
-/// Key of the footer with the time of the last entry, microseconds since 1970.
-const COMMITTED_US: &str = "kvarter.committed_us";
-/// Key of the footer of a file that has only sums by day.
-const SUMS: &str = "kvarter.sums";
-
 /// More rows would be read for one series, fewer would make the footer large.
 const GROUP_ROWS: usize = 10_000;
 
@@ -55,34 +58,92 @@ const ROW_BYTES: usize = 16;
 
 /// The content of a file with `rows`, which are sorted rows of `draft`.
 pub(crate) fn encode(draft: &Draft, rows: &[DraftRow]) -> Result<Vec<u8>, ParquetError> {
-    let schema = Arc::new(parse_message_type(SCHEMA)?);
-    let time = ColumnPath::from("time");
-    let mut footer = vec![KeyValue::new(COMMITTED_US.to_owned(), draft.last_us.to_string())];
-    footer.extend(draft.is_sums.then(|| KeyValue::new(SUMS.to_owned(), "day".to_owned())));
-    footer.push(checksums::blank(rows.len().div_ceil(GROUP_ROWS)));
-    let properties = WriterProperties::builder()
-        .set_writer_version(WriterVersion::PARQUET_1_0)
-        .set_compression(Compression::SNAPPY)
-        // Others would only make the footer longer, which every search reads.
-        .set_statistics_enabled(EnabledStatistics::None)
-        .set_column_statistics_enabled(time.clone(), EnabledStatistics::Chunk)
-        .set_column_dictionary_enabled(time.clone(), false)
-        .set_column_encoding(time, Encoding::DELTA_BINARY_PACKED)
-        .set_offset_index_disabled(true)
-        .set_key_value_metadata(Some(footer))
-        .build();
-    let columns = SchemaDescriptor::new(Arc::clone(&schema));
     // Texts may not compress, and growing would copy them again.
     let mut content = Vec::with_capacity(draft.texts.bytes() + rows.len() * ROW_BYTES);
-    let mut writer = SerializedFileWriter::new(&mut content, schema, Arc::new(properties))?;
-    for rows in rows.chunks(GROUP_ROWS) {
-        let mut group = writer.next_row_group()?;
-        write_group(draft, rows, &columns, &mut group)?;
-        group.close()?;
-    }
-    let metadata = writer.close()?;
+    let mut writer = Writer::new(&mut content)?;
+    rows.chunks(GROUP_ROWS).try_for_each(|rows| writer.add_group(draft, rows))?;
+    let metadata = writer.close(Footer { committed_us: draft.last_us, ..Footer::default() })?;
     checksums::fill(&mut content, &metadata)?;
     Ok(content)
+}
+
+/// The content of a file with the rows that `fill` pushes. They are encoded group by group.
+pub(crate) fn write<E: From<ParquetError>>(
+    footer: Footer,
+    fill: impl FnOnce(&mut Writer<'_>) -> Result<(), E>,
+) -> Result<Vec<u8>, E> {
+    let mut content = Vec::new();
+    let mut writer = Writer::new(&mut content)?;
+    fill(&mut writer)?;
+    let metadata = writer.close(footer)?;
+    checksums::fill(&mut content, &metadata)?;
+    Ok(content)
+}
+
+pub(crate) struct Writer<'a> {
+    parquet: SerializedFileWriter<&'a mut Vec<u8>>,
+    columns: SchemaDescriptor,
+    /// The rows of the next group.
+    waiting: Draft,
+}
+
+impl<'a> Writer<'a> {
+    fn new(content: &'a mut Vec<u8>) -> Result<Self, ParquetError> {
+        let schema = Arc::new(parse_message_type(SCHEMA)?);
+        let time = ColumnPath::from("time");
+        let properties = WriterProperties::builder()
+            .set_writer_version(WriterVersion::PARQUET_1_0)
+            .set_compression(Compression::SNAPPY)
+            // Others would only make the footer longer, which every search reads.
+            .set_statistics_enabled(EnabledStatistics::None)
+            .set_column_statistics_enabled(time.clone(), EnabledStatistics::Chunk)
+            .set_column_dictionary_enabled(time.clone(), false)
+            .set_column_encoding(time, Encoding::DELTA_BINARY_PACKED)
+            .set_offset_index_disabled(true)
+            .build();
+        let columns = SchemaDescriptor::new(Arc::clone(&schema));
+        let parquet = SerializedFileWriter::new(content, schema, Arc::new(properties))?;
+        Ok(Self { parquet, columns, waiting: Draft::default() })
+    }
+
+    /// Series must come in the order of their names, and their rows in the order of time.
+    pub(crate) fn push(&mut self, series: Series<'_>, rows: &[Row]) -> Result<(), ParquetError> {
+        let mut number = None;
+        for row in rows {
+            let value = match &row.value {
+                Value::Number(number) => Value::Number(*number),
+                Value::Text(text) => Value::Text(Cow::Borrowed(&**text)),
+                Value::None => Value::None,
+            };
+            let known = *number.get_or_insert_with(|| self.waiting.named_series(series.device, series.attribute));
+            self.waiting.push(known, row.event, row.time_us, &value, &row.who);
+            if self.waiting.rows.len() == GROUP_ROWS {
+                self.flush()?;
+                number = None;
+            }
+        }
+        Ok(())
+    }
+
+    fn flush(&mut self) -> Result<(), ParquetError> {
+        let waiting = std::mem::take(&mut self.waiting);
+        if waiting.is_empty() { Ok(()) } else { self.add_group(&waiting, &waiting.rows) }
+    }
+
+    fn add_group(&mut self, draft: &Draft, rows: &[DraftRow]) -> Result<(), ParquetError> {
+        let mut group = self.parquet.next_row_group()?;
+        write_group(draft, rows, &self.columns, &mut group)?;
+        group.close().map(drop)
+    }
+
+    fn close(mut self, footer: Footer) -> Result<ParquetMetaData, ParquetError> {
+        self.flush()?;
+        let checksums = checksums::blank(self.parquet.flushed_row_groups().len());
+        for entry in footer.to_entries().into_iter().chain([checksums]) {
+            self.parquet.append_key_value_metadata(entry);
+        }
+        self.parquet.close()
+    }
 }
 
 fn write_group<W: std::io::Write + Send>(

@@ -1,7 +1,10 @@
 //! A row of history, and the series to which it belongs.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
+
+use kvarter_conventions::district_of_short;
 
 /// In the column `who` of a reading with that quality. A column of its own would be another format of the files, which
 /// nodes of different versions exchange.
@@ -9,6 +12,12 @@ pub(crate) const UNCERTAIN: &str = "uncertain";
 
 /// In the column `who` of an imported reading, before the id of its import.
 pub(crate) const IMPORT_PREFIX: &str = "import:";
+
+/// In the column `who` of a summary.
+const LAST_PREFIX: &str = "last:";
+const MEAN_PREFIX: &str = "mean:";
+const MINIMUM: &str = "minimum";
+const MAXIMUM: &str = "maximum";
 
 /// 1 January 2000 in UTC. Until its first reading a service has no time, and its rows get the first moments of that day.
 const UNDATED_US: Range<i64> = 946_684_800_000_000..946_771_200_000_000;
@@ -36,6 +45,11 @@ pub enum Event {
 impl Event {
     pub(crate) const ALL: [Self; 5] = [Self::Reported, Self::Desired, Self::Released, Self::Command, Self::Retired];
 
+    /// Whether it is a reading or a retirement.
+    pub(crate) fn ends_a_value(self) -> bool {
+        matches!(self, Self::Reported | Self::Retired)
+    }
+
     /// As in the files.
     pub fn name(self) -> &'static str {
         match self {
@@ -60,7 +74,7 @@ impl Value {
         if let Self::Number(number) = self { Some(*number) } else { None }
     }
 
-    pub(crate) fn text(&self) -> Option<&Arc<str>> {
+    pub fn text(&self) -> Option<&Arc<str>> {
         if let Self::Text(text) = self { Some(text) } else { None }
     }
 
@@ -75,7 +89,7 @@ pub struct Row {
     pub time_us: i64,
     pub event: Event,
     pub value: Value,
-    /// Who did it; for what a device reported, empty, `uncertain` or `import:{id}`.
+    /// Who did it. For what a device reported: empty, `uncertain` or `import:{id}`. A summary has its role before that.
     pub who: Arc<str>,
 }
 
@@ -86,7 +100,36 @@ impl Row {
 
     /// The id of the import to which a reading belongs.
     pub(crate) fn import(&self) -> Option<&str> {
-        self.who.strip_prefix(IMPORT_PREFIX).filter(|_| self.event == Event::Reported)
+        let who = if self.role() == Role::Reading { &self.who } else { self.who.split_once(' ')?.1 };
+        who.strip_prefix(IMPORT_PREFIX).filter(|_| self.event == Event::Reported)
+    }
+
+    pub(crate) fn role(&self) -> Role {
+        // Most rows are decided by their first letter.
+        if self.event != Event::Reported || !self.who.starts_with(['l', 'm']) {
+            return Role::Reading;
+        }
+        let word = self.who.split(' ').next().unwrap_or_default();
+        let count = |prefix: &str| word.strip_prefix(prefix)?.parse().ok();
+        match word {
+            MINIMUM => Role::Minimum,
+            MAXIMUM => Role::Maximum,
+            _ => count(LAST_PREFIX).map(Role::Last).or(count(MEAN_PREFIX).map(Role::Mean)).unwrap_or(Role::Reading),
+        }
+    }
+
+    /// The same reading with another role.
+    pub(crate) fn with_role(&self, role: Role) -> Self {
+        let role = match role {
+            Role::Reading | Role::Last(1) => None,
+            Role::Last(readings) => Some(format!("{LAST_PREFIX}{readings}")),
+            Role::Mean(readings) => Some(format!("{MEAN_PREFIX}{readings}")),
+            Role::Minimum => Some(MINIMUM.to_owned()),
+            Role::Maximum => Some(MAXIMUM.to_owned()),
+        };
+        let words: Vec<String> =
+            role.into_iter().chain(self.import().map(|id| format!("{IMPORT_PREFIX}{id}"))).collect();
+        Self { who: words.join(" ").into(), ..self.clone() }
     }
 
     /// An upper bound of its memory.
@@ -95,8 +138,36 @@ impl Row {
     }
 }
 
+/// What a row with the event `reported` stands for. Only summaries have other roles than the first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Role {
+    Reading,
+    /// The last of so many readings of a counter. They were plain use.
+    Last(u64),
+    /// The mean of so many readings. It holds until the next row.
+    Mean(u64),
+    /// Of the readings of the next mean, which has the same time.
+    Minimum,
+    Maximum,
+}
+
+impl Role {
+    pub(crate) fn readings(self) -> u64 {
+        match self {
+            Self::Reading => 1,
+            Self::Last(readings) | Self::Mean(readings) => readings,
+            Self::Minimum | Self::Maximum => 0,
+        }
+    }
+
+    /// Whether the device has reported this value at this time.
+    pub(crate) fn is_observed(self) -> bool {
+        matches!(self, Self::Reading | Self::Last(_))
+    }
+}
+
 /// The rows of one attribute of one device, and those of the device as a whole.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Series<'a> {
     /// `{district}/{device}`
     pub device: &'a str,
@@ -104,8 +175,40 @@ pub struct Series<'a> {
 }
 
 impl Series<'_> {
+    /// The indexes of those of the `sorted` series to which rows with these names belong. Retirements have no attribute.
+    pub(crate) fn among(sorted: &[Self], (device, attribute): (&[u8], &[u8])) -> Range<usize> {
+        let first = sorted.partition_point(|series| series.names() < (device, attribute));
+        first..first + Self::leading(&sorted[first..], (device, attribute))
+    }
+
+    /// How many at the begin of `sorted` are such series.
+    pub(crate) fn leading(sorted: &[Self], (device, attribute): (&[u8], &[u8])) -> usize {
+        let has = |series: &&Self| {
+            series.names() == (device, attribute) || attribute.is_empty() && series.names().0 == device
+        };
+        sorted.iter().take_while(has).count()
+    }
+
+    pub(crate) fn names(&self) -> (&[u8], &[u8]) {
+        (self.device.as_bytes(), self.attribute.as_bytes())
+    }
+
     /// Whether a row of the device belongs to the series.
     pub(crate) fn includes(&self, event: Event, attribute: &[u8]) -> bool {
         matches!(event, Event::Command | Event::Retired) || attribute == self.attribute.as_bytes()
+    }
+}
+
+/// The ids of the imports whose readings no longer count, by district.
+#[derive(Clone, Debug, Default)]
+pub struct UndoneImports(pub BTreeMap<String, BTreeSet<String>>);
+
+impl UndoneImports {
+    pub(crate) const NONE: &Self = &Self(BTreeMap::new());
+
+    /// Says whether a row of the device belongs to one of them.
+    pub(crate) fn of(&self, device: &str) -> impl Fn(&Row) -> bool {
+        let ids = self.0.get(district_of_short(device));
+        move |row| ids.is_some_and(|ids| row.import().is_some_and(|id| ids.contains(id)))
     }
 }

@@ -1,19 +1,22 @@
 //! The files of one shard: writes, verifies, replaces and prunes them, and knows which entries they lack.
 
 mod expiry;
+mod merging;
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, ErrorKind, Write as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parquet::errors::ParquetError;
 
+pub use self::merging::{Merge, MergeLimits};
 use crate::draft::Draft;
 use crate::duplicates;
-use crate::file::{self, Reader, Times};
+use crate::file::{self, Detail, Footer, Reader, Times};
 use crate::ranges::{self, Entries, name, overlap, range};
 
 const UNFINISHED: &str = "new";
@@ -85,10 +88,10 @@ pub(crate) struct Segment {
     first_dated_us: Option<i64>,
     entries: Entries,
     bytes: u64,
-    /// When its last entry was committed.
-    committed_us: i64,
-    /// It has only sums by day.
-    is_sums: bool,
+    rows: usize,
+    footer: Footer,
+    /// The devices that it retires, each with its kind. They are read at the first use.
+    retirements: Arc<OnceLock<BTreeMap<String, String>>>,
 }
 
 /// The history of a shard on this node. Clones are cheap and never change, so that a search does not stop the writer.
@@ -168,12 +171,21 @@ impl Shelf {
 
     /// Time of the oldest dated row, without sums.
     pub fn begins_us(&self) -> Option<i64> {
-        self.segments.iter().filter(|segment| !segment.is_sums).filter_map(|segment| segment.first_dated_us).min()
+        self.with(Detail::Readings).filter_map(|segment| segment.first_dated_us).min()
     }
 
     /// Without sums.
     pub fn bytes(&self) -> u64 {
-        self.segments.iter().filter(|segment| !segment.is_sums).map(|segment| segment.bytes).sum()
+        self.with(Detail::Readings).map(|segment| segment.bytes).sum()
+    }
+
+    /// Of the files that have summaries of devices.
+    pub fn summary_bytes(&self) -> u64 {
+        self.with(Detail::Hours).chain(self.with(Detail::Days)).map(|segment| segment.bytes).sum()
+    }
+
+    fn with(&self, detail: Detail) -> impl Iterator<Item = &Segment> + Clone {
+        self.segments.iter().filter(move |segment| segment.footer.detail == detail)
     }
 
     /// What is missing before the entry `draft_first`. Pruned files leave no gap.
@@ -182,8 +194,8 @@ impl Shelf {
             let (before, after) = self.segments.split_at(self.segments.partition_point(|it| it.entries.0 < missing.0));
             let damaged = self.damaged.iter().find(|damaged| overlap(**damaged, missing));
             Gap {
-                from_us: before.last().map(|segment| segment.committed_us),
-                until_us: after.first().map(|segment| segment.committed_us),
+                from_us: before.last().map(|segment| segment.footer.committed_us),
+                until_us: after.first().map(|segment| segment.footer.committed_us),
                 damaged: damaged.map(|entries| self.damaged_path(*entries)),
             }
         };
@@ -303,10 +315,16 @@ impl Segment {
     fn read(path: &Path, entries: Entries) -> Result<Self, HistoryError> {
         let reader = Reader::open(path).map_err(HistoryError::at(path))?;
         let bytes = std::fs::metadata(path).map_err(HistoryError::at(path))?.len();
-        let times = reader.groups().iter().map(|group| group.times).fold(Times::NONE, Times::union);
-        let committed_us = reader.committed_us().unwrap_or(times.last_us);
-        let first_dated_us = reader.first_dated_us();
-        Ok(Self { path: path.into(), times, first_dated_us, entries, bytes, committed_us, is_sums: reader.is_sums() })
+        Ok(Self {
+            path: path.into(),
+            times: reader.times(),
+            first_dated_us: reader.first_dated_us(),
+            entries,
+            bytes,
+            rows: reader.groups().iter().map(|group| group.rows).sum(),
+            footer: reader.footer(),
+            retirements: Arc::default(),
+        })
     }
 
     /// For a file that cannot be opened now. It may have any time, so every search tries it and reports the reason.
@@ -320,8 +338,10 @@ impl Segment {
             first_dated_us: None,
             entries,
             bytes: metadata.len(),
-            committed_us,
-            is_sums: false,
+            // So it is never merged.
+            rows: usize::MAX,
+            footer: Footer { committed_us, ..Footer::default() },
+            retirements: Arc::default(),
         })
     }
 }

@@ -12,9 +12,9 @@ use std::collections::{BTreeSet, VecDeque};
 use kvarter_conventions::counter::Mark;
 use part::{Balance, Part};
 pub(crate) use periods::Periods;
-pub(crate) use tally::Tally;
+pub(crate) use tally::{Tally, count};
 
-use crate::row::{Event, Row, Value};
+use crate::row::{Event, Role, Row, Value};
 use crate::search::SearchError;
 
 /// The newest events are kept up to both limits.
@@ -137,10 +137,20 @@ impl Found {
     }
 }
 
+/// The summary of the time from the first of these readings to the last. There must be one.
+pub(crate) fn of_readings(readings: &[Row], aggregation: Aggregation) -> Point {
+    let mut part = Part::new(i64::MIN..i64::MAX, &readings[0], aggregation);
+    for pair in readings.windows(2) {
+        part.hold(&pair[0], pair[1].time_us);
+    }
+    readings.iter().for_each(|reading| part.add(reading, None));
+    part.finish()
+}
+
 pub(crate) struct Summarizer {
     query: Query,
     found: Found,
-    /// A point for each reading, until there are too many.
+    /// A point for each reading, until there are too many or only summaries remain.
     singles: Option<Points>,
     parts: Points,
     open: Option<Part>,
@@ -225,7 +235,8 @@ impl Summarizer {
     }
 
     fn push_single(&mut self, reading: &Row) -> Result<(), SearchError> {
-        self.singles.take_if(|singles| singles.points.len() == self.query.points_max);
+        self.singles
+            .take_if(|singles| singles.points.len() == self.query.points_max || reading.role() != Role::Reading);
         let Some(singles) = &mut self.singles else { return Ok(()) };
         let mut point = Point::of(reading);
         let from_us = self.held.as_ref().map_or(reading.time_us, |held| held.time_us.max(self.query.from_us));

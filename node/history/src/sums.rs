@@ -3,17 +3,10 @@
 //! These are rows like others, so a search needs no second way to summarise. Reducing them again, alone or with later
 //! rows, changes no summary of a day.
 
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-use std::path::Path;
-use std::sync::Arc;
 
-use parquet::errors::ParquetError;
-
-use crate::backup::push;
-use crate::draft::Draft;
-use crate::file::Reader;
-use crate::row::{Event, Row, Series, Value};
+use crate::row::{Event, Row, Series, UndoneImports, Value};
+use crate::summaries::Summaries;
 use crate::summary::Aggregation;
 
 /// Sums are kept for ten years after they were stored.
@@ -30,80 +23,40 @@ pub struct Lasting {
     pub range: RangeInclusive<f64>,
 }
 
-/// Which sums outlive history.
+/// What outlives history.
 #[derive(Clone, Copy)]
 pub struct Sums<'a> {
     /// `None`: the series ends with history. The empty attribute stands for the retirements of the device.
     pub lasting: &'a dyn Fn(Series<'_>) -> Option<Lasting>,
     /// Gives all times of one local day the same number.
     pub day_of: &'a dyn Fn(i64) -> i64,
+    pub undone_imports: &'a UndoneImports,
+    pub summaries: Summaries<'a>,
 }
 
-/// By device and attribute.
-pub(crate) type SeriesRows = BTreeMap<(String, String), Vec<Row>>;
+impl Lasting {
+    /// Whether a row is a reading that counts in summaries.
+    pub(crate) fn trusts(&self, row: &Row) -> bool {
+        let is_in_range = row.value.number().is_none_or(|number| self.range.contains(&number));
+        row.event == Event::Reported && !row.is_uncertain() && is_in_range
+    }
+}
 
 impl Sums<'_> {
-    /// Adds the rows of a file that count in sums. A file of sums loses none, even if their kind is gone.
-    pub(crate) fn collect(self, path: &Path, all: &mut SeriesRows) -> Result<(), ParquetError> {
-        let reader = Reader::open(path)?;
-        let is_sums = reader.is_sums();
-        for group in reader.groups() {
-            reader.read(group, None, |device, attribute, mut row| {
-                let device = String::from_utf8_lossy(device);
-                let attribute = String::from_utf8_lossy(attribute);
-                if !is_sums && !self.counts(Series { device: &device, attribute: &attribute }, &row) {
-                    return;
-                }
-                // Pseudonyms end with history.
-                if row.event == Event::Retired {
-                    row.who = Arc::default();
-                }
-                all.entry((device.into_owned(), attribute.into_owned())).or_default().push(row);
-            })?;
-        }
-        Ok(())
-    }
+    /// None of either kind.
+    pub const NONE: Self =
+        Self { lasting: &|_| None, day_of: &|_| 0, undone_imports: UndoneImports::NONE, summaries: Summaries::NONE };
 
-    /// The content of a file of sums, whose last entry was committed at `committed_us`.
-    pub(crate) fn to_file(self, mut all: SeriesRows, committed_us: i64) -> Result<Vec<u8>, ParquetError> {
-        for rows in all.values_mut() {
-            rows.sort_by_key(|row| row.time_us);
-        }
-        let mut draft = Draft::after(0);
-        draft.is_sums = true;
-        draft.reach(1, committed_us);
-        for ((device, attribute), rows) in &all {
-            let retirements = all.get(&(device.clone(), String::new())).map_or(&[][..], Vec::as_slice);
-            let kept = match (self.lasting)(Series { device, attribute }) {
-                Some(lasting) if !attribute.is_empty() => self.reduce(rows, retirements, lasting.aggregation),
-                _ => rows.clone(),
-            };
-            for row in &kept {
-                push(&mut draft, (device.as_str(), attribute.as_str()), row);
-            }
-        }
-        draft.to_file()
-    }
-
-    fn counts(self, series: Series<'_>, row: &Row) -> bool {
-        let is_sound_reading = row.event == Event::Reported && row.who.is_empty();
-        let is_in_range = |lasting: Lasting| row.value.number().is_none_or(|number| lasting.range.contains(&number));
-        (is_sound_reading || row.event == Event::Retired) && (self.lasting)(series).is_some_and(is_in_range)
-    }
-
-    /// `readings` and `retirements` are in the order of time.
-    fn reduce(self, readings: &[Row], retirements: &[Row], aggregation: Aggregation) -> Vec<Row> {
-        let twin = |row: &Row| retirements.partition_point(|retired| retired.time_us <= row.time_us);
+    /// `readings` are those of one twin, in the order of time.
+    pub(crate) fn reduce(self, readings: &[Row], aggregation: Aggregation) -> Vec<Row> {
         let day = |row: &Row| (self.day_of)(row.time_us);
         let mut kept = Vec::new();
-        for of_twin in readings.chunk_by(|one, other| twin(one) == twin(other)) {
-            for (index, of_day) in of_twin.chunk_by(|one, other| day(one) == day(other)).enumerate() {
-                // A balance counts from its first value, and then needs only the last one of each day.
-                if aggregation != Aggregation::Balance || index == 0 {
-                    kept.extend(before_last(of_day, aggregation));
-                }
-                kept.extend(of_day.last().cloned());
+        for (index, of_day) in readings.chunk_by(|one, other| day(one) == day(other)).enumerate() {
+            // A balance counts from its first value, and then needs only the last one of each day.
+            if aggregation != Aggregation::Balance || index == 0 {
+                kept.extend(before_last(of_day, aggregation));
             }
+            kept.extend(of_day.last().cloned());
         }
         kept
     }

@@ -20,6 +20,7 @@ mod commands;
 pub(crate) mod conversion;
 mod feed;
 mod gateway;
+mod history;
 mod imports;
 mod kinds;
 mod leader_hint;
@@ -230,6 +231,7 @@ async fn routes(parts: &Parts, lifetime: &Lifetime) -> Result<Routes, Reflection
         .add_service(limited!(access_service_server::AccessServiceServer, access::AccessControl))
         .add_service(limited!(audit_service_server::AuditServiceServer, audit::AuditEntries(parts.audit.clone())))
         .add_service(limited!(twin_service_server::TwinServiceServer, twins::Twins))
+        .add_service(limited!(history_service_server::HistoryServiceServer, history::Histories(parts.history.clone())))
         .add_service(limited!(import_service_server::ImportServiceServer, imports::Imports(previews)))
         .add_service(limited!(kind_service_server::KindServiceServer, kinds::Kinds))
         .add_service(limited!(service_control_server::ServiceControlServer, service_control::ServicesAsReleased))

@@ -50,6 +50,7 @@ pub(crate) async fn watch(
             is_copying_late: history.is_copying_late(),
             is_history_damaged: history.has_damaged_files(),
             lacks_room_for_history: history.lacks_room(),
+            lacks_room_for_summaries: history.summaries_lack_room(),
             is_scrub_put_off: cluster.is_scrub_put_off(),
         };
         let mut complaints = found.complaints(cluster.ports().clock.now().0 / 1_000_000);
@@ -81,6 +82,7 @@ struct Findings {
     is_copying_late: bool,
     is_history_damaged: bool,
     lacks_room_for_history: bool,
+    lacks_room_for_summaries: bool,
     is_scrub_put_off: bool,
 }
 
@@ -106,6 +108,7 @@ impl Findings {
             (self.is_copying_late, alarm_text::HISTORY_NOT_COPIED),
             (self.is_history_damaged, alarm_text::HISTORY_DAMAGED),
             (self.lacks_room_for_history, alarm_text::HISTORY_LACKS_ROOM),
+            (self.lacks_room_for_summaries, alarm_text::SUMMARIES_LACK_ROOM),
             (self.is_scrub_put_off, alarm_text::CANNOT_SCRUB),
         ];
         all.into_iter().filter(|(is_so, _)| *is_so).map(|(_, text)| text.to_owned()).collect()

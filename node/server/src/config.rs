@@ -7,6 +7,7 @@ mod document;
 mod grant;
 mod limits;
 mod of_server;
+mod sizes;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -180,6 +181,9 @@ pub struct History {
     /// 0: none is kept.
     pub days: u64,
     pub bytes: u64,
+    pub hourly_days: u64,
+    pub daily_days: u64,
+    pub summary_bytes: u64,
     pub file_rows: usize,
     /// Directory or URL of an object store. Empty: files are copied nowhere.
     pub copy_to: String,

@@ -1,18 +1,23 @@
 //! Keeps the history of the shards that have a replica on this node, and answers queries.
 //!
-//! `kvarter_history` has the files. For each [`Replica`], `recorder` follows the log and `repair` verifies and replaces
-//! files. `query` searches, `peers` calls other nodes, `uploads` copies files to an object store, and `backup`
-//! gives them to `kvarter backup`. `sums` says what outlives the files.
+//! `kvarter_history` has the files. For each [`Replica`], `recorder` follows the log, `upkeep` merges and ends old files,
+//! and `repair` verifies and replaces them. `query` finds a replica that answers, `lookup` searches its files, and `pages`
+//! reads many series. `peers` calls other nodes, `uploads` copies files to an object store, and `backup` gives them to
+//! `kvarter backup`. `sums` and `policy` say what outlives the readings.
 
 mod answer;
 mod backup;
+mod lookup;
+mod pages;
 mod peers;
+mod policy;
 mod query;
 mod recorder;
 mod repair;
 mod replica;
 pub(crate) mod rows;
 mod sums;
+mod upkeep;
 mod uploads;
 
 use std::collections::BTreeMap;
@@ -25,7 +30,8 @@ use kvarter_cluster::ShardId;
 use kvarter_history::Shelf;
 use kvarter_languages::Languages;
 use parking_lot::Mutex;
-pub(crate) use query::HistoryQuery;
+pub(crate) use policy::SummaryPolicy;
+pub(crate) use query::{HistoryQuery, WantedSeries};
 use replica::Replica;
 use tokio::sync::Semaphore;
 use tokio::task::{AbortHandle, JoinSet, spawn_blocking};
@@ -39,6 +45,10 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// Pause before a directory that could not be opened is tried again.
 const REOPEN_PAUSE: Duration = Duration::from_secs(30);
 
+/// Such a thread gets a tenth of the time that another one gets on the same processor.
+#[cfg(target_os = "linux")]
+const BACKGROUND_NICENESS: i32 = 10;
+
 /// The history on this node. Clones share it.
 #[derive(Clone)]
 pub(crate) struct History(Arc<Inner>);
@@ -51,6 +61,8 @@ struct Inner {
     replicas: Mutex<BTreeMap<ShardId, Arc<Replica>>>,
     /// A permit for each search that may run.
     searches: Arc<Semaphore>,
+    /// A search of many series needs one of these too, so that exports leave room for the page.
+    long_searches: Semaphore,
     /// The first of the latest copies to an object store, if all have failed since.
     failing_since: Mutex<Option<Instant>>,
     /// The place for those copies belongs to another town.
@@ -66,6 +78,7 @@ impl History {
             languages,
             replicas: Mutex::default(),
             searches,
+            long_searches: Semaphore::new(pages::QUERIES_AT_ONCE),
             failing_since: Mutex::default(),
             is_place_foreign: false.into(),
         }))
@@ -114,9 +127,24 @@ impl History {
 
     /// Whether a shard's files are deleted for lack of room before `history.days`, or soon will be.
     pub(crate) fn lacks_room(&self) -> bool {
-        // `bounds` takes the same lock.
-        let replicas: Vec<_> = self.0.replicas.lock().values().cloned().collect();
-        replicas.iter().any(|replica| replica.shelf().outgrows(self.bounds(replica)))
+        self.replicas().iter().any(|replica| replica.shelf().outgrows(self.bounds(replica)))
+    }
+
+    /// Whether a shard's hours are reduced to days for lack of room.
+    pub(crate) fn summaries_lack_room(&self) -> bool {
+        self.replicas().iter().any(|replica| {
+            let confirmed_us = replica.city.cluster().confirmed_time().0;
+            self.with_sums(replica, |sums| replica.shelf().summaries_outgrow(confirmed_us, sums.summaries))
+                == Some(true)
+        })
+    }
+
+    pub(crate) fn summary_bytes(&self) -> u64 {
+        self.replicas().iter().map(|replica| replica.shelf().summary_bytes()).sum()
+    }
+
+    pub(crate) fn settings(&self) -> &Settings {
+        &self.0.settings
     }
 
     async fn open(&self, city: &City, shard: ShardId) -> Option<Arc<Replica>> {
@@ -135,11 +163,16 @@ impl History {
             _ended = self.record(&replica) => {}
             () = repair::fill_gaps(&replica) => {}
             () = repair::scrub(&replica) => {}
+            () = self.keep_up(&replica) => {}
         }
     }
 
     fn replica(&self, shard: ShardId) -> Option<Arc<Replica>> {
         self.0.replicas.lock().get(&shard).cloned()
+    }
+
+    fn replicas(&self) -> Vec<Arc<Replica>> {
+        self.0.replicas.lock().values().cloned().collect()
     }
 }
 
@@ -148,6 +181,24 @@ impl History {
 /// A simulated node runs it at once, since a second thread would change the order of its tasks from run to run.
 async fn run_blocking<T: Send + 'static>(city: &City, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
     if city.cluster().ports().storage.blocks() { spawn_blocking(work).await.ok() } else { Some(work()) }
+}
+
+/// Like [`run_blocking`], on a thread that gives way to the node's other work when the processors are busy.
+async fn in_background<T: Send + 'static>(city: &City, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+    if !city.cluster().ports().storage.blocks() {
+        return Some(work());
+    }
+    // A thread cannot raise its priority again, so one of the pool will not do.
+    let on_own_thread = move || {
+        let lowered = move || {
+            // Only on Linux has each thread a priority of its own. If it cannot be set, the work is still done.
+            #[cfg(target_os = "linux")]
+            rustix::process::nice(BACKGROUND_NICENESS).ok();
+            work()
+        };
+        std::thread::Builder::new().name("history".to_owned()).spawn(lowered).ok()?.join().ok()
+    };
+    spawn_blocking(on_own_thread).await.ok()?
 }
 
 /// The directory with the files of a shard, here and in an object store.

@@ -1,4 +1,6 @@
 //! History is complete although its writers are killed or its files are damaged, and summarises as kinds declare.
+mod aging;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;

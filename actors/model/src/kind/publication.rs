@@ -13,6 +13,10 @@ impl Kind {
         self.about == THINGS
     }
 
+    pub fn is_about_people(&self) -> bool {
+        self.about == PEOPLE
+    }
+
     /// The only form in which it can be published.
     pub fn open_content(&self) -> Result<Content, String> {
         match self.about.as_str() {

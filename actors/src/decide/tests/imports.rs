@@ -75,8 +75,7 @@ fn an_import_is_undone_once_and_stays_undone_in_a_restored_state() {
     assert_eq!(shard.refusal(undo("")).field, "id");
 
     let restored = ShardState::restore(&mut shard.pages().into_iter()).unwrap();
-    assert_eq!(Vec::from_iter(restored.undone_imports("a")), ["first"]);
-    assert!(restored.undone_imports("b").is_empty());
+    assert_eq!(restored.undone_imports(), [("a".to_owned(), ["first".to_owned()].into())].into());
 }
 
 #[test]
@@ -104,5 +103,5 @@ fn an_import_is_undone_only_by_an_engineer_of_all_its_devices() {
     assert!(shard.error_as(&engineer, extension("both", &["a/mine"])).contains("all of its devices"));
     assert_eq!(shard.error_as(&engineer[..1], undo("both")), "", "it is not found");
     assert_eq!(shard.error_as(&engineer[..1], undo("mine")), "");
-    assert_eq!(Vec::from_iter(shard.state.undone_imports("a")), ["mine"]);
+    assert_eq!(Vec::from_iter(&shard.state.undone_imports()["a"]), ["mine"]);
 }

@@ -36,6 +36,12 @@ calls! {
     open_data_service_client::OpenDataServiceClient {
         list_published_twins(ListPublishedTwinsRequest) -> v1::ListTwinsResponse: Read,
         get_published_history(GetPublishedHistoryRequest) -> v1::TwinHistory: Search,
+        batch_get_published_history(BatchGetPublishedHistoryRequest) -> v1::BatchGetPublishedHistoryResponse: LongSearch,
+    }
+    history_service_client::HistoryServiceClient {
+        read_history(ReadHistoryRequest) -> Streaming<v1::ReadHistoryResponse>: Read,
+        get_summary_policy(GetSummaryPolicyRequest) -> v1::SummaryPolicy: Read,
+        update_summary_policy(UpdateSummaryPolicyRequest) -> v1::SummaryPolicy: LongWrite,
     }
     command_service_client::CommandServiceClient {
         issue_command(IssueCommandRequest) -> v1::Command: IdempotentWrite,

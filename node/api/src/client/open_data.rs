@@ -4,7 +4,10 @@ use kvarter_conventions::district_of;
 
 use super::Client;
 use crate::error::ApiError;
-use crate::v1::{GetPublishedHistoryRequest, ListPublishedTwinsRequest, ListTwinsResponse, TwinHistory};
+use crate::v1::{
+    BatchGetPublishedHistoryRequest, GetPublishedHistoryRequest, ListPublishedTwinsRequest, ListTwinsResponse,
+    PublishedHistory, TwinHistory,
+};
 
 impl Client {
     /// One page of a data set's twins, with only what it publishes.
@@ -16,5 +19,13 @@ impl Client {
     pub async fn published_history(&self, request: GetPublishedHistoryRequest) -> Result<TwinHistory, ApiError> {
         let name = request.name.clone();
         self.call(district_of(&name), request).await
+    }
+
+    /// The same for several twins and attributes. It may take six deadlines.
+    pub async fn published_histories(
+        &self,
+        request: BatchGetPublishedHistoryRequest,
+    ) -> Result<Vec<PublishedHistory>, ApiError> {
+        Ok(self.call(None, request).await?.twins)
     }
 }

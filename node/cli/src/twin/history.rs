@@ -8,7 +8,7 @@ use anyhow::{Context as _, bail, ensure};
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, GetTwinHistoryRequest, HistoryEvent, HistoryPoint, HistoryState, TwinHistory};
 use kvarter_api::{Client, DeviceName};
-use kvarter_export::history::{Export, Period, Resolution, Span};
+use kvarter_export::history::{Export, Grouping, Period, Resolution, Span};
 use kvarter_import::sheet::Dialect;
 use kvarter_kit::output::Output;
 use kvarter_kit::progress::{Progress, note};
@@ -30,6 +30,7 @@ Examples:
   kvarter twin history quay/lamp-1 dimmingLevel --from 2026-12-20 --to 2026-12-22T18:00:00Z --points 10000 --json
   kvarter twin history --kind waste_container fillingLevel --since 7d --csv > levels.csv
   kvarter twin history --kind electricity_meter --from 2026-01-01 --by month --csv --decimal-comma > energy.csv
+  kvarter twin history --label use=school totalActiveEnergyImport --from 2025-12-01 --by month --group all --csv
 
 If there are more values than lines, each line summarizes the time that begins with it, as the kind's `summary` says: \
 the mean over time with the smallest and largest value, the increase of a counter, the mean direction, or how long \
@@ -54,6 +55,9 @@ pub(crate) struct HistoryArguments {
     /// What a row of the CSV covers [default: raw]
     #[arg(long, value_enum, requires = "csv")]
     by: Option<Resolution>,
+    /// Write the sum and the mean over devices: over `all`, for each `district`, or for each value of `label:NAME`
+    #[arg(long, value_name = "GROUP", requires = "by")]
+    group: Option<Grouping>,
     #[command(flatten)]
     dialect: Dialect,
     #[command(flatten)]
@@ -72,9 +76,9 @@ impl HistoryArguments {
                 "name either one device, as DISTRICT/DEVICE, or a filter such as --kind or --district"
             );
             let resolution = self.by.unwrap_or(Resolution::Raw);
-            let export = Export { client, span, resolution, attributes, dialect: self.dialect };
+            let export = Export { client, span, resolution, attributes, grouping: self.group, dialect: self.dialect };
             let mut progress = Progress::new();
-            let show = |done: usize, all: usize| progress.show(format_args!("{done} of {all} devices are written"));
+            let show = |done: u32, all: u32| progress.show(format_args!("{done} of {all} devices are read"));
             let remarks = export.write(device, &self.query, std::io::stdout(), show).await?;
             remarks.lines.iter().for_each(note);
             return Ok(());

@@ -1,8 +1,9 @@
-//! The span of time of a query, and its hours, days or months in a time zone. Pure.
+//! The span of time of a query, as people write it. Pure.
 
 use anyhow::{anyhow, ensure};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp, Zoned};
+use kvarter_api::v1::{HistoryPeriod, ReadHistoryRequest};
 use kvarter_kit::parse_relative_time;
 use kvarter_kit::time;
 
@@ -60,29 +61,21 @@ impl Span {
         self.now.time_zone()
     }
 
-    /// The begin of each period that overlaps the span and has begun, and the end of the last one. Raw values have one
-    /// period, the span.
-    pub(super) fn borders(&self, resolution: Resolution) -> Result<Vec<Timestamp>, jiff::Error> {
-        let from = self.from.max(time::READING_MIN).to_zoned(self.zone().clone());
-        let (mut border, step) = match resolution {
-            Resolution::Raw => return Ok(vec![self.from, self.until.unwrap_or(self.now.timestamp() + AHEAD_MAX)]),
-            Resolution::Hour => {
-                (from.with().minute(0).second(0).subsec_nanosecond(0).build()?, jiff::Span::new().hours(1))
-            }
-            Resolution::Day => (from.start_of_day()?, jiff::Span::new().days(1)),
-            Resolution::Month => (from.first_of_month()?.start_of_day()?, jiff::Span::new().months(1)),
+    /// A request without devices.
+    pub(super) fn request(&self, resolution: Resolution) -> ReadHistoryRequest {
+        let period = match resolution {
+            Resolution::Raw => HistoryPeriod::Unspecified,
+            Resolution::Hour => HistoryPeriod::Hour,
+            Resolution::Day => HistoryPeriod::Day,
+            Resolution::Month => HistoryPeriod::Month,
         };
-        let end = self.until.map_or(self.now.timestamp(), |until| until.min(self.now.timestamp()));
-        let mut borders = vec![border.timestamp()];
-        while border.timestamp() < end || borders.len() < 2 {
-            border = border.checked_add(step)?;
-            if resolution != Resolution::Hour {
-                // In some zones, summer time skips midnight.
-                border = border.start_of_day()?;
-            }
-            borders.push(border.timestamp());
+        ReadHistoryRequest {
+            begin_time: Some(time::to_message(self.from)),
+            end_time: Some(time::to_message(self.until.unwrap_or(self.now.timestamp() + AHEAD_MAX))),
+            period: period.into(),
+            time_zone: self.now.strftime("%:Q").to_string(),
+            ..ReadHistoryRequest::default()
         }
-        Ok(borders)
     }
 }
 
@@ -103,11 +96,6 @@ mod tests {
         Span::read(from, until, "2026-12-23T00:26:40+01:00[Europe/Copenhagen]".parse().unwrap())
     }
 
-    fn hours(from: &str, until: Option<&str>, resolution: Resolution) -> Vec<i64> {
-        let borders = span(from, until).unwrap().borders(resolution).unwrap();
-        borders.windows(2).map(|pair| pair[1].duration_since(pair[0]).as_hours()).collect()
-    }
-
     #[test]
     fn times_are_read_as_people_write_them() {
         let read = |text| span(text, None).unwrap().from.to_string();
@@ -116,14 +104,5 @@ mod tests {
         assert_eq!(read("2026-12-20"), "2026-12-19T23:00:00Z");
         assert_eq!(read("2026-12-20T18:00:00Z"), "2026-12-20T18:00:00Z");
         assert!(span("soon", None).is_err() && span("2026-12-20", Some("2026-12-20")).is_err());
-    }
-
-    #[test]
-    fn periods_are_whole_and_local_and_end_with_the_current_one() {
-        assert_eq!(hours("2026-03-28 15:00", Some("2026-03-31"), Resolution::Day), [24, 23, 24]);
-        assert_eq!(hours("2026-10-25", Some("2026-10-25 00:01"), Resolution::Day), [25]);
-        assert_eq!(hours("2026-10-25", Some("2026-10-26"), Resolution::Hour), [1; 25]);
-        assert_eq!(hours("2026-10-31", Some("2030-01-01"), Resolution::Month), [745, 720, 744]);
-        assert_eq!(hours("1h", None, Resolution::Hour), [1, 1]);
     }
 }

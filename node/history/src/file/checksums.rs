@@ -8,7 +8,8 @@ use std::ops::Range;
 use bytes::Bytes;
 use parquet::errors::ParquetError;
 use parquet::file::metadata::{KeyValue, ParquetMetaData};
-use parquet::file::reader::ChunkReader;
+
+use super::reader::Content;
 
 const KEY: &str = "kvarter.checksums";
 /// Finds the value before the footer is decoded. No name of a device has a `=`.
@@ -37,58 +38,50 @@ pub(super) fn fill(content: &mut [u8], metadata: &ParquetMetaData) -> Result<(),
     Ok(())
 }
 
-/// The checksums of a file whose footer is sound.
-pub(super) struct Checksums {
-    footer_start: u64,
-    /// Begins with the digits of the first row group.
-    groups: Bytes,
+/// Reads and verifies the end of a file. Returns where its metadata begin, the metadata, and the checksums of the row
+/// groups. The files of early releases have none.
+pub(super) fn read_footer(file: &Content) -> Result<(u64, Bytes, Option<Checksums>), ParquetError> {
+    let file_bytes = file.len()?;
+    let tail_start = file_bytes.checked_sub(TAIL_BYTES).ok_or_else(|| damage("the file is too short"))?;
+    let footer_start = footer_start(&file.read(tail_start..file_bytes)?, file_bytes)?;
+    let footer = file.read(footer_start..file_bytes)?;
+    let metadata = footer.slice(..usize::try_from(tail_start - footer_start)?);
+    let Some(digits) = digits_start(&footer) else { return Ok((footer_start, metadata, None)) };
+    let groups = footer.slice(digits + DIGITS..);
+    if hex(&[&footer[..digits], &groups]).as_bytes() != &footer[digits..][..DIGITS] {
+        return Err(damage("the checksum of the footer is wrong"));
+    }
+    Ok((footer_start, metadata, Some(Checksums(groups))))
 }
 
-impl Checksums {
-    /// Verifies the footer. `None`: the file has no checksums, like those of early releases.
-    pub(super) fn read(file: &impl ChunkReader) -> Result<Option<Self>, ParquetError> {
-        let tail_start = file.len().checked_sub(TAIL_BYTES).ok_or_else(|| damage("the file is too short"))?;
-        let footer_start = footer_start(&read(file, tail_start..file.len())?, file.len())?;
-        let footer = read(file, footer_start..file.len())?;
-        let Some(digits) = digits_start(&footer) else { return Ok(None) };
-        let groups = footer.slice(digits + DIGITS..);
-        if hex(&[&footer[..digits], &groups]).as_bytes() != &footer[digits..][..DIGITS] {
-            return Err(damage("the checksum of the footer is wrong"));
-        }
-        Ok(Some(Self { footer_start, groups }))
-    }
+/// Begins with the digits of the first row group.
+pub(super) struct Checksums(Bytes);
 
+impl Checksums {
     /// Whether the footer says that the file has checksums.
     pub(super) fn are_declared(metadata: &ParquetMetaData) -> bool {
         metadata.file_metadata().key_value_metadata().into_iter().flatten().any(|entry| entry.key == KEY)
     }
 
-    /// Verifies the row group with this number, or all of them.
-    pub(super) fn verify(
-        &self,
-        file: &impl ChunkReader,
-        metadata: &ParquetMetaData,
-        only: Option<usize>,
-    ) -> Result<(), ParquetError> {
-        let expected = blocks(metadata, self.footer_start).zip(self.groups.chunks(DIGITS));
-        for (number, (block, digits)) in expected.enumerate() {
-            if only.is_none_or(|only| only == number) && hex(&[&read(file, block)?]).as_bytes() != digits {
-                return Err(damage(&format!("the checksum of row group {number} is wrong")));
-            }
+    /// Verifies the one of the [`blocks`] with this number.
+    pub(super) fn verify(&self, number: usize, block: &[u8]) -> Result<(), ParquetError> {
+        if self.0.chunks(DIGITS).nth(number) == Some(hex(&[block]).as_bytes()) {
+            return Ok(());
         }
-        Ok(())
+        Err(damage(&format!("the checksum of row group {number} is wrong")))
     }
 }
 
 /// Divides the bytes before the footer into a block for each row group, and at least one.
-fn blocks(metadata: &ParquetMetaData, footer_start: u64) -> impl Iterator<Item = Range<u64>> {
+pub(super) fn blocks(metadata: &ParquetMetaData, footer_start: u64) -> impl Iterator<Item = Range<u64>> {
     let borders = metadata.row_groups().iter().skip(1).map(|group| group.column(0).byte_range().0);
     let starts = [0].into_iter().chain(borders.clone());
     starts.zip(borders.chain([footer_start])).map(|(start, end)| start..end)
 }
 
 fn footer_start(tail: &[u8], file_bytes: u64) -> Result<u64, ParquetError> {
-    let length = tail.first_chunk().map(|length| u64::from(u32::from_le_bytes(*length)));
+    let length = tail.strip_suffix(b"PAR1").and_then(<[u8]>::first_chunk);
+    let length = length.map(|length| u64::from(u32::from_le_bytes(*length)));
     let start = length.and_then(|length| file_bytes.checked_sub(length + TAIL_BYTES));
     start.ok_or_else(|| damage("the file does not end with a footer"))
 }
@@ -96,10 +89,6 @@ fn footer_start(tail: &[u8], file_bytes: u64) -> Result<u64, ParquetError> {
 fn digits_start(footer: &[u8]) -> Option<usize> {
     let marker = footer.windows(MARKER.len() + DIGITS).rposition(|window| window.starts_with(MARKER.as_bytes()))?;
     Some(marker + MARKER.len())
-}
-
-fn read(file: &impl ChunkReader, range: Range<u64>) -> Result<Bytes, ParquetError> {
-    file.get_bytes(range.start, usize::try_from(range.end - range.start)?)
 }
 
 fn hex(parts: &[&[u8]]) -> String {

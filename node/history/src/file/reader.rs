@@ -2,21 +2,20 @@
 
 use std::fs::File;
 use std::ops::Range;
+use std::os::unix::fs::FileExt as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use parquet::column::reader::get_typed_column_reader;
-use parquet::data_type::{ByteArray, ByteArrayType, DataType, DoubleType, Int64Type};
 use parquet::errors::ParquetError;
-use parquet::file::metadata::RowGroupMetaData;
-use parquet::file::reader::{ChunkReader, FileReader as _, RowGroupReader, SerializedFileReader};
+use parquet::file::metadata::{ParquetMetaData, ParquetMetaDataReader, RowGroupMetaData};
 use parquet::file::statistics::Statistics;
 
-use super::checksums::{Checksums, damage};
-use super::{ATTRIBUTE, COMMITTED_US, DEVICE, EVENT, GROUP_ROWS, NUMBER, SUMS, TEXT, TIME, WHO};
-use crate::row::{Event, Row, Value, is_dated};
+use super::checksums::{self, Checksums, damage};
+use super::columns::{Columns, Names, Part, StoredRow};
+use super::{DEVICE, Footer, GROUP_ROWS, TIME};
+use crate::row::{Row, is_dated};
 
 /// The times of the earliest and the latest of some rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +44,7 @@ impl Times {
 /// What the footer says of a row group.
 pub(crate) struct Group {
     number: usize,
-    rows: usize,
+    pub(crate) rows: usize,
     /// Bounds of the names of its devices.
     pub(crate) first_device: Bytes,
     pub(crate) last_device: Bytes,
@@ -71,37 +70,76 @@ impl Group {
     }
 }
 
-pub(crate) struct Reader<F: ChunkReader> {
-    file: F,
-    parquet: SerializedFileReader<F>,
+/// The bytes of a file.
+pub(super) enum Content {
+    OnDisk(File),
+    InMemory(Bytes),
+}
+
+impl Content {
+    pub(super) fn len(&self) -> Result<u64, ParquetError> {
+        match self {
+            Self::OnDisk(file) => Ok(file.metadata()?.len()),
+            Self::InMemory(bytes) => Ok(bytes.len() as u64),
+        }
+    }
+
+    /// `range` must be within the file.
+    pub(super) fn read(&self, range: Range<u64>) -> Result<Bytes, ParquetError> {
+        let in_memory = usize::try_from(range.start)?..usize::try_from(range.end)?;
+        match self {
+            Self::OnDisk(file) => {
+                let mut bytes = vec![0; in_memory.len()];
+                file.read_exact_at(&mut bytes, range.start)?;
+                Ok(bytes.into())
+            }
+            Self::InMemory(bytes) => Ok(bytes.slice(in_memory)),
+        }
+    }
+}
+
+pub(crate) struct Reader {
+    content: Content,
+    metadata: ParquetMetaData,
     checksums: Option<Checksums>,
     groups: Vec<Group>,
+    /// The bytes of each group.
+    blocks: Vec<Range<u64>>,
 }
 
 /// Whether `content` is a whole file of history without damage.
 pub fn is_sound(content: &Bytes) -> bool {
-    Reader::new(content.clone(), content.clone()).and_then(|reader| reader.verify()).is_ok()
+    Reader::of(content.clone()).and_then(|reader| reader.verify()).is_ok()
 }
 
-impl Reader<File> {
+/// The footer of a file of history.
+pub fn footer_of(content: &Bytes) -> Result<Footer, ParquetError> {
+    Ok(Reader::of(content.clone())?.footer())
+}
+
+impl Reader {
     pub(crate) fn open(path: &Path) -> Result<Self, ParquetError> {
-        let file = File::open(path)?;
-        Self::new(file.try_clone()?, file)
+        Self::new(Content::OnDisk(File::open(path)?))
     }
-}
 
-impl<F: ChunkReader + 'static> Reader<F> {
-    /// Takes two handles of the same file, since the Parquet library keeps one.
-    pub(crate) fn new(file: F, for_parquet: F) -> Result<Self, ParquetError> {
-        let checksums = Checksums::read(&file)?;
-        let parquet = without_panic(|| SerializedFileReader::new(for_parquet))?;
-        if checksums.is_none() && Checksums::are_declared(parquet.metadata()) {
+    pub(crate) fn of(content: Bytes) -> Result<Self, ParquetError> {
+        Self::new(Content::InMemory(content))
+    }
+
+    fn new(content: Content) -> Result<Self, ParquetError> {
+        let (footer_start, encoded, checksums) = checksums::read_footer(&content)?;
+        let metadata = without_panic(|| ParquetMetaDataReader::decode_metadata(&encoded))?;
+        if checksums.is_none() && Checksums::are_declared(&metadata) {
             return Err(damage("the checksums are unreadable"));
         }
-        let groups = parquet.metadata().row_groups().iter().enumerate();
-        let groups: Option<_> = groups.map(|(number, group)| Group::new(number, group)).collect();
-        let groups = groups.ok_or_else(|| damage("the footer has an invalid row group"))?;
-        Ok(Self { file, parquet, checksums, groups })
+        let blocks: Vec<_> = without_panic(|| Ok(checksums::blocks(&metadata, footer_start).collect()))?;
+        let groups = metadata.row_groups().iter().enumerate();
+        match groups.map(|(number, group)| Group::new(number, group)).collect() {
+            Some(groups) if blocks.iter().all(|block| block.start <= block.end) => {
+                Ok(Self { content, metadata, checksums, groups, blocks })
+            }
+            _ => Err(damage("the footer has an invalid row group")),
+        }
     }
 
     pub(crate) fn groups(&self) -> &[Group] {
@@ -122,23 +160,20 @@ impl<F: ChunkReader + 'static> Reader<F> {
         self.groups.iter().filter_map(of_group).min()
     }
 
-    /// When the file's last entry was committed.
-    pub(crate) fn committed_us(&self) -> Option<i64> {
-        let entries = self.parquet.metadata().file_metadata().key_value_metadata()?;
-        entries.iter().find(|entry| entry.key == COMMITTED_US)?.value.as_ref()?.parse().ok()
+    pub(crate) fn times(&self) -> Times {
+        self.groups.iter().map(|group| group.times).fold(Times::NONE, Times::union)
     }
 
-    /// Whether it has only sums by day.
-    pub(crate) fn is_sums(&self) -> bool {
-        let entries = self.parquet.metadata().file_metadata().key_value_metadata();
-        entries.into_iter().flatten().any(|entry| entry.key == SUMS)
+    pub(crate) fn footer(&self) -> Footer {
+        let entries = self.metadata.file_metadata().key_value_metadata();
+        Footer::from_entries(entries.map_or(&[], Vec::as_slice), self.times().last_us)
     }
 
     /// Reads the whole file. Without checksums, only damage that prevents decoding is found.
     pub(crate) fn verify(&self) -> Result<(), ParquetError> {
         match &self.checksums {
-            Some(checksums) => checksums.verify(&self.file, self.parquet.metadata(), None),
-            None => self.groups.iter().try_for_each(|group| self.read(group, None, |_, _, _| {})),
+            Some(_) => (0..self.blocks.len()).try_for_each(|number| self.block(number).map(drop)),
+            None => self.groups.iter().try_for_each(|group| self.select(group, |_| Some(()), |(), _, _| {})),
         }
     }
 
@@ -147,85 +182,34 @@ impl<F: ChunkReader + 'static> Reader<F> {
         &self,
         group: &Group,
         device: Option<&str>,
-        visit: impl FnMut(&[u8], &[u8], Row),
+        mut visit: impl FnMut(&[u8], &[u8], Row),
     ) -> Result<(), ParquetError> {
+        let select = |(stored, _): Names<'_>| device.is_none_or(|device| device.as_bytes() == stored).then_some(());
+        self.select(group, select, |(), (device, attribute), row| visit(device, attribute, row.to_row()))
+    }
+
+    /// `select` gets the names of each series, in their order. `visit` gets the rows of those for which it gives a key.
+    pub(crate) fn select<Key>(
+        &self,
+        group: &Group,
+        select: impl FnMut(Names<'_>) -> Option<Key>,
+        visit: impl FnMut(&Key, Names<'_>, StoredRow<'_>),
+    ) -> Result<(), ParquetError> {
+        let part = Arc::new(self.block(group.number)?);
+        let columns = Columns { metadata: self.metadata.row_group(group.number), rows: group.rows, part };
+        without_panic(|| columns.read(select, visit))
+    }
+
+    fn block(&self, number: usize) -> Result<Part, ParquetError> {
+        let content = self.content.read(self.blocks[number].clone())?;
         if let Some(checksums) = &self.checksums {
-            checksums.verify(&self.file, self.parquet.metadata(), Some(group.number))?;
+            checksums.verify(number, &content)?;
         }
-        without_panic(|| decode(&*self.parquet.get_row_group(group.number)?, group.rows, device, visit))
+        Ok(Part { start: self.blocks[number].start, content })
     }
 }
 
 /// The Parquet library panics on some damaged files, and those without checksums reach it.
 fn without_panic<T>(decode: impl FnOnce() -> Result<T, ParquetError>) -> Result<T, ParquetError> {
     catch_unwind(AssertUnwindSafe(decode)).unwrap_or_else(|_panic| Err(damage("the file cannot be decoded")))
-}
-
-fn decode(
-    group: &dyn RowGroupReader,
-    count: usize,
-    device: Option<&str>,
-    mut visit: impl FnMut(&[u8], &[u8], Row),
-) -> Result<(), ParquetError> {
-    let devices = column::<ByteArrayType>(group, DEVICE, &(0..count))?;
-    let rows = device.map_or(0..count, |device| {
-        let first = devices.partition_point(|value| data(value.as_ref()) < device.as_bytes());
-        first..devices.partition_point(|value| data(value.as_ref()) <= device.as_bytes())
-    });
-    if rows.is_empty() {
-        return Ok(());
-    }
-    let attributes = column::<ByteArrayType>(group, ATTRIBUTE, &rows)?;
-    let times_us = column::<Int64Type>(group, TIME, &rows)?;
-    let events = column::<ByteArrayType>(group, EVENT, &rows)?;
-    let numbers = column::<DoubleType>(group, NUMBER, &rows)?;
-    let texts = column::<ByteArrayType>(group, TEXT, &rows)?;
-    let who = column::<ByteArrayType>(group, WHO, &rows)?;
-    for (place, device) in devices[rows].iter().enumerate() {
-        let event = Event::ALL.into_iter().find(|event| event.name().as_bytes() == data(events[place].as_ref()));
-        // A later release may write other events.
-        let Some((event, time_us)) = event.zip(times_us[place]) else { continue };
-        let value = match (numbers[place], text(texts[place].as_ref())?) {
-            (Some(number), _) => Value::Number(number),
-            (None, Some(text)) => Value::Text(text),
-            (None, None) => Value::None,
-        };
-        let who = text(who[place].as_ref())?.unwrap_or_default();
-        visit(data(device.as_ref()), data(attributes[place].as_ref()), Row { time_us, event, value, who });
-    }
-    Ok(())
-}
-
-fn data(value: Option<&ByteArray>) -> &[u8] {
-    value.map_or(&[], ByteArray::data)
-}
-
-fn text(value: Option<&ByteArray>) -> Result<Option<Arc<str>>, ParquetError> {
-    value.map(|value| value.as_utf8().map(Arc::from)).transpose()
-}
-
-/// The values of some rows of a column.
-fn column<T: DataType>(
-    group: &dyn RowGroupReader,
-    number: usize,
-    rows: &Range<usize>,
-) -> Result<Vec<Option<T::T>>, ParquetError> {
-    let mut reader = get_typed_column_reader::<T>(group.get_column_reader(number)?);
-    reader.skip_records(rows.start)?;
-    let is_optional = group.metadata().column(number).column_descr().max_def_level() > 0;
-    let count = rows.len();
-    let (mut values, mut levels, mut read) = (Vec::with_capacity(count), Vec::new(), 0);
-    while read < count {
-        let (records, ..) = reader.read_records(count - read, is_optional.then_some(&mut levels), None, &mut values)?;
-        if records == 0 {
-            return Err(ParquetError::EOF(format!("column {number} ends early")));
-        }
-        read += records;
-    }
-    let mut values = values.into_iter();
-    Ok(if is_optional {
-        levels.iter().map(|level| if *level > 0 { values.next() } else { None }).collect()
-    } else {
-        values.map(Some).collect()
-    })
 }

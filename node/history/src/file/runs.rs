@@ -38,6 +38,45 @@ impl Runs {
     }
 }
 
+/// The first `count` numbers, each of which has `bits`. `None`: there are fewer, or they are invalid.
+pub(super) fn decode(mut encoded: &[u8], bits: u8, count: usize) -> Option<Vec<u32>> {
+    let bits = usize::from(bits);
+    // No group has so many rows that its dictionary needs more.
+    if bits > 16 {
+        return None;
+    }
+    let mut numbers = Vec::with_capacity(count + GROUP);
+    while numbers.len() < count {
+        let header = take_varint(&mut encoded)?;
+        let length = header >> 1;
+        let missing = count - numbers.len();
+        if header & 1 == 0 {
+            let number = u32::try_from(little_endian(encoded.split_off(..bits.div_ceil(8))?)).ok()?;
+            numbers.extend(std::iter::repeat_n(number, length.min(missing)));
+            continue;
+        }
+        for _ in 0..length.min(missing.div_ceil(GROUP)) {
+            let word = little_endian(encoded.split_off(..bits)?);
+            let number = |place: usize| u32::try_from((word >> (place * bits)) & ((1 << bits) - 1)).unwrap_or(0);
+            numbers.extend((0..GROUP).map(number));
+        }
+    }
+    numbers.truncate(count);
+    Some(numbers)
+}
+
+fn little_endian(bytes: &[u8]) -> u128 {
+    let mut word = [0; 16];
+    word[..bytes.len()].copy_from_slice(bytes);
+    u128::from_le_bytes(word)
+}
+
+fn take_varint(encoded: &mut &[u8]) -> Option<usize> {
+    let length = encoded.iter().take(5).position(|byte| *byte < 0x80)? + 1;
+    let bytes = encoded.split_off(..length)?;
+    Some(bytes.iter().rev().fold(0, |number, byte| (number << 7) | usize::from(byte & 0x7f)))
+}
+
 fn pack(numbers: &[u16], bits: u8, page: &mut Vec<u8>) {
     if numbers.is_empty() {
         return;
@@ -69,5 +108,7 @@ mod tests {
         let mut page = Vec::new();
         runs.encode(3, &mut page);
         assert_eq!(page, [3, 0b1000_1000, 0b1100_0110, 0b1111_1010, 0xc8, 1, 7]);
+        assert_eq!(decode(&page, 3, 10), Some(vec![0, 1, 2, 3, 4, 5, 6, 7, 7, 7]));
+        assert_eq!(decode(&page, 3, 109), None);
     }
 }

@@ -1,17 +1,17 @@
-//! Reads what was written with the Parquet library, as other programs do.
+//! Reads what was written. The tests of the Python client read it with other programs.
 
 use bytes::Bytes;
 use proptest::prelude::*;
 
 use super::*;
-use crate::row::{Event, Row, Value};
+use crate::row::Event;
 
 type NamedRow = (Vec<u8>, Vec<u8>, Row);
 
 fn assert_is_read_back(draft: &Draft) {
     let rows = draft.sorted();
     let content = Bytes::from(encode(draft, &rows).unwrap());
-    let reader = Reader::new(content.clone(), content).unwrap();
+    let reader = Reader::of(content).unwrap();
     let read = |device: Option<&str>| {
         let mut read: Vec<NamedRow> = Vec::new();
         for group in reader.groups().iter().filter(|group| device.is_none_or(|device| group.may_have(device))) {

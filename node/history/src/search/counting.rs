@@ -9,7 +9,7 @@ use crate::row::{Event, Row};
 use crate::summary::{Aggregation, Query, Tally};
 
 /// Most meters have risen within this time before any reading: a day.
-const USUAL_PAUSE_US: i64 = 24 * 3_600 * 1_000_000;
+pub(super) const USUAL_PAUSE_US: i64 = 24 * 3_600 * 1_000_000;
 /// The first look beyond the next reading: an hour. Each further one is twice as long.
 const FIRST_LOOK_US: i64 = 3_600 * 1_000_000;
 
@@ -20,7 +20,7 @@ impl Search<'_> {
         query: Query,
         borders_us: &'b [i64],
         [before, after]: [Option<&Row>; 2],
-        mut visit: impl FnMut(Row) -> Result<(), SearchError>,
+        mut visit: impl FnMut(&Row) -> Result<(), SearchError>,
     ) -> Result<Option<Tally<'b>>, SearchError> {
         let span = query.from_us..query.until_us;
         if query.aggregation != Aggregation::Counter {
@@ -41,7 +41,7 @@ impl Search<'_> {
             }
         }
         self.scan(span.clone(), |row| {
-            tally.push(&row);
+            tally.push(row);
             visit(row)
         })?;
         self.settle(&mut tally, query, after)?;
@@ -88,7 +88,7 @@ impl Search<'_> {
 
     fn feed(&self, tally: &mut Tally<'_>, span: Range<i64>) -> Result<(), SearchError> {
         self.scan(span, |row| {
-            tally.push(&row);
+            tally.push(row);
             Ok(())
         })
     }

@@ -1,13 +1,12 @@
-//! Ends the oldest files of a shard. Their sums by day stay, in files that cover the same entries of the log.
+//! Ends the oldest files of a shard. Their summaries and sums stay, in files that cover the same entries of the log.
 
-use std::fs::File;
 use std::ops::RangeInclusive;
-use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Bounds, HistoryError, Segment, Shelf};
-use crate::ranges::name;
-use crate::sums::{SUMS_DAYS, SeriesRows, Sums};
+use super::{Bounds, HistoryError, Merge, Segment, Shelf};
+use crate::file::{Detail, Footer};
+use crate::summaries::Summaries;
+use crate::sums::{SUMS_DAYS, Sums};
 
 const DAY_S: u64 = 24 * 3_600;
 
@@ -19,34 +18,52 @@ const SUMS_FILE_SPAN: Duration = Duration::from_secs(366 * DAY_S);
 impl Shelf {
     /// Whether the files fill most of their room, and at their rate so far will be deleted before their age.
     pub fn outgrows(&self, bounds: Bounds) -> bool {
-        let first = self.first_detailed().unwrap_or(self.segments.len());
+        let first = self.oldest(Detail::Readings).unwrap_or(self.segments.len());
         let [oldest, .., newest] = &self.segments[first..] else { return false };
-        let span_us = u128::from(newest.committed_us.abs_diff(oldest.committed_us));
+        let span_us = u128::from(newest.footer.committed_us.abs_diff(oldest.footer.committed_us));
         // The oldest file was filled before that span.
         let growth = u128::from(self.bytes() - oldest.bytes);
         let is_nearly_full = self.bytes() >= bounds.bytes / 5 * 4;
         is_nearly_full && growth.saturating_mul(bounds.age.as_micros()) > u128::from(bounds.bytes) * span_us
     }
 
-    /// Replaces the oldest files beyond the bounds with their sums, and deletes sums that are too old. Returns how many
-    /// files ended only for lack of room.
+    /// Whether summaries fill most of their room, and some hours have ended before their age.
+    pub fn summaries_outgrow(&self, confirmed_us: i64, summaries: Summaries<'_>) -> bool {
+        let oldest_us = self.oldest_kept_us(confirmed_us, summaries.hours_age);
+        let has_ended_early = self.with(Detail::Days).any(|segment| segment.footer.committed_us >= oldest_us);
+        has_ended_early && self.summary_bytes() >= summaries.bytes / 5 * 4
+    }
+
+    /// Replaces the oldest files beyond the bounds with their summaries and sums, and ends those that are too old. Returns
+    /// how many files ended only for lack of room.
     pub fn prune(&mut self, bounds: Bounds, sums: Sums<'_>) -> Result<usize, HistoryError> {
-        let oldest_us = self.oldest_kept_us(bounds);
+        let Summaries { are_kept, hours_age, days_age, bytes, .. } = sums.summaries;
+        let after_readings = if are_kept { Detail::Hours } else { Detail::Sums };
         let mut ended_early = 0;
-        // The newest file stays: it says where to continue.
-        while let Some(index) = self.first_detailed()
-            && index + 1 < self.segments.len()
-            && (self.bytes() > bounds.bytes || self.committed_us(index, bounds) < oldest_us)
-        {
-            ended_early += usize::from(self.committed_us(index, bounds) >= oldest_us);
-            self.reduce(index, bounds, sums)?;
+        for (from, to, age) in [
+            (Detail::Readings, after_readings, bounds.age),
+            (Detail::Hours, Detail::Days, hours_age),
+            (Detail::Days, Detail::Sums, days_age),
+        ] {
+            let oldest_us = self.oldest_kept_us(bounds.confirmed_us, age);
+            let lacks_room = |shelf: &Self| match from {
+                Detail::Readings => shelf.bytes() > bounds.bytes,
+                _ => shelf.summary_bytes() > bytes,
+            };
+            // The newest file stays: it says where to continue.
+            while let Some(index) = self.oldest(from).filter(|index| index + 1 < self.segments.len())
+                && (lacks_room(self) || self.age_from_us(index, bounds) < oldest_us)
+            {
+                ended_early += usize::from(self.age_from_us(index, bounds) >= oldest_us);
+                self.reduce(index, to, bounds, sums)?;
+            }
         }
         // From the newest sums, so that a clock that is wrong by years ends none while there is time to make a backup.
         let newest_sums_us = self.expired_us().unwrap_or(0).min(bounds.confirmed_us);
         let oldest_sums_us = before(newest_sums_us, Duration::from_secs(SUMS_DAYS * DAY_S));
         while let [oldest, _, ..] = &self.segments[..]
-            && oldest.is_sums
-            && oldest.committed_us < oldest_sums_us
+            && oldest.footer.detail == Detail::Sums
+            && oldest.footer.committed_us < oldest_sums_us
         {
             self.delete_oldest()?;
         }
@@ -56,7 +73,7 @@ impl Shelf {
     /// Deletes the oldest files beyond the bounds without keeping their sums, as programs before cluster version 10 do.
     /// Returns the same as [`Shelf::prune`]. The shelf must have no sums.
     pub fn prune_without_sums(&mut self, bounds: Bounds) -> Result<usize, HistoryError> {
-        let oldest_us = self.oldest_kept_us(bounds);
+        let oldest_us = self.oldest_kept_us(bounds.confirmed_us, bounds.age);
         let mut ended_early = 0;
         while self.segments.len() > 1 && (self.bytes() > bounds.bytes || self.committed_us(0, bounds) < oldest_us) {
             ended_early += usize::from(self.committed_us(0, bounds) >= oldest_us);
@@ -65,15 +82,25 @@ impl Shelf {
         Ok(ended_early)
     }
 
-    fn oldest_kept_us(&self, bounds: Bounds) -> i64 {
-        let newest_us = self.segments.last().map_or(0, |segment| segment.committed_us);
-        before(newest_us.min(bounds.confirmed_us), bounds.age)
+    fn oldest_kept_us(&self, confirmed_us: i64, age: Duration) -> i64 {
+        let newest_us = self.segments.last().map_or(0, |segment| segment.footer.committed_us);
+        before(newest_us.min(confirmed_us), age)
     }
 
     /// When a file ended. One that a wrong clock has dated in the future counts as old as the next one that is not.
     fn committed_us(&self, index: usize, bounds: Bounds) -> i64 {
-        let mut times_us = self.segments[index..].iter().map(|segment| segment.committed_us);
-        times_us.find(|time_us| *time_us <= bounds.confirmed_us).unwrap_or(self.segments[index].committed_us)
+        let mut times_us = self.segments[index..].iter().map(|segment| segment.footer.committed_us);
+        let own_us = self.segments[index].footer.committed_us;
+        times_us.find(|time_us| *time_us <= bounds.confirmed_us).unwrap_or(own_us)
+    }
+
+    /// Merging must not keep a reading for longer, so such a file is as old as its first part.
+    fn age_from_us(&self, index: usize, bounds: Bounds) -> i64 {
+        let committed_us = self.committed_us(index, bounds);
+        match self.segments[index].footer {
+            Footer { detail: Detail::Readings, first_committed_us: Some(first_us), .. } => committed_us.min(first_us),
+            _ => committed_us,
+        }
     }
 
     fn delete_oldest(&mut self) -> Result<(), HistoryError> {
@@ -84,80 +111,60 @@ impl Shelf {
         self.set_incomplete(false)
     }
 
-    /// The times of the oldest and the newest row of sums.
+    /// The times of the oldest and the newest row of the files that have lost their readings.
     pub fn sums_times_us(&self) -> Option<RangeInclusive<i64>> {
-        let sums = self.segments.iter().filter(|segment| segment.is_sums);
-        let first_us = sums.clone().filter_map(|segment| segment.first_dated_us).min()?;
-        Some(first_us..=sums.map(|segment| segment.times.last_us).max()?)
+        times_us(self.segments.iter().filter(|segment| segment.footer.detail != Detail::Readings))
     }
 
-    /// When the last entry was committed of which only sums remain.
+    /// The same for the files with summaries by hour.
+    pub fn hours_times_us(&self) -> Option<RangeInclusive<i64>> {
+        times_us(self.with(Detail::Hours))
+    }
+
+    /// The same for the files with summaries by day.
+    pub fn days_times_us(&self) -> Option<RangeInclusive<i64>> {
+        times_us(self.with(Detail::Days))
+    }
+
+    /// When the last entry was committed whose readings have ended.
     pub fn expired_us(&self) -> Option<i64> {
-        self.segments.iter().rfind(|segment| segment.is_sums).map(|segment| segment.committed_us)
+        let expired = self.segments.iter().rfind(|segment| segment.footer.detail != Detail::Readings);
+        expired.map(|segment| segment.footer.committed_us)
     }
 
-    /// Deletes the files whose entries are all in a longer one, into which they were merged.
-    pub(super) fn delete_merged(&mut self) -> Result<(), HistoryError> {
-        let is_within = |part: &Segment, whole: &Segment| {
-            whole.is_sums && whole.entries.0 <= part.entries.0 && part.entries.1 <= whole.entries.1
+    fn oldest(&self, detail: Detail) -> Option<usize> {
+        self.segments.iter().position(|segment| segment.footer.detail == detail)
+    }
+
+    /// Replaces a file with one of less detail. Sums are merged with those just before them.
+    fn reduce(&mut self, index: usize, detail: Detail, bounds: Bounds, sums: Sums<'_>) -> Result<(), HistoryError> {
+        let committed_us = self.committed_us(index, bounds);
+        let older_us = self.segments[..index].iter().nth_back(1).map_or(i64::MIN, |older| older.footer.committed_us);
+        let can_take = |earlier: &Segment| earlier.can_take(&self.segments[index], committed_us, older_us);
+        let is_joined = detail == Detail::Sums && self.segments[..index].last().is_some_and(can_take);
+        let merge = Merge {
+            sources: self.segments[index - usize::from(is_joined)..=index].to_vec(),
+            footer: Footer { committed_us, first_committed_us: None, detail, revision: sums.summaries.revision },
         };
-        let mut index = 1;
-        while index < self.segments.len() {
-            if is_within(&self.segments[index], &self.segments[index - 1]) {
-                self.delete(index)?;
-            } else if is_within(&self.segments[index - 1], &self.segments[index]) {
-                self.delete(index - 1)?;
-                index = (index - 1).max(1);
-            } else {
-                index += 1;
-            }
-        }
-        Ok(())
-    }
-
-    /// The index of the oldest file that has all its rows.
-    fn first_detailed(&self) -> Option<usize> {
-        self.segments.iter().position(|segment| !segment.is_sums)
-    }
-
-    /// Replaces a file with its sums, merged with those just before it. Nothing is deleted until they are on the disk.
-    fn reduce(&mut self, index: usize, bounds: Bounds, sums: Sums<'_>) -> Result<(), HistoryError> {
-        let expired = Segment { committed_us: self.committed_us(index, bounds), ..self.segments[index].clone() };
-        let older_us = self.segments[..index].iter().nth_back(1).map_or(i64::MIN, |older| older.committed_us);
-        let open = self.segments[..index].last().filter(|earlier| earlier.can_take(&expired, older_us)).cloned();
-        let mut rows = SeriesRows::new();
-        for source in open.iter().chain([&expired]) {
-            if let Err(reason) = sums.collect(&source.path, &mut rows) {
-                // A damaged file becomes a gap, so that it does not stop the next attempt.
-                self.verify(&name(source.entries))?;
-                return Err(HistoryError::at(&source.path)(reason));
-            }
-        }
-        let entries = (open.as_ref().unwrap_or(&expired).entries.0, expired.entries.1);
-        let file = name(entries);
-        let path = self.dir.join(&file);
-        let content = sums.to_file(rows, expired.committed_us).map_err(HistoryError::at(&path))?;
-        self.stage(&file, &content)?;
-        let staged = self.staged_path(&file);
-        let segment = Segment { path: path.as_path().into(), ..Segment::read(&staged, entries)? };
-        std::fs::rename(&staged, &path).map_err(HistoryError::at(&staged))?;
-        File::open(&self.dir).and_then(|dir| dir.sync_all()).map_err(HistoryError::at(&self.dir))?;
-        // Without earlier sums, the new file has taken the name of the expired one.
-        Arc::make_mut(&mut self.segments).retain(|other| other.entries != entries);
-        self.insert(segment);
-        self.delete_merged()
+        let content = merge.content(self, sums);
+        self.complete(&merge, content)
     }
 }
 
 impl Segment {
-    /// Whether the sums of the next file may be added. A gap between the two must stay visible.
+    /// Whether the sums of the next file, which ends at `next_us`, may be added. A gap between the two must stay visible.
     ///
     /// `older_us`: when the file before this one ends. The rows of a replay are much older than their entries.
-    fn can_take(&self, next: &Self, older_us: i64) -> bool {
+    fn can_take(&self, next: &Self, next_us: i64, older_us: i64) -> bool {
         let begin_us = self.times.first_us.max(older_us);
-        let has_room = self.bytes < SUMS_FILE_BYTES && begin_us > before(next.committed_us, SUMS_FILE_SPAN);
-        self.is_sums && has_room && self.entries.1 + 1 == next.entries.0
+        let has_room = self.bytes < SUMS_FILE_BYTES && begin_us > before(next_us, SUMS_FILE_SPAN);
+        self.footer.detail == Detail::Sums && has_room && self.entries.1 + 1 == next.entries.0
     }
+}
+
+fn times_us<'a>(segments: impl Iterator<Item = &'a Segment> + Clone) -> Option<RangeInclusive<i64>> {
+    let first_us = segments.clone().filter_map(|segment| segment.first_dated_us).min()?;
+    Some(first_us..=segments.map(|segment| segment.times.last_us).max()?)
 }
 
 fn before(time_us: i64, age: Duration) -> i64 {

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use tempfile::TempDir;
 
 use super::*;
-use crate::{Aggregation, Event, Found, Query, Search, SearchError, Series, Sums, Value, is_sound};
+use crate::{Aggregation, Event, Found, Query, Search, SearchError, Series, Sums, UndoneImports, Value, is_sound};
 
 const MINUTE_US: i64 = 60_000_000;
 const HOUR_US: i64 = 60 * MINUTE_US;
@@ -155,8 +155,9 @@ fn an_undone_import_takes_no_equal_reading_of_a_gateway_or_of_another_import_wit
         }
     }
     let without = |undone: &[&str]| {
-        let undone = undone.iter().map(|id| (*id).to_owned()).collect();
-        let search = Search::new(&shelf, Vec::new(), LAMP, &|| false).without_imports(undone);
+        let ids = undone.iter().map(|id| (*id).to_owned()).collect();
+        let undone = UndoneImports([("a".to_owned(), ids)].into());
+        let search = Search::new(&shelf, Vec::new(), LAMP, &|| false).without_imports(&undone);
         let points = search.page(0..HOUR_US).unwrap().points.into_iter();
         let shown = points.map(|point| format!("{}{}", point.time_us / MINUTE_US, point.import.unwrap_or_default()));
         shown.collect::<Vec<_>>().join(" ")
@@ -197,7 +198,10 @@ fn texts_commands_and_retirements_come_back() {
     let found = search.summarize(query(0..1, 10)).unwrap();
     let events: Vec<_> = found.events.iter().map(|row| row.event).collect();
     assert_eq!((&found.points[0].value, events), (&Value::Text(text.into()), vec![Event::Command, Event::Retired]));
-    assert_eq!(search.retired_kinds(0).unwrap(), [Arc::from("luminaire")]);
+    assert_eq!(
+        Vec::from_iter(search.retirements(0).unwrap().events.iter().map(|row| &row.value)),
+        [&Value::Text("luminaire".into())]
+    );
     assert_eq!(search.summarize(query(1..2, 10)).unwrap().initial, None, "the value ended with its device");
 }
 
@@ -317,7 +321,7 @@ fn a_file_of_the_future_neither_ends_older_files_nor_keeps_later_ones() {
     future.reach(future.last(), 10_000 * HOUR_US);
     shelf.add(&future).unwrap();
     let bounds = Bounds { confirmed_us: 2 * HOUR_US, age: Duration::from_hours(2), bytes: u64::MAX };
-    let sums = Sums { lasting: &|_| None, day_of: &|_| 0 };
+    let sums = Sums::NONE;
     shelf.prune(bounds, sums).unwrap();
     assert_eq!(shelf.expired_us(), None);
 
@@ -333,7 +337,7 @@ fn the_oldest_files_are_deleted_beyond_the_bounds() {
     flip(&shelf.path(&oldest).unwrap(), |_| 20);
     shelf.verify(&oldest).unwrap_err();
     let bounds = Bounds { confirmed_us: i64::MAX, age: Duration::from_secs(2 * 3_600), bytes: u64::MAX };
-    let sums = Sums { lasting: &|_| None, day_of: &|_| 0 };
+    let sums = Sums::NONE;
     assert_eq!(shelf.prune(bounds, sums).unwrap(), 0);
     assert_eq!(shelf.begins_us(), Some(2 * HOUR_US));
     assert!(shelf.gaps(301)[0].damaged.is_some(), "its sums are still missing");

@@ -51,7 +51,7 @@ impl Part {
         self.cover(&(reading.time_us..reading.time_us));
         self.point.time_us = reading.time_us;
         self.point.value = reading.value.clone();
-        self.point.count += 1;
+        self.point.count += reading.role().readings();
     }
 
     /// Adds the time in this part during which the value of `reading` held.

@@ -14,6 +14,8 @@ pub(crate) struct Periods {
     borders_us: Vec<i64>,
     /// `None`: nothing is known of the period.
     parts: Vec<Option<Part>>,
+    /// The period of the last row.
+    current: usize,
     /// The reading whose value holds.
     held: Option<Row>,
     balance: Balance,
@@ -30,25 +32,26 @@ impl Periods {
             borders_us: borders_us.to_vec(),
             parts: std::iter::repeat_with(|| None).take(borders_us.len() - 1).collect(),
             found: Found { initial: initial.as_ref().map(Point::of), ..Found::default() },
+            current: 0,
             held: initial,
             balance,
         }
     }
 
     /// Takes the rows of the span in the order of time.
-    pub(crate) fn push(&mut self, row: Row) {
+    pub(crate) fn push(&mut self, row: &Row) {
         match row.event {
-            Event::Reported if !self.query.trusts(&row) => self.found.count_untrusted(&row),
+            Event::Reported if !self.query.trusts(row) => self.found.count_untrusted(row),
             Event::Reported => {
                 self.end_held(row.time_us);
-                let change = self.balance.change_to(&row);
-                self.part(self.index_at(row.time_us), &row).add(&row, change);
-                self.balance.set(&row);
-                self.held = Some(row);
+                let change = self.balance.change_to(row);
+                self.part(self.current, row).add(row, change);
+                self.balance.set(row);
+                self.held = Some(row.clone());
             }
             Event::Retired => {
                 self.end_held(row.time_us);
-                self.balance.set(&row);
+                self.balance.set(row);
             }
             Event::Desired | Event::Released | Event::Command => {}
         }
@@ -65,20 +68,18 @@ impl Periods {
         Ok(Found { points: points.points, ..self.found })
     }
 
-    /// Adds the held value to each period before `until_us`.
+    /// Adds the held value to each period before `until_us`, and moves on to the period with that time.
     fn end_held(&mut self, until_us: i64) {
-        let Some(held) = self.held.take() else { return };
-        for index in self.index_at(held.time_us)..self.parts.len() {
-            if self.borders_us[index] >= until_us {
-                break;
+        let held = self.held.take();
+        loop {
+            if let Some(held) = held.as_ref().filter(|_| self.borders_us[self.current] < until_us) {
+                self.part(self.current, held).hold(held, until_us);
             }
-            self.part(index, &held).hold(&held, until_us);
+            if self.current + 1 == self.parts.len() || until_us < self.borders_us[self.current + 1] {
+                return;
+            }
+            self.current += 1;
         }
-    }
-
-    /// The period that contains a time; the first one for an earlier time.
-    fn index_at(&self, time_us: i64) -> usize {
-        self.borders_us.partition_point(|border_us| *border_us <= time_us).saturating_sub(1)
     }
 
     /// The sums of a period, which begin with `reading` if it has none yet.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kvarter_conventions::counter::{Counter, LOOKAHEAD, Mark, Source, Step};
 
 use super::{Point, Query};
-use crate::row::{Event, Row};
+use crate::row::{Event, Role, Row};
 
 /// Only the days before it tell what a longer pause or gap means: a day.
 const PLAIN_STEP_MAX_US: i64 = 24 * 3_600 * 1_000_000;
@@ -75,11 +75,11 @@ impl<'a> Tally<'a> {
 
     /// Takes rows in the order of time.
     pub(crate) fn push(&mut self, row: &Row) {
-        match (row.event, row.value.number()) {
-            (Event::Reported, Some(count)) if self.query.trusts(row) => {
-                self.counter.push(row.time_us, count).into_iter().for_each(|step| self.add(step));
+        match row.event {
+            Event::Reported if self.query.trusts(row) => {
+                count(&mut self.counter, row).into_iter().for_each(|step| self.add(step));
             }
-            (Event::Retired, _) => self.end_counter(),
+            Event::Retired => self.end_counter(),
             _ => {}
         }
     }
@@ -135,6 +135,15 @@ impl<'a> Tally<'a> {
             }
             _ => self.stretches.push(Stretch { sum: step, marks: step.mark.into_iter().collect() }),
         }
+    }
+}
+
+/// Gives a trusted reading to the rule, and returns the steps that it settles.
+pub(crate) fn count(counter: &mut Counter, reading: &Row) -> Vec<Step> {
+    match (reading.value.number(), reading.role()) {
+        (Some(count), Role::Last(_)) => counter.push_last_of_several(reading.time_us, count),
+        (Some(count), _) => counter.push(reading.time_us, count),
+        (None, _) => Vec::new(),
     }
 }
 

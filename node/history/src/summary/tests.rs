@@ -26,7 +26,7 @@ fn periods(rows: &[Row], splits: &[i64], end: i64, aggregation: Aggregation) -> 
     let query = query(end, 1, aggregation);
     let borders_us: Vec<i64> = [&[0], splits, &[end]].concat().iter().map(|minute| minute * MINUTE_US).collect();
     let mut periods = Periods::new(query, &borders_us, rows.iter().rfind(|row| row.time_us < 0).cloned());
-    rows.iter().filter(|row| (0..query.until_us).contains(&row.time_us)).for_each(|row| periods.push(row.clone()));
+    rows.iter().filter(|row| (0..query.until_us).contains(&row.time_us)).for_each(|row| periods.push(row));
     let found = periods.finish(rows.iter().find(|row| row.time_us >= query.until_us)).unwrap();
     counted(found, rows, query, &borders_us).points
 }

@@ -1,12 +1,15 @@
 //! Days are summarised alike before and after their files expire, also across crashes and copies.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use proptest::prelude::*;
 use tempfile::TempDir;
 
 use super::*;
-use crate::{Bounds, Query, Search, Shelf};
+use crate::file::Reader;
+use crate::in_order::each_series;
+use crate::{Bounds, Draft, Query, Search, Shelf};
 
 const HOUR_US: i64 = 3_600_000_000;
 const DAY_US: i64 = 24 * HOUR_US;
@@ -24,7 +27,9 @@ fn lasting(series: Series<'_>) -> Option<Lasting> {
 }
 
 fn prune(shelf: &mut Shelf, bounds: Bounds) {
-    shelf.prune(bounds, Sums { lasting: &lasting, day_of: &|time_us| time_us.div_euclid(DAY_US) }).unwrap();
+    shelf
+        .prune(bounds, Sums { lasting: &lasting, day_of: &|time_us| time_us.div_euclid(DAY_US), ..Sums::NONE })
+        .unwrap();
 }
 
 /// Adds a file with a value an hour for each attribute. `None` retires the service.
@@ -113,10 +118,14 @@ fn assert_same(one: &[f64], other: &[f64]) {
 }
 
 /// Of the first file.
-fn stored(shelf: &Shelf) -> SeriesRows {
-    let mut all = SeriesRows::new();
-    let sums = Sums { lasting: &|_| None, day_of: &|_| 0 };
-    sums.collect(&shelf.path(&shelf.names()[0]).unwrap(), &mut all).unwrap();
+fn stored(shelf: &Shelf) -> BTreeMap<(String, String), Vec<Row>> {
+    let mut all = BTreeMap::new();
+    let files = [Reader::open(&shelf.path(&shelf.names()[0]).unwrap()).unwrap()];
+    let note = |series: Series<'_>, rows: &mut [Vec<Row>]| {
+        all.insert((series.device.to_owned(), series.attribute.to_owned()), rows.concat());
+        Ok(())
+    };
+    each_series(&files, note).unwrap();
     all
 }
 

@@ -4,6 +4,7 @@
 //! a date. Such texts get an apostrophe in front, which the reader removes again.
 
 use std::borrow::Cow;
+use std::fmt::Write as _;
 use std::io::{self, Write};
 
 /// Without it, Excel reads UTF-8 as Windows-1252.
@@ -24,13 +25,19 @@ pub struct Dialect {
 pub struct Writer<W: Write> {
     csv: csv::Writer<W>,
     dialect: Dialect,
+    /// Reused for each time and number.
+    cell: String,
 }
 
 impl<W: Write> Writer<W> {
     pub fn new(mut output: W, dialect: Dialect) -> io::Result<Self> {
         output.write_all(BYTE_ORDER_MARK.as_bytes())?;
         let separator = if dialect.decimal_comma { b';' } else { b',' };
-        Ok(Self { csv: csv::WriterBuilder::new().delimiter(separator).from_writer(output), dialect })
+        Ok(Self {
+            csv: csv::WriterBuilder::new().delimiter(separator).from_writer(output),
+            dialect,
+            cell: String::new(),
+        })
     }
 
     /// Writes a cell that stays text. Only plain whole numbers and times such as `2026-12-01 14:00:00` are left for the
@@ -41,13 +48,21 @@ impl<W: Write> Writer<W> {
 
     /// Writes a time, a day or a month, which the spreadsheet is meant to convert.
     pub fn time(&mut self, time: impl std::fmt::Display) -> io::Result<()> {
-        self.csv.write_field(time.to_string()).map_err(into_io)
+        self.format(time)?;
+        self.csv.write_field(&self.cell).map_err(into_io)
     }
 
     pub fn number(&mut self, number: impl std::fmt::Display) -> io::Result<()> {
-        let text = number.to_string();
-        let text = if self.dialect.decimal_comma { text.replace('.', ",") } else { text };
-        self.csv.write_field(text).map_err(into_io)
+        self.format(number)?;
+        if self.dialect.decimal_comma {
+            self.cell = self.cell.replace('.', ",");
+        }
+        self.csv.write_field(&self.cell).map_err(into_io)
+    }
+
+    fn format(&mut self, value: impl std::fmt::Display) -> io::Result<()> {
+        self.cell.clear();
+        write!(self.cell, "{value}").map_err(io::Error::other)
     }
 
     /// Fails if the row has another number of cells than the first.

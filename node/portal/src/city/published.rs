@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use jiff::{SignedDuration, Timestamp};
-use kvarter_api::ApiError;
 use kvarter_api::v1::{
-    Attribute, GetPublishedHistoryRequest, GetTwinHistoryRequest, ListPublishedTwinsRequest, ReportedAttribute, Twin,
-    TwinHistory,
+    Attribute, BatchGetPublishedHistoryRequest, GetTwinHistoryRequest, ListPublishedTwinsRequest, ReportedAttribute,
+    Twin, TwinHistory,
 };
+use kvarter_api::{ApiError, PUBLISHED_POINTS_MAX};
 use kvarter_records::kinds::data_set;
 use parking_lot::Mutex;
 use prost::Message as _;
@@ -34,6 +34,8 @@ const VALUES_MAX: usize = 400_000;
 const CURRENT_BYTES_MAX: usize = 192 << 20;
 /// Twins times attributes in a file of history. Each takes one search.
 const SERIES_MAX: usize = 10_000;
+/// The names in one request.
+const SEARCH_TWINS_MAX: usize = 1_000;
 /// Searches then take at most half of the calls that a node allows the portal.
 const SEARCH_INTERVAL: Duration = Duration::from_millis(40);
 const HISTORIES_AT_ONCE: usize = 4;
@@ -256,21 +258,24 @@ impl Search {
     async fn values(&self, twins: &[Twin], attributes: &[Attribute], span: Span) -> Result<Table, Problem> {
         let borders = span.borders(self.calls.now(), self.set.interval.as_secs(), twins.len() * attributes.len());
         let mut table = Table::of_history(attributes);
-        for twin in twins {
-            for attribute in attributes {
-                let request = GetPublishedHistoryRequest {
-                    data_set: self.set.record(),
-                    name: twin.device.as_ref().map(|device| device.name.clone()).unwrap_or_default(),
-                    attribute: attribute.name.clone(),
-                    border_times: borders.iter().map(|border| time(*border).into()).collect(),
-                };
-                let history = match self.paced(Box::pin(self.calls.client.published_history(request))).await {
-                    // It was retired meanwhile.
-                    Err(Problem::NotFound) => continue,
-                    history => history?,
-                };
-                table.is_incomplete |= !history.warnings.is_empty();
-                table.add_series(twin, attribute, &history.points, borders[1] - borders[0]);
+        let twin_points = (attributes.len() * borders.len()).max(1);
+        for twins in twins.chunks((PUBLISHED_POINTS_MAX / twin_points).clamp(1, SEARCH_TWINS_MAX)) {
+            let request = BatchGetPublishedHistoryRequest {
+                data_set: self.set.record(),
+                names: twins.iter().filter_map(|twin| Some(twin.device.as_ref()?.name.clone())).collect(),
+                attributes: attributes.iter().map(|attribute| attribute.name.clone()).collect(),
+                border_times: borders.iter().map(|border| time(*border).into()).collect(),
+            };
+            let found = self.paced(Box::pin(self.calls.client.published_histories(request))).await?;
+            let found: BTreeMap<_, _> = found.into_iter().map(|twin| (twin.name, twin.attributes)).collect();
+            // A twin is missing if it was retired meanwhile.
+            for (twin, histories) in
+                twins.iter().filter_map(|twin| Some((twin, found.get(&twin.device.as_ref()?.name)?)))
+            {
+                for (attribute, history) in attributes.iter().zip(histories) {
+                    table.is_incomplete |= self.is_incomplete(history);
+                    table.add_series(twin, attribute, &history.points, borders[1] - borders[0]);
+                }
             }
         }
         Ok(table)
@@ -290,19 +295,21 @@ impl Search {
         let history = self.paced(Box::pin(self.calls.client.twin_history(request))).await?;
         let mut table =
             Table::of_counts(history.points.iter().filter_map(|point| point.value.as_ref()?.text()), &seconds);
-        table.is_incomplete = !history.warnings.is_empty();
+        table.is_incomplete = self.is_incomplete(&history);
         Ok(table)
     }
 
-    async fn paced(&self, search: impl Future<Output = Result<TwinHistory, ApiError>>) -> Result<TwinHistory, Problem> {
+    async fn paced<T>(&self, search: impl Future<Output = Result<T, ApiError>>) -> Result<T, Problem> {
         let mut next = self.pace.next_search.lock().await;
         sleep_until(*next).await;
         *next = Instant::now() + SEARCH_INTERVAL;
-        let history = self.calls.observe(search).await?;
-        if let Some(warning) = history.warnings.first() {
-            self.calls.log.warn(format_args!("the history of the data set {} may lack values: {warning}", self.set.id));
-        }
-        Ok(history)
+        self.calls.observe(search).await
+    }
+
+    fn is_incomplete(&self, history: &TwinHistory) -> bool {
+        let Some(warning) = history.warnings.first() else { return false };
+        self.calls.log.warn(format_args!("the history of the data set {} may lack values: {warning}", self.set.id));
+        true
     }
 }
 

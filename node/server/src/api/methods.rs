@@ -49,7 +49,7 @@ impl Method {
         let is_batch = method.starts_with("Batch")
             || matches!(method, "PreviewOrder" | "StartOrder" | "ListPublishedTwins")
             || matches!(method, "PutSchedule" | "PreviewSchedule" | "ListSchedules")
-            || matches!(method, "StartTrial" | "ListTrials")
+            || matches!(method, "StartTrial" | "ListTrials" | "ReadHistory" | "UpdateSummaryPolicy")
             || matches!(method, "CheckInputs" | "ListGains" | "ListWarnings" | "PrepareWarning")
             || matches!(method, "ExtendImport" | "ListImports" | "UndoImport" | "ListBackupFiles")
             || matches!(
@@ -57,7 +57,10 @@ impl Method {
                 "ListTwins" | "ListServices" | "ImportReadings" | "PreviewList" | "DeleteKind" | "ErasePersonalData"
             );
         let is_stream = method.starts_with("Watch")
-            || matches!(method, "Subscribe" | "Connect" | "IssueCommands" | "BackUpShard" | "ReadBackupFile");
+            || matches!(
+                method,
+                "Subscribe" | "Connect" | "IssueCommands" | "BackUpShard" | "ReadBackupFile" | "ReadHistory"
+            );
         Some(Self {
             need,
             deadline: if is_batch { DEADLINE_BATCH } else { DEADLINE_DEFAULT },
@@ -123,6 +126,9 @@ fn need(service: &str, method: &str) -> Option<Need> {
 
         ("DeviceGateway", "Connect") => Somewhere(&[Report]),
         ("FeedService", "Subscribe") => Somewhere(&[Read]),
+        ("HistoryService", "ReadHistory") => Somewhere(&[Read]),
+        ("HistoryService", "GetSummaryPolicy") => Everywhere(&[Read]),
+        ("HistoryService", "UpdateSummaryPolicy") => Everywhere(&[Erase]),
         ("ImportService", "ImportReadings" | "ExtendImport" | "UndoImport") => Somewhere(&[Configure]),
         ("ImportService", "ListImports") => Somewhere(&[Read]),
         ("ImportService", "PreviewList") => Somewhere(&[Register]),
@@ -130,7 +136,9 @@ fn need(service: &str, method: &str) -> Option<Need> {
         ("KindService", "GetKind" | "ListKinds") => AnyRole,
         ("KindService", "PutKind" | "DeleteKind") => Somewhere(&[EditKinds]),
 
-        ("OpenDataService", "ListPublishedTwins" | "GetPublishedHistory") => Somewhere(&[Read]),
+        ("OpenDataService", "ListPublishedTwins" | "GetPublishedHistory" | "BatchGetPublishedHistory") => {
+            Somewhere(&[Read])
+        }
         ("MapService", "WatchMap") => Somewhere(&[Read]),
         ("PageService", "OpenPage") => Somewhere(&[Read]),
         ("PageService", "CreatePersonalLink") => Everywhere(&[ManageClients]),

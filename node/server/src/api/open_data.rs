@@ -4,10 +4,12 @@
 
 use kvarter_access::Scope;
 use kvarter_actors::completeness_of;
+use kvarter_api::PUBLISHED_POINTS_MAX;
 use kvarter_api::v1::open_data_service_server::OpenDataService;
 use kvarter_api::v1::{
-    Device, GetPublishedHistoryRequest, GetTwinHistoryRequest, GetTwinRequest, HistoryPoint, ListPublishedTwinsRequest,
-    ListTwinsRequest, ListTwinsResponse, Quality, ReportedAttribute, Twin, TwinHistory, Value,
+    BatchGetPublishedHistoryRequest, BatchGetPublishedHistoryResponse, BatchGetTwinsRequest, Device,
+    GetPublishedHistoryRequest, GetTwinHistoryRequest, GetTwinRequest, HistoryPoint, ListPublishedTwinsRequest,
+    ListTwinsRequest, ListTwinsResponse, PublishedHistory, Quality, ReportedAttribute, Twin, TwinHistory, Value,
 };
 use kvarter_conventions::is_in_drill_district;
 use tonic::{Request, Response, Status};
@@ -45,21 +47,38 @@ impl OpenDataService for OpenData {
     ) -> Result<Response<TwinHistory>, Status> {
         let (caller, GetPublishedHistoryRequest { data_set, name, attribute, border_times }) = Caller::of(request)?;
         let publication = Publication::read(&caller, data_set).await?;
-        if !publication.attributes.contains(&attribute) {
-            return Err(status::not_found(format!("`{attribute}` is not published")));
-        }
-        if is_in_drill_district(&name) {
-            return Err(status::not_found("devices of drill districts are not published"));
-        }
-        if border_times.is_empty() {
-            return Err(status::invalid("border_times", "absent"));
-        }
+        publication.check(std::slice::from_ref(&name), std::slice::from_ref(&attribute), border_times.len())?;
         let query = GetTwinHistoryRequest { name, attribute, border_times, ..GetTwinHistoryRequest::default() };
-        let history = twins::history::get(&publication.reader, query).await?;
-        let observed = history.points.into_iter().filter(|point| point.count > 0 && !point.uncertain);
-        let points = observed.map(|point| HistoryPoint { time: point.time, value: point.value, ..Default::default() });
-        Ok(Response::new(TwinHistory { points: points.collect(), warnings: history.warnings, ..Default::default() }))
+        Ok(Response::new(open_history(twins::history::get(&publication.reader, query).await?)))
     }
+
+    async fn batch_get_published_history(
+        &self,
+        request: Request<BatchGetPublishedHistoryRequest>,
+    ) -> Result<Response<BatchGetPublishedHistoryResponse>, Status> {
+        let (caller, BatchGetPublishedHistoryRequest { data_set, names, attributes, border_times }) =
+            Caller::of(request)?;
+        let publication = Publication::read(&caller, data_set).await?;
+        publication.check(&names, &attributes, border_times.len())?;
+        let twins =
+            twins::batch::get(&publication.reader, BatchGetTwinsRequest { names, consistency: None }).await?.twins;
+        let series: Vec<_> =
+            twins.iter().flat_map(|twin| attributes.iter().map(move |it| (twin, it.as_str()))).collect();
+        let query = GetTwinHistoryRequest { border_times, ..GetTwinHistoryRequest::default() };
+        let mut histories = twins::history::of_twins(&publication.reader, &series, query).await?.into_iter();
+        let published = |device: &Device| PublishedHistory {
+            name: device.name.clone(),
+            attributes: histories.by_ref().take(attributes.len()).map(open_history).collect(),
+        };
+        let twins = twins.iter().filter_map(|twin| twin.device.as_ref()).map(published).collect();
+        Ok(Response::new(BatchGetPublishedHistoryResponse { twins }))
+    }
+}
+
+fn open_history(history: TwinHistory) -> TwinHistory {
+    let observed = history.points.into_iter().filter(|point| point.count > 0 && !point.uncertain);
+    let points = observed.map(|point| HistoryPoint { time: point.time, value: point.value, ..Default::default() });
+    TwinHistory { points: points.collect(), warnings: history.warnings, ..Default::default() }
 }
 
 /// What a data set names, as far as its kind still allows it.
@@ -88,6 +107,22 @@ impl Publication {
         }
         let attributes = attributes.map(str::to_owned).collect();
         Ok(Self { kind: kind.name.clone(), attributes, reader: caller.as_reader_of(scope) })
+    }
+
+    fn check(&self, names: &[String], attributes: &[String], border_count: usize) -> Result<(), Status> {
+        if let Some(closed) = attributes.iter().find(|attribute| !self.attributes.contains(attribute)) {
+            return Err(status::not_found(format!("`{closed}` is not published")));
+        }
+        if names.iter().any(|name| is_in_drill_district(name)) {
+            return Err(status::not_found("devices of drill districts are not published"));
+        }
+        if border_count == 0 {
+            return Err(status::invalid("border_times", "absent"));
+        }
+        if names.len() * attributes.len() * border_count > PUBLISHED_POINTS_MAX {
+            return Err(status::limit(format!("names × attributes × border times are above {PUBLISHED_POINTS_MAX}")));
+        }
+        Ok(())
     }
 
     fn open_part(&self, mut twin: Twin) -> Twin {

@@ -11,7 +11,7 @@ use kvarter_actors::{Catalog, ShardState};
 use kvarter_api::v1::{ClusterStatus, ErrorReason, ShardStatus};
 use kvarter_api::{ApiError, Client};
 use kvarter_cluster::{LogIndex, ShardId, StateMachine as _, backup_end, backup_state, cut_backup};
-use kvarter_history::{Cut, Draft};
+use kvarter_history::{Cut, Draft, Footer};
 use tokio::time::Instant;
 
 use super::files::short_digest;
@@ -24,7 +24,7 @@ pub(super) const FOLDER_PREFIX: &str = "shard-";
 const REUSED_MAX_US: i64 = 24 * 3_600 * 1_000_000;
 /// Entries up to this size never cause a new state, however short the old one is.
 const BEHIND_BYTES: u64 = 64 << 20;
-/// The entries of a file of history are of one hour.
+/// The entries of a file of history are of one hour, unless it was merged.
 const FILE_SPAN_MAX_US: i64 = 3_600 * 1_000_000;
 /// The times of two sound nodes differ by less.
 const SKEW_MAX_US: i64 = 2_000_000;
@@ -173,7 +173,15 @@ impl EntryDates {
 
 impl State {
     /// What takes the rows of the entries after `until_us` out of the file of history that begins at `first`.
-    pub(super) fn cut_of_history(&self, until_us: i64, first: LogIndex, catalog: &Catalog) -> anyhow::Result<Cut> {
+    pub(super) fn cut_of_history(
+        &self,
+        until_us: i64,
+        first: LogIndex,
+        file: Footer,
+        catalog: &Catalog,
+    ) -> anyhow::Result<Cut> {
+        let begin_us = file.first_committed_us.unwrap_or(until_us).min(until_us) - FILE_SPAN_MAX_US;
+        let times_us = begin_us..=file.committed_us.max(until_us + FILE_SPAN_MAX_US);
         // The later entries are not applied, since one of them may be the cause of the restore.
         let state: ShardState = backup_state(&self.bytes, self.shard)?;
         // Adds the rows near that time to a draft, and returns the ids of the imports.
@@ -181,7 +189,7 @@ impl State {
             let mut imports = BTreeSet::new();
             each_entry(entries, |facts| {
                 if let Some(draft) = &mut draft
-                    && (facts.time_us - until_us).abs() <= FILE_SPAN_MAX_US
+                    && times_us.contains(&facts.time_us)
                 {
                     rows::add(draft, facts, &state, catalog);
                 }

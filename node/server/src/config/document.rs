@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use toml::de::{DeTable, DeValue};
 use toml::{Spanned, Table, Value};
 
-use super::{ConfigError, SAMPLE};
+use super::{ConfigError, SAMPLE, sizes};
 
 /// Variables with this prefix are settings. Kubernetes never creates variables with two underscores for a service.
 const VARIABLE_PREFIX: &str = "KVARTER_NODE__";
@@ -61,6 +61,7 @@ pub(super) fn merge(
         }
     }
     overlay(&mut merged, given);
+    sizes::convert(&mut merged);
     Ok(merged)
 }
 
@@ -114,6 +115,9 @@ fn override_with(
             };
             let value = match known {
                 Value::String(_) => Value::String(text.to_owned()),
+                _ if sizes::is_size(first) => sizes::parse(text)
+                    .map(Value::Integer)
+                    .ok_or_else(|| not_a_size(variable.to_owned(), first, text))?,
                 _ => parse_value(text).ok_or_else(|| wrong(format!("\"{text}\"")))?,
             };
             let value = match (known, value) {
@@ -165,6 +169,9 @@ impl File<'_> {
                 array.iter().try_for_each(|value| self.check_value(value, element, key))
             }
             (DeValue::Integer(_), Value::Float(_)) => Ok(()),
+            (DeValue::String(text), Value::Integer(_)) if sizes::is_size(key) => {
+                sizes::parse(text).map(drop).ok_or_else(|| not_a_size(self.place(value.span().start), key, text))
+            }
             (value, known) if value.type_str() == known.type_str() => Ok(()),
             (found, known) => Err(ConfigError::WrongType {
                 place: self.place(value.span().start),
@@ -174,6 +181,11 @@ impl File<'_> {
             }),
         }
     }
+}
+
+fn not_a_size(place: String, key: &str, text: &str) -> ConfigError {
+    let expected = "a number of bytes, or a size such as \"30GiB\" or \"500 MB\"";
+    ConfigError::WrongType { place, key: key.to_owned(), found: format!("\"{text}\""), expected }
 }
 
 fn unknown(place: String, key: &str, name: &str, siblings: &Table) -> ConfigError {

@@ -11,7 +11,7 @@ use super::{Config, ConfigError, document};
 use crate::backup;
 
 /// Minimum and maximum of each number.
-const RANGES: [(&str, i64, i64); 30] = [
+const RANGES: [(&str, i64, i64); 33] = [
     ("access.calls_per_second", 10, 1_000_000),
     ("access.readings_per_second", 1_000, 100_000_000),
     ("access.streams_max", 2, 1_000_000),
@@ -29,6 +29,9 @@ const RANGES: [(&str, i64, i64); 30] = [
     ("retention.entries", 10_000, 1_000_000_000),
     ("history.days", 0, 366 * 100),
     ("history.bytes", 64 << 10, 1 << 50),
+    ("history.hourly_days", 0, 366 * 100),
+    ("history.daily_days", 0, 3_660),
+    ("history.summary_bytes", 64 << 10, 1 << 50),
     ("history.file_rows", 100, 10_000_000),
     ("audit.days", 1, 366 * 100),
     ("audit.bytes", 64 << 20, 1 << 50),

@@ -12,6 +12,7 @@ use kvarter_cluster::{NodeId, ShardId};
 use kvarter_history::is_sound;
 use prost::Message;
 
+use super::query::Answer;
 use super::{History, HistoryQuery, run_blocking};
 
 /// Bytes in one answer.
@@ -38,6 +39,9 @@ struct Wanted {
     /// Programs before cluster version 9 ignore it, and send names.
     #[prost(message, optional, tag = "4")]
     query: Option<HistoryQuery>,
+    /// One with many series. Programs before cluster version 11 ignore it, and would misread it as `query`.
+    #[prost(message, optional, tag = "5")]
+    query_of_many: Option<HistoryQuery>,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -47,8 +51,8 @@ struct Reply {
     /// Empty at the end of the file.
     #[prost(bytes = "bytes", tag = "5")]
     content: Bytes,
-    #[prost(message, optional, tag = "6")]
-    history: Option<TwinHistory>,
+    #[prost(message, repeated, tag = "6")]
+    histories: Vec<TwinHistory>,
     #[prost(message, optional, tag = "7")]
     failure: Option<Failure>,
 }
@@ -62,12 +66,12 @@ impl History {
         reply.unwrap_or_default().encode_to_vec().into()
     }
 
-    async fn reply(&self, Wanted { shard, name, offset, query }: Wanted) -> Option<Reply> {
-        if let Some(query) = query {
+    async fn reply(&self, Wanted { shard, name, offset, query, query_of_many }: Wanted) -> Option<Reply> {
+        if let Some(query) = query.or(query_of_many) {
             // The other node cannot cancel its call.
             let answered = tokio::time::timeout(DEADLINE, self.query_here(ShardId(shard), &query)).await;
             return Some(match answered.ok()?? {
-                Ok(history) => Reply { history: Some(history), ..Reply::default() },
+                Ok(histories) => Reply { histories, ..Reply::default() },
                 Err(failure) => Reply { failure: Some(failure), ..Reply::default() },
             });
         }
@@ -105,7 +109,7 @@ pub(super) async fn names(city: &City, node: NodeId, shard: ShardId) -> Option<V
 pub(super) async fn fetch(city: &City, node: NodeId, shard: ShardId, name: &str) -> Option<Bytes> {
     let mut file = Vec::new();
     loop {
-        let wanted = Wanted { shard: shard.0, name: name.to_owned(), offset: file.len() as u64, query: None };
+        let wanted = Wanted { shard: shard.0, name: name.to_owned(), offset: file.len() as u64, ..Wanted::default() };
         let Reply { content, .. } = call(city, node, wanted).await?;
         if content.is_empty() {
             return run_blocking(city, move || Some(Bytes::from(file)).filter(is_sound)).await?;
@@ -115,14 +119,12 @@ pub(super) async fn fetch(city: &City, node: NodeId, shard: ShardId, name: &str)
 }
 
 /// Another node's answer from its own files. `None`: it does not answer, or keeps no history of the shard.
-pub(super) async fn query(
-    city: &City,
-    node: NodeId,
-    shard: ShardId,
-    query: HistoryQuery,
-) -> Option<Result<TwinHistory, Failure>> {
-    let reply = call(city, node, Wanted { shard: shard.0, query: Some(query), ..Wanted::default() }).await?;
-    reply.history.map(Ok).or(reply.failure.map(Err))
+pub(super) async fn query(city: &City, node: NodeId, shard: ShardId, query: HistoryQuery) -> Option<Answer> {
+    let mut wanted = Wanted { shard: shard.0, ..Wanted::default() };
+    let field = if query.many.is_empty() { &mut wanted.query } else { &mut wanted.query_of_many };
+    *field = Some(query);
+    let Reply { histories, failure, .. } = call(city, node, wanted).await?;
+    if histories.is_empty() { failure.map(Err) } else { Some(Ok(histories)) }
 }
 
 async fn call(city: &City, node: NodeId, wanted: Wanted) -> Option<Reply> {

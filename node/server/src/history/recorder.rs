@@ -3,20 +3,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use kvarter_actors::FeedEntry;
 use kvarter_actors::message::FailureReason;
-use kvarter_actors::version::SUMS_VERSION;
-use kvarter_actors::{City, FeedEntry};
-use kvarter_cluster::{LogIndex, ShardId};
-use kvarter_history::{Bounds, Draft, Series, Shelf, Sums};
+use kvarter_cluster::LogIndex;
+use kvarter_history::Draft;
 use tokio::time::{sleep, timeout};
 
 use super::replica::{Progress, Replica};
-use super::{History, RETRY_PAUSE, Settings, rows, sums};
+use super::{History, RETRY_PAUSE, rows};
 
 /// Pause between two reads of a log. Waking for each entry would cost more than reading it.
 const READ_PAUSE: Duration = Duration::from_millis(100);
 /// For asking what is left of a log.
-const BOUNDS_DEADLINE: Duration = Duration::from_secs(5);
+pub(super) const BOUNDS_DEADLINE: Duration = Duration::from_secs(5);
 /// A shard without an entry for this long is idle.
 const IDLE: Duration = Duration::from_secs(20);
 /// An idle shard writes its file this long after the hour. By then, all replicas have the hour's last entry.
@@ -117,13 +116,12 @@ impl History {
             full
         };
         let shard = replica.shard;
-        let bounds = self.bounds(replica);
         loop {
             let draft = Arc::clone(&full);
-            let city = replica.city.clone();
+            let (history, own) = (self.clone(), Arc::clone(replica));
             let written = replica.change_shelf(move |shelf| {
                 let written = shelf.add(&draft);
-                prune(shelf, &city, shard, bounds);
+                history.prune(&own, shelf);
                 written
             });
             match written.await? {
@@ -135,35 +133,5 @@ impl History {
         replica.contents.lock().full = None;
         replica.files_changed.notify_one();
         Some(())
-    }
-
-    pub(super) fn bounds(&self, replica: &Replica) -> Bounds {
-        let shards = self.0.replicas.lock().len().max(1) as u64;
-        let Settings { days, bytes, .. } = self.0.settings;
-        // The log needs the disk more.
-        let room = replica.shelf().bytes() + replica.city.cluster().disk().borrow().free_bytes / 2 / shards;
-        let confirmed_us = replica.city.cluster().confirmed_time().0;
-        Bounds { age: Duration::from_secs(days * 24 * 3_600), confirmed_us, bytes: room.min(bytes / shards) }
-    }
-}
-
-fn prune(shelf: &mut Shelf, city: &City, shard: ShardId, bounds: Bounds) {
-    let catalog = city.catalog().borrow().clone();
-    let lasting = |series: Series<'_>| sums::lasting(&catalog, series);
-    let day_of = |time_us: i64| sums::day_of(city.time_zone(), time_us);
-    let meta = city.cluster().meta();
-    // An older program would read sums as readings, and delete them. Sums that exist already are continued.
-    let is_held_before_sums = meta.is_version_held() && meta.version() < SUMS_VERSION;
-    let pruned = if is_held_before_sums && shelf.expired_us().is_none() {
-        shelf.prune_without_sums(bounds)
-    } else {
-        shelf.prune(bounds, Sums { lasting: &lasting, day_of: &day_of })
-    };
-    match pruned {
-        Ok(0) => {}
-        Ok(files) => {
-            tracing::warn!(%shard, files, "history is deleted early: raise `history.bytes`, or enlarge the disk");
-        }
-        Err(error) => tracing::error!(%shard, %error, "old history cannot be deleted"),
     }
 }

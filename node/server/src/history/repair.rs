@@ -77,7 +77,9 @@ async fn copy_lacking(replica: &Arc<Replica>, node: NodeId, names: &[String]) ->
             replica.change_shelf(move |shelf| shelf.stage(&name, &content)).await.context("the node stops")??;
         }
         tracing::info!(shard = %replica.shard, %node, files = ?set, "copied history");
-        replica.change_shelf(move |shelf| shelf.install(&set)).await.context("the node stops")??;
+        // Own files may have been merged meanwhile, with entries that the set lacks.
+        let install = move |shelf: &mut Shelf| shelf.install(&shelf.lacks(&set, draft_first).concat());
+        replica.change_shelf(install).await.context("the node stops")??;
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use kvarter_actors::City;
 use kvarter_cluster::ShardId;
-use kvarter_history::{Draft, Gap, Row, Series, Shelf};
+use kvarter_history::{Draft, Gap, Row, Series, Shelf, UndoneImports};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
@@ -59,6 +59,16 @@ impl Replica {
         self.contents.lock().gaps().iter().any(|gap| gap.damaged.is_some())
     }
 
+    /// The kind of the registered device `{district}/{device}`.
+    pub(super) fn kind_of(&self, device: &str) -> Option<String> {
+        Some(self.city.view(self.shard)?.state.device_named(device)?.kind().to_owned())
+    }
+
+    /// `None`: the replica is gone.
+    pub(super) fn undone_imports(&self) -> Option<UndoneImports> {
+        Some(UndoneImports(self.city.view(self.shard)?.state.undone_imports()))
+    }
+
     /// Changes the files on a thread for blocking work. `None`: `change` panicked, or the node stops.
     pub(super) async fn change_shelf<T: Send + 'static>(
         self: &Arc<Self>,
@@ -99,7 +109,18 @@ impl Contents {
 
     /// The rows of a series that are in no file.
     pub(super) fn recent(&self, series: Series<'_>) -> Vec<Row> {
+        self.drafts().flat_map(|draft| draft.find(series)).collect()
+    }
+
+    /// The same for each of the sorted `series`, with only readings and retirements.
+    pub(super) fn recent_of_many(&self, series: &[Series<'_>]) -> Vec<Vec<Row>> {
+        let mut rows = vec![Vec::new(); series.len()];
+        self.drafts().for_each(|draft| draft.find_many(series, &mut rows));
+        rows
+    }
+
+    fn drafts(&self) -> impl Iterator<Item = &Draft> {
         let unwritten = self.full.as_deref().filter(|full| full.last() > self.shelf.last());
-        unwritten.into_iter().chain([&self.draft]).flat_map(|draft| draft.find(series)).collect()
+        unwritten.into_iter().chain([&self.draft])
     }
 }

@@ -1,13 +1,19 @@
-//! Which series outlive history as sums by day: all that a monthly report reads of the twins of services. Pure.
+//! Which series outlive history: as sums by day, all that a monthly report reads of the twins of services, and as
+//! summaries, what devices measure. Pure.
 
 use jiff::Timestamp;
-use kvarter_actors::{Attribute, CITY, Catalog, Class, READINGS_HEARD, TimeZone, completeness_of};
+use kvarter_actors::{Attribute, CITY, Catalog, Class, Kind, READINGS_HEARD, TimeZone, completeness_of};
 use kvarter_control::{BASELINE, GAIN_METRICS, POSSIBLE_GAIN_METRICS};
-use kvarter_history::{Aggregation, Lasting, Series};
+use kvarter_conventions::counter::Source;
+use kvarter_history::{Aggregation, Lasting, Measured, Series};
 
 use super::answer::aggregation;
+use super::policy::{SummaryPolicy, is_measured};
 
-const DAY_S: i64 = 24 * 3_600;
+const HOUR_S: i64 = 3_600;
+const DAY_S: i64 = 24 * HOUR_S;
+
+const RETIREMENTS: Lasting = Lasting { aggregation: Aggregation::State, range: f64::MIN..=f64::MAX };
 
 /// A service's twin is known by its name, so that a retired one counts too.
 pub(super) fn lasting(catalog: &Catalog, series: Series<'_>) -> Option<Lasting> {
@@ -15,22 +21,44 @@ pub(super) fn lasting(catalog: &Catalog, series: Series<'_>) -> Option<Lasting> 
     let kind = catalog.kind(&service.replace('-', "_")).filter(|kind| kind.class == Class::Service)?;
     let name = series.attribute;
     if name.is_empty() {
-        return Some(Lasting { aggregation: Aggregation::State, range: f64::MIN..=f64::MAX });
+        return Some(RETIREMENTS);
     }
     let attribute = kind.attribute_named(name).filter(|attribute| !attribute.is_personal())?;
     let is_of_gain = [GAIN_METRICS, POSSIBLE_GAIN_METRICS].as_flattened().contains(&name);
     let is_indicator =
         |known: &Attribute| !known.group.is_empty() && (known.name == name || completeness_of(&known.name) == name);
     let is_of_city = district == CITY && kind.attributes.iter().any(is_indicator);
-    let range = attribute.minimum.unwrap_or(f64::MIN)..=attribute.maximum.unwrap_or(f64::MAX);
     let is_lasting = is_of_gain || is_of_city || name == BASELINE || name == READINGS_HEARD;
-    is_lasting.then(|| Lasting { aggregation: aggregation(Some(attribute)), range })
+    is_lasting.then(|| of_attribute(attribute))
+}
+
+/// For a series of a device of this kind, while summaries are kept.
+pub(super) fn measured(policy: &SummaryPolicy, kind: &Kind, series: Series<'_>) -> Measured {
+    if !policy.includes(kind, series.device) {
+        return None;
+    }
+    if series.attribute.is_empty() {
+        return Some((RETIREMENTS, Source::Program));
+    }
+    let attribute = kind.attribute_named(series.attribute).filter(|attribute| is_measured(attribute))?;
+    Some((of_attribute(attribute), Source::meter(&attribute.unit)))
+}
+
+fn of_attribute(attribute: &Attribute) -> Lasting {
+    let range = attribute.minimum.unwrap_or(f64::MIN)..=attribute.maximum.unwrap_or(f64::MAX);
+    Lasting { aggregation: aggregation(Some(attribute)), range }
 }
 
 /// Local days since 1970.
 pub(super) fn day_of(zone: &TimeZone, time_us: i64) -> i64 {
     let time = Timestamp::from_microsecond(time_us).unwrap_or(Timestamp::UNIX_EPOCH);
     (time.as_second() + i64::from(zone.to_offset(time).seconds())).div_euclid(DAY_S)
+}
+
+/// Hours that begin when local ones do. The hour that occurs twice has two numbers.
+pub(super) fn hour_of(zone: &TimeZone, time_us: i64) -> i64 {
+    let time = Timestamp::from_microsecond(time_us).unwrap_or(Timestamp::UNIX_EPOCH);
+    (time.as_second() + i64::from(zone.to_offset(time).seconds()) % HOUR_S).div_euclid(HOUR_S)
 }
 
 #[cfg(test)]

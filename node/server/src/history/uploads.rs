@@ -12,12 +12,14 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
+use bytes::Bytes;
 use kvarter_actors::{City, alarm_text};
 use kvarter_cluster::{LEFT_OUT, ShardId, Term};
-use kvarter_history::range;
+use kvarter_history::{footer_of, range};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
+use super::replica::Replica;
 use super::{History, folder, peers};
 use crate::backup::Vault;
 use crate::backup::town::{self, Town};
@@ -43,6 +45,18 @@ impl History {
     /// The complaint of a node that copies nothing, since the place is another town's.
     pub(crate) fn refusal_to_copy(&self) -> Option<String> {
         self.0.is_place_foreign.load(Ordering::Relaxed).then(|| alarm_text::HISTORY_OF_OTHER_TOWN.to_owned())
+    }
+
+    /// The last entry of the replica's shard that is in the store; 0 if that is not known. `None`: nothing is copied.
+    pub(super) async fn last_copied(&self, replica: &Replica) -> Option<u64> {
+        let place = Some(self.0.settings.copy_to.clone()).filter(|place| !place.is_empty())?;
+        let listed = async {
+            let id = replica.city.cluster().meta().cluster?;
+            let store = spawn_blocking(move || Vault::open_plain(&place)).await.ok()?.ok()?;
+            // The leader reports a store that fails.
+            store.list(&format!("{:032x}/{}", id.0, folder(replica.shard))).await.ok()
+        };
+        Some(listed.await.map_or(0, |names| last_of(&names)))
     }
 
     /// Copies new files, if the settings name a place for them.
@@ -136,7 +150,7 @@ impl History {
             for (name, copy) in inherited::lacking(replica.shelf().names(), &stored, after, *end) {
                 let content = self.file(shard, &name).await?.with_context(|| format!("{name} is gone"))?;
                 let copy = format!("{folder}/{copy}");
-                store.put(&copy, content).await?;
+                put(store, &copy, content).await?;
                 stored.push(copy);
             }
             delete_replaced(store, &stored).await;
@@ -176,11 +190,20 @@ impl History {
                     spawn_blocking(move || std::fs::read(path)).await??
                 }
             };
-            store.put(&format!("{folder}/{name}"), content).await?;
+            put(store, &format!("{folder}/{name}"), content).await?;
             *last = end;
         }
         Ok(())
     }
+}
+
+/// Leaves out a file with summaries of devices, since nothing in the store is ever deleted.
+async fn put(store: &Vault, name: &str, content: Vec<u8>) -> anyhow::Result<()> {
+    let content = Bytes::from(content);
+    if footer_of(&content)?.has_summaries() {
+        return Ok(());
+    }
+    store.put(name, content.into()).await
 }
 
 /// Deletes the duplicates in the ancestors' folders of the shards that this node leads.

@@ -77,6 +77,8 @@ fn rules_of_the_cluster() -> Vec<Rule> {
         rule("AccessService/ListCredentials", "admin auditor", "{}").for_whole_city(),
         rule("AccessService/AddCredential", "admin", token).for_whole_city(),
         rule("AccessService/RevokeCredentials", "admin", r#"{"subject": "client:y"}"#).for_whole_city(),
+        rule("HistoryService/GetSummaryPolicy", READERS, "{}").for_whole_city(),
+        rule("HistoryService/UpdateSummaryPolicy", "admin", "{}").for_whole_city(),
         rule("AccessService/ErasePersonalData", "admin", r#"{"text": "nobody"}"#).for_whole_city(),
         rule("AuditService/ListAuditEntries", "admin auditor", "{}").for_whole_city(),
         rule("ClusterAdmin/GetClusterStatus", ALL, "{}"),
@@ -163,6 +165,9 @@ fn rules_of_twins() -> Vec<Rule> {
             .answers(Code::NotFound, "no data set"),
         rule("OpenDataService/GetPublishedHistory", READERS, r#"{"dataSet": "TWIN"}"#)
             .answers(Code::NotFound, "no data set"),
+        rule("OpenDataService/BatchGetPublishedHistory", READERS, r#"{"dataSet": "TWIN"}"#)
+            .answers(Code::NotFound, "no data set"),
+        rule("HistoryService/ReadHistory", READERS, r#"{"name": "TWIN"}"#).answers(Code::Ok, "dimmingLevel"),
         rule("TwinService/GetTwin", READERS, r#"{"name": "TWIN"}"#),
         rule("TwinService/BatchGetTwins", READERS, r#"{"names": ["TWIN"]}"#).answers(Code::Ok, "luminaire"),
         rule("TwinService/ListTwins", READERS, r#"{"parent": "districts/-"}"#).answers(Code::Ok, "devices/lamp-1"),

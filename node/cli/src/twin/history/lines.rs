@@ -57,6 +57,9 @@ pub(super) fn lines(history: &TwinHistory, attribute: &Attribute, zone: &TimeZon
         let until = local(history.sums_until_time, zone);
         lines.push(format!("up to {until}, only sums by day remain: see them with --by day --csv"));
     }
+    if history.hours_until_time.is_some() {
+        lines.push(format!("up to {}, only summaries by hour remain", local(history.hours_until_time, zone)));
+    }
     lines.extend(history.warnings.iter().map(|warning| format!("warning: {warning}")));
     lines
 }

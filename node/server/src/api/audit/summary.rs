@@ -23,7 +23,7 @@ const VALUES_MAX: usize = 64;
 const HIDDEN: &str = "…";
 
 /// Fields with the name of a twin, a district or a command.
-const NAMES: [&str; 4] = ["name", "names", "device", "parent"];
+const NAMES: [&str; 6] = ["name", "names", "device", "parent", "add", "remove"];
 const SUBJECTS: [&str; 2] = ["subject", "person"];
 /// Fields whose texts are chosen by engineers, and are shown.
 const SHOWN: [&str; 7] = ["action", "attribute", "clear", "districts", "kind", "kinds", "labels"];

@@ -21,7 +21,7 @@ use crate::api::gateway::{self, StreamRegistry};
 use crate::api::response_stream::ResponseStream;
 use crate::api::roll_call::RollCall;
 use crate::api::{cluster_status, status};
-use crate::history::HistoryQuery;
+use crate::history::{HistoryQuery, WantedSeries};
 
 /// Buffered messages to a subscriber; each has a few thousand facts at most.
 const FEED_MESSAGES_MAX: usize = 32;
@@ -55,8 +55,21 @@ impl Caller {
             self.ask(shard, message::ReadTwin { name: device.short(), consistency: None }).await?;
         }
         let query = HistoryQuery { device: device.short(), is_only_for_current, ..query };
-        let answer = self.node.history.query(&self.node.city, shard, query).await;
-        answer.ok_or_else(|| status::no_replica(shard))?.map_err(|failure| status::of_failure(&failure))
+        let answer = self.node.history.query(&self.node.city, shard, &query).await;
+        let histories =
+            answer.ok_or_else(|| status::no_replica(shard))?.map_err(|failure| status::of_failure(&failure));
+        Ok(histories?.swap_remove(0))
+    }
+
+    /// The same for the sorted `series` of one shard. They must be of twins that a shard has just shown to the caller.
+    pub(crate) fn histories(
+        &self,
+        shard: ShardId,
+        query: HistoryQuery,
+        series: Vec<WantedSeries>,
+    ) -> BoxStream<'static, Result<TwinHistory, Status>> {
+        let is_only_for_current = !self.rights().allows_everywhere(Permission::Read);
+        self.node.history.read_many(&self.node.city, shard, HistoryQuery { is_only_for_current, ..query }, series)
     }
 
     /// Follows a command that a shard has just shown to the caller.

@@ -1,6 +1,7 @@
 //! Reads from history how the counters of services changed in each period. `kvarter_records::gain` values that.
 
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use std::collections::BTreeMap;
+
 use kvarter_actors::READINGS_HEARD;
 use kvarter_api::v1::{
     BatchGetTwinsRequest, GainBaseline, GetTwinHistoryRequest, ListGainsRequest, PeriodGains, ServiceGains, Twin,
@@ -18,8 +19,8 @@ use crate::api::status;
 use crate::api::twins::{batch, history};
 
 const PERIODS_MAX: usize = 400;
-/// A node runs four searches at a time, and other callers may need one.
-const SERVICES_AT_ONCE: usize = 3;
+/// The services whose histories are read in one pass have about so many periods together.
+const PASS_PERIODS: usize = 10_000;
 
 /// The gains of the first services: no more are added after `enough`.
 pub(super) async fn list(
@@ -29,22 +30,50 @@ pub(super) async fn list(
 ) -> Result<Vec<ServiceGains>, Status> {
     check(request)?;
     let twins = batch::get(caller, BatchGetTwinsRequest { names: request.names.clone(), consistency: None }).await?;
+    let by_name: BTreeMap<_, _> =
+        twins.twins.iter().filter_map(|twin| Some((&twin.device.as_ref()?.name, twin))).collect();
     let missing = Twin::default();
-    let mut reads = Vec::new();
-    for name in &request.names {
-        let twin = twins.twins.iter().find(|twin| twin.device.as_ref().is_some_and(|device| device.name == *name));
-        let counters = Counters { caller, request, name, twin: twin.unwrap_or(&missing) };
-        reads.push(counters.gains());
-    }
-    let mut reads = stream::iter(reads).buffered(SERVICES_AT_ONCE);
     let mut services = Vec::new();
-    while let Some(gains) = reads.try_next().await? {
-        services.push(gains);
+    for names in request.names.chunks(PASS_PERIODS / request.border_times.len()) {
+        let twin_of = |name| by_name.get(name).copied().unwrap_or(&missing);
+        let mut all: Vec<_> = names
+            .iter()
+            .map(|name| Counters { caller, request, name, twin: twin_of(name), read: BTreeMap::new() })
+            .collect();
+        read_together(caller, request, &mut all).await?;
+        for counters in all {
+            let was_read = !counters.read.is_empty();
+            services.push(Box::pin(counters.gains()).await?);
+            if !was_read && Instant::now() > enough {
+                return Ok(services);
+            }
+        }
         if Instant::now() > enough {
             break;
         }
     }
     Ok(services)
+}
+
+/// Reads the metrics of the registered services in one pass.
+async fn read_together(caller: &Caller, request: &ListGainsRequest, all: &mut [Counters<'_>]) -> Result<(), Status> {
+    let readings = request.with_readings.then_some(READINGS_HEARD);
+    let metrics = GAIN_METRICS.into_iter().chain(POSSIBLE_GAIN_METRICS).chain([BASELINE]).chain(readings);
+    let mut wanted = Vec::new();
+    for (index, counters) in all.iter().enumerate().filter(|(_, counters)| counters.twin.device.is_some()) {
+        wanted.extend(metrics.clone().filter(|metric| counters.may_have_changed(metric)).map(|metric| (index, metric)));
+    }
+    let series: Vec<_> = wanted.iter().map(|(index, metric)| (all[*index].twin, *metric)).collect();
+    let periods = GetTwinHistoryRequest { border_times: request.border_times.clone(), ..Default::default() };
+    let histories = match history::of_twins(caller, &series, periods).await {
+        // One has replaced a retired twin. Each is then read alone.
+        Err(denied) if denied.code() == Code::PermissionDenied => return Ok(()),
+        histories => histories?,
+    };
+    for ((index, metric), history) in wanted.into_iter().zip(histories) {
+        all[index].read.insert(metric, history);
+    }
+    Ok(())
 }
 
 fn check(request: &ListGainsRequest) -> Result<(), Status> {
@@ -70,10 +99,12 @@ struct Counters<'a> {
     name: &'a str,
     /// Empty if there is none now.
     twin: &'a Twin,
+    /// The histories that were read together with those of other services, by metric.
+    read: BTreeMap<&'static str, TwinHistory>,
 }
 
 impl Counters<'_> {
-    async fn gains(self) -> Result<ServiceGains, Status> {
+    async fn gains(mut self) -> Result<ServiceGains, Status> {
         let mut gains = ServiceGains { name: self.name.to_owned(), ..ServiceGains::default() };
         let mut changes = vec![Changes::new(); self.request.border_times.len() - 1];
         if self.twin.device.is_none() && !self.was_retired().await? {
@@ -134,7 +165,7 @@ impl Counters<'_> {
         }
     }
 
-    async fn baselines(&self, periods: &[PeriodGains]) -> Result<Vec<GainBaseline>, Status> {
+    async fn baselines(&mut self, periods: &[PeriodGains]) -> Result<Vec<GainBaseline>, Status> {
         let borders_us: Vec<i64> = self.request.border_times.iter().copied().map(microseconds).collect();
         let Some(history) = self.search(BASELINE).await? else {
             let unchanged = self.twin.value(BASELINE).and_then(Value::text);
@@ -144,13 +175,20 @@ impl Counters<'_> {
         Ok(baselines(&history, held, &borders_us, periods))
     }
 
-    /// A search reads each file of the span, so one that can find nothing is left out.
-    async fn search(&self, metric: &str) -> Result<Option<TwinHistory>, Status> {
-        let borders = &self.request.border_times;
-        if self.twin.device.is_some() && !may_have_changed(self.twin, metric, microseconds(borders[0])) {
+    /// Whether a search can find anything.
+    fn may_have_changed(&self, metric: &str) -> bool {
+        self.twin.device.is_none() || may_have_changed(self.twin, metric, microseconds(self.request.border_times[0]))
+    }
+
+    async fn search(&mut self, metric: &str) -> Result<Option<TwinHistory>, Status> {
+        if !self.may_have_changed(metric) {
             return Ok(None);
         }
-        let request = GetTwinHistoryRequest { border_times: borders.clone(), ..self.history_of(metric) };
+        if let Some(history) = self.read.remove(metric) {
+            return Ok(Some(history));
+        }
+        let request =
+            GetTwinHistoryRequest { border_times: self.request.border_times.clone(), ..self.history_of(metric) };
         let answer = history::get(self.caller, request).await;
         match answer {
             // The caller has read the twin, so it is the history of a retired one that is denied.

@@ -1,26 +1,23 @@
 //! Reads the history of a trial's meters, with prices and weather. `kvarter_trial::announce` judges it.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use futures::{StreamExt as _, stream};
-use kvarter_api::v1::{GetTwinHistoryRequest, HistoryPoint, TrialMeterUse};
+use kvarter_api::v1::{BatchGetTwinsRequest, GetTwinHistoryRequest, HistoryPoint, TrialMeterUse, Twin};
 use kvarter_control::kinds::{electricity_price, weather};
 use kvarter_control::{AttributeKey, DAY_S, Time};
 use kvarter_conventions::{DeviceName, district_of_short};
 use kvarter_trial::{Announcement, Carrier, CounterHistory, MeterHistory, Sample, TrialPlan, announce};
 use tokio::task::spawn_blocking;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 use tonic::Status;
 
-use super::meters::{self, Meters};
+use super::meters::{self, Meters, ReportedCounter};
 use super::usage::{self, Usage};
 use crate::api::caller::Caller;
 use crate::api::conversion::{microseconds, timestamp};
 use crate::api::status;
-use crate::api::twins::history;
-
-/// A node runs four searches at a time, and other callers may need one.
-const SEARCHES_AT_ONCE: usize = 3;
+use crate::api::twins::{batch, history};
 
 /// The announcement, and what each meter has counted lately. If there is no announcement, `warnings` says why.
 pub(super) async fn of(
@@ -57,19 +54,12 @@ async fn read(caller: &Caller, plan: &TrialPlan, meters: &Meters) -> Result<Opti
     let days = plan.history_days_max() + plan.block_days() + 1;
     let end = meters.latest_reading().plus_seconds(1.0);
     let search = Search { caller, span: end.plus_seconds(-f64::from(days) * DAY_S)..end, hours: 24 * days };
-    let mut reads = Vec::new();
-    for counter in &meters.counters {
-        reads.push(search.samples(&counter.twin, &counter.attribute));
-    }
-    let mut reads = stream::iter(reads).buffered(SEARCHES_AT_ONCE);
-    let mut counters = Vec::new();
-    while let Some(readings) = reads.next().await {
-        if Instant::now() > enough {
-            return Ok(None);
-        }
-        let carrier = meters.counters[counters.len()].carrier;
-        counters.push(CounterHistory { carrier, readings: readings? });
-    }
+    let Ok(readings) = timeout_at(enough, Box::pin(search.of_counters(&meters.counters))).await else {
+        return Ok(None);
+    };
+    let with_carrier =
+        |(counter, readings): (&ReportedCounter, _)| CounterHistory { carrier: counter.carrier, readings };
+    let counters = meters.counters.iter().zip(readings?).map(with_carrier).collect();
     let district = district_of_short(&plan.service);
     let prices = search.of_first_twin(district, electricity_price::PRICE.key).await?;
     let temperatures = search.of_first_twin(district, weather::TEMPERATURE.key).await?;
@@ -85,24 +75,36 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// The readings of `{district}/{device}`; the last one of each hour if there are more.
-    async fn samples(&self, twin: &str, attribute: &str) -> Result<Vec<Sample>, Status> {
+    /// The readings of each attribute of a twin; the last one of each hour if there are more.
+    async fn samples(&self, series: &[(&Twin, &str)]) -> Result<Vec<Vec<Sample>>, Status> {
         let request = GetTwinHistoryRequest {
-            name: DeviceName::in_full(twin),
-            attribute: attribute.to_owned(),
             begin_time: Some(timestamp(self.span.start.0)),
             end_time: Some(timestamp(self.span.end.0)),
             points_max: self.hours,
             ..GetTwinHistoryRequest::default()
         };
-        Ok(history::get(self.caller, request).await?.points.iter().filter_map(sample).collect())
+        let histories = history::of_twins(self.caller, series, request).await?;
+        Ok(histories.iter().map(|history| history.points.iter().filter_map(sample).collect()).collect())
+    }
+
+    async fn of_counters(&self, counters: &[ReportedCounter]) -> Result<Vec<Vec<Sample>>, Status> {
+        let names: BTreeSet<String> = counters.iter().map(|counter| DeviceName::in_full(&counter.twin)).collect();
+        let request = BatchGetTwinsRequest { names: names.into_iter().collect(), consistency: None };
+        let twins = batch::get(self.caller, request).await?.twins;
+        let by_name: BTreeMap<String, &Twin> = twins.iter().map(|twin| (meters::name_of(twin), twin)).collect();
+        let mut series = Vec::new();
+        for ReportedCounter { twin, attribute, .. } in counters {
+            let twin = by_name.get(twin).ok_or_else(|| status::not_found(format!("`{twin}` is not registered")))?;
+            series.push((*twin, attribute.as_str()));
+        }
+        self.samples(&series).await
     }
 
     /// Empty if the district has no twin of that kind.
     async fn of_first_twin(&self, district: &str, key: AttributeKey) -> Result<Vec<Sample>, Status> {
         let twins = meters::of_kind(self.caller, district, key.kind, 1).await?;
-        let Some(name) = twins.first().map(meters::name_of) else { return Ok(Vec::new()) };
-        self.samples(&name, key.name).await
+        let series = Vec::from_iter(twins.first().map(|twin| (twin, key.name)));
+        Ok(self.samples(&series).await?.concat())
     }
 }
 

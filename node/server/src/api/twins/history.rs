@@ -1,22 +1,58 @@
-//! The history of a twin's attribute.
+//! The history of a twin's attribute, or of those of several twins.
 
-use kvarter_api::v1::{GetTwinHistoryRequest, TwinHistory};
+use std::collections::BTreeMap;
+
+use futures::TryStreamExt as _;
+use kvarter_api::v1::{GetTwinHistoryRequest, Twin, TwinHistory};
+use kvarter_conventions::{district_of_short, short};
 use tonic::Status;
 
 use crate::api::caller::Caller;
 use crate::api::{conversion, name, status};
-use crate::history::HistoryQuery;
+use crate::history::{HistoryQuery, WantedSeries};
 
 const POINTS_DEFAULT: u32 = 500;
 const POINTS_MAX: u32 = 10_000;
 const DAY_US: i64 = 24 * 3_600 * 1_000_000;
 
 pub(crate) async fn get(caller: &Caller, request: GetTwinHistoryRequest) -> Result<TwinHistory, Status> {
-    let GetTwinHistoryRequest { name, attribute, begin_time, end_time, points_max, raw, border_times } = request;
-    let device = name::parse_device(&name, "name")?;
-    if attribute.is_empty() {
+    let device = name::parse_device(&request.name, "name")?;
+    if request.attribute.is_empty() {
         return Err(status::invalid("attribute", "absent"));
     }
+    caller.history(&device, query(caller, request)?).await
+}
+
+/// The answer to `request` for each attribute of a twin, in one pass and without events. The twins must have been read as
+/// `caller`. The request's own name and attribute are ignored.
+pub(crate) async fn of_twins(
+    caller: &Caller,
+    series: &[(&Twin, &str)],
+    request: GetTwinHistoryRequest,
+) -> Result<Vec<TwinHistory>, Status> {
+    let query = query(caller, request)?;
+    let mut by_shard = BTreeMap::<_, Vec<_>>::new();
+    for (index, (twin, attribute)) in series.iter().enumerate() {
+        let device = twin.device.as_ref().map(|device| short(&device.name)).unwrap_or_default();
+        let registered_us = twin.register_time.map_or(i64::MAX, conversion::microseconds);
+        let shard = caller.shard_of(district_of_short(&device)).await?;
+        by_shard
+            .entry(shard)
+            .or_default()
+            .push((WantedSeries { device, attribute: (*attribute).to_owned(), registered_us }, index));
+    }
+    let mut histories = vec![TwinHistory::default(); series.len()];
+    for (shard, mut wanted) in by_shard {
+        wanted.sort_unstable();
+        let (wanted, indexes): (Vec<_>, Vec<_>) = wanted.into_iter().unzip();
+        let found: Vec<_> = caller.histories(shard, query.clone(), wanted).try_collect().await?;
+        indexes.into_iter().zip(found).for_each(|(index, history)| histories[index] = history);
+    }
+    Ok(histories)
+}
+
+fn query(caller: &Caller, request: GetTwinHistoryRequest) -> Result<HistoryQuery, Status> {
+    let GetTwinHistoryRequest { attribute, begin_time, end_time, points_max, raw, border_times, .. } = request;
     if points_max > POINTS_MAX {
         return Err(status::invalid("points_max", format!("above {POINTS_MAX}")));
     }
@@ -35,14 +71,10 @@ pub(crate) async fn get(caller: &Caller, request: GetTwinHistoryRequest) -> Resu
     if from_us >= until_us {
         return Err(status::invalid("end_time", "not after `begin_time`"));
     }
-    let query = HistoryQuery {
-        attribute,
-        from_us,
-        until_us,
-        points_max: if points_max == 0 { POINTS_DEFAULT } else { points_max },
-        is_raw: raw,
-        borders_us,
-        ..HistoryQuery::default()
+    let points_max = match points_max {
+        _ if !borders_us.is_empty() => 1,
+        0 => POINTS_DEFAULT,
+        _ => points_max,
     };
-    caller.history(&device, query).await
+    Ok(HistoryQuery { attribute, from_us, until_us, points_max, is_raw: raw, borders_us, ..HistoryQuery::default() })
 }

@@ -50,6 +50,10 @@ impl Selection {
         Ok(Self { district, kind, class: KindClass::Unspecified, filter, consistency, skips_drills: false })
     }
 
+    pub(crate) fn of_class(self, class: KindClass) -> Self {
+        Self { class, ..self }
+    }
+
     /// Leaves out drill districts, unless the parent is one.
     pub(crate) fn without_drills(self) -> Self {
         Self { skips_drills: self.district.is_none(), ..self }
@@ -151,7 +155,7 @@ async fn list_narrowed(
     let page_size = status::checked_size("page_size", page_size, PAGE_SIZE_DEFAULT, PAGE_SIZE_MAX)?;
     let catalog = caller.catalog();
     let class = KindClass::try_from(class).map_err(|error| status::invalid("class", error.to_string()))?;
-    let selection = Selection { class, ..Selection::from_public(&parent, kind, filter, consistency, &catalog)? };
+    let selection = Selection::from_public(&parent, kind, filter, consistency, &catalog)?.of_class(class);
     let Page { twins, next_page_token, age_ms } = page(caller, &narrow(selection), &page_token, page_size).await?;
     let twins =
         twins.into_iter().map(|found| twin::to_public(found, &catalog, &caller.wording(), caller.now_s())).collect();

@@ -6,10 +6,11 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
 
 use anyhow::{Context as _, bail};
+use bytes::Bytes;
 use futures::TryStreamExt as _;
 use kvarter_cluster::{LEFT_OUT, LogIndex, MetaBackup, ShardId, backup_file};
 use kvarter_conventions::portal_store::{self, TOWN, VOTES};
-use kvarter_history::{file_name, range};
+use kvarter_history::{file_name, footer_of, range};
 
 use super::{Recovery, is_of_shard};
 use crate::access::Uses;
@@ -78,19 +79,17 @@ impl Recovery {
         files.retain(|file| is_of_shard(file, shard) && entries(file).0 <= state.end.0);
         // After a failure the list is an older one, and what follows it is a gap.
         let last = files.pop_if(|last| is_whole || entries(last).1 >= state.end.0);
-        let cut = match (cut_us, last.as_ref().map(entries)) {
-            (Some(cut_us), Some((first, last))) if last > state.end.0 => {
-                Some(state.cut_of_history(cut_us, LogIndex(first), &self.catalog)?)
-            }
-            _ => None,
-        };
         let path = |file: &File| format!("{HISTORY}/{}", file.path);
         files.retain(|file| !staging.has(&path(file)));
         self.each_file(Part::History, files, |file, content| staging.write(&path(file), &content)).await?;
+        let catalog = self.catalog.clone();
         self.each_file(Part::History, Vec::from_iter(last), |file, content| {
-            let (first, _) = entries(file);
-            let content = match &cut {
-                Some(cut) => cut.apply(content.into())?,
+            let (first, last) = entries(file);
+            let content = match cut_us.filter(|_| last > state.end.0) {
+                Some(cut_us) => {
+                    let content = Bytes::from(content);
+                    state.cut_of_history(cut_us, LogIndex(first), footer_of(&content)?, &catalog)?.apply(content)?
+                }
                 None => content,
             };
             staging.write(&format!("{HISTORY}/{folder}/{}", file_name((first, state.end.0 + LEFT_OUT))), &content)

@@ -1,0 +1,132 @@
+//! `kvarter summaries`: which devices keep hours and days when their readings expire.
+
+use anyhow::{Context as _, ensure};
+use kvarter_api::v1::{SummaryPolicy, UpdateSummaryPolicyRequest};
+use kvarter_api::{Client, DeviceName};
+use kvarter_conventions::short;
+use kvarter_kit::counted;
+use kvarter_kit::output::{self, Output};
+use serde_json::json;
+
+use crate::call::Call;
+use crate::query::Query;
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum SummariesCommand {
+    /// Show whether summaries are kept, for how long, and the selected devices
+    Show,
+    /// Keep summaries from now on; a new town does already
+    On,
+    /// Keep no summaries of devices, and delete those that exist
+    Off {
+        /// Do not ask
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Select devices of kinds about people, such as the meters of schools
+    #[command(after_help = "\
+Examples:
+  kvarter summaries add --kind electricity_meter --label use=school
+  kvarter summaries add north/town-hall north/library
+
+Meters, buildings, chargers and other kinds about people keep no summaries unless they are selected here. Other kinds \
+need no selection. A filter selects the devices that match now, so run it again after you have registered more. Readings \
+that have already expired do not come back.")]
+    Add(Devices),
+    /// End the selection of devices, and delete their summaries
+    Remove {
+        #[command(flatten)]
+        devices: Devices,
+        /// Do not ask
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Devices {
+    /// DISTRICT/DEVICE. A filter such as --label can replace them
+    #[arg(value_name = "DEVICE", value_parser = DeviceName::from_typed)]
+    names: Vec<DeviceName>,
+    #[command(flatten)]
+    query: Query,
+}
+
+impl Call for SummariesCommand {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
+        let before = client.summary_policy().await?;
+        let mut request = UpdateSummaryPolicyRequest::default();
+        match self {
+            Self::Show => {
+                output.say(&to_json(&before), describe(&before))?;
+                let mut devices = before.devices.iter().filter(|_| !output.is_json());
+                return Ok(devices.try_for_each(|device| output.line(format!("  {}", short(device))))?);
+            }
+            Self::On => request.enabled = Some(true),
+            Self::Off { yes } => {
+                confirm(yes || !before.enabled, "all devices")?;
+                request.enabled = Some(false);
+            }
+            Self::Add(devices) => request.add = devices.list(client).await?,
+            Self::Remove { devices, yes } => {
+                request.remove = devices.list(client).await?;
+                request.remove.retain(|name| before.devices.contains(name));
+                confirm(yes || request.remove.is_empty(), &counted(request.remove.len(), "device"))?;
+            }
+        }
+        let asked = request.add.clone();
+        let after = client.update_summary_policy(request).await?;
+        let needless = asked.iter().filter(|name| !after.devices.contains(name)).count();
+        if needless > 0 {
+            output.note(format!("not about people, so no selection is needed: {}", counted(needless, "device")))?;
+        }
+        Ok(output.say(&to_json(&after), describe(&after))?)
+    }
+}
+
+impl Devices {
+    async fn list(self, client: &Client) -> anyhow::Result<Vec<String>> {
+        ensure!(
+            self.names.is_empty() != self.query.is_all(),
+            "name either devices, or a filter such as --kind or --label"
+        );
+        let mut names: Vec<String> = self.names.into_iter().map(String::from).collect();
+        if names.is_empty() {
+            let mut pages = client.twins(self.query.selection(client).await?);
+            while let Some(page) = pages.next().await? {
+                names.extend(page.into_iter().filter_map(|twin| Some(twin.device?.name)));
+            }
+            names.first().context("no device matches: try the filter with `kvarter twin list`")?;
+        }
+        Ok(names)
+    }
+}
+
+fn confirm(is_confirmed: bool, whose: &str) -> anyhow::Result<()> {
+    let question = format!("The summaries of {whose} will be deleted for good. Continue?");
+    let advice = format!("nothing was changed: add --yes to delete the summaries of {whose}");
+    ensure!(is_confirmed || output::is_confirmed(question, advice)?, "nothing was changed");
+    Ok(())
+}
+
+fn describe(policy: &SummaryPolicy) -> String {
+    let SummaryPolicy { enabled, hourly_days, daily_days, bytes, bytes_max, ref devices } = *policy;
+    let mebibytes = |bytes: u64| bytes as f64 / f64::from(1 << 20);
+    let state = if enabled {
+        format!(
+            "summaries are kept: hours for {hourly_days} days, and days for {daily_days}\n\
+             they take {:.1} of {:.1} MiB on the answering node",
+            mebibytes(bytes),
+            mebibytes(bytes_max)
+        )
+    } else {
+        "no summaries of devices are kept: start them with `kvarter summaries on`".to_owned()
+    };
+    format!("{state}\nselected of kinds about people: {}", counted(devices.len(), "device"))
+}
+
+fn to_json(policy: &SummaryPolicy) -> serde_json::Value {
+    let SummaryPolicy { enabled, hourly_days, daily_days, bytes, bytes_max, devices } = policy;
+    let devices: Vec<String> = devices.iter().map(|device| short(device)).collect();
+    json!({ "enabled": enabled, "hourly_days": hourly_days, "daily_days": daily_days, "bytes": bytes, "bytes_max": bytes_max, "devices": devices })
+}

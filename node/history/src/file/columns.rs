@@ -1,0 +1,165 @@
+//! Decodes the rows of one row group from its verified bytes. It skips the columns of values if no series is wanted.
+
+use std::io::Cursor;
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use parquet::column::reader::ColumnReaderImpl;
+use parquet::data_type::{DataType, DoubleType, Int64Type};
+use parquet::errors::ParquetError;
+use parquet::file::metadata::RowGroupMetaData;
+use parquet::file::reader::{ChunkReader, Length, SerializedPageReader};
+
+use super::checksums::damage;
+use super::text_reader::TextColumn;
+use super::{ATTRIBUTE, DEVICE, EVENT, NUMBER, TEXT, TIME, WHO};
+use crate::row::{Event, Row, Value};
+
+/// The bytes of a file from `start` on.
+pub(super) struct Part {
+    pub(super) start: u64,
+    pub(super) content: Bytes,
+}
+
+pub(super) struct Columns<'a> {
+    pub(super) metadata: &'a RowGroupMetaData,
+    pub(super) rows: usize,
+    pub(super) part: Arc<Part>,
+}
+
+/// A row whose texts are still those of its group.
+#[derive(Clone, Copy)]
+pub(crate) struct StoredRow<'a> {
+    pub(crate) time_us: i64,
+    pub(crate) event: Event,
+    pub(crate) number: Option<f64>,
+    pub(crate) text: Option<&'a str>,
+    pub(crate) who: &'a str,
+}
+
+/// The device and the attribute of a row.
+pub(crate) type Names<'a> = (&'a [u8], &'a [u8]);
+
+impl Columns<'_> {
+    /// `select` gets the names of each series, in their order. `visit` gets the rows of those for which it gives a key.
+    pub(super) fn read<Key>(
+        &self,
+        mut select: impl FnMut(Names<'_>) -> Option<Key>,
+        mut visit: impl FnMut(&Key, Names<'_>, StoredRow<'_>),
+    ) -> Result<(), ParquetError> {
+        let devices = self.texts(DEVICE)?;
+        let attributes = self.texts(ATTRIBUTE)?;
+        let names = |row: usize| (devices.text(row).unwrap_or_default(), attributes.text(row).unwrap_or_default());
+        let series_of = |row: usize| (devices.indexes[row], attributes.indexes[row]);
+        let mut selected = Vec::new();
+        let mut first = 0;
+        while first < self.rows {
+            let end = (first + 1..self.rows).find(|row| series_of(*row) != series_of(first)).unwrap_or(self.rows);
+            selected.extend(select(names(first)).map(|key| (key, first..end)));
+            first = end;
+        }
+        let Some(((_, first), (_, last))) = selected.first().zip(selected.last()) else { return Ok(()) };
+
+        let all = first.start..last.end;
+        let times_us = self.values::<Int64Type>(TIME, &all)?;
+        let numbers = self.values::<DoubleType>(NUMBER, &all)?;
+        let events = self.texts(EVENT)?;
+        let texts = self.texts(TEXT)?;
+        let authors = self.texts(WHO)?;
+        // Both columns change rarely, so their texts are checked only then.
+        let mut known = None;
+        let mut event = None;
+        let mut who = "";
+        for (key, rows) in &selected {
+            let names = names(rows.start);
+            for row in rows.clone() {
+                let indexes = Some((events.indexes[row], authors.indexes[row]));
+                if known != indexes {
+                    known = indexes;
+                    event = Event::ALL.into_iter().find(|event| Some(event.name().as_bytes()) == events.text(row));
+                    who = str::from_utf8(authors.text(row).unwrap_or_default())?;
+                }
+                // A later release may write other events.
+                let Some((event, time_us)) = event.zip(times_us[row - all.start]) else { continue };
+                let text = texts.text(row).map(str::from_utf8).transpose()?;
+                visit(key, names, StoredRow { time_us, event, number: numbers[row - all.start], text, who });
+            }
+        }
+        Ok(())
+    }
+
+    fn pages(&self, column: usize) -> Result<SerializedPageReader<Part>, ParquetError> {
+        SerializedPageReader::new(Arc::clone(&self.part), self.metadata.column(column), self.rows, None)
+    }
+
+    fn is_optional(&self, column: usize) -> bool {
+        self.metadata.column(column).column_descr().max_def_level() > 0
+    }
+
+    fn texts(&self, column: usize) -> Result<TextColumn, ParquetError> {
+        TextColumn::decode(self.pages(column)?, self.rows, self.is_optional(column))
+    }
+
+    fn values<T: DataType>(&self, column: usize, rows: &Range<usize>) -> Result<Vec<Option<T::T>>, ParquetError> {
+        let description = self.metadata.column(column).column_descr_ptr();
+        let mut reader = ColumnReaderImpl::<T>::new(description, Box::new(self.pages(column)?));
+        reader.skip_records(rows.start)?;
+        let mut values = Vec::with_capacity(rows.len());
+        let mut levels = Vec::new();
+        let is_optional = self.is_optional(column);
+        let (read, ..) = reader.read_records(rows.len(), is_optional.then_some(&mut levels), None, &mut values)?;
+        if read < rows.len() {
+            return Err(ParquetError::EOF(format!("column {column} ends early")));
+        }
+        let mut values = values.into_iter();
+        Ok(if values.len() < rows.len() {
+            levels.iter().map(|level| if *level > 0 { values.next() } else { None }).collect()
+        } else {
+            values.map(Some).collect()
+        })
+    }
+}
+
+impl StoredRow<'_> {
+    pub(crate) fn to_row(self) -> Row {
+        let value = match (self.number, self.text) {
+            (Some(number), _) => Value::Number(number),
+            (None, Some(text)) => Value::Text(text.into()),
+            (None, None) => Value::None,
+        };
+        let who = if self.who.is_empty() { Arc::default() } else { self.who.into() };
+        Row { time_us: self.time_us, event: self.event, value, who }
+    }
+}
+
+impl Part {
+    fn from(&self, offset: u64) -> Result<Bytes, ParquetError> {
+        let skipped = offset.checked_sub(self.start).and_then(|skipped| usize::try_from(skipped).ok());
+        let skipped = skipped.filter(|skipped| *skipped <= self.content.len()).ok_or_else(outside)?;
+        Ok(self.content.slice(skipped..))
+    }
+}
+
+impl Length for Part {
+    fn len(&self) -> u64 {
+        self.start + self.content.len() as u64
+    }
+}
+
+impl ChunkReader for Part {
+    type T = Cursor<Bytes>;
+
+    fn get_read(&self, start: u64) -> Result<Self::T, ParquetError> {
+        self.from(start).map(Cursor::new)
+    }
+
+    fn get_bytes(&self, start: u64, length: usize) -> Result<Bytes, ParquetError> {
+        let rest = self.from(start)?;
+        if length <= rest.len() { Ok(rest.slice(..length)) } else { Err(outside()) }
+    }
+}
+
+fn outside() -> ParquetError {
+    damage("a page is outside of its row group")
+}

@@ -1,0 +1,80 @@
+//! What the footer of a file says beside its rows, as keys that other programs ignore.
+
+use parquet::file::metadata::KeyValue;
+
+const COMMITTED_US: &str = "kvarter.committed_us";
+const FIRST_COMMITTED_US: &str = "kvarter.first_committed_us";
+/// Every file that has lost readings has it, since programs of cluster version 10 know no other mark.
+const SUMS: &str = "kvarter.sums";
+const SUMMARIES: &str = "kvarter.summaries";
+const REVISION: &str = "kvarter.revision";
+
+const HOUR: &str = "hour";
+const DAY: &str = "day";
+
+/// What a file still has. As it ages, it passes through these from the last to the first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Detail {
+    /// Only the sums by day of services.
+    Sums,
+    /// Also summaries of devices, by day.
+    Days,
+    Hours,
+    #[default]
+    Readings,
+}
+
+impl Detail {
+    pub(crate) fn has_summaries(self) -> bool {
+        matches!(self, Self::Days | Self::Hours)
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Footer {
+    /// When the last entry was committed, microseconds since 1970.
+    pub committed_us: i64,
+    /// The same for the first of the files from which it was merged. `None`: it was not merged.
+    pub first_committed_us: Option<i64>,
+    pub(crate) detail: Detail,
+    /// The [`Summaries::revision`](crate::Summaries::revision) by which its summaries were chosen.
+    pub(crate) revision: u64,
+}
+
+impl Footer {
+    /// Whether it has summaries of devices.
+    pub fn has_summaries(self) -> bool {
+        self.detail.has_summaries()
+    }
+
+    /// `last_us` stands in for the time of the commit, which the earliest files lack.
+    pub(super) fn from_entries(entries: &[KeyValue], last_us: i64) -> Self {
+        let text = |key: &str| entries.iter().find(|entry| entry.key == key)?.value.as_deref();
+        let detail = match (text(SUMS), text(SUMMARIES)) {
+            (None, _) => Detail::Readings,
+            (Some(_), Some(HOUR)) => Detail::Hours,
+            (Some(_), Some(_)) => Detail::Days,
+            (Some(_), None) => Detail::Sums,
+        };
+        Self {
+            committed_us: text(COMMITTED_US).and_then(|text| text.parse().ok()).unwrap_or(last_us),
+            first_committed_us: text(FIRST_COMMITTED_US).and_then(|text| text.parse().ok()),
+            detail,
+            revision: text(REVISION).and_then(|text| text.parse().ok()).unwrap_or(0),
+        }
+    }
+
+    pub(super) fn to_entries(self) -> Vec<KeyValue> {
+        let entry = |key: &str, value: &dyn ToString| KeyValue::new(key.to_owned(), value.to_string());
+        let mut entries = vec![entry(COMMITTED_US, &self.committed_us)];
+        entries.extend(self.first_committed_us.map(|time_us| entry(FIRST_COMMITTED_US, &time_us)));
+        if self.detail != Detail::Readings {
+            entries.push(entry(SUMS, &DAY));
+        }
+        if self.has_summaries() {
+            entries.push(entry(SUMMARIES, &if self.detail == Detail::Hours { HOUR } else { DAY }));
+            entries.push(entry(REVISION, &self.revision));
+        }
+        entries
+    }
+}

@@ -1,0 +1,133 @@
+//! Searches many series in one pass over the files, with the same results as a [`Search`] for each.
+//!
+//! It loads the readings and retirements of as many series as fit into memory, with a margin around the span. The few
+//! series whose search needs more, such as those of a silent device, are loaded again with a wide margin.
+
+mod block;
+
+use std::ops::Range;
+
+use kvarter_conventions::counter::MEMORY_US;
+
+use self::block::Block;
+use super::counting::USUAL_PAUSE_US;
+use super::loaded::LoadedRows;
+use super::stored::PAGE_BYTES_MAX;
+use super::{NEIGHBOUR_DISTANCE_MAX_US, Rows, Search, SearchError, sort};
+use crate::row::{Row, Series, UndoneImports};
+use crate::shelf::Shelf;
+use crate::summary::Found;
+
+/// Memory for the rows of a block: about 1,400,000 numbers.
+const BLOCK_BYTES_MAX: usize = if cfg!(test) { 64 << 10 } else { 32 << 20 };
+
+/// A device that reports daily has a reading within this time.
+const MARGIN_US: i64 = 2 * USUAL_PAUSE_US;
+/// All that a search reads beside its span, unless a value holds for any time.
+const WIDE_MARGIN_US: i64 = 2 * NEIGHBOUR_DISTANCE_MAX_US + MEMORY_US;
+
+/// Which rows the searches will probably read.
+#[derive(Clone, Debug)]
+pub enum Reach {
+    /// Those of a span, as a page does.
+    Span(Range<i64>),
+    /// Also the readings next to it.
+    Neighbours(Range<i64>),
+    /// Also what the rule for counters remembers.
+    Counters(Range<i64>),
+}
+
+pub struct ManySeries<'a> {
+    pub shelf: &'a Shelf,
+    /// In the order of their names.
+    pub series: &'a [Series<'a>],
+    /// For each series, its rows from [`Draft::find_many`](crate::Draft::find_many).
+    pub recent: &'a [Vec<Row>],
+    pub undone_imports: &'a UndoneImports,
+    /// It is called before each file.
+    pub is_cancelled: &'a dyn Fn() -> bool,
+}
+
+/// Gets the index of a series, and its search.
+type Find<'a> = &'a dyn Fn(usize, Search<'_>) -> Result<Found, SearchError>;
+
+impl ManySeries<'_> {
+    /// What `find` returns for the first series: for as many as fit into memory, and at least for one.
+    pub fn search(&self, reach: &Reach, find: Find<'_>) -> Result<Vec<Found>, SearchError> {
+        let (wide, bytes_max) = match reach {
+            // The answer is as large as the block.
+            Reach::Span(span) => (span.clone(), PAGE_BYTES_MAX / 2),
+            Reach::Neighbours(span) | Reach::Counters(span) => {
+                (around(span, WIDE_MARGIN_US, WIDE_MARGIN_US), BLOCK_BYTES_MAX)
+            }
+        };
+        let all: Vec<usize> = (0..self.series.len()).collect();
+        let mut found = self.search_block(&all, self.first_span(reach, &wide), bytes_max, find)?;
+        let mut open: Vec<usize> = (0..found.len()).filter(|index| found[*index].is_none()).collect();
+        while !open.is_empty() {
+            let results = self.search_block(&open, wide.clone(), bytes_max, find)?;
+            for (index, result) in open.drain(..results.len()).zip(results) {
+                found[index] = Some(result.map_or_else(|| self.search_alone(index, find), Ok)?);
+            }
+        }
+        Ok(found.into_iter().flatten().collect())
+    }
+
+    /// A margin is wide at once if that needs no further file.
+    fn first_span(&self, reach: &Reach, wide: &Range<i64>) -> Range<i64> {
+        let narrow = match reach {
+            Reach::Span(span) => span.clone(),
+            Reach::Neighbours(span) => around(span, MARGIN_US, 0),
+            Reach::Counters(span) => around(span, MARGIN_US + MEMORY_US, MARGIN_US),
+        };
+        let others = || self.shelf.segments.iter().filter(|segment| !segment.times.overlaps(&narrow));
+        let needs_file = |margin: Range<i64>| others().any(|segment| segment.times.overlaps(&margin));
+        let start = [i64::MIN, wide.start].into_iter().find(|start| !needs_file(*start..narrow.start));
+        let end = Some(wide.end).filter(|end| !needs_file(narrow.end..*end));
+        match reach {
+            Reach::Span(_) => narrow,
+            _ => start.unwrap_or(narrow.start)..end.unwrap_or(narrow.end),
+        }
+    }
+
+    /// The results for the first of the series with these `indexes`. `None`: the search needs a longer `span`.
+    fn search_block(
+        &self,
+        indexes: &[usize],
+        span: Range<i64>,
+        bytes_max: usize,
+        find: Find<'_>,
+    ) -> Result<Vec<Option<Found>>, SearchError> {
+        let mut block = Block::new(indexes.iter().map(|index| self.series[*index]).collect(), span.clone(), bytes_max);
+        block.read_files(self.shelf, self.is_cancelled)?;
+        block.add_recent(indexes.iter().map(|index| &self.recent[*index][..]));
+        if block.is_empty() {
+            return indexes.iter().take(1).map(|index| self.search_alone(*index, find).map(Some)).collect();
+        }
+        let mut found = Vec::new();
+        let mut rows = Vec::new();
+        for (index, loaded) in indexes.iter().zip(block.rows()) {
+            let is_undone = self.undone_imports.of(self.series[*index].device);
+            rows.clear();
+            rows.extend(loaded.filter(|row| !is_undone(row)));
+            sort(&mut rows);
+            match find(*index, Search::of(Rows::Loaded(LoadedRows { rows: &rows, span: span.clone() }))) {
+                Err(SearchError::NotLoaded) => found.push(None),
+                result => found.push(Some(result?)),
+            }
+        }
+        Ok(found)
+    }
+
+    fn search_alone(&self, index: usize, find: Find<'_>) -> Result<Found, SearchError> {
+        let search = Search::new(self.shelf, self.recent[index].clone(), self.series[index], self.is_cancelled);
+        find(index, search.without_imports(self.undone_imports))
+    }
+}
+
+fn around(span: &Range<i64>, before_us: i64, after_us: i64) -> Range<i64> {
+    span.start.saturating_sub(before_us)..span.end.saturating_add(after_us)
+}
+
+#[cfg(test)]
+mod tests;

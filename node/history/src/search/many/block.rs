@@ -1,0 +1,143 @@
+//! The readings and retirements of some series within a span, packed into bounded memory.
+
+use std::ops::Range;
+
+use crate::file::{Group, Names, Reader, StoredRow};
+use crate::row::{Row, Series, Value};
+use crate::search::SearchError;
+use crate::shelf::{HistoryError, Shelf};
+
+pub(super) struct Block<'a> {
+    /// Sorted. The last ones are given up when the rows need too much memory.
+    series: Vec<Series<'a>>,
+    /// For each series, in the order of the log.
+    rows: Vec<Vec<Packed>>,
+    /// What a row has beside its time and its number. Most rows share one.
+    patterns: Vec<Row>,
+    span: Range<i64>,
+    bytes: usize,
+    bytes_max: usize,
+}
+
+#[derive(Clone, Copy)]
+struct Packed {
+    time_us: i64,
+    /// It counts only if the pattern has a number.
+    number: f64,
+    pattern: usize,
+}
+
+impl<'a> Block<'a> {
+    pub(super) fn new(series: Vec<Series<'a>>, span: Range<i64>, bytes_max: usize) -> Self {
+        Self { rows: vec![Vec::new(); series.len()], series, patterns: Vec::new(), span, bytes: 0, bytes_max }
+    }
+
+    /// Whether not even the first series fits.
+    pub(super) fn is_empty(&self) -> bool {
+        self.series.is_empty()
+    }
+
+    pub(super) fn read_files(&mut self, shelf: &Shelf, is_cancelled: &dyn Fn() -> bool) -> Result<(), SearchError> {
+        for segment in shelf.segments.iter() {
+            if self.is_empty() || !segment.times.overlaps(&self.span) {
+                continue;
+            }
+            if is_cancelled() {
+                return Err(SearchError::Cancelled);
+            }
+            let reader = Reader::open(&segment.path).map_err(HistoryError::at(&segment.path))?;
+            for group in reader.groups() {
+                if self.may_be_in(group) {
+                    self.read_group(&reader, group).map_err(HistoryError::at(&segment.path))?;
+                    self.shrink();
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes the rows of each series that are in no file.
+    pub(super) fn add_recent<'r>(&mut self, recent: impl Iterator<Item = &'r [Row]>) {
+        for (index, rows) in recent.enumerate().take(self.series.len()) {
+            for Row { time_us, event, value, who } in rows {
+                let text = value.text().map(|text| &**text);
+                self.push(
+                    index..index + 1,
+                    StoredRow { time_us: *time_us, event: *event, number: value.number(), text, who },
+                );
+            }
+        }
+        self.shrink();
+    }
+
+    /// Those of each series.
+    pub(super) fn rows(&self) -> impl Iterator<Item = impl Iterator<Item = Row>> {
+        let unpack = |packed: &Packed| {
+            let Row { event, value, who, .. } = &self.patterns[packed.pattern];
+            let value = if let Value::Number(_) = value { Value::Number(packed.number) } else { value.clone() };
+            Row { time_us: packed.time_us, event: *event, value, who: who.clone() }
+        };
+        self.rows.iter().map(move |rows| rows.iter().map(unpack))
+    }
+
+    fn may_be_in(&self, group: &Group) -> bool {
+        let next = self.series.get(self.first_in(group));
+        group.times.overlaps(&self.span) && next.is_some_and(|series| group.may_have(series.device))
+    }
+
+    fn first_in(&self, group: &Group) -> usize {
+        self.series.partition_point(|series| series.device.as_bytes() < &group.first_device[..])
+    }
+
+    fn read_group(&mut self, reader: &Reader, group: &Group) -> Result<(), parquet::errors::ParquetError> {
+        let mut next = self.first_in(group);
+        let all = std::mem::take(&mut self.series);
+        // Both the group and the series are sorted.
+        let select = |names: Names<'_>| {
+            next += all[next..].iter().take_while(|series| series.names() < names).count();
+            let indexes = next..next + Series::leading(&all[next..], names);
+            (!indexes.is_empty()).then_some(indexes)
+        };
+        let outcome = reader.select(group, select, |indexes, _, row| self.push(indexes.clone(), row));
+        self.series = all;
+        outcome
+    }
+
+    fn push(&mut self, indexes: Range<usize>, row: StoredRow<'_>) {
+        if !row.event.ends_a_value() || !self.span.contains(&row.time_us) {
+            return;
+        }
+        let is_like = |pattern: &Row| {
+            let text = pattern.value.text().map(|text| &**text);
+            let has_same_value = row.number.is_some() == pattern.value.number().is_some() && row.text == text;
+            pattern.event == row.event && has_same_value && *pattern.who == *row.who
+        };
+        if !self.patterns.last().is_some_and(is_like) {
+            let pattern = row.to_row();
+            self.bytes += pattern.bytes();
+            self.patterns.push(pattern);
+        }
+        let packed =
+            Packed { time_us: row.time_us, number: row.number.unwrap_or(0.0), pattern: self.patterns.len() - 1 };
+        self.bytes += indexes.len() * size_of::<Packed>();
+        self.rows[indexes].iter_mut().for_each(|rows| rows.push(packed));
+    }
+
+    /// Gives up the later half of the series until the rows fit.
+    fn shrink(&mut self) {
+        while self.bytes > self.bytes_max {
+            self.series.truncate(self.series.len() / 2);
+            self.rows.truncate(self.series.len());
+            let old = std::mem::take(&mut self.patterns);
+            let mut moved = vec![None; old.len()];
+            for packed in self.rows.iter_mut().flatten() {
+                packed.pattern = *moved[packed.pattern].get_or_insert_with(|| {
+                    self.patterns.push(old[packed.pattern].clone());
+                    self.patterns.len() - 1
+                });
+            }
+            let rows: usize = self.rows.iter().map(Vec::len).sum();
+            self.bytes = rows * size_of::<Packed>() + self.patterns.iter().map(Row::bytes).sum::<usize>();
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! One pass finds what a search for each series finds.
+
+use std::cell::Cell;
+use std::collections::BTreeSet;
+
+use kvarter_conventions::counter::Source;
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+use tempfile::TempDir;
+
+use super::*;
+use crate::{Aggregation, Draft, Event, Query, Value};
+
+const DAY_US: i64 = 86_400_000_000;
+const DAYS: i64 = 120;
+const DEVICES: i64 = 12;
+const ATTRIBUTES: [(&str, Aggregation); 4] = [
+    ("absent", Aggregation::Mean),
+    ("energy", Aggregation::Counter),
+    ("gain", Aggregation::Balance),
+    ("state", Aggregation::State),
+];
+
+fn device(number: i64) -> String {
+    format!("quay/{number:02}")
+}
+
+/// A file for every third day. Devices report at different rates, and some pause for weeks, come late or are retired.
+fn town() -> (TempDir, Shelf, Draft) {
+    let dir = tempfile::tempdir().unwrap();
+    let mut shelf = Shelf::open(dir.path()).unwrap();
+    let mut draft = Draft::after(0);
+    for day in 0..DAYS {
+        for number in (0..DEVICES).filter(|number| number % 3 != 1 || !(10..10 + number * 10).contains(&day)) {
+            let [energy, gain, state, whole] =
+                ["energy", "gain", "state", ""].map(|name| draft.named_series(&device(number), name));
+            let reports = if number == 5 { 30 } else { 1 + number % 3 };
+            for report in 0..reports {
+                let time_us = (day - number % 2) * DAY_US + report * DAY_US / reports + 1;
+                let count = if (day + number) % 17 == 0 { 0 } else { 900 + day * reports + report };
+                draft.push_reading(energy, time_us, &Value::Number(count as f64), false);
+                if day % 10 == number {
+                    draft.assign_last_reading("undone");
+                }
+            }
+            draft.push_reading(gain, day * DAY_US, &Value::Number(day as f64), false);
+            draft.push_reading(state, day * DAY_US, &Value::Text((day % 3).to_string().into()), false);
+            if day == 40 + number && number % 4 == 0 {
+                draft.push(whole, Event::Retired, day * DAY_US + 5, &Value::Text("meter".into()), "");
+            }
+        }
+        draft.reach(draft.last() + 1, day * DAY_US);
+        if day % 3 == 0 {
+            shelf.add(&draft).unwrap();
+            draft = Draft::after(draft.last());
+        }
+    }
+    (dir, shelf, draft)
+}
+
+fn assert_same(
+    shelf: &Shelf,
+    draft: &Draft,
+    reach: &Reach,
+    find: &dyn Fn(Aggregation, Search<'_>) -> Result<Found, SearchError>,
+) {
+    let devices: Vec<_> = (0..DEVICES).map(device).collect();
+    let all: Vec<_> =
+        devices.iter().flat_map(|device| ATTRIBUTES.map(|(attribute, _)| Series { device, attribute })).collect();
+    let undone_imports = &UndoneImports([("quay".to_owned(), BTreeSet::from(["undone".to_owned()]))].into());
+    let find =
+        |index: usize, search: Search<'_>| find(ATTRIBUTES[index % 4].1, search.counted_by(Source::meter("KWH")));
+    let mut done = 0;
+    while done < all.len() {
+        let mut recent = vec![Vec::new(); all.len() - done];
+        draft.find_many(&all[done..], &mut recent);
+        let many = ManySeries { shelf, series: &all[done..], recent: &recent, undone_imports, is_cancelled: &|| false };
+        for found in many.search(reach, &|index, search| find(done + index, search)).unwrap() {
+            let alone = Search::new(shelf, draft.find(all[done]), all[done], &|| false).without_imports(undone_imports);
+            let alone = find(done, alone).unwrap();
+            // A page from memory may be longer.
+            let length = if alone.next_us.is_some() { alone.points.len().min(found.points.len()) } else { usize::MAX };
+            assert!(found.points.iter().take(length).eq(alone.points.iter().take(length)), "{:?}", all[done]);
+            assert_eq!(found.initial, alone.initial);
+            done += 1;
+        }
+    }
+}
+
+fn of_days(shelf: &Shelf, draft: &Draft, days: Range<i64>) {
+    let borders_us: Vec<i64> = (days.start..=days.end).map(|day| day * DAY_US).collect();
+    let span = days.start * DAY_US..days.end * DAY_US;
+    let find = |aggregation, search: Search<'_>| {
+        let (from_us, until_us, now_us) = (span.start, span.end, DAYS * DAY_US);
+        let query = Query { from_us, until_us, now_us, points_max: 1, aggregation, minimum: None, maximum: None };
+        search.summarize_periods(query, &borders_us)
+    };
+    assert_same(shelf, draft, &Reach::Counters(span.clone()), &find);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(3) })]
+
+    #[test]
+    fn periods_and_pages_are_those_of_a_search_for_each(first in 0..DAYS, days in 1..30_i64) {
+        let (_dir, shelf, draft) = town();
+        of_days(&shelf, &draft, first..first + days);
+        let span = first * DAY_US..(first + days) * DAY_US;
+        assert_same(&shelf, &draft, &Reach::Span(span.clone()), &|_, search| search.page(span.clone()));
+    }
+}
+
+#[test]
+fn a_pass_opens_each_file_once_for_all_series_and_stops_when_it_is_cancelled() {
+    let (_dir, shelf, _) = town();
+    let devices = [0, 2, 3, 6].map(device);
+    let series = devices.each_ref().map(|device| Series { device, attribute: "gain" });
+    let span = 31 * DAY_US..60 * DAY_US;
+    let opened = Cell::new(0);
+    let search = |files_max: usize| {
+        let is_cancelled = &|| opened.replace(opened.get() + 1) >= files_max;
+        let recent = &vec![Vec::new(); series.len()];
+        let many =
+            ManySeries { shelf: &shelf, series: &series, recent, undone_imports: UndoneImports::NONE, is_cancelled };
+        many.search(&Reach::Span(span.clone()), &|_, search| search.retirements(i64::MAX))
+    };
+    assert!(matches!(search(3), Err(SearchError::Cancelled)));
+    assert_eq!(opened.replace(0), 4);
+    assert!(search(usize::MAX).is_ok_and(|found| !found.is_empty()));
+    assert_eq!(opened.get(), 10);
+}

@@ -1,0 +1,213 @@
+//! Replaces neighbouring files with one that covers their entries: the readings of a day, or the summaries of a month.
+//!
+//! The new file is synced and renamed before the old ones are deleted. After a crash, [`Shelf::open`] deletes a file whose
+//! entries lie within such a one.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::sync::Arc;
+
+use parquet::errors::ParquetError;
+
+use super::{HistoryError, Segment, Shelf};
+use crate::file::{self, Detail, Footer, Names, Reader};
+use crate::in_order::each_series;
+use crate::ranges::{Entries, name};
+use crate::reduction::Reduction;
+use crate::sums::Sums;
+
+const DAY_US: i64 = 24 * 3_600 * 1_000_000;
+/// Summaries are merged within fixed periods of this length, which are the same on all replicas.
+const SUMMARIES_SPAN_US: i64 = 30 * DAY_US;
+
+/// So many files are merged although more of their day or month may follow.
+const FILES_ENOUGH: usize = 24;
+/// A row group of each is in memory.
+const FILES_MAX: usize = 64;
+/// Every search reads the whole footer, which grows with the rows.
+const ROWS_MAX: usize = 2_000_000;
+/// Backups and repairs hold a file in memory.
+const BYTES_MAX: u64 = 32 << 20;
+/// A file ends as a whole, so it takes at most this fraction of the room.
+const FILES_IN_ROOM: u64 = 16;
+
+/// What may be merged.
+#[derive(Clone, Copy, Debug)]
+pub struct MergeLimits {
+    /// The last entry of the log.
+    pub entry: u64,
+    /// The room for readings.
+    pub bytes: u64,
+}
+
+/// A file that is to replace others.
+pub struct Merge {
+    /// Without a gap between them.
+    pub(super) sources: Vec<Segment>,
+    pub(super) footer: Footer,
+}
+
+impl Shelf {
+    /// The oldest file with summaries that may no longer be wanted, as a merge of only that file.
+    pub fn next_revision(&self, sums: Sums<'_>) -> Option<Merge> {
+        let revision = sums.summaries.revision;
+        let is_outdated = |segment: &&Segment| segment.footer.has_summaries() && segment.footer.revision < revision;
+        let outdated = self.segments.iter().find(is_outdated)?;
+        let detail = if sums.summaries.are_kept { outdated.footer.detail } else { Detail::Sums };
+        Some(Merge { sources: vec![outdated.clone()], footer: Footer { detail, revision, ..outdated.footer } })
+    }
+
+    /// The oldest files that are due to be merged.
+    pub fn next_merge(&self, limits: MergeLimits, sums: Sums<'_>) -> Option<Merge> {
+        let mut rest = &self.segments[..];
+        while let Some(first) = rest.first() {
+            let is_readings = first.footer.detail == Detail::Readings;
+            let room = if is_readings { limits.bytes } else { sums.summaries.bytes };
+            let (run, is_complete) = run(rest, BYTES_MAX.min(room / FILES_IN_ROOM));
+            rest = &rest[run.len()..];
+            let due = if is_complete { Some(run).filter(|run| run.len() > 1) } else { never_merged(run) };
+            if let Some(sources @ [first, .., last]) = due
+                && (!is_readings || last.entries.1 <= limits.entry)
+            {
+                let first_committed_us = first.footer.first_committed_us.or(Some(first.footer.committed_us));
+                let revision = sources.iter().map(|source| source.footer.revision).min().unwrap_or(0);
+                let footer = Footer { first_committed_us, revision, ..last.footer };
+                return Some(Merge { sources: sources.to_vec(), footer });
+            }
+        }
+        None
+    }
+
+    /// Replaces the files of `merge` with its [`Merge::content`], unless one of them has changed since.
+    pub fn complete(&mut self, merge: &Merge, content: Result<Vec<u8>, HistoryError>) -> Result<(), HistoryError> {
+        let is_unchanged = |source: &Segment| {
+            self.index(&name(source.entries)).is_some_and(|index| self.segments[index].footer == source.footer)
+        };
+        if !merge.sources.iter().all(is_unchanged) {
+            return Ok(());
+        }
+        let content = match content {
+            Ok(content) => content,
+            Err(error) => {
+                // A damaged file becomes a gap, so that it does not stop the next attempt.
+                merge.sources.iter().try_for_each(|source| self.verify(&name(source.entries)))?;
+                return Err(error);
+            }
+        };
+        let entries = merge.entries();
+        let file = name(entries);
+        self.stage(&file, &content)?;
+        let staged = self.staged_path(&file);
+        let segment = Segment { path: self.dir.join(&file).into(), ..Segment::read(&staged, entries)? };
+        std::fs::rename(&staged, &segment.path).map_err(HistoryError::at(&staged))?;
+        File::open(&self.dir).and_then(|dir| dir.sync_all()).map_err(HistoryError::at(&self.dir))?;
+        // With a single source, the new file has taken its name.
+        Arc::make_mut(&mut self.segments).retain(|other| other.entries != entries);
+        self.insert(segment);
+        self.delete_merged()
+    }
+
+    /// Deletes the files whose entries are all in a longer one, into which they were merged.
+    pub(super) fn delete_merged(&mut self) -> Result<(), HistoryError> {
+        let is_within = |part: &Segment, whole: &Segment| {
+            let is_merged = whole.footer.detail != Detail::Readings || whole.footer.first_committed_us.is_some();
+            is_merged && whole.entries.0 <= part.entries.0 && part.entries.1 <= whole.entries.1
+        };
+        let mut index = 1;
+        while index < self.segments.len() {
+            if is_within(&self.segments[index], &self.segments[index - 1]) {
+                self.delete(index)?;
+            } else if is_within(&self.segments[index - 1], &self.segments[index]) {
+                self.delete(index - 1)?;
+                index = (index - 1).max(1);
+            } else {
+                index += 1;
+            }
+        }
+        Ok(())
+    }
+
+    /// The kind that a device had when it was first retired at or after `entry`. Files that cannot be read are skipped.
+    fn retired_kind(&self, device: &str, entry: u64) -> Option<String> {
+        let mut later = self.segments.iter().filter(|segment| segment.entries.1 >= entry);
+        later.find_map(|segment| segment.retirements()?.get(device).cloned())
+    }
+}
+
+impl Merge {
+    /// Reads the old files. It changes nothing, so `shelf` may be a clone.
+    pub fn content(&self, shelf: &Shelf, sums: Sums<'_>) -> Result<Vec<u8>, HistoryError> {
+        let retired_kind = |device: &str| shelf.retired_kind(device, self.entries().0);
+        let mut reduction = Reduction::new(sums, self.footer.detail, &retired_kind);
+        let content = file::write(self.footer, |writer| {
+            let readers: Result<Vec<_>, _> = self.sources.iter().map(|source| Reader::open(&source.path)).collect();
+            each_series(&readers?, |series, of_files| {
+                if self.footer.detail != Detail::Readings {
+                    let details = self.sources.iter().map(|source| source.footer.detail);
+                    let sources: Vec<_> = details.zip(of_files.iter().map(Vec::as_slice)).collect();
+                    return writer.push(series, &reduction.keep(series, &sources));
+                }
+                let mut rows: Vec<_> = of_files.iter_mut().flat_map(|rows| rows.drain(..)).collect();
+                rows.sort_by_key(|row| row.time_us);
+                writer.push(series, &rows)
+            })
+        });
+        content.map_err(HistoryError::at(&shelf.dir.join(name(self.entries()))))
+    }
+
+    fn entries(&self) -> Entries {
+        (self.sources[0].entries.0, self.sources[self.sources.len() - 1].entries.1)
+    }
+}
+
+impl Segment {
+    fn retirements(&self) -> Option<&BTreeMap<String, String>> {
+        let read = || {
+            let reader = Reader::open(&self.path)?;
+            let mut kinds = BTreeMap::new();
+            for group in reader.groups() {
+                let select = |(_, attribute): Names<'_>| attribute.is_empty().then_some(());
+                reader.select(group, select, |(), (device, _), row| {
+                    let device = String::from_utf8_lossy(device).into_owned();
+                    kinds.entry(device).or_insert_with(|| row.text.unwrap_or_default().to_owned());
+                })?;
+            }
+            Ok::<_, ParquetError>(kinds)
+        };
+        self.retirements.get().or_else(|| read().ok().map(|kinds| self.retirements.get_or_init(|| kinds)))
+    }
+}
+
+/// The files at the begin of `segments` that fit into one, and whether no further one will ever join them.
+fn run(segments: &[Segment], bytes_max: u64) -> (&[Segment], bool) {
+    let first = &segments[0];
+    let span_us = if first.footer.detail == Detail::Readings { DAY_US } else { SUMMARIES_SPAN_US };
+    let period = |segment: &Segment| segment.footer.committed_us.div_euclid(span_us);
+    // Otherwise a large file would be written again for each small one.
+    if first.footer.detail == Detail::Sums || first.rows > ROWS_MAX / 2 || first.bytes > bytes_max / 2 {
+        return (&segments[..1], true);
+    }
+    let mut rows = first.rows;
+    let mut bytes = first.bytes;
+    for (index, next) in segments.iter().enumerate().skip(1) {
+        if period(next) != period(first) || next.entries.0 != segments[index - 1].entries.1 + 1 {
+            return (&segments[..index], true);
+        }
+        if next.footer.detail != first.footer.detail {
+            return (&segments[..index], false);
+        }
+        rows = rows.saturating_add(next.rows);
+        bytes += next.bytes;
+        if rows > ROWS_MAX || bytes > bytes_max || index == FILES_MAX {
+            return (&segments[..index], true);
+        }
+    }
+    (segments, false)
+}
+
+fn never_merged(run: &[Segment]) -> Option<&[Segment]> {
+    run.windows(FILES_ENOUGH).find(|files| files.iter().all(|file| file.footer.first_committed_us.is_none()))
+}
+
+#[cfg(test)]
+mod tests;

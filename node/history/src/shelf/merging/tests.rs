@@ -1,0 +1,117 @@
+//! Merged files have the same rows, whenever a node crashes and whichever replica has merged them.
+
+use std::path::Path;
+use std::time::Duration;
+
+use tempfile::TempDir;
+
+use super::*;
+use crate::{Bounds, Draft, Event, Row, Value};
+
+const HOUR_US: i64 = DAY_US / 24;
+const ANY: MergeLimits = MergeLimits { entry: u64::MAX, bytes: u64::MAX };
+
+/// A file of one entry for each hour. Each has a late reading, and a text that only it has.
+fn shelf_with(hours: impl Iterator<Item = i64>) -> (TempDir, Shelf) {
+    let dir = tempfile::tempdir().unwrap();
+    let mut shelf = Shelf::open(dir.path()).unwrap();
+    for hour in hours {
+        let mut draft = Draft::after(hour.unsigned_abs());
+        for device in ["a/lamp-1", "a/lamp-2"] {
+            let series = draft.named_series(device, "level");
+            draft.push_reading(series, hour * HOUR_US, &Value::Number(hour as f64), false);
+            draft.push_reading(series, (hour - 3) * HOUR_US, &Value::Number(0.5), false);
+        }
+        let series = draft.named_series(&format!("a/sign-{hour}"), "show");
+        draft.push(series, Event::Command, hour * HOUR_US, &Value::Text("full".into()), "anna");
+        draft.reach(draft.last() + 1, hour * HOUR_US);
+        shelf.add(&draft).unwrap();
+    }
+    (dir, shelf)
+}
+
+fn merge_all(shelf: &mut Shelf, limits: MergeLimits) -> Vec<Entries> {
+    while let Some(merge) = shelf.next_merge(limits, Sums::NONE) {
+        let content = merge.content(shelf, Sums::NONE);
+        shelf.complete(&merge, content).unwrap();
+    }
+    shelf.entries()
+}
+
+/// Of all files in the directory, as other programs see them.
+fn rows(dir: &Path) -> Vec<String> {
+    let mut rows = Vec::new();
+    for path in std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
+        let reader = Reader::open(&path).unwrap();
+        let mut note = |device: &[u8], _: &[u8], row: Row| rows.push(format!("{} {row:?}", device.escape_ascii()));
+        reader.groups().iter().for_each(|group| reader.read(group, None, &mut note).unwrap());
+    }
+    rows.sort();
+    rows
+}
+
+#[test]
+fn each_past_day_becomes_one_file_with_the_same_rows() {
+    let (dir, mut shelf) = shelf_with(5..51);
+    let before = rows(dir.path());
+    assert_eq!(merge_all(&mut shelf, MergeLimits { entry: 47, ..ANY }).len(), 1 + 24 + 3);
+    assert_eq!(merge_all(&mut shelf, ANY), [(6, 24), (25, 48), (49, 49), (50, 50), (51, 51)]);
+    assert_eq!(rows(dir.path()), before);
+}
+
+#[test]
+fn a_gap_stays_visible_and_another_replicas_day_fills_it() {
+    let (dir, mut shelf) = shelf_with((0..25).filter(|hour| *hour != 9));
+    assert_eq!(merge_all(&mut shelf, ANY), [(1, 9), (11, 24), (25, 25)]);
+    let (other_dir, mut other) = shelf_with(0..25);
+    merge_all(&mut other, ANY);
+    for set in shelf.lacks(&other.names(), 26) {
+        set.iter().for_each(|name| shelf.stage(name, &std::fs::read(other.path(name).unwrap()).unwrap()).unwrap());
+        shelf.install(&set).unwrap();
+    }
+    assert_eq!(rows(dir.path()), rows(other_dir.path()));
+}
+
+#[test]
+fn a_crash_at_any_step_loses_and_doubles_nothing() {
+    let (whole_dir, whole) = shelf_with(20..25);
+    let merge = whole.next_merge(ANY, Sums::NONE).unwrap();
+    let content = merge.content(&whole, Sums::NONE).unwrap();
+    let merged = name(merge.entries());
+    // `None`: before the rename. The parts may then be deleted in any order, since the directory is not synced.
+    for deleted in [None].into_iter().chain((0..16).map(Some)) {
+        let (dir, shelf) = shelf_with(20..25);
+        shelf.stage(&merged, &content).unwrap();
+        if let Some(deleted) = deleted {
+            std::fs::rename(shelf.staged_path(&merged), dir.path().join(&merged)).unwrap();
+            let parts = shelf.segments.iter().enumerate().filter(|(index, _)| deleted & (1 << index) != 0);
+            parts.for_each(|(_, part)| std::fs::remove_file(&part.path).unwrap());
+        }
+        assert_eq!(Shelf::open(dir.path()).unwrap().gaps(26), []);
+        assert_eq!(rows(dir.path()), rows(whole_dir.path()), "{deleted:?}");
+    }
+}
+
+#[test]
+fn a_damaged_part_becomes_a_gap_and_a_part_that_has_expired_stops_the_merge() {
+    let (_dir, mut shelf) = shelf_with(20..25);
+    let merge = shelf.next_merge(ANY, Sums::NONE).unwrap();
+    let content = merge.content(&shelf, Sums::NONE);
+    shelf.prune(Bounds { age: Duration::from_hours(3), confirmed_us: i64::MAX, bytes: u64::MAX }, Sums::NONE).unwrap();
+    shelf.complete(&merge, content).unwrap();
+    assert_eq!(shelf.names().len(), 5);
+
+    std::fs::write(&shelf.segments[2].path, "damaged").unwrap();
+    let merge = shelf.next_merge(ANY, Sums::NONE).unwrap();
+    let content = merge.content(&shelf, Sums::NONE);
+    assert!(shelf.complete(&merge, content).is_err());
+    assert!(shelf.gaps(26)[0].damaged.is_some());
+}
+
+#[test]
+fn merging_keeps_no_reading_for_longer() {
+    let (_dir, mut shelf) = shelf_with(0..50);
+    merge_all(&mut shelf, ANY);
+    shelf.prune(Bounds { age: Duration::from_hours(48), confirmed_us: i64::MAX, bytes: u64::MAX }, Sums::NONE).unwrap();
+    assert_eq!(shelf.expired_us(), Some(23 * HOUR_US));
+}

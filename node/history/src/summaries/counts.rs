@@ -1,0 +1,102 @@
+//! Thins the readings of a counter so that the rule for counters finds the same use and the same marks. Pure.
+//!
+//! No verdict is stored, since a file lacks the readings before and after it that a verdict needs. Instead, everything
+//! stays that the rule hesitates over, and all that it remembers of a day. A rise that is ordinary without knowledge of
+//! the counter's past is also ordinary with it, and only such rises are joined.
+
+use kvarter_conventions::counter::{Counter, Source};
+
+use crate::row::{Role, Row};
+use crate::summary::count;
+
+const HOUR_US: i64 = 3_600_000_000;
+/// The rule remembers days in UTC.
+const DAY_US: i64 = 24 * HOUR_US;
+/// A longer pause may turn out to be a standstill, or show that the counter is not in use all day.
+const PAUSE_KEPT_US: i64 = 6 * HOUR_US;
+
+/// `readings` are trusted numbers, in the order of time.
+pub(super) fn thin(readings: &[Row], source: Source, period_of: &dyn Fn(i64) -> i64) -> Vec<Row> {
+    let mut is_needed = vec![false; readings.len()];
+    keep_borders(readings, period_of, &mut is_needed);
+    keep_doubts(readings, source, &mut is_needed);
+    keep_largest_rises(readings, &mut is_needed);
+    let mut kept = Vec::new();
+    let mut omitted = 0;
+    for (row, is_needed) in readings.iter().zip(is_needed) {
+        let count = row.role().readings();
+        if !is_needed {
+            omitted += count;
+        } else if omitted == 0 {
+            kept.push(row.clone());
+        } else {
+            kept.push(row.with_role(Role::Last(omitted + count)));
+            omitted = 0;
+        }
+    }
+    kept
+}
+
+/// Use is shared out between the readings on both sides of a border.
+fn keep_borders(readings: &[Row], period_of: &dyn Fn(i64) -> i64, is_needed: &mut [bool]) {
+    for (index, pair) in readings.windows(2).enumerate() {
+        let differs = |number_of: &dyn Fn(i64) -> i64| number_of(pair[0].time_us) != number_of(pair[1].time_us);
+        if differs(period_of) {
+            is_needed[index..=index + 1].fill(true);
+        } else if differs(&|time_us| time_us.div_euclid(DAY_US)) {
+            is_needed[index] = true;
+        }
+    }
+}
+
+/// Keeps the first and the last reading of a value, unless the changes to it and from it were plain use at once.
+fn keep_doubts(readings: &[Row], source: Source, is_needed: &mut [bool]) {
+    let mut counter = Counter::new(source);
+    let mut first = 0;
+    let mut previous = 0..0;
+    let mut was_settled = false;
+    for repeats in readings.chunk_by(|one, other| one.value == other.value) {
+        let begin_us = repeats[0].time_us;
+        let steps = count(&mut counter, &repeats[0]);
+        let is_settled = counter.settled_until_us() == Some(begin_us);
+        let is_plain = was_settled && is_settled && steps.iter().all(|step| step.mark.is_none());
+        repeats[1..].iter().for_each(|row| drop(count(&mut counter, row)));
+
+        let own = first..first + repeats.len();
+        let is_long = repeats[repeats.len() - 1].time_us - begin_us >= PAUSE_KEPT_US;
+        if !is_plain {
+            keep_ends(&mut is_needed[previous]);
+        }
+        if !is_plain || is_long || own.end == readings.len() {
+            keep_ends(&mut is_needed[own.clone()]);
+        }
+        first = own.end;
+        previous = own;
+        was_settled = is_settled;
+    }
+}
+
+fn keep_ends(is_needed: &mut [bool]) {
+    if let [first, .., last] = is_needed {
+        *first = true;
+        *last = true;
+    } else {
+        is_needed.fill(true);
+    }
+}
+
+/// Later changes are compared with the largest rise of each day.
+fn keep_largest_rises(readings: &[Row], is_needed: &mut [bool]) {
+    let number = |index: usize| readings[index].value.number().unwrap_or(0.0);
+    let rise = |index: &usize| number(*index) - number(index - 1);
+    let is_candidate = |index: &usize| readings[*index].role() == Role::Reading && rise(index) > 0.0;
+    let rises: Vec<usize> = (1..readings.len()).filter(is_candidate).collect();
+    let day = |index: &usize| readings[*index].time_us.div_euclid(DAY_US);
+    for of_day in rises.chunk_by(|one, other| day(one) == day(other)) {
+        // The very largest may be a doubtful one, which is kept anyway and may not count.
+        let would_be_lost = of_day.iter().filter(|index| !is_needed[**index] || !is_needed[**index - 1]);
+        if let Some(index) = would_be_lost.max_by(|one, other| rise(one).total_cmp(&rise(other))).copied() {
+            is_needed[index - 1..=index].fill(true);
+        }
+    }
+}

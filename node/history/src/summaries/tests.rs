@@ -1,0 +1,221 @@
+//! Hours and days have the same figures and marks before and after their readings expire.
+
+use std::collections::BTreeSet;
+
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+use tempfile::TempDir;
+
+use super::*;
+use crate::{Bounds, Draft, Event, Point, Query, Search, Shelf, Sums, UndoneImports};
+
+const QUARTER_US: i64 = 900_000_000;
+const HOUR_US: i64 = 4 * QUARTER_US;
+const DAY_US: i64 = 24 * HOUR_US;
+const DAYS: i64 = 16;
+/// Of the town's time zone.
+const OFFSET_US: i64 = -5 * HOUR_US;
+const METER: Series<'static> = Series { device: "quay/meter", attribute: "energy" };
+/// Only the newest file fits.
+const NO_ROOM: Bounds = Bounds { confirmed_us: i64::MAX, age: Duration::MAX, bytes: 0 };
+
+fn aggregation(attribute: &str) -> Aggregation {
+    match attribute {
+        "energy" => Aggregation::Counter,
+        "noise" => Aggregation::Decibel,
+        _ => Aggregation::Mean,
+    }
+}
+
+/// Devices of the kind `meter` have summaries, and only that of [`METER`] is registered.
+const KEPT: Sums<'static> = Sums {
+    day_of: &|time_us| (time_us + OFFSET_US).div_euclid(DAY_US),
+    summaries: Summaries {
+        are_kept: true,
+        kind_of: &|device| (device == METER.device).then(|| "meter".to_owned()),
+        measured: &|kind, series| {
+            let lasting = Lasting { aggregation: aggregation(series.attribute), range: 0.0..=1e9 };
+            (kind == "meter").then(|| (lasting, Source::meter("KWH")))
+        },
+        hour_of: &|time_us| time_us.div_euclid(HOUR_US),
+        ..Summaries::NONE
+    },
+    ..Sums::NONE
+};
+
+fn with(summaries: Summaries<'_>) -> Sums<'_> {
+    Sums { summaries, ..KEPT }
+}
+
+/// A file for each day, with a reading each quarter of an hour, and an empty one at the end.
+fn shelf_with(series: Series<'_>, import: &str, value: &dyn Fn(i64) -> f64) -> (TempDir, Shelf) {
+    let dir = tempfile::tempdir().unwrap();
+    let mut shelf = Shelf::open(dir.path()).unwrap();
+    for day in 0..=DAYS {
+        let mut draft = Draft::after(shelf.last());
+        let number = draft.named_series(series.device, series.attribute);
+        for quarter in (day * 96..(day + 1) * 96).filter(|_| day < DAYS) {
+            draft.push_reading(number, quarter * QUARTER_US + 7, &Value::Number(value(quarter)), false);
+            if !import.is_empty() {
+                draft.assign_last_reading(import);
+            }
+        }
+        draft.reach(draft.last() + 1, (day + 1) * DAY_US - 1);
+        shelf.add(&draft).unwrap();
+    }
+    (dir, shelf)
+}
+
+fn periods(shelf: &Shelf, series: Series<'_>, length_us: i64, undone: &UndoneImports) -> Vec<Point> {
+    let borders_us: Vec<i64> = (0..DAYS * DAY_US / length_us).map(|index| index * length_us - OFFSET_US).collect();
+    let query = Query {
+        from_us: borders_us[0],
+        until_us: borders_us[borders_us.len() - 1],
+        now_us: DAYS * DAY_US,
+        points_max: 1,
+        aggregation: aggregation(series.attribute),
+        minimum: Some(0.0),
+        maximum: Some(1e9),
+    };
+    let search = Search::new(shelf, Vec::new(), series, &|| false).counted_by(Source::meter("KWH"));
+    search.without_imports(undone).summarize_periods(query, &borders_us).unwrap().points
+}
+
+/// What an export shows of each period.
+fn figures(shelf: &Shelf, series: Series<'_>, length_us: i64) -> Vec<String> {
+    let show = |point: &Point| {
+        let Point { count, value, mean, minimum, maximum, marks, .. } = point;
+        match point.increase {
+            _ if series.attribute != "energy" => format!("{count} {value:?} {mean:.6} {minimum} {maximum}"),
+            increase => format!("{count} {value:?} {increase:.6?} {marks:?}"),
+        }
+    };
+    periods(shelf, series, length_us, UndoneImports::NONE).iter().map(show).collect()
+}
+
+fn row_count(shelf: &Shelf) -> usize {
+    let groups = |segment: &crate::shelf::Segment| {
+        crate::file::Reader::open(&segment.path).unwrap().groups().iter().map(|group| group.rows).sum::<usize>()
+    };
+    shelf.segments.iter().map(groups).sum()
+}
+
+/// Returns the rows that remain with hours, and with days.
+fn assert_figures_stay(series: Series<'_>, value: &dyn Fn(i64) -> f64) -> [usize; 2] {
+    let (_dir, mut shelf) = shelf_with(series, "", value);
+    let [hours, days] = [HOUR_US, DAY_US].map(|length_us| figures(&shelf, series, length_us));
+    shelf.prune(NO_ROOM, KEPT).unwrap();
+    assert_eq!(figures(&shelf, series, HOUR_US), hours);
+    let hourly_rows = row_count(&shelf);
+
+    let limits = crate::MergeLimits { entry: 0, bytes: 0 };
+    let mut month = Draft::after(shelf.last());
+    month.reach(shelf.last() + 1, 40 * DAY_US);
+    shelf.add(&month).unwrap();
+    shelf.prune(NO_ROOM, KEPT).unwrap();
+    let merge = shelf.next_merge(limits, KEPT).unwrap();
+    let content = merge.content(&shelf, KEPT);
+    shelf.complete(&merge, content).unwrap();
+    assert_eq!((figures(&shelf, series, HOUR_US), shelf.names().len()), (hours, 2));
+
+    shelf.prune(NO_ROOM, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
+    assert_eq!(figures(&shelf, series, DAY_US), days);
+    [hourly_rows, row_count(&shelf)]
+}
+
+/// Lamps that use about 30 kWh in each quarter of 14 hours a day, with a fault from the quarter `begin` on.
+fn cabinet(fault: u8, begin: i64, quarters: i64) -> impl Fn(i64) -> f64 {
+    let used = |quarter: i64| if quarter % 96 < 56 { 30.0 + (quarter * 7_919 % 13) as f64 / 4.0 } else { 0.0 };
+    let mut counts = vec![9e4];
+    (1..=DAYS * 96).for_each(|quarter| counts.push(counts[counts.len() - 1] + used(quarter)));
+    move |quarter| {
+        let count = |quarter: i64| counts[usize::try_from(quarter).unwrap()];
+        match fault {
+            _ if quarter < begin => count(quarter),
+            0 => count(quarter) - count(begin),
+            1 => count(quarter) + 400.0,
+            2 => count(quarter) - 3e3,
+            3 => count(begin.max(quarter / 96 * 96)),
+            4 => count(begin),
+            5 => count(quarter) % 1e5,
+            _ if quarter >= begin + quarters => count(quarter),
+            6 => 0.0,
+            7 => 9e6,
+            _ => count(begin),
+        }
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(27) })]
+
+    #[test]
+    fn a_faulty_counter_keeps_its_use_and_its_marks(fault in 0..9_u8, begin in 900..1_000_i64, quarters in 1..300_i64) {
+        assert_figures_stay(METER, &cabinet(fault, begin, quarters));
+    }
+}
+
+#[test]
+fn a_sound_counter_needs_two_rows_an_hour_and_eight_a_day() {
+    let [hourly, daily] = assert_figures_stay(METER, &cabinet(0, i64::MAX, 0));
+    assert!(hourly <= 16 * 60 && daily <= 16 * 8, "{hourly} {daily}");
+}
+
+#[test]
+fn measured_values_keep_their_means_extremes_and_counts() {
+    for attribute in ["level", "noise"] {
+        let [_, daily] =
+            assert_figures_stay(Series { attribute, ..METER }, &|quarter| (40 + quarter * 7_919 % 31) as f64);
+        assert!(daily <= 17 * PERIOD_ROWS, "{daily}");
+    }
+}
+
+#[test]
+fn an_import_that_is_undone_leaves_no_summary_whenever_that_happens() {
+    let level = Series { attribute: "level", ..METER };
+    let undone = UndoneImports([("quay".to_owned(), BTreeSet::from(["old".to_owned()]))].into());
+    let (_dir, mut shelf) = shelf_with(level, "old", &|quarter| quarter as f64);
+    let only_days = with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries });
+    shelf.prune(NO_ROOM, only_days).unwrap();
+    assert_eq!(periods(&shelf, level, DAY_US, UndoneImports::NONE).len(), 15);
+    assert_eq!(periods(&shelf, level, DAY_US, &undone), []);
+
+    let (_dir, mut shelf) = shelf_with(level, "old", &|quarter| quarter as f64);
+    shelf.prune(NO_ROOM, Sums { undone_imports: &undone, ..KEPT }).unwrap();
+    assert_eq!(row_count(&shelf), 0);
+}
+
+#[test]
+fn a_retired_device_keeps_its_summaries_and_an_unknown_one_gets_none() {
+    let exchanged = Series { device: "quay/old", ..METER };
+    for (kind, rows_min) in [("meter", 1), ("household", 0)] {
+        let (_dir, mut shelf) = shelf_with(exchanged, "", &|quarter| quarter as f64);
+        let mut draft = Draft::after(shelf.last());
+        let device = draft.named_series(exchanged.device, "");
+        draft.push(device, Event::Retired, 20 * DAY_US, &Value::Text(kind.into()), "person-7");
+        draft.reach(shelf.last() + 1, 20 * DAY_US);
+        shelf.add(&draft).unwrap();
+        shelf.prune(NO_ROOM, KEPT).unwrap();
+        assert_eq!(periods(&shelf, exchanged, DAY_US, UndoneImports::NONE).len(), 15 * rows_min, "{kind}");
+    }
+}
+
+#[test]
+fn only_a_new_revision_deletes_the_summaries_of_a_device_and_a_lack_of_room_ends_hours_first() {
+    let (_dir, mut shelf) = shelf_with(METER, "", &cabinet(0, i64::MAX, 0));
+    shelf.prune(NO_ROOM, KEPT).unwrap();
+    let days = figures(&shelf, METER, DAY_US);
+    let tight = Summaries { bytes: shelf.summary_bytes() - 1, ..KEPT.summaries };
+    assert_eq!(shelf.prune(NO_ROOM, with(tight)).unwrap(), 1);
+    assert!(shelf.summaries_outgrow(i64::MAX, tight));
+    assert_eq!(figures(&shelf, METER, DAY_US), days);
+
+    assert!(shelf.next_revision(Sums::NONE).is_none());
+    let without = with(Summaries { revision: 1, measured: &|_, _| None, ..KEPT.summaries });
+    while let Some(merge) = shelf.next_revision(without) {
+        let content = merge.content(&shelf, without);
+        shelf.complete(&merge, content).unwrap();
+    }
+    assert_eq!(row_count(&shelf), 0);
+    assert_eq!(shelf.gaps(shelf.last() + 1), []);
+}

@@ -1,0 +1,189 @@
+//! Reads the selected devices one after another. A long history comes in slices of time that have all attributes.
+
+use std::collections::VecDeque;
+
+use futures::stream::{self, BoxStream};
+use futures::{StreamExt as _, TryStreamExt as _};
+use kvarter_actors::{Attribute, Summary};
+use kvarter_api::v1::{DeviceHistory, HistoryPoint, TwinHistory};
+use kvarter_conventions::DeviceName;
+use tonic::Status;
+
+use super::periods::Periods;
+use super::selection::{Selected, SelectedDevice};
+use crate::api::caller::Caller;
+use crate::api::conversion::microseconds;
+use crate::api::status;
+use crate::history::WantedSeries;
+
+/// Points of one attribute in a slice.
+const SLICE_POINTS_MAX: usize = 1_000;
+/// A value is stale after so many of its intervals.
+const INTERVALS: i64 = 3;
+
+pub(super) struct DeviceReader<'a> {
+    caller: &'a Caller,
+    selected: &'a Selected,
+    periods: &'a Periods,
+    /// The first page of each series: device by device, and by the names of their attributes.
+    first_pages: BoxStream<'a, Result<TwinHistory, Status>>,
+    /// The index of the device that is being read.
+    current: usize,
+    /// One for each of its attributes. Empty between two devices.
+    cursors: Vec<Cursor>,
+}
+
+/// What is read of a series, and not yet in a slice.
+struct Cursor {
+    /// Without its points. Its counts and warnings go into the next slice.
+    remarks: TwinHistory,
+    points: VecDeque<HistoryPoint>,
+    /// Where the next page begins.
+    next_us: Option<i64>,
+}
+
+impl<'a> DeviceReader<'a> {
+    pub(super) fn new(caller: &'a Caller, selected: &'a Selected, periods: &'a Periods) -> Self {
+        let of_shard = move |devices: &'a [SelectedDevice]| {
+            let of_device = |device| by_name(selected.attributes_of(device)).map(move |(_, it)| wanted(device, it));
+            let series = devices.iter().flat_map(of_device).collect();
+            caller.histories(devices[0].shard, periods.query_from(periods.begin_us()), series)
+        };
+        let shards: Vec<_> = selected.devices.chunk_by(|one, other| one.shard == other.shard).collect();
+        let first_pages = stream::iter(shards).flat_map(of_shard).boxed();
+        Self { caller, selected, periods, first_pages, current: 0, cursors: Vec::new() }
+    }
+
+    /// Devices that are complete.
+    pub(super) fn read_count(&self) -> u32 {
+        self.current.try_into().unwrap_or(u32::MAX)
+    }
+
+    /// Each device has at least one slice.
+    pub(super) async fn next(&mut self) -> Result<Option<(&'a SelectedDevice, DeviceHistory)>, Status> {
+        let Some(device) = self.selected.devices.get(self.current) else { return Ok(None) };
+        if self.cursors.is_empty() {
+            self.begin(device).await?;
+        } else {
+            self.refill(device).await?;
+        }
+        let time_us = |point: &HistoryPoint| {
+            if self.periods.is_raw { point.time } else { point.begin_time }.map_or(0, microseconds)
+        };
+        let end_us = self.cursors.iter().filter_map(|cursor| cursor.slice_end_us(time_us)).min();
+        let attributes = self.cursors.iter_mut().map(|cursor| cursor.take_until(end_us, time_us)).collect();
+        if end_us.is_none() {
+            self.cursors.clear();
+            self.current += 1;
+        }
+        let name = DeviceName::in_full(&device.name);
+        Ok(Some((device, DeviceHistory { name, kind: device.kind.clone(), attributes })))
+    }
+
+    async fn begin(&mut self, device: &SelectedDevice) -> Result<(), Status> {
+        let until_us = self.periods.first_end_us();
+        let mut cursors = Vec::new();
+        for (index, attribute) in by_name(self.selected.attributes_of(device)) {
+            let page = self.first_pages.try_next().await?.ok_or_else(missing_page)?;
+            cursors.push((index, Cursor::new(page, until_us, self.periods, attribute, device)));
+        }
+        cursors.sort_unstable_by_key(|(index, _)| *index);
+        self.cursors = cursors.into_iter().map(|(_, cursor)| cursor).collect();
+        Ok(())
+    }
+
+    async fn refill(&mut self, device: &SelectedDevice) -> Result<(), Status> {
+        for (cursor, attribute) in self.cursors.iter_mut().zip(self.selected.attributes_of(device)) {
+            let Some(next_us) = cursor.next_us.filter(|_| cursor.points.is_empty()) else { continue };
+            let query = self.periods.query_from(next_us);
+            let until_us = query.until_us;
+            let mut pages = self.caller.histories(device.shard, query, vec![wanted(device, attribute)]);
+            let page = pages.try_next().await?.ok_or_else(missing_page)?;
+            *cursor = Cursor::new(page, until_us, self.periods, attribute, device);
+        }
+        Ok(())
+    }
+}
+
+impl Cursor {
+    /// `until_us` is the end of the page's query.
+    fn new(
+        mut page: TwinHistory,
+        until_us: i64,
+        periods: &Periods,
+        attribute: &Attribute,
+        device: &SelectedDevice,
+    ) -> Self {
+        let mut points = std::mem::take(&mut page.points);
+        if !periods.is_raw {
+            points.retain(|point| says_something(point, attribute, device.interval_s));
+        }
+        let next_us = page.next_time.take().map(microseconds).or((until_us < periods.end_us()).then_some(until_us));
+        let remarks = TwinHistory { attribute: None, events: Vec::new(), initial: None, ..page };
+        Self { remarks, points: points.into(), next_us }
+    }
+
+    /// `None`: all the rest fits into one slice.
+    fn slice_end_us(&self, time_us: impl Fn(&HistoryPoint) -> i64) -> Option<i64> {
+        let first_us = self.points.front().map(&time_us);
+        let beyond =
+            self.points.iter().skip(SLICE_POINTS_MAX).map(&time_us).find(|later_us| Some(*later_us) > first_us);
+        beyond.or(self.next_us)
+    }
+
+    fn take_until(&mut self, end_us: Option<i64>, time_us: impl Fn(&HistoryPoint) -> i64) -> TwinHistory {
+        let points = match end_us {
+            Some(end_us) => self.points.drain(..self.points.partition_point(|point| time_us(point) < end_us)).collect(),
+            None => std::mem::take(&mut self.points).into(),
+        };
+        TwinHistory { points, ..std::mem::take(&mut self.remarks) }
+    }
+}
+
+/// Each with its index, in the order of files.
+fn by_name(attributes: &[Attribute]) -> impl Iterator<Item = (usize, &Attribute)> {
+    let mut sorted: Vec<_> = attributes.iter().enumerate().collect();
+    sorted.sort_unstable_by_key(|(_, attribute)| &attribute.name);
+    sorted.into_iter()
+}
+
+fn wanted(device: &SelectedDevice, attribute: &Attribute) -> WantedSeries {
+    WantedSeries { device: device.name.clone(), attribute: attribute.name.clone(), registered_us: device.registered_us }
+}
+
+fn missing_page() -> Status {
+    status::broken_contract("a replica has answered for fewer series than it was asked for")
+}
+
+/// Whether a point says something about its period. `device_s` is the expected interval of its device.
+fn says_something(point: &HistoryPoint, attribute: &Attribute, device_s: u32) -> bool {
+    if point.count > 0 {
+        return true;
+    }
+    match attribute.summary() {
+        Summary::Counter => point.increase.is_some() || !point.marks.is_empty(),
+        // Without a reading, a total that has rested looks like one whose service did not run.
+        Summary::Balance => false,
+        _ => {
+            let age_s = point.begin_time.unwrap_or_default().seconds - point.time.unwrap_or_default().seconds;
+            attribute.interval_s == 0 || age_s <= INTERVALS * i64::from(attribute.interval_s.max(device_s))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_actors::Catalog;
+
+    use super::*;
+
+    #[test]
+    fn an_hour_between_two_reports_of_a_slow_sensor_has_a_point() {
+        let mut point = HistoryPoint::default();
+        point.time.get_or_insert_default().seconds = 0;
+        point.begin_time.get_or_insert_default().seconds = 3_600;
+        let catalog = Catalog::built_in();
+        let level = catalog.kind("noise").unwrap().attribute_named("LAeq").unwrap();
+        assert_eq!([7_200, 300].map(|device_s| says_something(&point, level, device_s)), [true, false]);
+    }
+}

@@ -1,0 +1,85 @@
+//! Shows and changes which devices keep summaries.
+
+use std::collections::BTreeSet;
+
+use kvarter_access::Permission;
+use kvarter_actors::SUMMARY_POLICY;
+use kvarter_actors::version::SUMMARIES_VERSION;
+use kvarter_api::v1::{self, BatchGetTwinsRequest, UpdateSummaryPolicyRequest};
+use kvarter_conventions::{DeviceName, short};
+use prost::Message as _;
+use tonic::Status;
+
+use crate::api::caller::Caller;
+use crate::api::twins::batch;
+use crate::api::{name, status};
+use crate::history::{History, SummaryPolicy};
+
+/// Their names are in the meta group, which every node holds in memory.
+pub(super) const SELECTED_MAX: usize = 10_000;
+/// Twins in one call of [`batch::get`].
+const BATCH_TWINS: usize = 1_000;
+
+pub(super) async fn get(caller: &Caller, history: &History) -> Result<v1::SummaryPolicy, Status> {
+    let cluster = caller.whole_city(&[Permission::Read])?.cluster();
+    let meta = cluster.read_meta().await.map_err(|error| status::of_meta_error(&error))?;
+    Ok(to_public(&SummaryPolicy::of(&meta), history))
+}
+
+pub(super) async fn update(
+    caller: &Caller,
+    history: &History,
+    request: UpdateSummaryPolicyRequest,
+) -> Result<v1::SummaryPolicy, Status> {
+    let cluster = caller.whole_city(&[Permission::Erase])?.cluster();
+    status::check_count("add", request.add.len(), SELECTED_MAX, "devices")?;
+    let remove = request.remove.iter().map(|name| Ok(name::parse_device(name, "remove")?.short()));
+    let remove = remove.collect::<Result<BTreeSet<_>, Status>>()?;
+    let add = about_people(caller, &request.add).await?;
+
+    let meta = cluster.read_meta().await.map_err(|error| status::of_meta_error(&error))?;
+    if meta.version() < SUMMARIES_VERSION {
+        return Err(status::not_leader("some nodes run a version without summaries, or the upgrade is held"));
+    }
+    let old = SummaryPolicy::of(&meta);
+    let new = old.changed(request.enabled.map_or(old.is_off, |enabled| !enabled), &add, &remove);
+    if new.devices.len() > SELECTED_MAX {
+        return Err(status::limit(format!("at most {SELECTED_MAX} devices about people can keep summaries")));
+    }
+    if new != old {
+        let document = (SUMMARY_POLICY.to_owned(), Some(new.encode_to_vec().into()));
+        let stored = cluster.put_documents(vec![document], Some(meta.documents_version)).await;
+        stored.map_err(|error| status::of_meta_error(&error))?;
+    }
+    Ok(to_public(&new, history))
+}
+
+/// The short names of those devices whose kinds are about people. All must be registered.
+async fn about_people(caller: &Caller, names: &[String]) -> Result<BTreeSet<String>, Status> {
+    let distinct = names.iter().map(|name| Ok(name::parse_device(name, "add")?.to_string()));
+    let distinct = Vec::from_iter(distinct.collect::<Result<BTreeSet<_>, Status>>()?);
+    let catalog = caller.catalog();
+    let mut selected = BTreeSet::new();
+    for names in distinct.chunks(BATCH_TWINS) {
+        let twins = batch::get(caller, BatchGetTwinsRequest { names: names.to_vec(), consistency: None }).await?.twins;
+        let devices: Vec<_> = twins.into_iter().filter_map(|twin| twin.device).collect();
+        if let Some(missing) = names.iter().find(|name| devices.iter().all(|device| device.name != **name)) {
+            return Err(status::not_found(format!("`{}` is not registered", short(missing))));
+        }
+        let is_about_people = |kind: &str| catalog.kind(kind).is_some_and(|kind| kind.is_about_people());
+        selected.extend(devices.iter().filter(|it| is_about_people(&it.kind)).map(|device| short(&device.name)));
+    }
+    Ok(selected)
+}
+
+fn to_public(policy: &SummaryPolicy, history: &History) -> v1::SummaryPolicy {
+    let settings = history.settings();
+    v1::SummaryPolicy {
+        enabled: !policy.is_off,
+        devices: policy.devices.iter().map(|device| DeviceName::in_full(device)).collect(),
+        hourly_days: settings.hourly_days,
+        daily_days: settings.daily_days,
+        bytes_max: settings.summary_bytes,
+        bytes: history.summary_bytes(),
+    }
+}

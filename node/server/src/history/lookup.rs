@@ -1,0 +1,292 @@
+//! Runs a query on the files of one replica, with what the catalog and the shard know about each series. It blocks.
+
+use std::sync::Arc;
+
+use kvarter_actors::{Attribute, Catalog, Class, Kind};
+use kvarter_api::v1::TwinHistory;
+use kvarter_control::kinds::connector;
+use kvarter_conventions::counter::Source;
+use kvarter_history::{
+    Aggregation, Found, Gap, ManySeries, Query, Reach, Row, SUMS_DAYS, Search, SearchError, Series, Shelf,
+    UndoneImports, is_dated,
+};
+use kvarter_languages::Languages;
+use kvarter_records::translation::translated;
+use prost::Message as _;
+
+use super::policy::SummaryPolicy;
+use super::replica::Replica;
+use super::{HistoryQuery, answer, sums};
+use crate::api::timestamp;
+use crate::wording::Wording;
+
+/// An answer gets no further series beyond this size. One series has at most 12 MiB, and a message between nodes 16.
+const ANSWER_BYTES_ENOUGH: usize = 4 << 20;
+
+pub(super) enum Outcome {
+    /// For the first series, each with the gaps that may have rows of it.
+    Found(Vec<(TwinHistory, Vec<Gap>)>),
+    /// The span reaches a retired twin with this name, which the caller may not read.
+    Forbidden(String),
+}
+
+pub(super) struct Lookup<'a> {
+    replica: &'a Replica,
+    query: &'a HistoryQuery,
+    languages: Languages,
+    is_cancelled: &'a dyn Fn() -> bool,
+    /// In the order of their names.
+    series: Vec<Series<'a>>,
+    /// For each series, the rows that are in no file.
+    recent: Vec<Vec<Row>>,
+    shelf: Shelf,
+    gaps: Vec<Gap>,
+    catalog: Arc<Catalog>,
+    policy: SummaryPolicy,
+    undone_imports: UndoneImports,
+}
+
+/// What is known about one series.
+struct Subject<'a> {
+    series: Series<'a>,
+    /// The kind that has the attribute.
+    kind: Option<&'a Kind>,
+    attribute: Option<&'a Attribute>,
+    /// It has the sums of a service.
+    is_lasting: bool,
+}
+
+impl<'a> Lookup<'a> {
+    pub(super) fn new(
+        replica: &'a Replica,
+        query: &'a HistoryQuery,
+        undone_imports: UndoneImports,
+        languages: Languages,
+        is_cancelled: &'a dyn Fn() -> bool,
+    ) -> Self {
+        let mut series: Vec<_> =
+            query.many.iter().map(|it| Series { device: &it.device, attribute: &it.attribute }).collect();
+        let contents = replica.contents.lock();
+        let recent = if series.is_empty() {
+            series.push(Series { device: &query.device, attribute: &query.attribute });
+            vec![contents.recent(series[0])]
+        } else {
+            contents.recent_of_many(&series)
+        };
+        let shelf = contents.shelf.clone();
+        let mut gaps = contents.gaps();
+        drop(contents);
+        gaps.retain(|gap| gap.until_us.is_none_or(|until_us| query.from_us <= until_us));
+        let catalog = replica.city.catalog().borrow().clone();
+        let policy = SummaryPolicy::of(&replica.city.cluster().meta());
+        Self { replica, query, languages, is_cancelled, series, recent, shelf, gaps, catalog, policy, undone_imports }
+    }
+
+    pub(super) fn run(&self) -> Result<Outcome, SearchError> {
+        let registered: Vec<_> = self.series.iter().map(|series| self.registered_kind(series.device)).collect();
+        let retired = self.retired_kinds(&registered)?;
+        if self.query.is_only_for_current
+            && let Some(index) = retired.iter().position(|kinds| !kinds.is_empty())
+        {
+            return Ok(Outcome::Forbidden(self.series[index].device.to_owned()));
+        }
+        let subject = |(index, series): (usize, &Series<'a>)| self.subject(*series, registered[index], &retired[index]);
+        let subjects: Vec<_> = self.series.iter().enumerate().map(subject).collect();
+        let find = |index: usize, search: Search<'_>| self.find(&subjects[index], search);
+        let found = if self.query.many.is_empty() {
+            let search = Search::new(&self.shelf, self.recent[0].clone(), self.series[0], self.is_cancelled);
+            vec![find(0, search.without_imports(&self.undone_imports))?]
+        } else {
+            self.many(&self.series, &self.recent).search(&self.reach(&subjects), &find)?
+        };
+
+        let extent = Extent::of(&self.shelf);
+        let mut answers = Vec::new();
+        let mut bytes = 0;
+        for ((subject, recent), found) in subjects.iter().zip(&self.recent).zip(found) {
+            let (history, gaps) = self.answer(subject, &found, recent, &extent);
+            bytes += history.encoded_len();
+            answers.push((history, gaps));
+            if bytes > ANSWER_BYTES_ENOUGH {
+                break;
+            }
+        }
+        Ok(Outcome::Found(answers))
+    }
+
+    fn many<'b>(&'b self, series: &'b [Series<'b>], recent: &'b [Vec<Row>]) -> ManySeries<'b> {
+        ManySeries {
+            shelf: &self.shelf,
+            series,
+            recent,
+            undone_imports: &self.undone_imports,
+            is_cancelled: self.is_cancelled,
+        }
+    }
+
+    fn registered_kind(&self, device: &str) -> Option<&Kind> {
+        self.catalog.kind(&self.replica.kind_of(device)?).map(AsRef::as_ref)
+    }
+
+    /// For each series, the kinds of the twins with its name that were retired in the span or after it. Finding them reads
+    /// files, so they are left out where they cannot matter.
+    fn retired_kinds(&self, registered: &[Option<&Kind>]) -> Result<Vec<Vec<String>>, SearchError> {
+        let personal: Vec<&str> = self
+            .catalog
+            .kinds()
+            .flat_map(|kind| &kind.attributes)
+            .filter(|it| it.is_personal())
+            .map(|it| it.name.as_str())
+            .collect();
+        let may_matter = |index: &usize| {
+            let attribute = self.series[*index].attribute;
+            let is_known = registered[*index].is_some_and(|kind| kind.attribute_named(attribute).is_some());
+            let is_older = self.query.many.get(*index).is_some_and(|it| it.registered_us <= self.query.from_us);
+            !is_older && (self.query.is_only_for_current || !is_known || personal.contains(&attribute))
+        };
+        let indexes: Vec<usize> = (0..self.series.len()).filter(may_matter).collect();
+        let devices: Vec<_> = indexes.iter().map(|index| Series { attribute: "", ..self.series[*index] }).collect();
+        let recent: Vec<_> = indexes
+            .iter()
+            .map(|index| {
+                self.recent[*index].iter().filter(|row| row.event == kvarter_history::Event::Retired).cloned().collect()
+            })
+            .collect();
+        let from_us = self.query.from_us;
+        let mut kinds = vec![Vec::new(); self.series.len()];
+        let mut done = 0;
+        while done < indexes.len() {
+            let many = self.many(&devices[done..], &recent[done..]);
+            for found in many.search(&Reach::Span(from_us..i64::MAX), &|_, search| search.retirements(from_us))? {
+                kinds[indexes[done]] =
+                    found.events.iter().filter_map(|row| Some(row.value.text()?.to_string())).collect();
+                done += 1;
+            }
+        }
+        Ok(kinds)
+    }
+
+    /// The attribute is that of the registered device, or else of a retired one with its name. One that is personal comes
+    /// first, since the rows of all these devices are found together.
+    fn subject<'b>(&'b self, series: Series<'b>, registered: Option<&'b Kind>, retired: &[String]) -> Subject<'b> {
+        let kinds =
+            registered.into_iter().chain(retired.iter().filter_map(|kind| self.catalog.kind(kind).map(AsRef::as_ref)));
+        let with_attribute = kinds.filter_map(|kind| Some((kind, kind.attribute_named(series.attribute)?)));
+        let (kind, attribute) = with_attribute.min_by_key(|(_, attribute)| !attribute.is_personal()).unzip();
+        Subject { series, kind, attribute, is_lasting: sums::lasting(&self.catalog, series).is_some() }
+    }
+
+    fn reach(&self, subjects: &[Subject<'_>]) -> Reach {
+        let span = self.query.from_us..self.query.until_us;
+        if self.query.is_raw {
+            Reach::Span(span)
+        } else if subjects
+            .iter()
+            .any(|it| answer::aggregation(it.attribute) == Aggregation::Counter && !it.is_of_program())
+        {
+            Reach::Counters(span)
+        } else {
+            Reach::Neighbours(span)
+        }
+    }
+
+    fn find(&self, subject: &Subject<'_>, search: Search<'_>) -> Result<Found, SearchError> {
+        let Subject { attribute, is_lasting, .. } = *subject;
+        // Files from before the attribute was personal may have values.
+        if attribute.is_some_and(Attribute::is_personal) {
+            return Ok(Found::default());
+        }
+        let unit = attribute.map_or("", |attribute| attribute.unit.as_str());
+        let source = if subject.is_of_program() { Source::Program } else { Source::meter(unit) };
+        let search = search.of_changes(is_lasting).counted_by(source);
+        let HistoryQuery { from_us, until_us, points_max, is_raw, ref borders_us, .. } = *self.query;
+        let summary = Query {
+            from_us,
+            until_us,
+            now_us: self.replica.city.cluster().ports().clock.now().0,
+            points_max: points_max.max(1) as usize,
+            aggregation: answer::aggregation(attribute),
+            minimum: attribute.and_then(|attribute| attribute.minimum),
+            maximum: attribute.and_then(|attribute| attribute.maximum),
+        };
+        if is_raw {
+            search.page(from_us..until_us)
+        } else if borders_us.is_empty() {
+            search.summarize(summary)
+        } else {
+            search.summarize_periods(summary, borders_us)
+        }
+    }
+
+    fn answer(&self, subject: &Subject<'_>, found: &Found, recent: &[Row], extent: &Extent) -> (TwinHistory, Vec<Gap>) {
+        let recent_us = recent.iter().map(|row| row.time_us).filter(|time_us| is_dated(*time_us));
+        let begins_us = recent_us.chain(extent.begins_us).min();
+        let described =
+            subject.kind.filter(|_| self.query.many.is_empty()).map(|kind| translated(kind, self.languages));
+        let described = described.as_ref().and_then(|kind| kind.attribute_named(subject.series.attribute));
+        let mut history = answer::history(found, described, begins_us);
+        if subject.attribute.is_some_and(Attribute::is_personal) {
+            return (history, Vec::new());
+        }
+        let is_summarised =
+            subject.kind.is_some_and(|kind| sums::measured(&self.policy, kind, subject.series).is_some());
+        let until = |times_us: &Times| {
+            let end_us = times_us.as_ref().map(|times_us| *times_us.end());
+            end_us.filter(|end_us| self.query.from_us <= *end_us).map(timestamp)
+        };
+        let mut gaps = self.gaps.clone();
+        if subject.is_lasting {
+            if let Some(sums_us) = &extent.sums_us {
+                // Imported readings may be older than the sums, but say nothing about what is left of a service's values.
+                let found_us = found.initial.iter().chain(&found.points).map(|point| point.time_us);
+                let dated_us = found_us.filter(|time_us| is_dated(*time_us));
+                history.first_time = Some(timestamp(dated_us.fold(*sums_us.start(), i64::min)));
+                history.retention_days = SUMS_DAYS;
+                history.sums_until_time = until(&extent.sums_us);
+            }
+        } else if is_summarised && !self.policy.is_off {
+            let starts_us = [&extent.hours_us, &extent.days_us].into_iter().flatten().map(|times_us| *times_us.start());
+            history.first_time = starts_us.chain(begins_us).min().map(timestamp);
+            history.hours_until_time = until(&extent.hours_us);
+            history.sums_until_time = until(&extent.days_us);
+        } else if let Some(expired_us) = extent.expired_us {
+            gaps.retain(|gap| gap.until_us.is_none_or(|until_us| expired_us < until_us));
+        }
+        if subject.attribute.is_some_and(|attribute| attribute.is_reason() || attribute.is_baseline()) {
+            let wording = Wording { explainer: self.replica.city.explainer(), languages: self.languages };
+            answer::add_sentences(&mut history, found, &self.catalog, &wording);
+        }
+        (history, gaps)
+    }
+}
+
+impl Subject<'_> {
+    /// Whether a service or a connector keeps the count.
+    fn is_of_program(&self) -> bool {
+        self.is_lasting
+            || self.kind.is_some_and(|kind| kind.class == Class::Service || kind.name == connector::STATUS.key.kind)
+    }
+}
+
+type Times = Option<std::ops::RangeInclusive<i64>>;
+
+/// The times that the files of a shelf cover. Each takes a look at all files, so a query asks once.
+struct Extent {
+    begins_us: Option<i64>,
+    expired_us: Option<i64>,
+    sums_us: Times,
+    hours_us: Times,
+    days_us: Times,
+}
+
+impl Extent {
+    fn of(shelf: &Shelf) -> Self {
+        Self {
+            begins_us: shelf.begins_us(),
+            expired_us: shelf.expired_us(),
+            sums_us: shelf.sums_times_us(),
+            hours_us: shelf.hours_times_us(),
+            days_us: shelf.days_times_us(),
+        }
+    }
+}

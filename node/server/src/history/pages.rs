@@ -1,0 +1,97 @@
+//! Reads any number of series of one shard, as a sequence of queries of bounded size. Any replica may answer each.
+
+use std::ops::Range;
+
+use futures::future::BoxFuture;
+use futures::stream::{self, BoxStream, FuturesOrdered};
+use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _};
+use kvarter_actors::City;
+use kvarter_api::v1::TwinHistory;
+use kvarter_cluster::ShardId;
+use tonic::Status;
+
+use super::{History, HistoryQuery, WantedSeries};
+use crate::api::status;
+
+/// Points in the answer to one query, which take about 12 MB of memory.
+const POINTS_MAX: usize = 40_000;
+/// Each query opens all files of the span, so it should have many series.
+const SERIES_MAX: usize = 2_048;
+/// The size of a raw answer is not known beforehand, and the series that do not fit are asked for again.
+const RAW_SERIES_MAX: usize = 256;
+/// Fewer series are not divided among the queries that run at once.
+const SERIES_MIN: usize = 256;
+pub(super) const QUERIES_AT_ONCE: usize = 2;
+
+/// The indexes of the series that were asked for, and the histories of the first of them.
+type Page = Result<(Range<usize>, Vec<TwinHistory>), Status>;
+
+struct Pages {
+    history: History,
+    city: City,
+    shard: ShardId,
+    /// Without series.
+    query: HistoryQuery,
+    series: Vec<WantedSeries>,
+    /// The series before this one have been asked for.
+    asked: usize,
+    running: FuturesOrdered<BoxFuture<'static, Page>>,
+}
+
+impl History {
+    /// One history for each of the `series`, which must be sorted by their names. Dropping the stream ends the searches.
+    pub(crate) fn read_many(
+        &self,
+        city: &City,
+        shard: ShardId,
+        query: HistoryQuery,
+        series: Vec<WantedSeries>,
+    ) -> BoxStream<'static, Result<TwinHistory, Status>> {
+        let running = FuturesOrdered::new();
+        let pages = Pages { history: self.clone(), city: city.clone(), shard, query, series, asked: 0, running };
+        let pages = stream::try_unfold(pages, async |mut pages| {
+            Ok::<_, Status>(pages.next().await?.map(|histories| (stream::iter(histories).map(Ok), pages)))
+        });
+        pages.try_flatten().boxed()
+    }
+}
+
+impl Pages {
+    async fn next(&mut self) -> Result<Option<Vec<TwinHistory>>, Status> {
+        while self.running.len() < QUERIES_AT_ONCE && self.asked < self.series.len() {
+            let indexes = self.asked..self.series.len().min(self.asked + self.size());
+            self.asked = indexes.end;
+            self.running.push_back(self.start(indexes));
+        }
+        let Some((indexes, histories)) = self.running.next().await.transpose()? else { return Ok(None) };
+        let rest = indexes.start + histories.len()..indexes.end;
+        if !rest.is_empty() {
+            self.running.push_front(self.start(rest));
+        }
+        Ok(Some(histories))
+    }
+
+    fn size(&self) -> usize {
+        let HistoryQuery { is_raw, points_max, ref borders_us, .. } = self.query;
+        let points = borders_us.len().max(points_max as usize).max(1);
+        let size_max = if is_raw { RAW_SERIES_MAX } else { (POINTS_MAX / points).clamp(1, SERIES_MAX) };
+        size_max.min(self.series.len().div_ceil(QUERIES_AT_ONCE).max(SERIES_MIN))
+    }
+
+    fn start(&self, indexes: Range<usize>) -> BoxFuture<'static, Page> {
+        let (history, city, shard) = (self.history.clone(), self.city.clone(), self.shard);
+        let query = HistoryQuery { many: self.series[indexes.clone()].to_vec(), ..self.query.clone() };
+        let page = async move {
+            let mut answer = history.query(&city, shard, &query).await;
+            if answer.is_none() {
+                // Nodes of earlier versions answer only for one series.
+                let WantedSeries { device, attribute, .. } = query.many[0].clone();
+                answer =
+                    history.query(&city, shard, &HistoryQuery { device, attribute, many: Vec::new(), ..query }).await;
+            }
+            let histories = answer.ok_or_else(|| status::no_replica(shard))?;
+            Ok((indexes, histories.map_err(|failure| status::of_failure(&failure))?))
+        };
+        page.boxed()
+    }
+}

@@ -1,0 +1,76 @@
+//! Which devices keep summaries when their readings expire. A document of the meta group.
+
+use std::collections::BTreeSet;
+
+use kvarter_actors::version::SUMMARIES_VERSION;
+use kvarter_actors::{Attribute, Class, Kind, SUMMARY_POLICY, Summary, ValueType};
+use kvarter_cluster::MetaView;
+use kvarter_conventions::{district_of_short, is_drill_district};
+use prost::Message;
+
+/// A new town begins with an empty document. An upgraded one has none, and keeps no summaries until an admin says so.
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct SummaryPolicy {
+    #[prost(bool, tag = "1")]
+    pub(crate) is_off: bool,
+    /// The selected ones of kinds about people, as `{district}/{device}`; sorted.
+    #[prost(string, repeated, tag = "2")]
+    pub(crate) devices: Vec<String>,
+    /// Rises whenever summaries are to be deleted. So a missing or damaged document deletes none.
+    #[prost(uint64, tag = "3")]
+    pub(crate) revision: u64,
+}
+
+impl SummaryPolicy {
+    pub(crate) fn of(meta: &MetaView) -> Self {
+        let document = meta.documents.get(SUMMARY_POLICY).filter(|_| meta.version() >= SUMMARIES_VERSION);
+        let decoded = document.and_then(|document| Self::decode(&**document).ok());
+        decoded.unwrap_or(Self { is_off: true, ..Self::default() })
+    }
+
+    /// Whether a device of this kind keeps summaries, if any does.
+    pub(super) fn includes(&self, kind: &Kind, device: &str) -> bool {
+        let is_selected = || self.devices.binary_search_by(|selected| selected.as_str().cmp(device)).is_ok();
+        let is_real_device = kind.class == Class::Device && !is_drill_district(district_of_short(device));
+        is_real_device && (!kind.is_about_people() || is_selected())
+    }
+
+    /// The policy after a change. A device that is both added and removed is removed.
+    pub(crate) fn changed(&self, is_off: bool, add: &BTreeSet<String>, remove: &BTreeSet<String>) -> Self {
+        let all: BTreeSet<&String> = self.devices.iter().chain(add).collect();
+        let devices = all.into_iter().filter(|device| !remove.contains(*device)).cloned().collect();
+        let deletes = is_off && !self.is_off || self.devices.iter().any(|device| remove.contains(device));
+        Self { is_off, devices, revision: self.revision + u64::from(deletes) }
+    }
+}
+
+/// Whether it is a number that devices measure, and not about a person.
+pub(super) fn is_measured(attribute: &Attribute) -> bool {
+    let is_number = matches!(attribute.value_type, ValueType::Number | ValueType::Integer) && !attribute.time;
+    let has_mean_or_use = !matches!(attribute.summary(), Summary::State | Summary::Balance);
+    is_number && has_mean_or_use && !attribute.derived && !attribute.property && !attribute.is_personal()
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_actors::Catalog;
+
+    use super::*;
+
+    #[test]
+    fn a_meter_has_summaries_while_it_is_selected_and_only_a_removal_deletes_any() {
+        let catalog = Catalog::built_in();
+        let has = |policy: &SummaryPolicy, kind, device| policy.includes(catalog.kind(kind).unwrap(), device);
+        let school = BTreeSet::from(["north/school".to_owned()]);
+        let none = BTreeSet::new();
+        let selected = SummaryPolicy::default().changed(false, &school, &none);
+        assert!(has(&selected, "electricity_meter", "north/school") && has(&selected, "luminaire", "north/lamp"));
+        assert!(!has(&selected, "electricity_meter", "north/house") && !has(&selected, "luminaire", "drill-0/lamp"));
+
+        let removed = selected.changed(false, &none, &school);
+        assert!(!has(&removed, "electricity_meter", "north/school"));
+        let later =
+            [&selected, &removed, &removed.changed(false, &none, &school), &removed.changed(true, &none, &none)];
+        assert_eq!(later.map(|policy| policy.revision), [0, 1, 1, 2]);
+    }
+}

@@ -1,0 +1,162 @@
+//! Ends and merges the old files of a replica, and shares the node's room among its shards.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kvarter_actors::version::{MERGING_VERSION, SUMS_VERSION};
+use kvarter_history::{Bounds, MergeLimits, Series, Shelf, Summaries, Sums};
+use tokio::time::{sleep, timeout};
+
+use super::policy::SummaryPolicy;
+use super::recorder::BOUNDS_DEADLINE;
+use super::replica::Replica;
+use super::{History, in_background, sums};
+
+/// Between two looks for work.
+const PAUSE: Duration = Duration::from_secs(30);
+const DAY_S: u64 = 24 * 3_600;
+
+impl History {
+    /// Never ends. The recorder prunes too, since a busy shard can fill its room within a pause.
+    pub(super) async fn keep_up(&self, replica: &Arc<Replica>) {
+        let mut meta = replica.city.cluster().meta_changes();
+        loop {
+            let seen = meta.borrow_and_update().documents_version;
+            if timeout(PAUSE, meta.wait_for(|meta| meta.documents_version != seen)).await.is_ok_and(|it| it.is_err()) {
+                sleep(PAUSE).await;
+            }
+            // The kinds of devices decide which summaries stay.
+            if replica.city.view(replica.shard).is_none_or(|view| view.applied.0 < replica.shelf().last()) {
+                continue;
+            }
+            let (history, pruned) = (self.clone(), Arc::clone(replica));
+            replica.change_shelf(move |shelf| history.prune(&pruned, shelf)).await;
+            let entry = self.last_to_merge(replica).await;
+            while self.merge_next(replica, entry).await == Some(true) {}
+        }
+    }
+
+    /// Blocks. `shelf` is that of the replica, while it is being changed.
+    pub(super) fn prune(&self, replica: &Replica, shelf: &mut Shelf) {
+        let bounds = self.bounds(replica);
+        let meta = replica.city.cluster().meta();
+        // An older program would read sums as readings, and delete them. Sums that exist already are continued.
+        let is_held_before_sums = meta.is_version_held() && meta.version() < SUMS_VERSION;
+        let pruned = if is_held_before_sums && shelf.expired_us().is_none() {
+            Some(shelf.prune_without_sums(bounds))
+        } else {
+            self.with_sums(replica, |sums| shelf.prune(bounds, sums))
+        };
+        let shard = replica.shard;
+        match pruned {
+            None | Some(Ok(0)) => {}
+            Some(Ok(files)) => {
+                let remedy = "raise `history.bytes` or `history.summary_bytes`, or enlarge the disk";
+                tracing::warn!(%shard, files, "history is deleted early: {remedy}");
+            }
+            Some(Err(error)) => tracing::error!(%shard, %error, "old history cannot be deleted"),
+        }
+    }
+
+    /// Readings are merged when the log has lost them, so that a restore seldom has to cut a merged file. They must be in
+    /// `history.copy_to` first, or a merged file would repeat a part of what is there.
+    async fn last_to_merge(&self, replica: &Replica) -> u64 {
+        let city = &replica.city;
+        let unlimited = MergeLimits { entry: u64::MAX, bytes: self.0.settings.bytes };
+        if city.cluster().meta().version() < MERGING_VERSION
+            || replica.shelf().next_merge(unlimited, Sums::NONE).is_none()
+        {
+            return 0;
+        }
+        let Ok(log) = city.feed_bounds(replica.shard, BOUNDS_DEADLINE).await else { return 0 };
+        let entry = log.first.0.saturating_sub(1);
+        if replica.shelf().next_merge(MergeLimits { entry, ..unlimited }, Sums::NONE).is_none() {
+            return 0;
+        }
+        self.last_copied(replica).await.map_or(entry, |copied| copied.min(entry))
+    }
+
+    /// Returns whether it has replaced files. `entry` is the last one whose readings may be merged.
+    async fn merge_next(&self, replica: &Arc<Replica>, entry: u64) -> Option<bool> {
+        let (history, own) = (self.clone(), Arc::clone(replica));
+        let prepared = in_background(&replica.city, move || {
+            let shelf = own.shelf();
+            let limits = MergeLimits { entry, bytes: history.bounds(&own).bytes };
+            history.with_sums(&own, |sums| {
+                let merge = shelf.next_revision(sums).or_else(|| shelf.next_merge(limits, sums))?;
+                let content = merge.content(&shelf, sums);
+                Some((merge, content))
+            })?
+        });
+        let (merge, content) = prepared.await??;
+        let completed = replica.change_shelf(move |shelf| shelf.complete(&merge, content)).await?;
+        if let Err(error) = &completed {
+            tracing::error!(shard = %replica.shard, %error, "old history cannot be merged");
+            replica.files_changed.notify_one();
+        }
+        Some(completed.is_ok())
+    }
+
+    /// Calls `work` with what outlives the readings of the replica. `None`: the replica is gone.
+    pub(super) fn with_sums<T>(&self, replica: &Replica, work: impl FnOnce(Sums<'_>) -> T) -> Option<T> {
+        let city = &replica.city;
+        let settings = &self.0.settings;
+        let catalog = city.catalog().borrow().clone();
+        let policy = SummaryPolicy::of(&city.cluster().meta());
+        let undone_imports = replica.undone_imports()?;
+        let summaries = Summaries {
+            are_kept: !policy.is_off,
+            revision: policy.revision,
+            kind_of: &|device| replica.kind_of(device),
+            measured: &|kind, series| sums::measured(&policy, catalog.kind(kind)?, series),
+            hour_of: &|time_us| sums::hour_of(city.time_zone(), time_us),
+            hours_age: Duration::from_secs(settings.hourly_days * DAY_S),
+            days_age: Duration::from_secs(settings.daily_days * DAY_S),
+            bytes: self.room(replica, settings.summary_bytes, Shelf::summary_bytes),
+        };
+        let lasting = |series: Series<'_>| sums::lasting(&catalog, series);
+        let day_of = |time_us: i64| sums::day_of(city.time_zone(), time_us);
+        Some(work(Sums { lasting: &lasting, day_of: &day_of, undone_imports: &undone_imports, summaries }))
+    }
+
+    pub(super) fn bounds(&self, replica: &Replica) -> Bounds {
+        let settings = &self.0.settings;
+        let disk_share = replica.city.cluster().disk().borrow().free_bytes / 2 / self.replicas().len().max(1) as u64;
+        // The log needs the disk more.
+        let on_disk = replica.shelf().bytes() + disk_share;
+        Bounds {
+            age: Duration::from_secs(settings.days * DAY_S),
+            confirmed_us: replica.city.cluster().confirmed_time().0,
+            bytes: self.room(replica, settings.bytes, Shelf::bytes).min(on_disk),
+        }
+    }
+
+    /// The replica's part of `total`. `used` says how much of that a shelf takes.
+    fn room(&self, replica: &Replica, total: u64, used: fn(&Shelf) -> u64) -> u64 {
+        let others = self.replicas().into_iter().filter(|other| other.shard != replica.shard);
+        share(total, others.map(|other| used(&other.shelf())).collect())
+    }
+}
+
+/// What the `others` leave of `total`. None of them counts with more than an equal share, so a busy shard takes the room
+/// that quiet ones do not need, and gives it back as they grow.
+fn share(total: u64, mut others: Vec<u64>) -> u64 {
+    others.sort_unstable();
+    let mut left = total;
+    for (taken, used) in others.iter().enumerate() {
+        let sharing = others.len() - taken + 1;
+        left -= (left / sharing as u64).min(*used);
+    }
+    left
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shard_gets_what_others_do_not_need_and_never_less_than_an_equal_share() {
+        let shares = [vec![], vec![0, 0], vec![10, 20], vec![10, 90], vec![90, 90]].map(|others| share(90, others));
+        assert_eq!(shares, [90, 90, 60, 40, 30]);
+    }
+}
