@@ -10,8 +10,10 @@ import { language, locale, number, plainValue, shortMoment, shown, t, timeOfDay,
  *   time: string, value?: Value, minimum?: number, mean?: number, maximum?: number, count?: string, beginTime?: string, endTime?: string,
  *   increase?: number, marks?: string[], uncertain?: boolean, states?: {value?: Value, durationS?: number}[], sentences?: Title,
  * }} Point
- * @typedef {{table: (number | null)[][], line: object, scale: object, axis: {values: (chart: any, splits: number[]) => string[], [option: string]: unknown}}} Drawing
- *   Columns, and options of uPlot for them.
+ * @typedef {{
+ *   table: (number | null)[][], line: object, scale: object, axis: {values: (chart: any, splits: number[]) => string[], [option: string]: unknown},
+ *   dashedLine?: object, timeAxis?: object, readout?: (row: number) => string,
+ * }} Drawing Columns, and options of uPlot for them. `readout` replaces the text for the row under the pointer.
  */
 
 const FONT_FAMILY = "Inter, system-ui, sans-serif";
@@ -20,6 +22,8 @@ const FONT = `12px ${FONT_FAMILY}`;
 const FAINT = "2b";
 /** Room for the ticks of an axis and their gap to the labels, pixels. */
 const TICKS_PX = 20;
+/** Room for the title of an hour, a day or a month on an axis, pixels. */
+const TITLE_PX = 140;
 /** Longer without a value than this many usual distances, and the line ends. Grey dashes show the value that means assume there. */
 const GAP = 4;
 
@@ -180,11 +184,12 @@ function Plot({ draw, content, from, to, label, height, mark }) {
     const quiet = colour("quiet");
     const grid = { stroke: colour("line"), width: 1 };
     const axis = { stroke: quiet, grid, ticks: { show: false }, font: FONT };
-    const held = { stroke: quiet, width: 1.5, dash: [4, 4], points: { show: false } };
+    const held = { stroke: quiet, width: 1.5, dash: [4, 4], points: { show: false }, ...drawing.dashedLine };
     const plain = { stroke: "transparent", points: { show: false } };
     const readOut = (/** @type {uPlot} */ { cursor: { idx: row } }) => {
+      if (drawing.readout) return setReadout(typeof row === "number" ? drawing.readout(row) : "");
       const [time, , , value] = drawing.table.map((column) => column[row ?? -1]);
-      setReadout(typeof time === "number" && typeof value === "number" ? `${shortMoment(time * 1000)} · ${drawing.axis.values(null, [value])}` : "");
+      return setReadout(typeof time === "number" && typeof value === "number" ? `${shortMoment(time * 1000)} · ${drawing.axis.values(null, [value])}` : "");
     };
     const chart = new uPlot(
       {
@@ -198,7 +203,7 @@ function Plot({ draw, content, from, to, label, height, mark }) {
         hooks: { draw: [mark], setCursor: [readOut] },
         bands: [{ series: [2, 1], fill: accent + FAINT }],
         axes: [
-          { ...axis, grid: { show: false }, size: 32, gap: 10, space: 64, splits: (_, __, min, max, step) => timeSplits(min, max, step), values: timeLabels },
+          { ...axis, grid: { show: false }, size: 32, gap: 10, space: 64, splits: (_, __, min, max, step) => timeSplits(min, max, step), values: timeLabels, ...drawing.timeAxis },
           { ...axis, size: axisWidth, ...drawing.axis },
         ],
       },
@@ -239,4 +244,37 @@ export function StepChart({ steps, attribute, now, ...frame }) {
   });
   const content = useMemo(() => [steps, now], [steps, now]);
   return html`<${Plot} draw=${draw} content=${content} mark=${(/** @type {uPlot} */ chart) => markNow(chart, now, colour("ink"))} ...${frame} />`;
+}
+
+/** Dots on all of a few values, and otherwise on those that no line reaches. @param {(number | null)[]} values */
+function dots(values) {
+  const isAlone = (/** @type {number} */ index) => (values[index - 1] ?? values[index + 1] ?? null) === null;
+  const indices = [...values.keys()].filter((index) => values[index] !== null && (values.length < 60 || isAlone(index)));
+  return { points: { show: false, size: 5, filter: indices } };
+}
+
+/**
+ * A period and, dashed, the year before. `null` is a gap.
+ * @param {{lines: (number | null)[][], years: string[], titleAt: (index: number) => string, attribute: Attribute, label: string}} props
+ *   Both lines have a value for each hour, day or month, which `titleAt` names.
+ */
+export function YearsChart({ lines, years, titleAt, attribute, label }) {
+  const [current, before] = lines;
+  const axis = numberAxis(unit(attribute.unit));
+  const splits = (/** @type {uPlot} */ { width }) => {
+    const step = Math.ceil((current.length * TITLE_PX) / width);
+    return [...current.keys()].filter((index) => index % step === 0);
+  };
+  const valuesAt = (/** @type {number} */ row) => lines.map(({ [row]: value }, index) => `${years[index]}: ${value === null ? "–" : axis.values(null, [value])}`);
+  const draw = () => ({
+    table: [[...current.keys()], current.map(() => null), current.map(() => null), current, before],
+    line: dots(current),
+    dashedLine: dots(before),
+    // Use is drawn from 0, so that a small change looks small.
+    scale: attribute.summary === "counter" ? { range: { min: { soft: 0, mode: 1 }, max: { pad: 0.1 } } } : {},
+    axis,
+    timeAxis: { splits, values: (/** @type {unknown} */ _, /** @type {number[]} */ indices) => indices.map(titleAt) },
+    readout: (/** @type {number} */ row) => [titleAt(row), ...valuesAt(row)].join(" · "),
+  });
+  return html`<${Plot} draw=${draw} content=${lines} from=${-0.5} to=${current.length - 0.5} mark=${() => {}} height=${280} label=${label} />`;
 }

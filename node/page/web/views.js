@@ -9,6 +9,7 @@ import { systems } from "./systems.js";
 import { DeviceForm, EditView } from "./views/add.js";
 import { AlarmView, AlarmsView } from "./views/alarms.js";
 import { ClusterView } from "./views/cluster.js";
+import { CompareDeviceView, CompareView } from "./views/compare.js";
 import { ConnectorsView, maySeeConnectors } from "./views/connectors.js";
 import { DeviceView } from "./views/device.js";
 import { DevicesView, mayAdd } from "./views/devices.js";
@@ -67,6 +68,8 @@ const VIEWS = [
   { id: "devices", route: "/edit/:district/:device", View: EditView, isOffered: mayAdd },
   { id: "devices", route: "/import", View: ImportView, isOffered: mayAdd, title: () => t("add-import-list") },
   { id: "devices", route: "/device/:district/:device", View: DeviceView },
+  { id: "devices", route: "/compare", View: CompareView, title: () => t("compare-title") },
+  { id: "devices", route: "/compare/:district/:device", View: CompareDeviceView, title: () => t("compare-title") },
   { id: "systems", route: "/systems/:system/:tab?", View: SystemView, title: ({ system }) => systems.value.find(({ id }) => id === system)?.title },
   { id: "services", route: "/services", View: ServicesView, key: "s", isOffered: maySeeServices },
   { id: "services", route: "/indicators", View: IndicatorsView, isOffered: maySeeServices, title: () => t("indicators-title") },

@@ -45,6 +45,7 @@ const VIEWS = [
   ["/ideas", ".panel .empty-state"],
   ["/devices?kind=gauge", "td .badge"],
   ["/device/works/gauge-0?attribute=load", ".chart canvas"],
+  ["/compare?kind=gauge&span=this-month", ".compare-notes p"],
   ["/orders?kind=gauge", "form.order"],
   ["/schedules", ".schedules .empty-state"],
   ["/schedules/new", ".week li"],

@@ -43,6 +43,7 @@ const VIEWS = [
   ["/schedules/new", ".schedule-form:not(:has(.picked)) .week li"],
   ["/devices", ".device-list td"],
   ["/device/quay/l1", ".chart canvas"],
+  ["/compare/quay/l1?span=this-month", ".compare-notes p"],
   ["/add?kind=luminaire", "#id-hint"],
   ["/edit/quay/l1", ".device-form"],
   ["/systems/lighting", ".decisions"],

@@ -1,6 +1,7 @@
 // Daily jobs with a device, work orders and alarms, and the clicks that each takes. They are done on a phone, where there is least room.
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { after, afterEach, before, beforeEach, test } from "node:test";
 import { PATIENCE_MS, cookieFor, until } from "./cluster.js";
 import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
@@ -251,4 +252,34 @@ test("alarms whose change fails stay selected", async () => {
   await bar.getByText("1 selected").waitFor();
   await click("End shelving", bar);
   await page.locator(".empty-state").waitFor();
+});
+
+test("a selection is compared with the year before, without the leap day, gaps and days with other numbers of meters", async () => {
+  const meters = [["meter-1", "school"], ["meter-2", "school"], ["meter-3", "office"]];
+  await cluster.register(meters.map(([name, use]) => ({ name: full(name), kind: "electricity_meter", labels: { use } })));
+  // Counts at midnight. The second meter ends a day before the first, and neither has 3 March 2025.
+  const counts = [
+    "time,meter-1,meter-2,meter-3",
+    ...["02-28", "02-29", "03-01", "03-02", "03-03", "03-04"].map((day, index) => `2024-${day} 00:00,${10 * index},${10 * index},${index}`),
+    "2025-02-28 00:00,3660,3660,366", "2025-03-01 00:00,3667.5,3669,367", "2025-03-02 00:00,3675,3678,368", "2025-03-03 00:00,3682.5,,369",
+  ];
+  const file = join(cluster.directory, "counts.csv");
+  await writeFile(file, counts.join("\n"));
+  await cluster.run("import", "readings", file, "--district", "quay", "--attribute", "totalActiveEnergyImport");
+
+  await show(danish, "/devices?label=use%3Dschool", ".device-list");
+  await danish.getByRole("link", { name: "Sammenlign med året før" }).click();
+  await danish.getByLabel("Fra", { exact: true }).fill("2025-02-28");
+  await danish.getByLabel("Til", { exact: true }).fill("2025-03-03");
+  await danish.getByText("Sammenlignede dage: 2 af 5").waitFor();
+  assert.deepEqual(await danish.locator(".tile strong").allInnerTexts(), ["33 kWh", "40 kWh", "-17,5\u00a0%"]);
+  const [saved] = await Promise.all([danish.waitForEvent("download"), click("Hent som regneark", danish)]);
+  assert.deepEqual((await readFile(await saved.path(), "utf8")).split("\r\n").slice(1, 6), [
+    "2025-02-28 00:00:00;16,5;2;2024-02-28 00:00:00;20;2;-3,5;-17,5;",
+    ";;;2024-02-29 00:00:00;20;2;;;Skuddag eller skift af sommertid.",
+    "2025-03-01 00:00:00;16,5;2;2024-03-01 00:00:00;20;2;-3,5;-17,5;",
+    "2025-03-02 00:00:00;7,5;1;2024-03-02 00:00:00;20;2;;;Antallet af enheder er forskelligt.",
+    "2025-03-03 00:00:00;;0;2024-03-03 00:00:00;20;2;;;Der mangler værdier.",
+  ]);
+  assert.deepEqual(await violations(danish), []);
 });

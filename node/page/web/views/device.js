@@ -1,7 +1,7 @@
 // One twin: its title, state and alarms, what it does and why, its plan, history, values and commands, and the twins that refer to it.
 import { may } from "../access.js";
 import { isModbus, usesModbus } from "../modbus.js";
-import { Heading, InlineForm, ReadStatus, isRecord, isService, kindName, useList } from "../parts.js";
+import { Heading, InlineForm, ReadStatus, isDeviceKind, isRecord, isService, kindName, useList } from "../parts.js";
 import { Icon } from "../parts/icon.js";
 import { Card, Empty, Row } from "../parts/layout.js";
 import { isSchedule, newScheduleAddress, scheduleOf } from "../schedules.js";
@@ -15,12 +15,12 @@ import { mayEdit } from "./add.js";
 import { Advice, adviceOf } from "./device/advice.js";
 import { Values, hasRow, isFact } from "./device/attributes.js";
 import { Commands } from "./device/commands.js";
-import { History } from "./device/history.js";
+import { CompareLink, History } from "./device/history.js";
 import { Interval } from "./device/interval.js";
 import { Now, hasNow } from "./device/now.js";
 import { PlanChart, planOf } from "./device/plan.js";
 import { Problems, Status } from "./device/status.js";
-import { headingOf, useTwin, valuesOf } from "./device/twin.js";
+import { headingOf, isComparable, useTwin, valuesOf } from "./device/twin.js";
 import { Departures } from "./system/now/departures.js";
 import { WARNINGS } from "./system/remarks.js";
 import { KIND as WORK_ORDER } from "./work/order.js";
@@ -126,6 +126,9 @@ function Cards({ shown }) {
   const facts = tabled.filter((one) => !lists.includes(one) && isFact(shown, one));
   const readings = tabled.filter((one) => !lists.includes(one) && !facts.includes(one));
   const recorded = [...all, ...modbus].filter((one) => !isFact(shown, one) && one.name !== "advice");
+  const hasReported = recorded.some((one) => valuesOf(twin, one).reported);
+  // Imported readings are in history, but not in the twin.
+  const mayHaveImports = !hasReported && isDeviceKind(kind.name) && recorded.some(isComparable);
   const table = (/** @type {string} */ title, /** @type {typeof all} */ attributes) =>
     attributes.length > 0 && html`<${Card} key=${title} title=${title}><${Values} shown=${shown} attributes=${attributes} label=${title} /><//>`;
   return html`<div class="twin-columns">
@@ -141,7 +144,8 @@ function Cards({ shown }) {
       ${isSchedule(twin.device) && html`<p key="schedule"><a class="button" href=${`/schedules/${scheduleOf(twin.device.name)}`}>${t("schedules-show")}</a></p>`}
       ${kind.name === WORK_ORDER && html`<${WorkCard} key="work" twin=${twin} again=${shown.again} />`}
       ${isRecord(kind.name) && table(t("details"), facts)}
-      ${recorded.some((one) => valuesOf(twin, one).reported) && html`<${History} key="history" shown=${shown} attributes=${recorded} />`}
+      ${hasReported && html`<${History} key="history" shown=${shown} attributes=${recorded} />`}
+      ${mayHaveImports && html`<${CompareLink} key="compare" device=${twin.device} />`}
       ${table(t("device-lists"), lists)}
     </div>
     <div>

@@ -99,7 +99,7 @@ function Row({ twin, name, device }) {
 }
 
 /** The fields keep their content in the address. */
-function Filters() {
+export function Filters() {
   const { query } = place.value;
   const valueOf = (/** @type {string} */ name) => query.get(name) ?? "";
   const input = (/** @type {string} */ name) => ({ value: valueOf(name), onInput: (/** @type {any} */ event) => refine({ [name]: event.target.value }) });
@@ -153,6 +153,7 @@ export function DevicesView() {
   return html`<section class="page">
     <div class="title-bar">
       <${Heading}>${t("view-devices")}<//>
+      ${!state && html`<a class="button" href=${`/compare?${query}`}><${Icon} name="chart-line" />${t("compare-title")}</a>`}
       ${mayAdd() && html`<a class="button" href="/import"><${Icon} name="upload" />${t("add-import-list")}</a>
         <a class="button main" href=${`/add?${suggestion}`}><${Icon} name="plus" />${t("add-add-device")}</a>`}
     </div>

@@ -35,6 +35,7 @@ export async function downloadHistory(device, attribute, period) {
   /** @type {import("../../spreadsheet.js").Cell[][]} */
   const rows = [[t("device-time"), heading, t("device-remark"), t("title"), t("device-utc-offset")]];
   const warnings = new Set();
+  const limits = new Set();
   const request = { name: device.name, attribute: attribute.name, raw: true, ...timesOf(period) };
   while (request.beginTime) {
     const page = await read("TwinService/GetTwinHistory", request);
@@ -44,8 +45,12 @@ export async function downloadHistory(device, attribute, period) {
     }
     if (rows.length > ROWS_MAX) throw new InputError(t("device-too-many-rows"));
     for (const warning of page.warnings ?? []) warnings.add(warning);
+    if (page.sumsUntilTime) limits.add(t("device-history-only-sums"));
+    if (page.hoursUntilTime) limits.add(t("device-history-only-hours"));
     request.beginTime = page.nextTime;
   }
   saveSpreadsheet(`${title} ${titleOf(attribute)} ${dayOf(period.beginMs)}`, rows);
-  if (warnings.size > 0) throw new InputError(`${t("device-history-incomplete")} (${[...warnings].join("; ")})`);
+  if (limits.size > 0) limits.add(t("device-download-lacks-readings"));
+  if (warnings.size > 0) limits.add(`${t("device-history-incomplete")} (${[...warnings].join("; ")})`);
+  if (limits.size > 0) throw new InputError([...limits].join(" "));
 }

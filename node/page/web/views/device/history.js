@@ -11,10 +11,10 @@ import { place, refine } from "../../place.js";
 import { Sentences, reasonText } from "../../sentences.js";
 import { districtOf } from "../../town.js";
 import { html, useEffect, useMemo, useState } from "../../vendor/preact.js";
-import { moment, shown as written, t, titleOf, titled } from "../../words.js";
+import { moment, optionalText, short, shown as written, t, titleOf, titled } from "../../words.js";
 import { downloadHistory } from "./download.js";
 import { POINTS_MAX, periodOf, timesOf } from "./period.js";
-import { valuesOf } from "./twin.js";
+import { isComparable, valuesOf } from "./twin.js";
 
 /**
  * @typedef {import("./twin.js").Shown} Shown
@@ -52,14 +52,18 @@ function isInRange({ mean }, { minimum = -Infinity, maximum = Infinity }) {
   return mean === undefined || (mean >= minimum && mean <= maximum);
 }
 
+/** A mark of a later release is shown by its name. @param {string} mark */
+export function markText(mark) {
+  return optionalText(`device-mark-${mark.replaceAll("_", "-")}`) ?? mark;
+}
+
 /** What a counter did besides plain counting, from the first such time to the last. @param {{points: Point[]}} props */
 function CounterMarks({ points }) {
   const names = [...new Set(points.flatMap(({ marks = [] }) => marks))];
   return names.map((name) => {
     const marked = points.filter(({ marks }) => marks?.includes(name));
     const times = [marked[0].beginTime, marked[marked.length - 1].endTime].map((time) => moment(Date.parse(time ?? "")));
-    const mark = /** @type {import("../../language.js").Member<"device-mark">} */ (name.replaceAll("_", "-"));
-    return html`<p key=${name}><${Badge} state="warning">${times.join(" – ")}<//> ${t(`device-mark-${mark}`)}</p>`;
+    return html`<p key=${name}><${Badge} state="warning">${times.join(" – ")}<//> ${markText(name)}</p>`;
   });
 }
 
@@ -95,6 +99,7 @@ function Course({ shown, attribute, period }) {
       ? html`<${Chart} points=${points} attribute=${kept.data.attribute ?? attribute} from=${kept.period.beginMs / 1000} to=${kept.period.endMs / 1000} label=${label} />`
       : html`<${Lines} items=${points} text=${pointText} nowMs=${deviceNow(device)} label=${label} />`)}
     ${kept.data?.sumsUntilTime && html`<p class="quiet">${t("device-history-only-sums")}</p>`}
+    ${kept.data?.hoursUntilTime && html`<p class="quiet">${t("device-history-only-hours")}</p>`}
     ${kept.data?.uncertainCount && html`<p><${Badge} state="warning">${t("device-uncertain-values", { count: Number(kept.data.uncertainCount) })}<//></p>`}
     <${CounterMarks} points=${points} />
     ${outOfRange > 0 && html`<p><${Badge} state="warning">${t("device-values-out-of-range", { count: outOfRange })}<//></p>`}
@@ -104,7 +109,7 @@ function Course({ shown, attribute, period }) {
 }
 
 /** A field that keeps a half-typed date while the page is drawn again. @param {{label: string, day: string, onChoose: (day: string) => void}} props */
-function DayField({ label, day, onChoose }) {
+export function DayField({ label, day, onChoose }) {
   const [text, setText] = useState(day);
   useEffect(() => setText(day), [day]);
   const type = (/** @type {any} */ event) => {
@@ -121,6 +126,12 @@ function firstShown({ twin }, attributes) {
   const reported = single.filter((one) => valuesOf(twin, one).reported);
   const charted = reported.filter(isCharted);
   return charted.find((one) => one.unit) ?? charted[0] ?? reported[0] ?? single[0] ?? attributes[0];
+}
+
+/** @param {{device: Device, attribute?: Attribute}} props */
+export function CompareLink({ device, attribute }) {
+  const href = `/compare/${short(device.name)}${attribute ? `?attribute=${attribute.name}` : ""}`;
+  return html`<p><a class="button" href=${href}><${Icon} name="chart-line" />${t("compare-title")}</a></p>`;
 }
 
 /** @param {{shown: Shown, attributes: Attribute[]}} props */
@@ -147,5 +158,6 @@ export function History({ shown, attributes }) {
         ? html`<${Course} key=${`${attribute.name} ${period.span || from + to}`} shown=${shown} attribute=${attribute} period=${period} />`
         : html`<p class="error" role="alert">${t("device-wrong-days")}</p>`}
     </div>
+    ${isComparable(attribute) && html`<${CompareLink} device=${shown.twin.device} attribute=${attribute} />`}
   <//>`;
 }

@@ -1,6 +1,7 @@
 // Reads one twin, and answers what its view and its panel both ask about it.
 import { may, permissionToSet } from "../../access.js";
 import { present } from "../../city.js";
+import { isModbus } from "../../modbus.js";
 import { isCommanded, isRecord, isService, kinds, useRead } from "../../parts.js";
 import { isSchedule } from "../../schedules.js";
 import { ageMs, full, twinTitle } from "../../words.js";
@@ -32,6 +33,13 @@ export function useTwin(name) {
 /** @param {Shown} shown */
 export function headingOf({ twin, kind }) {
   return kind.name === WORK_ORDER ? taskTitle(workOrderOf(twin)) : twinTitle(twin.device);
+}
+
+/** Whether its history has numbers that can be compared with the year before. @param {Attribute} attribute */
+export function isComparable(attribute) {
+  const { type, time, property, summary = "" } = attribute;
+  const isNumber = type === "VALUE_TYPE_NUMBER" || type === "VALUE_TYPE_INTEGER";
+  return isNumber && !time && !property && !isModbus(attribute) && !["state", "direction"].includes(summary);
 }
 
 /** All that a twin has for an attribute. @param {Twin} twin @param {{name: string}} attribute */

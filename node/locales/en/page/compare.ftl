@@ -1,0 +1,34 @@
+### Texts of the comparison with the year before.
+
+page-compare-title = Compare with the year before
+page-compare-span-this-month = This month
+page-compare-span-last-month = Last month
+page-compare-span-this-year = This year
+page-compare-span-last-year = Last year
+page-compare-steps = Length of each row
+page-compare-step-hour = Hours
+page-compare-step-day = Days
+page-compare-step-month = Months
+page-compare-combinations = How the devices are combined
+page-compare-combination-sum = Sum
+page-compare-combination-mean = Mean per device
+page-compare-total = Total { $year }
+page-compare-average = Mean { $year }
+page-compare-change = Change
+page-compare-with-all = With the times that are not compared: { $value }
+page-compare-hours-compared = Hours compared: { $compared } of { $count }
+page-compare-days-compared = Days compared: { $compared } of { $count }
+page-compare-obstacle-unfinished = Not ended yet.
+page-compare-obstacle-calendar = Leap day or change of clocks.
+page-compare-obstacle-missing = Values are missing.
+page-compare-obstacle-devices = The numbers of devices differ.
+page-compare-left-out-unfinished = The period has not ended. Only hours or days that have ended are compared.
+page-compare-left-out-calendar = A leap day or a change of clocks gives one year a time that the other lacks. That time is not compared.
+page-compare-left-out-missing = Times without a value in one of the years are not compared.
+page-compare-left-out-devices = Times at which the years have different numbers of devices with values are not compared.
+page-compare-fewer-devices = At some compared times, not all { $count } devices have values. The years then have equally many, but perhaps not the same ones.
+page-compare-only-hours = Until { $time }, only summaries by hour remain. Hours, days and months keep their values.
+page-compare-only-days = Until { $time }, only sums by day remain, so hours cannot be shown.
+page-compare-no-values = There are no values to show for this period in either year.
+page-compare-no-attributes = There are no measured numbers to compare.
+page-compare-no-year-before = The year before has no values. The devices may be newer, or their readings were not imported or have expired. Devices of kinds about people, such as meters, keep summaries only after an administrator selects them with `kvarter summaries add`.
