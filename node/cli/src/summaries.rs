@@ -33,7 +33,7 @@ Meters, buildings, chargers and other kinds about people keep no summaries unles
 need no selection. A filter selects the devices that match now, so run it again after you have registered more. Readings \
 that have already expired do not come back.")]
     Add(Devices),
-    /// End the selection of devices, and delete their summaries
+    /// Delete the summaries of devices, and keep no further ones until they are added again
     Remove {
         #[command(flatten)]
         devices: Devices,
@@ -70,7 +70,7 @@ impl Call for SummariesCommand {
             Self::Add(devices) => request.add = devices.list(client).await?,
             Self::Remove { devices, yes } => {
                 request.remove = devices.list(client).await?;
-                request.remove.retain(|name| before.devices.contains(name));
+                request.remove.retain(|name| !before.removed_devices.contains(name));
                 confirm(yes || request.remove.is_empty(), &counted(request.remove.len(), "device"))?;
             }
         }
@@ -110,7 +110,8 @@ fn confirm(is_confirmed: bool, whose: &str) -> anyhow::Result<()> {
 }
 
 fn describe(policy: &SummaryPolicy) -> String {
-    let SummaryPolicy { enabled, hourly_days, daily_days, bytes, bytes_max, ref devices } = *policy;
+    let SummaryPolicy { enabled, hourly_days, daily_days, bytes, bytes_max, ref devices, ref removed_devices } =
+        *policy;
     let mebibytes = |bytes: u64| bytes as f64 / f64::from(1 << 20);
     let state = if enabled {
         format!(
@@ -122,11 +123,13 @@ fn describe(policy: &SummaryPolicy) -> String {
     } else {
         "no summaries of devices are kept: start them with `kvarter summaries on`".to_owned()
     };
-    format!("{state}\nselected of kinds about people: {}", counted(devices.len(), "device"))
+    let [removed, selected] = [removed_devices, devices].map(|names| counted(names.len(), "device"));
+    format!("{state}\nremoved: {removed}\nselected of kinds about people: {selected}")
 }
 
 fn to_json(policy: &SummaryPolicy) -> serde_json::Value {
-    let SummaryPolicy { enabled, hourly_days, daily_days, bytes, bytes_max, devices } = policy;
-    let devices: Vec<String> = devices.iter().map(|device| short(device)).collect();
-    json!({ "enabled": enabled, "hourly_days": hourly_days, "daily_days": daily_days, "bytes": bytes, "bytes_max": bytes_max, "devices": devices })
+    let SummaryPolicy { enabled, hourly_days, daily_days, bytes, bytes_max, devices, removed_devices } = policy;
+    let [devices, removed] =
+        [devices, removed_devices].map(|names| Vec::from_iter(names.iter().map(|name| short(name))));
+    json!({ "enabled": enabled, "hourly_days": hourly_days, "daily_days": daily_days, "bytes": bytes, "bytes_max": bytes_max, "devices": devices, "removed_devices": removed })
 }

@@ -15,6 +15,8 @@ use crate::sums::Lasting;
 
 /// The rows that stand for the readings of a period: their minimum, maximum and mean, and the last one.
 const PERIOD_ROWS: usize = 4;
+/// No mean spans a longer pause, since a later upload may fill it.
+const PAUSE_MAX_US: i64 = 3 * 3_600_000_000;
 
 /// How a series of a device is summarised, and what keeps its count if it is a counter. `None`: it has no summaries.
 pub type Measured = Option<(Lasting, Source)>;
@@ -26,8 +28,10 @@ pub struct Summaries<'a> {
     pub are_kept: bool,
     /// Files from a lower revision are written again, without the summaries that are no longer wanted.
     pub revision: u64,
-    /// `None`: no device with this name is registered.
-    pub kind_of: &'a dyn Fn(&str) -> Option<String>,
+    /// The kind of the device that has this name now, and when it was registered.
+    pub registration: &'a dyn Fn(&str) -> Option<(String, i64)>,
+    /// Whether no twin of this name has summaries, whatever its kind.
+    pub is_excluded: &'a dyn Fn(&str) -> bool,
     /// For a series of a device of this kind. The empty attribute stands for retirements.
     pub measured: &'a dyn Fn(&str, Series<'_>) -> Measured,
     /// Gives all times of one local hour the same number.
@@ -43,7 +47,8 @@ impl Summaries<'_> {
     pub const NONE: Self = Self {
         are_kept: false,
         revision: 0,
-        kind_of: &|_| None,
+        registration: &|_| None,
+        is_excluded: &|_| false,
         measured: &|_, _| None,
         hour_of: &|_| 0,
         hours_age: Duration::MAX,
@@ -54,24 +59,24 @@ impl Summaries<'_> {
 
 /// `readings` are trusted numbers of one twin, in the order of time.
 pub(crate) fn thin(
-    mut readings: Vec<Row>,
+    readings: &[Row],
     aggregation: Aggregation,
     source: Source,
     period_of: &dyn Fn(i64) -> i64,
 ) -> Vec<Row> {
-    // An import can be undone, so no row stands for the readings of two.
-    readings.sort_by(|one, other| one.import().cmp(&other.import()));
+    let is_joined = |one: &Row, next: &Row| {
+        let is_pause = one.role().is_observed() && next.time_us - one.time_us > PAUSE_MAX_US;
+        !is_pause && period_of(one.time_us) == period_of(next.time_us)
+    };
     let mut kept = Vec::new();
-    for rows in readings.chunk_by(|one, other| one.import() == other.import()) {
+    // An import can be undone, so no row stands for the readings of two.
+    for rows in readings.chunk_by(|one, next| one.import() == next.import()) {
         if aggregation == Aggregation::Counter {
             kept.extend(counts::thin(rows, source, period_of));
-            continue;
-        }
-        for period in rows.chunk_by(|one, other| period_of(one.time_us) == period_of(other.time_us)) {
-            kept.extend(of_period(period, aggregation));
+        } else {
+            kept.extend(rows.chunk_by(is_joined).flat_map(|rows| of_period(rows, aggregation)));
         }
     }
-    kept.sort_by_key(|row| row.time_us);
     kept
 }
 

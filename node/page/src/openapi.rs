@@ -44,6 +44,7 @@ const OF_HISTORY: &[(&str, &str)] = &[
     ("since", "The begin: an age such as `7d`, a day or a time. Default: `1d`."),
     ("until", "The end, in the same form. It is not included. Default: now."),
     ("by", "`raw` (the default), `hour`, `day` or `month`."),
+    ("group", "One series for `all` devices, for each `district`, or for each value of a label, such as `label:use`."),
     ("time-zone", "Such as `UTC`. Default: the town's."),
     ("incomplete", "Accept a file although history has a gap."),
 ];

@@ -14,7 +14,7 @@ use parquet::file::statistics::Statistics;
 
 use super::checksums::{self, Checksums, damage};
 use super::columns::{Columns, Names, Part, StoredRow};
-use super::{DEVICE, Footer, GROUP_ROWS, TIME};
+use super::{ATTRIBUTE, DEVICE, Footer, GROUP_ROWS, TIME};
 use crate::row::{Row, is_dated};
 
 /// The times of the earliest and the latest of some rows.
@@ -49,18 +49,22 @@ pub(crate) struct Group {
     pub(crate) first_device: Bytes,
     pub(crate) last_device: Bytes,
     pub(crate) times: Times,
+    pub(crate) may_have_retirements: bool,
 }
 
 impl Group {
     fn new(number: usize, metadata: &RowGroupMetaData) -> Option<Self> {
         let Statistics::ByteArray(devices) = metadata.columns().get(DEVICE)?.statistics()? else { return None };
         let Statistics::Int64(times) = metadata.columns().get(TIME)?.statistics()? else { return None };
+        // Retirements have no attribute. Earlier releases wrote no statistics of that column.
+        let first_attribute = metadata.columns().get(ATTRIBUTE)?.statistics().and_then(Statistics::min_bytes_opt);
         let group = Self {
             number,
             rows: usize::try_from(metadata.num_rows()).ok()?,
             first_device: Bytes::copy_from_slice(devices.min_bytes_opt()?),
             last_device: Bytes::copy_from_slice(devices.max_bytes_opt()?),
             times: Times { first_us: *times.min_opt()?, last_us: *times.max_opt()? },
+            may_have_retirements: first_attribute.is_none_or(<[u8]>::is_empty),
         };
         (group.rows <= GROUP_ROWS && group.first_device <= group.last_device).then_some(group)
     }

@@ -1,4 +1,4 @@
-//! Reads what was written. The tests of the Python client read it with other programs.
+//! Reads what was written.
 
 use bytes::Bytes;
 use proptest::prelude::*;

@@ -17,7 +17,7 @@ use parquet::file::writer::{SerializedPageWriter, SerializedRowGroupWriter, Trac
 use parquet::schema::types::ColumnDescPtr;
 
 use super::runs::Runs;
-use super::{DEVICE, TEXT};
+use super::{ATTRIBUTE, DEVICE, TEXT};
 
 /// Values that need a larger dictionary in one group hardly repeat, and are cheaper to write without one.
 const TEXT_DICTIONARY_BYTES_MAX: usize = 64 << 10;
@@ -69,9 +69,15 @@ pub(super) fn write<W: Write + Send>(
         .set_num_values(rows.into())
         .set_dictionary_page_offset((encoding == Encoding::RLE_DICTIONARY).then_some(0))
         .set_data_page_offset(data_offset);
-    if number == DEVICE {
+    if number == DEVICE || number == ATTRIBUTE {
+        let names = present.iter().map(|(name, _)| *name);
         // Rows are sorted by device.
-        let [min, max] = [present.first(), present.last()].map(|run| run.map(|(name, _)| (*name).into()));
+        let bounds = if number == DEVICE {
+            [names.clone().next(), names.clone().next_back()]
+        } else {
+            [names.clone().min(), names.max()]
+        };
+        let [min, max] = bounds.map(|name| name.map(Into::into));
         metadata = metadata.set_statistics(Statistics::byte_array(min, max, None, Some(0), false));
     }
     let closed = ColumnCloseResult {

@@ -127,9 +127,9 @@ impl Shelf {
         Ok(())
     }
 
-    /// The kind that a device had when it was first retired at or after `entry`. Files that cannot be read are skipped.
+    /// The kind that a device had when it was first retired after `entry`. Files that cannot be read are skipped.
     fn retired_kind(&self, device: &str, entry: u64) -> Option<String> {
-        let mut later = self.segments.iter().filter(|segment| segment.entries.1 >= entry);
+        let mut later = self.segments.iter().filter(|segment| segment.entries.1 > entry);
         later.find_map(|segment| segment.retirements()?.get(device).cloned())
     }
 }
@@ -137,8 +137,11 @@ impl Shelf {
 impl Merge {
     /// Reads the old files. It changes nothing, so `shelf` may be a clone.
     pub fn content(&self, shelf: &Shelf, sums: Sums<'_>) -> Result<Vec<u8>, HistoryError> {
-        let retired_kind = |device: &str| shelf.retired_kind(device, self.entries().0);
-        let mut reduction = Reduction::new(sums, self.footer.detail, &retired_kind);
+        let last_kind = |device: &str| match (sums.summaries.registration)(device) {
+            Some((kind, registered_us)) if registered_us <= self.footer.committed_us => Some(kind),
+            registered => shelf.retired_kind(device, self.entries().1).or(registered.map(|(kind, _)| kind)),
+        };
+        let mut reduction = Reduction::new(sums, self.footer.detail, &last_kind);
         let content = file::write(self.footer, |writer| {
             let readers: Result<Vec<_>, _> = self.sources.iter().map(|source| Reader::open(&source.path)).collect();
             each_series(&readers?, |series, of_files| {
@@ -165,7 +168,7 @@ impl Segment {
         let read = || {
             let reader = Reader::open(&self.path)?;
             let mut kinds = BTreeMap::new();
-            for group in reader.groups() {
+            for group in reader.groups().iter().filter(|group| group.may_have_retirements) {
                 let select = |(_, attribute): Names<'_>| attribute.is_empty().then_some(());
                 reader.select(group, select, |(), (device, _), row| {
                     let device = String::from_utf8_lossy(device).into_owned();

@@ -32,7 +32,7 @@ const KEPT: Sums<'static> = Sums {
     day_of: &|time_us| (time_us + OFFSET_US).div_euclid(DAY_US),
     summaries: Summaries {
         are_kept: true,
-        kind_of: &|device| (device == METER.device).then(|| "meter".to_owned()),
+        registration: &|device| (device == METER.device).then(|| ("meter".to_owned(), 0)),
         measured: &|kind, series| {
             let lasting = Lasting { aggregation: aggregation(series.attribute), range: 0.0..=1e9 };
             (kind == "meter").then(|| (lasting, Source::meter("KWH")))
@@ -186,7 +186,36 @@ fn an_import_that_is_undone_leaves_no_summary_whenever_that_happens() {
 }
 
 #[test]
-fn a_retired_device_keeps_its_summaries_and_an_unknown_one_gets_none() {
+fn a_day_whose_gap_is_filled_keeps_its_mean() {
+    let level = Series { attribute: "level", ..METER };
+    for (import, files) in [("gap", 1), ("", 2)] {
+        let dir = tempfile::tempdir().unwrap();
+        let mut shelf = Shelf::open(dir.path()).unwrap();
+        let mut draft = Draft::after(0);
+        for (quarters, value) in [(20..44, 0.0), (92..116, 100.0), (44..92, 10.0)] {
+            let number = draft.named_series(level.device, level.attribute);
+            for quarter in quarters.clone() {
+                draft.push_reading(number, quarter * QUARTER_US, &Value::Number(value), false);
+                if quarters.start == 44 && !import.is_empty() {
+                    draft.assign_last_reading(import);
+                }
+            }
+            draft.reach(draft.last() + 1, 2 * DAY_US);
+            if quarters.start == 44 || quarters.start == 92 && files == 2 {
+                shelf.add(&draft).unwrap();
+                draft = Draft::after(draft.last());
+            }
+        }
+        draft.reach(draft.last() + 1, 3 * DAY_US);
+        shelf.add(&draft).unwrap();
+        shelf.prune(NO_ROOM, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
+        assert_eq!(periods(&shelf, level, DAY_US, UndoneImports::NONE)[0].mean, 30.0, "{import}");
+        assert_eq!(row_count(&shelf), 6);
+    }
+}
+
+#[test]
+fn a_retired_device_has_summaries_by_its_own_kind_also_if_its_name_is_used_again() {
     let exchanged = Series { device: "quay/old", ..METER };
     for (kind, rows_min) in [("meter", 1), ("household", 0)] {
         let (_dir, mut shelf) = shelf_with(exchanged, "", &|quarter| quarter as f64);
@@ -195,7 +224,8 @@ fn a_retired_device_keeps_its_summaries_and_an_unknown_one_gets_none() {
         draft.push(device, Event::Retired, 20 * DAY_US, &Value::Text(kind.into()), "person-7");
         draft.reach(shelf.last() + 1, 20 * DAY_US);
         shelf.add(&draft).unwrap();
-        shelf.prune(NO_ROOM, KEPT).unwrap();
+        let reused = Summaries { registration: &|_| Some(("lamp".to_owned(), 21 * DAY_US)), ..KEPT.summaries };
+        shelf.prune(NO_ROOM, with(reused)).unwrap();
         assert_eq!(periods(&shelf, exchanged, DAY_US, UndoneImports::NONE).len(), 15 * rows_min, "{kind}");
     }
 }
@@ -211,7 +241,7 @@ fn only_a_new_revision_deletes_the_summaries_of_a_device_and_a_lack_of_room_ends
     assert_eq!(figures(&shelf, METER, DAY_US), days);
 
     assert!(shelf.next_revision(Sums::NONE).is_none());
-    let without = with(Summaries { revision: 1, measured: &|_, _| None, ..KEPT.summaries });
+    let without = with(Summaries { revision: 1, is_excluded: &|_| true, ..KEPT.summaries });
     while let Some(merge) = shelf.next_revision(without) {
         let content = merge.content(&shelf, without);
         shelf.complete(&merge, content).unwrap();

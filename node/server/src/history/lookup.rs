@@ -7,7 +7,7 @@ use kvarter_api::v1::TwinHistory;
 use kvarter_control::kinds::connector;
 use kvarter_conventions::counter::Source;
 use kvarter_history::{
-    Aggregation, Found, Gap, ManySeries, Query, Reach, Row, SUMS_DAYS, Search, SearchError, Series, Shelf,
+    Aggregation, Event, Found, Gap, ManySeries, Query, Reach, Row, SUMS_DAYS, Search, SearchError, Series, Shelf,
     UndoneImports, is_dated,
 };
 use kvarter_languages::Languages;
@@ -52,6 +52,7 @@ struct Subject<'a> {
     /// The kind that has the attribute.
     kind: Option<&'a Kind>,
     attribute: Option<&'a Attribute>,
+    is_registered: bool,
     /// It has the sums of a service.
     is_lasting: bool,
 }
@@ -125,7 +126,7 @@ impl<'a> Lookup<'a> {
     }
 
     fn registered_kind(&self, device: &str) -> Option<&Kind> {
-        self.catalog.kind(&self.replica.kind_of(device)?).map(AsRef::as_ref)
+        self.catalog.kind(&self.replica.registration(device)?.0).map(AsRef::as_ref)
     }
 
     /// For each series, the kinds of the twins with its name that were retired in the span or after it. Finding them reads
@@ -148,9 +149,7 @@ impl<'a> Lookup<'a> {
         let devices: Vec<_> = indexes.iter().map(|index| Series { attribute: "", ..self.series[*index] }).collect();
         let recent: Vec<_> = indexes
             .iter()
-            .map(|index| {
-                self.recent[*index].iter().filter(|row| row.event == kvarter_history::Event::Retired).cloned().collect()
-            })
+            .map(|index| self.recent[*index].iter().filter(|row| row.event == Event::Retired).cloned().collect())
             .collect();
         let from_us = self.query.from_us;
         let mut kinds = vec![Vec::new(); self.series.len()];
@@ -173,7 +172,8 @@ impl<'a> Lookup<'a> {
             registered.into_iter().chain(retired.iter().filter_map(|kind| self.catalog.kind(kind).map(AsRef::as_ref)));
         let with_attribute = kinds.filter_map(|kind| Some((kind, kind.attribute_named(series.attribute)?)));
         let (kind, attribute) = with_attribute.min_by_key(|(_, attribute)| !attribute.is_personal()).unzip();
-        Subject { series, kind, attribute, is_lasting: sums::lasting(&self.catalog, series).is_some() }
+        let is_lasting = sums::lasting(&self.catalog, series).is_some();
+        Subject { series, kind, attribute, is_registered: registered.is_some(), is_lasting }
     }
 
     fn reach(&self, subjects: &[Subject<'_>]) -> Reach {
@@ -221,8 +221,9 @@ impl<'a> Lookup<'a> {
     fn answer(&self, subject: &Subject<'_>, found: &Found, recent: &[Row], extent: &Extent) -> (TwinHistory, Vec<Gap>) {
         let recent_us = recent.iter().map(|row| row.time_us).filter(|time_us| is_dated(*time_us));
         let begins_us = recent_us.chain(extent.begins_us).min();
-        let described =
-            subject.kind.filter(|_| self.query.many.is_empty()).map(|kind| translated(kind, self.languages));
+        // A caller that asks for many registered twins knows their kinds.
+        let is_described = self.query.many.is_empty() || !subject.is_registered;
+        let described = subject.kind.filter(|_| is_described).map(|kind| translated(kind, self.languages));
         let described = described.as_ref().and_then(|kind| kind.attribute_named(subject.series.attribute));
         let mut history = answer::history(found, described, begins_us);
         if subject.attribute.is_some_and(Attribute::is_personal) {

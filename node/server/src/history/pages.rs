@@ -8,6 +8,7 @@ use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _};
 use kvarter_actors::City;
 use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::ShardId;
+use tokio::task::JoinSet;
 use tonic::Status;
 
 use super::{History, HistoryQuery, WantedSeries};
@@ -92,6 +93,9 @@ impl Pages {
             let histories = answer.ok_or_else(|| status::no_replica(shard))?;
             Ok((indexes, histories.map_err(|failure| status::of_failure(&failure))?))
         };
-        page.boxed()
+        // A caller that stops reading does not poll its pages, which would then keep their turn for ever.
+        let mut task = JoinSet::new();
+        task.spawn(page);
+        async move { task.join_all().await.remove(0) }.boxed()
     }
 }

@@ -1,6 +1,6 @@
 //! Which devices keep summaries when their readings expire. A document of the meta group.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_actors::version::SUMMARIES_VERSION;
 use kvarter_actors::{Attribute, Class, Kind, SUMMARY_POLICY, Summary, ValueType};
@@ -19,6 +19,9 @@ pub(crate) struct SummaryPolicy {
     /// Rises whenever summaries are to be deleted. So a missing or damaged document deletes none.
     #[prost(uint64, tag = "3")]
     pub(crate) revision: u64,
+    /// Those that an admin has removed, of any kind; sorted. The kind of a retired one may be unknown.
+    #[prost(string, repeated, tag = "4")]
+    pub(crate) excluded: Vec<String>,
 }
 
 impl SummaryPolicy {
@@ -30,24 +33,36 @@ impl SummaryPolicy {
 
     /// Whether a device of this kind keeps summaries, if any does.
     pub(super) fn includes(&self, kind: &Kind, device: &str) -> bool {
-        let is_selected = || self.devices.binary_search_by(|selected| selected.as_str().cmp(device)).is_ok();
         let is_real_device = kind.class == Class::Device && !is_drill_district(district_of_short(device));
-        is_real_device && (!kind.is_about_people() || is_selected())
+        is_real_device && !self.excludes(device) && (!kind.is_about_people() || has(&self.devices, device))
     }
 
-    /// The policy after a change. A device that is both added and removed is removed.
-    pub(crate) fn changed(&self, is_off: bool, add: &BTreeSet<String>, remove: &BTreeSet<String>) -> Self {
-        let all: BTreeSet<&String> = self.devices.iter().chain(add).collect();
-        let devices = all.into_iter().filter(|device| !remove.contains(*device)).cloned().collect();
-        let deletes = is_off && !self.is_off || self.devices.iter().any(|device| remove.contains(device));
-        Self { is_off, devices, revision: self.revision + u64::from(deletes) }
+    pub(super) fn excludes(&self, device: &str) -> bool {
+        has(&self.excluded, device)
+    }
+
+    /// The policy after a change. `add` says of each device whether it is about people. `remove` wins over it.
+    pub(crate) fn changed(&self, is_off: bool, add: &BTreeMap<String, bool>, remove: &BTreeSet<String>) -> Self {
+        let selected = add.iter().filter(|(_, is_about_people)| **is_about_people).map(|(device, _)| device);
+        let devices: BTreeSet<_> =
+            self.devices.iter().chain(selected).filter(|it| !remove.contains(*it)).cloned().collect();
+        let excluded: BTreeSet<_> =
+            self.excluded.iter().filter(|it| !add.contains_key(*it)).chain(remove).cloned().collect();
+        let deletes = is_off && !self.is_off || remove.iter().any(|device| !self.excludes(device));
+        let revision = self.revision + u64::from(deletes);
+        Self { is_off, devices: Vec::from_iter(devices), revision, excluded: Vec::from_iter(excluded) }
     }
 }
 
-/// Whether it is a number that devices measure, and not about a person.
+fn has(sorted: &[String], device: &str) -> bool {
+    sorted.binary_search_by(|known| known.as_str().cmp(device)).is_ok()
+}
+
+/// Whether it is a number that devices measure, and not about a person. A mean of directions cannot be joined with
+/// another one.
 pub(super) fn is_measured(attribute: &Attribute) -> bool {
     let is_number = matches!(attribute.value_type, ValueType::Number | ValueType::Integer) && !attribute.time;
-    let has_mean_or_use = !matches!(attribute.summary(), Summary::State | Summary::Balance);
+    let has_mean_or_use = !matches!(attribute.summary(), Summary::State | Summary::Balance | Summary::Direction);
     is_number && has_mean_or_use && !attribute.derived && !attribute.property && !attribute.is_personal()
 }
 
@@ -63,14 +78,16 @@ mod tests {
         let has = |policy: &SummaryPolicy, kind, device| policy.includes(catalog.kind(kind).unwrap(), device);
         let school = BTreeSet::from(["north/school".to_owned()]);
         let none = BTreeSet::new();
-        let selected = SummaryPolicy::default().changed(false, &school, &none);
+        let add = BTreeMap::from([("north/school".to_owned(), true)]);
+        let selected = SummaryPolicy::default().changed(false, &add, &none);
         assert!(has(&selected, "electricity_meter", "north/school") && has(&selected, "luminaire", "north/lamp"));
         assert!(!has(&selected, "electricity_meter", "north/house") && !has(&selected, "luminaire", "drill-0/lamp"));
 
-        let removed = selected.changed(false, &none, &school);
-        assert!(!has(&removed, "electricity_meter", "north/school"));
-        let later =
-            [&selected, &removed, &removed.changed(false, &none, &school), &removed.changed(true, &none, &none)];
+        let remove = |policy: &SummaryPolicy| policy.changed(false, &BTreeMap::new(), &school);
+        let removed = remove(&selected);
+        assert!(!has(&removed, "electricity_meter", "north/school") && !has(&removed, "luminaire", "north/school"));
+        assert!(has(&removed.changed(false, &add, &none), "electricity_meter", "north/school"));
+        let later = [&selected, &removed, &remove(&removed), &removed.changed(true, &BTreeMap::new(), &none)];
         assert_eq!(later.map(|policy| policy.revision), [0, 1, 1, 2]);
     }
 }

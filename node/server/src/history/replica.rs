@@ -59,9 +59,11 @@ impl Replica {
         self.contents.lock().gaps().iter().any(|gap| gap.damaged.is_some())
     }
 
-    /// The kind of the registered device `{district}/{device}`.
-    pub(super) fn kind_of(&self, device: &str) -> Option<String> {
-        Some(self.city.view(self.shard)?.state.device_named(device)?.kind().to_owned())
+    /// The kind of the device `{district}/{device}`, and when it was registered.
+    pub(super) fn registration(&self, device: &str) -> Option<(String, i64)> {
+        let view = self.city.view(self.shard)?;
+        let twin = view.state.device_named(device)?;
+        Some((twin.kind().to_owned(), twin.registered_us()))
     }
 
     /// `None`: the replica is gone.

@@ -107,7 +107,8 @@ impl History {
         let summaries = Summaries {
             are_kept: !policy.is_off,
             revision: policy.revision,
-            kind_of: &|device| replica.kind_of(device),
+            registration: &|device| replica.registration(device),
+            is_excluded: &|device| policy.excludes(device),
             measured: &|kind, series| sums::measured(&policy, catalog.kind(kind)?, series),
             hour_of: &|time_us| sums::hour_of(city.time_zone(), time_us),
             hours_age: Duration::from_secs(settings.hourly_days * DAY_S),
@@ -121,20 +122,20 @@ impl History {
 
     pub(super) fn bounds(&self, replica: &Replica) -> Bounds {
         let settings = &self.0.settings;
-        let disk_share = replica.city.cluster().disk().borrow().free_bytes / 2 / self.replicas().len().max(1) as u64;
-        // The log needs the disk more.
-        let on_disk = replica.shelf().bytes() + disk_share;
         Bounds {
             age: Duration::from_secs(settings.days * DAY_S),
             confirmed_us: replica.city.cluster().confirmed_time().0,
-            bytes: self.room(replica, settings.bytes, Shelf::bytes).min(on_disk),
+            bytes: self.room(replica, settings.bytes, Shelf::bytes),
         }
     }
 
     /// The replica's part of `total`. `used` says how much of that a shelf takes.
     fn room(&self, replica: &Replica, total: u64, used: fn(&Shelf) -> u64) -> u64 {
         let others = self.replicas().into_iter().filter(|other| other.shard != replica.shard);
-        share(total, others.map(|other| used(&other.shelf())).collect())
+        let others: Vec<u64> = others.map(|other| used(&other.shelf())).collect();
+        // The log needs the disk more.
+        let disk_share = replica.city.cluster().disk().borrow().free_bytes / 2 / (others.len() as u64 + 1);
+        share(total, others).min(used(&replica.shelf()) + disk_share)
     }
 }
 

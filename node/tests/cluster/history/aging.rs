@@ -37,7 +37,7 @@ async fn selected_meters_keep_their_use_and_marks_after_expiry_and_a_restore_unt
     {
         fleet.command(&["twin", "register", name, "--kind", "electricity_meter", "--label", label]).await;
     }
-    assert!(fleet.command(&["summaries", "add", "--label", "use=school"]).await.contains("2 devices"));
+    assert!(fleet.command(&["summaries", "add", "--label", "use=school"]).await.contains("people: 2 devices"));
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("readings.csv");
     std::fs::write(&file, readings()).unwrap();

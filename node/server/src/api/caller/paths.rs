@@ -61,7 +61,8 @@ impl Caller {
         Ok(histories?.swap_remove(0))
     }
 
-    /// The same for the sorted `series` of one shard. They must be of twins that a shard has just shown to the caller.
+    /// The same for the sorted `series` of one shard. Unless the caller may read the whole city, they must be of twins that
+    /// a shard has just shown to it.
     pub(crate) fn histories(
         &self,
         shard: ShardId,

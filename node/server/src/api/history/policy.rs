@@ -1,6 +1,6 @@
 //! Shows and changes which devices keep summaries.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_access::Permission;
 use kvarter_actors::SUMMARY_POLICY;
@@ -43,8 +43,8 @@ pub(super) async fn update(
     }
     let old = SummaryPolicy::of(&meta);
     let new = old.changed(request.enabled.map_or(old.is_off, |enabled| !enabled), &add, &remove);
-    if new.devices.len() > SELECTED_MAX {
-        return Err(status::limit(format!("at most {SELECTED_MAX} devices about people can keep summaries")));
+    if new.devices.len().max(new.excluded.len()) > SELECTED_MAX {
+        return Err(status::limit(format!("at most {SELECTED_MAX} devices can be selected, and as many removed")));
     }
     if new != old {
         let document = (SUMMARY_POLICY.to_owned(), Some(new.encode_to_vec().into()));
@@ -54,12 +54,12 @@ pub(super) async fn update(
     Ok(to_public(&new, history))
 }
 
-/// The short names of those devices whose kinds are about people. All must be registered.
-async fn about_people(caller: &Caller, names: &[String]) -> Result<BTreeSet<String>, Status> {
+/// Whether each device is of a kind about people, by its short name. All must be registered.
+async fn about_people(caller: &Caller, names: &[String]) -> Result<BTreeMap<String, bool>, Status> {
     let distinct = names.iter().map(|name| Ok(name::parse_device(name, "add")?.to_string()));
     let distinct = Vec::from_iter(distinct.collect::<Result<BTreeSet<_>, Status>>()?);
     let catalog = caller.catalog();
-    let mut selected = BTreeSet::new();
+    let mut selected = BTreeMap::new();
     for names in distinct.chunks(BATCH_TWINS) {
         let twins = batch::get(caller, BatchGetTwinsRequest { names: names.to_vec(), consistency: None }).await?.twins;
         let devices: Vec<_> = twins.into_iter().filter_map(|twin| twin.device).collect();
@@ -67,7 +67,7 @@ async fn about_people(caller: &Caller, names: &[String]) -> Result<BTreeSet<Stri
             return Err(status::not_found(format!("`{}` is not registered", short(missing))));
         }
         let is_about_people = |kind: &str| catalog.kind(kind).is_some_and(|kind| kind.is_about_people());
-        selected.extend(devices.iter().filter(|it| is_about_people(&it.kind)).map(|device| short(&device.name)));
+        selected.extend(devices.iter().map(|device| (short(&device.name), is_about_people(&device.kind))));
     }
     Ok(selected)
 }
@@ -77,6 +77,7 @@ fn to_public(policy: &SummaryPolicy, history: &History) -> v1::SummaryPolicy {
     v1::SummaryPolicy {
         enabled: !policy.is_off,
         devices: policy.devices.iter().map(|device| DeviceName::in_full(device)).collect(),
+        removed_devices: policy.excluded.iter().map(|device| DeviceName::in_full(device)).collect(),
         hourly_days: settings.hourly_days,
         daily_days: settings.daily_days,
         bytes_max: settings.summary_bytes,

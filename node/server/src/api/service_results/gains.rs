@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use kvarter_access::Permission;
 use kvarter_actors::READINGS_HEARD;
 use kvarter_api::v1::{
-    BatchGetTwinsRequest, GainBaseline, GetTwinHistoryRequest, ListGainsRequest, PeriodGains, ServiceGains, Twin,
-    TwinHistory, Value,
+    BatchGetTwinsRequest, Device, GainBaseline, GetTwinHistoryRequest, ListGainsRequest, PeriodGains, ServiceGains,
+    Twin, TwinHistory, Value,
 };
 use kvarter_control::{BASELINE, GAIN_METRICS, POSSIBLE_GAIN_METRICS};
 use kvarter_conventions::last_part;
@@ -38,11 +39,12 @@ pub(super) async fn list(
         let twin_of = |name| by_name.get(name).copied().unwrap_or(&missing);
         let mut all: Vec<_> = names
             .iter()
-            .map(|name| Counters { caller, request, name, twin: twin_of(name), read: BTreeMap::new() })
+            .map(|name| Counters { caller, request, name, twin: twin_of(name), read: BTreeMap::new(), is_gone: false })
             .collect();
         read_together(caller, request, &mut all).await?;
+        find_retired_together(caller, request, &mut all).await?;
         for counters in all {
-            let was_read = !counters.read.is_empty();
+            let was_read = counters.is_gone || !counters.read.is_empty();
             services.push(Box::pin(counters.gains()).await?);
             if !was_read && Instant::now() > enough {
                 return Ok(services);
@@ -76,6 +78,42 @@ async fn read_together(caller: &Caller, request: &ListGainsRequest, all: &mut [C
     Ok(())
 }
 
+/// A report asks for each kind of service in each district, and most of these never existed.
+async fn find_retired_together(
+    caller: &Caller,
+    request: &ListGainsRequest,
+    all: &mut [Counters<'_>],
+) -> Result<(), Status> {
+    let absent: Vec<_> = all.iter_mut().filter(|counters| counters.twin.device.is_none()).collect();
+    if !caller.rights().allows_everywhere(Permission::Read) {
+        absent.into_iter().for_each(|counters| counters.is_gone = true);
+        return Ok(());
+    }
+    let named =
+        |name: &str| Twin { device: Some(Device { name: name.to_owned(), ..Device::default() }), ..Twin::default() };
+    let twins: Vec<Twin> = absent.iter().map(|counters| named(counters.name)).collect();
+    let series: Vec<_> = twins.iter().map(|twin| (twin, GAIN_METRICS[0])).collect();
+    let histories = match history::of_twins(caller, &series, retirement_probe(request)).await {
+        // One is in no district. Each is then asked for alone.
+        Err(missing) if missing.code() == Code::NotFound => return Ok(()),
+        histories => histories?,
+    };
+    absent.into_iter().zip(histories).for_each(|(counters, history)| counters.is_gone = history.attribute.is_none());
+    Ok(())
+}
+
+/// Its answer has an attribute only if a twin with a gain was retired since the first period began.
+fn retirement_probe(request: &ListGainsRequest) -> GetTwinHistoryRequest {
+    let begin = request.border_times[0];
+    GetTwinHistoryRequest {
+        attribute: GAIN_METRICS[0].to_owned(),
+        begin_time: Some(begin),
+        end_time: Some(timestamp(microseconds(begin).saturating_add(1))),
+        raw: true,
+        ..GetTwinHistoryRequest::default()
+    }
+}
+
 fn check(request: &ListGainsRequest) -> Result<(), Status> {
     let borders = &request.border_times;
     let is_rising = borders.is_sorted_by(|earlier, later| microseconds(*earlier) < microseconds(*later));
@@ -101,13 +139,15 @@ struct Counters<'a> {
     twin: &'a Twin,
     /// The histories that were read together with those of other services, by metric.
     read: BTreeMap<&'static str, TwinHistory>,
+    /// It is known that no twin had this name in the periods.
+    is_gone: bool,
 }
 
 impl Counters<'_> {
     async fn gains(mut self) -> Result<ServiceGains, Status> {
         let mut gains = ServiceGains { name: self.name.to_owned(), ..ServiceGains::default() };
         let mut changes = vec![Changes::new(); self.request.border_times.len() - 1];
-        if self.twin.device.is_none() && !self.was_retired().await? {
+        if self.is_gone || self.twin.device.is_none() && !self.was_retired().await? {
             return Ok(ServiceGains { periods: vec![PeriodGains::default(); changes.len()], ..gains });
         }
         for metrics in [GAIN_METRICS, POSSIBLE_GAIN_METRICS] {
@@ -152,13 +192,7 @@ impl Counters<'_> {
     /// Whether a twin of this name with a gain was retired since the first period began. Only then history knows the
     /// attribute, and only a role for the whole city may ask.
     async fn was_retired(&self) -> Result<bool, Status> {
-        let begin = self.request.border_times[0];
-        let request = GetTwinHistoryRequest {
-            begin_time: Some(begin),
-            end_time: Some(timestamp(microseconds(begin).saturating_add(1))),
-            raw: true,
-            ..self.history_of(GAIN_METRICS[0])
-        };
+        let request = GetTwinHistoryRequest { name: self.name.to_owned(), ..retirement_probe(self.request) };
         match history::get(self.caller, request).await {
             Err(hidden) if matches!(hidden.code(), Code::NotFound | Code::PermissionDenied) => Ok(false),
             answer => Ok(answer?.attribute.is_some()),

@@ -24,7 +24,7 @@ pub(crate) async fn get(caller: &Caller, request: GetTwinHistoryRequest) -> Resu
 }
 
 /// The answer to `request` for each attribute of a twin, in one pass and without events. The twins must have been read as
-/// `caller`. The request's own name and attribute are ignored.
+/// `caller`, unless that may read the whole city. The request's own name and attribute are ignored.
 pub(crate) async fn of_twins(
     caller: &Caller,
     series: &[(&Twin, &str)],
