@@ -26,9 +26,10 @@ from pathlib import Path
 from local_processes import Launcher, resident_mb, wait_for
 
 ATTRIBUTE = "totalActiveEnergyImport"
+COPIES = "copies/*/*"
 RUNS = 5
 # The node looks for files to merge every 30 s.
-QUIET_S = 35
+QUIET_S = 45
 TODAY = datetime.now(UTC).replace(hour=0, minute=0, second=0, microsecond=0)
 
 # Each meter uses between 0 and 1 kWh an hour. The last reading ends the last day.
@@ -60,7 +61,6 @@ class Town:
         self.days = days
         self.first = TODAY - timedelta(days=days)
         self.history = self.directory / "cluster/node1/history/shard-00001"
-        self.copies = self.directory / "copies/*/*"
 
     def fill(self) -> None:
         file = self.directory / "import.csv"
@@ -74,13 +74,19 @@ class Town:
             span = {"first": f"{self.first:%F}", "begin": begin, "end": min(begin + file_hours, hours)}
             duckdb(READINGS.format(attribute=ATTRIBUTE, meters=self.meters, file=file, **span))
             self.launcher.ask("import", "readings", str(file), "--district", "q")
+            if self.days > 90:
+                self.wait_for_copies(min(begin + file_hours, hours))
         self.wait_until_merged()
+
+    def wait_for_copies(self, hours: int) -> None:
+        """Otherwise the next import could push files out of the room before they are copied."""
+        wait_for("the copies", lambda: len(list(self.directory.glob(f"{COPIES}/*.parquet"))) >= hours - 2, pause_s=0.5)
 
     def wait_until_merged(self) -> None:
         """Meanwhile, another device fills the last file, so that DuckDB finds all readings."""
-        self.launcher.ask("twin", "register", "q/filler", "--kind", "probe")
+        self.launcher.ask("twin", "register", "other/filler", "--kind", "probe")
         lines = "".join(f"value={number}\n" for number in range(2 * self.meters))
-        command = [self.launcher.program, "device", "q/filler"]
+        command = [self.launcher.program, "device", "other/filler"]
         subprocess.run(command, env=self.launcher.environment, input=lines, text=True, capture_output=True, check=True)
         wait_for("a merge", lambda: len(list(self.history.iterdir())) < 12 * self.days, pause_s=1)
         wait_for("the last merge", lambda: time.time() - self.history.stat().st_mtime > QUIET_S, pause_s=1)
@@ -175,7 +181,7 @@ def year(programs: Path) -> None:
     with cluster(programs, file_rows="2000", bytes="30MB", copy_to="{}/copies") as launcher:
         town = Town(launcher, 2_000, days=365)
         town.fill()
-        town.compare(town.export("q/m-7"), town.copies, "device = 'q/m-7'")
+        town.compare(town.export("q/m-7"), town.directory / COPIES, "device = 'q/m-7'")
 
 
 async def add_services(profile: str, kinds: int, districts: int) -> None:

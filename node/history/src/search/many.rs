@@ -106,10 +106,10 @@ impl ManySeries<'_> {
         }
         let mut found = Vec::new();
         let mut rows = Vec::new();
-        for (index, loaded) in indexes.iter().zip(block.rows()) {
+        for (position, index) in indexes.iter().enumerate().take(block.len()) {
             let is_undone = self.undone_imports.of(self.series[*index].device);
-            rows.clear();
-            rows.extend(loaded.filter(|row| !is_undone(row)));
+            block.unpack(position, &mut rows);
+            rows.retain(|row| !is_undone(row));
             sort(&mut rows);
             match find(*index, Search::of(Rows::Loaded(LoadedRows { rows: &rows, span: span.clone() }))) {
                 Err(SearchError::NotLoaded) => found.push(None),

@@ -59,6 +59,8 @@ impl Course {
 struct Stretch {
     sum: Step,
     marks: BTreeSet<Mark>,
+    /// The first border after its begin.
+    border_us: i64,
 }
 
 impl<'a> Tally<'a> {
@@ -125,15 +127,17 @@ impl<'a> Tally<'a> {
             return;
         }
         let has_too_many_readings = self.stretches.len() > self.query.points_max;
-        let next_border = self.borders_us.partition_point(|border_us| *border_us < step.until_us);
-        let border_us = self.borders_us[next_border - 1];
         match self.stretches.last_mut() {
-            Some(last) if has_too_many_readings && last.sum.from_us >= border_us => {
+            Some(last) if has_too_many_readings && step.until_us <= last.border_us => {
                 last.sum.until_us = step.until_us;
                 last.sum.amount = sum(last.sum.amount, step.amount);
                 last.marks.extend(step.mark);
             }
-            _ => self.stretches.push(Stretch { sum: step, marks: step.mark.into_iter().collect() }),
+            _ => {
+                let next = self.borders_us.partition_point(|border_us| *border_us <= step.from_us);
+                let border_us = self.borders_us.get(next).copied().unwrap_or(i64::MAX);
+                self.stretches.push(Stretch { sum: step, marks: step.mark.into_iter().collect(), border_us });
+            }
         }
     }
 }

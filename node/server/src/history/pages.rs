@@ -14,8 +14,8 @@ use tonic::Status;
 use super::{History, HistoryQuery, WantedSeries};
 use crate::api::status;
 
-/// Points in the answer to one query, which take about 12 MB of memory.
-const POINTS_MAX: usize = 40_000;
+/// Points in the answer to one query, which take about 7 MB of memory.
+const POINTS_MAX: usize = 24_000;
 /// Each query opens all files of the span, so it should have many series.
 const SERIES_MAX: usize = 2_048;
 /// The size of a raw answer is not known beforehand, and the series that do not fit are asked for again.

@@ -70,14 +70,29 @@ impl<'a> Block<'a> {
         self.shrink();
     }
 
-    /// Those of each series.
-    pub(super) fn rows(&self) -> impl Iterator<Item = impl Iterator<Item = Row>> {
-        let unpack = |packed: &Packed| {
-            let Row { event, value, who, .. } = &self.patterns[packed.pattern];
-            let value = if let Value::Number(_) = value { Value::Number(packed.number) } else { value.clone() };
-            Row { time_us: packed.time_us, event: *event, value, who: who.clone() }
-        };
-        self.rows.iter().map(move |rows| rows.iter().map(unpack))
+    pub(super) fn len(&self) -> usize {
+        self.series.len()
+    }
+
+    /// Replaces `rows` with those of a series. Their texts are mostly the right ones already, and cost most to clone.
+    pub(super) fn unpack(&self, series: usize, rows: &mut Vec<Row>) {
+        rows.truncate(self.rows[series].len());
+        for (index, packed) in self.rows[series].iter().enumerate() {
+            let pattern = &self.patterns[packed.pattern];
+            if index == rows.len() {
+                rows.push(pattern.clone());
+            }
+            let row = &mut rows[index];
+            row.time_us = packed.time_us;
+            row.event = pattern.event;
+            match pattern.value {
+                Value::Number(_) => row.value = Value::Number(packed.number),
+                _ => row.value = pattern.value.clone(),
+            }
+            if *row.who != *pattern.who {
+                row.who = pattern.who.clone();
+            }
+        }
     }
 
     fn may_be_in(&self, group: &Group) -> bool {
