@@ -5,9 +5,9 @@
     simulator/bench/history.py target/dist month      only these parts: month, scale, year, report
 
 Each part has a new cluster of one node and one shard. Meters report hourly. An import is sorted by time, so a limit of
-rows gives about one file for each hour, which the node then merges as it does in a running town. Times are those of whole
-commands, and medians of five. Each result is compared with DuckDB's. Needs Linux, the program `duckdb`, and for the
-report the Python client.
+rows gives about one file for each hour, which the node then merges as it does in a running town. Times are those of
+whole commands, and medians of five. Each result is compared with DuckDB's. Needs Linux, the program `duckdb`, and for
+the report the Python client.
 """
 
 import argparse
@@ -38,7 +38,8 @@ READINGS = """SET TimeZone = 'UTC'; COPY (
     round(1000 + meter + hour / 2 + hash(meter, hour) % 499 / 1000, 3) AS {attribute}
   FROM range({begin}, {end}) hours(hour), range({meters}) meters(meter) ORDER BY hour, meter) TO '{file}'"""
 DAILY_USE = """SET TimeZone = 'UTC'; COPY (
-  SELECT device, DATE '1970-01-01' + day::INTEGER AS time, lead(first) OVER (PARTITION BY device ORDER BY day) - first AS use
+  SELECT device, DATE '1970-01-01' + day::INTEGER AS time,
+    lead(first) OVER (PARTITION BY device ORDER BY day) - first AS use
   FROM (SELECT device, epoch_us(time) // 86400000000 AS day, min(number) AS first FROM '{files}'
     WHERE attribute = '{attribute}' AND {devices} GROUP BY ALL)
   QUALIFY use IS NOT NULL ORDER BY device, day) TO '{file}'"""
@@ -102,7 +103,11 @@ class Town:
         runs = [(self.seconds(export, ours), duckdb(query)) for _ in range(RUNS)]
         own_s, duckdb_s = (statistics.median(times) for times in zip(*runs, strict=True))
         found, expected = daily_use(ours), daily_use(theirs)
-        if not expected or found.keys() != expected.keys() or any(abs(found[key] - expected[key]) > 1e-5 for key in found):
+        if (
+            not expected
+            or found.keys() != expected.keys()
+            or any(abs(found[key] - expected[key]) > 1e-5 for key in found)
+        ):
             raise SystemExit(f"the results differ: {len(found)} rows, and {len(expected)} of DuckDB")
         print(
             f"{self.meters} meters, {self.days} days, {len(list(self.history.iterdir()))} files: {len(found)} rows in "
@@ -185,8 +190,9 @@ def year(programs: Path) -> None:
 
 
 async def add_services(profile: str, kinds: int, districts: int) -> None:
-    from kvarter import Client, to_value  # noqa: PLC0415 - the other parts run without it
-    from kvarter.v1 import service_pb2, service_pb2_grpc  # noqa: PLC0415
+    # The other parts run without the client.
+    from kvarter import Client, to_value
+    from kvarter.v1 import service_pb2, service_pb2_grpc
 
     async def add(client: Client, kind: int, district: int) -> None:
         name = f"districts/d-{district}/devices/saver-{kind}"
@@ -214,7 +220,14 @@ def report(programs: Path) -> None:
             file.write_text(SERVICE_KIND.format(number=number))
             launcher.ask("kind", "put", str(file))
         asyncio.run(add_services(launcher.environment["KVARTER_PROFILE"], kinds, districts))
-        command = [launcher.program, "report", "--month", f"{TODAY:%Y-%m}", "--out", f"{launcher.directory}/report.html"]
+        command = [
+            launcher.program,
+            "report",
+            "--month",
+            f"{TODAY:%Y-%m}",
+            "--out",
+            f"{launcher.directory}/report.html",
+        ]
         town = Town(launcher, meters=0, days=0)
         seconds = statistics.median(town.seconds(command, launcher.directory / "report.txt") for _ in range(RUNS))
         print(f"the report of {kinds * districts} services: {seconds:.2f} s")
