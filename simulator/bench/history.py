@@ -96,8 +96,8 @@ class Town:
         span = ["--from", f"{self.first:%F}", "--to", f"{TODAY:%F}", "--time-zone", "UTC"]
         return [self.launcher.program, "twin", "history", *devices, ATTRIBUTE, *span, "--by", "day", "--csv"]
 
-    def compare(self, export: list[str], files: Path, devices: str = "true") -> float:
-        """Prints and returns the time of `export`. DuckDB reads `files`, and selects by the condition `devices`."""
+    def compare(self, export: list[str], files: Path, devices: str = "true") -> None:
+        """Prints the time of `export`. DuckDB reads `files`, and selects by the condition `devices`."""
         ours, theirs = self.directory / "kvarter.csv", self.directory / "duckdb.csv"
         query = DAILY_USE.format(files=files / "*.parquet", attribute=ATTRIBUTE, devices=devices, file=theirs)
         runs = [(self.seconds(export, ours), duckdb(query)) for _ in range(RUNS)]
@@ -114,7 +114,6 @@ class Town:
             f"{own_s:.3f} s; DuckDB {duckdb_s:.3f} s; ratio {own_s / duckdb_s:.2f}",
             flush=True,
         )
-        return own_s
 
     def seconds(self, command: list[str], output: Path) -> float:
         began = time.monotonic()
@@ -197,7 +196,9 @@ async def add_services(profile: str, kinds: int, districts: int) -> None:
     async def add(client: Client, kind: int, district: int) -> None:
         name = f"districts/d-{district}/devices/saver-{kind}"
         asked = service_pb2.GetServiceStateRequest(name=name)
-        state = await client.call(lambda node: service_pb2_grpc.ServiceStepsStub(node).GetServiceState, asked)
+        state: service_pb2.ServiceState = await client.call(
+            lambda node: service_pb2_grpc.ServiceStepsStub(node).GetServiceState, asked
+        )
         for gain in (0.0, 1.0, 2.0):
             step = service_pb2.StepServiceRequest(name=name, kind=f"saver_{kind}", figures={"gain": to_value(gain)})
             step.cursor.CopyFrom(state.cursor)
