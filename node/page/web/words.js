@@ -234,6 +234,11 @@ export function moment(ms, now = Date.now()) {
   return formatTime(ms, locale(), { hour: "2-digit", minute: "2-digit", ...rest });
 }
 
+/** The date with its year and the time of day, also for today. @param {number} ms */
+export function datedMoment(ms) {
+  return formatTime(ms, locale(), { day: "numeric", month: "short", year: "numeric", hour: "2-digit", minute: "2-digit" });
+}
+
 /** Like `moment`, without seconds. @param {number} ms */
 export function shortMoment(ms) {
   return dayOf(ms) === dayOf(Date.now()) ? timeOfDay(ms) : moment(ms);

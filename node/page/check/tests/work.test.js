@@ -254,8 +254,8 @@ test("alarms whose change fails stay selected", async () => {
   await page.locator(".empty-state").waitFor();
 });
 
-test("a selection is compared with the year before, without the leap day, gaps and days with other numbers of meters", async () => {
-  const meters = [["meter-1", "school"], ["meter-2", "school"], ["meter-3", "office"]];
+test("a selection is compared with the year before, without the leap day, and without a meter on days when it lacks a value or is exchanged", async () => {
+  const meters = [["meter-1", "school"], ["meter-2", "school"], ["meter-3", "office"], ["meter-4", "school"], ["meter-5", "school"]];
   await cluster.register(meters.map(([name, use]) => ({ name: full(name), kind: "electricity_meter", labels: { use } })));
   // Counts at midnight. The second meter ends a day before the first, and neither has 3 March 2025.
   const counts = [
@@ -263,23 +263,27 @@ test("a selection is compared with the year before, without the leap day, gaps a
     ...["02-28", "02-29", "03-01", "03-02", "03-03", "03-04"].map((day, index) => `2024-${day} 00:00,${10 * index},${10 * index},${index}`),
     "2025-02-28 00:00,3660,3660,366", "2025-03-01 00:00,3667.5,3669,367", "2025-03-02 00:00,3675,3678,368", "2025-03-03 00:00,3682.5,,369",
   ];
+  // The fourth meter is new in 2025. The fifth is exchanged on 1 March 2025.
+  const more = ["meter-4,meter-5", ",5000", ",5010", ",5020", ",5030", ",5040", ",5050", "0,8660", "50,8670", "100,2", "150,12"];
   const file = join(cluster.directory, "counts.csv");
-  await writeFile(file, counts.join("\n"));
+  await writeFile(file, counts.map((row, index) => `${row},${more[index]}`).join("\n"));
   await cluster.run("import", "readings", file, "--district", "quay", "--attribute", "totalActiveEnergyImport");
 
   await show(danish, "/devices?label=use%3Dschool", ".device-list");
   await danish.getByRole("link", { name: "Sammenlign med året før" }).click();
   await danish.getByLabel("Fra", { exact: true }).fill("2025-02-28");
   await danish.getByLabel("Til", { exact: true }).fill("2025-03-03");
-  await danish.getByText("Sammenlignede dage: 2 af 5").waitFor();
-  assert.deepEqual(await danish.locator(".tile strong").allInnerTexts(), ["33 kWh", "40 kWh", "-17,5\u00a0%"]);
+  await danish.getByText("Sammenlignede dage: 3 af 5").waitFor();
+  await danish.getByText("uden en værdi (2 enheder): Elmåler 2, Quay · Elmåler 4, Quay").waitFor();
+  await danish.getByText("kan mangle forbrug (1 enhed): Elmåler 5, Quay").waitFor();
+  assert.deepEqual(await danish.locator(".tile strong").allInnerTexts(), ["60,5 kWh", "70 kWh", "-13,6\u00a0%"]);
   const [saved] = await Promise.all([danish.waitForEvent("download"), click("Hent som regneark", danish)]);
   assert.deepEqual((await readFile(await saved.path(), "utf8")).split("\r\n").slice(1, 6), [
-    "2025-02-28 00:00:00;16,5;2;2024-02-28 00:00:00;20;2;-3,5;-17,5;",
-    ";;;2024-02-29 00:00:00;20;2;;;Skuddag eller skift af sommertid.",
-    "2025-03-01 00:00:00;16,5;2;2024-03-01 00:00:00;20;2;-3,5;-17,5;",
-    "2025-03-02 00:00:00;7,5;1;2024-03-02 00:00:00;20;2;;;Antallet af enheder er forskelligt.",
-    "2025-03-03 00:00:00;;0;2024-03-03 00:00:00;20;2;;;Der mangler værdier.",
+    "2025-02-28 00:00:00;26,5;3;2024-02-28 00:00:00;30;3;-3,5;-11,666667;",
+    ";;;2024-02-29 00:00:00;30;3;;;Skuddag eller skift af sommertid.",
+    '2025-03-01 00:00:00;16,5;2;2024-03-01 00:00:00;20;2;-3,5;-17,5;"2025: Tælleren begyndte forfra ved 0, så forbruget lige inden mangler."',
+    "2025-03-02 00:00:00;17,5;2;2024-03-02 00:00:00;20;2;-2,5;-12,5;",
+    "2025-03-03 00:00:00;;0;2024-03-03 00:00:00;30;3;;;Der mangler værdier.",
   ]);
   assert.deepEqual(await violations(danish), []);
 });

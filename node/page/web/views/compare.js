@@ -10,8 +10,9 @@ import { useDevices, useSettled } from "../twins.js";
 import { html } from "../vendor/preact.js";
 import { full, t, titleOf, titleOfName, titled } from "../words.js";
 import { STEPS, comparedPeriodOf, stepOf } from "./compare/period.js";
+import { SAMPLES_MAX, readYears } from "./compare/read.js";
 import { Result } from "./compare/result.js";
-import { isAdditive, readYears } from "./compare/years.js";
+import { isAdditive } from "./compare/years.js";
 import { DayField } from "./device/history.js";
 import { isComparable } from "./device/twin.js";
 import { Filters } from "./devices.js";
@@ -42,6 +43,8 @@ function Comparison({ devices, kindNames, subject, isSelection }) {
   const combination = ["sum", "mean"].find((id) => id === query.get("combine")) ?? (isAdditive(attribute) ? "sum" : "mean");
   const from = period ? dayOf(period.beginMs) : (query.get("from") ?? "");
   const to = period ? dayOf(period.endMs - 1) : (query.get("to") ?? "");
+  /** @type {import("./compare/read.js").Year["refusal"]} */
+  const refusal = data?.current.refusal ?? data?.before.refusal;
   const spans = titled("compare-span", ["this-month", "last-month", "this-year", "last-year"]);
   return html`
     <${Chips} label=${t("device-period")} choices=${spans} chosen=${period?.span} onChoose=${(/** @type {string} */ span) => refine({ span, from: "", to: "", step: "" })} />
@@ -56,7 +59,8 @@ function Comparison({ devices, kindNames, subject, isSelection }) {
         onChoose=${(/** @type {string} */ combine) => refine({ combine })} />`}
     </div>
     ${period ? html`<${ReadStatus} error=${error} isLoading=${!data} />` : html`<p class="error" role="alert">${t("device-wrong-days")}</p>`}
-    ${data && html`<${Result} answer=${data} ...${{ attribute, period, step, combination, subject, isSelection }} />`}`;
+    ${refusal && html`<p class="error" role="alert">${t(`compare-refusal-${refusal}`, { count: SAMPLES_MAX })}</p>`}
+    ${data && !refusal && html`<${Result} answer=${data} ...${{ attribute, period, step, combination, subject, isSelection }} />`}`;
 }
 
 /** @param {{district: string, device: string}} parameters */

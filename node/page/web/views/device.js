@@ -15,7 +15,7 @@ import { mayEdit } from "./add.js";
 import { Advice, adviceOf } from "./device/advice.js";
 import { Values, hasRow, isFact } from "./device/attributes.js";
 import { Commands } from "./device/commands.js";
-import { CompareLink, History } from "./device/history.js";
+import { History } from "./device/history.js";
 import { Interval } from "./device/interval.js";
 import { Now, hasNow } from "./device/now.js";
 import { PlanChart, planOf } from "./device/plan.js";
@@ -128,7 +128,7 @@ function Cards({ shown }) {
   const recorded = [...all, ...modbus].filter((one) => !isFact(shown, one) && one.name !== "advice");
   const hasReported = recorded.some((one) => valuesOf(twin, one).reported);
   // Imported readings are in history, but not in the twin.
-  const mayHaveImports = !hasReported && isDeviceKind(kind.name) && recorded.some(isComparable);
+  const mayHaveImports = isDeviceKind(kind.name) && recorded.some(isComparable);
   const table = (/** @type {string} */ title, /** @type {typeof all} */ attributes) =>
     attributes.length > 0 && html`<${Card} key=${title} title=${title}><${Values} shown=${shown} attributes=${attributes} label=${title} /><//>`;
   return html`<div class="twin-columns">
@@ -144,8 +144,7 @@ function Cards({ shown }) {
       ${isSchedule(twin.device) && html`<p key="schedule"><a class="button" href=${`/schedules/${scheduleOf(twin.device.name)}`}>${t("schedules-show")}</a></p>`}
       ${kind.name === WORK_ORDER && html`<${WorkCard} key="work" twin=${twin} again=${shown.again} />`}
       ${isRecord(kind.name) && table(t("details"), facts)}
-      ${hasReported && html`<${History} key="history" shown=${shown} attributes=${recorded} />`}
-      ${mayHaveImports && html`<${CompareLink} key="compare" device=${twin.device} />`}
+      ${(hasReported || mayHaveImports) && html`<${History} key="history" shown=${shown} attributes=${recorded} />`}
       ${table(t("device-lists"), lists)}
     </div>
     <div>

@@ -5,21 +5,24 @@ import { Badge, Detail, withCode } from "../../parts.js";
 import { Tile } from "../../parts/figures.js";
 import { Icon } from "../../parts/icon.js";
 import { Card } from "../../parts/layout.js";
+import { useDevices } from "../../twins.js";
 import { html, useMemo } from "../../vendor/preact.js";
-import { moment, t, titleOf } from "../../words.js";
+import { datedMoment, locale, short, t, titleOf, titleOfName } from "../../words.js";
 import { markText } from "../device/history.js";
 import { yearBefore, yearsOf } from "./period.js";
 import { Table, amountText, changeText, downloadComparison, rowTitle } from "./table.js";
-import { byMonth, changeOf, isAdditive, pairsOf, totalOf } from "./years.js";
+import { byMonth, changeOf, compare, isAdditive, latestMs, totalOf } from "./years.js";
 
-/** @typedef {import("./years.js").Pair} Pair @typedef {import("./years.js").Year} Year */
+/** @typedef {import("./years.js").Pair} Pair @typedef {import("./read.js").Year} Year */
 
 const SIDES = /** @type {const} */ (["current", "before"]);
+/** So many of the devices that are left out are named. */
+const NAMED_MAX = 5;
 
-/** The totals are of the comparable pairs. If there are none, they are of all values and have no change. @param {{pairs: Pair[], attribute: Attribute, years: string[], isHourly: boolean}} props */
-function Totals({ pairs, attribute, years, isHourly }) {
+/** The totals are of the comparable pairs. If there are none, they are of all values and have no change. @param {{pairs: Pair[], wholes: Pair[], attribute: Attribute, years: string[], isHourly: boolean}} props */
+function Totals({ pairs, wholes, attribute, years, isHourly }) {
   const alike = pairs.filter(({ obstacles }) => obstacles.length === 0);
-  const all = SIDES.map((side) => totalOf(pairs.map((pair) => pair[side]), attribute));
+  const all = SIDES.map((side) => totalOf(wholes.map((pair) => pair[side]), attribute));
   const totals = alike.length > 0 ? SIDES.map((side) => totalOf(alike.map((pair) => pair[side]), attribute)) : all;
   const change = alike.length > 0 ? changeOf(totals[0] ?? 0, totals[1] ?? 0, attribute) : null;
   const counts = { compared: alike.length, count: pairs.length };
@@ -33,51 +36,65 @@ function Totals({ pairs, attribute, years, isHourly }) {
 }
 
 /** What limits the values of one year. @param {Year} year */
-function notesOf({ points, remarks }) {
-  const until = (/** @type {string} */ time) => ({ time: moment(Date.parse(time)) });
+function notesOf({ samples, remarks }) {
+  const daysUntilMs = latestMs(remarks, "sumsUntilTime");
+  const hoursUntilMs = latestMs(remarks, "hoursUntilTime");
+  const uncertainCount = remarks.reduce((sum, one) => sum + Number(one.uncertainCount ?? 0), 0);
+  const outOfRangeCount = remarks.reduce((sum, one) => sum + Number(one.outOfRangeCount ?? 0), 0);
+  const marks = Object.values(samples).flatMap((byDevice) => Object.values(byDevice).flatMap((sample) => sample.marks ?? []));
   return [
-    remarks.warnings && t("device-history-incomplete"),
-    remarks.sumsUntilTime && t("compare-only-days", until(remarks.sumsUntilTime)),
-    remarks.hoursUntilTime && t("compare-only-hours", until(remarks.hoursUntilTime)),
-    remarks.uncertainCount && t("device-uncertain-values", { count: Number(remarks.uncertainCount) }),
-    remarks.outOfRangeCount && t("device-values-out-of-range", { count: Number(remarks.outOfRangeCount) }),
-    ...[...new Set(points.flatMap(({ marks = [] }) => marks))].map(markText),
+    remarks.some((one) => one.warnings) && t("device-history-incomplete"),
+    Number.isFinite(daysUntilMs) && t("compare-only-days", { time: datedMoment(daysUntilMs) }),
+    Number.isFinite(hoursUntilMs) && t("compare-only-hours", { time: datedMoment(hoursUntilMs) }),
+    uncertainCount && t("device-uncertain-values", { count: uncertainCount }),
+    outOfRangeCount && t("device-values-out-of-range", { count: outOfRangeCount }),
+    ...[...new Set(marks)].map(markText),
   ].filter(Boolean);
 }
 
-/** Why pairs are left out, and whether the values are of fewer devices than the selection has. @param {Pair[]} pairs @param {number} deviceCount */
-function cautionsOf(pairs, deviceCount) {
-  const obstacles = [...new Set(pairs.flatMap((pair) => pair.obstacles))];
-  const lacksDevices = pairs.some((pair) => pair.obstacles.length === 0 && (pair.current?.deviceCount ?? 0) < deviceCount);
-  return [...obstacles.map((obstacle) => t(`compare-left-out-${obstacle}`)), ...(lacksDevices ? [t("compare-fewer-devices", { count: deviceCount })] : [])];
+/** A sentence that names the first devices that are left out for a cause; none without such devices. @param {Set<string>} devices @param {"missing" | "incomplete"} cause */
+function useLeftOut(devices, cause) {
+  const named = [...devices].sort().slice(0, NAMED_MAX).map(short);
+  const found = useDevices(named);
+  if (named.length === 0) return [];
+  const titles = named.map((name) => titleOfName(name, found.get(name) ?? null));
+  const names = [...titles, ...(devices.size > NAMED_MAX ? ["…"] : [])].join(" · ");
+  return [t(`compare-without-${cause}`, { devices: t("devices-count", { count: devices.size }), names })];
 }
 
 /**
  * @param {{
- *   answer: import("./years.js").Years, attribute: Attribute, period: import("./period.js").Period, step: import("./period.js").Step,
+ *   answer: import("./read.js").Years, attribute: Attribute, period: import("./period.js").Period, step: import("./period.js").Step,
  *   combination: "sum" | "mean", subject: string, isSelection: boolean,
  * }} props `subject` names the devices.
  */
 export function Result({ answer, attribute, period, step, combination, subject, isSelection }) {
   const isHourly = step === "hour";
-  const pairs = useMemo(() => pairsOf(answer, combination, isHourly), [answer, combination, isHourly]);
+  const { pairs, wholes, leftOut, deviceCount } = useMemo(() => compare(answer, { attribute, combination, isHourly }), [answer, combination, isHourly]);
   const rows = useMemo(() => (step === "month" ? byMonth(pairs, attribute) : pairs), [pairs, step]);
   // A part of a period's use would look like a drop.
   const lines = useMemo(() => SIDES.map((side) => rows.map(({ [side]: amount }) => (!amount || (amount.isPartial && isAdditive(attribute)) ? null : amount.value))), [rows]);
   const years = [period, yearBefore(period)].map(yearsOf);
-  const { deviceCount } = answer.before.attribute ? answer.before : answer.current;
-  const notes = SIDES.flatMap((side, index) => notesOf(answer[side]).map((note) => `${years[index]}: ${note}`));
-  const warnings = SIDES.flatMap((side) => answer[side].remarks.warnings ?? []).join("; ");
+  const selectedCount = Math.max(...SIDES.map((side) => answer[side].deviceCount));
+  const yearNotes = useMemo(() => SIDES.map((side) => notesOf(answer[side])), [answer, locale()]);
+  const notes = yearNotes.flatMap((ofYear, index) => ofYear.map((note) => `${years[index]}: ${note}`));
+  const cautions = [
+    ...[...new Set(pairs.flatMap((pair) => pair.obstacles))].map((obstacle) => t(`compare-left-out-${obstacle}`)),
+    ...useLeftOut(leftOut.missing, "missing"),
+    ...useLeftOut(leftOut.incomplete, "incomplete"),
+  ];
+  const warnings = [...new Set(SIDES.flatMap((side) => answer[side].remarks.flatMap((one) => one.warnings ?? [])))].join("; ");
   const hasValues = pairs.some((pair) => SIDES.some((side) => pair[side]?.deviceCount));
-  const lacksBefore = answer.before.borderTimes.length > 0 && !answer.before.points.some((point) => point.deviceCount);
+  const lacksBefore = answer.before.borderTimes.length > 0 && !wholes.some((pair) => pair.before?.deviceCount);
   const sheet = { rows, attribute, years, isSelection };
-  const title = [titleOf(attribute), isSelection && t("devices-count", { count: deviceCount })].filter(Boolean).join(" · ");
-  const download = () => downloadComparison(`${subject} ${titleOf(attribute)} ${dayOf(period.beginMs)}`.trim(), sheet, isSelection ? t(`compare-combination-${combination}`) : "", notes);
+  const counted = deviceCount < selectedCount ? t("compare-devices-with-values", { count: deviceCount, selected: selectedCount }) : t("devices-count", { count: deviceCount });
+  const title = [titleOf(attribute), isSelection && counted].filter(Boolean).join(" · ");
+  const download = () => downloadComparison(`${subject} ${titleOf(attribute)} ${dayOf(period.beginMs)}`.trim(), sheet, isSelection ? t(`compare-combination-${combination}`) : "", [...cautions, ...notes]);
   return html`
-    ${hasValues ? html`<${Totals} pairs=${pairs} attribute=${attribute} years=${years} isHourly=${isHourly} />` : html`<p class="quiet">${t("compare-no-values")}</p>`}
+    ${hasValues ? html`<${Totals} pairs=${pairs} wholes=${wholes} attribute=${attribute} years=${years} isHourly=${isHourly} />` : html`<p class="quiet">${t("compare-no-values")}</p>`}
     <div class="compare-notes" role="status">
       ${lacksBefore && html`<p>${withCode(t("compare-no-year-before"))}</p>`}
-      ${hasValues && cautionsOf(pairs, deviceCount).map((caution) => html`<p><${Badge} state="warning">${caution}<//></p>`)}
+      ${hasValues && cautions.map((caution) => html`<p><${Badge} state="warning">${caution}<//></p>`)}
       ${notes.map((note) => html`<p>${note}</p>`)}
       ${warnings && html`<p><${Detail} text=${warnings} /></p>`}
     </div>

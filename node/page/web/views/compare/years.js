@@ -1,66 +1,36 @@
-// Reads a period and the year before, and pairs their values by the town's calendar.
-//
-// Months are read as days, so that a month with missing days is not taken for a whole one.
-import { stream } from "../../api.js";
+// Pairs the values of a period and of the year before by the town's calendar. A pair compares only devices that are complete in both years.
 import { localTime } from "../../clock.js";
-import { timesOf } from "../device/period.js";
-import { yearBefore } from "./period.js";
 
 /**
- * @typedef {import("./period.js").Period} Period @typedef {import("./period.js").Step} Step
- * @typedef {{devices: object, attribute: string, period: Period, isHourly: boolean}} Question `devices` as in `ReadHistoryRequest`.
- * @typedef {{beginTime: string, sum?: number, mean?: number, deviceCount?: number, marks?: string[]}} GroupPoint
- * @typedef {{warnings?: string[], hoursUntilTime?: string, sumsUntilTime?: string, uncertainCount?: string, outOfRangeCount?: string}} Remarks
- * @typedef {{attribute?: Attribute, deviceCount: number, borderTimes: string[], points: GroupPoint[], remarks: Remarks}} Year
+ * @typedef {import("./read.js").Sample} Sample @typedef {"sum" | "mean"} Combination
+ * @typedef {{beginMs: number, samples: Record<string, Sample>, isUnfinished: boolean}} Slot An hour or a day of one year.
  * @typedef {{beginMs: number, value: number | null, deviceCount: number, marks: string[], isPartial: boolean}} Amount
  *   Of one year. `isPartial`: the value covers only a part of its time.
  * @typedef {import("../../language.js").Member<"compare-obstacle">} Obstacle Why two amounts cannot be compared.
  * @typedef {{key: string, current?: Amount, before?: Amount, obstacles: Obstacle[]}} Pair
  *   `key` begins with the local time in the current year, which need not exist. A year without that time has no amount.
+ *   The amounts are of the compared devices, or of all if there is an obstacle.
  */
 
-/** @param {Question} question @param {AbortSignal} signal @returns {Promise<Year>} */
-async function readYear({ devices, attribute, period, isHourly }, signal) {
-  /** @type {Year} */
-  const year = { deviceCount: 0, borderTimes: [], points: [], remarks: {} };
-  if (period.beginMs >= Math.min(period.endMs, Date.now())) return year;
-  const step = isHourly ? "HISTORY_PERIOD_HOUR" : "HISTORY_PERIOD_DAY";
-  const request = { ...devices, attributes: [attribute], ...timesOf(period), period: step, groupBy: "HISTORY_GROUPING_SELECTION" };
-  for await (const { outline, groups = [] } of stream("HistoryService/ReadHistory", request, { signal })) {
-    if (outline) {
-      year.attribute = outline.kinds?.flatMap((/** @type {Kind} */ kind) => kind.attributes ?? [])[0];
-      year.deviceCount = outline.deviceCount ?? 0;
-      year.borderTimes = outline.borderTimes ?? [];
-    }
-    for (const { points = [], remarks } of groups[0]?.attributes ?? []) {
-      year.points = year.points.concat(points);
-      Object.assign(year.remarks, remarks);
-    }
-  }
-  return year;
-}
-
-/** @param {Question} question @param {AbortSignal} signal */
-export async function readYears(question, signal) {
-  const readMs = Date.now();
-  const [current, before] = await Promise.all([question.period, yearBefore(question.period)].map((period) => readYear({ ...question, period }, signal)));
-  return { current, before, readMs };
-}
-
-/** @typedef {Awaited<ReturnType<typeof readYears>>} Years */
+/** With any other mark, use may be missing from a counter's increase. */
+const COMPLETE_MARKS = ["false_reading", "overflow", "late"];
 
 /** Whether its values add up over time, as a meter's use does. @param {Attribute} attribute */
 export function isAdditive({ summary }) {
   return summary === "counter" || summary === "balance";
 }
 
-/** The sum or the mean over time; `null` without any value. @param {(Amount | undefined)[]} amounts @param {Attribute} attribute */
-export function totalOf(amounts, attribute) {
-  const values = amounts.flatMap((amount) => amount?.value ?? []);
+/** `null` without any value. Decibels are combined as energy. @param {number[]} values @param {Combination} combination @param {Attribute} attribute */
+function combine(values, combination, { summary }) {
   if (values.length === 0) return null;
-  const sumOf = (/** @type {number[]} */ terms) => terms.reduce((sum, term) => sum + term, 0);
-  if (attribute.summary === "decibel") return 10 * Math.log10(sumOf(values.map((level) => 10 ** (level / 10))) / values.length);
-  return isAdditive(attribute) ? sumOf(values) : sumOf(values) / values.length;
+  const divisor = combination === "mean" ? values.length : 1;
+  if (summary === "decibel") return 10 * Math.log10(values.reduce((sum, level) => sum + 10 ** (level / 10), 0) / divisor);
+  return values.reduce((sum, value) => sum + value, 0) / divisor;
+}
+
+/** The sum or the mean over time. @param {(Amount | undefined)[]} amounts @param {Attribute} attribute */
+export function totalOf(amounts, attribute) {
+  return combine(amounts.flatMap((amount) => amount?.value ?? []), isAdditive(attribute) ? "sum" : "mean", attribute);
 }
 
 /** Only use has a percentage: that of a temperature would depend on its unit. @param {number} current @param {number} before @param {Attribute} attribute */
@@ -69,47 +39,90 @@ export function changeOf(current, before, attribute) {
   return { difference, percent: isAdditive(attribute) && before > 0 ? (100 * difference) / before : null };
 }
 
-/**
- * The amounts of a year by the keys of their pairs.
- * @param {Year} year @param {{yearsLater: number, combination: "sum" | "mean", isHourly: boolean, readMs: number}} options
- */
-function amountsOf({ borderTimes, points, remarks }, { yearsLater, combination, isHourly, readMs }) {
-  const byTime = new Map(points.map((point) => [point.beginTime, point]));
-  const exactFromMs = isHourly && remarks.sumsUntilTime ? Date.parse(remarks.sumsUntilTime) : -Infinity;
-  /** @type {Map<string, Amount>} */
-  const amounts = new Map();
+/** The slots of a year by the keys of their pairs. @param {import("./read.js").Year} year @param {{yearsLater: number, isHourly: boolean, readMs: number}} options */
+function slotsOf({ borderTimes, samples, remarks }, { yearsLater, isHourly, readMs }) {
+  const exactFromMs = isHourly ? latestMs(remarks, "sumsUntilTime") : -Infinity;
+  /** @type {Map<string, Slot>} */
+  const slots = new Map();
   for (const [index, time] of borderTimes.slice(0, -1).entries()) {
     const beginMs = Date.parse(time);
-    const point = beginMs >= exactFromMs ? byTime.get(time) : undefined;
     const local = localTime(beginMs).slice(0, isHourly ? 13 : 10);
     const key = local.replace(/^\d+/, (year) => String(Number(year) + yearsLater));
     // When summer time ends, an hour is repeated.
-    amounts.set(amounts.has(key) ? `${key} again` : key, {
+    slots.set(slots.has(key) ? `${key} again` : key, {
       beginMs,
-      value: point?.deviceCount ? (point[combination] ?? 0) : null,
-      deviceCount: point?.deviceCount ?? 0,
-      marks: point?.marks ?? [],
-      isPartial: Date.parse(borderTimes[index + 1]) > readMs,
+      samples: beginMs >= exactFromMs ? (samples[time] ?? {}) : {},
+      isUnfinished: Date.parse(borderTimes[index + 1]) > readMs,
     });
   }
-  return amounts;
+  return slots;
 }
 
-/** @param {Amount | undefined} current @param {Amount | undefined} before @param {boolean} isAhead Whether the current one has not begun. @returns {Obstacle[]} */
+/** `-Infinity` if no device has that time. @param {import("./read.js").Remarks[]} remarks @param {"sumsUntilTime" | "hoursUntilTime"} field */
+export function latestMs(remarks, field) {
+  return remarks.flatMap((one) => one[field] ?? []).reduce((latest, time) => Math.max(latest, Date.parse(time)), -Infinity);
+}
+
+/** @param {Sample | undefined} sample */
+function isIncomplete(sample) {
+  return sample?.marks?.some((mark) => !COMPLETE_MARKS.includes(mark)) ?? false;
+}
+
+/** The devices that have a value. @param {Record<string, Sample>} samples */
+function devicesOf(samples) {
+  return Object.keys(samples).filter((device) => samples[device].value !== undefined);
+}
+
+/** @param {Slot} slot @param {string[]} devices @param {Combination} combination @param {Attribute} attribute @returns {Amount} */
+function amountOf({ beginMs, samples, isUnfinished }, devices, combination, attribute) {
+  return {
+    beginMs,
+    value: combine(devices.flatMap((device) => samples[device].value ?? []), combination, attribute),
+    deviceCount: devices.length,
+    marks: [...new Set(Object.values(samples).flatMap(({ marks = [] }) => marks))],
+    isPartial: isUnfinished || devices.some((device) => isIncomplete(samples[device])),
+  };
+}
+
+/** @param {Slot | undefined} current @param {Slot | undefined} before @param {boolean} isAhead Whether the current one has not begun. @returns {Obstacle[]} */
 function obstaclesOf(current, before, isAhead) {
-  if (current ? current.isPartial : isAhead) return ["unfinished"];
+  if (current ? current.isUnfinished : isAhead) return ["unfinished"];
   if (!current || !before) return ["calendar"];
-  if (current.value === null || before.value === null) return ["missing"];
-  return current.deviceCount === before.deviceCount ? [] : ["devices"];
+  return [current, before].some(({ samples }) => Object.keys(samples).length === 0) ? ["missing"] : [];
 }
 
-/** A pair for each hour or day of either year, in the order of time. @param {Years} years @param {"sum" | "mean"} combination @param {boolean} isHourly @returns {Pair[]} */
-export function pairsOf({ current, before, readMs }, combination, isHourly) {
-  const currents = amountsOf(current, { yearsLater: 0, combination, isHourly, readMs });
-  const befores = amountsOf(before, { yearsLater: 1, combination, isHourly, readMs });
+/**
+ * A pair for each hour or day of either year, in the order of time. `wholes` are the same with all devices that have a value.
+ * `leftOut` has the devices that some pair leaves out, by the cause.
+ * @param {import("./read.js").Years} years @param {{attribute: Attribute, combination: Combination, isHourly: boolean}} options
+ */
+export function compare({ current, before, readMs }, { attribute, combination, isHourly }) {
+  const years = [current, before].map((year, yearsLater) => slotsOf(year, { yearsLater, isHourly, readMs }));
+  const devices = [...new Set(years.flatMap((slots) => [...slots.values()].flatMap(({ samples }) => Object.keys(samples))))];
+  const leftOut = { missing: /** @type {Set<string>} */ (new Set()), incomplete: /** @type {Set<string>} */ (new Set()) };
+  /** @type {Pair[]} */
+  const pairs = [];
+  /** @type {Pair[]} */
+  const wholes = [];
   const now = localTime(readMs);
-  const keys = [...new Set([...currents.keys(), ...befores.keys()])].sort();
-  return keys.map((key) => ({ key, current: currents.get(key), before: befores.get(key), obstacles: obstaclesOf(currents.get(key), befores.get(key), key > now) }));
+  for (const key of [...new Set(years.flatMap((slots) => [...slots.keys()]))].sort()) {
+    const slots = years.map((year) => year.get(key));
+    const obstacles = obstaclesOf(slots[0], slots[1], key > now);
+    /** @type {string[]} */
+    const compared = [];
+    for (const device of obstacles.length === 0 ? devices : []) {
+      const samples = slots.map((slot) => slot?.samples[device]);
+      if (samples.some(isIncomplete)) leftOut.incomplete.add(device);
+      else if (samples.some((sample) => sample?.value === undefined)) leftOut.missing.add(device);
+      else compared.push(device);
+    }
+    if (obstacles.length === 0 && compared.length === 0) obstacles.push("devices");
+    const all = slots.map((slot) => slot && amountOf(slot, devicesOf(slot.samples), combination, attribute));
+    const alike = obstacles.length === 0 ? slots.map((slot) => slot && amountOf(slot, compared, combination, attribute)) : all;
+    pairs.push({ key, current: alike[0], before: alike[1], obstacles });
+    wholes.push({ key, current: all[0], before: all[1], obstacles });
+  }
+  return { pairs, wholes, leftOut, deviceCount: devices.length };
 }
 
 /** @param {(Amount | undefined)[]} days @param {Attribute} attribute @param {boolean} isUnfinished @returns {Amount | undefined} */
@@ -121,7 +134,7 @@ function monthOf(days, attribute, isUnfinished) {
     value: totalOf(begun, attribute),
     deviceCount: Math.max(...begun.map((day) => day.deviceCount)),
     marks: [...new Set(begun.flatMap((day) => day.marks))],
-    isPartial: isUnfinished || begun.some((day) => day.value === null),
+    isPartial: isUnfinished || begun.some((day) => day.value === null || day.isPartial),
   };
 }
 

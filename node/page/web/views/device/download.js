@@ -5,7 +5,7 @@ import { dayOf, offsetMs } from "../../clock.js";
 import { InputError } from "../../parse.js";
 import { HOUR_MS } from "../../parts/duration.js";
 import { ROWS_MAX, saveSpreadsheet } from "../../spreadsheet.js";
-import { plainValue, t, titleOf, translated, twinTitle, unitOf } from "../../words.js";
+import { datedMoment, plainValue, t, titleOf, translated, twinTitle, unitOf } from "../../words.js";
 import { timesOf } from "./period.js";
 
 /** @typedef {import("../../chart.js").Point} Point */
@@ -25,31 +25,48 @@ function remark({ value, uncertain }, { minimum = -Infinity, maximum = Infinity 
   return uncertain ? t("uncertain") : "";
 }
 
+/** Up to when a history has only summaries. @param {{sumsUntilTime?: string, hoursUntilTime?: string}} history */
+export function summaryNotes({ sumsUntilTime, hoursUntilTime }) {
+  const until = (/** @type {string} */ time) => ({ time: datedMoment(Date.parse(time)) });
+  return [
+    ...(sumsUntilTime ? [t("device-history-only-sums", until(sumsUntilTime))] : []),
+    ...(hoursUntilTime ? [t("device-history-only-hours", until(hoursUntilTime))] : []),
+  ];
+}
+
+/** A counter's chart shows its use, but its readings are counts. @param {Attribute} attribute */
+function valueHeading(attribute) {
+  const title = attribute.summary === "counter" ? t("device-meter-reading", { attribute: titleOf(attribute) }) : titleOf(attribute);
+  return unitOf(attribute) ? `${title} [${unitOf(attribute)}]` : title;
+}
+
 /**
  * Saves the file. If values may be missing from it, it then throws why.
  * @param {Device} device @param {Attribute} attribute @param {import("./period.js").Period} period
  */
 export async function downloadHistory(device, attribute, period) {
-  const heading = unitOf(attribute) ? `${titleOf(attribute)} [${unitOf(attribute)}]` : titleOf(attribute);
   const title = twinTitle(device);
   /** @type {import("../../spreadsheet.js").Cell[][]} */
-  const rows = [[t("device-time"), heading, t("device-remark"), t("title"), t("device-utc-offset")]];
+  const rows = [];
+  // Only the answer has the summary that a kind leaves to the default.
+  let described = attribute;
   const warnings = new Set();
   const limits = new Set();
   const request = { name: device.name, attribute: attribute.name, raw: true, ...timesOf(period) };
   while (request.beginTime) {
     const page = await read("TwinService/GetTwinHistory", request);
+    described = page.attribute ?? described;
     for (const point of /** @type {Point[]} */ (page.points ?? [])) {
       const time = new Date(point.time);
       rows.push([time, valueCell(point, attribute), remark(point, attribute), title, offsetMs(time.getTime()) / HOUR_MS]);
     }
-    if (rows.length > ROWS_MAX) throw new InputError(t("device-too-many-rows"));
+    if (rows.length >= ROWS_MAX) throw new InputError(t("device-too-many-rows"));
     for (const warning of page.warnings ?? []) warnings.add(warning);
-    if (page.sumsUntilTime) limits.add(t("device-history-only-sums"));
-    if (page.hoursUntilTime) limits.add(t("device-history-only-hours"));
+    for (const note of summaryNotes(page)) limits.add(note);
     request.beginTime = page.nextTime;
   }
-  saveSpreadsheet(`${title} ${titleOf(attribute)} ${dayOf(period.beginMs)}`, rows);
+  const head = [t("device-time"), valueHeading({ ...attribute, summary: described.summary }), t("device-remark"), t("title"), t("device-utc-offset")];
+  saveSpreadsheet(`${title} ${titleOf(attribute)} ${dayOf(period.beginMs)}`, [head, ...rows]);
   if (limits.size > 0) limits.add(t("device-download-lacks-readings"));
   if (warnings.size > 0) limits.add(`${t("device-history-incomplete")} (${[...warnings].join("; ")})`);
   if (limits.size > 0) throw new InputError([...limits].join(" "));

@@ -3,16 +3,17 @@ import { Chart, isCharted } from "../../chart.js";
 import { behindMs, deviceNow } from "../../city.js";
 import { dayOf } from "../../clock.js";
 import { holderTitle } from "../../holders.js";
-import { Act, Badge, Detail, ReadStatus, isService, useRead } from "../../parts.js";
+import { Act, Badge, Detail, ReadStatus, isService, useRead, withCode } from "../../parts.js";
 import { Chips } from "../../parts/choices.js";
+import { DAY_MS } from "../../parts/duration.js";
 import { Icon } from "../../parts/icon.js";
 import { Card } from "../../parts/layout.js";
 import { place, refine } from "../../place.js";
 import { Sentences, reasonText } from "../../sentences.js";
 import { districtOf } from "../../town.js";
 import { html, useEffect, useMemo, useState } from "../../vendor/preact.js";
-import { moment, optionalText, short, shown as written, t, titleOf, titled } from "../../words.js";
-import { downloadHistory } from "./download.js";
+import { datedMoment, moment, optionalText, short, shown as written, t, titleOf, titled } from "../../words.js";
+import { downloadHistory, summaryNotes } from "./download.js";
 import { POINTS_MAX, periodOf, timesOf } from "./period.js";
 import { isComparable, valuesOf } from "./twin.js";
 
@@ -67,6 +68,15 @@ function CounterMarks({ points }) {
   });
 }
 
+/** Why a period has no points. @param {{firstTime?: string, retentionDays?: string, hoursUntilTime?: string, sumsUntilTime?: string}} history @param {Period} period @param {Kind} kind */
+function absenceText({ firstTime, retentionDays, hoursUntilTime, sumsUntilTime }, { beginMs }, kind) {
+  const expiredMs = retentionDays ? Date.now() - Number(retentionDays) * DAY_MS : -Infinity;
+  const keptFromMs = Math.max(firstTime ? Date.parse(firstTime) : -Infinity, expiredMs);
+  if (beginMs >= keptFromMs || hoursUntilTime || sumsUntilTime) return t("device-no-history");
+  const text = t("device-history-not-kept", { time: datedMoment(keptFromMs) });
+  return kind.about === "people" ? html`<span>${text} ${withCode(t("device-history-select-summaries"))}</span>` : text;
+}
+
 /** @param {{shown: Shown, attribute: Attribute, period: Period}} props */
 function Course({ shown, attribute, period }) {
   const { twin, device } = shown;
@@ -94,12 +104,11 @@ function Course({ shown, attribute, period }) {
   return html`
     <${ReadStatus} error=${error} />
     ${kept.data?.warnings && html`<p class="error" role="status">${t("device-history-incomplete")} <${Detail} text=${kept.data.warnings.join("; ")} /></p>`}
-    ${allPoints.length === 0 && html`<p class="no-history quiet">${kept.data ? t("device-no-history") : !error && t("loading")}</p>`}
+    ${allPoints.length === 0 && html`<p class="no-history quiet">${kept.data ? absenceText(kept.data, kept.period, shown.kind) : !error && t("loading")}</p>`}
     ${points.length > 0 && (isCharted(attribute)
       ? html`<${Chart} points=${points} attribute=${kept.data.attribute ?? attribute} from=${kept.period.beginMs / 1000} to=${kept.period.endMs / 1000} label=${label} />`
       : html`<${Lines} items=${points} text=${pointText} nowMs=${deviceNow(device)} label=${label} />`)}
-    ${kept.data?.sumsUntilTime && html`<p class="quiet">${t("device-history-only-sums")}</p>`}
-    ${kept.data?.hoursUntilTime && html`<p class="quiet">${t("device-history-only-hours")}</p>`}
+    ${summaryNotes(kept.data ?? {}).map((note) => html`<p class="quiet">${note}</p>`)}
     ${kept.data?.uncertainCount && html`<p><${Badge} state="warning">${t("device-uncertain-values", { count: Number(kept.data.uncertainCount) })}<//></p>`}
     <${CounterMarks} points=${points} />
     ${outOfRange > 0 && html`<p><${Badge} state="warning">${t("device-values-out-of-range", { count: outOfRange })}<//></p>`}
@@ -125,12 +134,14 @@ function firstShown({ twin }, attributes) {
   const single = attributes.filter((one) => one.type !== "VALUE_TYPE_LIST");
   const reported = single.filter((one) => valuesOf(twin, one).reported);
   const charted = reported.filter(isCharted);
-  return charted.find((one) => one.unit) ?? charted[0] ?? reported[0] ?? single[0] ?? attributes[0];
+  // Imported readings are not in the twin, and most are of a counter.
+  const imported = single.find((one) => one.summary === "counter") ?? single.find(isComparable);
+  return charted.find((one) => one.unit) ?? charted[0] ?? reported[0] ?? imported ?? single[0] ?? attributes[0];
 }
 
-/** @param {{device: Device, attribute?: Attribute}} props */
-export function CompareLink({ device, attribute }) {
-  const href = `/compare/${short(device.name)}${attribute ? `?attribute=${attribute.name}` : ""}`;
+/** @param {{device: Device, attribute: Attribute}} props */
+function CompareLink({ device, attribute }) {
+  const href = `/compare/${short(device.name)}?attribute=${attribute.name}`;
   return html`<p><a class="button" href=${href}><${Icon} name="chart-line" />${t("compare-title")}</a></p>`;
 }
 

@@ -1,0 +1,63 @@
+// Reads each device's values of a period and of the year before.
+//
+// Months are read as days, so that a month with missing days is not taken for a whole one.
+import { stream } from "../../api.js";
+import { timesOf } from "../device/period.js";
+import { yearBefore } from "./period.js";
+import { isAdditive } from "./years.js";
+
+/**
+ * @typedef {{devices: object, attribute: string, period: import("./period.js").Period, isHourly: boolean}} Question `devices` as in `ReadHistoryRequest`.
+ * @typedef {{value?: number, marks?: string[]}} Sample Of one device in one hour or day. It has a value, marks or both.
+ * @typedef {{beginTime: string, mean?: number, increase?: number, marks?: string[]}} Point
+ * @typedef {{warnings?: string[], hoursUntilTime?: string, sumsUntilTime?: string, uncertainCount?: string, outOfRangeCount?: string}} Remarks
+ * @typedef {{
+ *   attribute?: Attribute, deviceCount: number, borderTimes: string[], samples: Record<string, Record<string, Sample>>, remarks: Remarks[],
+ *   refusal?: import("../../language.js").Member<"compare-refusal">,
+ * }} Year `samples` are by the begin of their time, then by device. With a `refusal`, there are none.
+ * @typedef {Awaited<ReturnType<typeof readYears>>} Years
+ */
+
+/** Devices times hours or days of one year. It allows a year of 1,000 devices by day, which is about 100 MB of JSON. */
+export const SAMPLES_MAX = 400_000;
+
+/** A year without samples. @param {{kinds?: Kind[], deviceCount?: number, borderTimes?: string[]}} outline @returns {Year} */
+function yearOf({ kinds = [], deviceCount = 0, borderTimes = [] }) {
+  const [attribute, ...others] = kinds.flatMap((kind) => kind.attributes ?? []);
+  const year = { attribute, deviceCount, borderTimes, samples: {}, remarks: [] };
+  if (others.some(({ unit, summary }) => unit !== attribute.unit || summary !== attribute.summary)) return { ...year, refusal: "units" };
+  return deviceCount * (borderTimes.length - 1) > SAMPLES_MAX ? { ...year, refusal: "size" } : year;
+}
+
+/** @param {Year} year @param {string} device @param {Remarks & {points?: Point[]}} history */
+function add(year, device, { points = [], ...remarks }) {
+  year.remarks.push(remarks);
+  for (const { beginTime, increase, mean = 0, marks } of points) {
+    const value = year.attribute && isAdditive(year.attribute) ? increase : mean;
+    if (value === undefined && !marks) continue;
+    year.samples[beginTime] ??= {};
+    year.samples[beginTime][device] = { value, marks };
+  }
+}
+
+/** @param {Question} question @param {AbortSignal} signal */
+async function readYear({ devices, attribute, period, isHourly }, signal) {
+  let year = yearOf({});
+  if (period.beginMs >= Math.min(period.endMs, Date.now())) return year;
+  const request = { ...devices, attributes: [attribute], ...timesOf(period), period: isHourly ? "HISTORY_PERIOD_HOUR" : "HISTORY_PERIOD_DAY" };
+  const refused = new AbortController();
+  for await (const message of stream("HistoryService/ReadHistory", request, { signal: AbortSignal.any([signal, refused.signal]) })) {
+    if (message.outline) year = yearOf(message.outline);
+    if (year.refusal) break;
+    for (const { name, attributes = [] } of message.devices ?? []) add(year, name, attributes[0] ?? {});
+  }
+  if (year.refusal) refused.abort();
+  return year;
+}
+
+/** @param {Question} question @param {AbortSignal} signal */
+export async function readYears(question, signal) {
+  const readMs = Date.now();
+  const [current, before] = await Promise.all([question.period, yearBefore(question.period)].map((period) => readYear({ ...question, period }, signal)));
+  return { current, before, readMs };
+}
