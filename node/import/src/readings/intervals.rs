@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use anyhow::{Context as _, bail, ensure};
 use jiff::tz::TimeZone;
@@ -57,8 +58,23 @@ impl Course {
 pub(super) struct Omissions {
     /// Times without a value between two intervals.
     pub(super) gaps: usize,
+    /// The length of the longest of them, and where it is.
+    pub(super) longest_gap: Option<(i64, String)>,
     /// Intervals that have not ended yet.
     pub(super) unfinished: usize,
+}
+
+impl Omissions {
+    fn add_gap(&mut self, series: &str, gap_us: Range<i64>, zone: &TimeZone) -> anyhow::Result<()> {
+        self.gaps += 1;
+        let length_us = gap_us.end - gap_us.start;
+        if self.longest_gap.as_ref().is_none_or(|(longest_us, _)| length_us > *longest_us) {
+            let shown = |time_us| Timestamp::from_microsecond(time_us).map(|it| time::show(it, zone));
+            let place = format!("{series} from {} until {}", shown(gap_us.start)?, shown(gap_us.end)?);
+            self.longest_gap = Some((length_us, place));
+        }
+        Ok(())
+    }
 }
 
 /// Replaces sorted values of use by the readings of a counter that begins at 0: one at each border of an interval.
@@ -91,8 +107,11 @@ pub(super) fn sum(series: &mut Series, are_ends: bool, now: &Zoned, omissions: &
             omissions.unfinished += 1;
             continue;
         }
-        if counter.last().is_none_or(|last| last.time_us < start_us) {
-            omissions.gaps += usize::from(!counter.is_empty());
+        let last_us = counter.last().map(|last| last.time_us);
+        if last_us.is_none_or(|last_us| last_us < start_us) {
+            if let Some(last_us) = last_us {
+                omissions.add_gap(&name, last_us..start_us, zone)?;
+            }
             counter.push(Reading::new(start_us, total.into()));
         }
         total = rounded(total + reading.number());

@@ -124,9 +124,12 @@ impl Table {
         } else {
             "each time is the start of its interval; otherwise set --times-are-ends".to_owned()
         });
-        if omissions.gaps > 0 {
-            self.warnings
-                .push(format!("the file has {} between intervals, with no use", counted(omissions.gaps, "gap")));
+        if let Some((_, longest)) = omissions.longest_gap {
+            let gaps = counted(omissions.gaps, "gap");
+            self.warnings.push(format!(
+                "the file has {gaps} between intervals, with no use; the longest is in {longest}. \
+                 Totals are too low if the meter was only silent, and the rows cannot be added later"
+            ));
         }
         if omissions.unfinished > 0 {
             self.left_out.push(format!("{}: the interval has not ended", counted(omissions.unfinished, "value")));

@@ -46,6 +46,13 @@ fn intervals_follow_summer_time_the_calendar_and_the_file() {
     }
 }
 
+#[test]
+fn the_longest_gap_is_named() {
+    let rows = [1, 2, 4, 5, 9, 10].map(|hour| format!("2026-12-01 {hour:02}:00,1\n"));
+    let warnings = table(&format!("time,use\n{}", rows.concat()), SUMMED).unwrap().warnings.join("\n");
+    assert!(warnings.contains("2 gaps") && warnings.contains("town/meter from 2026-12-01 06:00"), "{warnings}");
+}
+
 /// The counter of two hours with a use of 1 and 2, given history's readings: hour, value and import.
 fn joined(history: &[(i64, f64, &str)]) -> Result<Vec<(i64, f64)>, String> {
     let mut readings =
