@@ -181,8 +181,8 @@ def scale(programs: Path) -> None:
 
 
 def year(programs: Path) -> None:
-    """The room is for about a quarter of the readings, so the others are summaries. DuckDB reads the hourly copies."""
-    with cluster(programs, file_rows="2000", bytes="30MB", copy_to="{}/copies") as launcher:
+    """The room is for about half of the readings, so the others are summaries. DuckDB reads the hourly copies."""
+    with cluster(programs, file_rows="2000", bytes="60MB", copy_to="{}/copies") as launcher:
         town = Town(launcher, 2_000, days=365)
         town.fill()
         town.compare(town.export("q/m-7"), town.directory / COPIES, "device = 'q/m-7'")
@@ -213,9 +213,9 @@ async def add_services(profile: str, kinds: int, districts: int) -> None:
 
 
 def report(programs: Path) -> None:
-    """It also runs with the programs of a release."""
+    """The services' 6,000 values make as many files as a month has hours. It also runs with a release's programs."""
     kinds, districts = 10, 200
-    with cluster(programs) as launcher:
+    with cluster(programs, file_rows="8") as launcher:
         file = launcher.directory / "kind.yaml"
         for number in range(kinds):
             file.write_text(SERVICE_KIND.format(number=number))
@@ -231,7 +231,7 @@ def report(programs: Path) -> None:
         ]
         town = Town(launcher, meters=0, days=0)
         seconds = statistics.median(town.seconds(command, launcher.directory / "report.txt") for _ in range(RUNS))
-        print(f"the report of {kinds * districts} services: {seconds:.2f} s")
+        print(f"the report of {kinds * districts} services, {len(list(town.history.iterdir()))} files: {seconds:.2f} s")
 
 
 if __name__ == "__main__":
