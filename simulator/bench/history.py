@@ -154,21 +154,29 @@ def daily_use(file: Path) -> dict[tuple[str, str], float]:
 
 
 @contextmanager
-def cluster(programs: Path, **history: str) -> Iterator[Launcher]:
+def new_launcher(programs: Path, **history: str) -> Iterator[Launcher]:
     with tempfile.TemporaryDirectory() as directory:
         launcher = Launcher(str(programs / "kvarter"), Path(directory))
-        settings = {f"HISTORY__{key.upper()}": value.format(directory) for key, value in history.items()}
-        # Files are merged when the log has lost their entries, which otherwise takes a day.
-        settings["RETENTION__SECONDS"] = "1"
-        launcher.environment |= {f"KVARTER_NODE__{key}": value for key, value in settings.items()}
+        for key, value in history.items():
+            launcher.environment[f"KVARTER_NODE__HISTORY__{key.upper()}"] = value.format(directory)
+        yield launcher
+
+
+@contextmanager
+def filled_town(programs: Path, meters: int, days: int, **history: str) -> Iterator[Town]:
+    """Files are merged when the log has lost their entries. So the node keeps no log at first, and then restarts."""
+    with new_launcher(programs, file_rows=str(meters), **history) as launcher:
+        town = Town(launcher, meters, days)
+        launcher.environment["KVARTER_NODE__RETENTION__SECONDS"] = "1"
         with launcher.cluster(nodes=1, shards=1):
-            yield launcher
+            town.fill()
+        del launcher.environment["KVARTER_NODE__RETENTION__SECONDS"]
+        with launcher.cluster(nodes=1, shards=1):
+            yield town
 
 
 def month(programs: Path, meters: int = 2_000, with_load: bool = False) -> None:
-    with cluster(programs, file_rows=str(meters)) as launcher:
-        town = Town(launcher, meters, days=30)
-        town.fill()
+    with filled_town(programs, meters, days=30) as town:
         export = town.export("--kind", "electricity_meter")
         print(f"{meters} meters: at most {town.peak_mb(export):.0f} MB in the node and the command")
         town.compare(export, town.history)
@@ -182,9 +190,7 @@ def scale(programs: Path) -> None:
 
 def year(programs: Path) -> None:
     """The room is for about half of the readings, so the others are summaries. DuckDB reads the hourly copies."""
-    with cluster(programs, file_rows="2000", bytes="60MB", copy_to="{}/copies") as launcher:
-        town = Town(launcher, 2_000, days=365)
-        town.fill()
+    with filled_town(programs, 2_000, days=365, bytes="60MB", copy_to="{}/copies") as town:
         town.compare(town.export("q/m-7"), town.directory / COPIES, "device = 'q/m-7'")
 
 
@@ -213,14 +219,19 @@ async def add_services(profile: str, kinds: int, districts: int) -> None:
 
 
 def report(programs: Path) -> None:
-    """The services' 6,000 values make as many files as a month has hours. It also runs with a release's programs."""
+    """Readings of a probe make as many files as a month has hours. It also runs with a release's programs."""
     kinds, districts = 10, 200
-    with cluster(programs, file_rows="8") as launcher:
+    with new_launcher(programs, file_rows="2000") as launcher, launcher.cluster(nodes=1, shards=1):
         file = launcher.directory / "kind.yaml"
         for number in range(kinds):
             file.write_text(SERVICE_KIND.format(number=number))
             launcher.ask("kind", "put", str(file))
         asyncio.run(add_services(launcher.environment["KVARTER_PROFILE"], kinds, districts))
+        file = launcher.directory / "readings.csv"
+        begin = datetime.now(UTC) - timedelta(minutes=2)
+        times = (begin + timedelta(microseconds=50 * number) for number in range(720 * 2_000))
+        file.write_text("device,time,value\n" + "".join(f"d-0/probe,{it.isoformat()},1\n" for it in times))
+        launcher.ask("import", "readings", str(file))
         command = [
             launcher.program,
             "report",
