@@ -29,7 +29,7 @@ ATTRIBUTE = "totalActiveEnergyImport"
 COPIES = "copies/*/*"
 RUNS = 5
 # The node looks for files to merge every 30 s.
-QUIET_S = 45
+QUIET_S = 50
 TODAY = datetime.now(UTC).replace(hour=0, minute=0, second=0, microsecond=0)
 
 # Each meter uses between 0 and 1 kWh an hour. The last reading ends the last day.
@@ -164,10 +164,10 @@ def new_launcher(programs: Path, **history: str) -> Iterator[Launcher]:
 
 @contextmanager
 def filled_town(programs: Path, meters: int, days: int, **history: str) -> Iterator[Town]:
-    """Files are merged when the log has lost their entries. So the node keeps no log at first, and then restarts."""
+    """Files are merged when the log has lost their entries. So the log is short until the node restarts."""
     with new_launcher(programs, file_rows=str(meters), **history) as launcher:
         town = Town(launcher, meters, days)
-        launcher.environment["KVARTER_NODE__RETENTION__SECONDS"] = "1"
+        launcher.environment["KVARTER_NODE__RETENTION__SECONDS"] = "10"
         with launcher.cluster(nodes=1, shards=1):
             town.fill()
         del launcher.environment["KVARTER_NODE__RETENTION__SECONDS"]
