@@ -92,6 +92,9 @@ struct District {
     members: Arc<Members>,
     /// By the index of the service.
     routes: Vec<Option<Route>>,
+    /// By the index of the service: the entry after which it begins without a stored cursor. That entry has registered
+    /// its first device, or has retired its twin.
+    origins: Vec<LogIndex>,
 }
 
 struct Route {
@@ -231,21 +234,24 @@ impl Router {
         self.route_from_cursor(id, state, read);
     }
 
-    /// Without a stored cursor, the instance begins after `otherwise`.
-    fn route_from_cursor(&mut self, id: InstanceId, state: &ShardState, otherwise: LogIndex) {
+    /// The log was `read` up to this entry, and the instance begins there if it has been failing for long.
+    fn route_from_cursor(&mut self, id: InstanceId, state: &ShardState, read: LogIndex) {
         self.suspend(id);
+        let is_far_back = |index: u64| read.0.saturating_sub(index) > STALLED_ENTRIES_MAX;
         // The record of a service whose first step has failed has no cursor yet.
-        let Some(record) = state.service(&self.name(id)).filter(|record| record.cursor.index > 0) else {
-            self.districts[id.district].routes[id.service] = Some(Route::new(otherwise));
-            return;
+        let cursor = if let Some(record) = state.service(&self.name(id)).filter(|record| record.cursor.index > 0) {
+            let idle = Time(state.time().0).since(Time(record.stepped_us));
+            if record.stepped_us > 0 && idle > STALLED_AFTER && is_far_back(record.cursor.index) {
+                return self.route_with_gap(id, read);
+            }
+            record.cursor
+        } else {
+            let origin = self.districts[id.district].origins[id.service];
+            LogPosition { index: if is_far_back(origin.0) { read.0 } else { origin.0 }, ordinal: 0 }
         };
-        let has_stalled = record.stepped_us > 0 && Time(state.time().0).since(Time(record.stepped_us)) > STALLED_AFTER;
-        if has_stalled && otherwise.0.saturating_sub(record.cursor.index) > STALLED_ENTRIES_MAX {
-            return self.route_with_gap(id, otherwise);
-        }
-        self.districts[id.district].routes[id.service] = Some(Route::new(LogIndex(record.cursor.index)));
-        if record.cursor.index < self.position.index {
-            self.position = record.cursor;
+        self.districts[id.district].routes[id.service] = Some(Route::new(LogIndex(cursor.index)));
+        if cursor.index < self.position.index {
+            self.position = cursor;
         }
     }
 
@@ -317,12 +323,26 @@ impl Router {
                 fact::Fact::DesiredChanged(changed) => {
                     self.announce(index, DeviceNumber(changed.device), || Event::Changed)
                 }
-                fact::Fact::DeviceRetired(retired) => self.remove_device(index, DeviceNumber(retired.device)),
+                fact::Fact::DeviceRetired(retired) => {
+                    self.remove_device(index, DeviceNumber(retired.device));
+                    if let Some(id) =
+                        state.identity(DeviceNumber(retired.device)).and_then(|twin| self.instance_of(twin))
+                    {
+                        let origin = &mut self.districts[id.district].origins[id.service];
+                        *origin = index.max(*origin);
+                    }
+                }
                 _ => {}
             }
         }
         let count: u32 = facts.facts.iter().map(ordinals).sum();
         self.position = LogPosition { index: index.0, ordinal: count.saturating_sub(1) };
+    }
+
+    /// The instance whose twin has this name and kind.
+    fn instance_of(&self, (name, kind): (&str, &str)) -> Option<InstanceId> {
+        let service = self.services.iter().position(|service| service.kind == kind)?;
+        Some(InstanceId { district: *self.district_indexes.get(district_of_short(name))?, service })
     }
 
     /// Services that run with its kind begin after the entry `index`.
@@ -333,6 +353,11 @@ impl Router {
             return;
         }
         let district = &mut self.districts[district_index];
+        for (origin, service) in district.origins.iter_mut().zip(&self.services) {
+            if !runs_with(service, &district.members) {
+                *origin = index;
+            }
+        }
         let members = Arc::make_mut(&mut district.members);
         if let Some(numbers) = members.get_mut(kind) {
             numbers.insert(device);
@@ -351,7 +376,8 @@ impl Router {
             return *index;
         }
         let routes = self.services.iter().map(|_| None).collect();
-        self.districts.push(District { name: name.to_owned(), members: Arc::default(), routes });
+        let origins = vec![LogIndex(0); self.services.len()];
+        self.districts.push(District { name: name.to_owned(), members: Arc::default(), routes, origins });
         self.district_indexes.insert(name.to_owned(), self.districts.len() - 1);
         self.districts.len() - 1
     }

@@ -295,6 +295,30 @@ fn a_restarted_instance_gets_its_entries_again_and_the_others_do_not() {
 }
 
 #[test]
+fn an_instance_that_restarts_without_a_twin_gets_the_readings_since_its_twin_was_retired() {
+    for is_lamp_replaced in [false, true] {
+        let mut shard = lamp(TestShard::automatic::<Echo>());
+        shard.report("lamp", "temperature", 40.0, minute(1));
+        let [id] = shard.router.instances().try_into().unwrap();
+        let retire = |name: &str| Request::RetireDevice(message::RetireDevice { name: name.to_owned() });
+        shard.ask(retire(SERVICE));
+        // Its next step conflicts with the retirement, so its actor fails.
+        shard.instance = None;
+        shard.router.suspend(id);
+        if is_lamp_replaced {
+            shard.ask(retire("a/lamp"));
+            shard.ask(samples::register([samples::device("a/other", "luminaire")]));
+        }
+        shard.observe(if is_lamp_replaced { "other" } else { "lamp" }, "temperature", 41.0, minute(2));
+        shard.read();
+
+        shard.router.resume(id, &shard.state);
+        shard.run();
+        assert_eq!(kept(&shard), 1);
+    }
+}
+
+#[test]
 fn a_batch_is_due_at_once_only_if_the_period_changes_or_many_events_wait() {
     let mut shard = lamp(TestShard::automatic::<Echo>());
     shard.report("lamp", "temperature", 40.0, minute(1));
