@@ -83,7 +83,7 @@ async fn add_services(client: &Client, report: &mut Report) -> anyhow::Result<BT
         }
         let Some(index) = report.services.iter().position(|service| service.kind.name == *kind) else { continue };
         report.services[index].is_running = true;
-        let indicators = indicators::read(client, &report.services[index].kind, &twin, report.period.borders()).await?;
+        let indicators = indicators::read(client, &report.services[index].kind, &twin, &report.period).await?;
         report.indicators.extend(indicators);
         if report.services[index].counter().is_some() {
             counting.push((index, name.clone()));

@@ -1,18 +1,17 @@
 //! Reads from history the period's value of each indicator of the city, and how complete its data were.
 
+use std::collections::BTreeMap;
+
 use anyhow::Context as _;
-use futures::{StreamExt as _, TryStreamExt as _, stream};
-use jiff::Timestamp;
-use kvarter_api::v1::{Attribute, HistoryPoint, Kind, Title, Twin, TwinHistory, ValueType};
-use kvarter_api::{Client, DeviceName};
-use kvarter_control::{completeness_of, mean};
-use kvarter_kit::failure::explained_if_of_a_call;
-use kvarter_kit::history_pages::{HISTORY_SEARCHES_MAX, HistoryPages};
+use kvarter_api::v1::{Attribute, HistoryPeriod, HistoryPoint, Kind, ReadHistoryRequest, Title, Twin, ValueType};
+use kvarter_api::{ApiError, Client, DeviceName};
+use kvarter_control::completeness_of;
+use kvarter_kit::failure::explained;
 use kvarter_kit::time;
 use kvarter_model::CITY;
-use kvarter_records::gain::may_have_changed;
 
 use super::currency::{Currency, EUR};
+use super::period::Period;
 use super::sheet::rounded;
 
 pub struct Indicator {
@@ -27,34 +26,47 @@ pub struct Indicator {
 }
 
 /// The indicators of a service, group after group. Most services have none.
-pub(super) async fn read(
-    client: &Client,
-    kind: &Kind,
-    twin: &Twin,
-    borders: &[Timestamp],
-) -> anyhow::Result<Vec<Indicator>> {
+pub(super) async fn read(client: &Client, kind: &Kind, twin: &Twin, period: &Period) -> anyhow::Result<Vec<Indicator>> {
     let name: DeviceName = twin.device.as_ref().context("a twin has no name")?.name.parse()?;
-    if name.district() != CITY {
+    let mut attributes: Vec<_> = kind.attributes.iter().filter(|attribute| !attribute.group.is_empty()).collect();
+    if name.district() != CITY || attributes.is_empty() {
         return Ok(Vec::new());
     }
-    let search = async |attribute: &str| {
-        if !may_have_changed(twin, attribute, borders[0].as_microsecond()) {
-            let reported = twin.reported.iter().find(|reported| reported.attribute == attribute);
-            let initial = reported.map(|reported| HistoryPoint { value: reported.value.clone(), ..Default::default() });
-            return Ok(TwinHistory { initial, ..Default::default() });
-        }
-        let history = HistoryPages::periods(client, &name, attribute, borders).next().await;
-        history.map_err(explained_if_of_a_call)?.context("the period has no days")
-    };
-    let read_one = async |attribute: &Attribute| {
-        let values = search(&attribute.name).await?;
-        let completeness = search(&completeness_of(&attribute.name)).await?;
-        anyhow::Ok(Indicator::new(kind, attribute, &values, &completeness, borders))
-    };
-    let mut attributes: Vec<_> = kind.attributes.iter().filter(|attribute| !attribute.group.is_empty()).collect();
     attributes.sort_by_key(|attribute| kind.attributes.iter().position(|first| first.group == attribute.group));
-    let reads = attributes.into_iter().map(|attribute| read_one(attribute));
-    stream::iter(reads).buffered(HISTORY_SEARCHES_MAX).try_collect().await
+    let request = ReadHistoryRequest {
+        name: name.to_string(),
+        attributes: attributes.iter().flat_map(|it| [it.name.clone(), completeness_of(&it.name)]).collect(),
+        begin_time: Some(time::to_message(period.borders()[0])),
+        end_time: Some(time::to_message(period.borders()[period.day_count()])),
+        period: HistoryPeriod::Day.into(),
+        time_zone: period.now.time_zone().iana_name().unwrap_or_default().to_owned(),
+        ..ReadHistoryRequest::default()
+    };
+    let days = read_days(client, request).await.map_err(explained)?;
+    let days_of = |name: &str| days.get(name).map_or(&[][..], Vec::as_slice);
+    let indicator = |attribute: &Attribute| {
+        let completeness = days_of(&completeness_of(&attribute.name));
+        Indicator::new(kind, attribute, days_of(&attribute.name), completeness, period.day_count())
+    };
+    Ok(attributes.into_iter().map(indicator).collect())
+}
+
+/// The points of one twin, by attribute.
+async fn read_days(
+    client: &Client,
+    request: ReadHistoryRequest,
+) -> Result<BTreeMap<String, Vec<HistoryPoint>>, ApiError> {
+    let (outline, mut stream) = client.read_history(request).await?;
+    let mut days = BTreeMap::<_, Vec<_>>::new();
+    while let Some(message) = stream.next().await? {
+        for slice in message.devices {
+            let attributes = outline.kinds.iter().flat_map(|kind| &kind.attributes);
+            for (attribute, history) in attributes.zip(slice.attributes) {
+                days.entry(attribute.name.clone()).or_default().extend(history.points);
+            }
+        }
+    }
+    Ok(days)
 }
 
 pub(super) fn is_total(attribute: &Attribute) -> bool {
@@ -62,28 +74,30 @@ pub(super) fn is_total(attribute: &Attribute) -> bool {
 }
 
 impl Indicator {
+    /// `values` and `completeness` have a point for each of the `day_count` days on which they are known.
     fn new(
         kind: &Kind,
         attribute: &Attribute,
-        values: &TwinHistory,
-        completeness: &TwinHistory,
-        borders: &[Timestamp],
+        values: &[HistoryPoint],
+        completeness: &[HistoryPoint],
+        day_count: usize,
     ) -> Self {
-        let days = daily_means(values, borders).zip(daily_means(completeness, borders));
-        let days: Vec<(f64, f64)> = days.map(|(value, weight)| value.zip(weight).unwrap_or_default()).collect();
-        let weights: f64 = days.iter().map(|(_, weight)| weight).sum();
-        let value = if is_total(attribute) {
-            values.points.iter().map(HistoryPoint::increase).sum()
+        let weight_of = |day: &HistoryPoint| {
+            completeness.iter().find(|known| known.begin_time == day.begin_time).map_or(0.0, |known| known.mean)
+        };
+        let (value, weights) = if is_total(attribute) {
+            (values.iter().map(HistoryPoint::increase).sum(), completeness.iter().map(|day| day.mean).sum())
         } else {
-            days.iter().map(|(value, weight)| value * weight).sum::<f64>() / weights
+            let weights: f64 = values.iter().map(weight_of).sum();
+            (values.iter().map(|day| day.mean * weight_of(day)).sum::<f64>() / weights, weights)
         };
         let value = if attribute.r#type() == ValueType::Integer { value.round() } else { value };
         Self {
             attribute: attribute.clone(),
             group: kind.texts.get(&attribute.group).cloned().unwrap_or_default(),
             value: (weights > 0.0).then(|| rounded(value)),
-            completeness: mean(days.iter().map(|(_, weight)| *weight)).map_or(0.0, rounded),
-            marked_days: values.points.iter().filter(|day| !day.marks.is_empty()).count(),
+            completeness: rounded(weights / day_count as f64),
+            marked_days: values.iter().filter(|day| !day.marks.is_empty()).count(),
         }
     }
 
@@ -94,44 +108,32 @@ impl Indicator {
     }
 }
 
-/// Services store only changes, so a value holds on the days without one.
-fn daily_means(history: &TwinHistory, borders: &[Timestamp]) -> impl Iterator<Item = Option<f64>> {
-    let last_value = |point: &HistoryPoint| point.value.as_ref()?.number();
-    let mut held = history.initial.as_ref().and_then(last_value);
-    borders.windows(2).map(move |day| {
-        let is_of_day =
-            |point: &&HistoryPoint| point.time.is_some_and(|at| (day[0]..day[1]).contains(&time::from_message(at)));
-        let Some(point) = history.points.iter().find(is_of_day) else { return held };
-        held = last_value(point);
-        Some(point.mean)
-    })
-}
-
 #[cfg(test)]
 mod tests {
+    use jiff::Timestamp;
+
     use super::*;
+
+    /// From the day `first` on.
+    fn days(first: i64, means: &[f64]) -> Vec<HistoryPoint> {
+        let point = |(day, mean): (i64, &f64)| {
+            let begin_time = Some(time::to_message(Timestamp::from_second(day * 86_400).unwrap()));
+            HistoryPoint { begin_time, mean: *mean, ..Default::default() }
+        };
+        (first..).zip(means).map(point).collect()
+    }
 
     #[test]
     fn days_without_data_lower_the_completeness_and_not_the_mean() {
-        let borders: Vec<_> = (0..=5).map(|day| Timestamp::from_second(day * 86_400).unwrap()).collect();
-        let history = |changes: &[(usize, f64)]| {
-            let point = |&(day, mean): &(usize, f64)| {
-                let time = Some(time::to_message(borders[day]));
-                HistoryPoint { time, mean, value: Some(mean.into()), ..Default::default() }
-            };
-            TwinHistory { points: changes.iter().map(point).collect(), ..Default::default() }
-        };
-        let values = history(&[(1, 10.0), (3, 40.0)]);
-        let month = |completeness: &[(usize, f64)]| {
-            let month =
-                Indicator::new(&Kind::default(), &Attribute::default(), &values, &history(completeness), &borders);
+        let values = days(1, &[10.0, 10.0, 40.0, 40.0]);
+        let month = |completeness: &[HistoryPoint]| {
+            let month = Indicator::new(&Kind::default(), &Attribute::default(), &values, completeness, 5);
             (month.value, month.completeness)
         };
-        assert_eq!(month(&[(1, 100.0), (4, 0.0)]), (Some(20.0), 60.0));
-        assert_eq!(month(&[(0, 0.0)]), (None, 0.0));
+        assert_eq!(month(&days(1, &[100.0, 100.0, 100.0, 0.0])), (Some(20.0), 60.0));
+        assert_eq!(month(&days(0, &[0.0; 5])), (None, 0.0));
         let count = Attribute { r#type: ValueType::Integer.into(), ..Default::default() };
-        let counted =
-            Indicator::new(&Kind::default(), &count, &history(&[(0, 2.84)]), &history(&[(0, 100.0)]), &borders);
+        let counted = Indicator::new(&Kind::default(), &count, &days(0, &[2.84]), &days(0, &[100.0]), 5);
         assert_eq!(counted.value, Some(3.0));
     }
 }
