@@ -59,6 +59,7 @@ impl ReadingMark {
     const REPEATED: u32 = 64;
     const SHARED: u32 = 128;
     const WITHDRAWN: u32 = 256;
+    const AFTER_GAP: u32 = 512;
     /// The highest byte is the sensor's new [`SensorPace`].
     const PACED: u32 = 1 << 23;
 
@@ -75,6 +76,15 @@ impl ReadingMark {
     /// An imported reading that another import has too.
     pub(crate) fn shared(self) -> Self {
         Self(self.0 | Self::SHARED)
+    }
+
+    /// An imported count that leaves out the use since the one before.
+    pub(crate) fn after_gap(self) -> Self {
+        Self(self.0 | Self::AFTER_GAP)
+    }
+
+    pub fn is_after_gap(self) -> bool {
+        self.0 & Self::AFTER_GAP != 0
     }
 
     /// Services get the readings that enter a twin, and each imported one once.

@@ -24,6 +24,9 @@ pub const MEMORY_US: i64 = 8 * DAY_US;
 /// A doubtful value waits for this many further changes.
 pub const LOOKAHEAD: usize = 4;
 
+/// A count may end this much before the next one begins, since two values cannot share a time. That is no gap.
+pub const HANDOVER_US: i64 = 1_000_000;
+
 /// A jump of more than this many bursts is no use, however often it comes.
 const BURSTS_MAX: f64 = 10.0;
 
@@ -79,11 +82,21 @@ pub enum Mark {
     Still,
     /// The newest readings do not follow from the earlier ones, and later ones will show why. There is no amount.
     Unconfirmed,
+    /// The count was summed from the use in intervals, and these were not among them. There is no amount.
+    Missing,
 }
 
 impl Mark {
-    pub const ALL: [Self; 7] =
-        [Self::FalseReading, Self::Overflow, Self::Late, Self::Reset, Self::Jump, Self::Still, Self::Unconfirmed];
+    pub const ALL: [Self; 8] = [
+        Self::FalseReading,
+        Self::Overflow,
+        Self::Late,
+        Self::Reset,
+        Self::Jump,
+        Self::Still,
+        Self::Unconfirmed,
+        Self::Missing,
+    ];
 
     /// As the API and files have it.
     pub fn name(self) -> &'static str {
@@ -95,6 +108,7 @@ impl Mark {
             Self::Jump => "jump",
             Self::Still => "still",
             Self::Unconfirmed => "unconfirmed",
+            Self::Missing => "missing",
         }
     }
 
@@ -108,6 +122,7 @@ impl Mark {
             Self::Jump => "the count jumped, as when a meter is exchanged, and that step is in no total",
             Self::Still => "the counter stopped abruptly, so it is stuck or its load is off",
             Self::Unconfirmed => "the last readings do not fit, and are in no total until later ones explain them",
+            Self::Missing => "the imported files have no rows for some or all of the time, so that use is in no total",
         }
     }
 
@@ -193,16 +208,24 @@ impl Counter {
         steps
     }
 
+    /// Like [`Self::push`], when the count has left out the use since the last reading. It goes on from any `value`.
+    pub fn push_after_gap(&mut self, time_us: i64, value: f64) -> Vec<Step> {
+        let Some(from_us) = self.read_until_us().filter(|from_us| *from_us < time_us && value.is_finite()) else {
+            return self.push(time_us, value);
+        };
+        let mut steps = self.end();
+        steps.push(if time_us - from_us <= HANDOVER_US {
+            Step { from_us, until_us: time_us, amount: Some(0.0), mark: None }
+        } else {
+            Step { from_us, until_us: time_us, amount: None, mark: Some(Mark::Missing) }
+        });
+        self.plateaus.push(Plateau { value, first_us: time_us, last_us: time_us });
+        steps
+    }
+
     /// The steps from [`Self::settled_until_us`] to the last reading, if no further reading comes.
     pub fn pending(&self) -> Vec<Step> {
-        let mut ended = self.clone();
-        let mut steps = ended.settle(true);
-        steps.extend(ended.plateaus.first().and_then(|accepted| ended.pause(*accepted)));
-        if let [accepted, .., last] = ended.plateaus[..] {
-            let mark = Some(Mark::Unconfirmed);
-            steps.push(Step { from_us: accepted.last_us, until_us: last.last_us, amount: None, mark });
-        }
-        steps
+        self.clone().end()
     }
 
     /// Where the next step begins. `None`: there was no reading.
@@ -213,6 +236,19 @@ impl Counter {
     /// The time of the last reading.
     pub fn read_until_us(&self) -> Option<i64> {
         self.plateaus.last().map(|last| last.last_us)
+    }
+
+    /// Evaluates all that waits, and forgets the count.
+    fn end(&mut self) -> Vec<Step> {
+        let mut steps = self.settle(true);
+        steps.extend(self.plateaus.first().and_then(|accepted| self.pause(*accepted)));
+        if let [accepted, .., last] = self.plateaus[..] {
+            let mark = Some(Mark::Unconfirmed);
+            steps.push(Step { from_us: accepted.last_us, until_us: last.last_us, amount: None, mark });
+        }
+        self.plateaus.clear();
+        self.has_skipped = false;
+        steps
     }
 
     fn settle(&mut self, has_ended: bool) -> Vec<Step> {

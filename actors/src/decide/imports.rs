@@ -14,6 +14,7 @@ use crate::decide::{Decider, THIS_ENTRY};
 use crate::kind::Class;
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::reading::{PART_BYTES_MAX, Reading, ReadingMark};
+use crate::version::SUMMARIES_VERSION;
 
 /// Imports that a shard knows. A further one replaces the oldest that is not undone.
 const IMPORTS_MAX: u32 = 1_000;
@@ -135,7 +136,11 @@ impl Decider<'_> {
                 accepted.readings.base_us = reading.observed_us;
             }
             accepted.readings.push(twin.number(), attribute.number, reading.observed_us, checked.value);
-            accepted.marks.push(ReadingMark::imported(checked.is_in_range).0);
+            let mut mark = ReadingMark::imported(checked.is_in_range);
+            if reading.after_gap && self.catalog.knows(SUMMARIES_VERSION) {
+                mark = mark.after_gap();
+            }
+            accepted.marks.push(mark.0);
         }
         if accepted.readings.payload_bytes() > PART_BYTES_MAX {
             return Err(Failure::invalid(field, format!("more than {PART_BYTES_MAX} bytes")));

@@ -10,7 +10,7 @@ use fnv::FnvHashMap;
 pub(crate) use texts::TextId;
 use texts::Texts;
 
-use crate::row::{Event, IMPORT_PREFIX, Row, Series, UNCERTAIN, Value};
+use crate::row::{AFTER_GAP, Event, IMPORT_PREFIX, Row, Series, UNCERTAIN, Value};
 
 /// A new file begins at each full hour.
 const HOUR_US: i64 = 3_600 * 1_000_000;
@@ -199,6 +199,13 @@ impl Draft {
     pub fn assign_last_reading(&mut self, import: &str) {
         let who = self.texts.intern(&format!("{IMPORT_PREFIX}{import}"));
         self.rows.last_mut().expect("a reading was added").who = who;
+    }
+
+    /// Notes that the count which was added last leaves out the use since the one before. Assign its import first.
+    pub fn put_gap_before_last_reading(&mut self) {
+        let row = self.rows.last_mut().expect("a reading was added");
+        let who = format!("{AFTER_GAP} {}", &self.texts[row.who]);
+        row.who = self.texts.intern(who.trim_end());
     }
 
     /// The rows of a series, in the order of the log.

@@ -9,7 +9,7 @@ use crate::sums::Sums;
 
 pub(crate) struct Reduction<'a> {
     sums: Sums<'a>,
-    /// Of the new file.
+    /// How much the new file keeps.
     detail: Detail,
     /// The kind of the twin that had a name at the end of the old files.
     last_kind: &'a dyn Fn(&str) -> Option<String>,

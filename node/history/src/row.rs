@@ -13,6 +13,9 @@ pub(crate) const UNCERTAIN: &str = "uncertain";
 /// In the column `who` of an imported reading, before the id of its import.
 pub(crate) const IMPORT_PREFIX: &str = "import:";
 
+/// In the column `who` of a count that leaves out the use since the one before.
+pub(crate) const AFTER_GAP: &str = "after_gap";
+
 /// In the column `who` of a summary.
 const LAST_PREFIX: &str = "last:";
 const MEAN_PREFIX: &str = "mean:";
@@ -25,6 +28,12 @@ const UNDATED_US: Range<i64> = 946_684_800_000_000..946_771_200_000_000;
 /// Whether a row's time says when something happened. Other rows are found like any, but history does not begin with them.
 pub fn is_dated(time_us: i64) -> bool {
     !UNDATED_US.contains(&time_us)
+}
+
+/// The id of the import that the column `who` of a reading names.
+pub(crate) fn import_of(who: &str) -> Option<&str> {
+    let last_word = who.rsplit_once(' ').map_or(who, |(_, last)| last);
+    last_word.strip_prefix(IMPORT_PREFIX)
 }
 
 /// What has happened to an attribute or its device.
@@ -89,7 +98,7 @@ pub struct Row {
     pub time_us: i64,
     pub event: Event,
     pub value: Value,
-    /// Who did it. For what a device reported: empty, `uncertain` or `import:{id}`. A summary has its role before that.
+    /// Who did it. For what a device reported: empty, `uncertain` or `import:{id}`. Its role or `after_gap` comes before that.
     pub who: Arc<str>,
 }
 
@@ -100,8 +109,11 @@ impl Row {
 
     /// The id of the import to which a reading belongs.
     pub(crate) fn import(&self) -> Option<&str> {
-        let who = if self.role() == Role::Reading { &self.who } else { self.who.split_once(' ')?.1 };
-        who.strip_prefix(IMPORT_PREFIX).filter(|_| self.event == Event::Reported)
+        if self.event == Event::Reported { import_of(&self.who) } else { None }
+    }
+
+    pub(crate) fn is_after_gap(&self) -> bool {
+        self.event == Event::Reported && self.who.starts_with(AFTER_GAP)
     }
 
     pub(crate) fn role(&self) -> Role {
@@ -146,7 +158,7 @@ pub(crate) enum Role {
     Last(u64),
     /// The mean of so many readings. It holds until the next row.
     Mean(u64),
-    /// Of the readings of the next mean, which has the same time.
+    /// The extremes of the readings of the next mean, which has the same time.
     Minimum,
     Maximum,
 }

@@ -179,7 +179,7 @@ impl Shelf {
         self.with(Detail::Readings).map(|segment| segment.bytes).sum()
     }
 
-    /// Of the files that have summaries of devices.
+    /// The size of the files that have summaries of devices.
     pub fn summary_bytes(&self) -> u64 {
         self.with(Detail::Hours).chain(self.with(Detail::Days)).map(|segment| segment.bytes).sum()
     }

@@ -70,7 +70,7 @@ pub(crate) fn thin(
     };
     let mut kept = Vec::new();
     // An import can be undone, so no row stands for the readings of two.
-    for rows in readings.chunk_by(|one, next| one.import() == next.import()) {
+    for rows in readings.chunk_by(|one, next| one.import() == next.import() && !next.is_after_gap()) {
         if aggregation == Aggregation::Counter {
             kept.extend(counts::thin(rows, source, period_of));
         } else {

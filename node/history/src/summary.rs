@@ -80,7 +80,7 @@ pub struct Point {
     /// When the last reading was observed, and its value.
     pub time_us: i64,
     pub value: Value,
-    /// Of the numbers, including one that holds from before the part; 0 without any.
+    /// These three include a number that holds from before the part, and are 0 without any number.
     pub minimum: f64,
     pub mean: f64,
     pub maximum: f64,
@@ -99,6 +99,8 @@ pub struct Point {
     pub is_uncertain: bool,
     /// For a single reading: the id of its import.
     pub import: Option<String>,
+    /// It is a single count that leaves out the use since the one before.
+    pub is_after_gap: bool,
 }
 
 /// How long a value held within a part.
@@ -288,6 +290,7 @@ impl Point {
             states: Vec::new(),
             is_uncertain: reading.is_uncertain(),
             import: reading.import().map(str::to_owned),
+            is_after_gap: reading.is_after_gap(),
         }
     }
 }

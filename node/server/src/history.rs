@@ -25,6 +25,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(crate) use answer::with_summary;
 use kvarter_actors::City;
 use kvarter_cluster::ShardId;
 use kvarter_history::Shelf;

@@ -88,3 +88,25 @@ async fn use_with_a_wrong_unit_is_undone_and_imported_again_beside_another_impor
     fleet.command(&["import", "undo", &right]).await;
     assert_eq!(readings(3).await, "0.3 0.5 0.6");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn days_that_no_file_has_are_marked_until_their_rows_are_imported_in_any_order() {
+    let fleet = Fleet::single().await;
+    fleet.command(&["twin", "register", "a/meter", "--kind", "water_meter"]).await;
+    let import_days = async |days: &[u32]| {
+        let rows: String = days.iter().map(|day| format!("meter,2025-01-{day:02},{day}\n")).collect();
+        import(&fleet, &format!("device,date,waterConsumption\n{rows}"), &["--per-interval"]).await
+    };
+    let days = async || {
+        let csv = export(&fleet, "a/meter waterConsumption --from 2025-01-01 --to 2025-01-10 --by day", 10).await;
+        let use_or_mark = |line: &str| line.split(',').skip(2).step_by(3).collect::<String>();
+        csv.lines().skip(1).take(9).map(use_or_mark).collect::<Vec<_>>().join(" ")
+    };
+    import_days(&[8, 9]).await;
+    import_days(&[1, 2, 5]).await;
+    assert_eq!(days().await, "1 2 missing missing 5 missing missing 8 9");
+    import_days(&[6, 7]).await;
+    assert_eq!(import_days(&[3, 4]).await, [2, 1, 0]);
+    assert_eq!(import_days(&[3, 4]).await, [0, 3, 0]);
+    assert_eq!(days().await, "1 2 3 4 5 6 7 8 9");
+}

@@ -77,7 +77,7 @@ impl Totals {
         }
         if let Some(until) = days_until {
             lines.push(format!(
-                "up to {}, only sums by day remain: shorter periods and single readings are not exact",
+                "up to {}, only sums by day remain: there are no rows by hour, and single readings may be missing",
                 show(until)
             ));
         }

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use super::{Draft, DraftRow, DraftValue};
-use crate::row::{Event, IMPORT_PREFIX};
+use crate::row::{Event, import_of};
 
 impl Draft {
     /// The rows by device, attribute and time, with each reading once for each import that has it.
@@ -61,6 +61,6 @@ impl Draft {
             DraftValue::Text(text) => DraftValue::Text(&self.texts[text]),
             DraftValue::None => DraftValue::None,
         };
-        (value, self.texts[row.who].strip_prefix(IMPORT_PREFIX))
+        (value, import_of(&self.texts[row.who]))
     }
 }

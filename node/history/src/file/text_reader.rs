@@ -67,7 +67,7 @@ impl TextColumn {
         Ok(())
     }
 
-    /// Of the rows that are not null.
+    /// The index of the text of each row that is not null.
     fn indexes_of(&mut self, values: &[u8], count: usize, encoding: Encoding) -> Result<Vec<u32>, ParquetError> {
         match encoding {
             _ if count == 0 => Ok(Vec::new()),

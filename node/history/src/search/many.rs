@@ -119,7 +119,8 @@ impl ManySeries<'_> {
         Ok(found)
     }
 
-    fn search_alone(&self, index: usize, find: Find<'_>) -> Result<Found, SearchError> {
+    /// What `find` returns for one series, with its events too.
+    pub fn search_alone(&self, index: usize, find: Find<'_>) -> Result<Found, SearchError> {
         let search = Search::new(self.shelf, self.recent[index].clone(), self.series[index], self.is_cancelled);
         find(index, search.without_imports(self.undone_imports))
     }

@@ -156,6 +156,34 @@ proptest! {
 }
 
 #[test]
+fn a_gap_in_an_import_stays_marked() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut shelf = Shelf::open(dir.path()).unwrap();
+    let mut draft = Draft::after(0);
+    let number = draft.named_series(METER.device, METER.attribute);
+    for (count, hour) in (0..100).chain(200..300).enumerate() {
+        let count = count - usize::from(hour >= 200);
+        draft.push_reading(number, hour * HOUR_US, &Value::Number(count as f64), false);
+        draft.assign_last_reading("a");
+        if hour == 200 {
+            draft.put_gap_before_last_reading();
+        }
+    }
+    draft.reach(1, DAY_US);
+    shelf.add(&draft).unwrap();
+    let mut later = Draft::after(1);
+    later.reach(2, 40 * DAY_US);
+    shelf.add(&later).unwrap();
+
+    let days = figures(&shelf, METER, DAY_US);
+    assert!(days[6].ends_with("None {Missing}"), "{days:?}");
+    let rows = row_count(&shelf);
+    shelf.prune(NO_ROOM, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
+    assert!(row_count(&shelf) < rows / 2);
+    assert_eq!(figures(&shelf, METER, DAY_US), days);
+}
+
+#[test]
 fn a_sound_counter_needs_two_rows_an_hour_and_eight_a_day() {
     let [hourly, daily] = assert_figures_stay(METER, &cabinet(0, i64::MAX, 0));
     assert!(hourly <= 16 * 60 && daily <= 16 * 8, "{hourly} {daily}");

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_api::Client;
 use kvarter_api::v1::{GetTwinHistoryRequest, HistoryPoint};
+use kvarter_conventions::counter::HANDOVER_US;
 use kvarter_kit::history_pages::{HISTORY_SEARCHES_MAX, HistoryPages};
 use kvarter_kit::time;
 
@@ -15,8 +16,6 @@ use crate::sheet::rounded;
 
 /// A stored reading may be off by this share of the file's whole use, since exports round each value.
 const TOLERANCE: f64 = 0.005;
-/// A counter ends so much earlier if another one begins at its end. Two values must not share a time.
-const HANDOVER_US: i64 = 1_000_000;
 
 /// A reading in history.
 pub(super) struct Stored {
@@ -24,6 +23,8 @@ pub(super) struct Stored {
     pub(super) value: f64,
     /// Empty if it is of no import that can be undone.
     pub(super) import_id: String,
+    /// A count begins with it, so it need not fit the readings before it.
+    pub(super) is_after_gap: bool,
 }
 
 /// What history has around the span of a file.
@@ -85,7 +86,8 @@ impl Stored {
     /// `None` for a value that no summary uses.
     fn of(point: HistoryPoint) -> Option<Self> {
         let value = point.value?.number().filter(|value| *value >= 0.0 && !point.uncertain)?;
-        Some(Self { time_us: time::from_message(point.time?).as_microsecond(), value, import_id: point.import_id })
+        let time_us = time::from_message(point.time?).as_microsecond();
+        Some(Self { time_us, value, import_id: point.import_id, is_after_gap: point.after_gap })
     }
 
     fn shown(&self, zone: &TimeZone) -> String {
@@ -113,7 +115,8 @@ pub(super) fn join(
     let last = readings.len() - 1;
     let (end_us, total) = (readings[last].time_us, readings[last].number());
     let tolerance = total * TOLERANCE;
-    let (start, anchor) = match (given, within.first(), before, after) {
+    let continuing = after.as_ref().filter(|after| !after.is_after_gap);
+    let (start, anchor) = match (given, within.first(), before, continuing) {
         (Some(start), ..) => (start, None),
         (None, Some(first), ..) => (first.value - summed_at(readings, first.time_us).1, Some(first)),
         (None, None, Some(before), _) => (before.value, Some(before)),
@@ -130,20 +133,26 @@ pub(super) fn join(
     }
     // A later import may have continued one that is undone now. The step up to it would count as use.
     let is_step = |after: &&Stored| after.time_us == end_us && after.value > start + total + tolerance;
-    if let Some(after) = after.as_ref().filter(is_step) {
+    if let Some(after) = continuing.filter(is_step) {
         return Err(after.misfit(zone));
     }
-    if let Some(after) = after.as_ref().filter(|after| after.value < start + total - tolerance) {
+    let lower = continuing.filter(|after| after.value < start + total - tolerance);
+    if let Some(after) = lower {
         // A counter that begins anew is no fault, and neither is the repeat of such an import.
         let is_new_meter = after.value == 0.0 || (after.import_id.is_empty() && anchor.is_none());
         let is_repeat = within.last().is_some_and(|stored| stored.time_us == end_us - HANDOVER_US);
         if !is_new_meter && !is_repeat {
             return Err(after.misfit(zone));
         }
-        if after.time_us == end_us && readings[last - 1].time_us < end_us - HANDOVER_US {
-            readings[last].time_us -= HANDOVER_US;
-        }
     }
+    let is_next_count = |after: &Stored| after.time_us == end_us && (after.is_after_gap || lower.is_some());
+    if after.as_ref().is_some_and(is_next_count) && readings[last - 1].time_us < end_us - HANDOVER_US {
+        readings[last].time_us -= HANDOVER_US;
+    }
+    // A meter's own readings on both sides tell all use between them.
+    let is_of_meter = |stored: &Option<Stored>| stored.as_ref().is_some_and(|stored| stored.import_id.is_empty());
+    let is_joined = given.is_some() || !within.is_empty() || is_of_meter(before) && is_of_meter(after);
+    readings[0].is_after_gap = !is_joined;
     for reading in &mut *readings {
         reading.value = rounded(start + reading.number()).into();
     }

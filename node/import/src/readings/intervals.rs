@@ -112,7 +112,7 @@ pub(super) fn sum(series: &mut Series, are_ends: bool, now: &Zoned, omissions: &
             if let Some(last_us) = last_us {
                 omissions.add_gap(&name, last_us..start_us, zone)?;
             }
-            counter.push(Reading::new(start_us, total.into()));
+            counter.push(Reading { is_after_gap: last_us.is_some(), ..Reading::new(start_us, total.into()) });
         }
         total = rounded(total + reading.number());
         counter.push(Reading::new(end_us, total.into()));

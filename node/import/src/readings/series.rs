@@ -31,11 +31,13 @@ pub struct Reading {
     pub value: Value,
     /// History has it from another import.
     pub(super) is_shared: bool,
+    /// It is a summed count, and the use before it is unknown.
+    pub(super) is_after_gap: bool,
 }
 
 impl Reading {
     pub(super) fn new(time_us: i64, value: Value) -> Self {
-        Self { time_us, value, is_shared: false }
+        Self { time_us, value, is_shared: false, is_after_gap: false }
     }
 
     /// The value of a counter.

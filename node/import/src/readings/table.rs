@@ -127,8 +127,8 @@ impl Table {
         if let Some((_, longest)) = omissions.longest_gap {
             let gaps = counted(omissions.gaps, "gap");
             self.warnings.push(format!(
-                "the file has {gaps} between intervals, with no use; the longest is in {longest}. \
-                 Totals are too low if the meter was only silent, and the rows cannot be added later"
+                "the file has {gaps} between intervals; the longest is in {longest}. \
+                 History marks such times as `missing` until you import their rows"
             ));
         }
         if omissions.unfinished > 0 {

@@ -178,6 +178,7 @@ fn by_time(all: &[Series]) -> impl Iterator<Item = (ImportedReading, bool)> {
             attribute: all[index].attribute.clone(),
             observe_time: Some(kvarter_records::conversion::timestamp(reading.time_us)),
             value: Some(reading.value.clone()),
+            after_gap: reading.is_after_gap,
         };
         (imported, reading.is_shared)
     })

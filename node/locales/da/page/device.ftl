@@ -76,6 +76,7 @@ page-device-mark-reset = Tælleren begyndte forfra ved 0, så forbruget lige ind
 page-device-mark-jump = Tællerstanden sprang, som når en måler udskiftes, og springet indgår ikke i nogen sum.
 page-device-mark-still = Tælleren standsede brat, så den sidder fast, eller forbruget er afbrudt.
 page-device-mark-unconfirmed = De seneste aflæsninger passer ikke og indgår ikke i nogen sum, før senere aflæsninger forklarer dem.
+page-device-mark-missing = De importerede filer har ingen rækker for en del af tiden, så det forbrug indgår ikke i nogen sum.
 page-device-uncertain-values = { $count ->
     [one] { $count } værdi er usikker: fastlåst eller usandsynlig.
    *[other] { $count } værdier er usikre: fastlåst eller usandsynlig.

@@ -42,7 +42,7 @@ impl HistoryService for Histories {
         let (caller, request) = Caller::of(request)?;
         caller.admit_stream()?;
         let periods = Periods::of(&request, caller.time_zone(), caller.ports().clock.now().0)?;
-        if request.group_by() != HistoryGrouping::Unspecified && periods.is_raw {
+        if request.group_by() != HistoryGrouping::Unspecified && periods.is_raw() {
             return Err(status::invalid("group_by", "needs a `period`: hours, days or months"));
         }
         let reader = caller.clone();

@@ -141,7 +141,7 @@ fn from_public(
     field: &str,
 ) -> Result<Vec<message::ImportedReading>, Status> {
     let convert = |(index, reading): (usize, ImportedReading)| {
-        let ImportedReading { device, attribute, observe_time, value } = reading;
+        let ImportedReading { device, attribute, observe_time, value, after_gap } = reading;
         let observed =
             observe_time.ok_or_else(|| status::invalid(format!("{field}[{index}].observe_time"), "absent"))?;
         Ok(message::ImportedReading {
@@ -149,6 +149,7 @@ fn from_public(
             attribute,
             observed_us: conversion::microseconds(observed),
             value: Some(value::from_public(value, &format!("{field}[{index}].value")).map_err(status::of_invalid)?),
+            after_gap,
         })
     };
     readings.into_iter().enumerate().map(convert).collect()

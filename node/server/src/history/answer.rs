@@ -26,11 +26,12 @@ pub(super) fn aggregation(attribute: Option<&Attribute>) -> Aggregation {
     }
 }
 
+/// The attribute with the summary that history uses, also if its kind leaves that to the default.
+pub(crate) fn with_summary(attribute: &Attribute) -> v1::Attribute {
+    v1::Attribute { summary: attribute.summary().name().to_owned(), ..attribute_to_public(attribute) }
+}
+
 pub(super) fn history(found: &Found, attribute: Option<&Attribute>, begins_us: Option<i64>) -> TwinHistory {
-    let with_summary = |attribute: &Attribute| v1::Attribute {
-        summary: attribute.summary().name().to_owned(),
-        ..attribute_to_public(attribute)
-    };
     TwinHistory {
         points: found.points.iter().map(point).collect(),
         events: found.events.iter().map(event).collect(),
@@ -96,6 +97,7 @@ fn point(point: &Point) -> HistoryPoint {
         mean: point.mean,
         uncertain: point.is_uncertain,
         import_id: point.import.clone().unwrap_or_default(),
+        after_gap: point.is_after_gap,
         maximum: point.maximum,
         count: point.count,
         begin_time: Some(timestamp(point.from_us)),

@@ -94,11 +94,11 @@ impl<'a> Lookup<'a> {
         let subject = |(index, series): (usize, &Series<'a>)| self.subject(*series, registered[index], &retired[index]);
         let subjects: Vec<_> = self.series.iter().enumerate().map(subject).collect();
         let find = |index: usize, search: Search<'_>| self.find(&subjects[index], search);
+        let all = self.many(&self.series, &self.recent);
         let found = if self.query.many.is_empty() {
-            let search = Search::new(&self.shelf, self.recent[0].clone(), self.series[0], self.is_cancelled);
-            vec![find(0, search.without_imports(&self.undone_imports))?]
+            vec![all.search_alone(0, &find)?]
         } else {
-            self.many(&self.series, &self.recent).search(&self.reach(&subjects), &find)?
+            all.search(&self.reach(&subjects), &find)?
         };
 
         let extent = Extent::of(&self.shelf);

@@ -93,7 +93,7 @@ impl Pages {
             let histories = answer.ok_or_else(|| status::no_replica(shard))?;
             Ok((indexes, histories.map_err(|failure| status::of_failure(&failure))?))
         };
-        // A caller that stops reading does not poll its pages, which would then keep their turn for ever.
+        // Without a task, the search of a caller that stops reading would not be polled, and never release its permit.
         let mut task = JoinSet::new();
         task.spawn(page);
         async move { task.join_all().await.remove(0) }.boxed()

@@ -29,6 +29,9 @@ pub(crate) fn add(draft: &mut Draft, facts: &message::Facts, state: &ShardState,
                     if let Some(import) = import {
                         draft.assign_last_reading(import);
                     }
+                    if mark.is_some_and(ReadingMark::is_after_gap) {
+                        draft.put_gap_before_last_reading();
+                    }
                 }
             }
             Some(Logged::DesiredChanged(changed)) => {

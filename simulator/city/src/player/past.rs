@@ -200,6 +200,7 @@ impl Player {
             let name = names.entry(device).or_insert_with(|| self.stage.world.device(device).name);
             let (parent, device) = name.split_once("/devices/").expect("a full name");
             districts.entry(parent.to_owned()).or_default().push(v1::ImportedReading {
+                after_gap: false,
                 device: device.to_owned(),
                 attribute: signal.attribute().to_owned(),
                 observe_time: Some(SystemTime::from(observed).into()),

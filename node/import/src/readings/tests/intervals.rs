@@ -59,7 +59,8 @@ fn joined(history: &[(i64, f64, &str)]) -> Result<Vec<(i64, f64)>, String> {
         [(0, 0.0), (1, 1.0), (2, 3.0)].map(|(hour, sum)| series::Reading::new(hour * HOUR_US, sum.into()));
     let mut surroundings = Surroundings::default();
     for &(hour, value, import) in history {
-        let stored = Stored { time_us: hour * HOUR_US, value, import_id: import.to_owned() };
+        let stored =
+            Stored { time_us: hour * HOUR_US, value, import_id: import.to_owned(), is_after_gap: import == "resumed" };
         match hour {
             ..0 => surroundings.before = Some(stored),
             0..2 => surroundings.within.push(stored),
@@ -79,6 +80,8 @@ fn a_summed_counter_continues_history_or_leads_up_to_it() {
     assert_eq!(joined(&[(-5, 90.0, ""), (1, 101.0, ""), (2, 103.0, "")]), from(100.0));
     assert_eq!(joined(&[(0, 7.0, "same"), (1, 8.0, "same"), (2, 10.0, "same")]), from(7.0));
     assert_eq!(joined(&[(2, 0.0, "later")]), Ok(vec![(0, 0.0), (3_600, 1.0), (7_199, 3.0)]));
+    let in_gap = joined(&[(0, 50.0, "earlier"), (2, 50.0, "resumed")]);
+    assert_eq!(in_gap, Ok(vec![(0, 50.0), (3_600, 51.0), (7_199, 53.0)]));
 }
 
 #[test]

@@ -9,7 +9,7 @@ import { isAdditive } from "./years.js";
 /**
  * @typedef {{devices: object, attribute: string, period: import("./period.js").Period, isHourly: boolean}} Question `devices` as in `ReadHistoryRequest`.
  * @typedef {{value?: number, marks?: string[]}} Sample Of one device in one hour or day. It has a value, marks or both.
- * @typedef {{beginTime: string, count?: string, mean?: number, increase?: number, marks?: string[]}} Point
+ * @typedef {{beginTime: string, mean?: number, increase?: number, marks?: string[]}} Point
  * @typedef {{warnings?: string[], hoursUntilTime?: string, sumsUntilTime?: string, uncertainCount?: string, outOfRangeCount?: string}} Remarks
  * @typedef {{
  *   attribute?: Attribute, deviceCount: number, borderTimes: string[], samples: Record<string, Record<string, Sample>>, remarks: Remarks[],
@@ -32,11 +32,8 @@ function yearOf({ kinds = [], deviceCount = 0, borderTimes = [] }) {
 /** @param {Year} year @param {string} device @param {Remarks & {points?: Point[]}} history */
 function add(year, device, { points = [], ...remarks }) {
   year.remarks.push(remarks);
-  for (const { beginTime, count, increase, mean = 0, marks } of points) {
-    // Rows that were missing in an import of use per interval are such a time.
-    const isUnmeasured = increase === 0 && !Number(count);
-    const use = isUnmeasured ? undefined : increase;
-    const value = year.attribute && isAdditive(year.attribute) ? use : mean;
+  for (const { beginTime, increase, mean = 0, marks } of points) {
+    const value = year.attribute && isAdditive(year.attribute) ? increase : mean;
     if (value === undefined && !marks) continue;
     year.samples[beginTime] ??= {};
     year.samples[beginTime][device] = { value, marks };

@@ -11,7 +11,7 @@ import { datedMoment, locale, short, t, titleOf, titleOfName } from "../../words
 import { markText } from "../device/history.js";
 import { yearBefore, yearsOf } from "./period.js";
 import { Table, amountText, changeText, downloadComparison, rowTitle } from "./table.js";
-import { byMonth, changeOf, compare, isAdditive, latestMs, totalOf } from "./years.js";
+import { byMonth, changeOf, compare, isAdditive, totalOf } from "./years.js";
 
 /** @typedef {import("./years.js").Pair} Pair @typedef {import("./read.js").Year} Year */
 
@@ -33,6 +33,11 @@ function Totals({ pairs, wholes, attribute, years, isHourly }) {
       note=${totals[index] !== all[index] && t("compare-with-all", { value: amountText(all[index], attribute) })} />`)}
     <${Tile} title=${t("compare-change")} value=${changeText(change, attribute)} note=${basis} />
   </div>`;
+}
+
+/** `-Infinity` if no device has that time. @param {import("./read.js").Remarks[]} remarks @param {"sumsUntilTime" | "hoursUntilTime"} field */
+function latestMs(remarks, field) {
+  return remarks.flatMap((one) => one[field] ?? []).reduce((latest, time) => Math.max(latest, Date.parse(time)), -Infinity);
 }
 
 /** What limits the values of one year. @param {Year} year */

@@ -40,8 +40,7 @@ export function changeOf(current, before, attribute) {
 }
 
 /** The slots of a year by the keys of their pairs. @param {import("./read.js").Year} year @param {{yearsLater: number, isHourly: boolean, readMs: number}} options */
-function slotsOf({ borderTimes, samples, remarks }, { yearsLater, isHourly, readMs }) {
-  const exactFromMs = isHourly ? latestMs(remarks, "sumsUntilTime") : -Infinity;
+function slotsOf({ borderTimes, samples }, { yearsLater, isHourly, readMs }) {
   /** @type {Map<string, Slot>} */
   const slots = new Map();
   for (const [index, time] of borderTimes.slice(0, -1).entries()) {
@@ -51,16 +50,11 @@ function slotsOf({ borderTimes, samples, remarks }, { yearsLater, isHourly, read
     // When summer time ends, an hour is repeated.
     slots.set(slots.has(key) ? `${key} again` : key, {
       beginMs,
-      samples: beginMs >= exactFromMs ? (samples[time] ?? {}) : {},
+      samples: samples[time] ?? {},
       isUnfinished: Date.parse(borderTimes[index + 1]) > readMs,
     });
   }
   return slots;
-}
-
-/** `-Infinity` if no device has that time. @param {import("./read.js").Remarks[]} remarks @param {"sumsUntilTime" | "hoursUntilTime"} field */
-export function latestMs(remarks, field) {
-  return remarks.flatMap((one) => one[field] ?? []).reduce((latest, time) => Math.max(latest, Date.parse(time)), -Infinity);
 }
 
 /** @param {Sample | undefined} sample */

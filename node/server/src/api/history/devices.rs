@@ -27,6 +27,8 @@ pub(super) struct DeviceReader<'a> {
     periods: &'a Periods,
     /// The first page of each series: device by device, and by the names of their attributes.
     first_pages: BoxStream<'a, Result<TwinHistory, Status>>,
+    /// The end of the query for those pages.
+    first_end_us: i64,
     /// The index of the device that is being read.
     current: usize,
     /// One for each of its attributes. Empty between two devices.
@@ -44,14 +46,16 @@ struct Cursor {
 
 impl<'a> DeviceReader<'a> {
     pub(super) fn new(caller: &'a Caller, selected: &'a Selected, periods: &'a Periods) -> Self {
+        let first_query = periods.query_from(periods.begin_us());
+        let first_end_us = first_query.until_us;
         let of_shard = move |devices: &'a [SelectedDevice]| {
             let of_device = |device| by_name(selected.attributes_of(device)).map(move |(_, it)| wanted(device, it));
             let series = devices.iter().flat_map(of_device).collect();
-            caller.histories(devices[0].shard, periods.query_from(periods.begin_us()), series)
+            caller.histories(devices[0].shard, first_query.clone(), series)
         };
         let shards: Vec<_> = selected.devices.chunk_by(|one, other| one.shard == other.shard).collect();
         let first_pages = stream::iter(shards).flat_map(of_shard).boxed();
-        Self { caller, selected, periods, first_pages, current: 0, cursors: Vec::new() }
+        Self { caller, selected, periods, first_pages, first_end_us, current: 0, cursors: Vec::new() }
     }
 
     /// Devices that are complete.
@@ -68,7 +72,7 @@ impl<'a> DeviceReader<'a> {
             self.refill(device).await?;
         }
         let time_us = |point: &HistoryPoint| {
-            if self.periods.is_raw { point.time } else { point.begin_time }.map_or(0, microseconds)
+            if self.periods.is_raw() { point.time } else { point.begin_time }.map_or(0, microseconds)
         };
         let end_us = self.cursors.iter().filter_map(|cursor| cursor.slice_end_us(time_us)).min();
         let attributes = self.cursors.iter_mut().map(|cursor| cursor.take_until(end_us, time_us)).collect();
@@ -81,11 +85,10 @@ impl<'a> DeviceReader<'a> {
     }
 
     async fn begin(&mut self, device: &SelectedDevice) -> Result<(), Status> {
-        let until_us = self.periods.first_end_us();
         let mut cursors = Vec::new();
         for (index, attribute) in by_name(self.selected.attributes_of(device)) {
             let page = self.first_pages.try_next().await?.ok_or_else(missing_page)?;
-            cursors.push((index, Cursor::new(page, until_us, self.periods, attribute, device)));
+            cursors.push((index, Cursor::new(page, self.first_end_us, self.periods, attribute, device)));
         }
         cursors.sort_unstable_by_key(|(index, _)| *index);
         self.cursors = cursors.into_iter().map(|(_, cursor)| cursor).collect();
@@ -115,8 +118,14 @@ impl Cursor {
         device: &SelectedDevice,
     ) -> Self {
         let mut points = std::mem::take(&mut page.points);
-        if !periods.is_raw {
+        if !periods.is_raw() {
             points.retain(|point| says_something(point, attribute, device.interval_s));
+        }
+        if periods.are_hours()
+            && let Some(days_until_us) = page.sums_until_time.map(microseconds)
+        {
+            // They would be interpolated from the days.
+            points.retain(|point| point.begin_time.map(microseconds) > Some(days_until_us));
         }
         let next_us = page.next_time.take().map(microseconds).or((until_us < periods.end_us()).then_some(until_us));
         let remarks = TwinHistory { attribute: None, events: Vec::new(), initial: None, ..page };

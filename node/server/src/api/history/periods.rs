@@ -18,7 +18,7 @@ const DAY_US: i64 = 24 * 3_600 * 1_000_000;
 const FIRST_US: i64 = 946_684_800_000_000;
 
 pub(super) struct Periods {
-    pub(super) is_raw: bool,
+    length: HistoryPeriod,
     /// The begin of each period, and the end of the last one. Raw values have one period, the span.
     pub(super) borders_us: Vec<i64>,
 }
@@ -33,7 +33,7 @@ impl Periods {
         let period =
             HistoryPeriod::try_from(request.period).map_err(|error| status::invalid("period", error.to_string()))?;
         if period == HistoryPeriod::Unspecified {
-            return Ok(Self { is_raw: true, borders_us: vec![from_us, until_us] });
+            return Ok(Self { length: period, borders_us: vec![from_us, until_us] });
         }
         let zone = match request.time_zone.as_str() {
             "" => Ok(town_zone.clone()),
@@ -48,7 +48,15 @@ impl Periods {
                 "the span has more than {PERIODS_MAX} hours: shorten it, or ask for days"
             )));
         }
-        Ok(Self { is_raw: false, borders_us })
+        Ok(Self { length: period, borders_us })
+    }
+
+    pub(super) fn is_raw(&self) -> bool {
+        self.length == HistoryPeriod::Unspecified
+    }
+
+    pub(super) fn are_hours(&self) -> bool {
+        self.length == HistoryPeriod::Hour
     }
 
     pub(super) fn begin_us(&self) -> i64 {
@@ -59,14 +67,9 @@ impl Periods {
         self.borders_us[self.borders_us.len() - 1]
     }
 
-    /// The end of the query that begins with the span.
-    pub(super) fn first_end_us(&self) -> i64 {
-        self.borders_us.get(QUERY_PERIODS_MAX).copied().unwrap_or_else(|| self.end_us())
-    }
-
     /// The query for as much as a replica takes at once. Unless it is raw, `from_us` must be a border.
     pub(super) fn query_from(&self, from_us: i64) -> HistoryQuery {
-        if self.is_raw {
+        if self.is_raw() {
             return HistoryQuery { from_us, until_us: self.end_us(), is_raw: true, ..HistoryQuery::default() };
         }
         let later = self.borders_us.iter().copied().skip_while(|border_us| *border_us < from_us);

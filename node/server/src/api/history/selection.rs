@@ -15,7 +15,8 @@ use super::periods::Periods;
 use crate::api::caller::Caller;
 use crate::api::conversion::timestamp;
 use crate::api::twins::{history, list};
-use crate::api::{attribute_to_public, name, status};
+use crate::api::{name, status};
+use crate::history::with_summary;
 
 /// More than any kind has.
 const ATTRIBUTES_MAX: usize = 1_000;
@@ -67,10 +68,6 @@ impl Selected {
     }
 
     pub(super) fn outline(&self, periods: &Periods, languages: Languages) -> HistoryOutline {
-        let with_summary = |attribute: &Attribute| v1::Attribute {
-            summary: attribute.summary().name().to_owned(),
-            ..attribute_to_public(attribute)
-        };
         let to_public = |(name, kind): (&String, _)| {
             let attributes = translated(kind, languages).attributes.iter().map(with_summary).collect();
             v1::Kind { name: name.clone(), attributes, ..v1::Kind::default() }
