@@ -6,7 +6,7 @@ use kvarter_access::{Permission, Rights};
 
 use crate::decide::plausibility::{Candidate, Checked};
 use crate::decide::services::Said;
-use crate::decide::streams::{stream_id, stream_unknown};
+use crate::decide::streams::{stream_id, stream_superseded, stream_unknown};
 use crate::decide::touched::Latest;
 use crate::decide::{Decider, PanicIsolation, THIS_ENTRY};
 use crate::kind::{Class, Kind, ValueError, ValueType};
@@ -17,7 +17,7 @@ use crate::reading::{PART_BYTES_MAX, Reading, ReadingMark, UNCERTAIN_OFFSET};
 use crate::state::page;
 use crate::state::recent::{self, Observation};
 use crate::version::{GUARDS_VERSION, INTERVALS_VERSION, PACE_VERSION, WITHDRAWALS_VERSION};
-use crate::{AttributeNumber, DeviceNumber, StreamId};
+use crate::{AttributeNumber, ConnectionNumber, DeviceNumber, StreamId};
 use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, Plausibility, READING_LEAD_MAX_US, Value, ValueRef};
 
 /// 2000-01-01 UTC; no correct clock of a device or a node was ever earlier.
@@ -126,7 +126,13 @@ impl Decider<'_> {
             let text = format!("a batch of {} readings has {bytes} bytes, at most {PART_BYTES_MAX}", readings.len());
             return Err(Failure::invalid("readings", text));
         }
-        let totals = self.scratch.stream(id).ok_or_else(|| stream_unknown(id))?.totals;
+        let stream = self.scratch.stream(id).ok_or_else(|| stream_unknown(id))?;
+        let connection = ConnectionNumber(request.connection);
+        // The later connection was told where to continue, and may use this sequence for other readings.
+        if connection != ConnectionNumber::UNCOUNTED && connection < stream.connection {
+            return Err(stream_superseded(id, connection));
+        }
+        let totals = stream.totals;
         let last = totals.sequence;
         if request.sequence <= last {
             let text = format!("stream {id}: sequence {} was accepted before, {last} is the last", request.sequence);

@@ -44,8 +44,7 @@ impl Decider<'_> {
                 return Err(Failure::new(FailureReason::Forbidden, text));
             }
             Some(stream) if is_superseded(stream, ConnectionNumber(request.connection)) => {
-                let text = format!("stream {id} has a later connection than {}", request.connection);
-                return Err(Failure::new(FailureReason::Superseded, text));
+                return Err(stream_superseded(id, ConnectionNumber(request.connection)));
             }
             Some(stream) => {
                 let is_same = stream.node.0 == request.node && stream.connection.0 == request.connection;
@@ -269,6 +268,10 @@ fn is_of_no_clock(issued_us: i64) -> bool {
 
 pub(super) fn stream_id(bytes: &[u8]) -> Result<StreamId, Failure> {
     StreamId::from_message(bytes).ok_or_else(|| Failure::invalid("stream", "a stream's id has 16 bytes"))
+}
+
+pub(super) fn stream_superseded(id: StreamId, connection: ConnectionNumber) -> Failure {
+    Failure::new(FailureReason::Superseded, format!("stream {id} has a later connection than {}", connection.0))
 }
 
 /// Streams are opened first, so an unknown one has expired.

@@ -104,7 +104,7 @@ mod tests {
     fn answer(devices: &[(u32, u32, &str)]) -> DevicesAttached {
         let device =
             |&(alias, shard, error): &(u32, u32, &str)| AttachedDevice { alias, shard, error: error.to_owned() };
-        DevicesAttached { devices: devices.iter().map(device).collect() }
+        DevicesAttached { devices: devices.iter().map(device).collect(), ..Default::default() }
     }
 
     #[test]

@@ -212,7 +212,7 @@ impl Connection {
             AttachedDevice { alias: device.alias, shard: shard(device.alias), error: error.to_owned() }
         });
         let devices = devices.collect();
-        self.answer(Response::Attached(DevicesAttached { devices })).await
+        self.answer(Response::Attached(DevicesAttached { devices, ..Default::default() })).await
     }
 
     /// Rejects numbers that are NaN.

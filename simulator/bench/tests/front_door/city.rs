@@ -114,6 +114,7 @@ impl KindService for StubCity {
 
     not_served! {
         get_kind(GetKindRequest) -> v1::Kind;
+        recognise_texts(RecogniseTextsRequest) -> v1::RecogniseTextsResponse;
         put_kind(PutKindRequest) -> v1::Kind;
         delete_kind(DeleteKindRequest) -> v1::DeleteKindResponse;
     }
@@ -285,7 +286,7 @@ impl Connection {
             self.city.state().attached.insert(device.clone(), (connection, alias));
             self.devices.insert(alias, device);
         }
-        self.answer(Response::Attached(v1::DevicesAttached { devices: attached })).await?;
+        self.answer(Response::Attached(v1::DevicesAttached { devices: attached, ..Default::default() })).await?;
         for delivery in std::iter::repeat_n(ordered, 3).flatten() {
             self.answer(Response::Command(delivery)).await?;
         }

@@ -23,6 +23,8 @@ pub(crate) struct AttachAnswers {
     first: u64,
     /// Devices of all answers, including those already refused, plus one for each answer.
     size: usize,
+    /// The highest sequence that a shard had accepted when this connection reached it.
+    accepted: u64,
 }
 
 struct Answer {
@@ -38,6 +40,11 @@ impl AttachAnswers {
         let devices = devices.iter().map(|device| AttachedDevice { alias: device.alias, ..AttachedDevice::default() });
         self.answers.push_back(Answer { devices: devices.collect(), open_count });
         self.first + self.answers.len() as u64 - 1
+    }
+
+    /// Records the last sequence that a shard has accepted from earlier connections.
+    pub(crate) fn note_accepted(&mut self, sequence: u64) {
+        self.accepted = self.accepted.max(sequence);
     }
 
     /// Records that the device at `position` cannot be attached.
@@ -64,7 +71,7 @@ impl AttachAnswers {
         let answer = self.answers.pop_front_if(|answer| answer.open_count == 0)?;
         self.first += 1;
         self.size -= answer.devices.len() + 1;
-        Some(DevicesAttached { devices: answer.devices })
+        Some(DevicesAttached { devices: answer.devices, next_sequence: self.accepted.saturating_add(1) })
     }
 
     /// The pending devices, plus one for each request.

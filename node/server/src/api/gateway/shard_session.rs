@@ -291,6 +291,7 @@ impl ShardSession {
                 readings: Some(shard_batch.readings(&ctx.aliases)),
                 attaches_again: true,
                 on_tick: self.departure == Departure::ThisTick,
+                connection: ctx.identity.connection.0,
             }),
         };
         ctx.call(CallId::ShardSession(self.id), self.shard, request, pause);
@@ -310,6 +311,9 @@ impl ShardSession {
         self.failures = 0;
         match (std::mem::replace(&mut self.in_flight, InFlight::Nothing), reply) {
             (InFlight::Open, Reply::StreamOpened(totals)) => {
+                if !self.was_opened {
+                    ctx.attaches.note_accepted(totals.sequence);
+                }
                 (self.is_opened, self.was_opened) = (true, true);
                 self.totals = totals;
             }

@@ -85,6 +85,29 @@ proptest! {
 }
 
 #[test]
+fn a_gateway_that_lost_its_batches_learns_where_to_continue() {
+    let mut test_harness = Chain::settled();
+    test_harness.send(vec![0]);
+    test_harness.send(vec![1]);
+    test_harness.settle();
+    // The node freezes with the third batch, and the gateway restarts without it.
+    test_harness.send(vec![0, 3]);
+    let (_, shard, late) = test_harness.calls.remove(0);
+    test_harness.open.clear();
+    test_harness.batches.remove(&3);
+    test_harness.reconnect();
+    test_harness.settle();
+    let next: Vec<_> = test_harness.attached.iter().map(|attached| attached.next_sequence).collect();
+    assert_eq!(next, [1, 3]);
+
+    let refused = test_harness.shard(shard).answer(late).expect_err("it would use up the number");
+    assert_eq!(refused.reason(), FailureReason::Superseded);
+    test_harness.send(vec![0]);
+    test_harness.settle();
+    assert_eq!(test_harness.shard(shard).stored, [id(1, 0), id(3, 0)]);
+}
+
+#[test]
 fn a_shard_without_leader_holds_up_no_other() {
     let mut test_harness = Chain::new();
     test_harness.send(vec![0, 1, 2]);
