@@ -205,10 +205,13 @@ async fn routes(parts: &Parts, lifetime: &Lifetime) -> Result<Routes, Reflection
                 .max_encoding_message_size(ANSWER_BYTES_MAX)
         };
     }
-    let reflection = tonic_reflection::server::Builder::configure()
-        .register_encoded_file_descriptor_set(kvarter_api::FILE_DESCRIPTOR_SET)
-        .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
-        .build_v1()?;
+    let reflection = || {
+        tonic_reflection::server::Builder::configure()
+            .register_encoded_file_descriptor_set(kvarter_api::FILE_DESCRIPTOR_SET)
+            .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
+            // `google.rpc`: the details of errors, which no method names.
+            .register_encoded_file_descriptor_set(tonic_types::pb::FILE_DESCRIPTOR_SET)
+    };
     let (health, health_service) = tonic_health::server::health_reporter();
     // The empty name stands for the whole server, which serves until it drains.
     health.set_service_status("", ServingStatus::Serving).await;
@@ -227,7 +230,9 @@ async fn routes(parts: &Parts, lifetime: &Lifetime) -> Result<Routes, Reflection
         audit: parts.audit.clone(),
     };
     Ok(Routes::new(health_service)
-        .add_service(reflection)
+        .add_service(reflection().build_v1()?)
+        // Many tools still ask only for this version.
+        .add_service(reflection().build_v1alpha()?)
         .add_service(limited!(access_service_server::AccessServiceServer, access::AccessControl))
         .add_service(limited!(audit_service_server::AuditServiceServer, audit::AuditEntries(parts.audit.clone())))
         .add_service(limited!(twin_service_server::TwinServiceServer, twins::Twins))

@@ -43,7 +43,9 @@ impl Method {
     pub(super) fn at(path: &str) -> Option<Self> {
         let (service, method) = path.strip_prefix('/')?.split_once('/')?;
         let need = match service {
-            "grpc.health.v1.Health" | "grpc.reflection.v1.ServerReflection" => Nothing,
+            "grpc.health.v1.Health"
+            | "grpc.reflection.v1.ServerReflection"
+            | "grpc.reflection.v1alpha.ServerReflection" => Nothing,
             _ => need(service.strip_prefix("kvarter.v1.")?, method)?,
         };
         let is_batch = method.starts_with("Batch")
@@ -133,7 +135,7 @@ fn need(service: &str, method: &str) -> Option<Need> {
         ("ImportService", "ListImports") => Somewhere(&[Read]),
         ("ImportService", "PreviewList") => Somewhere(&[Register]),
 
-        ("KindService", "GetKind" | "ListKinds") => AnyRole,
+        ("KindService", "GetKind" | "ListKinds" | "RecogniseTexts") => AnyRole,
         ("KindService", "PutKind" | "DeleteKind") => Somewhere(&[EditKinds]),
 
         ("OpenDataService", "ListPublishedTwins" | "GetPublishedHistory" | "BatchGetPublishedHistory") => {

@@ -40,6 +40,7 @@ static METHODS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
         kvarter_api::FILE_DESCRIPTOR_SET,
         tonic_health::pb::FILE_DESCRIPTOR_SET,
         tonic_reflection::pb::v1::FILE_DESCRIPTOR_SET,
+        tonic_reflection::pb::v1alpha::FILE_DESCRIPTOR_SET,
     ];
     let mut methods = BTreeSet::new();
     for file in sets.into_iter().flat_map(|set| FileDescriptorSet::decode(set).expect("generated descriptors").file) {

@@ -17,6 +17,10 @@ use tonic_reflection::pb::v1::ServerReflectionRequest;
 use tonic_reflection::pb::v1::server_reflection_client::ServerReflectionClient;
 use tonic_reflection::pb::v1::server_reflection_request::MessageRequest;
 use tonic_reflection::pb::v1::server_reflection_response::MessageResponse;
+use tonic_reflection::pb::v1alpha;
+
+use super::Program;
+use crate::fleet::Fleet;
 
 /// A connection of a client with a token.
 pub(super) struct Reflected {
@@ -99,4 +103,29 @@ impl Reflected {
         }
         Ok(serde_json::to_string(&DynamicMessage::decode(descriptor.output(), last).unwrap()).unwrap())
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn both_versions_of_reflection_describe_the_details_of_errors() {
+    let fleet = Fleet::single().await;
+    let program = Program::add(&fleet, "tool", &[]).await;
+    let node = Reflected::connect(program.client.config(), DescriptorPool::new()).await;
+    let symbol = "google.rpc.ErrorInfo";
+
+    let MessageResponse::FileDescriptorResponse(files) =
+        node.reflect(MessageRequest::FileContainingSymbol(symbol.to_owned())).await
+    else {
+        panic!("no file");
+    };
+    assert_eq!(FileDescriptorProto::decode(&*files.file_descriptor_proto[0]).unwrap().package(), "google.rpc");
+
+    let question = v1alpha::server_reflection_request::MessageRequest::FileContainingSymbol(symbol.to_owned());
+    let question = v1alpha::ServerReflectionRequest { host: String::new(), message_request: Some(question) };
+    let mut client = v1alpha::server_reflection_client::ServerReflectionClient::new(node.channel.clone());
+    let mut answers = client.server_reflection_info(node.request(stream::iter([question]))).await.unwrap().into_inner();
+    let answer = answers.message().await.unwrap().unwrap().message_response;
+    let Some(v1alpha::server_reflection_response::MessageResponse::FileDescriptorResponse(same)) = answer else {
+        panic!("no file from v1alpha");
+    };
+    assert_eq!(same.file_descriptor_proto, files.file_descriptor_proto);
 }
