@@ -9,7 +9,7 @@ pub(super) fn is_as_shown(shown: &[String], printed: &str, is_success: bool) -> 
     if shown.iter().all(|line| line == ELLIPSIS) {
         return is_success;
     }
-    (is_success || shown.iter().any(|line| line.starts_with("error:")))
+    (is_success || shown.iter().any(|line| line.to_lowercase().starts_with("error:")))
         && lines_match(&shown, &normalise(printed.lines()))
 }
 

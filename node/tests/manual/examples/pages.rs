@@ -38,6 +38,7 @@ pages! {
     guide_hand_back: "node/docs/guide/hand-back.md",
     guide_history: "node/docs/guide/history.md",
     guide_http: "node/docs/guide/http.md",
+    guide_integrators: "node/docs/guide/integrators.md",
     guide_intervals: "node/docs/guide/intervals.md",
     guide_kinds: "node/docs/guide/kinds.md",
     guide_languages: "node/docs/guide/languages.md",

@@ -8,8 +8,8 @@ use tempfile::{NamedTempFile, TempDir};
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
 
-use crate::PROGRAM;
 use crate::page::Page;
+use crate::{PROGRAM, repository};
 
 /// Far longer than a command, or the start or stop of a cluster takes.
 const TIMEOUT: Duration = Duration::from_secs(180);
@@ -74,16 +74,17 @@ impl Terminal {
     pub(super) async fn run(&self, line: &str) -> (ExitStatus, String) {
         let log = NamedTempFile::new().unwrap();
         let mut shell = command("bash", self.dir.path());
-        shell.env("PAGE", self.page_address()).env("no_proxy", "127.0.0.1");
+        shell.env("PAGE", format!("http://{}", self.address("page"))).env("NODE", self.address("api"));
+        shell.env("SOURCE", repository::root()).env("no_proxy", "127.0.0.1");
         let mut shell = start_logged(shell.args(["-o", "pipefail", "-c", line]), log.path()).unwrap();
         let status = timeout(TIMEOUT, shell.wait()).await.unwrap_or_else(|_| panic!("`{line}` does not end"));
         (status.unwrap(), std::fs::read_to_string(log.path()).unwrap())
     }
 
-    fn page_address(&self) -> String {
+    fn address(&self, port: &str) -> String {
         let file = std::fs::read(self.dir.path().join(".kvarter/dev/addresses.json")).unwrap();
         let nodes: serde_json::Value = serde_json::from_slice(&file).unwrap();
-        format!("http://{}", nodes[0]["page"].as_str().unwrap())
+        nodes[0][port].as_str().unwrap().to_owned()
     }
 
     pub(super) async fn close(mut self) {
