@@ -17,7 +17,7 @@ from typing import Any, Self, TypeAlias
 import grpc.aio
 
 from kvarter.attribute import Typed, decode, encode
-from kvarter.client import Client, clock_metadata
+from kvarter.client import Client, KvarterError, clock_metadata
 from kvarter.holds import Holds
 from kvarter.name import device_in_full, in_short
 from kvarter.trace import DeliverySpan, OpenSpans, sampled_traceparent
@@ -165,8 +165,8 @@ class Gateway:
         """Batches with unacknowledged readings, by sequence, in ascending order."""
         self._in_flight = 0
         self._totals: dict[int, gateway_pb2.ReadingTotals] = {}
-        self._unknown = 0
-        """Readings that belong to no shard."""
+        self._other_totals = gateway_pb2.ReadingTotals()
+        """Of readings that belong to no shard, and of expired streams."""
         self._holds = Holds(outage_max_s, time.monotonic(), time.time())
         self._inbox: deque[tuple[gateway_pb2.CommandDelivery, DeliverySpan] | int] = deque()
         """Commands, and the aliases of devices whose holds have changed. So no value is lost, and none is outdated."""
@@ -320,8 +320,8 @@ class Gateway:
     @property
     def totals(self) -> gateway_pb2.ReadingTotals:
         """Outcomes of all readings, each counted once, however often it was sent."""
-        totals = gateway_pb2.ReadingTotals(sequence=self._sequence, rejected=self._unknown)
-        for shard in self._totals.values():
+        totals = gateway_pb2.ReadingTotals(sequence=self._sequence)
+        for shard in (self._other_totals, *self._totals.values()):
             totals.stored += shard.stored
             totals.late += shard.late
             totals.duplicate += shard.duplicate
@@ -350,14 +350,29 @@ class Gateway:
     async def _run(self) -> None:
         try:
             async for node in self._client.nodes():
-                async with self._client.resumable(node):
-                    await self._serve(gateway_pb2_grpc.DeviceGatewayStub(node).Connect(metadata=clock_metadata()))
+                try:
+                    async with self._client.resumable(node):
+                        await self._serve(gateway_pb2_grpc.DeviceGatewayStub(node).Connect(metadata=clock_metadata()))
+                except KvarterError as error:
+                    if error.reason != "STREAM_EXPIRED":
+                        raise
+                    self._forget_stream()
         except BaseException as end:
             waiting = itertools.chain(self._queue, *(batch.waiting.values() for batch in self._batches.values()))
             for told in {id(it.report): it.report.told for it in waiting}.values():
                 if not told.done():
                     told.set_exception(end) if isinstance(end, Exception) else told.cancel()
             raise
+
+    def _forget_stream(self) -> None:
+        """The next connection opens a new stream. Holds, epochs and executed commands stay."""
+        log.warning("the stream has expired; a new one sends its %d unacknowledged readings again", self._in_flight)
+        self._queue.extendleft(reversed([it for batch in self._batches.values() for it in batch.waiting.values()]))
+        self._other_totals = self.totals
+        self._totals.clear()
+        self._batches.clear()
+        self._opened = gateway_pb2.StreamOpened()
+        self._sequence = self._in_flight = self._asked = 0
 
     async def _expire(self) -> None:
         while True:
@@ -474,7 +489,7 @@ class Gateway:
             # After a resume, all readings of a batch are acknowledged again.
             if waiting := batch.waiting.pop(index, None):
                 self._in_flight -= 1
-                self._unknown += not said.HasField("shard")
+                self._other_totals.rejected += not said.HasField("shard")
                 name = reasons.get(index) or gateway_pb2.ReadingOutcome.Name(outcome)
                 name = name.removeprefix("READING_REJECTION_REASON_").removeprefix("READING_OUTCOME_")
                 waiting.report.tell(waiting.attribute, name)
