@@ -27,7 +27,9 @@ pub(crate) use commands::{
 pub(crate) use copies::check_copies;
 pub(crate) use edge::{PartMove, check_edge};
 pub(crate) use feed::{FeedAudit, FeedPosition};
-pub(crate) use hand_back::{Ending, HoldEnd, PlantHistory, PlantOrder, check_hand_back, check_watchdogs};
+pub(crate) use hand_back::{
+    Ending, HoldEnd, PlantHistory, PlantOrder, check_hand_back, check_watchdogs, violation_of_release,
+};
 pub(crate) use history::{ToldValue, check_history};
 pub(crate) use recovery::{Inventory, check_recovery};
 pub(crate) use registers::{

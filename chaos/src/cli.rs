@@ -1,7 +1,9 @@
 //! The command line. `run` runs scripts, after `plan` has checked them; small commands are here.
 mod drill;
+mod gateway;
 mod load;
 mod plan;
+mod reports;
 mod run;
 mod simulate;
 mod stage;
@@ -25,6 +27,7 @@ use crate::run_directory::RunDirectory;
 use crate::script::{BUILT_IN, Script};
 use crate::target::Target;
 use drill::DrillArgs;
+use gateway::GatewayArgs;
 use run::RunArgs;
 use simulate::SimulateArgs;
 use stage::StageCommand;
@@ -60,6 +63,11 @@ enum Command {
     /// It starts a throw-away cluster, unless you name an existing one. The promises are always checked. Ctrl-C undoes the
     /// faults and still reports.
     Run(RunArgs),
+    /// Check that a gateway survives lost connections, repeated and late commands, outages and its own restart
+    ///
+    /// It runs your program against a throw-away cluster, and causes the situation of each rule. For a broken rule, the
+    /// result says what was seen, and how to correct it.
+    Gateway(GatewayArgs),
     /// List the built-in scripts, or print one to copy
     Scripts {
         /// The script to print
@@ -102,7 +110,7 @@ pub fn run() -> ExitCode {
         // Simulated nodes have many faults, so they log warnings all the time.
         Command::Simulate(_) => "off",
         // The timeline shows the progress, except that of named steps.
-        Command::Run(_) | Command::Heal => {
+        Command::Run(_) | Command::Gateway(_) | Command::Heal => {
             "error,kvarter_chaos=warn,kvarter_chaos::drill::recovery=info,kvarter_chaos::drill::edge=info"
         }
         _ => "warn,kvarter_chaos=info",
@@ -124,6 +132,7 @@ impl Cli {
         let fleet = &self.fleet;
         match self.command {
             Command::Run(arguments) => arguments.run(),
+            Command::Gateway(arguments) => arguments.run(),
             Command::Scripts { name } => show_scripts(name.as_deref()),
             Command::Kill { node } => {
                 let killed = Fleet::open(fleet)?.kill(node)?;

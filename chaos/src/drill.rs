@@ -6,12 +6,13 @@
 //! the report. After a step that fails, no further one begins, but the drill still checks and reports.
 //!
 //! A `witness` is a trial whose faults are caused by others. `recovery` and `edge` are named steps, with a cluster of their
-//! own in a `site`.
+//! own in a `site`. `gateway` checks a vendor's gateway instead of the cluster.
 mod conductor;
 mod console;
 mod edge;
 mod evidence;
 pub(crate) mod fault_injection;
+mod gateway;
 mod health;
 mod histories;
 mod observer;
@@ -40,6 +41,7 @@ use crate::target::Target;
 use conductor::conduct;
 pub(crate) use console::say;
 pub(crate) use edge::{EdgeDrill, EdgeReport, EdgeRound};
+pub(crate) use gateway::{RULES, check_gateway};
 pub(crate) use health::until;
 pub(crate) use recovery::{Recovery, RecoveryReport};
 pub(crate) use report::DrillReport;

@@ -36,6 +36,9 @@ pub(crate) struct Report {
     pub(crate) faults: Vec<FaultResult>,
     pub(crate) expectations: Vec<ExpectationResult>,
     pub(crate) promises: Vec<PromiseResult>,
+    /// Only of the check for gateways, which has neither a load nor a timeline.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) rules: Vec<RuleResult>,
     pub(crate) shards: Vec<ShardTimeline>,
     /// The commands of the load, and those of them that never reached their device.
     pub(crate) commands: u64,
@@ -56,7 +59,7 @@ pub(crate) struct Report {
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Outcome {
     Passed = 0,
-    /// A promise was broken, or an expectation missed.
+    /// A promise or a rule was broken, or an expectation missed.
     Failed = 1,
     /// No fault was caused.
     #[default]
@@ -111,6 +114,20 @@ pub(crate) struct PromiseResult {
     pub(crate) violations: u64,
     /// The first violations.
     pub(crate) examples: Vec<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct RuleResult {
+    /// As for `--rule`.
+    pub(crate) key: &'static str,
+    pub(crate) title: &'static str,
+    /// `Incomplete`: its situation did not occur, or the cluster failed.
+    pub(crate) outcome: Outcome,
+    /// What the check causes.
+    pub(crate) situation: &'static str,
+    /// Why it did not pass.
+    pub(crate) seen: Vec<String>,
+    pub(crate) remedy: &'static str,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]

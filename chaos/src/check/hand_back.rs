@@ -122,7 +122,7 @@ fn violation_of(plant: &PlantHistory, due: Option<Duration>) -> Option<Violation
 }
 
 /// Finds a release before the end of the hold, and none by the time that it is `due`.
-pub(super) fn violation_of_release(plant: &PlantHistory, due: Option<Duration>) -> Option<Violation> {
+pub(crate) fn violation_of_release(plant: &PlantHistory, due: Option<Duration>) -> Option<Violation> {
     let device = plant.device.clone();
     let first_release = plant.orders.iter().find(|order| order.value.is_none());
     if first_release.is_some_and(|release| plant.end.is_none_or(|end| release.time < end.earliest)) {

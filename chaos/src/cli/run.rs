@@ -1,24 +1,23 @@
 //! `kvarter-chaos run`: plans a script, runs it on its target, cleans up, and writes the reports.
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{bail, ensure};
 use clap::Args;
 use kvarter_bench::count_real_devices;
 use kvarter_kit::counted;
-use kvarter_kit::file::directory_of;
 use kvarter_kit::output::is_confirmed;
 use kvarter_simulator::{mixed, wall_clock};
-use rustix::fs::{Access, access};
 use tokio_util::sync::CancellationToken;
 
 use super::plan::Plan;
+use super::reports::{ReportArgs, Reports, add_error};
 use super::{interruptible, step};
 use crate::drill::{Drill, say};
 use crate::journal::Undo;
 use crate::remote::{Remote, RemoteArgs};
-use crate::report::{Outcome, Report, junit, page};
+use crate::report::Report;
 use crate::run_directory::RunDirectory;
 use crate::script::{NamedStep, Script};
 use crate::target::Target;
@@ -44,15 +43,8 @@ pub(super) struct RunArgs {
     /// Decides all that is drawn [default: the script's, or a new one]
     #[arg(long)]
     seed: Option<u64>,
-    /// Where to write the HTML report [default: SCRIPT-report.html]
-    #[arg(long, value_name = "FILE")]
-    report: Option<PathBuf>,
-    /// Also write a JUnit report
-    #[arg(long, value_name = "FILE")]
-    junit: Option<PathBuf>,
-    /// Print the report as one line of JSON instead of the tables
-    #[arg(long)]
-    json: bool,
+    #[command(flatten)]
+    reports: ReportArgs,
     #[command(flatten, next_help_heading = "An existing cluster")]
     remote: RemoteArgs,
     /// Do not ask for confirmation
@@ -72,16 +64,11 @@ impl RunArgs {
             Ok(()) => {}
             Err(error) => add_error(&mut report, &error),
         }
-        report.runner_memory_bytes = peak_memory_bytes();
-        if !self.dry_run {
-            if let Err(error) = self.write_files(&report) {
-                add_error(&mut report, &error);
-            }
-            if self.json || report.outcome != Outcome::NotRun {
-                super::print(&report, self.json)?;
-            }
-        }
-        Ok(ExitCode::from(report.outcome as u8))
+        if self.dry_run { Ok(ExitCode::from(report.outcome as u8)) } else { self.reports().finish(report) }
+    }
+
+    fn reports(&self) -> Reports<'_> {
+        self.reports.named(&self.script)
     }
 
     async fn run_script(&self, report: &mut Report) -> anyhow::Result<()> {
@@ -93,8 +80,8 @@ impl RunArgs {
         if self.seed.is_none() {
             report.command = format!("{} --seed {}", report.command, report.seed);
         }
-        if !self.dry_run || self.report.is_some() || self.junit.is_some() {
-            self.junit.iter().chain([&self.page_file()]).try_for_each(|file| self.require_writable(file))?;
+        if !self.dry_run || self.reports.names_file() {
+            self.reports().require_writable()?;
         }
         match (&script.step, self.remote.resolve().await?) {
             (None, None) => Box::pin(self.run_on_throw_away(&script, report)).await,
@@ -123,22 +110,13 @@ impl RunArgs {
         if self.dry_run {
             return Ok(());
         }
-        interruptible(async |interrupt| {
-            let directory = RunDirectory::create()?;
-            let mut site = directory.site();
-            say("starting the cluster");
-            let running = async {
+        self.reports()
+            .on_throw_away(report, async |site, directory, interrupt, report| {
                 let needs = plan.steps.iter().map(|step| step.kind.need).collect();
-                let target = Target::throw_away(&mut site, &script.cluster(), &needs).await?;
-                self.drill(&plan, &target, &directory, interrupt, report).await
-            };
-            let ran = running.await;
-            let stopped = site.stop().await;
-            let has_failed = (ran.is_err() && !interrupt.is_cancelled()) || report.outcome == Outcome::Failed;
-            let saved = if has_failed { self.save_logs(&directory, report) } else { Ok(()) };
-            ran.and(stopped).and(saved).and(directory.close().await.map(drop))
-        })
-        .await
+                let target = Target::throw_away(site, &script.cluster(), &needs).await?;
+                self.drill(&plan, &target, directory, interrupt, report).await
+            })
+            .await
     }
 
     async fn run_on_existing(&self, script: &Script, remote: Remote, report: &mut Report) -> anyhow::Result<()> {
@@ -191,53 +169,4 @@ impl RunArgs {
     fn announce(&self, plan: impl std::fmt::Display) -> std::io::Result<()> {
         if self.dry_run { write!(std::io::stdout(), "{plan}") } else { writeln!(std::io::stderr(), "{plan}") }
     }
-
-    fn save_logs(&self, directory: &RunDirectory, report: &mut Report) -> anyhow::Result<()> {
-        let logs = self.page_file().with_extension("logs");
-        directory.save_logs(&logs).with_context(|| format!("cannot write {}", logs.display()))?;
-        say(format_args!("the nodes' logs are in {}", logs.display()));
-        report.notes.push(format!("The nodes' logs are in {}.", logs.display()));
-        Ok(())
-    }
-
-    fn page_file(&self) -> PathBuf {
-        let stem = self.script.file_stem().unwrap_or_default().display();
-        self.report.clone().unwrap_or_else(|| format!("{stem}-report.html").into())
-    }
-
-    fn require_writable(&self, file: &Path) -> anyhow::Result<()> {
-        ensure!(!file.is_dir() && file != self.script, "a report cannot replace {}", file.display());
-        let existing = if file.exists() { file } else { directory_of(file) };
-        access(existing, Access::WRITE_OK).with_context(|| format!("cannot write {}", file.display()))
-    }
-
-    /// A drill that was not run writes only the files that were asked for.
-    fn write_files(&self, report: &Report) -> anyhow::Result<()> {
-        let has_run = report.outcome != Outcome::NotRun;
-        let page_file = if has_run { Some(self.page_file()) } else { self.report.clone() };
-        for (file, text) in [(&page_file, page(std::slice::from_ref(report))), (&self.junit, junit(report))] {
-            let Some(file) = file.as_ref().filter(|file| has_run || self.require_writable(file).is_ok()) else {
-                continue;
-            };
-            std::fs::write(file, text).with_context(|| format!("cannot write {}", file.display()))?;
-            say(format_args!("wrote {}", file.display()));
-        }
-        Ok(())
-    }
-}
-
-/// A drill that has passed is then incomplete.
-fn add_error(report: &mut Report, error: &anyhow::Error) {
-    say(format_args!("error: {error:#}"));
-    let earlier = report.reason.take().map(|reason| reason + " ").unwrap_or_default();
-    report.reason = Some(format!("{earlier}{error:#}"));
-    if report.outcome == Outcome::Passed {
-        report.outcome = Outcome::Incomplete;
-    }
-}
-
-fn peak_memory_bytes() -> Option<u64> {
-    let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    let kib = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB"))?;
-    Some(kib.trim().parse::<u64>().ok()? << 10)
 }

@@ -72,6 +72,15 @@ fn cases(report: &Report) -> Vec<Case> {
         let details = format!("{}\n{}", promise.checked, promise.examples.join("\n"));
         cases.push(Case { name: format!("promise: {}", promise.title), status, details });
     }
+    for rule in &report.rules {
+        let status = match rule.outcome {
+            Outcome::Passed => Status::Passed,
+            Outcome::Failed => Status::Failure(format!("The rule “{}” was broken.", rule.title)),
+            Outcome::Incomplete => Status::Error(format!("The rule “{}” could not be checked.", rule.title)),
+            Outcome::NotRun => Status::Skipped,
+        };
+        cases.push(Case { name: format!("rule: {}", rule.key), status, details: rule.details().join("\n") });
+    }
     for (index, fault) in report.faults.iter().enumerate() {
         cases.push(Case {
             name: format!("fault {} takes effect", index + 1),

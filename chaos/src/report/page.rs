@@ -73,11 +73,12 @@ fn drill(report: &Report) -> Markup {
         @for note in report.notes.iter().filter(|note| !note.is_empty()) { p.note { b { "Note: " } (note) } }
         (timeline::timeline(report))
         div.pair { (section(&table::expectations(report))) (section(&table::promises(report))) }
+        (section(&table::rules(report)))
         (section(&table::faults(report)))
         (section(&table::shards(report)))
         @if !report.script.is_empty() || !report.command.is_empty() {
             details {
-                summary { "The script, and the command that repeats this run" }
+                summary { @if report.script.is_empty() { "The" } @else { "The script, and the" } " command that repeats this run" }
                 @if !report.command.is_empty() { pre { (report.command) } }
                 @if !report.script.is_empty() { pre { @for line in report.script.lines() { span { (line) "\n" } } } }
             }

@@ -2,7 +2,7 @@
 use jiff::Timestamp;
 use kvarter_kit::counted;
 
-use super::{FaultResult, Outcome, PromiseResult, Report, clock};
+use super::{FaultResult, Outcome, PromiseResult, Report, RuleResult, clock};
 
 /// The verdict names this many faults without an effect, and counts the others.
 const UNSEEN_NAMED: usize = 3;
@@ -33,7 +33,7 @@ impl Report {
             Some(self.cluster.clone()),
             (!self.release.is_empty()).then(|| format!("Kvarter {}", self.release)),
             Some(self.load.clone()),
-            (self.outcome != Outcome::NotRun).then(|| format!("seed {}", self.seed)),
+            (self.outcome != Outcome::NotRun && self.rules.is_empty()).then(|| format!("seed {}", self.seed)),
         ];
         join(parts, " · ")
     }
@@ -50,6 +50,9 @@ impl Report {
         if self.outcome == Outcome::NotRun {
             return "no fault was caused".to_owned();
         }
+        if !self.rules.is_empty() {
+            return self.tally_rules();
+        }
         let limits = self.expectations.iter().filter(|expectation| expectation.limit_ms.is_some()).count();
         let expectations = match self.expectations.iter().filter(|expectation| expectation.miss.is_some()).count() {
             0 if self.outcome == Outcome::Passed => format!("{} met", counted(limits, "expectation")),
@@ -62,6 +65,20 @@ impl Report {
             broken => format!("{broken} of {promises} broken"),
         };
         join([(limits > 0).then_some(expectations), (!self.promises.is_empty()).then_some(promises)], ", ")
+    }
+
+    /// Such as `9 of 12 rules kept, 1 broken, 2 not checked`.
+    fn tally_rules(&self) -> String {
+        let count = |outcome| self.rules.iter().filter(|rule| rule.outcome == outcome).count();
+        let kept = count(Outcome::Passed);
+        let broken = count(Outcome::Failed);
+        let unchecked = self.rules.len() - kept - broken;
+        let parts = [
+            Some(format!("{kept} of {} kept", counted(self.rules.len(), "rule"))),
+            (broken > 0).then(|| format!("{broken} broken")),
+            (unchecked > 0).then(|| format!("{unchecked} not checked")),
+        ];
+        join(parts, ", ")
     }
 
     /// Why the run did not pass, the most serious cause first.
@@ -83,6 +100,18 @@ impl PromiseResult {
     pub(super) fn failure(&self) -> Option<String> {
         let violations = counted(grouped(self.violations), "violation");
         (self.violations > 0).then(|| format!("The promise “{}” was broken: {violations}.", self.title))
+    }
+}
+
+impl RuleResult {
+    /// Empty if it is kept. Only a broken rule has its situation and its remedy.
+    pub(super) fn details(&self) -> Vec<String> {
+        let mut details = Vec::from_iter(self.seen.iter().map(|seen| format!("Seen: {seen}")));
+        if self.outcome == Outcome::Failed {
+            details.insert(0, format!("Situation: {}", self.situation));
+            details.push(format!("Remedy: {}", self.remedy));
+        }
+        details
     }
 }
 

@@ -2,7 +2,9 @@
 use std::collections::BTreeSet;
 
 use super::summary::grouped;
-use super::{ExpectationResult, FaultResult, Outage, Outcome, PromiseResult, Report, ShardTimeline, clock, span};
+use super::{
+    ExpectationResult, FaultResult, Outage, Outcome, PromiseResult, Report, RuleResult, ShardTimeline, clock, span,
+};
 
 pub(super) struct Table {
     pub(super) title: &'static str,
@@ -121,6 +123,21 @@ pub(super) fn promises(report: &Report) -> Table {
         Row { cells: vec![title, Cell::Plain(promise.checked.clone())], details }
     };
     Table { title: "Promises", columns: &["", "checked"], rows: report.promises.iter().map(row).collect() }
+}
+
+pub(super) fn rules(report: &Report) -> Table {
+    let row = |rule: &RuleResult| {
+        let result = match rule.outcome {
+            Outcome::Passed => Cell::Good("kept".to_owned()),
+            Outcome::Failed => Cell::Bad("broken".to_owned()),
+            Outcome::NotRun | Outcome::Incomplete => Cell::Plain("not checked".to_owned()),
+        };
+        Row {
+            cells: vec![Cell::Plain(rule.key.to_owned()), Cell::Plain(rule.title.to_owned()), result],
+            details: rule.details(),
+        }
+    };
+    Table { title: "Rules", columns: &["name", "rule", "result"], rows: report.rules.iter().map(row).collect() }
 }
 
 pub(super) fn shards(report: &Report) -> Table {

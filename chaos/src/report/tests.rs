@@ -38,6 +38,24 @@ fn only_expectations_with_a_limit_are_counted_and_marked() {
 }
 
 #[test]
+fn only_a_broken_rule_has_its_remedy_and_an_unchecked_one_is_not_kept() {
+    let rule = |outcome| RuleResult {
+        key: "resume",
+        title: "Nothing is lost",
+        outcome,
+        situation: "It broke.",
+        seen: Vec::new(),
+        remedy: "Resend.",
+    };
+    let rules = [Outcome::Passed, Outcome::Failed, Outcome::Incomplete, Outcome::NotRun].map(rule).to_vec();
+    let report = Report { outcome: Outcome::Failed, rules, ..Report::default() };
+    let text = report.to_string();
+    assert!(text.ends_with("Failed: 1 of 4 rules kept, 1 broken, 2 not checked."), "{text}");
+    assert_eq!(["✓", "✗", "Remedy: Resend."].map(|words| text.matches(words).count()), [1, 1, 1], "{text}");
+    assert!(junit(&report).contains(r#"tests="5" failures="1" errors="1" skipped="1""#));
+}
+
+#[test]
 fn only_a_run_that_passed_looks_green() {
     for outcome in [Outcome::Passed, Outcome::Failed, Outcome::NotRun, Outcome::Incomplete] {
         let report = Report { outcome, ..Report::default() };
