@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::Wish;
-use crate::message::{self, FailureReason};
+use crate::message::{self, FailureCause, FailureReason};
 
 impl message::Failure {
     /// The name of its reason, such as `NOT_LEADER`.
@@ -26,7 +26,20 @@ impl message::Failure {
     }
 
     pub fn device_not_found(name: &str) -> Self {
-        Self::new(FailureReason::NotFound, format!("device `{name}` is not registered"))
+        Self::not_found(FailureCause::UnknownDevice, name, format!("device `{name}` is not registered"))
+    }
+
+    pub fn kind_not_found(name: &str) -> Self {
+        Self::not_found(FailureCause::UnknownKind, name, format!("there is no kind `{name}`"))
+    }
+
+    fn not_found(cause: FailureCause, name: &str, text: String) -> Self {
+        Self { cause: cause.into(), missing: name.to_owned(), ..Self::new(FailureReason::NotFound, text) }
+    }
+
+    pub(crate) fn restore_unconfirmed() -> Self {
+        let text = "the cluster was restored, and sends no orders before `kvarter restore confirm`";
+        Self { cause: FailureCause::RestoreUnconfirmed.into(), ..Self::new(FailureReason::Conflict, text) }
     }
 
     pub(crate) fn command_not_found(device: &str, id: &str) -> Self {

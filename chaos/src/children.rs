@@ -1,11 +1,20 @@
 //! Child processes that Ctrl-C does not reach, and that end with the runner, even if it is killed.
-use std::process::Stdio;
+use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use tokio::process::{Child, Command};
 
 pub(crate) const DEADLINE: Duration = Duration::from_secs(20);
+
+/// A command has ended without success.
+#[derive(Debug, thiserror::Error)]
+#[error("{title}: {stderr} ({status})")]
+pub(crate) struct FailedCommand {
+    title: String,
+    pub(crate) stderr: String,
+    pub(crate) status: ExitStatus,
+}
 
 /// A process group. Its leader kills it when a pipe from the runner closes, which dropping this also does.
 pub(crate) struct ProcessGroup {
@@ -42,7 +51,8 @@ pub(crate) async fn run_to_end(title: &str, command: &mut Command) -> anyhow::Re
     let group = ProcessGroup::around(command)?;
     let output = Box::pin(command.output()).await.with_context(|| format!("cannot start {title}"))?;
     group.release()?;
-    ensure!(output.status.success(), "{title}: {} ({})", String::from_utf8_lossy(&output.stderr).trim(), output.status);
+    let stderr = String::from_utf8_lossy(&output.stderr).trim().to_owned();
+    ensure!(output.status.success(), FailedCommand { title: title.to_owned(), stderr, status: output.status });
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 

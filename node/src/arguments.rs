@@ -11,6 +11,7 @@ use std::sync::{Arc, LazyLock};
 
 use anyhow::Context;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use kvarter_kit::failure;
 use kvarter_languages::Source;
 use kvarter_telemetry::ExportDefaults;
 
@@ -119,8 +120,10 @@ pub fn run() -> ExitCode {
         Ok(code) => code,
         Err(error) if kvarter_kit::output::is_closed(&error) => ExitCode::SUCCESS,
         Err(error) => {
+            let is_json = std::env::var_os(failure::ERRORS_VARIABLE).is_some_and(|format| format == "json");
+            let line = if is_json { failure::as_json(&error).to_string() } else { format!("error: {error:#}") };
             // If standard error is closed too, the error cannot be reported.
-            drop(writeln!(std::io::stderr(), "error: {error:#}"));
+            drop(writeln!(std::io::stderr(), "{line}"));
             ExitCode::FAILURE
         }
     }

@@ -251,7 +251,7 @@ impl Inner {
     pub(super) async fn delete_kind(&self, name: &str, context: CallContext) -> Result<(), Failure> {
         self.require_version(RETIREMENT_VERSION)?;
         let began = Instant::now();
-        let not_found = || Failure::new(FailureReason::NotFound, format!("there is no kind `{name}`"));
+        let not_found = || Failure::kind_not_found(name);
         let mut found = None;
         // Written even if it is already retired, since this node's view may be old.
         let retired_at = change(&self.cluster, name, |old| {

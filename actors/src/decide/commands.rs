@@ -73,8 +73,7 @@ impl Decider<'_> {
             return Ok(());
         }
         if self.catalog.holds_orders {
-            let text = "the cluster was restored, and sends no orders before `kvarter restore confirm`";
-            return Err(Failure::new(FailureReason::Conflict, text));
+            return Err(Failure::restore_unconfirmed());
         }
         let is_emergency = priority == Priority::Emergency;
         let open_max = OPEN_COMMANDS_MAX + if is_emergency { EMERGENCY_COMMANDS_MAX } else { 0 };

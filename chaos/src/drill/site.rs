@@ -15,6 +15,7 @@ use tempfile::TempDir;
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
 
+use crate::children::FailedCommand;
 use crate::drill::RECOVERY_MAX;
 use crate::drill::health::{LOOK_INTERVAL, until};
 use crate::tool;
@@ -28,8 +29,6 @@ pub(super) const BACKUPS: &str = "backups";
 /// The public half of the vote escrow.
 pub(super) const ESCROW_PUBLIC: &str = "escrow.pub";
 const BACKUP_KEY: &str = "the key of backups that exist only during a drill";
-/// How the errors of calls begin that may be repeated.
-const UNANSWERED: [&str; 2] = ["perhaps applied: ", "not applied: "];
 const DEV_LOG: &str = "dev.log";
 /// Short, since a restore of a small town writes its files within a second.
 const KILL_POLL_INTERVAL: Duration = Duration::from_millis(1);
@@ -88,8 +87,8 @@ impl Site {
     pub(super) async fn run(&self, arguments: &[&str]) -> anyhow::Result<String> {
         let answered = async {
             loop {
-                match tool::run(&mut self.command(arguments)).await {
-                    Err(error) if UNANSWERED.iter().any(|words| error.to_string().contains(words)) => {
+                match tool::run(self.command(arguments).env("KVARTER_ERRORS", "json")).await {
+                    Err(error) if is_unanswered(arguments, &error) => {
                         tracing::info!(%error, "the command is repeated");
                         sleep(LOOK_INTERVAL).await;
                     }
@@ -219,4 +218,34 @@ fn files_below(directory: &Path) -> BTreeSet<PathBuf> {
         }
     }
     files
+}
+
+/// Whether `kvarter` has failed for lack of an answer from the cluster.
+fn is_unanswered(arguments: &[&str], error: &anyhow::Error) -> bool {
+    let Some(FailedCommand { stderr, status, .. }) = error.downcast_ref() else { return false };
+    match serde_json::from_str::<serde_json::Value>(stderr.lines().last().unwrap_or_default()) {
+        Ok(error) => matches!(error["outcome"].as_str(), Some("not_applied" | "perhaps_applied")),
+        // A backup leaves out the part for which it got no answer, and then ends without an error line.
+        Err(_no_error) => arguments.first() == Some(&"backup") && status.code() == Some(1),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_command_is_repeated_by_its_outcome_and_not_by_its_words() {
+        for (command, stderr, is_repeated) in [
+            ("twin", "warning: slow\n{\"error\": \"reworded\", \"outcome\": \"not_applied\"}", true),
+            ("twin", r#"{"error": "reworded", "outcome": "perhaps_applied"}"#, true),
+            ("twin", r#"{"error": "not applied: no", "outcome": "rejected"}"#, false),
+            ("twin", "not applied: no", false),
+            ("backup", "history is not copied", true),
+            ("backup", r#"{"error": "other town", "outcome": null}"#, false),
+        ] {
+            let failed = tool::run(Command::new("sh").args(["-c", "echo \"$0\" >&2; exit 1", stderr])).await;
+            assert_eq!(is_unanswered(&[command], &failed.unwrap_err()), is_repeated, "{stderr}");
+        }
+    }
 }

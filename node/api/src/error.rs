@@ -7,7 +7,10 @@ use tonic::{Code, Status};
 use tonic_types::StatusExt;
 
 use crate::reason::{ERROR_DOMAIN, Effect};
-use crate::v1::ErrorReason;
+use crate::v1::{ErrorCause, ErrorReason};
+
+/// The key of an [`ErrorCause`] in the metadata of a status.
+const CAUSE: &str = "cause";
 
 /// Why a call failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -37,6 +40,7 @@ pub enum ApiError {
         /// reason.
         reason: Option<ErrorReason>,
         message: String,
+        /// The invalid fields. A last entry with the field `cause` has the name of [`ApiError::error_cause`].
         violations: Vec<FieldViolation>,
     },
 }
@@ -49,12 +53,26 @@ pub struct FieldViolation {
     pub description: String,
 }
 
+impl FieldViolation {
+    /// The cause, if this is the entry that names it. Released programs match all fields of [`ApiError`], so that
+    /// cannot get one for it.
+    pub fn error_cause(&self) -> Option<ErrorCause> {
+        if self.field == CAUSE { ErrorCause::from_str_name(&self.description) } else { None }
+    }
+}
+
 impl ApiError {
     /// The reason, if a node gave one that this version of the crate knows.
     pub fn reason(&self) -> Option<ErrorReason> {
         match self {
             Self::NotApplied { reason, .. } | Self::Unknown { reason, .. } | Self::Rejected { reason, .. } => *reason,
         }
+    }
+
+    /// What narrows down the reason of a rejection, if a node gave a cause that this version of the crate knows.
+    pub fn error_cause(&self) -> Option<ErrorCause> {
+        let Self::Rejected { violations, .. } = self else { return None };
+        violations.last()?.error_cause()
     }
 
     /// The call was refused because something that it names does not exist.
@@ -119,7 +137,9 @@ impl From<Status> for ApiError {
                     field: violation.field.clone(),
                     description: violation.description.clone(),
                 });
-                Self::Rejected { code: status.code(), reason, message, violations: violations.collect() }
+                let cause = info.and_then(|info| info.metadata.get(CAUSE));
+                let cause = cause.map(|name| FieldViolation { field: CAUSE.to_owned(), description: name.clone() });
+                Self::Rejected { code: status.code(), reason, message, violations: violations.chain(cause).collect() }
             }
         }
     }

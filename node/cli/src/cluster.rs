@@ -1,6 +1,7 @@
 //! `kvarter cluster`: the state of the cluster for operators, and its nodes.
 
 mod actors;
+pub(super) mod complaint;
 pub(crate) mod concentration;
 mod nodes;
 pub(crate) mod parts;
@@ -17,7 +18,7 @@ use self::nodes::{NodeWord, scale};
 use self::status::{is_healthy, replicas_table, status_json};
 pub(super) use self::status::{replicas_json, status_text};
 use self::time::TimeCommand;
-pub(super) use self::trouble::{is_about_client_certificate, troubles};
+pub(super) use self::trouble::troubles_about;
 use self::upgrade::UpgradeCommand;
 use super::call::{Call, succeed_if};
 

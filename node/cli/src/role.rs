@@ -20,7 +20,7 @@ use crate::table::Table;
 use crate::{duration, query};
 
 /// For `cluster status`, and wherever a role would otherwise seem to limit a client.
-pub(crate) const OPEN_TO_CERTIFICATES: &str = "warning: every client with a certificate may do everything
+pub(crate) const OPEN_TO_CERTIFICATES: &str = "every client with a certificate may do everything
   grant `admin` to your own client, then run: kvarter role revoke admin certificates";
 
 #[derive(Debug, clap::Subcommand)]

@@ -8,6 +8,7 @@ use kvarter_api::v1::{AccessScope, Point};
 use kvarter_conventions::{NAME_PART_BYTES_MAX, name_part};
 use kvarter_kit::part::Grant;
 
+use crate::blame::suspect;
 use crate::connector::{CITY, Description, Kinds, plain_kind};
 use crate::health;
 use crate::naming::{CONNECTOR_LABEL, Naming, Template};
@@ -73,7 +74,7 @@ impl CommonArguments {
         let knows_districts = self.district.is_some() || description.has_districts || self.id_label.is_some();
         ensure!(knows_districts, "say where the devices are: --district NAME");
         let name = twin_name(self.name(description), description.device.as_deref(), server);
-        DeviceName::new(&self.home(), &name).context("--district or --name")
+        DeviceName::new(&self.home(), &name).context(suspect(&["district", "name"], "--district or --name"))
     }
 
     /// Of the connector's twin, and of the devices that it registers.

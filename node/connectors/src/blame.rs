@@ -1,12 +1,15 @@
 //! Finds the key in a connector's table that causes an error. Pure.
 //!
-//! Errors are worded for the command line, and most name their file or their option. The others use [`blame`].
+//! Errors are worded for the command line. They carry their key ([`blame`]), the keys that may be wrong ([`suspect`]), or
+//! the path of their file.
 
 use std::fmt::Display;
+use std::path::Path;
 
 use kvarter_kit::part::Fault;
+use kvarter_kit::text_file::UnusableFile;
 
-/// An error whose key does not follow from its message.
+/// An error whose key is known.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub(crate) struct Blamed {
@@ -28,6 +31,19 @@ pub(crate) fn require(holds: bool, key: &str, cause: &str) -> anyhow::Result<()>
     if holds { Ok(()) } else { Err(blame(key)(cause)) }
 }
 
+/// An error that one of several keys may cause, or the context of one.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+pub(crate) struct Suspicion {
+    message: String,
+    keys: &'static [&'static str],
+}
+
+/// The first of the `keys` that the table has counts.
+pub(crate) fn suspect(keys: &'static [&'static str], message: impl Into<String>) -> Suspicion {
+    Suspicion { message: message.into(), keys }
+}
+
 /// The keys that a table has, with `_`. There are none on the command line.
 #[derive(Default)]
 pub(crate) struct TableKeys {
@@ -42,18 +58,28 @@ impl TableKeys {
         if let Some(blamed) = error.downcast_ref::<Blamed>() {
             return blamed.fault.clone();
         }
-        let message = format!("{error:#}");
-        let files = self.files.iter().filter(|(_, path)| message.starts_with(path.as_str()));
-        let of_file = files.max_by_key(|(_, path)| path.len()).map(|(key, _)| key.clone());
-        let named = message.split("--").skip(1).map(leading_key);
-        let mut candidates = named.chain(usual_keys.iter().map(|key| (*key).to_owned()));
-        let key = of_file.or_else(|| candidates.find(|key| self.all.contains(key)));
-        Fault::new(&key.unwrap_or_default(), &message)
+        let path = error.downcast_ref::<UnusableFile>().map(|file| file.path.as_path());
+        let of_file = self.files.iter().find(|(_, named)| Some(Path::new(named)) == path).map(|(key, _)| key.as_str());
+        let suspected = error.downcast_ref::<Suspicion>().map_or(&[][..], |suspicion| suspicion.keys);
+        let mut candidates = suspected.iter().chain(usual_keys).copied();
+        let key = of_file.or_else(|| candidates.find(|key| self.all.iter().any(|set| set == key)));
+        Fault::new(key.unwrap_or_default(), error)
     }
 }
 
-/// The option with which `text` begins, as a key.
-fn leading_key(text: &str) -> String {
-    let option = text.split(|sign: char| !sign.is_ascii_lowercase() && sign != '-').next();
-    option.unwrap_or_default().replace('-', "_")
+#[cfg(test)]
+mod tests {
+    use anyhow::anyhow;
+
+    use super::*;
+
+    #[test]
+    fn the_key_does_not_depend_on_the_words() {
+        let all = ["broker", "user", "ca"].map(str::to_owned).to_vec();
+        let keys = TableKeys { all, files: vec![("ca".to_owned(), "ca.pem".to_owned())] };
+        let key = |error: anyhow::Error| keys.fault(&error.context("mqtt://broker"), &["broker"]).key;
+        assert_eq!(key(suspect(&["client_id", "user"], "reworded").into()), "user");
+        assert_eq!(key(UnusableFile::new(Path::new("ca.pem"), "reworded").into()), "ca");
+        assert_eq!(key(anyhow!("ca.pem: check --user")), "broker");
+    }
 }

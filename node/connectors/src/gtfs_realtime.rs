@@ -26,6 +26,7 @@ use self::fleet::Fleet;
 use self::source::{FeedServer, SourceArguments, decode};
 use self::trips::Trips;
 use crate::arguments::grant;
+use crate::blame::suspect;
 use crate::connector::{Connector, Description, Kinds, Kit, kind_named};
 use crate::naming::Naming;
 use crate::observation::Message;
@@ -135,7 +136,7 @@ impl Connector for GtfsRealtime {
 
     async fn probe(&self) -> anyhow::Result<()> {
         let server = self.server.as_ref().expect("it is no dry run");
-        server.call().await.map(drop).map_err(|failure| anyhow::Error::msg(failure.reason))
+        server.call().await.map(drop).map_err(|failure| suspect(failure.suspected_keys, failure.reason).into())
     }
 
     fn check(&mut self, kinds: &Kinds) -> anyhow::Result<()> {

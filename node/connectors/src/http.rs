@@ -76,7 +76,7 @@ impl HttpArguments {
         let cause = format!("anybody who reaches {} could report readings: set --token-file", self.listen);
         require(is_guarded, "listen", &cause)?;
         let tokens = self.token_file.as_deref().map(|file| {
-            Tokens::parse(&text_file::read(file)?).with_context(|| format!("{} cannot be used", file.display()))
+            Tokens::parse(&text_file::read(file)?).with_context(|| text_file::UnusableFile::new(file, "cannot be used"))
         });
         Ok(Http {
             mapping: self.mapping.load(None)?,

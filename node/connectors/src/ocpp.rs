@@ -155,7 +155,7 @@ impl OcppArguments {
         require(is_guarded, "listen", &cause)?;
         let passwords = match &self.password_file {
             Some(file) => Passwords::parse(&text_file::read(file)?)
-                .with_context(|| format!("{} cannot be used", file.display()))?,
+                .with_context(|| text_file::UnusableFile::new(file, "cannot be used"))?,
             None => Passwords::default(),
         };
         let pair = KeyPair::of(self.certificate.as_deref(), self.key.as_deref());

@@ -21,7 +21,7 @@ use std::cell::Cell;
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use anyhow::{Context as _, anyhow, ensure};
+use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
 use kvarter_kit::{log, random};
 use serde::Serialize;
@@ -34,6 +34,7 @@ use self::poller::{Outside, Poller};
 pub(crate) use self::prices::PricesArguments;
 use self::series::timestamp;
 pub(crate) use self::weather::WeatherArguments;
+use crate::blame::suspect;
 use crate::connector::{Connector, Description, Kinds, Kit, kind_named};
 use crate::observation::{Address, Field, Message, Observation, Refusal};
 
@@ -115,12 +116,19 @@ impl PollingArguments {
     /// `--url`, or else `default`.
     fn base(&self, default: &str) -> anyhow::Result<Url> {
         let base = self.url.clone().unwrap_or_else(|| default.parse().expect("a provider's address is valid"));
-        ensure!(matches!(base.scheme(), "http" | "https"), "--url must begin with https:// or http://");
+        ensure!(
+            matches!(base.scheme(), "http" | "https"),
+            suspect(&["url"], "--url must begin with https:// or http://")
+        );
         let is_plain = base.username().is_empty() && base.password().is_none() && base.query().is_none();
-        ensure!(is_plain, "--url is a base address such as {default}, without a user, a password or a query");
+        let advice = format!("--url is a base address such as {default}, without a user, a password or a query");
+        ensure!(is_plain, suspect(&["url"], advice));
         ensure!(
             self.poll_every.is_none() || is_loopback(&base),
-            "--poll-every would break the provider's limits: it needs a --url on this machine"
+            suspect(
+                &["poll_every"],
+                "--poll-every would break the provider's limits: it needs a --url on this machine"
+            )
         );
         Ok(base)
     }
@@ -168,9 +176,11 @@ impl<P: Provider> Connector for Polling<P> {
         let now_s = Timestamp::now().as_second();
         let request = self.provider.request(dataset, now_s);
         let answer = self.fetcher.fetch(&request, None, now_s).await;
-        let body = answer.map_err(|failure| anyhow!("{dataset}: {}", failure.reason))?.body.unwrap_or_default();
-        let read = self.provider.read(dataset, &body, &mut P::Known::default());
-        read.map_err(|refusal| anyhow!("{dataset}: {refusal}"))
+        let answer =
+            answer.map_err(|failure| suspect(failure.suspected_keys, format!("{dataset}: {}", failure.reason)))?;
+        let read = self.provider.read(dataset, &answer.body.unwrap_or_default(), &mut P::Known::default());
+        // The provider's own server may have nothing for the place.
+        read.map_err(|refusal| suspect(&["url", "at"], format!("{dataset}: {refusal}")).into())
     }
 
     fn check(&mut self, kinds: &Kinds) -> anyhow::Result<()> {

@@ -57,6 +57,9 @@ pub struct Alarm {
     pub(super) last_cleared_s: i64,
     #[serde(skip)]
     pub(super) routing: Routing,
+    /// Of an outage: why the last call has failed.
+    #[serde(skip)]
+    pub(super) call_error: Option<String>,
     /// Of its record.
     #[serde(skip)]
     pub version: u64,
@@ -142,6 +145,7 @@ impl Alarm {
             related: None,
             last_cleared_s: number(alarm::CLEARED_AT),
             routing: Routing { incident: text(alarm::INCIDENT), ..Routing::default() },
+            call_error: None,
             version: twin.version,
             work_order: None,
         })

@@ -107,7 +107,9 @@ impl<'c> ListImport<'c> {
         let mut summary = Summary::new(&survey, &filled);
         let districts =
             std::collections::BTreeSet::from_iter(survey.new_twins.keys().map(|(district, _)| district.to_string()));
-        summary.warnings.extend(districts.iter().filter_map(|it| drill_district_warning(last_part(it))));
+        summary
+            .warnings
+            .extend(districts.iter().filter_map(|it| drill_district_warning(last_part(it))).map(Into::into));
         if let Some(references) = &survey.references {
             let twins = async |names: Vec<String>| anyhow::Ok(cluster.twins(names.iter()).await?);
             summary.warnings.extend(references.warnings(twins, list.row_word).await?);
@@ -138,7 +140,7 @@ impl<'c> ListImport<'c> {
                 Ok((_, change)) => counts.add(change),
                 Err(refusal) => {
                     refused += 1;
-                    on_refusal(row, &refusal.reason)?;
+                    on_refusal(row, &refusal.reason.to_string())?;
                 }
             }
             Ok(())

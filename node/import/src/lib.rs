@@ -9,6 +9,7 @@ pub mod epanet;
 pub mod inp;
 pub mod plan;
 pub mod readings;
+pub mod remark;
 pub mod reports;
 pub mod sheet;
 pub mod streets;

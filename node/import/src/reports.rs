@@ -96,7 +96,7 @@ impl FileOptions {
         ensure!(!reports.is_empty(), "{sheet} has no valid reports of citizens");
         reports.sort_by_key(|report| report.opened_minute);
         let mut remarks: Vec<_> = left_out.iter().map(|(what, count)| format!("{what} left out: {count}")).collect();
-        remarks.extend(sheet.sheets_left_out());
+        remarks.extend(sheet.sheets_left_out().map(String::from));
         if reports.iter().all(|report| report.closed_day.is_some()) {
             remarks.push("all reports are closed: if the file lacks the open ones, promises will be too short".into());
         }

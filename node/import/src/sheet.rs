@@ -26,6 +26,8 @@ pub(crate) use source::{Content, Spool};
 use workbook::Workbook;
 pub use writer::{Dialect, Writer};
 
+use crate::remark::{self, Remark};
+
 /// The header is among the first rows that are not empty; titles may precede it.
 const TITLE_ROWS_MAX: usize = 20;
 /// Headings that an error quotes.
@@ -101,7 +103,7 @@ impl Sheet {
             );
             Self::read_text(content, &score)
         };
-        let Some(sheet) = sheet? else { bail!("{} is empty", content.path().display()) };
+        let Some(sheet) = sheet? else { bail!(remark::empty(format!("{} is empty", content.path().display()))) };
         Ok(sheet)
     }
 
@@ -137,7 +139,7 @@ impl Sheet {
         let visible = workbook.visible_sheets();
         let candidates = match wanted {
             Some(wanted) => {
-                let missing = || format!("{path} has no sheet `{wanted}`, only {}", quoted(&visible));
+                let missing = || remark::no_sheet(wanted, visible.join(", "), &path, quoted(&visible));
                 vec![workbook.sheet_named(wanted).with_context(missing)?]
             }
             None => visible.clone(),
@@ -179,9 +181,9 @@ impl Sheet {
     }
 
     /// A line for summaries, if the workbook has sheets that are not read.
-    pub(crate) fn sheets_left_out(&self) -> Option<String> {
+    pub(crate) fn sheets_left_out(&self) -> Option<Remark> {
         let others = &self.other_sheets;
-        (!others.is_empty()).then(|| format!("other sheets are left out: {}; choose one with --sheet", quoted(others)))
+        (!others.is_empty()).then(|| remark::other_sheets(others.join(", "), quoted(others)))
     }
 
     /// The rows below the header, without empty ones. Cells are trimmed, and rows may be shorter or longer than the

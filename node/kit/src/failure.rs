@@ -1,18 +1,37 @@
-//! Explains why a call failed, and what the caller can do.
+//! Explains why a call failed, and what the caller can do. The advice follows the error's codes, never its words.
 
-use kvarter_api::v1::ErrorReason;
+use std::fmt;
+
+use kvarter_api::v1::{ErrorCause, ErrorReason};
 use kvarter_api::{ApiError, FieldViolation};
+use serde_json::{Value as Json, json};
+
+/// With the value `json`, the program writes its error [`as_json`].
+pub const ERRORS_VARIABLE: &str = "KVARTER_ERRORS";
+
+/// The error of a call, with its invalid fields and advice on further lines.
+#[derive(Debug)]
+struct Explained(ApiError);
+
+impl std::error::Error for Explained {}
+
+impl fmt::Display for Explained {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self(error) = self;
+        write!(f, "{error}")?;
+        if let ApiError::Rejected { message, violations, .. } = error {
+            let fields = violations.iter().filter(|violation| violation.error_cause().is_none());
+            for FieldViolation { field, description } in fields.filter(|it| !message.contains(&it.description)) {
+                write!(f, "\n  {field}: {description}")?;
+            }
+        }
+        advice(error).map_or(Ok(()), |advice| write!(f, "\n  {advice}"))
+    }
+}
 
 /// The error of a command whose call failed.
-#[expect(clippy::needless_pass_by_value, reason = "callers pass it to `map_err`")]
 pub fn explained(error: ApiError) -> anyhow::Error {
-    let mut lines = vec![error.to_string()];
-    if let ApiError::Rejected { message, violations, .. } = &error {
-        let further = violations.iter().filter(|violation| !message.contains(&violation.description));
-        lines.extend(further.map(|violation| format!("{}: {}", violation.field, violation.description)));
-    }
-    lines.extend(advice(&error).map(str::to_owned));
-    anyhow::Error::msg(lines.join("\n  "))
+    Explained(error).into()
 }
 
 /// [`explained`] if `error` is that of a call; otherwise unchanged.
@@ -20,22 +39,48 @@ pub fn explained_if_of_a_call(error: anyhow::Error) -> anyhow::Error {
     error.downcast().map_or_else(|other| other, explained)
 }
 
+/// The error of a command, for programs. The codes are null unless a call has failed.
+pub fn as_json(error: &anyhow::Error) -> Json {
+    let of_call = error.chain().find_map(|cause| {
+        cause.downcast_ref::<ApiError>().or_else(|| cause.downcast_ref().map(|Explained(error)| error))
+    });
+    let outcome = of_call.map(|error| match error {
+        ApiError::NotApplied { .. } => "not_applied",
+        ApiError::Unknown { .. } => "perhaps_applied",
+        ApiError::Rejected { .. } => "rejected",
+    });
+    json!({
+        "error": format!("{error:#}"),
+        "outcome": outcome,
+        "reason": of_call.and_then(ApiError::reason).map(|reason| reason.as_str_name()),
+        "cause": of_call.and_then(ApiError::error_cause).map(|cause| cause.as_str_name()),
+    })
+}
+
 fn advice(error: &ApiError) -> Option<&'static str> {
+    match error.error_cause().unwrap_or_default() {
+        ErrorCause::UnknownKind => Some("list the kinds with `kvarter kind list`"),
+        ErrorCause::UnknownNode => Some("list the nodes with `kvarter cluster status`"),
+        ErrorCause::UnknownDistrict | ErrorCause::UnknownDevice => Some("list the devices with `kvarter twin list`"),
+        ErrorCause::SessionEnded => Some("log in again with `kvarter login`"),
+        // The message names the command.
+        ErrorCause::RestoreUnconfirmed => None,
+        ErrorCause::Unspecified => advice_by_reason(error),
+    }
+}
+
+fn advice_by_reason(error: &ApiError) -> Option<&'static str> {
     match (error, error.reason()) {
-        (ApiError::Rejected { message, violations, .. }, Some(ErrorReason::NotFound | ErrorReason::Invalid)) => {
-            list_of_what_is_missing(message).or_else(|| is_about_kind(violations).then_some(KIND_HELP))
+        (ApiError::Rejected { violations, .. }, Some(ErrorReason::NotFound | ErrorReason::Invalid)) => {
+            is_about_kind(violations).then_some("see what the kind allows with `kvarter kind get KIND`")
         }
         (_, Some(ErrorReason::KindInUse)) => Some("list its devices with `kvarter twin list --kind KIND`"),
-        (ApiError::Rejected { message, .. }, _) if message.contains("`kvarter restore confirm`") => None,
         (_, Some(ErrorReason::VersionConflict)) => {
             Some("it was changed in the meantime: check it with `kvarter twin get`, then try again")
         }
         (_, Some(ErrorReason::Overloaded)) => Some("the cluster is busy: try again later"),
         (_, Some(ErrorReason::DiskFull)) => {
             Some("the disks are nearly full: make room, or lower `retention.bytes` and restart the node")
-        }
-        (ApiError::Rejected { message, .. }, Some(ErrorReason::Unauthenticated)) if message.contains("the session") => {
-            Some("log in again with `kvarter login`")
         }
         (_, Some(ErrorReason::Unauthenticated)) => {
             Some("use another profile with --profile, or ask an admin for a new one (`kvarter client rotate`)")
@@ -46,19 +91,6 @@ fn advice(error: &ApiError) -> Option<&'static str> {
         (ApiError::Unknown { .. }, _) => Some("it may have been applied, or may still be: check before you repeat it"),
         (ApiError::Rejected { .. }, _) => None,
     }
-}
-
-const KIND_HELP: &str = "see what the kind allows with `kvarter kind get KIND`";
-
-/// The command that lists what exists, for a request that names something that does not.
-fn list_of_what_is_missing(message: &str) -> Option<&'static str> {
-    let lists = [
-        ("there is no kind", "list the kinds with `kvarter kind list`"),
-        ("there is no node", "list the nodes with `kvarter cluster status`"),
-        ("there is no district", "list the devices with `kvarter twin list`"),
-        ("is not registered", "list the devices with `kvarter twin list`"),
-    ];
-    lists.into_iter().find(|(missing, _)| message.contains(missing)).map(|(_, list)| list)
 }
 
 fn is_about_kind(violations: &[FieldViolation]) -> bool {
@@ -77,15 +109,17 @@ mod tests {
         assert!(text.starts_with("perhaps applied: no answer\n") && text.contains("before you repeat"), "{text}");
     }
 
-    fn invalid(message: &str, field: &str, description: &str) -> String {
-        let violation = FieldViolation { field: field.to_owned(), description: description.to_owned() };
-        let error = ApiError::Rejected {
+    fn rejected(reason: ErrorReason, message: &str, field: &str, description: &str) -> anyhow::Error {
+        explained(ApiError::Rejected {
             code: tonic::Code::InvalidArgument,
-            reason: Some(ErrorReason::Invalid),
+            reason: Some(reason),
             message: message.to_owned(),
-            violations: vec![violation],
-        };
-        explained(error).to_string()
+            violations: vec![FieldViolation { field: field.to_owned(), description: description.to_owned() }],
+        })
+    }
+
+    fn invalid(message: &str, field: &str, description: &str) -> String {
+        rejected(ErrorReason::Invalid, message, field, description).to_string()
     }
 
     #[test]
@@ -94,10 +128,30 @@ mod tests {
     }
 
     #[test]
-    fn advice_is_about_what_is_wrong() {
-        assert!(invalid("kind: there is no kind `lamp`", "kind", "").contains("`kvarter kind list`"));
+    fn advice_follows_the_codes_and_not_the_words() {
+        for (reason, cause, advice) in [
+            (ErrorReason::Invalid, ErrorCause::UnknownKind, "\n  list the kinds with `kvarter kind list`"),
+            (ErrorReason::NotFound, ErrorCause::UnknownNode, "\n  list the nodes with `kvarter cluster status`"),
+            (ErrorReason::NotFound, ErrorCause::UnknownDevice, "\n  list the devices with `kvarter twin list`"),
+            (ErrorReason::Unauthenticated, ErrorCause::SessionEnded, "\n  log in again with `kvarter login`"),
+            (ErrorReason::VersionConflict, ErrorCause::RestoreUnconfirmed, ""),
+        ] {
+            let text = rejected(reason, "reworded", "cause", cause.as_str_name()).to_string();
+            assert_eq!(text, format!("rejected: reworded{advice}"));
+        }
         assert!(invalid("`level` is out of range", "set", "").contains("`kvarter kind get KIND`"));
-        let told = invalid("filter.labels: no", "filter.labels", "no");
-        assert_eq!(told, "rejected: filter.labels: no");
+        assert_eq!(invalid("there is no kind `lamp`", "filter.labels", "no"), "rejected: there is no kind `lamp`");
+    }
+
+    #[test]
+    fn a_program_gets_the_codes_of_a_call_also_below_a_context() {
+        let error = ApiError::Unknown { reason: Some(ErrorReason::OutcomeUnknown), message: "late".to_owned() };
+        for error in [explained(error.clone()), error.into()] {
+            let json = as_json(&error.context("the import is incomplete"));
+            assert_eq!([&json["outcome"], &json["reason"]], ["perhaps_applied", "OUTCOME_UNKNOWN"]);
+        }
+        let json = as_json(&rejected(ErrorReason::NotFound, "no", "cause", "ERROR_CAUSE_UNKNOWN_NODE"));
+        assert_eq!([&json["outcome"], &json["cause"]], ["rejected", "ERROR_CAUSE_UNKNOWN_NODE"]);
+        assert!(as_json(&anyhow::anyhow!("not applied: only words"))["outcome"].is_null());
     }
 }

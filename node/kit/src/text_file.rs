@@ -1,9 +1,32 @@
 //! Reads the text files that people give a client, however their editor or shell has saved them.
 
-use std::path::Path;
+use std::fmt;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, anyhow, ensure};
 use encoding_rs::{UTF_8, WINDOWS_1252};
+
+/// An error about a file, or its context. The path lets a caller find the setting that names the file.
+#[derive(Debug)]
+pub struct UnusableFile {
+    pub path: PathBuf,
+    problem: String,
+}
+
+impl UnusableFile {
+    /// `problem` follows the path, as in `is empty`.
+    pub fn new(path: &Path, problem: &str) -> Self {
+        Self { path: path.to_owned(), problem: problem.to_owned() }
+    }
+}
+
+impl fmt::Display for UnusableFile {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.path.display(), self.problem)
+    }
+}
+
+impl std::error::Error for UnusableFile {}
 
 /// UTF-8, UTF-16 with a byte order mark, or else Windows-1252.
 pub fn decoded(bytes: &[u8]) -> String {
@@ -12,14 +35,14 @@ pub fn decoded(bytes: &[u8]) -> String {
 }
 
 pub fn read(file: &Path) -> anyhow::Result<String> {
-    let bytes = std::fs::read(file).with_context(|| format!("{} cannot be read", file.display()))?;
+    let bytes = std::fs::read(file).with_context(|| UnusableFile::new(file, "cannot be read"))?;
     Ok(decoded(&bytes))
 }
 
 /// A password or token, without the line break after it.
 pub fn read_secret(file: &Path) -> anyhow::Result<String> {
     let secret = read(file)?.trim_end_matches(['\r', '\n']).to_owned();
-    ensure!(!secret.is_empty(), "{} is empty", file.display());
+    ensure!(!secret.is_empty(), UnusableFile::new(file, "is empty"));
     Ok(secret)
 }
 

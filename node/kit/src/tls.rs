@@ -17,6 +17,8 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 use x509_parser::pem::Pem;
 use x509_parser::time::ASN1Time;
 
+use crate::text_file::UnusableFile;
+
 /// The cryptography of all connections.
 #[expect(deprecated, reason = "ring lacks post-quantum key exchange, but the program needs it anyway")]
 pub fn provider() -> Arc<CryptoProvider> {
@@ -75,8 +77,9 @@ impl<'a> KeyPair<'a> {
         Some(Self { certificate: certificate?, key: key? })
     }
 
-    fn mismatch(self) -> String {
-        format!("{} must be an X.509 v3 certificate for the key in {}", self.certificate.display(), self.key.display())
+    fn mismatch(self) -> UnusableFile {
+        let problem = format!("must be an X.509 v3 certificate for the key in {}", self.key.display());
+        UnusableFile::new(self.certificate, &problem)
     }
 }
 
@@ -93,18 +96,18 @@ pub fn with_validity(pem: &[u8]) -> impl Iterator<Item = (Vec<u8>, RangeInclusiv
 fn roots(file: &Path) -> anyhow::Result<RootCertStore> {
     let mut roots = RootCertStore::empty();
     for certificate in certificates(file)? {
-        roots.add(certificate).with_context(|| format!("{} has an invalid certificate", file.display()))?;
+        roots.add(certificate).with_context(|| UnusableFile::new(file, "has an invalid certificate"))?;
     }
     Ok(roots)
 }
 
 fn certificates(file: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {
     let read = CertificateDer::pem_file_iter(file).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let certificates = read.with_context(|| format!("{} cannot be read", file.display()))?;
-    ensure!(!certificates.is_empty(), "{} has no certificate in PEM", file.display());
+    let certificates = read.with_context(|| UnusableFile::new(file, "cannot be read"))?;
+    ensure!(!certificates.is_empty(), UnusableFile::new(file, "has no certificate in PEM"));
     Ok(certificates)
 }
 
 fn key(file: &Path) -> anyhow::Result<PrivateKeyDer<'static>> {
-    PrivateKeyDer::from_pem_file(file).with_context(|| format!("{} has no unencrypted key in PEM", file.display()))
+    PrivateKeyDer::from_pem_file(file).with_context(|| UnusableFile::new(file, "has no unencrypted key in PEM"))
 }

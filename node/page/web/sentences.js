@@ -1,11 +1,11 @@
 // What the cluster says, in the page's language and with titles for twins, attributes and kinds. The sentences themselves are in the kinds.
 import { city, isCityAwaited, present } from "./city.js";
 import { Detail, kindName, kinds } from "./parts.js";
-import { allIn, listOf, namesOfTwins, recognise, split, withOneTask } from "./sentences/templates.js";
+import { allIn, namesOfTwins, partsOf, split } from "./sentences/templates.js";
 import { districtOf } from "./town.js";
 import { isTwinName, useDevices } from "./twins.js";
 import { html, useMemo } from "./vendor/preact.js";
-import { PENDING, districtTitle, duration, language, moment, number, ownText, shown, t, titleOf, titleOfName, translated, twinTitle, valueTitle } from "./words.js";
+import { PENDING, districtTitle, duration, moment, number, ownText, shown, t, titleOf, titleOfName, translated, twinTitle, valueTitle } from "./words.js";
 
 /**
  * @typedef {import("./sentences/templates.js").Part} Part
@@ -37,7 +37,7 @@ export function idsIn(parts) {
 
 /** The twins that a text names. @param {string} text @param {string} district */
 export function twinsIn(text, district) {
-  return idsIn(recognise(text)).map((id) => nameOf(id, district));
+  return idsIn(partsOf(text) ?? []).map((id) => nameOf(id, district));
 }
 
 /** The attributes of some kinds, then those of their inputs' kinds. @param {string[]} names */
@@ -76,11 +76,10 @@ function link(id, context, otherwise) {
   return device ? html`<a class="in-text" href=${`/device/${name}`}>${twinTitle(device)}</a>` : otherwise;
 }
 
-/** @param {string} value @param {Context} context */
-function links(value, context) {
-  const { ids, more } = listOf(value);
-  const titled = ids.map((id, index) => [index > 0 && "; ", link(id, context, titleOfName(id, context.twin(id).device))]);
-  return [titled, more && ` ${t("services-and-more", { count: Number(more) })}`];
+/** @param {import("./sentences/recognised.js").TextArgument} list @param {Context} context */
+function links({ names = [], omittedCount = 0 }, context) {
+  const titled = names.map((id, index) => [index > 0 && "; ", link(id, context, titleOfName(id, context.twin(id).device))]);
+  return [titled, omittedCount > 0 && ` ${t("services-and-more", { count: omittedCount })}`];
 }
 
 /** @param {Part} part @param {Context} outer @returns {unknown} */
@@ -88,25 +87,26 @@ function written(part, outer) {
   if (typeof part === "string") {
     return part.split(ID).map((one, index) => (index % 2 ? link(one, outer, one) : html`<span lang="en">${withTitles(one, attributesOf(outer.kinds))}</span>`));
   }
-  const { template, values, nested } = part;
+  const { template, values, details, nested } = part;
   const named = namesOfTwins([part]).flatMap((id) => city.value.kindOf(outer.twin(id).name) || []);
   const context = { ...outer, kinds: [...named, ...outer.kinds] };
   const attributes = attributesOf([...context.kinds, template.kind]);
   const attribute = (/** @type {string} */ name) => attributes.find((one) => one.name === name);
   const filled = (/** @type {import("./sentences/templates.js").Slot} */ { name, format }) => {
     const value = values[name];
+    const { names = [], seconds = 0 } = details[name] ?? {};
     switch (format) {
       case "text": return nested[name].map((one) => written(one, context));
-      case "name": return links(value, context);
+      case "name": return links(details[name], context);
       case "attribute": {
         const title = titleOf(attribute(value) ?? { name: value });
         const isSubject = !template.before && template.slots[0].name === name;
         return isSubject ? title : t("services-quoted", { title });
       }
       case "value": return Number.isNaN(Number(value)) ? valueTitle(attribute(values.attribute), value) : shown({ number: Number(value) }, attribute(values.attribute));
-      case "kind": return value.split(" or ").map((kind) => t("services-quoted", { title: kindName(kind) })).join(" / ");
-      case "district": return listOf(value).ids.map(districtTitle).join(", ");
-      case "duration": return duration(parseInt(value) * ({ h: 3_600_000, min: 60_000 }[value.split(" ")[1]] ?? 1000));
+      case "kind": return names.map((kind) => t("services-quoted", { title: kindName(kind) })).join(" / ");
+      case "district": return names.map(districtTitle).join(", ");
+      case "duration": return duration(seconds * 1000);
       case "time": return moment(Date.parse(value));
       case "detail": return html`<${Detail} text=${value} />`;
       case "word": return value;
@@ -126,10 +126,11 @@ function written(part, outer) {
  *   `kind` and `district`: of the twin that it is about. `devices`: those of `twinsIn`, if the caller reads them for many texts at once.
  */
 export function Sentences({ text, kind = "", district = "", devices }) {
-  const parts = useMemo(() => recognise(withOneTask(text)), [text, kinds.value, language.value]);
-  const names = useMemo(() => new Map(idsIn(parts).map((id) => [id, nameOf(id, district)])), [parts, district, present().count]);
+  const parts = partsOf(text);
+  const ids = idsIn(parts ?? []);
+  const names = useMemo(() => new Map(ids.map((id) => [id, nameOf(id, district)])), [String(ids), district, present().count]);
   const read = useDevices(devices ? [] : [...names.values()]);
-  if (names.size > 0 && isCityAwaited.value) return PENDING;
+  if (!parts || (names.size > 0 && isCityAwaited.value)) return PENDING;
   const twin = (/** @type {string} */ id) => {
     const name = names.get(id) ?? "";
     return { name, device: (devices ?? read).get(name) };

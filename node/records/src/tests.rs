@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use jiff::tz::TimeZone;
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Device, Twin, Value};
 use kvarter_languages::test_harness::language;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use crate::catalog::Kinds;
-use crate::sentences::Sentences;
 use crate::titles::Titles;
 use crate::translation::test_harness::kind;
 
@@ -35,7 +33,7 @@ fn an_alarm_has_the_state_that_the_page_computes() {
 }
 
 #[test]
-fn twins_have_the_pages_titles_and_the_same_stored_sentences_are_recognised() {
+fn twins_have_the_pages_titles() {
     let kinds = Kinds::new(["alarm", "maintenance", "luminaire", "fleet_vehicle"].map(kind));
     for example in examples("titles") {
         let text = |key: &str| example[key].as_str().unwrap_or_default().to_owned();
@@ -45,11 +43,5 @@ fn twins_have_the_pages_titles_and_the_same_stored_sentences_are_recognised() {
         let twins = BTreeMap::from([(name, Some(Twin { device, ..Twin::default() }))]);
         let titles = Titles { language: language("en"), kinds: &kinds, zone: None, twins: Some(&twins) };
         assert_eq!(titles.twin(&text("name")), Some(text("title")));
-    }
-    for example in examples("sentences") {
-        let stored = example["text"].as_str().unwrap();
-        let danish = Sentences::without_twins(language("da"), &kinds, &TimeZone::UTC).translate(stored);
-        let unchanged: Vec<&str> = stored.split(", ").filter(|words| danish.contains(*words)).collect();
-        assert_eq!(json!(unchanged), example["unknown"], "{danish}");
     }
 }

@@ -12,14 +12,13 @@ use std::collections::BTreeSet;
 
 use kvarter_api::v1::{self, DesiredValue, Priority};
 use kvarter_control::Kind as _;
-use kvarter_control::kinds::{Playbook, ReportCategory, report_category};
+use kvarter_control::kinds::{ReportCategory, report_category};
 use kvarter_languages::po::Entry;
 use kvarter_languages::{DANISH, Language, Languages, text};
 use kvarter_model::{Catalog, Kind, Title};
 
 pub use self::slots::context;
 use self::slots::{Slot, slots};
-use crate::catalog::Kinds;
 use crate::conversion::kind_to_public;
 
 pub const ENGLISH: &str = "en";
@@ -128,20 +127,6 @@ pub fn of_pair<'a, K: kvarter_control::Kind>(language: Language, english: &'a st
         return local;
     }
     language.chain().find_map(|language| language.kind_text(K::NAME, english)).unwrap_or(english)
-}
-
-/// The description of a work order, with a playbook's task in one language. The service stores `English / local`.
-/// A Danish town's own tasks stay whole: in orders of earlier releases, the slash may be their author's.
-pub(crate) fn with_one_task(language: Language, kinds: &Kinds, description: &str) -> String {
-    let (sentence, task) = description.split_once(": ").unwrap_or_default();
-    let (english, local) = task.split_once(" / ").unwrap_or((task, ""));
-    let is_example = |kind: &v1::Kind| kind.texts.values().any(|text| stored_english(&text.title) == Some(english));
-    let is_pair = sentence.ends_with(" needs this work") && language.all().local_tag() != DANISH;
-    if is_pair || kinds.named(Playbook::NAME).is_some_and(is_example) {
-        format!("{sentence}: {}", of_pair::<Playbook>(language, english, local))
-    } else {
-        description.to_owned()
-    }
 }
 
 /// Gives the record of a built-in category its `titleDa`, unless a person has set one. The service writes only English.

@@ -10,6 +10,7 @@ mod alarms;
 mod backups;
 mod buses;
 mod calls;
+mod causes;
 mod client_clocks;
 mod connectors;
 mod cut_off;

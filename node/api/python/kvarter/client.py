@@ -94,6 +94,8 @@ class KvarterError(Exception):
         self.code = code
         self.reason = reason
         """Name of the `ErrorReason` in the protos, for programs; empty if no node answered."""
+        self.metadata: dict[str, str] = {}
+        """That of the `ErrorInfo`, such as `cause` and `name`: see `ErrorCause` in the protos."""
         self._is_unsent = False
 
     @classmethod
@@ -112,6 +114,7 @@ class KvarterError(Exception):
         if any(phrase in text for phrase in OUTSIDE_OF_DATES):
             message += "; check the clocks of this machine and the node, or renew the certificate"
         converted = cls(error.code(), info.reason.removeprefix("ERROR_REASON_"), message)
+        converted.metadata = dict(info.metadata)
         converted._is_unsent = text.startswith(UNSENT)
         return converted
 

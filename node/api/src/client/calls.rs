@@ -98,6 +98,7 @@ calls! {
     kind_service_client::KindServiceClient {
         get_kind(GetKindRequest) -> v1::Kind: Read,
         list_kinds(ListKindsRequest) -> v1::ListKindsResponse: Read,
+        recognise_texts(RecogniseTextsRequest) -> v1::RecogniseTextsResponse: Read,
         put_kind(PutKindRequest) -> v1::Kind: IdempotentWrite,
         delete_kind(DeleteKindRequest) -> v1::DeleteKindResponse: IdempotentWrite,
     }

@@ -2,7 +2,9 @@
 
 use super::Client;
 use crate::error::ApiError;
-use crate::v1::{DeleteKindRequest, GetKindRequest, Kind, ListKindsRequest, PutKindRequest};
+use crate::v1::{
+    DeleteKindRequest, GetKindRequest, Kind, ListKindsRequest, PutKindRequest, RecogniseTextsRequest, RecognisedText,
+};
 
 impl Client {
     /// Gets the kind called `name`.
@@ -18,6 +20,11 @@ impl Client {
     /// Lists all kinds without the translations that nodes add, to edit them or to copy them to another cluster.
     pub async fn stored_kinds(&self) -> Result<Vec<Kind>, ApiError> {
         Ok(self.call(None, ListKindsRequest { as_stored: true }).await?.kinds)
+    }
+
+    /// The codes and arguments of texts that the cluster stores in English, such as the descriptions of alarms.
+    pub async fn recognise_texts(&self, texts: Vec<String>) -> Result<Vec<RecognisedText>, ApiError> {
+        Ok(self.call(None, RecogniseTextsRequest { texts }).await?.texts)
     }
 
     /// Adds a kind or extends one. Safe to repeat, and retried automatically.

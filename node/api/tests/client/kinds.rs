@@ -1,7 +1,7 @@
 //! A catalog in which each kind has the attributes `level` and `note`.
 
 use kvarter_api::v1::kind_service_server::KindService;
-use kvarter_api::v1::{Attribute, DeleteKindResponse, GetKindRequest, Kind, ListKindsResponse};
+use kvarter_api::v1::{Attribute, DeleteKindResponse, GetKindRequest, Kind, ListKindsResponse, RecogniseTextsResponse};
 use kvarter_testing::not_served;
 use tonic::{Request, Response, Status};
 
@@ -17,6 +17,7 @@ impl KindService for Kinds {
 
     not_served! {
         list_kinds(ListKindsRequest) -> ListKindsResponse;
+        recognise_texts(RecogniseTextsRequest) -> RecogniseTextsResponse;
         put_kind(PutKindRequest) -> Kind;
         delete_kind(DeleteKindRequest) -> DeleteKindResponse;
     }

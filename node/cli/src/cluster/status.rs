@@ -70,7 +70,7 @@ pub(crate) fn status_text(status: &ClusterStatus, parts: &[ShownPart]) -> String
     }
     paragraphs.extend(version_text(status));
     paragraphs.push(recovery_text(status));
-    paragraphs.extend(status.open_to_certificates.then(|| OPEN_TO_CERTIFICATES.to_owned()));
+    paragraphs.extend(status.open_to_certificates.then(|| format!("warning: {OPEN_TO_CERTIFICATES}")));
     paragraphs.join("\n\n")
 }
 
@@ -142,7 +142,7 @@ pub(super) fn status_json(status: &ClusterStatus, parts: Option<&[ShownPart]>) -
     let parts = parts.map(|all| all.iter().map(|part| parts::json(part, now)).collect::<Vec<_>>());
     let nodes = status.nodes.iter().map(|node| {
         fields!(node: id, name, zone, api_address, peer_address, reachable, stalled, drained, complaints, replicas,
-            shards_led;
+            shards_led, complaint_codes;
             "machine": (!node.machine.is_empty()).then_some(&node.machine),
             "release": (!node.release.is_empty()).then_some(&node.release),
             "leaving": node.state() == State::Leaving,

@@ -6,14 +6,19 @@ use jiff::tz::TimeZone;
 use kvarter_api::v1::node_status::State;
 use kvarter_api::v1::{ClusterStatus, NodeStatus, ShardStatus};
 use kvarter_kit::{counted, time};
-use kvarter_records::kinds::alarm::text::MORE_CLIENT_CERTIFICATES;
 use prost_types::Timestamp;
 
+use super::complaint::{Complaint, Topic, complaints_of};
 use super::nodes::{name, ordinal};
 use super::status::{first_of, shard_name};
 
 /// A paragraph for each problem, the worst first; none if all is well.
-pub(crate) fn troubles(status: &ClusterStatus) -> Vec<String> {
+pub(super) fn troubles(status: &ClusterStatus) -> Vec<String> {
+    troubles_about(status, |_| true)
+}
+
+/// With only some of the nodes' complaints.
+pub(crate) fn troubles_about(status: &ClusterStatus, is_meant: fn(Topic) -> bool) -> Vec<String> {
     let (stopped, led): (Vec<_>, Vec<_>) = status.shards.iter().partition(|shard| shard.stopped_since.is_some());
     let leaderless: Vec<_> = led.into_iter().filter(|shard| shard.leader.is_none()).collect();
     let silent: Vec<_> = status.nodes.iter().filter(|node| !node.reachable).collect();
@@ -32,20 +37,15 @@ pub(crate) fn troubles(status: &ClusterStatus) -> Vec<String> {
         troubles.extend(silent.into_iter().map(|node| of_silent(status, node)));
     }
     for node in status.nodes.iter().filter(|node| node.reachable) {
-        for complaint in &node.complaints {
-            if !is_about_client_certificate(complaint) {
-                troubles.push(format!("{}: {complaint}", name(node)));
-            } else if !troubles.contains(complaint) {
-                troubles.push(complaint.clone());
+        for Complaint { text, topic, .. } in complaints_of(node).filter(|complaint| is_meant(complaint.topic)) {
+            if topic != Topic::ClientCertificate {
+                troubles.push(format!("{}: {text}", name(node)));
+            } else if troubles.iter().all(|trouble| trouble != text) {
+                troubles.push(text.to_owned());
             }
         }
     }
     troubles
-}
-
-/// All nodes make the same such complaints.
-pub(crate) fn is_about_client_certificate(complaint: &str) -> bool {
-    complaint.starts_with("the certificate of the client") || complaint == MORE_CLIENT_CERTIFICATES
 }
 
 fn of_stopped(status: &ClusterStatus, stopped: &[&ShardStatus], silent: &[&NodeStatus]) -> String {
@@ -191,9 +191,10 @@ mod tests {
     fn a_complaint_about_clients_is_shown_once() {
         let mut status = status();
         for node in &mut status.nodes {
-            node.complaints = vec![MORE_CLIENT_CERTIFICATES.to_owned()];
+            node.complaints = vec!["reworded".to_owned()];
+            node.complaint_codes = vec!["more_client_certificates".to_owned()];
         }
-        assert_eq!(troubles(&status), [MORE_CLIENT_CERTIFICATES]);
+        assert_eq!(troubles(&status), ["reworded"]);
     }
 
     #[test]

@@ -12,13 +12,9 @@ use super::Finding;
 use super::Level::{Critical, Warning};
 use super::checks::{Checked, complaints, waiting_since};
 use super::facts::Facts;
-use crate::cluster::is_about_client_certificate;
+use crate::cluster::complaint::Topic;
 
 const RENEW: &str = "run `kvarter certs DIR`, and copy the new files";
-
-pub(super) fn is_about_certificate(complaint: &str) -> bool {
-    complaint.starts_with("its certificate") || complaint.starts_with("the certificate")
-}
 
 /// Nothing should be renewed because of a time that is not confirmed.
 fn left_s(end: Timestamp, facts: &Facts) -> i64 {
@@ -37,13 +33,13 @@ fn ending(what: &str, end: Timestamp, remedy: &str, facts: &Facts) -> Option<Fin
 
 /// Those of nodes, pages and parts.
 pub(super) fn served(facts: &Facts) -> Checked<'_> {
-    let mut findings = complaints(facts, |it| is_about_certificate(it) && !is_about_client_certificate(it))?;
-    for finding in &mut findings {
-        if finding.text.contains(" expired at ") {
-            finding.level = Critical;
-        }
-        if finding.text.contains("its certificate") {
-            finding.text = format!("{}\n  {RENEW}", finding.text);
+    let mut findings = Vec::new();
+    for (complaint, text) in complaints(facts)? {
+        let level = if complaint.has_expired { Critical } else { Warning };
+        match complaint.topic {
+            Topic::NodeCertificate => findings.push(level.of(format!("{text}\n  {RENEW}"))),
+            Topic::OtherCertificate => findings.push(level.of(text)),
+            _ => {}
         }
     }
     for record in facts.parts.as_ref()? {

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use jiff::{SignedDuration, Timestamp};
-use kvarter_api::v1::NodeStatus;
 use kvarter_conventions::health::{BACKUP_AGE_MAX_S, BACKUP_AHEAD_MAX_S};
 use kvarter_kit::{printable, time};
 use kvarter_records::kinds::alarm::text;
@@ -11,10 +10,10 @@ use kvarter_records::kinds::{connector, receiver};
 use kvarter_records::parts::Condition;
 
 use super::Level::{Critical, Sound, Warning};
-use super::certificates::{self, is_about_certificate};
 use super::facts::Facts;
-use super::{Finding, profiles, rights};
-use crate::cluster::{concentration, parts, troubles};
+use super::{Finding, certificates, profiles, rights};
+use crate::cluster::complaint::{Complaint, Topic, complaints_of};
+use crate::cluster::{concentration, parts, troubles_about};
 use crate::role::OPEN_TO_CERTIFICATES;
 
 /// With fewer replicas, a shard stops when one node fails.
@@ -67,23 +66,13 @@ pub(super) fn all(facts: &Facts) -> Vec<(&'static str, Finding)> {
     all
 }
 
-fn is_about_history(complaint: &str) -> bool {
-    [text::HISTORY_LACKS_ROOM, text::HISTORY_DAMAGED, text::HISTORY_NOT_COPIED, text::HISTORY_OF_OTHER_TOWN]
-        .contains(&complaint)
-}
-
 /// What `kvarter cluster status` reports, without what has a check of its own.
 fn nodes(facts: &Facts) -> Checked<'_> {
-    let has_check = |it: &str| {
-        is_about_certificate(it) || is_about_history(it) || it == text::BACKUP_OLD || it == text::BACKUP_AHEAD
-    };
-    let mut status = facts.status.clone();
-    for node in &mut status.nodes {
-        node.complaints.retain(|complaint| !has_check(complaint));
-    }
+    let status = &facts.status;
     let has_stopped = status.shards.iter().any(|shard| shard.stopped_since.is_some());
     let level = if has_stopped || waiting_since(facts).is_some() { Critical } else { Warning };
-    let mut findings: Vec<Finding> = troubles(&status).into_iter().map(|trouble| level.of(trouble)).collect();
+    let troubles = troubles_about(status, |topic| topic == Topic::Other);
+    let mut findings: Vec<Finding> = troubles.into_iter().map(|trouble| level.of(trouble)).collect();
     if let Some(restore) = status.unconfirmed_restore() {
         findings.push(Critical.of(if restore.holds_orders { text::RESTORE_HOLDS_ORDERS } else { text::RESTORE_WAITS }));
     }
@@ -97,18 +86,23 @@ pub(super) fn waiting_since(facts: &Facts) -> Option<Timestamp> {
     calendar.jump_wait.and(calendar.confirmed_time).map(time::from_message)
 }
 
-pub(super) fn complaints(facts: &Facts, is_meant: fn(&str) -> bool) -> Checked<'_> {
+/// Each complaint, and its text with the name of its node.
+pub(super) fn complaints(facts: &Facts) -> Result<Vec<(Complaint<'_>, String)>, &Finding> {
     facts.sees_complaints.as_ref()?;
-    let of_node = |node: &NodeStatus| {
+    let mut all = Vec::new();
+    for node in &facts.status.nodes {
         let name = if node.name.is_empty() { format!("node {}", node.id) } else { node.name.clone() };
-        let meant = node.complaints.iter().filter(|complaint| is_meant(complaint));
-        meant.map(|complaint| Warning.of(text::complaint(&name, complaint))).collect::<Vec<_>>()
-    };
-    Ok(facts.status.nodes.iter().flat_map(of_node).collect())
+        for complaint in complaints_of(node) {
+            let text = text::complaint(&name, complaint.text);
+            all.push((complaint, text));
+        }
+    }
+    Ok(all)
 }
 
 fn history(facts: &Facts) -> Checked<'_> {
-    complaints(facts, is_about_history)
+    let of_history = complaints(facts)?.into_iter().filter(|(complaint, _)| complaint.topic == Topic::History);
+    Ok(of_history.map(|(_, text)| Warning.of(text)).collect())
 }
 
 fn upgrade(facts: &Facts) -> Checked<'_> {
@@ -156,8 +150,7 @@ fn placement(facts: &Facts) -> Checked<'_> {
 }
 
 fn roles(facts: &Facts) -> Checked<'_> {
-    let text = OPEN_TO_CERTIFICATES.trim_start_matches("warning: ");
-    Ok(Vec::from_iter(facts.status.open_to_certificates.then(|| Critical.of(text))))
+    Ok(Vec::from_iter(facts.status.open_to_certificates.then(|| Critical.of(OPEN_TO_CERTIFICATES))))
 }
 
 fn running_parts(facts: &Facts) -> Checked<'_> {

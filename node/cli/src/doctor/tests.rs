@@ -170,6 +170,20 @@ fn each_problem_in_the_status_is_reported_once() {
 }
 
 #[test]
+fn a_complaint_is_judged_by_its_code_and_not_by_its_words() {
+    let complaining = |complaint: &str, code: &str| {
+        faults(|facts| {
+            facts.status.nodes[0].complaints = vec![complaint.to_owned()];
+            facts.status.nodes[0].complaint_codes = vec![code.to_owned()];
+        })
+    };
+    assert_eq!(complaining("reworded", "certificate_expired"), ["critical certificates"]);
+    assert_eq!(complaining("reworded", "authority_ends"), ["warning certificates"]);
+    assert_eq!(complaining("reworded", "history_damaged"), ["warning history"]);
+    assert_eq!(complaining(&text::certificate_expired(NOW), "disk_full"), ["warning nodes"]);
+}
+
+#[test]
 fn a_backup_must_be_recent_complete_and_rehearsed() {
     let old = |facts: &mut Facts| {
         facts.status.latest_backup = Some(to_message(in_days(-2)));

@@ -29,7 +29,7 @@ pub(super) fn of_subject(subject: &str, subjects: &Subjects, status: &ClusterSta
                 "note: it has no token, and no node has seen its certificate: kvarter client add {name} --out FILE"
             ));
         } else if types.contains(&CredentialType::Certificate) && status.open_to_certificates {
-            notes.push(OPEN_TO_CERTIFICATES.to_owned());
+            notes.push(format!("warning: {OPEN_TO_CERTIFICATES}"));
         }
     }
     notes

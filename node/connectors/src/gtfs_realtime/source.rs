@@ -52,7 +52,9 @@ impl SourceArguments {
         let url = url.ok_or("the feed's address must begin with https:// or http://; for a file, use --try");
         let url = url.map_err(blame(if self.url_file.is_some() { "url_file" } else { "url" }))?;
         let mut headers = match &self.header_file {
-            Some(file) => headers(&read_secret(file)?).with_context(|| file.display().to_string())?,
+            Some(file) => headers(&read_secret(file)?)
+                .with_context(|| file.display().to_string())
+                .map_err(blame("header_file"))?,
             None => HeaderMap::new(),
         };
         let has_key = self.url_file.is_some() || !headers.is_empty();

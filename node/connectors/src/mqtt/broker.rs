@@ -18,7 +18,7 @@ use tokio::time::timeout;
 use url::Url;
 
 use super::packet::{self, Connect, FAILURE, Incoming, Outgoing, UNSUPPORTED_VERSION, Version};
-use crate::blame::blame;
+use crate::blame::{Suspicion, blame, suspect};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const KEEP_ALIVE_S: u16 = 30;
@@ -77,13 +77,14 @@ pub(super) struct Link {
 /// The broker refused the version, or closed the connection without an answer, as some do instead.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-struct NotUnderstood(String);
+struct NotUnderstood(Suspicion);
 
 impl BrokerArguments {
     pub(super) fn broker(self) -> anyhow::Result<Option<Broker>> {
         let Some(address) = &self.broker else { return Ok(None) };
         let (host, port, has_tls) = parse_address(address).map_err(blame("broker"))?;
-        ensure!(has_tls || (self.ca.is_none() && self.key.is_none()), "--ca and --certificate need mqtts://");
+        let has_tls_files = self.ca.is_some() || self.key.is_some();
+        ensure!(has_tls || !has_tls_files, suspect(&["ca", "certificate"], "--ca and --certificate need mqtts://"));
         let broker = Broker { host, port, has_tls, arguments: self };
         // A file that is wrong from the start ends the connector.
         broker.tls()?;
@@ -180,12 +181,13 @@ impl Broker {
             let opened = timeout(CONNECT_TIMEOUT, self.open(request, version)).await;
             opened.unwrap_or_else(|_elapsed| Err(anyhow!("no answer within {CONNECT_TIMEOUT:?}")))
         };
-        match attempt(self.arguments.mqtt_version.unwrap_or(Version::V5)).await {
+        let opened = match attempt(self.arguments.mqtt_version.unwrap_or(Version::V5)).await {
             Err(error) if error.is::<NotUnderstood>() && self.arguments.mqtt_version.is_none() => {
                 attempt(Version::V3).await
             }
             ended => ended,
-        }
+        };
+        opened.map_err(|error| error.downcast().map_or_else(|other| other, |NotUnderstood(cause)| cause.into()))
     }
 
     async fn open(&self, request: &Connect, version: Version) -> anyhow::Result<Link> {
@@ -195,7 +197,9 @@ impl Broker {
         let mut socket: Box<dyn Socket> = match self.tls()? {
             Some(tls) => {
                 let secured = tls.connect(ServerName::try_from(self.host.clone())?, tcp).await;
-                Box::new(secured.context("no TLS connection; check the port, the host's name and --ca")?)
+                Box::new(
+                    secured.context(suspect(&["ca"], "no TLS connection; check the port, the host's name and --ca"))?,
+                )
             }
             None => Box::new(tcp),
         };
@@ -203,13 +207,18 @@ impl Broker {
         let (has_session, limits) = match packet::read(&mut socket, version).await {
             Ok(Incoming::Connected { code, has_session, limits }) if code < FAILURE => (has_session, limits),
             Ok(Incoming::Connected { code: UNSUPPORTED_VERSION, .. }) => {
-                bail!(NotUnderstood(packet::reason(UNSUPPORTED_VERSION)))
+                bail!(NotUnderstood(suspect(&["mqtt_version"], packet::reason(UNSUPPORTED_VERSION))))
             }
-            Ok(Incoming::Connected { code, .. }) => bail!("it refuses the connection: {}", packet::reason(code)),
+            Ok(Incoming::Connected { code, .. }) => {
+                bail!(suspect(
+                    packet::suspected_keys(code),
+                    format!("it refuses the connection: {}", packet::reason(code))
+                ))
+            }
             Ok(_) => bail!("it does not answer in MQTT {version}"),
             Err(error) => {
                 let advice = if self.has_tls { "does it need --certificate?" } else { "does this port need mqtts://?" };
-                bail!(NotUnderstood(format!("{}; {advice}", described(&error))));
+                bail!(NotUnderstood(suspect(&["certificate"], format!("{}; {advice}", described(&error)))));
             }
         };
         let keep_alive_s = limits.keep_alive_s.filter(|seconds| *seconds > 0).unwrap_or(KEEP_ALIVE_S);

@@ -276,6 +276,15 @@ fn as_reason_code(code: u8) -> u8 {
     }
 }
 
+/// The settings that may be wrong if a broker refuses a connection with this reason code.
+pub(super) fn suspected_keys(code: u8) -> &'static [&'static str] {
+    match code {
+        0x85 => &["client_id"],
+        0x86 | 0x87 => &["user"],
+        _ => &[],
+    }
+}
+
 /// What a reason code means for the operator.
 pub(super) fn reason(code: u8) -> String {
     let words = match code {

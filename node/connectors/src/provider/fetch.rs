@@ -13,6 +13,8 @@ use kvarter_kit::printable;
 use reqwest::redirect::{Attempt, Policy};
 use url::{Host, Url};
 
+use crate::blame::suspect;
+
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// Before and after decompression.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
@@ -49,11 +51,13 @@ pub(crate) struct Failure {
     pub(crate) retry_at_s: Option<i64>,
     /// The server has sent a status, so this machine reaches it.
     pub(super) is_answered: bool,
+    /// The settings that may be wrong, besides the address.
+    pub(crate) suspected_keys: &'static [&'static str],
 }
 
 impl From<String> for Failure {
     fn from(reason: String) -> Self {
-        Self { reason, retry_at_s: None, is_answered: false }
+        Self { reason, retry_at_s: None, is_answered: false, suspected_keys: &[] }
     }
 }
 
@@ -77,7 +81,8 @@ impl Fetcher {
     pub(crate) fn new(base: &Url, contact: Option<&str>) -> anyhow::Result<Self> {
         let program = concat!("kvarter/", env!("CARGO_PKG_VERSION"));
         let agent = contact.map_or_else(|| program.to_owned(), |contact| format!("{program} ({contact})"));
-        let agent = HeaderValue::from_bytes(agent.as_bytes()).context("--contact must be a mail or web address")?;
+        let agent = HeaderValue::from_bytes(agent.as_bytes())
+            .context(suspect(&["contact"], "--contact must be a mail or web address"))?;
         let origin = base.origin();
         let redirects = Policy::custom(move |attempt: Attempt<'_>| {
             let is_allowed = attempt.url().origin() == origin && attempt.previous().len() <= REDIRECTS_MAX;
@@ -110,6 +115,7 @@ impl Fetcher {
             reason,
             retry_at_s: retry_at_s(response.headers(), Timestamp::now().as_second()),
             is_answered: true,
+            suspected_keys: suspected_keys(response.status()),
         })
     }
 
@@ -123,6 +129,7 @@ impl Fetcher {
             reason: request.without_token(&reason),
             retry_at_s,
             is_answered: true,
+            suspected_keys: &[],
         };
         let last_modified = last_modified.filter(|_| request.is_conditional);
         let mut call = self.client.get(request.url.clone()).header(ACCEPT_ENCODING, "gzip");
@@ -135,7 +142,8 @@ impl Fetcher {
         let body = read_body(response).await.map(|body| request.without_token(&body));
         let is_unchanged = status == StatusCode::NOT_MODIFIED && last_modified.is_some();
         if !status.is_success() && !is_unchanged {
-            return Err(failure(explain(status, body.as_deref().unwrap_or("")), retry_at_s(&headers, now_s)));
+            let failure = failure(explain(status, body.as_deref().unwrap_or("")), retry_at_s(&headers, now_s));
+            return Err(Failure { suspected_keys: suspected_keys(status), ..failure });
         }
         let expires_s = header(&headers, &EXPIRES).and_then(http_time_s);
         Ok(Answer {
@@ -188,6 +196,14 @@ fn cause(error: reqwest::Error) -> String {
         return format!("no complete answer within {} s", CALL_TIMEOUT.as_secs());
     }
     format!("the call failed: {}", anyhow::Error::new(error.without_url()).root_cause())
+}
+
+fn suspected_keys(status: StatusCode) -> &'static [&'static str] {
+    match status {
+        StatusCode::UNAUTHORIZED => &["token_file", "header_file"],
+        StatusCode::FORBIDDEN => &["contact", "token_file", "header_file"],
+        _ => &[],
+    }
 }
 
 fn explain(status: StatusCode, body: &str) -> String {

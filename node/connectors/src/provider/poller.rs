@@ -131,7 +131,7 @@ impl<'a, P: Provider, O: Outside> Poller<'a, P, O> {
         }
         if let Some(body) = &answer.body {
             let read = self.provider.read(dataset, body, &mut self.memory.known);
-            read.map_err(|reason| Failure { reason, retry_at_s: answer.expires_s, is_answered: true })?;
+            read.map_err(|reason| Failure { retry_at_s: answer.expires_s, is_answered: true, ..reason.into() })?;
             self.schedule(dataset).last_modified = answer.last_modified;
         }
         Ok(answer.expires_s)

@@ -17,6 +17,7 @@ use super::series::{
 };
 use super::tariff::{Tariff, TariffPeriod};
 use super::{Polling, PollingArguments, Provider, energinet, entsoe, tariff};
+use crate::blame::suspect;
 use crate::observation::{Field, Refusal};
 
 /// The hour of the market's day from which the next day's prices are published.
@@ -109,18 +110,29 @@ impl PricesArguments {
             Publisher::Energinet => {
                 ensure!(
                     energinet::AREAS.contains(&area.as_str()),
-                    "--area must be DK1 or DK2; for other areas use --provider entsoe"
+                    suspect(&["area"], "--area must be DK1 or DK2; for other areas use --provider entsoe")
                 );
-                ensure!(self.token_file.is_none(), "--token-file is for --provider entsoe; Energinet needs no token");
+                ensure!(
+                    self.token_file.is_none(),
+                    suspect(&["token_file"], "--token-file is for --provider entsoe; Energinet needs no token")
+                );
                 let base = self.polling.base(energinet::ADDRESS)?;
                 Prices { publisher: self.provider, base, area, tariffs, token: String::new() }
             }
             Publisher::Entsoe => {
-                ensure!(tariffs.is_empty(), "ENTSO-E has no tariffs: --tariff needs --provider energinet");
-                let area = entsoe::zone(&area)
-                    .context("--area must be DK1, DK2 or the EIC code of a bidding zone, such as 10Y1001A1001A47J")?;
+                ensure!(
+                    tariffs.is_empty(),
+                    suspect(&["tariff"], "ENTSO-E has no tariffs: --tariff needs --provider energinet")
+                );
+                let area = entsoe::zone(&area).context(suspect(
+                    &["area"],
+                    "--area must be DK1, DK2 or the EIC code of a bidding zone, such as 10Y1001A1001A47J",
+                ))?;
                 let base = self.polling.base(entsoe::ADDRESS)?;
-                ensure!(base.scheme() == "https" || is_loopback(&base), "--url needs https:// to protect the token");
+                ensure!(
+                    base.scheme() == "https" || is_loopback(&base),
+                    suspect(&["url"], "--url needs https:// to protect the token")
+                );
                 let token = match &self.token_file {
                     Some(file) => read_secret(file)?.trim().to_owned(),
                     None if is_dry_run => String::new(),
@@ -128,7 +140,10 @@ impl PricesArguments {
                 };
                 // Other characters would be encoded in the address, and not be found in a text that repeats it.
                 let is_plain = token.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_.".contains(letter));
-                ensure!(is_plain && (is_dry_run || !token.is_empty()), "--token-file must have only the token");
+                ensure!(
+                    is_plain && (is_dry_run || !token.is_empty()),
+                    suspect(&["token_file"], "--token-file must have only the token")
+                );
                 Prices { publisher: self.provider, base, area, tariffs, token }
             }
         };

@@ -12,6 +12,7 @@ use url::Url;
 use super::fetch::Request;
 use super::series::{HOUR_S, MINUTE_S, Series, field_at, floor, rounded, steps, timestamp};
 use super::{Polling, PollingArguments, Provider, dmi, met};
+use crate::blame::suspect;
 use crate::observation::{Field, Refusal};
 
 /// The interval of the kind's attributes.
@@ -76,7 +77,10 @@ impl WeatherArguments {
         let has_contact = self.polling.contact.as_ref().is_some_and(|contact| contact.contains('.'));
         ensure!(
             has_contact || is_dry_run || self.provider != Institute::Met,
-            "MET Norway requires a mail or web address at which it can reach you: --contact ADDRESS"
+            suspect(
+                &["contact"],
+                "MET Norway requires a mail or web address at which it can reach you: --contact ADDRESS"
+            )
         );
         let base = self.polling.base(if self.provider == Institute::Met { met::ADDRESS } else { dmi::ADDRESS })?;
         let place = Point {

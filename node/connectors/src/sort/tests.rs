@@ -89,6 +89,11 @@ fn a_fault_has_the_key_that_causes_it() {
         ("source = 'mqtt'; broker = 'broker'; format = 'zigbee2mqtt'; topic = 'z/#'", "topic"),
         ("source = 'mqtt'; broker = 'broker'; try = 'recorded.txt'", "try"),
         ("source = 'prices'; area = 'SE4'; district = 'quay'", "area"),
+        ("source = 'prices'; area = 'DK1'; district = 'quay'; url = 'ftp://localhost'", "url"),
+        ("source = 'prices'; area = 'DK1'; district = 'quay'; token_file = 'token'", "token_file"),
+        ("source = 'mqtt'; broker = 'broker'; ca = 'ca.pem'", "ca"),
+        ("source = 'mqtt'; broker = 'mqtts://broker'; ca = 'no/such/file'", "ca"),
+        ("source = 'http'; certificate = 'no/certificate'; key = 'no/key'", "certificate"),
         ("source = 'gtfs-realtime'; url = 'positions.pb'", "url"),
         ("source = 'http'", ""),
     ];

@@ -207,6 +207,7 @@ impl<'a> Watcher<'a> {
             let host = self.glossary.borrow().host.clone();
             let description = format!("does not answer the notifier on {host}, so alarms cannot be read: {error}");
             let outage = Alarm::local(Alarm::OUTAGE, Severity::Critical, "cluster", description);
+            let outage = Alarm { call_error: Some(error.to_owned()), ..outage };
             self.view.send_modify(|view| view.outage = view.outage.take().or(Some(outage)));
         }
         self.log_once(format!("cannot read the alarms: {error}"))

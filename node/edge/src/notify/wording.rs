@@ -184,7 +184,7 @@ impl<'a> Wording<'a> {
         match &*alarm.rule {
             MESSAGE | Alarm::SAMPLE => None,
             Alarm::OUTAGE => {
-                let (_sentence, error) = alarm.description.split_once(": ")?;
+                let error = alarm.call_error.as_deref()?;
                 Some(text!(self.language, "notification-outage-cause", error = error))
             }
             _ if alarm.work_order.is_some() || alarm.description.is_empty() => None,

@@ -9,6 +9,7 @@ use kvarter_kit::unit;
 
 use super::heading::{Heading, Role, plain};
 use super::place::is_missing;
+use crate::remark;
 
 /// The heading of the `id` member of GeoJSON features, which is used if no property has an id.
 pub(super) const FEATURE_ID: &str = "feature id";
@@ -62,7 +63,7 @@ pub(super) enum Field {
 impl Field {
     /// The usual headings of each field by preference, normalised by [`plain`]. The first is the field's name.
     const NAMES: [(Self, &[&str]); 9] = [
-        (Self::Id, &["id", "device", "deviceid", "deveui"]),
+        (Self::Id, &["id", "device", "deviceid", "deveui", "maalepunkt", "maalepunktsid", "meteringpointid"]),
         (Self::Kind, &["kind"]),
         (Self::District, &["district"]),
         (Self::Title, &["title", "titel", "name", "navn", "betegnelse"]),
@@ -331,11 +332,7 @@ impl Columns {
             let is_same = |other: &&Heading| other.text.to_lowercase() == heading.text.to_lowercase();
             let is_used = wanted.labels.is_empty() || wanted.is_label(heading) || columns.field_in(column).is_some();
             let is_twice = columns.headings.iter().filter(is_same).count() > 1 && heading.role.is_none();
-            ensure!(
-                !is_twice || !is_used || wanted.is_skipped(heading),
-                "the column `{}` is there twice: rename one",
-                heading.text
-            );
+            ensure!(!is_twice || !is_used || wanted.is_skipped(heading), remark::column_twice(&heading.text));
         }
         Ok(columns)
     }

@@ -10,6 +10,7 @@ use serde::de::{self, DeserializeSeed, IgnoredAny, MapAccess, SeqAccess, Visitor
 use serde_json::Value as Json;
 
 use super::columns::FEATURE_ID;
+use crate::remark;
 use crate::sheet::{Content, Sheet, Spool};
 
 /// The heading of the features' geometries.
@@ -33,9 +34,9 @@ pub(super) fn read(content: &Content) -> anyhow::Result<(Sheet, Option<String>)>
     let mut json = serde_json::Deserializer::from_reader(BufReader::new(content.text()?));
     while json.end().is_err() {
         de::Deserializer::deserialize_map(&mut json, Document(&mut table))
-            .with_context(|| format!("{path} cannot be read as GeoJSON"))?;
+            .with_context(|| remark::damaged(format!("{path} cannot be read as GeoJSON")))?;
     }
-    ensure!(table.rows > 0, "{path} has no GeoJSON features");
+    ensure!(table.rows > 0, remark::empty(format!("{path} has no GeoJSON features")));
     Ok((Sheet::from_spool(table.header, table.spool)?, table.crs))
 }
 

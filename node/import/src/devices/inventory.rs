@@ -51,7 +51,7 @@ pub fn read_inventory(
         let device = match device {
             Ok((name, kind)) if names.insert(name.as_str()) => Ok((name, kind)),
             Ok((name, _)) => Err(format!("device `{}` is there twice", name.short())),
-            Err(refusal) => Err(refusal.reason),
+            Err(refusal) => Err(refusal.reason.into()),
         };
         each(device.map_err(|cause| format!("{}, {} {number}: {cause}", list.sheet, list.row_word)))?;
     }

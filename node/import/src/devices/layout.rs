@@ -7,6 +7,7 @@ use kvarter_model::{LABELS_MAX, modbus};
 
 use super::columns::{Columns, FEATURE_ID, Field, Target, Wanted, column_named, is_street};
 use super::heading::{Heading, Role, plain};
+use crate::remark::{self, Remark};
 
 /// Words that lists use for the same property. A heading matches if the property's name or a title is in its group.
 const SYNONYMS: [&[&str]; 2] = [
@@ -101,11 +102,13 @@ impl Layout {
     }
 
     /// A sentence for each personal attribute without a column, whose values may then be in names or labels.
-    pub(super) fn unset_personal(&self) -> impl Iterator<Item = String> {
+    pub(super) fn unset_personal(&self) -> impl Iterator<Item = Remark> {
         let is_set = |attribute: &Attribute| self.properties.iter().any(|property| property.attribute == *attribute);
         let unset = settable(&self.kind).filter(move |attribute| attribute.personal_days > 0 && !is_set(attribute));
         unset.map(|Attribute { name, .. }| {
-            format!("no column sets `{name}`; if one has it, add --map {name}=COLUMN, since names and labels cannot be erased")
+            remark::needs_mapping(format!(
+                "no column sets `{name}`; if one has it, add --map {name}=COLUMN, since names and labels cannot be erased"
+            ))
         })
     }
 
@@ -115,7 +118,7 @@ impl Layout {
     }
 
     /// A sentence if `column` is no property, but looks like one or like another attribute of the kind.
-    pub(super) fn doubt(&self, columns: &Columns, column: usize, wanted: &Wanted) -> Option<String> {
+    pub(super) fn doubt(&self, columns: &Columns, column: usize, wanted: &Wanted) -> Option<Remark> {
         let heading = &columns.headings[column];
         let is_property = self.properties.iter().any(|property| property.column == column);
         if is_property || heading.role.is_some() || columns.field_in(column).is_some() || wanted.is_skipped(heading) {
@@ -123,14 +126,14 @@ impl Layout {
         }
         let (text, kind) = (&heading.text, &self.kind.name);
         if self.unused_street(columns, wanted) == Some(column) {
-            return Some(format!(
+            return Some(remark::needs_mapping(format!(
                 "there is no room for the label `street`; to set it, add --map 'label:street={text}'"
-            ));
+            )));
         }
         if plain(&heading.name) == "interval" && !columns.has(Field::ExpectedInterval) {
-            return Some(format!(
+            return Some(remark::needs_mapping(format!(
                 "if `{text}` says how often the devices report, add --map 'expected_interval={text}'"
-            ));
+            )));
         }
         if let Some((attribute, _)) = named_by(heading, self.kind.attributes.iter())
             && !is_settable(&self.kind, attribute)
@@ -138,12 +141,15 @@ impl Layout {
             let next =
                 if attribute.writable { "set it with `kvarter twin set`" } else { "devices and services supply it" };
             let name = &attribute.name;
-            return Some(format!("`{text}` does not set `{name}`, which is not a property of {kind}: {next}"));
+            let english = format!("`{text}` does not set `{name}`, which is not a property of {kind}: {next}");
+            return Some(remark::no_property(text, english));
         }
         let is_set = |attribute: &Attribute| self.properties.iter().any(|property| property.attribute == *attribute);
         let mut unset = settable(&self.kind).filter(|attribute| !is_set(attribute));
         let similar = &unset.find(|attribute| is_similar(heading, attribute))?.name;
-        Some(format!("`{text}` sets no property; if it is `{similar}` of {kind}, add --map '{similar}={text}'"))
+        let english =
+            format!("`{text}` sets no property; if it is `{similar}` of {kind}, add --map '{similar}={text}'");
+        Some(remark::no_property(text, english))
     }
 }
 

@@ -20,6 +20,7 @@ use super::place::{PlaceReader, is_missing};
 use super::property::PropertyReader;
 use super::refusal::Refusal;
 use super::{ListOptions, geojson};
+use crate::remark;
 use crate::sheet::{Content, Numbers, Sheet};
 use crate::value::{self, is_quantity};
 
@@ -81,9 +82,9 @@ impl List {
         };
         let crs = match (&options.crs, own_crs) {
             (Some(crs), _) => crs.clone(),
-            (None, Some(name)) => {
-                name.parse().with_context(|| format!("{sheet}: its `crs` needs to be replaced with --crs"))?
-            }
+            (None, Some(name)) => name
+                .parse()
+                .with_context(|| remark::needs_crs(format!("{sheet}: its `crs` needs to be replaced with --crs")))?,
             (None, None) => Crs::WGS84,
         };
         wanted.is_projected = crs.is_projected();
@@ -92,14 +93,18 @@ impl List {
             Columns::new(sheet.header(), &wanted).with_context(|| format!("{sheet} has the columns {header}"))?;
         ensure!(
             columns.has(Field::Id),
-            "{sheet}: no row names a column `device` or `id`; the first has {header}. Name it with {}",
-            options.notation.mapping("id")
+            remark::needs_mapping(format!(
+                "{sheet}: no row names a column `device` or `id`; the first has {header}. Name it with {}",
+                options.notation.mapping("id")
+            ))
         );
         ensure!(
             options.kind.is_some() || columns.has(Field::Kind),
-            "{sheet}: there is no column `kind`: set a kind with {}, or the column with {}",
-            options.notation.option("kind"),
-            options.notation.mapping("kind")
+            remark::needs_kind(format!(
+                "{sheet}: there is no column `kind`: set a kind with {}, or the column with {}",
+                options.notation.option("kind"),
+                options.notation.mapping("kind")
+            ))
         );
         let layouts = kinds.into_iter().map(|kind| (kind.name.clone(), Layout::new(kind, &columns, &wanted)));
         let mut list = Self {
@@ -117,11 +122,10 @@ impl List {
         };
         ensure!(
             !list.layouts.values().any(|layout| layout.has_personal_ids(&list.columns)),
-            "{}: the ids are personal data, and names cannot be erased: add a column `id` with running numbers",
-            list.sheet
+            remark::personal_ids(&list.sheet)
         );
         if let Some(kind) = &options.kind {
-            list.layout_named(kind).with_context(|| format!("there is no kind `{kind}`: see `kvarter kind list`"))?;
+            list.layout_named(kind).with_context(|| remark::no_kind(kind))?;
         }
         list.numbers = list.sheet.numbers(&list.number_columns(), options.decimal)?;
         Ok(list)
@@ -156,22 +160,20 @@ impl List {
     pub(super) fn layout(&self, row: &StringRecord) -> Result<&Layout, Refusal> {
         let count = self.columns.headings.len();
         if row.iter().skip(count).any(|cell| !cell.is_empty()) {
-            let next = "put quotes around texts that contain a separator";
-            return Err(Refusal::row(format!("it has {} cells for {count} columns: {next}", row.len())));
+            return Err(Refusal::row(remark::cells(row.len(), count)));
         }
         let typed = match self.columns.cell(row, Field::Kind) {
             "" if self.kind.is_empty() => {
-                return Err(Refusal::row(format!("it has no kind: set one with {}", self.notation.option("kind"))));
+                let option = self.notation.option("kind");
+                return Err(Refusal::row(remark::needs_kind(format!("it has no kind: set one with {option}"))));
             }
             "" => &self.kind,
             typed => typed,
         };
         match self.layout_named(typed) {
-            None => {
-                Err(Refusal::row(format!("there is no kind `{}`: see `kvarter kind list`", value::kind_name(typed))))
-            }
+            None => Err(Refusal::row(remark::no_kind(value::kind_name(typed)))),
             Some(layout) if layout.kind.class() == KindClass::Service => {
-                Err(Refusal::row(format!("`{}` is a service: it registers itself", layout.kind.name)))
+                Err(Refusal::row(remark::service(&layout.kind.name)))
             }
             Some(layout) => Ok(layout),
         }
@@ -200,15 +202,14 @@ impl List {
             };
             let attribute = &property.attribute.name;
             if device.properties.insert(attribute.clone(), value.clone()).is_some_and(|other| other != value) {
-                let reason = format!("two columns give different values of `{attribute}`: leave one out with --skip");
-                return Err(Refusal::cell(property.column, reason));
+                return Err(Refusal::cell(property.column, remark::two_values(attribute)));
             }
         }
         if let Some((column, geometry)) = located.shape
             && let Some(attribute) = layout.geometry()
         {
             let shape = properties.shape(attribute, &geometry);
-            let shape = shape.map_err(|reason| Refusal::cell(column, format!("{}: {reason}", attribute.name)))?;
+            let shape = shape.map_err(|reason| Refusal::cell(column, reason.of_property(&attribute.name)))?;
             device.properties.entry(attribute.name.clone()).or_insert(shape);
         }
 
@@ -234,7 +235,7 @@ impl List {
             Some(unit) if cell.bytes().all(|byte| byte.is_ascii_digit()) => format!("{cell} {unit}"),
             _ => cell.to_owned(),
         };
-        value::parse_interval(&typed).map(Some).map_err(|reason| Refusal::cell(column, reason))
+        value::parse_interval(&typed).map(Some).map_err(|reason| Refusal::cell(column, reason.into()))
     }
 }
 

@@ -4,22 +4,24 @@ use kvarter_api::DeviceName;
 use kvarter_conventions::name_part;
 
 use super::notation::OptionNotation;
+use crate::remark::{self, Remark};
 
 /// The device's name, and the original id if it had to be changed.
 pub(super) fn device_name<'i>(
     id: &'i str,
     district: &str,
     notation: OptionNotation,
-) -> Result<(DeviceName, Option<&'i str>), String> {
+) -> Result<(DeviceName, Option<&'i str>), Remark> {
     if id.is_empty() {
-        return Err("it has no device name".to_owned());
+        return Err(remark::no_id());
     }
     if let Ok(name) = DeviceName::from_typed(id) {
         return Ok((name, None));
     }
     let (district, device) = if district.is_empty() {
         id.split_once('/').ok_or_else(|| {
-            format!("`{id}` has no district: write DISTRICT/DEVICE, or set {}", notation.option("district"))
+            let option = notation.option("district");
+            remark::needs_district(format!("`{id}` has no district: write DISTRICT/DEVICE, or set {option}"))
         })?
     } else {
         (district, id)
@@ -46,6 +48,8 @@ mod tests {
             assert_eq!(name.short(), expected);
             assert_eq!(foreign.is_some(), !expected.ends_with(id), "{id}");
         }
-        assert!(device_name("lamp-9", "", OptionNotation::CommandLine).unwrap_err().ends_with("--district"));
+        assert!(
+            device_name("lamp-9", "", OptionNotation::CommandLine).unwrap_err().to_string().ends_with("--district")
+        );
     }
 }

@@ -18,6 +18,7 @@ use super::list::{Entry, List};
 use super::property::is_equivalent;
 use super::refusal::Refusal;
 use crate::plan::{self, BATCH_BYTES, BATCH_TWINS, Change};
+use crate::remark;
 use crate::sheet::Rows;
 
 /// Concurrent batches.
@@ -147,7 +148,7 @@ pub(super) fn outcomes(
 ) -> Vec<Outcome> {
     let compare = |mut entry: Entry| {
         let twin = known.get(&entry.device.name);
-        let kind = kinds.get(&entry.device.kind).ok_or_else(|| Refusal::row("its kind was just removed"))?;
+        let kind = kinds.get(&entry.device.kind).ok_or_else(|| Refusal::row("its kind was just removed".to_owned()))?;
         compare(&mut entry.device, twin, kind).map(|change| (entry, change))
     };
     batch.into_iter().map(|(row, entry)| Outcome { row, result: entry.and_then(compare) }).collect()
@@ -198,7 +199,9 @@ impl<'l> Batches<'l> {
             let entry = match entry {
                 Ok(entry) if self.names.insert(&entry.device.name) => Ok(entry),
                 Ok(entry) => Err(is_there_twice(&entry)),
-                Err(refusal) => Err(refusal.about(self.list.columns.cell(row, Field::Id))),
+                Err(Refusal { reason, scope }) => {
+                    Err(Refusal { reason: reason.of_row(self.list.columns.cell(row, Field::Id)), scope })
+                }
             };
             bytes += entry.as_ref().map_or(0, |entry| entry.device.encoded_len());
             batch.push((number, entry));
@@ -209,5 +212,5 @@ impl<'l> Batches<'l> {
 
 fn is_there_twice(entry: &Entry) -> Refusal {
     let own = entry.device.labels.get(ID_LABEL).map(|id| format!(" (id `{id}`)")).unwrap_or_default();
-    Refusal::row(format!("device `{}`{own} is there twice; kept the first", short(&entry.device.name)))
+    Refusal::row(remark::twice(short(&entry.device.name), own))
 }

@@ -7,6 +7,7 @@ use kvarter_geo::Crs;
 use super::columns::{Columns, Field};
 use super::geometry::{Geometry, Position};
 use super::refusal::Refusal;
+use crate::remark::{self, Remark};
 use crate::sheet::Numbers;
 
 /// The cluster keeps seven decimals of a degree, about a centimetre.
@@ -63,7 +64,7 @@ impl PlaceReader<'_> {
         let (x, y) = match (cell(Field::Longitude), cell(Field::Latitude)) {
             (None, None) => return Ok(None),
             (Some(x), Some(y)) => (x, y),
-            _ => return Err(Refusal::row("it has only one of latitude and longitude")),
+            _ => return Err(Refusal::row(remark::one_coordinate())),
         };
         let northing = self.coordinate(y, "latitude")?;
         let position = Position(self.coordinate(x, "longitude")?, northing);
@@ -78,22 +79,30 @@ impl PlaceReader<'_> {
         {
             return Ok(degrees);
         }
-        let number = self.numbers.read(column, text).map_err(|error| Refusal::column(column, error.to_string()))?;
+        let number = self
+            .numbers
+            .read(column, text)
+            .map_err(|error| Refusal::column(column, remark::needs_decimal_mark(error)))?;
         let number =
             number.filter(|number| ["", "m"].contains(&number.rest)).and_then(|number| decimal(&number.digits));
         number.ok_or_else(|| {
-            let expected = if self.crs.is_projected() { "a number" } else { "in degrees, such as 56.15" };
-            Refusal::cell(column, format!("the {name} `{text}` is not {expected}"))
+            let reason = if self.crs.is_projected() {
+                remark::not_plain_number(text).reworded(|english| format!("the {name} {english}"))
+            } else {
+                remark::not_degrees(text, name)
+            };
+            Refusal::cell(column, reason)
         })
     }
 
     /// WKT, GeoJSON or two numbers, converted to degrees.
-    pub(super) fn geometry(&self, text: &str) -> Result<Geometry, String> {
+    pub(super) fn geometry(&self, text: &str) -> Result<Geometry, Remark> {
         let (mut geometry, own_crs) = if Geometry::is_meant(text) {
-            Geometry::parse(text)?
+            Geometry::parse(text).map_err(remark::no_place)?
         } else {
-            let (first, second) = halves(text)
-                .ok_or_else(|| format!("`{text:.40}` is not a place: write latitude,longitude in degrees, or WKT"))?;
+            let (first, second) = halves(text).ok_or_else(|| {
+                remark::no_place(format!("`{text:.40}` is not a place: write latitude,longitude in degrees, or WKT"))
+            })?;
             let position = if self.crs.is_projected() { Position(first, second) } else { Position(second, first) };
             (Geometry::Point(position), None)
         };
@@ -104,25 +113,25 @@ impl PlaceReader<'_> {
     }
 }
 
-fn to_degrees(Position(x, y): Position, crs: &Crs) -> Result<Position, String> {
+fn to_degrees(Position(x, y): Position, crs: &Crs) -> Result<Position, Remark> {
     let is_degrees = x.abs() <= 180.0 && y.abs() <= 90.0;
     // Lists write 0,0 for an unknown place, in any system. The summary warns of it.
     if x == 0.0 && y == 0.0 {
         return Ok(Position(x, y));
     }
     if crs.is_projected() && is_degrees {
-        return Err(format!("{x}, {y} looks like degrees, not like {crs}: use --crs EPSG:4326"));
+        return Err(remark::needs_crs(format!("{x}, {y} looks like degrees, not like {crs}: use --crs EPSG:4326")));
     }
     if !crs.is_projected() && !is_degrees {
         let (name, value, most) = if y.abs() > 90.0 { ("latitude", y, 90) } else { ("longitude", x, 180) };
-        let next = if value.abs() > 360.0 {
-            "name its coordinate system with --crs, such as EPSG:25832 for UTM zone 32"
-        } else {
-            "are the two swapped?"
-        };
-        return Err(format!("the {name} {value} is not between -{most} and {most}: {next}"));
+        if value.abs() <= 360.0 {
+            return Err(if y.abs() > 90.0 { remark::no_latitude(y) } else { remark::no_longitude(x) });
+        }
+        let next = "name its coordinate system with --crs, such as EPSG:25832 for UTM zone 32";
+        return Err(remark::needs_crs(format!("the {name} {value} is not between -{most} and {most}: {next}")));
     }
-    let degrees = crs.to_degrees(x, y).map_err(|error| format!("{error}: check --crs, and that x is the easting"))?;
+    let wrong_system = |error| remark::needs_crs(format!("{error}: check --crs, and that x is the easting"));
+    let degrees = crs.to_degrees(x, y).map_err(wrong_system)?;
     Ok(rounded(Position(degrees.0, degrees.1)))
 }
 

@@ -25,6 +25,7 @@ use super::summary::Summary;
 use super::survey::Survey;
 use super::{ListOptions, geojson};
 use crate::plan::{self, Change};
+use crate::remark::{self, Remark};
 use crate::sheet::{Content, DecimalMark, Sheet};
 
 const ROWS_MAX: usize = 10_000;
@@ -43,7 +44,9 @@ pub fn run() -> anyhow::Result<ExitCode> {
     let content = Content::of_bytes(request.file_name.as_ref(), &request.content)?;
     let mut preview = PreviewListResponse::default();
     if let Err(error) = read(&request, &content, kinds, &time_zone, &mut preview) {
-        preview.problem = format!("{error:#}");
+        let problem = Remark::of_error(&error);
+        preview.problem = problem.to_string();
+        preview.problem_remark = Some(problem.coded);
         preview.rows.clear();
     }
     if preview.columns.is_empty() {
@@ -69,10 +72,7 @@ fn read(
     let mut survey = Survey::new(&list);
     let mut batches = Batches::new(&list)?;
     while let Some(batch) = batches.next()? {
-        ensure!(
-            preview.rows.len() + batch.len() <= ROWS_MAX,
-            "the file has more than {ROWS_MAX} rows: split it, or use `kvarter twin import`"
-        );
+        ensure!(preview.rows.len() + batch.len() <= ROWS_MAX, remark::many_rows(ROWS_MAX));
         preview.columns = columns(&list, &batches.filled);
         let entries = batch.iter().filter_map(|(_, entry)| entry.as_ref().ok());
         let known = twins(entries.map(|entry| entry.device.name.clone()).collect())?;
@@ -82,10 +82,12 @@ fn read(
         }
     }
     survey.check(&batches.filled)?;
-    preview.warnings = Summary::new(&survey, &batches.filled).warnings;
+    let mut warnings = Summary::new(&survey, &batches.filled).warnings;
     if let Some(references) = &survey.references {
-        preview.warnings.extend(block_on(references.warnings(async |names: Vec<String>| twins(names), list.row_word))?);
+        warnings.extend(block_on(references.warnings(async |names: Vec<String>| twins(names), list.row_word))?);
     }
+    preview.warnings = warnings.iter().map(Remark::to_string).collect();
+    preview.warning_remarks = warnings.into_iter().map(|warning| warning.coded).collect();
     Ok(())
 }
 
@@ -145,7 +147,8 @@ fn to_public(Outcome { row, result }: &Outcome) -> ListRow {
         number: *row,
         outcome: outcome.into(),
         device: result.as_ref().ok().map(|(entry, _)| entry.device.clone()),
-        refusal: result.as_ref().err().map(|refusal| refusal.reason.clone()).unwrap_or_default(),
+        refusal: result.as_ref().err().map(|refusal| refusal.reason.to_string()).unwrap_or_default(),
+        refusal_remark: result.as_ref().err().map(|refusal| refusal.reason.coded.clone()),
     }
 }
 

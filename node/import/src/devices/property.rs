@@ -11,6 +11,7 @@ use super::geometry::Geometry;
 use super::layout::PropertyColumn;
 use super::place::{self, PlaceReader, is_missing};
 use super::refusal::Refusal;
+use crate::remark::{self, Remark};
 use crate::sheet::{Numbers, is_scientific, rounded};
 use crate::value::{self, is_quantity};
 
@@ -44,29 +45,30 @@ impl PropertyReader<'_> {
         } else if is_reference(attribute) {
             self.reference(cell)
         } else if attribute.r#type() == ValueType::Text && is_shortened(cell) {
-            Err(format!("a spreadsheet has shortened it to `{cell}`: format the column as text, and enter it again"))
+            Err(remark::shortened(cell))
         } else {
             value::read(attribute, cell, self.zone)
         };
-        value.map(Some).map_err(|reason| Refusal::cell(property.column, format!("{}: {reason}", attribute.name)))
+        value.map(Some).map_err(|reason| Refusal::cell(property.column, reason.of_property(&attribute.name)))
     }
 
-    pub(super) fn shape(&self, attribute: &Attribute, geometry: &Geometry) -> Result<Value, String> {
+    pub(super) fn shape(&self, attribute: &Attribute, geometry: &Geometry) -> Result<Value, Remark> {
         let text = serde_json::to_string(geometry).map_err(|error| error.to_string())?;
-        value::read(attribute, &text, self.zone).map_err(|reason| format!("{reason}: simplify or split the geometry"))
+        let value = value::read(attribute, &text, self.zone);
+        value.map_err(|reason| reason.reworded(|english| format!("{english}: simplify or split the geometry")))
     }
 
     /// Ids are converted as those of devices are, so that `Tårn 1` finds the row `Tårn 1`.
-    fn reference(&self, cell: &str) -> Result<Value, String> {
+    fn reference(&self, cell: &str) -> Result<Value, Remark> {
         if let Ok(name) = DeviceName::from_typed(cell) {
             if name.district() != self.district {
-                return Err(format!("`{cell}` is not in the district `{}`, as a reference must be", self.district));
+                return Err(remark::other_district(cell, self.district));
             }
             return Ok(last_part(name.as_str()).into());
         }
         let in_district = cell.split_once('/').filter(|(district, _)| name_part(district) == self.district);
         let name = name_part(in_district.map_or(cell, |(_, device)| device));
-        if name.is_empty() { Err(format!("`{cell}` is not a device id")) } else { Ok(name.into()) }
+        if name.is_empty() { Err(remark::not_id(cell)) } else { Ok(name.into()) }
     }
 }
 
@@ -91,12 +93,11 @@ fn converted(property: &PropertyColumn, cell: &str, numbers: &Numbers) -> Result
     // For a number without a unit, what stands in brackets may be a remark.
     let stated = unit.as_deref().filter(|unit| !symbol.is_empty() || unit::is_unit(unit)).unwrap_or(symbol);
     let column_factor = unit::factor(stated, symbol).ok_or_else(|| {
-        let name = &attribute.name;
         let expected = if symbol.is_empty() { "has no unit".to_owned() } else { format!("is in {symbol}") };
-        let next = "correct the heading, or leave the column out with --skip";
-        Refusal::column(*column, format!("`{name}` {expected}, and `{stated}` cannot be converted to that: {next}"))
+        Refusal::column(*column, remark::wrong_unit(stated, &attribute.name, expected))
     })?;
-    let number = numbers.read(*column, cell).map_err(|error| Refusal::column(*column, error.to_string()))?;
+    let number =
+        numbers.read(*column, cell).map_err(|error| Refusal::column(*column, remark::needs_decimal_mark(error)))?;
     let Some(number) = number else { return Ok(None) };
     let factor = if number.rest.is_empty() { Some(column_factor) } else { unit::factor(number.rest, symbol) };
     Ok(match factor {

@@ -9,6 +9,7 @@ use kvarter_conventions::{district_of, short};
 use super::hashes::Hashes;
 use super::layout::Layout;
 use crate::plan::BATCH_TWINS;
+use crate::remark::{self, Remark};
 
 const ANY_KIND: &str = "any";
 /// Further targets are only counted.
@@ -53,7 +54,7 @@ impl<'l> References<'l> {
         &self,
         twins: impl AsyncFn(Vec<String>) -> anyhow::Result<BTreeMap<String, Twin>>,
         row_word: &str,
-    ) -> anyhow::Result<Vec<String>> {
+    ) -> anyhow::Result<Vec<Remark>> {
         let open = self.targets.iter().filter(|((target, _), uses)| !self.is_listed(target, uses.attribute));
         let mut open: Vec<_> = open.map(|((target, _), uses)| (target, uses)).collect();
         open.sort_by_key(|(_, uses)| uses.first_row);
@@ -79,14 +80,14 @@ impl<'l> References<'l> {
                 }
                 let others = if *count > 1 { format!(" and {} more", count - 1) } else { String::new() };
                 let name = &attribute.name;
-                warnings.push(format!(
-                    "{row_word} {first_row}{others}: {name} refers to `{}`, which is {problem}",
-                    short(target)
-                ));
+                let target = short(target);
+                let english =
+                    format!("{row_word} {first_row}{others}: {name} refers to `{target}`, which is {problem}");
+                warnings.push(remark::no_target(first_row, target, english));
             }
         }
         if more > 0 {
-            warnings.push(format!("{more} more twins that the list refers to are missing or of another kind"));
+            warnings.push(remark::more_targets(more));
         }
         Ok(warnings)
     }

@@ -1,9 +1,10 @@
 //! Why a row is not imported, and how much of the list that concerns.
 
+use crate::remark::Remark;
+
 #[derive(Debug)]
 pub(super) struct Refusal {
-    /// For people.
-    pub(super) reason: String,
+    pub(super) reason: Remark,
     pub(super) scope: Scope,
 }
 
@@ -17,25 +18,15 @@ pub(super) enum Scope {
 }
 
 impl Refusal {
-    pub(super) fn row(reason: impl Into<String>) -> Self {
+    pub(super) fn row(reason: impl Into<Remark>) -> Self {
         Self { reason: reason.into(), scope: Scope::Row }
     }
 
-    pub(super) fn cell(column: usize, reason: String) -> Self {
+    pub(super) fn cell(column: usize, reason: Remark) -> Self {
         Self { reason, scope: Scope::Cell(column) }
     }
 
-    pub(super) fn column(column: usize, reason: String) -> Self {
+    pub(super) fn column(column: usize, reason: Remark) -> Self {
         Self { reason, scope: Scope::Column(column) }
-    }
-
-    /// Names the row's id, unless the reason does.
-    pub(super) fn about(self, id: &str) -> Self {
-        let id = format!("`{id}`");
-        if id == "``" || self.reason.contains(&id) {
-            self
-        } else {
-            Self { reason: format!("{id}: {}", self.reason), ..self }
-        }
     }
 }

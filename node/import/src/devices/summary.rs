@@ -13,6 +13,7 @@ use super::list::List;
 use super::pass::Filled;
 use super::survey::{Group, Survey};
 use crate::plan::Counts;
+use crate::remark::{self, Remark};
 use crate::value::is_quantity;
 
 /// Devices further than this from most others count as far away, in degrees. No city is so large.
@@ -29,7 +30,7 @@ pub struct Summary {
     pub(super) counts: Counts,
     pub refused: u64,
     places: String,
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Remark>,
 }
 
 impl Summary {
@@ -50,17 +51,19 @@ impl Summary {
         }
         warnings.extend(survey.refused_cells.keys().filter_map(|column| survey.advice(*column, filled)));
         if let Some(row) = survey.sum_row {
-            warnings.push(format!("{} {row} looks like a sum, but becomes a device: remove it", list.row_word));
+            warnings.push(remark::sum(row, list.row_word));
         }
         for (key, count) in &survey.labels_left_out {
-            warnings.push(format!(
+            let english = format!(
                 "label {key}: left out of {}: longer than {LABEL_VALUE_BYTES_MAX} bytes, or more than {LABELS_MAX} labels",
                 devices(*count)
-            ));
+            );
+            warnings.push(remark::no_room(key, count, english));
         }
         if survey.titles_left_out > 0 {
-            let count = devices(survey.titles_left_out);
-            warnings.push(format!("title: left out of {count}: longer than {TITLE_BYTES_MAX} bytes"));
+            let count = survey.titles_left_out;
+            let english = format!("title: left out of {}: longer than {TITLE_BYTES_MAX} bytes", devices(count));
+            warnings.push(remark::long_titles(count, english));
         }
         let labels: Vec<_> = labels.into_iter().map(|(column, key)| list.columns.source(key, *column)).collect();
         let labels = if labels.is_empty() { "none".to_owned() } else { labels.join(", ") };
@@ -144,10 +147,11 @@ fn kind_lines(list: &List, layout: &Layout, group: &Group, filled: &[u64]) -> Ve
 }
 
 /// Where most devices are. Adds warnings about the others.
-fn places(survey: &Survey<'_>, warnings: &mut Vec<String>) -> String {
+fn places(survey: &Survey<'_>, warnings: &mut Vec<Remark>) -> String {
     let row_word = survey.list.row_word;
     if let Some(nowhere) = survey.nowhere {
-        warnings.push(format!("{} at 0,0, the first in {row_word} {}", devices(nowhere.count), nowhere.first_row));
+        let english = format!("{} at 0,0, the first in {row_word} {}", devices(nowhere.count), nowhere.first_row);
+        warnings.push(remark::at_origin(nowhere.count, nowhere.first_row, english));
     }
     let Some((centre, most)) = survey.places.iter().max_by_key(|(_, tally)| tally.count) else {
         return "none; if the list has them, name the columns with --map place=COLUMN or --map x=COLUMN,y=COLUMN"
@@ -159,12 +163,14 @@ fn places(survey: &Survey<'_>, warnings: &mut Vec<String>) -> String {
     let (near, far): (Vec<_>, Vec<_>) = survey.places.iter().partition(|(degrees, _)| is_near(degrees));
     let show = |place: Point| format!("{:.4},{:.4}", place.latitude, place.longitude);
     if let Some((_, first)) = far.iter().min_by_key(|(_, tally)| tally.first_row) {
-        warnings.push(format!(
+        let count = far.iter().map(|(_, tally)| tally.count).sum();
+        let english = format!(
             "{} far from there, the first in {row_word} {} at {}: are latitude and longitude swapped?",
-            devices(far.iter().map(|(_, tally)| tally.count).sum()),
+            devices(count),
             first.first_row,
             show(first.first)
-        ));
+        );
+        warnings.push(remark::far(count, first.first_row, english));
     }
     let crs = &survey.list.crs;
     let converted = if crs.is_projected() { format!(", converted from {crs}") } else { String::new() };

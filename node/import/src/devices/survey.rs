@@ -13,6 +13,7 @@ use super::pass::{Filled, Outcome};
 use super::references::References;
 use super::refusal::{Refusal, Scope};
 use crate::plan::{Change, Counts};
+use crate::remark::{self, Remark};
 use crate::value::is_quantity;
 
 /// What the id in a row of sums becomes.
@@ -69,7 +70,7 @@ pub(super) struct Survey<'l> {
     /// `None` if no column is a reference.
     pub(super) references: Option<References<'l>>,
     /// By column, with the first reason.
-    pub(super) refused_cells: BTreeMap<usize, Tally<String>>,
+    pub(super) refused_cells: BTreeMap<usize, Tally<Remark>>,
 }
 
 impl<'l> Survey<'l> {
@@ -98,7 +99,9 @@ impl<'l> Survey<'l> {
             Ok((entry, change)) => self.add_entry(row, entry, change),
             Err(Refusal { reason, scope: Scope::Column(column) }) => {
                 let List { sheet, row_word, columns, .. } = self.list;
-                bail!("{sheet}, column `{}`, {row_word} {row}: {reason}", columns.headings[column].text);
+                let heading = &columns.headings[column].text;
+                let english = format!("{sheet}, column `{heading}`, {row_word} {row}: {reason}");
+                bail!(remark::refused_column(heading, row, english).caused_by(&reason));
             }
             Err(Refusal { reason, scope }) => {
                 self.refused += 1;
@@ -161,11 +164,12 @@ impl<'l> Survey<'l> {
             let cells: u64 = filled.values().map(|counts| counts[*column]).sum();
             if *count > 1 && *count > cells / 2 {
                 let advice = self.advice(*column, filled).map(|advice| format!("\n  {advice}")).unwrap_or_default();
-                bail!(
-                    "{sheet}, column `{}`: {count} of {cells} values are refused, so nothing was changed\n  the first is \
-                     in {row_word} {first_row}: {first}{advice}",
-                    columns.headings[*column].text
+                let heading = &columns.headings[*column].text;
+                let english = format!(
+                    "{sheet}, column `{heading}`: {count} of {cells} values are refused, so nothing was changed\n  the \
+                     first is in {row_word} {first_row}: {first}{advice}"
                 );
+                bail!(remark::refused_column(heading, first_row, english).caused_by(first));
             }
         }
         for mapping in &wanted.mappings {
@@ -173,32 +177,37 @@ impl<'l> Survey<'l> {
             let Some(first_kind) = filled.keys().next() else { continue };
             ensure!(
                 filled.keys().any(|kind| property_named(&layouts[kind].kind, name).is_some()),
-                "--map: `{name}` is neither a field (id, kind, district, title, place, geometry, latitude, longitude, x, y, \
-                 expected_interval) nor a property of the list's kinds: see `kvarter kind get {first_kind}`"
+                remark::needs_mapping(format!(
+                    "--map: `{name}` is neither a field (id, kind, district, title, place, geometry, latitude, longitude, \
+                     x, y, expected_interval) nor a property of the list's kinds: see `kvarter kind get {first_kind}`"
+                ))
             );
         }
         Ok(())
     }
 
     /// What to do about refused values in `column`, if it sets a property.
-    pub(super) fn advice(&self, column: usize, filled: &Filled) -> Option<String> {
+    pub(super) fn advice(&self, column: usize, filled: &Filled) -> Option<Remark> {
         let mut properties = filled.keys().flat_map(|kind| &self.list.layouts[kind].properties);
         let attribute = &properties.find(|property| property.column == column)?.attribute;
         let titles = attribute.value_titles.values().flat_map(|titles| titles.title.values());
         let titles: BTreeSet<_> = titles.map(String::as_str).collect();
-        let fix = if !titles.is_empty() {
+        let has_titles = !titles.is_empty();
+        let fix = if has_titles {
             format!("use its values or their titles ({})", Vec::from_iter(titles).join(", "))
         } else if is_quantity(attribute) && !attribute.unit.is_empty() {
             "correct the values or the unit in the heading".to_owned()
         } else {
             "correct the values".to_owned()
         };
+        let name = &attribute.name;
         // A label cannot be erased.
         if attribute.personal_days > 0 {
-            return Some(format!("for `{}`, {fix}", attribute.name));
+            return Some(remark::wrong_values(name, format!("for `{name}`, {fix}")));
         }
         let heading = &self.list.columns.headings[column].text;
-        let name = &attribute.name;
-        Some(format!("for `{name}`, {fix}; or keep the column as a label with --label '{heading}', or --skip it"))
+        let english =
+            format!("for `{name}`, {fix}; or keep the column as a label with --label '{heading}', or --skip it");
+        Some(if has_titles { remark::wrong_values(name, english) } else { remark::wrong_column(heading, english) })
     }
 }

@@ -13,6 +13,7 @@ use super::pass::{Batches, compare, outcomes};
 use super::summary::Summary;
 use super::survey::Survey;
 use crate::plan::{Change, checking_kinds};
+use crate::remark::Remark;
 
 static CHECKING_KINDS: LazyLock<BTreeMap<String, kvarter_model::Kind>> =
     LazyLock::new(|| checking_kinds(&KINDS).unwrap());
@@ -36,6 +37,8 @@ pub(super) struct Imported {
     /// Each as `row 2: REASON`.
     pub(super) refused: Vec<String>,
     pub(super) summary: String,
+    /// Those of the refused rows, then the warnings.
+    pub(super) remarks: Vec<Remark>,
 }
 
 /// Imports a file with these bytes.
@@ -52,17 +55,23 @@ pub(super) fn import_with(kinds: Vec<Kind>, bytes: &[u8], options: &str) -> anyh
     let mut batches = Batches::new(&list)?;
     let mut devices = Vec::new();
     let mut refused = Vec::new();
+    let mut remarks = Vec::new();
     while let Some(batch) = batches.next()? {
         for outcome in outcomes(batch, &BTreeMap::new(), &CHECKING_KINDS) {
             match &outcome.result {
                 Ok((entry, _)) => devices.push(entry.device.clone()),
-                Err(refusal) => refused.push(format!("row {}: {}", outcome.row, refusal.reason)),
+                Err(refusal) => {
+                    refused.push(format!("row {}: {}", outcome.row, refusal.reason));
+                    remarks.push(refusal.reason.clone());
+                }
             }
             survey.add(outcome)?;
         }
     }
     survey.check(&batches.filled)?;
-    Ok(Imported { devices, refused, summary: Summary::new(&survey, &batches.filled).to_string() })
+    let summary = Summary::new(&survey, &batches.filled);
+    remarks.extend(summary.warnings.iter().cloned());
+    Ok(Imported { devices, refused, summary: summary.to_string(), remarks })
 }
 
 /// Whether importing `device` leaves the registered `twin` as it is.

@@ -1,5 +1,7 @@
 //! Lists in the formats in which people, Windows, spreadsheets and GIS programs save them.
 
+mod codes;
+
 use std::collections::BTreeMap;
 
 use kvarter_api::v1::{Device, Point, Value};

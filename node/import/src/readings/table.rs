@@ -357,7 +357,7 @@ impl<'a> Reader<'a> {
     }
 
     fn left_out(&self) -> Vec<String> {
-        let mut left_out: Vec<String> = self.sheet.sheets_left_out().into_iter().collect();
+        let mut left_out: Vec<String> = self.sheet.sheets_left_out().into_iter().map(String::from).collect();
         if self.unknown_rows > 0 {
             let ids: Vec<_> = self.unknown_ids.iter().take(EXAMPLES_MAX).map(|id| format!("`{id}`")).collect();
             let more = if self.unknown_ids.len() > ids.len() { ", …" } else { "" };

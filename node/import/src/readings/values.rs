@@ -11,6 +11,7 @@ use kvarter_model::Summary;
 use super::ReadingsOptions;
 use super::units::{self, TitleUnit};
 use crate::devices::Heading;
+use crate::remark::Remark;
 use crate::sheet::{Numbers, rounded};
 use crate::value;
 
@@ -160,7 +161,7 @@ impl Values {
         }
     }
 
-    fn read_number(&mut self, cell: Cell<'_>, zone: &TimeZone) -> Result<Value, String> {
+    fn read_number(&mut self, cell: Cell<'_>, zone: &TimeZone) -> Result<Value, Remark> {
         let number = cell.numbers.read(cell.column, cell.text).map_err(|ambiguous| ambiguous.to_string())?;
         let number = number.ok_or_else(|| format!("`{}` is not a number", cell.text))?;
         if let Some(given) = self.given_unit.as_ref().filter(|_| self.statistics.count == 0) {

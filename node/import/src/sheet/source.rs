@@ -14,6 +14,7 @@ use encoding_rs_io::DecodeReaderBytesBuilder;
 
 use super::DecimalMark;
 use super::writer::unprotected;
+use crate::remark;
 
 const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
 const BUFFER_BYTES: usize = 64 << 10;
@@ -205,12 +206,7 @@ impl Rows {
     fn read_raw(&mut self) -> anyhow::Result<bool> {
         let path = self.path.display();
         let has_record = self.reader.read_record(&mut self.raw).map_err(|error| match error.kind() {
-            csv::ErrorKind::Utf8 { pos: Some(position), .. } => {
-                anyhow!(
-                    "{path}, line {}: the text is not UTF-8, unlike the start: save the file again",
-                    position.line()
-                )
-            }
+            csv::ErrorKind::Utf8 { pos: Some(position), .. } => remark::encoding(position.line(), &path).into(),
             _ => anyhow!("{path} cannot be read: {error}"),
         })?;
         let text = self.raw.as_slice();
@@ -226,7 +222,7 @@ impl Rows {
             first.max(self.line + 1)
         };
         if text.ends_with(END) {
-            bail!("{path}, line {}: a quote is never closed: add the missing \", or remove it", self.line);
+            bail!(remark::open_quote(self.line, &path));
         }
         Ok(true)
     }

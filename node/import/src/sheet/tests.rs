@@ -55,7 +55,7 @@ fn the_first_sheet_with_a_header_is_read_unless_one_is_named() {
     let sheet = open(&bytes, None).unwrap();
     assert_eq!(rows(&sheet).unwrap(), ["2: bin"]);
     assert!(sheet.to_string().ends_with(", sheet `Bins`"));
-    assert!(sheet.sheets_left_out().unwrap().contains("`Cover`, `Lamps`"));
+    assert!(sheet.sheets_left_out().unwrap().to_string().contains("`Cover`, `Lamps`"));
     assert_eq!(rows(&open(&bytes, Some("lamps")).unwrap()).unwrap(), ["2: lamp"]);
     let error = open(&bytes, Some("Pumps")).err().unwrap().to_string();
     assert!(error.ends_with("has no sheet `Pumps`, only `Cover`, `Bins`, `Lamps`"), "{error}");

@@ -8,6 +8,7 @@ use anyhow::bail;
 use calamine::{Data, ExcelDateTime, Reader as _, SheetType, SheetVisible, Sheets};
 
 use super::source::{Content, Source, Spool};
+use crate::remark;
 
 const ZIP_START: &[u8] = b"PK\x03\x04";
 /// Of `.xls`, and of any workbook with a password.
@@ -40,11 +41,11 @@ impl Workbook {
         } else if let Ok(sheets) = calamine::Xls::new(reader()?) {
             Sheets::Xls(sheets)
         } else {
-            bail!(
+            bail!(remark::damaged(format!(
                 "{} cannot be read as .xlsx, .xls or .ods: it is damaged, has a password, or is another kind of \
                  archive. Save it again as .xlsx or CSV",
                 path.display()
-            );
+            )));
         };
         Ok(Self { path, sheets })
     }

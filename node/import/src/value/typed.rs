@@ -9,13 +9,14 @@ use kvarter_kit::time;
 use kvarter_model::TEXT_BYTES_MAX;
 
 use super::{display, parse_number, parse_point};
+use crate::remark::{self, Remark};
 
 const HOURS: &str = "HUR";
 
 /// Reads a value of `attribute`. The error says what is expected, and does not name the attribute.
 ///
 /// A list is JSON, or rows with `;` between them and `,` between their cells.
-pub fn read(attribute: &Attribute, text: &str, zone: &TimeZone) -> Result<Value, String> {
+pub fn read(attribute: &Attribute, text: &str, zone: &TimeZone) -> Result<Value, Remark> {
     let word = text.trim();
     let value = match attribute.r#type() {
         ValueType::Number | ValueType::Integer => return read_number(attribute, word, zone),
@@ -23,7 +24,8 @@ pub fn read(attribute: &Attribute, text: &str, zone: &TimeZone) -> Result<Value,
         ValueType::Enum => read_enum(attribute, word)?.into(),
         ValueType::Point => {
             let point = parse_point(&word.replace(' ', ""));
-            let point = point.ok_or_else(|| format!("`{word}` is not a location: write latitude,longitude"))?;
+            let point = point
+                .ok_or_else(|| remark::no_place(format!("`{word}` is not a location: write latitude,longitude")))?;
             Value { kind: Some(value::Kind::Point(point)) }
         }
         ValueType::List if !word.starts_with('[') && !attribute.columns.is_empty() => read_rows(attribute, word, zone)?,
@@ -33,37 +35,41 @@ pub fn read(attribute: &Attribute, text: &str, zone: &TimeZone) -> Result<Value,
     Ok(value)
 }
 
-pub fn check_length(attribute: &Attribute, value: &Value) -> Result<(), String> {
+pub fn check_length(attribute: &Attribute, value: &Value) -> Result<(), Remark> {
     let bytes_max = if attribute.bytes_max == 0 { TEXT_BYTES_MAX } else { attribute.bytes_max as usize };
     match value.text() {
-        Some(text) if text.len() > bytes_max => Err(format!("it has {} bytes, and may have {bytes_max}", text.len())),
+        Some(text) if text.len() > bytes_max => Err(remark::too_long(bytes_max, text.len())),
         _ => Ok(()),
     }
 }
 
-fn read_number(attribute: &Attribute, text: &str, zone: &TimeZone) -> Result<Value, String> {
+fn read_number(attribute: &Attribute, text: &str, zone: &TimeZone) -> Result<Value, Remark> {
     let unit = unit_symbol(&attribute.unit);
     let digits = text.strip_suffix(unit).unwrap_or(text).trim_end();
     let number = match parse_number(&digits.replacen(',', ".", 1)) {
         Some(number) => number,
-        None if attribute.time => time::parse(text, zone)?.as_duration().as_secs_f64().floor(),
+        None if attribute.time => {
+            let time = time::parse(text, zone).map_err(|error| remark::not_time(text, error))?;
+            time.as_duration().as_secs_f64().floor()
+        }
         None => {
             let hours = parse_hours(text).filter(|_| attribute.unit == HOURS);
-            let in_unit = if unit.is_empty() || unit == "C62" { String::new() } else { format!(" of {unit}") };
-            hours.ok_or_else(|| format!("`{text}` is not a number{in_unit}"))?
+            let is_plain = unit.is_empty() || unit == "C62";
+            hours
+                .ok_or_else(|| if is_plain { remark::not_plain_number(text) } else { remark::not_number(text, unit) })?
         }
     };
     if let Some(minimum) = attribute.minimum.filter(|minimum| number < *minimum) {
-        return Err(format!("{text} is out of range: the minimum is {minimum}"));
+        return Err(remark::below_minimum(text, minimum));
     }
     if let Some(maximum) = attribute.maximum.filter(|maximum| number > *maximum) {
-        return Err(format!("{text} is out of range: the maximum is {maximum}"));
+        return Err(remark::above_maximum(text, maximum));
     }
     if attribute.r#type() == ValueType::Number {
         return Ok(number.into());
     }
     let integer = digits.parse::<i64>().or_else(|_not_digits| number.to_string().parse());
-    integer.map(Value::from).map_err(|_fraction| format!("`{text}` is not a whole number"))
+    integer.map(Value::from).map_err(|_fraction| remark::not_whole(text))
 }
 
 /// `7:30` is 7.5.
@@ -73,15 +79,15 @@ fn parse_hours(text: &str) -> Option<f64> {
     Some(f64::from(hours.parse::<u16>().ok()?) + f64::from(minutes) / 60.0)
 }
 
-fn read_boolean(text: &str) -> Result<bool, String> {
+fn read_boolean(text: &str) -> Result<bool, Remark> {
     match text.to_lowercase().as_str() {
         "true" | "yes" | "1" | "sand" | "ja" => Ok(true),
         "false" | "no" | "0" | "falsk" | "nej" => Ok(false),
-        _ => Err(format!("`{text}` is neither true nor false")),
+        _ => Err(remark::not_boolean(text)),
     }
 }
 
-fn read_enum<'a>(attribute: &'a Attribute, text: &str) -> Result<&'a str, String> {
+fn read_enum<'a>(attribute: &'a Attribute, text: &str) -> Result<&'a str, Remark> {
     let lower = text.to_lowercase();
     let is_same = |other: &String| other.to_lowercase() == lower;
     let is_title =
@@ -89,7 +95,7 @@ fn read_enum<'a>(attribute: &'a Attribute, text: &str) -> Result<&'a str, String
     let values = || attribute.values.iter();
     let found = values().find(|value| *value == text).or_else(|| values().find(|value| is_same(value)));
     let found = found.or_else(|| values().find(is_title));
-    found.map(String::as_str).ok_or_else(|| format!("`{text}` is not one of {}", attribute.values.join(", ")))
+    found.map(String::as_str).ok_or_else(|| remark::not_choice(text, attribute.values.join(", ")))
 }
 
 fn read_rows(attribute: &Attribute, text: &str, zone: &TimeZone) -> Result<Value, String> {

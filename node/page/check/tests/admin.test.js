@@ -198,6 +198,18 @@ test("the usual mistakes of a list are named in Danish", async () => {
   await phone.getByText(/på grund af kolonnen Volumen. Række 2: .*stor er ikke et antal l/).waitFor();
 });
 
+test("a remark is translated by its code, whatever its English says", async () => {
+  const texts = await phone.evaluate(async () => {
+    const [{ inPageWords }, { html, render }] = await Promise.all([import("/views/import/remarks.js"), import("/vendor/preact.js")]);
+    return [inPageWords({ code: "NOT_WHOLE", arguments: { value: "1,5", row_id: "P1" } }, "reworded"), inPageWords(undefined, "it has no device name")].map((words) => {
+      const element = document.createElement("p");
+      render(html`${words}`, element);
+      return element.textContent;
+    });
+  });
+  assert.deepEqual(texts, ["P1: 1,5 er ikke et helt tal.", "Dette kan ikke importeres, som det er. Tekniske oplysninger"]);
+});
+
 test("a preview tells changed from unchanged rows, and refuses those outside of the user's role", async () => {
   await cluster.run("role", "grant", "engineer", "engineer@city.example", "--district", "old-town");
   const { address } = await cluster.call("PageService/CreatePersonalLink", { person: "engineer@city.example" });

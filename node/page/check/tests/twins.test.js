@@ -239,6 +239,19 @@ test("an uncertain value is marked, and the devices that a service has released 
   await rowOf(page, "Fill level").getByText("uncertain").waitFor();
 });
 
+/** What the Danish page shows for stored texts, once a node has answered. @param {string[]} texts @param {Device[]} [devices] */
+function inDanish(texts, devices = []) {
+  return danish.evaluate(async ({ texts, devices }) => {
+    const [{ Sentences }, { PENDING, short }, { html, render }] = await Promise.all([import("/sentences.js"), import("/words.js"), import("/vendor/preact.js")]);
+    return Promise.all(texts.map(async (text) => {
+      const element = document.createElement("p");
+      render(html`<${Sentences} text=${text} district="north" devices=${new Map(devices.map((one) => [short(one.name), one]))} />`, element);
+      while (element.textContent === PENDING) await new Promise(requestAnimationFrame);
+      return element.textContent;
+    }));
+  }, { texts, devices });
+}
+
 test("stored English is shown in Danish with titles, also that of a new service, and unknown words stay", async () => {
   const expected = {
     "pump-1, pump-2 and 3 more: `flow` is older than 120 min, pump-2 runs without `flow`, and is left to its own switches and 2 more":
@@ -250,29 +263,16 @@ test("stored English is shown in Danish with titles, also that of a new service,
     "the lid of pump-1 is frozen, I think; needs gauges": "the lid of Vandpumpe 1, North is frozen, I think; mangler målere",
   };
   const devices = await Promise.all(["pump-1", "pump-2", "tower"].map(async (id) => (await cluster.twin(`north/${id}`)).device));
-  const found = await danish.evaluate(async ({ texts, devices }) => {
-    const [{ Sentences }, { short }, { html, render }] = await Promise.all([import("/sentences.js"), import("/words.js"), import("/vendor/preact.js")]);
-    return texts.map((text) => {
-      const element = document.createElement("p");
-      render(html`<${Sentences} text=${text} district="north" devices=${new Map(devices.map((one) => [short(one.name), one]))} />`, element);
-      return element.textContent;
-    });
-  }, { texts: Object.keys(expected), devices });
-  assert.deepEqual(found, Object.values(expected));
+  assert.deepEqual(await inDanish(Object.keys(expected), devices), Object.values(expected));
 });
 
-test("every declared text is recognised as itself", async () => {
-  const results = await danish.evaluate(async () => {
-    const [{ recognise }, { kinds }] = await Promise.all([import("/sentences/templates.js"), import("/parts.js")]);
-    /** @type {Record<string, string>} */
-    const samples = { name: "a/b-1", district: "a", attribute: "level", kind: "pump", duration: "5 min", time: "2027-01-15T08:00:00Z", text: "looks for leaks" };
-    return [...kinds.value.values()].flatMap(({ texts = {} }) => Object.values(texts)).map(({ title = {} }) => {
-      const [first, ...others] = recognise(title.en.replace(/\{\w+:?(\w*)\}/g, (_, format) => samples[format] ?? "2"));
-      return { text: title.en, isRecognised: others.length === 0 && typeof first === "object" && first.template.title.da === title.da };
-    });
-  });
-  assert.ok(results.length > 200);
-  assert.deepEqual(results.filter(({ isRecognised }) => !isRecognised), []);
+test("a translation follows the code that the node gives, and a text stays English if it gives none", async () => {
+  const parts = [{ text: "reworded", kind: "alarm", code: "gateway_gone" }];
+  await danish.route(/RecogniseTexts.*reworded/, (route) => route.fulfill({ json: { texts: [{ parts }] } }));
+  await danish.route(/RecogniseTexts.*wrong%20type/, (route) => route.fulfill({ json: {} }));
+  const { texts = {} } = await cluster.call("KindService/GetKind", { name: "alarm" });
+  assert.deepEqual(await inDanish(["reworded"]), [texts.gateway_gone.title.da]);
+  assert.deepEqual(await inDanish(["its answer has the wrong type"]), ["its answer has the wrong type"]);
 });
 
 test("a refusal is a Danish sentence by its reason, with the English message on request", async () => {

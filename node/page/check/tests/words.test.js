@@ -153,26 +153,22 @@ test("the alarm of a gateway names its only device, or counts its devices", asyn
   assert.deepEqual(texts, ["Lamp L1, Quay, behind the gateway “harbour”", "2 devices behind the gateway “harbour”"]);
 });
 
-test("twins have the titles that Rust gives them, and the same stored sentences are recognised", async () => {
+test("twins have the titles that Rust gives them", async () => {
   const read = (/** @type {string} */ path) => readFile(new URL(`../../../${path}`, WEB), "utf8");
-  /** @type {{titles: Record<string, string>[], sentences: {text: string, unknown: string[]}[]}} */
-  const { titles, sentences } = JSON.parse(await read("node/tests/shared-rules.json"));
+  /** @type {{titles: Record<string, string>[]}} */
+  const { titles } = JSON.parse(await read("node/tests/shared-rules.json"));
   /** @type {Kind[]} */
   const catalog = [];
   for (const file of ["records/alarm", "services/maintenance", "luminaire", "fleet_vehicle"]) {
     const kind = parse(await read(`actors/kinds/${file}.yaml`));
-    const texts = Object.fromEntries(Object.entries(kind.texts ?? {}).map(([code, title]) => [code, { title }]));
-    catalog.push({ ...kind, class: `KIND_CLASS_${kind.class ?? "device"}`.toUpperCase(), texts });
+    catalog.push({ ...kind, class: `KIND_CLASS_${kind.class ?? "device"}`.toUpperCase() });
   }
-  const found = await page.evaluate(async ({ catalog, titles, sentences }) => {
-    const [{ kinds }, { full, twinTitle }, { recognise }] = await Promise.all([import("/parts.js"), import("/words.js"), import("/sentences/templates.js")]);
+  const found = await page.evaluate(async ({ catalog, titles }) => {
+    const [{ kinds }, { full, twinTitle }] = await Promise.all([import("/parts.js"), import("/words.js")]);
     kinds.value = new Map(catalog.map((kind) => [kind.name, kind]));
-    return {
-      titles: titles.map(({ name, kind, own, street }) => twinTitle({ name: full(name), kind, title: own, labels: { street } })),
-      unknown: sentences.map(({ text }) => recognise(text).filter((part) => typeof part === "string" && part !== ", ")),
-    };
-  }, { catalog, titles, sentences });
-  assert.deepEqual(found, { titles: titles.map(({ title }) => title), unknown: sentences.map(({ unknown }) => unknown) });
+    return titles.map(({ name, kind, own, street }) => twinTitle({ name: full(name), kind, title: own, labels: { street } }));
+  }, { catalog, titles });
+  assert.deepEqual(found, titles.map(({ title }) => title));
 });
 
 test("a route has required and optional parameters", async () => {

@@ -1,32 +1,15 @@
-// Recognises the English texts that the cluster stores, by the templates in the `texts` of kinds. `../sentences.js` writes them for people.
+// The texts that the cluster stores, as templates from the `texts` of kinds and their values. `../sentences.js` writes them for people.
 import { kinds } from "../parts.js";
 import { computed } from "../vendor/preact.js";
 import { LOCAL_TAG, speaksLocal, translated } from "../words.js";
+import { recognised } from "./recognised.js";
 
 /**
  * @typedef {{name: string, format: string, after: string}} Slot A placeholder, and the words up to the next one.
  * @typedef {{kind: string, code: string, title: Title, before: string, slots: Slot[]}} Template
- * @typedef {{template: Template, values: Record<string, string>, nested: Record<string, Part[]>, end: number}} Sentence
+ * @typedef {{template: Template, values: Record<string, string>, details: Record<string, import("./recognised.js").TextArgument>, nested: Record<string, Part[]>}} Sentence
  * @typedef {Sentence | string} Part A string is a separator, or words that no template fits.
  */
-
-/** Sentences within sentences. Bounds the work for a text. */
-const DEPTH_MAX = 5;
-const NAME = "[a-z0-9-]+(?:/[a-z0-9-]+)?";
-const NAMES = new RegExp(`^(${NAME}(?:, ${NAME})*)(?: and (\\d+) more)?`);
-const NUMBER = /^-?\d+(\.\d+)?/;
-const SEPARATOR = /^[,;] /;
-
-/** @type {Record<string, RegExp>} */
-const PATTERNS = {
-  name: NAMES,
-  district: NAMES,
-  attribute: /^\w+/,
-  kind: /^\w+( or \w+)*/,
-  value: /^[\w-]+(\.\d+)?/,
-  duration: /^\d+ (s|min|h)/,
-  time: /^[\d-]+T[\d:.]+Z/,
-};
 
 /** The words before the first placeholder, and the placeholders. @param {string} template */
 export function split(template) {
@@ -53,113 +36,44 @@ export function ofPair(kind, { en = "", da = "" } = {}) {
   return translated({ en: en || da, ...declared(kind, en) }) ?? "";
 }
 
-/** As `with_one_task` in `node/records`: the task of a playbook in one language. @param {string} description */
-export function withOneTask(description) {
-  const [, sentence = "", en, da] = /^(.*?): (.*?)(?: \/ (.*))?$/s.exec(description) ?? [];
-  const isPair = LOCAL_TAG !== "da" && sentence.endsWith(" needs this work");
-  return en && (isPair || declared("playbook", en)) ? `${sentence}: ${ofPair("playbook", { en, da })}` : description;
-}
-
 /** @param {Kind} kind @returns {Template[]} */
 function templatesOf({ name, texts = {}, inputs = [] }) {
   const own = Object.entries(texts).map(([code, { title = {} }]) => ({ kind: name, code, title, ...split(storedEnglish(title)) }));
   // A problem quotes `without`, but not its full stop.
   const unstopped = (/** @type {string} */ text) => text.replace(/\.+$/, "");
-  const quoted = inputs.map(({ without = "", withoutIn }) => {
+  const quoted = inputs.map(({ without = "", withoutIn }, index) => {
     const title = Object.fromEntries(Object.entries({ en: without, ...withoutIn }).map(([language, text]) => [language, unstopped(text)]));
-    return { kind: name, code: "", title, before: unstopped(without), slots: [] };
+    return { kind: name, code: `without.${index}`, title, before: unstopped(without), slots: [] };
   });
   return [...own, ...quoted];
 }
 
-const grammar = computed(() => {
-  const all = [...kinds.value.values()];
-  const fixedLength = (/** @type {Template} */ { before, slots }) => slots.reduce((length, { after }) => length + after.length, before.length);
-  const templates = all.flatMap(templatesOf).filter(fixedLength).sort((one, other) => fixedLength(other) - fixedLength(one));
-  const continues = (/** @type {Template} */ { before, slots }) => !before && slots[0].format === "text";
-  return {
-    beginnings: templates.filter((template) => !continues(template)),
-    continuations: templates.filter(continues),
-    attributes: new Set(all.flatMap(({ attributes = [] }) => attributes.map(({ name }) => name))),
-  };
-});
+/** By kind and code. */
+const templates = computed(() => new Map([...kinds.value.values()].flatMap(templatesOf).map((one) => [`${one.kind} ${one.code}`, one])));
 
-/** The value with which `rest` begins; empty if there is none. @param {string} rest @param {Slot} slot */
-function valueOf(rest, { format, after }) {
-  if (format === "word" || format === "detail") return after ? rest.split(after)[0] : rest;
-  // The template's next word would otherwise continue a list of names.
-  const candidate = /^, \w/.test(after) ? rest.split(after)[0] : rest;
-  const [value = ""] = (PATTERNS[format] ?? NUMBER).exec(candidate) ?? [];
-  return format === "attribute" && !grammar.value.attributes.has(value) ? "" : value;
+/** As `with_one_task` in `node/records`: the work that a playbook orders, in one language. @param {Sentence} sentence @returns {Sentence} */
+function withOneTask(sentence) {
+  const { kind, code } = sentence.template;
+  const template = templates.value.get("operations ordered");
+  if (!template || kind !== "operations" || !["ordered", "ordered_in_both"].includes(code)) return sentence;
+  const { work, english: en = work, danish: da } = sentence.values;
+  if (LOCAL_TAG === "da" && !declared("playbook", en)) return sentence;
+  return { ...sentence, template, values: { ...sentence.values, work: ofPair("playbook", { en, da }) } };
 }
 
-/** The sentence that fills a placeholder, or a list of them if words follow it. @param {string} text @param {number} start @param {string} after @param {Template[]} outer */
-function listAt(text, start, after, outer) {
-  /** @type {Part[]} */
-  const parts = [];
-  let sentence = sentenceAt(text, start, outer);
-  while (sentence) {
-    parts.push(sentence);
-    if (text.startsWith(after, sentence.end)) return { parts, end: sentence.end };
-    parts.push(", ");
-    sentence = text.startsWith(", ", sentence.end) ? sentenceAt(text, sentence.end + 2, outer) : null;
-  }
-  return null;
+/** @param {import("./recognised.js").TextPart} part @returns {Part} */
+function withTemplate({ text = "", kind, code, arguments: details = {} }) {
+  const template = templates.value.get(`${kind} ${code}`);
+  // The page reads the kinds less often than they may change.
+  if (!template || template.slots.some(({ name }) => !details[name])) return text;
+  const values = Object.fromEntries(Object.entries(details).map(([name, { value = "" }]) => [name, value]));
+  const nested = Object.fromEntries(Object.entries(details).map(([name, { parts = [] }]) => [name, parts.map(withTemplate)]));
+  return withOneTask({ template, values, details, nested });
 }
 
-/**
- * @param {string} text @param {number} start @param {Template} template @param {Template[]} outer Those that it is nested in.
- * @param {Sentence} [first] Fills the first placeholder.
- * @returns {Sentence | null}
- */
-function match(text, start, template, outer, first) {
-  if (!text.startsWith(template.before, start) || outer.includes(template)) return null;
-  /** @type {Sentence} */
-  const sentence = { template, values: {}, nested: {}, end: start + template.before.length };
-  for (const [index, slot] of template.slots.entries()) {
-    if (slot.format === "text") {
-      const list = first && index === 0 ? { parts: [first], end: first.end } : listAt(text, sentence.end, slot.after, [...outer, template]);
-      if (!list) return null;
-      sentence.nested[slot.name] = list.parts;
-      sentence.end = list.end;
-    } else {
-      const value = valueOf(text.slice(sentence.end), slot);
-      if (!value) return null;
-      sentence.values[slot.name] = value;
-      sentence.end += value.length;
-    }
-    if (!text.startsWith(slot.after, sentence.end)) return null;
-    sentence.end += slot.after.length;
-  }
-  return sentence;
-}
-
-/** The longest sentence at `start`; among equals, that with the most fixed words. @param {string} text @param {number} start @param {Template[]} outer */
-function sentenceAt(text, start, outer) {
-  if (outer.length > DEPTH_MAX) return null;
-  /** @type {(templates: Template[], first?: Sentence) => Sentence | undefined} */
-  const longest = (templates, first) => templates.flatMap((template) => match(text, start, template, outer, first) ?? []).sort((one, other) => other.end - one.end)[0];
-  let sentence = null;
-  let longer = longest(grammar.value.beginnings);
-  while (longer) {
-    sentence = longer;
-    longer = longest(grammar.value.continuations, sentence);
-  }
-  return sentence;
-}
-
-/** The sentences of a text, which commas or semicolons separate. @param {string} text @returns {Part[]} */
-export function recognise(text) {
-  const parts = [];
-  let rest = text;
-  while (rest) {
-    const sentence = sentenceAt(rest, 0, []);
-    const isWhole = sentence && (sentence.end === rest.length || SEPARATOR.test(rest.slice(sentence.end)));
-    const words = SEPARATOR.exec(rest)?.[0] ?? rest.split(/[,;] /, 1)[0];
-    parts.push(isWhole ? sentence : words);
-    rest = rest.slice(isWhole ? sentence.end : words.length);
-  }
-  return parts;
+/** The sentences of a text, and what stands between them. `null` until a node has answered. @param {string} text */
+export function partsOf(text) {
+  return recognised(text)?.map(withTemplate) ?? null;
 }
 
 /** The sentences among `parts`, each followed by those within it. @param {Part[]} parts @returns {Sentence[]} */
@@ -167,13 +81,7 @@ export function allIn(parts) {
   return parts.flatMap((part) => (typeof part === "string" ? [] : [part, ...Object.values(part.nested).flatMap(allIn)]));
 }
 
-/** The value of a placeholder with the format `name`, such as "a, b and 7 more". @param {string} value */
-export function listOf(value) {
-  const [, names = "", more = ""] = NAMES.exec(value) ?? [];
-  return { ids: names.split(", "), more };
-}
-
 /** The twins that sentences name, with or without their district. @param {Sentence[]} sentences */
 export function namesOfTwins(sentences) {
-  return sentences.flatMap(({ template, values }) => template.slots.flatMap(({ name, format }) => (format === "name" ? listOf(values[name]).ids : [])));
+  return sentences.flatMap(({ template, details }) => template.slots.flatMap(({ name, format }) => (format === "name" ? (details[name].names ?? []) : [])));
 }

@@ -94,7 +94,7 @@ function ListImport({ file, options, setOptions }) {
     <div class=${isCurrent ? "preview" : "preview outdated"}><${Card} isFlush title=${t("import-preview")}>
       <${Warnings} preview=${preview} />
       <div class="padded verdict">
-        <p role="status">${!isCurrent ? t("import-reading") : problem ? inPageWords(problem) : `${remark} ${refused > 0 ? t("import-refused-stay", { count: refused }) : ""}`}</p>
+        <p role="status">${!isCurrent ? t("import-reading") : problem ? inPageWords(preview.problemRemark, problem) : `${remark} ${refused > 0 ? t("import-refused-stay", { count: refused }) : ""}`}</p>
         ${isCurrent && count > 0 && html`<button type="button" class="main" disabled=${isBusy} onClick=${apply}>${t("import-apply", { count })}</button>`}
       </div>
       ${error && html`<p class="padded error" role="alert">${error} ${t("import-repeat")}</p>`}

@@ -2,11 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use jiff::tz::TimeZone;
+use kvarter_control::kinds::Playbook;
 use kvarter_languages::Source;
 use kvarter_languages::test_harness::{language, languages};
 use kvarter_model::Attribute;
 
 use super::*;
+use crate::catalog::Kinds;
+use crate::sentences::Sentences;
 
 fn town() -> Languages {
     let built_in = &[
@@ -112,15 +116,6 @@ fn a_pair_of_english_and_danish_has_other_languages_if_it_is_built_in() {
 }
 
 #[test]
-fn only_the_task_of_an_example_playbook_is_shown_in_one_language() {
-    let kinds = Kinds::new([test_harness::kind("playbook")]);
-    let shown = |description| ["en", "da", "en-XA"].map(|tag| with_one_task(language(tag), &kinds, description));
-    assert_eq!(shown("Work: Power cut / Mørke"), ["Work: Power cut", "Work: Mørke", "Work: Þóŵéŕ çúţ"]);
-    assert_eq!(shown("Work: Power cut")[1], "Work: Strømafbrydelse");
-    assert_eq!(shown("Work: pump / valve"), ["Work: pump / valve"; 3]);
-}
-
-#[test]
 fn a_portuguese_town_reads_and_labels_the_local_texts_as_portuguese() {
     let built_in = &[
         ("en/town.ftl", "title-local-headline = Headline in { $language }"),
@@ -131,8 +126,10 @@ fn a_portuguese_town_reads_and_labels_the_local_texts_as_portuguese() {
     let town = Source { built_in, town: None }.load();
     let readers = ["en", "da", "pt", "pt-BR"].map(|tag| town.find(tag).unwrap());
     assert_eq!(readers.map(|reader| of_pair::<Playbook>(reader, "Fire", "Fogo")), ["Fire", "Fire", "Fogo", "Fogo"]);
-    let tasks = readers.map(|reader| with_one_task(reader, &Kinds::default(), "it needs this work: Dig / Cavar"));
-    assert_eq!(tasks[1..3], ["it needs this work: Dig", "it needs this work: Cavar"]);
+    let kinds = Kinds::new([shown(Catalog::built_in().kind("operations").unwrap(), town)]);
+    let stored = "rain needs this work: Dig / Cavar";
+    let tasks = readers.map(|reader| Sentences::without_twins(reader, &kinds, &TimeZone::UTC).translate(stored));
+    assert_eq!(tasks[1..3], ["Rain needs this work: Dig", "Rain needs this work: Cavar"]);
 
     let mut labels = String::new();
     for kind in Catalog::built_in().kinds() {

@@ -71,7 +71,7 @@ impl AccessService for AccessControl {
         let scope = scope.map(scope_from_public).transpose()?;
         let catalog = caller.catalog();
         if let Some(kind) = scope.iter().flat_map(|scope| &scope.kinds).find(|kind| catalog.kind(kind).is_none()) {
-            return Err(status::invalid("scope.kinds", format!("there is no kind `{kind}`")));
+            return Err(status::invalid_kind("scope.kinds", kind));
         }
         let binding = Binding { role, scope, until_us: until_time.map(microseconds), ..Binding::default() };
         let binding = with_hold_max(binding, hold_max)?;

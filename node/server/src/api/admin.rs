@@ -76,7 +76,7 @@ impl ClusterAdmin for Admin {
         let (caller, request) = Caller::of(request)?;
         let city = caller.whole_city(&[ManageNodes])?;
         let node = node_id(request.node)?;
-        city.cluster().remove_node(node).await.map_err(|error| status::of_meta_error(&error))?;
+        city.cluster().remove_node(node).await.map_err(|error| status::of_node_error(node, &error))?;
         tracing::info!(%node, "the node is being removed from the cluster");
         Ok(Response::new(RemoveNodeResponse {}))
     }
@@ -88,7 +88,7 @@ impl ClusterAdmin for Admin {
         let (caller, request) = Caller::of(request)?;
         let city = caller.whole_city(&[ManageNodes])?;
         let node = node_id(request.node)?;
-        city.cluster().declare_lost(node).await.map_err(|error| status::of_meta_error(&error))?;
+        city.cluster().declare_lost(node).await.map_err(|error| status::of_node_error(node, &error))?;
         tracing::info!(%node, "the node's disk is declared lost: the next node of the same name replaces it");
         Ok(Response::new(DeclareNodeLostResponse {}))
     }
@@ -120,7 +120,7 @@ impl ClusterAdmin for Admin {
         let DrainNodeRequest { node, undo } = request;
         let node = node_id(node)?;
         if !city.cluster().meta().nodes.contains_key(&node) {
-            return Err(status::not_found(format!("there is no {node}")));
+            return Err(status::no_node(node));
         }
         let drained = city.drain(node, !undo, caller.deadline()).await;
         drained.map_err(|failure| status::of_failure(&failure))?;

@@ -91,7 +91,7 @@ pub(crate) fn of_session(session: &Session, policy: &Policy, now_us: i64) -> Res
     } else {
         URL_SAFE_NO_PAD.decode(&session.identity).ok().and_then(|bytes| Identity::decode(&*bytes).ok())
     };
-    let identity = identity.ok_or_else(|| status::unauthenticated("the session is damaged"))?;
+    let identity = identity.ok_or_else(|| status::session_ended("the session is damaged"))?;
     // For other calls, TLS checks this when they connect.
     if identity.until_us.is_some_and(|until_us| until_us <= now_us) {
         return Err(refused(&identity, Refusal::Expired));
@@ -115,12 +115,12 @@ pub(crate) fn personal_session(identity: &Identity, login_us: i64) -> Session {
 
 /// The status for a caller that the policy does not admit.
 pub(crate) fn refused(identity: &Identity, refusal: Refusal) -> Status {
-    let credential = match identity.proof() {
-        Proof::Certificate => "certificate",
-        Proof::Token => "token",
-        Proof::Session | Proof::Unspecified => "session",
-    };
-    status::unauthenticated(format!("the {credential} of {} {refusal}", identity.subject))
+    let message = |credential: &str| format!("the {credential} of {} {refusal}", identity.subject);
+    match identity.proof() {
+        Proof::Certificate => status::unauthenticated(message("certificate")),
+        Proof::Token => status::unauthenticated(message("token")),
+        Proof::Session | Proof::Unspecified => status::session_ended(message("session")),
+    }
 }
 
 #[cfg(test)]

@@ -198,7 +198,7 @@ impl Caller {
     pub(crate) async fn shard_of(&self, district: &str) -> Result<ShardId, Status> {
         // The records of all alarms are in one district, which every cluster has.
         if district != CITY && !self.rights().allows_in(Permission::Read, district) {
-            return Err(status::as_denial(route::no_district(district)));
+            return Err(status::as_denial(status::no_district(district)));
         }
         route::shard_of(&self.node.city, district).await
     }

@@ -9,6 +9,7 @@ use kvarter_api::v1::node_status::State;
 use kvarter_api::v1::{Calendar, ClusterStatus, DistrictStatus, NodeStatus, ShardStatus};
 use kvarter_cluster::{Cluster, FailureDomain, Jump, NodeId, NodeRecord, Phase, ShardId, ShardRecord};
 use kvarter_control::kinds::alarm::text;
+use kvarter_records::sentences::complaint_code;
 use prost_types::Timestamp;
 
 use crate::api::conversion::timestamp;
@@ -33,6 +34,7 @@ pub(super) async fn of(city: &City, rights: &Rights, roll_call: &RollCall) -> Cl
     statuses.insert(0, shard_status(cluster, ShardId::META, None, &everywhere));
     let nodes = meta.nodes.values().map(|node| {
         let reachable = node.id == cluster.node() || answering.contains(&node.id);
+        let complaints = if sees_all { complaints(cluster, node.id) } else { Vec::new() };
         NodeStatus {
             id: node.id.0,
             zone: node.zone.clone(),
@@ -45,7 +47,8 @@ pub(super) async fn of(city: &City, rights: &Rights, roll_call: &RollCall) -> Cl
             state: state(node).into(),
             replicas: u32::try_from(meta.replicas_on(node.id)).unwrap_or(u32::MAX),
             drained: cluster.is_drained(node.id),
-            complaints: if sees_all { complaints(cluster, node.id) } else { Vec::new() },
+            complaint_codes: complaints.iter().map(|complaint| complaint_code(complaint)).collect(),
+            complaints,
             name: node.name.clone(),
             release: cluster.release(node.id),
             clock_offset: cluster.clock_offset_us(node.id).map(signed_duration),

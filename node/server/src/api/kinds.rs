@@ -1,16 +1,24 @@
 //! KindService: the catalog of device kinds.
 
+use kvarter_actors::message::Failure;
 use kvarter_api::v1::kind_service_server::KindService;
 use kvarter_api::v1::{
     DeleteKindRequest, DeleteKindResponse, GetKindRequest, Kind, ListKindsRequest, ListKindsResponse, PutKindRequest,
+    RecogniseTextsRequest, RecogniseTextsResponse, RecognisedText,
 };
 use kvarter_languages::Languages;
+use kvarter_records::catalog;
+use kvarter_records::sentences::Grammar;
 use kvarter_records::translation::{self, untranslated};
 use tonic::{Request, Response, Status};
 
 use crate::api::caller::Caller;
 use crate::api::conversion::kind;
 use crate::api::status;
+
+/// Of one call of `RecogniseTexts`.
+const TEXTS_MAX: usize = 100;
+const TEXTS_BYTES_MAX: usize = 64 << 10;
 
 pub(crate) struct Kinds;
 
@@ -19,7 +27,7 @@ impl KindService for Kinds {
     async fn get_kind(&self, request: Request<GetKindRequest>) -> Result<Response<Kind>, Status> {
         let (caller, GetKindRequest { name }) = Caller::of(request)?;
         let catalog = caller.catalog();
-        let found = catalog.current(&name).ok_or_else(|| status::not_found(format!("there is no kind `{name}`")))?;
+        let found = catalog.current(&name).ok_or_else(|| status::of_failure(&Failure::kind_not_found(&name)))?;
         Ok(Response::new(shown(found, caller.languages())))
     }
 
@@ -30,6 +38,24 @@ impl KindService for Kinds {
         let kinds =
             current.map(|found| if as_stored { kind::to_public(found) } else { shown(found, caller.languages()) });
         Ok(Response::new(ListKindsResponse { kinds: kinds.collect() }))
+    }
+
+    async fn recognise_texts(
+        &self,
+        request: Request<RecogniseTextsRequest>,
+    ) -> Result<Response<RecogniseTextsResponse>, Status> {
+        let (caller, RecogniseTextsRequest { texts }) = Caller::of(request)?;
+        status::check_count("texts", texts.len(), TEXTS_MAX, "texts")?;
+        status::check_count("texts", texts.iter().map(String::len).sum(), TEXTS_BYTES_MAX, "bytes")?;
+        let stored = caller.catalog();
+        let recognise = move || {
+            let kinds = catalog::Kinds::new(stored.kinds().filter(|it| !it.is_retired).map(|it| kind::to_public(it)));
+            let grammar = Grammar::new(&kinds);
+            texts.iter().map(|text| RecognisedText { parts: grammar.recognise(text) }).collect()
+        };
+        let texts = tokio::task::spawn_blocking(recognise).await;
+        let texts = texts.map_err(|error| status::broken_contract(format!("the texts were not read: {error}")))?;
+        Ok(Response::new(RecogniseTextsResponse { texts }))
     }
 
     async fn put_kind(&self, request: Request<PutKindRequest>) -> Result<Response<Kind>, Status> {

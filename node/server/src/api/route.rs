@@ -18,11 +18,7 @@ pub(crate) const DISTRICT_WAIT: Duration = Duration::from_millis(500);
 pub(crate) async fn shard_of(city: &City, district: &str) -> Result<ShardId, Status> {
     let mut changes = city.cluster().meta_changes();
     drop(timeout(DISTRICT_WAIT, changes.wait_for(|meta| meta.districts.contains_key(district))).await);
-    city.shard_of(district).ok_or_else(|| no_district(district))
-}
-
-pub(crate) fn no_district(district: &str) -> Status {
-    status::not_found(format!("there is no district `{district}`"))
+    city.shard_of(district).ok_or_else(|| status::no_district(district))
 }
 
 /// The shard of `district`, if this node leads it.

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_access::ChangeError;
-use kvarter_actors::message::{Failure, FailureReason};
+use kvarter_actors::message::{Failure, FailureCause, FailureReason};
 use kvarter_api::ERROR_DOMAIN;
-use kvarter_api::v1::ErrorReason;
-use kvarter_cluster::{MetaError, ShardId};
+use kvarter_api::v1::{ErrorCause, ErrorReason};
+use kvarter_cluster::{MetaError, NodeId, ShardId};
 use kvarter_records::conversion::{Invalid, shortened};
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt};
@@ -45,7 +45,12 @@ pub(crate) fn of_failure(failure: &Failure) -> Status {
         FailureReason::Defect => (Code::Internal, ErrorReason::Defect),
         FailureReason::Superseded => (Code::Aborted, ErrorReason::Superseded),
     };
-    let mut details = details(public);
+    let mut details = match failure.cause() {
+        FailureCause::Unspecified => details(public),
+        FailureCause::UnknownKind => caused(public, ErrorCause::UnknownKind, &failure.missing),
+        FailureCause::UnknownDevice => caused(public, ErrorCause::UnknownDevice, &failure.missing),
+        FailureCause::RestoreUnconfirmed => caused(public, ErrorCause::RestoreUnconfirmed, ""),
+    };
     if matches!(reason, FailureReason::Overloaded | FailureReason::DiskFull) {
         let delay = match failure.retry_after_ms {
             0 => RETRY_DELAY_DEFAULT,
@@ -91,6 +96,11 @@ pub(crate) fn of_meta_error(error: &MetaError) -> Status {
     }
 }
 
+/// For a change of `node`.
+pub(crate) fn of_node_error(node: NodeId, error: &MetaError) -> Status {
+    if matches!(error, MetaError::NotFound { .. }) { no_node(node) } else { of_meta_error(error) }
+}
+
 pub(crate) fn of_access_error(error: AccessError) -> Status {
     match error {
         AccessError::Refused(ChangeError::Invalid { field, problem }) => invalid(field, problem),
@@ -105,16 +115,22 @@ pub(crate) fn of_access_error(error: AccessError) -> Status {
 
 /// A request whose `field` is wrong; nothing was changed.
 pub(crate) fn invalid(field: impl Into<String>, problem: impl Into<String>) -> Status {
-    violation(&field.into(), &problem.into(), HashMap::new())
+    violation(&field.into(), &problem.into(), details(ErrorReason::Invalid))
 }
 
 /// Like [`invalid`], with a `code` for programs.
 pub(crate) fn invalid_with_code(field: &str, problem: &str, code: &str) -> Status {
-    violation(field, problem, HashMap::from([("code".to_owned(), code.to_owned())]))
+    let metadata = HashMap::from([("code".to_owned(), code.to_owned())]);
+    violation(field, problem, ErrorDetails::with_error_info(ErrorReason::Invalid.as_str_name(), ERROR_DOMAIN, metadata))
 }
 
-fn violation(field: &str, problem: &str, metadata: HashMap<String, String>) -> Status {
-    let mut details = ErrorDetails::with_error_info(ErrorReason::Invalid.as_str_name(), ERROR_DOMAIN, metadata);
+/// `field` names a `kind` that does not exist.
+pub(crate) fn invalid_kind(field: &str, kind: &str) -> Status {
+    let details = caused(ErrorReason::Invalid, ErrorCause::UnknownKind, kind);
+    violation(field, &Failure::kind_not_found(kind).message, details)
+}
+
+fn violation(field: &str, problem: &str, mut details: ErrorDetails) -> Status {
     details.add_bad_request_violation(shortened(field), shortened(problem));
     answer(Code::InvalidArgument, format!("{field}: {problem}"), details)
 }
@@ -125,6 +141,26 @@ pub(crate) fn of_invalid(Invalid { field, problem }: Invalid) -> Status {
 
 pub(crate) fn not_found(message: impl Into<String>) -> Status {
     answer(Code::NotFound, message, details(ErrorReason::NotFound))
+}
+
+pub(crate) fn no_district(district: &str) -> Status {
+    let details = caused(ErrorReason::NotFound, ErrorCause::UnknownDistrict, district);
+    answer(Code::NotFound, format!("there is no district `{district}`"), details)
+}
+
+pub(crate) fn no_node(node: NodeId) -> Status {
+    let details = caused(ErrorReason::NotFound, ErrorCause::UnknownNode, &node.0.to_string());
+    answer(Code::NotFound, format!("there is no {node}"), details)
+}
+
+/// `name` is `{district}/{device}`.
+pub(crate) fn no_device(name: &str) -> Status {
+    let details = caused(ErrorReason::NotFound, ErrorCause::UnknownDevice, name);
+    answer(Code::NotFound, format!("`{name}` is not registered"), details)
+}
+
+pub(crate) fn session_ended(message: impl Into<String>) -> Status {
+    answer(Code::Unauthenticated, message, caused(ErrorReason::Unauthenticated, ErrorCause::SessionEnded, ""))
 }
 
 /// The caller has not proved who it is, or its credential has ended.
@@ -215,6 +251,15 @@ fn details(reason: ErrorReason) -> ErrorDetails {
     ErrorDetails::with_error_info(reason.as_str_name(), ERROR_DOMAIN, HashMap::new())
 }
 
+/// `missing` is empty unless the cause is that something does not exist.
+fn caused(reason: ErrorReason, cause: ErrorCause, missing: &str) -> ErrorDetails {
+    let mut metadata = HashMap::from([("cause".to_owned(), cause.as_str_name().to_owned())]);
+    if !missing.is_empty() {
+        metadata.insert("name".to_owned(), shortened(missing));
+    }
+    ErrorDetails::with_error_info(reason.as_str_name(), ERROR_DOMAIN, metadata)
+}
+
 /// Refuses more than `count_max` of the `things` in `field`.
 pub(crate) fn check_count(field: &str, count: usize, count_max: usize, things: &str) -> Result<(), Status> {
     if count > count_max {
@@ -273,6 +318,21 @@ mod tests {
             let details = status.get_error_details();
             assert_eq!(details.error_info().expect("an error info").reason, public);
             assert_eq!(details.retry_info().and_then(|info| info.retry_delay), Some(Duration::from_millis(250)));
+        }
+    }
+
+    #[test]
+    fn what_is_missing_is_named_for_programs() {
+        for (status, reason, cause, name) in [
+            (of_failure(&Failure::device_not_found("a/b")), ErrorReason::NotFound, ErrorCause::UnknownDevice, "a/b"),
+            (of_failure(&Failure::kind_not_found("lamp")), ErrorReason::NotFound, ErrorCause::UnknownKind, "lamp"),
+            (invalid_kind("kind", "lamp"), ErrorReason::Invalid, ErrorCause::UnknownKind, "lamp"),
+            (no_district("quay"), ErrorReason::NotFound, ErrorCause::UnknownDistrict, "quay"),
+            (no_node(NodeId(7)), ErrorReason::NotFound, ErrorCause::UnknownNode, "7"),
+        ] {
+            assert_eq!(status.get_details_error_info().expect("an error info").metadata["name"], name);
+            let error = kvarter_api::ApiError::from(status);
+            assert_eq!((error.reason(), error.error_cause()), (Some(reason), Some(cause)));
         }
     }
 

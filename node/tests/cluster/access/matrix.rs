@@ -102,6 +102,7 @@ fn rules_of_the_cluster() -> Vec<Rule> {
         no_node("ClusterAdmin/DeclareNodeLost"),
         rule("KindService/GetKind", ALL, r#"{"name": "pump"}"#),
         rule("KindService/ListKinds", ALL, "{}"),
+        rule("KindService/RecogniseTexts", ALL, r#"{"texts": ["reports nothing"]}"#),
         rule("KindService/PutKind", "engineer admin", kind).for_whole_city(),
         rule("KindService/DeleteKind", "engineer admin", r#"{"name": "fountain"}"#).for_whole_city(),
         rule("PageService/OpenPage", ANY_READERS, "{}"),

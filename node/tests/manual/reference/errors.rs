@@ -3,13 +3,22 @@ use super::markdown::heading;
 use super::protos::{PREFIX, enum_section, pool};
 
 /// The enums of the API on this page, each with its heading.
-pub(super) const ENUMS: [(&str, &str); 3] = [
+pub(super) const ENUMS: [(&str, &str); 4] = [
     ("ErrorReason", "Why a call fails"),
+    ("ErrorCause", "Causes"),
     ("ReadingOutcome", "Outcomes of a reading"),
     ("ReadingRejectionReason", "Why a reading is rejected"),
 ];
 
-const EXIT_CODES: &str = "\
+const FURTHER_SECTIONS: &str = "\
+## Codes of other texts
+
+| English text | its code and arguments |
+|---|---|
+| a remark about a list of devices | [`ListRemark`](api.md#listremark) |
+| the description of an alarm or a work order; a service's `problem` | [`RecogniseTexts`](api.md#kindservicerecognisetexts) |
+| a node's complaint | `complaint_codes` of [`NodeStatus`](api.md#nodestatus) |
+
 ## Exit codes
 
 | exit code of `kvarter` | meaning |
@@ -19,6 +28,9 @@ const EXIT_CODES: &str = "\
 | 2 | The arguments are wrong. Nothing was done. |
 
 [`kvarter node`](commands.md#kvarter-node) has further exit codes.
+
+With `KVARTER_ERRORS=json`, the error that ends a command is one line of JSON on standard error. `error` has the message. If a call has failed,
+`outcome` is `not_applied`, `perhaps_applied` or `rejected`, and `reason` and `cause` have the node's codes. Otherwise these are null.
 ";
 
 pub(super) fn page() -> String {
@@ -28,5 +40,5 @@ pub(super) fn page() -> String {
         page += &heading(2, title);
         page += &enum_section(&pool.get_enum_by_name(&format!("{PREFIX}{name}")).expect(name));
     }
-    page + EXIT_CODES
+    page + FURTHER_SECTIONS
 }

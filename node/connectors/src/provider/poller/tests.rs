@@ -160,7 +160,7 @@ async fn restarts_repeat_the_same_readings_and_keep_to_expires_and_last_modified
 #[tokio::test(start_paused = true)]
 async fn retry_after_holds_over_restarts() {
     let harness = TestHarness::new("2026-06-01T10:01", |_, now_s, _| {
-        Err(Failure { reason: "429".to_owned(), retry_at_s: Some(now_s + 1_000), is_answered: true })
+        Err(Failure { retry_at_s: Some(now_s + 1_000), is_answered: true, .."429".to_owned().into() })
     });
     let cache = tempfile::tempdir().unwrap();
     for _ in 0..11 {

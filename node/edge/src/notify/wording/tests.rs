@@ -122,7 +122,7 @@ fn no_kind_of_message_has_a_word_from_outside_the_catalogues() {
         of_rule("gateway_gone", "client:ø 3d7543a1", "the gateway is not connected"),
         Alarm { name: "incident-1".to_owned(), ..of_rule(INCIDENT, "Rain", "stage 2 in quay; alarms: 3, reports: 0") },
         Alarm { name: "incident-1-step-1".to_owned(), ..of_rule(MESSAGE, "Rain (incident-1)", message) },
-        of_rule(Alarm::OUTAGE, "cluster", "does not answer: ø"),
+        Alarm { call_error: Some("ø".to_owned()), ..of_rule(Alarm::OUTAGE, "cluster", "does not answer: ø") },
         of_rule(Alarm::SAMPLE, "kvarter", "this is a test"),
         work("open", example),
         work("done", "pump-1 reports nothing"),

@@ -3,10 +3,10 @@ import { ruleTitle } from "../../alarms.js";
 import { holderTitle } from "../../holders.js";
 import { Badge, Detail, attributeOf, kindName } from "../../parts.js";
 import { Sentences } from "../../sentences.js";
-import { allIn, recognise } from "../../sentences/templates.js";
+import { allIn, partsOf } from "../../sentences/templates.js";
 import { TwinLink, isTwinName } from "../../twins.js";
 import { html } from "../../vendor/preact.js";
-import { ELEMENT, districtTitle, shortMoment, t, titleOf, valueTitle, withElement } from "../../words.js";
+import { ELEMENT, PENDING, districtTitle, shortMoment, t, titleOf, valueTitle, withElement } from "../../words.js";
 
 /**
  * @typedef {import("../../alarms.js").Alarm} Alarm
@@ -18,9 +18,10 @@ const GATEWAY_RULES = ["gateway_gone", "gateway_silent"];
 const SAID_BY_RULE = ["silent", ...GATEWAY_RULES, "has_value"];
 const ABOUT_ATTRIBUTE = ["uncertain", "out_of_range", "ignored"];
 
-/** The code and values of a text that is one sentence of the kind `alarm`. @param {string} text */
+/** The code and values of a text that is one sentence of the kind `alarm`. `null` until a node has answered. @param {string} text */
 function meaningOf(text) {
-  const parts = recognise(text);
+  const parts = partsOf(text);
+  if (!parts) return null;
   const [sentence] = allIn(parts);
   return parts.length === 1 && sentence?.template.kind === "alarm" ? { code: sentence.template.code, values: sentence.values } : { code: "", values: {} };
 }
@@ -33,8 +34,9 @@ export function Severity({ severity }) {
 
 /** What the description adds to the rule's title. @param {Alarm} alarm @param {string} kind */
 function detailOf({ rule, source, description }, kind) {
-  const { code, values } = meaningOf(description);
-  if (!description || SAID_BY_RULE.includes(code)) return "";
+  const meaning = meaningOf(description);
+  if (!description || !meaning || SAID_BY_RULE.includes(meaning.code)) return "";
+  const { code, values } = meaning;
   if (ABOUT_ATTRIBUTE.includes(code)) return titleOf(attributeOf(kind, values.attribute) ?? { name: values.attribute });
   if (rule === "service_refused") return html`<${Detail} text=${description} />`;
   return html`<${Sentences} text=${description} kind=${kind} district=${isTwinName(source) ? source.split("/")[0] : ""} />`;
@@ -70,12 +72,14 @@ function GatewaySource({ alarm, device }) {
 /** The cause, with a link if it is a device. @param {Props} props */
 export function Source({ alarm, device }) {
   const isDevice = isTwinName(alarm.source);
-  const { code, values } = meaningOf(isDevice ? "" : alarm.source);
-  if (code === "group") return html`${kindName(values.kind)}, ${districtTitle(values.district)}: ${t("devices-count", { count: alarm.memberCount })}`;
   if (!isDevice && GATEWAY_RULES.includes(alarm.rule)) return html`<${GatewaySource} alarm=${alarm} device=${device} />`;
   // The source of these repeats their description, or is the name of another rule.
   if (alarm.rule === "cluster") return t("view-cluster");
   if (alarm.rule === "overflow") return `${t("view-alarms")}: ${alarm.memberCount}`;
+  const meaning = meaningOf(isDevice ? "" : alarm.source);
+  if (!meaning) return PENDING;
+  const { code, values } = meaning;
+  if (code === "group") return html`${kindName(values.kind)}, ${districtTitle(values.district)}: ${t("devices-count", { count: alarm.memberCount })}`;
   const cause = isDevice ? html`<${TwinLink} name=${alarm.source} device=${device} />` : alarm.source;
   return alarm.memberCount > 0 ? withElement(t("alarms-members", { cause: ELEMENT, count: alarm.memberCount }), cause) : cause;
 }

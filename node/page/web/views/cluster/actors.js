@@ -33,15 +33,16 @@ function isWell({ state, mailbox, children = [] }) {
   return state === "RUNNING" && Number(mailbox ?? 0) < MAILBOX_LONG && children.every(isWell);
 }
 
-/** @param {string} name @param {string} parent @returns {Label} */
-function labelOf(name, parent) {
+/** @param {string} name @param {string} parent @param {number} index among its siblings @returns {Label} */
+function labelOf(name, parent, index) {
   const [district, id] = name.split("/");
   if (id && parent === "devices") return { title: id, icon: "cpu", href: `/device/${name}`, note: districtTitle(district) };
   if (id) {
     const kind = id.replaceAll("-", "_");
     return { title: kindName(kind), icon: iconOf(kind), href: `/device/${name}`, note: districtTitle(district) };
   }
-  if (/^\d+ active$/.test(name)) return { title: t("cluster-actors-active", { count: parseInt(name, 10) }), icon: "cpu" };
+  // Its name begins with the number of active devices.
+  if (parent === "devices" && index === 0) return { title: t("cluster-actors-active", { count: parseInt(name, 10) }), icon: "cpu" };
   if (name === "devices") return { title: t("view-devices"), icon: "cpu" };
   if (name === "reader") return { title: t("cluster-actors-reader"), icon: "eye" };
   if (name === "scheduler") return { title: t("cluster-actors-scheduler"), icon: "workflow" };
@@ -64,7 +65,7 @@ function Line({ actor: { state, restarts, mailbox, lastFailure }, label: { title
 
 /** @param {{actors: Actor[], parent: string}} props */
 function Leaves({ actors, parent }) {
-  return html`${actors.slice(0, CHILDREN_MAX).map((actor) => html`<${Branch} key=${actor.name} actor=${actor} label=${labelOf(actor.name, parent)} />`)}
+  return html`${actors.slice(0, CHILDREN_MAX).map((actor, index) => html`<${Branch} key=${actor.name} actor=${actor} label=${labelOf(actor.name, parent, index)} />`)}
     ${actors.length > CHILDREN_MAX && html`<li class="small quiet">${t("more", { count: actors.length - CHILDREN_MAX })}</li>`}`;
 }
 

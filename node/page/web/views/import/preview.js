@@ -11,16 +11,17 @@ import { useOnlyKind } from "../add/place.js";
 import { inPageWords } from "./remarks.js";
 
 /**
- * @typedef {{number: string, outcome: "NEW" | "CHANGED" | "UNCHANGED" | "REFUSED", device?: Device, refusal?: string}} ListRow
+ * @typedef {import("./remarks.js").ListRemark} ListRemark
+ * @typedef {{number: string, outcome: "NEW" | "CHANGED" | "UNCHANGED" | "REFUSED", device?: Device, refusal?: string, refusalRemark?: ListRemark}} ListRow
  * @typedef {{heading: string, field?: string, property?: string, label?: string}} ListColumn
- * @typedef {{problem?: string, columns?: ListColumn[], rows?: ListRow[], warnings?: string[]}} Preview
+ * @typedef {{problem?: string, columns?: ListColumn[], rows?: ListRow[], warnings?: string[], problemRemark?: ListRemark, warningRemarks?: ListRemark[]}} Preview
  */
 
 const ROWS = 50;
 
 /** @param {{row: ListRow}} props */
-export function PreviewRow({ row: { number, device, refusal } }) {
-  if (refusal || !device) return html`<${Row} icon="circle-x" tone="alarm" title=${t("import-row", { row: number })} subtitle=${inPageWords(refusal ?? "")} />`;
+export function PreviewRow({ row: { number, device, refusal, refusalRemark } }) {
+  if (refusal || !device) return html`<${Row} icon="circle-x" tone="alarm" title=${t("import-row", { row: number })} subtitle=${inPageWords(refusalRemark, refusal ?? "")} />`;
   const [district, id] = short(device.name).split("/");
   const properties = Object.entries(device.properties ?? {}).map(([name, value]) => {
     const attribute = attributeOf(device.kind, name);
@@ -39,8 +40,8 @@ function Places({ rows }) {
 }
 
 /** @param {{preview: Preview}} props */
-export function Warnings({ preview: { warnings = [] } }) {
-  return warnings.map((warning) => html`<p class="padded complaint"><${Icon} name="triangle-alert" tone="warning" /> ${inPageWords(warning)}</p>`);
+export function Warnings({ preview: { warnings = [], warningRemarks = [] } }) {
+  return warnings.map((warning, index) => html`<p class="padded complaint"><${Icon} name="triangle-alert" tone="warning" /> ${inPageWords(warningRemarks[index], warning)}</p>`);
 }
 
 /** @param {{preview: Preview}} props */

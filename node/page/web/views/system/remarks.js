@@ -2,7 +2,7 @@
 import { Badge, Detail, attributeOf, getTwins, kindName, kinds, usePolled } from "../../parts.js";
 import { present } from "../../city.js";
 import { Sentences } from "../../sentences.js";
-import { allIn, namesOfTwins, recognise } from "../../sentences/templates.js";
+import { allIn, namesOfTwins, partsOf } from "../../sentences/templates.js";
 import { hasStopped, textOf } from "../../services.js";
 import { districtOf, namesOf, resolved } from "../../town.js";
 import { html, useMemo } from "../../vendor/preact.js";
@@ -46,7 +46,7 @@ function servicesFor(district, deviceKind) {
 /** Whether a service's `problem` names a device, or a twin with which the device is released. @param {Twin} service @param {Twin} twin */
 function concerns(service, twin) {
   const { name, kind, properties = {}, labels = {} } = twin.device;
-  const faults = allIn(recognise(textOf(service, "problem"))).filter(({ template }) => template.code.startsWith("input_") || template.code === "not_following");
+  const faults = allIn(partsOf(textOf(service, "problem")) ?? []).filter(({ template }) => template.code.startsWith("input_") || template.code === "not_following");
   const named = namesOfTwins(faults).map((id) => resolved(id, service));
   const isReleasedBy = (/** @type {Input} */ input, /** @type {string} */ released) => {
     const [releasedKind, reference] = released.split(".");

@@ -63,7 +63,7 @@ impl Template {
 
 pub(crate) fn kind_named<'c>(catalog: &'c Catalog, name: &str) -> Result<&'c Kind, Status> {
     let kind = catalog.kind(name).map(AsRef::as_ref);
-    kind.ok_or_else(|| status::invalid("kind", format!("there is no kind `{name}`")))
+    kind.ok_or_else(|| status::invalid_kind("kind", name))
 }
 
 /// Refuses a vendor's command as a whole, which its shards would refuse for each device.

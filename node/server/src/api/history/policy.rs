@@ -64,7 +64,7 @@ async fn about_people(caller: &Caller, names: &[String]) -> Result<BTreeMap<Stri
         let twins = batch::get(caller, BatchGetTwinsRequest { names: names.to_vec(), consistency: None }).await?.twins;
         let devices: Vec<_> = twins.into_iter().filter_map(|twin| twin.device).collect();
         if let Some(missing) = names.iter().find(|name| devices.iter().all(|device| device.name != **name)) {
-            return Err(status::not_found(format!("`{}` is not registered", short(missing))));
+            return Err(status::no_device(&short(missing)));
         }
         let is_about_people = |kind: &str| catalog.kind(kind).is_some_and(|kind| kind.is_about_people());
         selected.extend(devices.iter().map(|device| (short(&device.name), is_about_people(&device.kind))));

@@ -94,7 +94,7 @@ impl Search<'_> {
         let by_name: BTreeMap<String, &Twin> = twins.iter().map(|twin| (meters::name_of(twin), twin)).collect();
         let mut series = Vec::new();
         for ReportedCounter { twin, attribute, .. } in counters {
-            let twin = by_name.get(twin).ok_or_else(|| status::not_found(format!("`{twin}` is not registered")))?;
+            let twin = by_name.get(twin).ok_or_else(|| status::no_device(twin))?;
             series.push((*twin, attribute.as_str()));
         }
         self.samples(&series).await

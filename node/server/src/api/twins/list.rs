@@ -43,7 +43,7 @@ impl Selection {
     ) -> Result<Self, Status> {
         let district = name::parse_parent(parent, "parent")?;
         if !kind.is_empty() && catalog.kind(&kind).is_none() {
-            return Err(status::invalid("kind", format!("there is no kind `{kind}`")));
+            return Err(status::invalid_kind("kind", &kind));
         }
         let filter = filter::from_public(filter, &kind, catalog, "filter")?;
         let consistency = twin::consistency_from_public(consistency);
