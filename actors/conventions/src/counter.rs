@@ -82,7 +82,7 @@ pub enum Mark {
     Still,
     /// The newest readings do not follow from the earlier ones, and later ones will show why. There is no amount.
     Unconfirmed,
-    /// The count was summed from the use in intervals, and these were not among them. There is no amount.
+    /// No readings tell the use, as between two imported files. There is no amount.
     Missing,
 }
 
@@ -122,7 +122,7 @@ impl Mark {
             Self::Jump => "the count jumped, as when a meter is exchanged, and that step is in no total",
             Self::Still => "the counter stopped abruptly, so it is stuck or its load is off",
             Self::Unconfirmed => "the last readings do not fit, and are in no total until later ones explain them",
-            Self::Missing => "the imported files have no rows for some or all of the time, so that use is in no total",
+            Self::Missing => "some or all of the time has no readings or imported rows, so that use is in no total",
         }
     }
 

@@ -17,7 +17,7 @@ pub use self::many::{ManySeries, Reach};
 use self::stored::StoredRows;
 use crate::row::{Event, Row, Series, UndoneImports};
 use crate::shelf::{HistoryError, Shelf};
-use crate::summary::{Aggregation, Found, Periods, Point, Query, Summarizer, Tally};
+use crate::summary::{Aggregation, Found, Periods, Point, Query, Summarizer};
 
 /// How far outside of a span its neighbouring readings are searched. Long enough for a meter that reports monthly.
 const NEIGHBOUR_DISTANCE_MAX_US: i64 = 35 * 24 * 3_600 * 1_000_000;
@@ -96,7 +96,11 @@ impl<'a> Search<'a> {
         let tally = self.scan_and_tally(query, &borders_us, [before.as_ref(), after.as_ref()], |row| {
             summarizer.push(row.clone())
         })?;
-        Ok(with_use(summarizer.finish(after.as_ref())?, tally))
+        let mut found = summarizer.finish(after.as_ref())?;
+        if let Some(mut tally) = tally {
+            tally.share_out(&mut found.points);
+        }
+        Ok(found)
     }
 
     /// Summaries of the periods between `borders_us`, which must rise from the begin of the span to its end.
@@ -108,7 +112,12 @@ impl<'a> Search<'a> {
             periods.push(row);
             Ok(())
         })?;
-        Ok(with_use(periods.finish(after.as_ref())?, tally))
+        let mut found = periods.finish(after.as_ref())?;
+        if let Some(mut tally) = tally {
+            tally.share_out(&mut found.points);
+            tally.mark_partial(&mut found.points);
+        }
+        Ok(found)
     }
 
     /// The first readings of a span, as many as fit into an answer. Of summaries, it has those that were observed.
@@ -160,13 +169,6 @@ impl<'a> Search<'a> {
         };
         Ok(earliest.filter(|row| row.event == Event::Reported))
     }
-}
-
-fn with_use(mut found: Found, tally: Option<Tally<'_>>) -> Found {
-    if let Some(tally) = tally {
-        tally.share_out(&mut found.points);
-    }
-    found
 }
 
 fn ends_a_value(row: &Row, query: Query) -> bool {

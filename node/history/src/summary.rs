@@ -127,6 +127,8 @@ pub struct Found {
     pub uncertain: u64,
     /// Where the next page of readings begins.
     pub next_us: Option<i64>,
+    /// A search by periods has met no summary of a day.
+    pub has_all_hours: bool,
 }
 
 impl Found {

@@ -8,7 +8,7 @@ import { language, locale, number, plainValue, shortMoment, shown, t, timeOfDay,
 /**
  * @typedef {{
  *   time: string, value?: Value, minimum?: number, mean?: number, maximum?: number, count?: string, beginTime?: string, endTime?: string,
- *   increase?: number, marks?: string[], uncertain?: boolean, states?: {value?: Value, durationS?: number}[], sentences?: Title,
+ *   increase?: number, marks?: string[], uncertain?: boolean, afterGap?: boolean, states?: {value?: Value, durationS?: number}[], sentences?: Title,
  * }} Point
  * @typedef {{
  *   table: (number | null)[][], line: object, scale: object, axis: {values: (chart: any, splits: number[]) => string[], [option: string]: unknown},
@@ -82,7 +82,7 @@ function rates(points, attribute) {
   const rows = [];
   for (const { time, beginTime = time, endTime = time, increase, marks } of points) {
     const hours = (seconds(endTime) - seconds(beginTime)) / 3600;
-    if (increase !== undefined && hours > 0) rows.push([seconds(beginTime), increase / hours], [seconds(endTime), increase / hours]);
+    if (increase !== undefined && hours > 0 && !marks?.includes("missing")) rows.push([seconds(beginTime), increase / hours], [seconds(endTime), increase / hours]);
     else if (marks) rows.push([seconds(beginTime), null]);
   }
   return { table: lineColumns(rows), line: {}, scale: {}, axis: numberAxis(`${unit(attribute.unit)}/h`) };

@@ -105,8 +105,13 @@ async fn days_that_no_file_has_are_marked_until_their_rows_are_imported_in_any_o
     import_days(&[8, 9]).await;
     import_days(&[1, 2, 5]).await;
     assert_eq!(days().await, "1 2 missing missing 5 missing missing 8 9");
-    import_days(&[6, 7]).await;
-    assert_eq!(import_days(&[3, 4]).await, [2, 1, 0]);
-    assert_eq!(import_days(&[3, 4]).await, [0, 3, 0]);
+    import_days(&[3, 4, 6, 7]).await;
+    let newest: Value = fleet.command(&["import", "list", "--json"]).await.lines().next().unwrap().parse().unwrap();
+    assert_eq!(days().await, "1 2 3 4 5 6 7 8 9");
+    assert_eq!(import_days(&[3, 4, 6, 7]).await, [0, 6, 0]);
+
+    fleet.command(&["import", "undo", newest["id"].as_str().unwrap()]).await;
+    assert_eq!(days().await, "1 2 missing missing 5 missing missing 8 9");
+    import_days(&[1, 2, 3, 4, 5, 6, 7, 8, 9]).await;
     assert_eq!(days().await, "1 2 3 4 5 6 7 8 9");
 }

@@ -11,6 +11,12 @@ const STANDSTILL_MIN_US: i64 = 36 * HOUR_US;
 const EVEN_SHARE: f64 = 0.6;
 /// Whole days that it takes to see that.
 const EVEN_DAYS_MIN: usize = 3;
+/// A building's weekend has at least this share of its highest day, if it has a base load.
+const BASE_LOAD_SHARE: f64 = 0.25;
+/// A base load pauses for less than this. Summaries keep all longer pauses.
+const BASE_LOAD_PAUSE_MAX_US: i64 = 6 * HOUR_US;
+/// Whole days that it takes to see a base load. With the two days around them, they include a weekend.
+const BASE_LOAD_DAYS_MIN: usize = 6;
 /// A rise of more than this many times the largest one includes a renewal that was missed.
 const ONE_RENEWAL_FACTOR: f64 = 1.5;
 
@@ -150,14 +156,24 @@ impl Pace {
 
     /// Whether it counts about the same every day.
     pub(super) fn is_even(&self) -> bool {
-        let [_, whole @ .., _] = &self.days[..] else { return false };
-        let highest = whole.iter().map(|day| day.amount).fold(0.0, f64::max);
-        whole.len() >= EVEN_DAYS_MIN
-            && whole.iter().all(|day| day.amount >= EVEN_SHARE * highest)
+        self.has_days_above(EVEN_SHARE, EVEN_DAYS_MIN)
             && self.days.iter().all(|day| day.pause_max_us <= DAILY_PAUSE_MAX_US)
     }
 
+    /// Whether it has counted by day and night for a week.
+    fn has_base_load(&self) -> bool {
+        self.has_days_above(BASE_LOAD_SHARE, BASE_LOAD_DAYS_MIN)
+            && self.days.iter().all(|day| day.pause_max_us < BASE_LOAD_PAUSE_MAX_US)
+    }
+
+    /// Whether it knows `count_min` whole days, and each has at least this `share` of the highest.
+    fn has_days_above(&self, share: f64, count_min: usize) -> bool {
+        let [_, whole @ .., _] = &self.days[..] else { return false };
+        let highest = whole.iter().map(|day| day.amount).fold(0.0, f64::max);
+        whole.len() >= count_min && whole.iter().all(|day| day.amount >= share * highest)
+    }
+
     pub(super) fn is_standstill(&self, pause_us: i64) -> bool {
-        pause_us > STANDSTILL_MIN_US && self.is_even()
+        pause_us > STANDSTILL_MIN_US && (self.is_even() || self.has_base_load())
     }
 }

@@ -197,3 +197,15 @@ proptest! {
         prop_assert!(steps.iter().all(|step| step.amount.map_or(step.mark.is_some(), |amount| amount >= 0.0)));
     }
 }
+
+#[test]
+fn a_school_with_a_base_load_stands_still_but_heating_that_fades_out_does_not() {
+    let school = |hour: usize, _| match (hour / 24, hour % 24) {
+        (15.., _) => 0.0,
+        (day, 7..17) if day % 7 < 5 => 60.0,
+        _ => 15.0,
+    };
+    assert_eq!(marks(&steps(&counts(&[0.0; HOURS], school))), [Mark::Still]);
+    let heating = |hour: usize, _| (15.0 - hour as f64 / 24.0).max(0.0);
+    assert_eq!(marks(&steps(&counts(&[0.0; HOURS], heating))), []);
+}

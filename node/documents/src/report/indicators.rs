@@ -3,12 +3,15 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
-use kvarter_api::v1::{Attribute, HistoryPeriod, HistoryPoint, Kind, ReadHistoryRequest, Title, Twin, ValueType};
+use kvarter_api::v1::{
+    Attribute, HistoryPeriod, HistoryPoint, Kind, ReadHistoryRequest, Title, Twin, Value, ValueType,
+};
 use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_control::completeness_of;
 use kvarter_kit::failure::explained;
 use kvarter_kit::time;
 use kvarter_model::CITY;
+use kvarter_records::gain::may_have_changed;
 
 use super::currency::{Currency, EUR};
 use super::period::Period;
@@ -42,13 +45,28 @@ pub(super) async fn read(client: &Client, kind: &Kind, twin: &Twin, period: &Per
         time_zone: period.now.time_zone().iana_name().unwrap_or_default().to_owned(),
         ..ReadHistoryRequest::default()
     };
-    let days = read_days(client, request).await.map_err(explained)?;
+    let mut days = read_days(client, request).await.map_err(explained)?;
+    for (attribute, points) in days.iter_mut().filter(|(_, points)| points.is_empty()) {
+        *points = unchanged_days(twin, attribute, period);
+    }
     let days_of = |name: &str| days.get(name).map_or(&[][..], Vec::as_slice);
     let indicator = |attribute: &Attribute| {
         let completeness = days_of(&completeness_of(&attribute.name));
         Indicator::new(kind, attribute, days_of(&attribute.name), completeness, period.day_count())
     };
     Ok(attributes.into_iter().map(indicator).collect())
+}
+
+/// Services store only changes, so history may have no row of a value that has held since before the period.
+fn unchanged_days(twin: &Twin, attribute: &str, period: &Period) -> Vec<HistoryPoint> {
+    let begins = &period.borders()[..period.day_count()];
+    match twin.value(attribute).and_then(Value::number) {
+        Some(mean) if !may_have_changed(twin, attribute, begins[0].as_microsecond()) => {
+            let day = |begin| HistoryPoint { begin_time: Some(time::to_message(begin)), mean, ..Default::default() };
+            begins.iter().copied().map(day).collect()
+        }
+        _ => Vec::new(),
+    }
 }
 
 /// The points of one twin, by attribute.

@@ -148,6 +148,21 @@ mod tests {
         }
     }
 
+    #[test]
+    fn a_past_period_in_which_the_readings_begin_or_end_is_marked() {
+        let dir = tempfile::tempdir().unwrap();
+        let shelf = Shelf::open(dir.path()).unwrap();
+        let series = Series { device: "a/cabinet", attribute: "energyConsumed" };
+        let rows = cabinet(0, HOURS, 0)[5..60].to_vec();
+        let search = Search::new(&shelf, rows, series, &|| false).counted_by(Source::meter("KWH"));
+        let borders_us = [0, 24, 48, 72].map(|hour| hour * HOUR_US);
+        for (now_hour, expected) in [(72, [true, false, true]), (60, [true, false, false])] {
+            let query = Query { now_us: now_hour * HOUR_US, ..query(0, borders_us[3], 1) };
+            let days = search.summarize_periods(query, &borders_us).unwrap().points;
+            assert_eq!(Vec::from_iter(days.iter().map(|day| day.marks.contains(&Mark::Missing))), expected);
+        }
+    }
+
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(28) })]
 

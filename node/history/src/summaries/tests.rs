@@ -184,6 +184,29 @@ fn a_gap_in_an_import_stays_marked() {
 }
 
 #[test]
+fn a_search_by_periods_says_whether_it_has_met_summaries_of_days() {
+    for series in [METER, Series { attribute: "level", ..METER }] {
+        let (_dir, mut shelf) = shelf_with(series, "", &|quarter| quarter as f64);
+        let borders_us = [100 * HOUR_US, 101 * HOUR_US];
+        let query = Query {
+            from_us: borders_us[0],
+            until_us: borders_us[1],
+            now_us: DAYS * DAY_US,
+            points_max: 1,
+            aggregation: aggregation(series.attribute),
+            minimum: None,
+            maximum: None,
+        };
+        for (hours_age, has_all_hours) in [(Duration::MAX, true), (Duration::ZERO, false)] {
+            shelf.prune(NO_ROOM, with(Summaries { hours_age, ..KEPT.summaries })).unwrap();
+            let found =
+                Search::new(&shelf, Vec::new(), series, &|| false).summarize_periods(query, &borders_us).unwrap();
+            assert_eq!(found.has_all_hours, has_all_hours, "{series:?}");
+        }
+    }
+}
+
+#[test]
 fn a_sound_counter_needs_two_rows_an_hour_and_eight_a_day() {
     let [hourly, daily] = assert_figures_stay(METER, &cabinet(0, i64::MAX, 0));
     assert!(hourly <= 16 * 60 && daily <= 16 * 8, "{hourly} {daily}");

@@ -5,8 +5,10 @@
 
 use super::part::{Balance, Part};
 use super::{Found, Point, Points, Query};
-use crate::row::{Event, Row};
+use crate::row::{Event, Role, Row};
 use crate::search::SearchError;
+
+const HOUR_US: i64 = 3_600 * 1_000_000;
 
 pub(crate) struct Periods {
     query: Query,
@@ -31,7 +33,7 @@ impl Periods {
             query,
             borders_us: borders_us.to_vec(),
             parts: std::iter::repeat_with(|| None).take(borders_us.len() - 1).collect(),
-            found: Found { initial: initial.as_ref().map(Point::of), ..Found::default() },
+            found: Found { initial: initial.as_ref().map(Point::of), has_all_hours: true, ..Found::default() },
             current: 0,
             held: initial,
             balance,
@@ -43,6 +45,7 @@ impl Periods {
         match row.event {
             Event::Reported if !self.query.trusts(row) => self.found.count_untrusted(row),
             Event::Reported => {
+                self.note_summary(row.time_us, row.role());
                 self.end_held(row.time_us);
                 let change = self.balance.change_to(row);
                 self.part(self.current, row).add(row, change);
@@ -59,13 +62,22 @@ impl Periods {
 
     /// `next` is the first reading after the span, for a counter.
     pub(crate) fn finish(mut self, next: Option<&Row>) -> Result<Found, SearchError> {
-        self.end_held(next.map_or(self.query.now_us, |next| next.time_us));
+        let until_us = next.map_or(self.query.now_us, |next| next.time_us);
+        self.note_summary(until_us, next.map_or(Role::Reading, Row::role));
+        self.end_held(until_us);
         let mut points = Points::default();
         for part in self.parts.into_iter().flatten() {
             let span = part.span.clone();
             points.push(Point { from_us: span.start, until_us: span.end, ..part.finish() })?;
         }
         Ok(Found { points: points.points, ..self.found })
+    }
+
+    /// Notes if one row stands for more than an hour of readings, up to the row with this time and role.
+    fn note_summary(&mut self, until_us: i64, role: Role) {
+        let Some(held) = &self.held else { return };
+        let is_summary = matches!(held.role(), Role::Mean(_)) || matches!(role, Role::Last(_));
+        self.found.has_all_hours &= !is_summary || until_us - held.time_us <= HOUR_US;
     }
 
     /// Adds the held value to each period before `until_us`, and moves on to the period with that time.

@@ -1,6 +1,7 @@
 //! Runs the rule for counters over the rows in and around a span, and gives each point its share of the use. Pure.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use kvarter_conventions::counter::{Counter, LOOKAHEAD, Mark, Source, Step};
 
@@ -104,16 +105,36 @@ impl<'a> Tally<'a> {
     }
 
     /// Sets the increase and the marks of each point, for the time that it covers.
-    pub(crate) fn share_out(mut self, points: &mut [Point]) {
+    pub(crate) fn share_out(&mut self, points: &mut [Point]) {
         self.end_counter();
         for point in points.iter_mut().filter(|point| point.from_us < point.until_us) {
             let span = point.from_us..point.until_us;
-            let first = self.stretches.partition_point(|stretch| stretch.sum.until_us <= span.start);
-            for stretch in self.stretches[first..].iter().take_while(|stretch| stretch.sum.from_us < span.end) {
+            for stretch in self.stretches_in(&span) {
                 point.increase = sum(point.increase, stretch.sum.amount_in(&span));
                 point.marks.extend(&stretch.marks);
             }
         }
+    }
+
+    /// After [`Self::share_out`]: marks the past periods in which a meter's readings begin or end.
+    pub(crate) fn mark_partial(&self, periods: &mut [Point]) {
+        if self.source == Source::Program {
+            return;
+        }
+        for period in
+            periods.iter_mut().filter(|period| period.increase.is_some() && period.until_us <= self.query.now_us)
+        {
+            let span = period.from_us..period.until_us;
+            let shared_us = |it: &Stretch| it.sum.until_us.min(span.end) - it.sum.from_us.max(span.start);
+            if self.stretches_in(&span).map(shared_us).sum::<i64>() < span.end - span.start {
+                period.marks.insert(Mark::Missing);
+            }
+        }
+    }
+
+    fn stretches_in(&self, span: &Range<i64>) -> impl Iterator<Item = &Stretch> {
+        let first = self.stretches.partition_point(|stretch| stretch.sum.until_us <= span.start);
+        self.stretches[first..].iter().take_while(|stretch| stretch.sum.from_us < span.end)
     }
 
     fn end_counter(&mut self) {

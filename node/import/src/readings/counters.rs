@@ -27,13 +27,12 @@ pub(super) struct Stored {
     pub(super) is_after_gap: bool,
 }
 
-/// What history has around the span of a file.
-#[derive(Default)]
-pub(super) struct Surroundings {
-    pub(super) before: Option<Stored>,
-    pub(super) within: Vec<Stored>,
-    /// The first one at the end of the span, or later.
-    pub(super) after: Option<Stored>,
+/// What history has around a run of intervals without a gap.
+struct Surroundings<'a> {
+    before: Option<&'a Stored>,
+    within: &'a [Stored],
+    /// The first one at the end of the run, or later.
+    after: Option<&'a Stored>,
 }
 
 /// Raises the summed series of `table` to their start, and notes for each what it is.
@@ -49,13 +48,14 @@ pub(super) async fn join_history(client: &Client, table: &mut Table, given: Opti
 }
 
 async fn join_one(client: &Client, series: &mut Series, given: Option<f64>, zone: &TimeZone) -> anyhow::Result<String> {
-    let surroundings = surroundings(client, series).await?;
+    let stored = read_stored(client, series).await?;
     let name = format!("{} of {}", series.attribute, series.device.short());
-    let note = join(&mut series.readings, &surroundings, given, zone);
+    let note = join(&mut series.readings, &stored, given, zone);
     Ok(format!("{name}: {}", note.map_err(|problem| anyhow!("nothing is imported: {name} {problem}"))?))
 }
 
-async fn surroundings(client: &Client, series: &Series) -> anyhow::Result<Surroundings> {
+/// The readings in the span of a series, and one on each side.
+async fn read_stored(client: &Client, series: &Series) -> anyhow::Result<Vec<Stored>> {
     let start = Timestamp::from_microsecond(series.readings[0].time_us)?;
     let end_us = series.readings[series.readings.len() - 1].time_us;
     let request = GetTwinHistoryRequest {
@@ -65,21 +65,18 @@ async fn surroundings(client: &Client, series: &Series) -> anyhow::Result<Surrou
         end_time: Some(kvarter_records::conversion::timestamp(start.as_microsecond() + 1)),
         ..GetTwinHistoryRequest::default()
     };
-    let before = client.twin_history(request).await?.initial.and_then(Stored::of);
-    let mut surroundings = Surroundings { before, ..Surroundings::default() };
+    let mut all = Vec::from_iter(client.twin_history(request).await?.initial.and_then(Stored::of));
     let mut pages = HistoryPages::raw(client, &series.device, &series.attribute, start, time::of(client.clock()));
-    while surroundings.after.is_none()
-        && let Some(page) = pages.next().await?
-    {
+    while let Some(page) = pages.next().await? {
         for stored in page.points.into_iter().filter_map(Stored::of) {
-            if stored.time_us >= end_us {
-                surroundings.after = Some(stored);
-                break;
+            let is_after = stored.time_us >= end_us;
+            all.push(stored);
+            if is_after {
+                return Ok(all);
             }
-            surroundings.within.push(stored);
         }
     }
-    Ok(surroundings)
+    Ok(all)
 }
 
 impl Stored {
@@ -88,6 +85,10 @@ impl Stored {
         let value = point.value?.number().filter(|value| *value >= 0.0 && !point.uncertain)?;
         let time_us = time::from_message(point.time?).as_microsecond();
         Some(Self { time_us, value, import_id: point.import_id, is_after_gap: point.after_gap })
+    }
+
+    fn is_of_meter(&self) -> bool {
+        self.import_id.is_empty()
     }
 
     fn shown(&self, zone: &TimeZone) -> String {
@@ -104,61 +105,128 @@ impl Stored {
     }
 }
 
-/// Adds the counter's start to `readings`, of which there are at least two. Returns a sentence about the result.
+/// Makes `readings` fit those that are `stored`, run by run. Returns a sentence about the result.
 pub(super) fn join(
-    readings: &mut [Reading],
-    surroundings: &Surroundings,
-    given: Option<f64>,
+    readings: &mut Vec<Reading>,
+    stored: &[Stored],
+    mut given: Option<f64>,
     zone: &TimeZone,
 ) -> Result<String, String> {
-    let Surroundings { before, within, after } = surroundings;
-    let last = readings.len() - 1;
-    let (end_us, total) = (readings[last].time_us, readings[last].number());
-    let tolerance = total * TOLERANCE;
-    let continuing = after.as_ref().filter(|after| !after.is_after_gap);
-    let (start, anchor) = match (given, within.first(), before, continuing) {
-        (Some(start), ..) => (start, None),
-        (None, Some(first), ..) => (first.value - summed_at(readings, first.time_us).1, Some(first)),
-        (None, None, Some(before), _) => (before.value, Some(before)),
-        (None, None, None, Some(after)) if after.value >= total => (after.value - total, Some(after)),
-        (None, None, None, _) => (0.0, None),
-    };
-    let start = rounded(start.max(0.0));
-    let fits = |stored: &&Stored| {
-        let (low, _, high) = summed_at(readings, stored.time_us);
-        (start + low - tolerance..=start + high + tolerance).contains(&stored.value)
-    };
-    if let Some(stored) = within.iter().find(|stored| !fits(stored)) {
-        return Err(stored.misfit(zone));
+    let total = readings[readings.len() - 1].number();
+    let mut first_anchor = None;
+    let mut runs = runs(&std::mem::take(readings), stored).into_iter().peekable();
+    while let Some(mut run) = runs.next() {
+        let first = stored.partition_point(|stored| stored.time_us < run[0].time_us);
+        let end = stored.partition_point(|stored| stored.time_us < run[run.len() - 1].time_us);
+        let own_count =
+            readings.last().filter(|last| stored[..first].last().is_none_or(|it| it.time_us < last.time_us));
+        let before = if own_count.is_some() { None } else { stored[..first].last() };
+        // A reading beyond the next run says nothing about this one.
+        let after = stored.get(end).filter(|after| runs.peek().is_none_or(|next| after.time_us <= next[0].time_us));
+        let surroundings = Surroundings { before, within: &stored[first..end], after };
+        let (start, anchor) = match given.take() {
+            Some(start) => (start, None),
+            None => surroundings.fit(&mut run, own_count.map_or(0.0, Reading::number)),
+        };
+        surroundings
+            .raise(&mut run, rounded(start.max(0.0)), anchor, total * TOLERANCE)
+            .map_err(|it| it.misfit(zone))?;
+        first_anchor = first_anchor.or(anchor);
+        readings.append(&mut run);
     }
-    // A later import may have continued one that is undone now. The step up to it would count as use.
-    let is_step = |after: &&Stored| after.time_us == end_us && after.value > start + total + tolerance;
-    if let Some(after) = continuing.filter(is_step) {
-        return Err(after.misfit(zone));
+    let origin = first_anchor.map(|anchor| format!(", which fits the reading {} in history", anchor.shown(zone)));
+    let [start, end] = [0, readings.len() - 1].map(|index| readings[index].number());
+    Ok(format!("{total} in all; the counter goes from {start} to {end}{}", origin.unwrap_or_default()))
+}
+
+/// Divides the readings at their own gaps, and where a stored count begins. Each run has at least two, and counts from 0.
+fn runs(readings: &[Reading], stored: &[Stored]) -> Vec<Vec<Reading>> {
+    let begins_count = |reading: &Reading| {
+        let found = stored.binary_search_by_key(&reading.time_us, |stored| stored.time_us);
+        found.is_ok_and(|index| stored[index].is_after_gap)
+    };
+    let mut runs: Vec<Vec<Reading>> = Vec::new();
+    let mut base = 0.0;
+    for pair in readings.windows(2).filter(|pair| !pair[1].is_after_gap) {
+        if runs.is_empty() || pair[0].is_after_gap || begins_count(&pair[0]) {
+            base = pair[0].number();
+            runs.push(vec![Reading::new(pair[0].time_us, 0.0.into())]);
+        }
+        let run = runs.last_mut().expect("one has begun");
+        run.push(Reading::new(pair[1].time_us, rounded(pair[1].number() - base).into()));
     }
-    let lower = continuing.filter(|after| after.value < start + total - tolerance);
-    if let Some(after) = lower {
-        // A counter that begins anew is no fault, and neither is the repeat of such an import.
-        let is_new_meter = after.value == 0.0 || (after.import_id.is_empty() && anchor.is_none());
-        let is_repeat = within.last().is_some_and(|stored| stored.time_us == end_us - HANDOVER_US);
-        if !is_new_meter && !is_repeat {
-            return Err(after.misfit(zone));
+    runs
+}
+
+impl<'a> Surroundings<'a> {
+    /// The reading after the run, unless another count begins with it.
+    fn continuation(&self) -> Option<&'a Stored> {
+        self.after.filter(|after| !after.is_after_gap)
+    }
+
+    /// The count at the start of `run`, and the reading that it follows from. Marks the start if use before it is unknown.
+    fn fit(&self, run: &mut [Reading], otherwise: f64) -> (f64, Option<&'a Stored>) {
+        run[0].is_after_gap = match (self.within.first(), self.before) {
+            // Where another import has the start too, its reading counts until that import is undone.
+            (Some(first), before) if !first.is_of_meter() => first.time_us == run[0].time_us || before.is_none(),
+            (Some(_), _) => false,
+            // A meter's own readings on both sides tell all use between them.
+            (None, before) => !(before.is_some_and(Stored::is_of_meter) && self.after.is_some_and(Stored::is_of_meter)),
+        };
+        let total = run[run.len() - 1].number();
+        match (self.within.first(), self.before, self.continuation()) {
+            (Some(first), ..) => (first.value - summed_at(run, first.time_us).1, Some(first)),
+            (None, Some(before), _) => (before.value, Some(before)),
+            (None, None, Some(after)) if after.value >= total => (after.value - total, Some(after)),
+            (None, None, _) => (otherwise, None),
         }
     }
-    let is_next_count = |after: &Stored| after.time_us == end_us && (after.is_after_gap || lower.is_some());
-    if after.as_ref().is_some_and(is_next_count) && readings[last - 1].time_us < end_us - HANDOVER_US {
-        readings[last].time_us -= HANDOVER_US;
+
+    /// Adds `start` to `run`. The error is a reading that contradicts the result.
+    fn raise(
+        &self,
+        run: &mut Vec<Reading>,
+        start: f64,
+        anchor: Option<&Stored>,
+        tolerance: f64,
+    ) -> Result<(), &'a Stored> {
+        let last = run.len() - 1;
+        let (end_us, end) = (run[last].time_us, start + run[last].number());
+        let fits = |stored: &&Stored| {
+            let (low, _, high) = summed_at(run, stored.time_us);
+            (start + low - tolerance..=start + high + tolerance).contains(&stored.value)
+        };
+        if let Some(stored) = self.within.iter().find(|stored| !fits(stored)) {
+            return Err(stored);
+        }
+        // A later import may have continued one that is undone now. The step up to it would count as use.
+        if let Some(after) =
+            self.continuation().filter(|after| after.time_us == end_us && after.value > end + tolerance)
+        {
+            return Err(after);
+        }
+        let lower = self.continuation().filter(|after| after.value < end - tolerance);
+        if let Some(after) = lower {
+            // A counter that begins anew is no fault, and neither is the repeat of such an import.
+            let is_new_meter = after.value == 0.0 || (after.is_of_meter() && anchor.is_none());
+            let is_repeat = self.within.last().is_some_and(|stored| stored.time_us == end_us - HANDOVER_US);
+            if !is_new_meter && !is_repeat {
+                return Err(after);
+            }
+        }
+        for reading in &mut *run {
+            reading.value = rounded(start + reading.number()).into();
+        }
+        let is_next_count = |after: &Stored| after.time_us == end_us && (after.is_after_gap || lower.is_some());
+        if self.after.is_some_and(is_next_count) && run[last - 1].time_us < end_us - HANDOVER_US {
+            run[last].time_us -= HANDOVER_US;
+        }
+        // The run leads up to a later reading, but the time between them was not without use.
+        if let Some(after) = anchor.filter(|anchor| anchor.time_us > end_us + HANDOVER_US) {
+            run.push(Reading { is_after_gap: true, ..Reading::new(after.time_us - HANDOVER_US, after.value.into()) });
+        }
+        Ok(())
     }
-    // A meter's own readings on both sides tell all use between them.
-    let is_of_meter = |stored: &Option<Stored>| stored.as_ref().is_some_and(|stored| stored.import_id.is_empty());
-    let is_joined = given.is_some() || !within.is_empty() || is_of_meter(before) && is_of_meter(after);
-    readings[0].is_after_gap = !is_joined;
-    for reading in &mut *readings {
-        reading.value = rounded(start + reading.number()).into();
-    }
-    let origin = anchor.map(|anchor| format!(", which fits the reading {} in history", anchor.shown(zone)));
-    let end = readings[last].number();
-    Ok(format!("{total} in all; the counter goes from {start} to {end}{}", origin.unwrap_or_default()))
 }
 
 /// The use up to a time within the span: at least, if it was steady, and at most.

@@ -146,6 +146,12 @@ impl fmt::Display for Report {
             return write!(f, "nothing is new: history has {known} of these values already");
         }
         writeln!(f, "history keeps them for {retention_days} days from now, however old they are (`history.days`)")?;
+        if self.table.series.iter().any(|series| series.is_counter) {
+            writeln!(
+                f,
+                "meters and other kinds about people keep summaries beyond that only after `kvarter summaries add`"
+            )?;
+        }
         let verb = if self.is_dry_run { "would import" } else { "imported" };
         write!(f, "{verb} {}; history had {known} already", counted(*new, "value"))?;
         self.import_id.as_ref().map_or(Ok(()), |id| write!(f, "\nto remove them: kvarter import undo {id}"))

@@ -29,6 +29,7 @@ page-compare-without-incomplete = Udeladt af begge år i tidsrum, hvor der kan m
 page-compare-devices-with-values = Enheder med værdier: { $count } af { $selected }
 page-compare-refusal-size = En sammenligning har højst { $count } værdier pr. år: én for hver enhed og time eller dag. Vælg færre enheder, en kortere periode eller dage i stedet for timer.
 page-compare-refusal-units = Enhedernes typer måler denne værdi på forskellige måder. Vælg én type.
+page-compare-some-expired = Kun nogle af enhederne gemmer sammendrag. De øvriges aflæsninger kan være udløbet.
 page-compare-only-hours = Indtil { $time } er der kun opgørelser pr. time tilbage. Timer, dage og måneder beholder deres værdier.
 page-compare-only-days = Indtil { $time } er der kun summer pr. dag tilbage, så timer kan ikke vises.
 page-compare-no-values = Der er ingen værdier at vise for perioden i nogen af årene.

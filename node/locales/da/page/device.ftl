@@ -68,7 +68,8 @@ page-device-history-only-hours = Indtil { $time } er der kun opgørelser pr. tim
 page-device-history-not-kept = Perioden har ingen målinger. Eventuelle målinger fra før { $time } gemmes ikke længere.
 page-device-history-select-summaries = Enheder, der handler om personer, beholder kun opgørelser, hvis en administrator vælger dem med `kvarter summaries add`, før deres målinger udløber.
 page-device-meter-reading = { $attribute }, tællerstand
-page-device-no-history = Der blev ikke meldt noget i perioden.
+page-device-no-history = Historikken har ingen aflæsninger i perioden.
+page-device-count-begins = Her begynder en ny tælling, så springet fra rækken før er ikke forbrug.
 page-device-mark-false-reading = Fejlaflæsninger er ignoreret, og forbruget er fuldstændigt.
 page-device-mark-overflow = Tælleren løb over, og forbruget er fuldstændigt.
 page-device-mark-late = Tællerstanden kom sent, så forbruget er fordelt over tiden før den.
@@ -76,7 +77,7 @@ page-device-mark-reset = Tælleren begyndte forfra ved 0, så forbruget lige ind
 page-device-mark-jump = Tællerstanden sprang, som når en måler udskiftes, og springet indgår ikke i nogen sum.
 page-device-mark-still = Tælleren standsede brat, så den sidder fast, eller forbruget er afbrudt.
 page-device-mark-unconfirmed = De seneste aflæsninger passer ikke og indgår ikke i nogen sum, før senere aflæsninger forklarer dem.
-page-device-mark-missing = De importerede filer har ingen rækker for en del af tiden, så det forbrug indgår ikke i nogen sum.
+page-device-mark-missing = En del af tiden har ingen aflæsninger, så det forbrug indgår ikke i nogen sum.
 page-device-uncertain-values = { $count ->
     [one] { $count } værdi er usikker: fastlåst eller usandsynlig.
    *[other] { $count } værdier er usikre: fastlåst eller usandsynlig.

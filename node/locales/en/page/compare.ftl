@@ -31,6 +31,7 @@ page-compare-without-incomplete = Left out of both years at times when use may b
 page-compare-devices-with-values = Devices with values: { $count } of { $selected }
 page-compare-refusal-size = A comparison has at most { $count } values per year: one for each device and hour or day. Choose fewer devices, a shorter period, or days instead of hours.
 page-compare-refusal-units = The kinds of these devices measure this value in different ways. Choose one kind.
+page-compare-some-expired = Only some of these devices keep summaries. The readings of the others may have expired.
 page-compare-only-hours = Until { $time }, only summaries by hour remain. Hours, days and months keep their values.
 page-compare-only-days = Until { $time }, only sums by day remain, so hours cannot be shown.
 page-compare-no-values = There are no values to show for this period in either year.

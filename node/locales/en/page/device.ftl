@@ -74,7 +74,8 @@ page-device-history-only-hours = Until { $time }, only summaries by hour remain.
 page-device-history-not-kept = This period has no readings. Any from before { $time } are no longer kept.
 page-device-history-select-summaries = Devices about people keep summaries only if an administrator selects them with `kvarter summaries add` before their readings expire.
 page-device-meter-reading = { $attribute }, meter count
-page-device-no-history = Nothing was reported in this period.
+page-device-no-history = History has no readings in this period.
+page-device-count-begins = A new count begins here, so the step from the row before is no use.
 page-device-mark-false-reading = False readings were ignored, and the use is complete.
 page-device-mark-overflow = The counter overflowed, and the use is complete.
 page-device-mark-late = The count came late, so its use is spread over the time before it.
@@ -82,7 +83,7 @@ page-device-mark-reset = The counter began again at 0, so use just before that i
 page-device-mark-jump = The count jumped, as when a meter is exchanged, and that step is in no total.
 page-device-mark-still = The counter stopped abruptly, so it is stuck or its load is off.
 page-device-mark-unconfirmed = The last readings do not fit, and are in no total until later ones explain them.
-page-device-mark-missing = The imported files have no rows for some of this time, so that use is in no total.
+page-device-mark-missing = Some of this time has no readings, so that use is in no total.
 page-device-uncertain-values = { $count ->
     [one] { $count } value is uncertain: frozen or implausible.
    *[other] { $count } values are uncertain: frozen or implausible.

@@ -249,7 +249,10 @@ impl<'a> Lookup<'a> {
             let starts_us = [&extent.hours_us, &extent.days_us].into_iter().flatten().map(|times_us| *times_us.start());
             history.first_time = starts_us.chain(begins_us).min().map(timestamp);
             history.hours_until_time = until(&extent.hours_us);
-            history.sums_until_time = until(&extent.days_us);
+            // Old readings that were imported lately are not among those files.
+            if !found.has_all_hours {
+                history.sums_until_time = until(&extent.days_us);
+            }
         } else if let Some(expired_us) = extent.expired_us {
             gaps.retain(|gap| gap.until_us.is_none_or(|until_us| expired_us < until_us));
         }

@@ -1,6 +1,6 @@
 //! Use in each interval becomes a counter, which fits history.
 
-use super::super::counters::{Stored, Surroundings, join};
+use super::super::counters::{Stored, join};
 use super::*;
 
 const HOUR_US: i64 = 3_600 * 1_000_000;
@@ -55,19 +55,15 @@ fn the_longest_gap_is_named() {
 
 /// The counter of two hours with a use of 1 and 2, given history's readings: hour, value and import.
 fn joined(history: &[(i64, f64, &str)]) -> Result<Vec<(i64, f64)>, String> {
-    let mut readings =
-        [(0, 0.0), (1, 1.0), (2, 3.0)].map(|(hour, sum)| series::Reading::new(hour * HOUR_US, sum.into()));
-    let mut surroundings = Surroundings::default();
-    for &(hour, value, import) in history {
-        let stored =
-            Stored { time_us: hour * HOUR_US, value, import_id: import.to_owned(), is_after_gap: import == "resumed" };
-        match hour {
-            ..0 => surroundings.before = Some(stored),
-            0..2 => surroundings.within.push(stored),
-            2.. => surroundings.after = Some(stored),
-        }
-    }
-    join(&mut readings, &surroundings, None, &TimeZone::UTC)?;
+    let reading = |(hour, sum): (i64, f64)| series::Reading::new(hour * HOUR_US, sum.into());
+    let mut readings = Vec::from([(0, 0.0), (1, 1.0), (2, 3.0)].map(reading));
+    let stored = |&(hour, value, import): &(i64, f64, &str)| Stored {
+        time_us: hour * HOUR_US,
+        value,
+        import_id: import.to_owned(),
+        is_after_gap: import == "resumed",
+    };
+    join(&mut readings, &Vec::from_iter(history.iter().map(stored)), None, &TimeZone::UTC)?;
     Ok(readings.iter().map(|reading| (reading.time_us / 1_000_000, reading.number())).collect())
 }
 
@@ -76,7 +72,8 @@ fn a_summed_counter_continues_history_or_leads_up_to_it() {
     let from = |start: f64| Ok(vec![(0, start), (3_600, start + 1.0), (7_200, start + 3.0)]);
     assert_eq!(joined(&[]), from(0.0));
     assert_eq!(joined(&[(-5, 100.0, "")]), from(100.0));
-    assert_eq!(joined(&[(9, 100.0, "")]), from(97.0));
+    assert_eq!(joined(&[(2, 100.0, "")]), from(97.0));
+    assert_eq!(joined(&[(9, 100.0, "")]).unwrap()[2..], [(7_200, 100.0), (32_399, 100.0)]);
     assert_eq!(joined(&[(-5, 90.0, ""), (1, 101.0, ""), (2, 103.0, "")]), from(100.0));
     assert_eq!(joined(&[(0, 7.0, "same"), (1, 8.0, "same"), (2, 10.0, "same")]), from(7.0));
     assert_eq!(joined(&[(2, 0.0, "later")]), Ok(vec![(0, 0.0), (3_600, 1.0), (7_199, 3.0)]));

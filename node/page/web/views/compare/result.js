@@ -47,7 +47,9 @@ function notesOf({ samples, remarks }) {
   const uncertainCount = remarks.reduce((sum, one) => sum + Number(one.uncertainCount ?? 0), 0);
   const outOfRangeCount = remarks.reduce((sum, one) => sum + Number(one.outOfRangeCount ?? 0), 0);
   const marks = Object.values(samples).flatMap((byDevice) => Object.values(byDevice).flatMap((sample) => sample.marks ?? []));
+  const isSummarised = (/** @type {import("./read.js").Remarks} */ one) => Boolean(one.hoursUntilTime ?? one.sumsUntilTime);
   return [
+    remarks.some(isSummarised) && !remarks.every(isSummarised) && t("compare-some-expired"),
     remarks.some((one) => one.warnings) && t("device-history-incomplete"),
     Number.isFinite(daysUntilMs) && t("compare-only-days", { time: datedMoment(daysUntilMs) }),
     Number.isFinite(hoursUntilMs) && t("compare-only-hours", { time: datedMoment(hoursUntilMs) }),

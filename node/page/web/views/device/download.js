@@ -19,9 +19,10 @@ function valueCell({ value, sentences }, attribute) {
 }
 
 /** @param {Point} point @param {Attribute} attribute */
-function remark({ value, uncertain }, { minimum = -Infinity, maximum = Infinity }) {
+function remark({ value, uncertain, afterGap }, { minimum = -Infinity, maximum = Infinity }) {
   const plain = plainValue(value);
   if (typeof plain === "number" && (plain < minimum || plain > maximum)) return t("out-of-range");
+  if (afterGap) return t("device-count-begins");
   return uncertain ? t("uncertain") : "";
 }
 

@@ -72,8 +72,8 @@ function CounterMarks({ points }) {
 function absenceText({ firstTime, retentionDays, hoursUntilTime, sumsUntilTime }, { beginMs }, kind) {
   const expiredMs = retentionDays ? Date.now() - Number(retentionDays) * DAY_MS : -Infinity;
   const keptFromMs = Math.max(firstTime ? Date.parse(firstTime) : -Infinity, expiredMs);
-  if (beginMs >= keptFromMs || hoursUntilTime || sumsUntilTime) return t("device-no-history");
-  const text = t("device-history-not-kept", { time: datedMoment(keptFromMs) });
+  if (hoursUntilTime || sumsUntilTime || beginMs >= Date.now() - DAY_MS) return t("device-no-history");
+  const text = beginMs >= keptFromMs ? t("device-no-history") : t("device-history-not-kept", { time: datedMoment(keptFromMs) });
   return kind.about === "people" ? html`<span>${text} ${withCode(t("device-history-select-summaries"))}</span>` : text;
 }
 
