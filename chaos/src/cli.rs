@@ -25,6 +25,7 @@ use crate::drill::say;
 use crate::journal::{Journal, Undo};
 use crate::run_directory::RunDirectory;
 use crate::script::{BUILT_IN, Script};
+use crate::service_copy::ServiceCopyArgs;
 use crate::target::Target;
 use drill::DrillArgs;
 use gateway::GatewayArgs;
@@ -102,13 +103,15 @@ enum Command {
     /// Needs no cluster: nodes, disks, network and clocks are simulated in one thread, and the same seed always gives
     /// the same run. The exit code is 1 if a promise was broken, or if there was too little data to check it.
     Simulate(SimulateArgs),
+    #[command(hide = true)]
+    ServiceCopy(ServiceCopyArgs),
 }
 
 pub fn run() -> ExitCode {
     let cli = Cli::parse();
     let default = match cli.command {
         // Simulated nodes have many faults, so they log warnings all the time.
-        Command::Simulate(_) => "off",
+        Command::Simulate(_) | Command::ServiceCopy(_) => "off",
         // The timeline shows the progress, except that of named steps.
         Command::Run(_) | Command::Gateway(_) | Command::Heal => {
             "error,kvarter_chaos=warn,kvarter_chaos::drill::recovery=info,kvarter_chaos::drill::edge=info"
@@ -144,6 +147,7 @@ impl Cli {
             Command::Stage(command) => command.run(),
             Command::Simulate(arguments) => arguments.run(),
             Command::Witness(arguments) => arguments.run(),
+            Command::ServiceCopy(arguments) => arguments.run(),
         }
     }
 }

@@ -15,6 +15,7 @@ mod remote;
 mod report;
 mod run_directory;
 mod script;
+mod service_copy;
 mod simulation;
 mod stage;
 mod suite;

@@ -110,6 +110,17 @@ async fn a_run_that_misses_every_expectation_fails_and_names_each() {
 }
 
 #[tokio::test]
+async fn copies_of_a_service_count_each_reading_once_although_they_and_their_leader_are_killed_and_frozen() {
+    let user = User::new();
+    // How long an outage lasts depends on the load of this machine.
+    let (script, _expectations) = include_str!("../scripts/service-copies.toml").split_once("[expect]").unwrap();
+    user.write("copies.toml", &format!("{script}[load]\nrate = 20\n"));
+    let run = user.command("kvarter-chaos run copies.toml --json").stdout(Stdio::piped()).spawn().unwrap();
+    let report = expect_end(run, 0, "").await;
+    assert!(report["faults"][0]["metrics"]["takeover_after_freeze_s"].is_number(), "{report}");
+}
+
+#[tokio::test]
 async fn an_existing_cluster_gets_only_the_harm_that_was_asked_for() {
     let user = User::new();
     let mut dev = user.command("kvarter dev --idle --nodes 1 --shards 1");

@@ -20,6 +20,7 @@ mod partition;
 mod pause;
 mod power_cut;
 mod reconnect;
+mod service_copies;
 mod slow_disk;
 mod wire;
 

@@ -93,7 +93,7 @@ async fn heard(client: &Client, service: &str) -> anyhow::Result<u64> {
 }
 
 /// Reports an attribute until `stop`, never with the same value twice in a row.
-async fn report(
+pub(super) async fn report(
     stream: GatewayStream,
     mut events: GatewayEvents,
     attribute: u32,

@@ -44,7 +44,7 @@ pub(crate) const DRILLS: Scripts = scripts![
 ];
 
 pub(crate) const BUILT_IN: [Scripts; 2] =
-    [scripts!["storm-night", "calm", "random", "restart", "reconnect", "delay", "hung-node"], DRILLS];
+    [scripts!["storm-night", "calm", "random", "restart", "reconnect", "delay", "hung-node", "service-copies"], DRILLS];
 
 impl Script {
     pub(crate) fn built_in(name: &str) -> anyhow::Result<Self> {

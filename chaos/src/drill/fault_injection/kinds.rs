@@ -19,6 +19,7 @@ use super::partition::Partition;
 use super::pause::Pause;
 use super::power_cut::PowerCut;
 use super::reconnect::Reconnect;
+use super::service_copies::ServiceCopies;
 use super::slow_disk::SlowDisk;
 use crate::remote::Action;
 use crate::script::unknown;
@@ -71,6 +72,7 @@ const KINDS: &[FaultKind] = &[
     kind("poison", &Poison, Need::Poison, Reach::Cluster),
     kind("panics", &Panics, Need::Poison, Reach::Cluster),
     kind("streams", &Streams, Need::Files, Reach::Cluster),
+    kind("service-copies", &ServiceCopies, Need::Files, Reach::Cluster),
 ];
 
 const fn kind(name: &'static str, fault: &'static dyn Fault, need: Need, reach: Reach) -> FaultKind {

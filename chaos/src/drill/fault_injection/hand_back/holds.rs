@@ -199,8 +199,11 @@ async fn step_at(node: &Channel, hold: &Hold, speed: Option<f64>) -> anyhow::Res
     let mut steps = ServiceStepsClient::new(node.clone());
     let name = hold.service.to_string();
     let cursor = steps.get_service_state(GetServiceStateRequest { name: name.clone() }).await?.into_inner().cursor;
-    let wish =
-        |speed: f64| DeviceValues { device: hold.pump.to_string(), values: [(SPEED.to_owned(), speed.into())].into() };
+    let wish = |speed: f64| DeviceValues {
+        device: hold.pump.to_string(),
+        values: [(SPEED.to_owned(), speed.into())].into(),
+        hold_time: None,
+    };
     let request = StepServiceRequest {
         name,
         kind: SERVICE_KIND.to_owned(),
