@@ -19,6 +19,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .boxed("kvarter.city.v1.DeviceRegistration.route")
         .boxed("kvarter.city.v1.Twin.route")
         .boxed("kvarter.city.v1.TwinRecord.route")
+        .boxed("kvarter.city.v1.ServiceStepped.program")
         .boxed("kvarter.city.v1.Failure.held")
         .boxed("kvarter.city.v1.Failure.retired")
         .boxed("kvarter.city.v1.Failure.totals")

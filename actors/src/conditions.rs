@@ -132,7 +132,7 @@ impl<'a> Scan<'a> {
         self.conditions.extend(holds::ended_early(rules.kind, twin, self.now));
         self.references.add(twin, rules);
         if rules.kind.class == Class::Service {
-            self.conditions.extend(crate::service::conditions(rules.kind, twin));
+            self.conditions.extend(crate::service::conditions(rules.kind, twin, self.now));
             self.services_off.note(rules.kind, twin);
         }
         if rules.lacks_gateway(twin) {

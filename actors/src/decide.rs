@@ -39,6 +39,7 @@ mod personal;
 mod plausibility;
 #[cfg(test)]
 pub(crate) mod poison;
+mod programs;
 mod properties;
 mod readings;
 mod record_change;

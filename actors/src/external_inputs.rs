@@ -12,7 +12,7 @@ use prost::Message as _;
 use crate::kind::{Attribute, Class, Kind, Mode};
 use crate::message::{self, Failure};
 use crate::service::{DistrictTwins, shortened};
-use crate::{AttributeNumber, Catalog, DeviceNumber, ShardState};
+use crate::{AttributeNumber, Catalog, DeviceNumber, ShardState, TwinRef, setting};
 
 /// Clients take messages of 4 MiB, and names are longer in the API.
 const ANSWER_BYTES_MAX: usize = 2 << 20;
@@ -91,7 +91,7 @@ impl Guard {
     }
 }
 
-/// The trusted inputs of a service, and the released devices.
+/// The mode, the settings and the trusted inputs of a service, and the released devices.
 pub(crate) fn read(
     state: &ShardState,
     catalog: &Catalog,
@@ -122,7 +122,12 @@ pub(crate) fn read(
         }
     };
     let ids = members.values().flatten().map(|number| TwinId(number.0));
-    let answer = message::TrustedInputsRead { twins: ids.map(trusted_twin).collect() };
+    let own = state.device_named(&request.name);
+    let answer = message::TrustedInputsRead {
+        twins: ids.map(trusted_twin).collect(),
+        mode: setting::mode(kind, own).name().to_owned(),
+        settings: settings(kind, own),
+    };
     if answer.encoded_len() > ANSWER_BYTES_MAX {
         let text = format!(
             "the inputs of `{}` have more than {ANSWER_BYTES_MAX} bytes: declare fewer, or divide the district",
@@ -131,6 +136,15 @@ pub(crate) fn read(
         return Err(Failure::invalid("kind", text));
     }
     Ok(answer)
+}
+
+fn settings(kind: &Kind, service: Option<TwinRef<'_>>) -> Vec<message::NamedValue> {
+    let writable = kind.attributes.iter().filter(|attribute| attribute.writable && attribute.name != Mode::ATTRIBUTE);
+    let with_value = |attribute: &Attribute| {
+        let value = Some(setting::value(kind, service, &attribute.name)?.to_message());
+        Some(message::NamedValue { name: attribute.name.clone(), value, ..Default::default() })
+    };
+    writable.filter_map(with_value).collect()
 }
 
 /// The time at which ages are measured.

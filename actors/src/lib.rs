@@ -70,7 +70,7 @@ pub use priority::Priority;
 pub use read::Reader;
 pub use reading::{PART_BYTES_MAX, READING_BYTES, Reading, ReadingMark, UNCERTAIN_OFFSET};
 pub use scheduler::sensor_of;
-pub use service::replay;
+pub use service::{failed_step, replay};
 pub use shard::{CommandEnd, ProposalEnd, ProposalOutcome};
 pub use state::{
     CommandState, ReportedValue, SERVICE_STATE_BYTES_MAX, ServiceRecord, ShardCounters, ShardState, Stream, TwinRef,

@@ -127,10 +127,15 @@ impl Reader<'_> {
             registered_us: twin.registered_us(),
             stepped_us,
             running: stepped_us > self.now.0.saturating_sub(SERVICE_GONE_US).max(0),
+            has_failed: service.is_some() && self.has_failed(twin),
             lacks_service: crate::explainer::lacks_service(twin, self.state, self.catalog, self.now.0),
             has_new_settings: service.is_some() && crate::service::has_new_settings(twin, self.state, self.catalog),
             ..twin.description().into()
         }
+    }
+
+    fn has_failed(&self, service: TwinRef<'_>) -> bool {
+        self.catalog.kind(service.kind()).is_some_and(|kind| crate::service::failure(kind, service, self.now).is_some())
     }
 
     fn expectation(&self, twin: TwinRef<'_>) -> Option<Expectation<'_>> {
@@ -190,8 +195,13 @@ impl Reader<'_> {
     fn service(&self, request: &message::ReadService) -> Reply {
         let is_visible = self.state.device_named(&request.name).is_some_and(|twin| self.may_read(twin));
         let service = self.state.service(&request.name).filter(|_| is_visible || self.rights.is_unrestricted);
-        let state = service.map(|service| service.state.clone()).unwrap_or_default();
-        Reply::ServiceRead(message::ServiceRead { cursor: service.map(|service| service.cursor), state })
+        let read = service.map(|service| message::ServiceRead {
+            cursor: Some(service.cursor),
+            state: service.state.clone(),
+            step: service.program.step,
+            holder: service.holder(self.now.0).unwrap_or_default().to_owned(),
+        });
+        Reply::ServiceRead(read.unwrap_or_default())
     }
 
     fn stream(&self, request: &message::ReadStream) -> Reply {

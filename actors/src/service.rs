@@ -50,7 +50,8 @@ pub(crate) use district_twins::DistrictTwins;
 pub(crate) use instance::has_new_settings;
 pub(crate) use listed_twins::ListedTwins;
 pub(crate) use placement::{FIRST_SHARD, shard_of_service};
-pub(crate) use problems::{conditions, shortened};
+pub use problems::failed_step;
+pub(crate) use problems::{conditions, failure, program_statuses, shortened};
 pub(crate) use reader_actor::{ReaderActor, ReaderMessage};
 
 /// The data that services of a district can read.

@@ -36,6 +36,8 @@ pub enum ActorState {
     Restarting,
     /// It has failed too often. A service is tried again once a minute, a device under the next leader.
     Quarantined,
+    /// It is an external service, and its program takes no steps.
+    Stopped,
 }
 
 impl ActorStatus {

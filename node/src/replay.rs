@@ -7,24 +7,28 @@ mod outcome;
 mod page;
 mod play;
 mod plot;
+mod program;
 mod registry;
 mod settings;
 mod sheet;
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use jiff::tz::TimeZone;
+use kvarter_actors::Kind;
 use kvarter_actors::replay::ReplayTown;
 use kvarter_import::devices::ReplayLists;
 use kvarter_import::readings::{ReadingsOptions, Recording};
 use kvarter_kit::output::Output;
-use kvarter_kit::time;
+use kvarter_kit::{text_file, time};
 use kvarter_languages::Source;
 
 use self::outcome::Outcome;
+use self::program::ServiceProcess;
 use self::registry::Registry;
 use self::settings::Setting;
 
@@ -33,6 +37,7 @@ Examples:
   kvarter replay --devices meters.csv inflow.xlsx --attribute inflow --unit inflow=l/s   a column for each meter
   kvarter replay --devices bins.csv --kind waste_container 2024.csv 2025.csv --language da
   kvarter replay --devices monitors.csv noise.csv --set hot_spots.noiseLimit=60 --out stricter.html
+  kvarter replay --devices park.csv soil.csv --kind-file irrigation.yaml -- python -m kvarter.replay irrigation.py
 
 The smallest list has the columns `id` and `kind`, such as water_gauge, waste_container, noise or air_quality. Readings \
 have the columns device, time and one for each attribute, or any other form that `kvarter import readings` reads.
@@ -66,6 +71,13 @@ pub(crate) struct ReplayArguments {
     /// to 15m]
     #[arg(long, value_name = "TIME", value_parser = play::parse_step)]
     step: Option<Duration>,
+    /// A kind of your own, as for `kvarter kind put`; repeat it for more
+    #[arg(long = "kind-file", value_name = "FILE")]
+    kind_files: Vec<PathBuf>,
+    /// The program of a service of your own, whose kind is among those files. What it would have set is written to a
+    /// further CSV file
+    #[arg(last = true, value_name = "PROGRAM", requires = "kind_files")]
+    program: Vec<OsString>,
     /// Print the figures as JSON; the page and the CSV files are still written
     #[arg(long)]
     json: bool,
@@ -79,20 +91,25 @@ impl ReplayArguments {
     pub(crate) fn run(self, languages: &Source) -> anyhow::Result<ExitCode> {
         self.check_paths()?;
         let language = languages.load().find(&self.language)?;
-        let catalog = settings::catalog(&self.settings)?;
-        let registered = Box::pin(Registry::read(&self.lists, &self.readings, self.zone_name()?));
+        let own_kinds = self.kind_files.iter().map(|file| read_kind(file)).collect::<Result<Vec<_>, _>>()?;
+        let catalog = settings::catalog(&self.settings, &own_kinds)?;
+        let program = ServiceProcess::start(&self.program, &own_kinds)?;
+        let registered = Box::pin(Registry::read(&own_kinds, &self.lists, &self.readings, self.zone_name()?));
         let Registry { kinds, zone, ids, devices, listed } = crate::arguments::runtime()?.block_on(registered)?;
         let recording = Recording::read(&self.files, &self.readings, &ids, &time::now().to_zoned(zone.clone()))?;
 
         let step = self.step.unwrap_or_else(|| play::default_step(&recording));
         let services = settings::services();
         let town = ReplayTown { catalog, services, time_zone: zone.clone(), devices };
-        let (journal, twins) = play::play(town, &recording, step)?;
+        let (journal, twins) = play::play(town, program, &recording, step)?;
         let outcome = Outcome { recording, journal, twins, listed, kinds, zone, step, language };
 
         write(&self.out, page::html(&outcome, &self.settings).as_bytes())?;
         for (end, episodes) in SHEETS.into_iter().zip(outcome.lists()) {
             write(&self.out.with_extension(end), &sheet::csv(&outcome, episodes)?)?;
+        }
+        if let Some(path) = self.advice_path() {
+            write(&path, &sheet::advice_csv(&outcome)?)?;
         }
         let written: Vec<String> = self.outputs().map(|path| path.display().to_string()).collect();
         let mut json = outcome.to_json();
@@ -102,7 +119,13 @@ impl ReplayArguments {
     }
 
     fn outputs(&self) -> impl Iterator<Item = PathBuf> {
-        std::iter::once(self.out.clone()).chain(SHEETS.map(|end| self.out.with_extension(end)))
+        std::iter::once(self.out.clone())
+            .chain(SHEETS.map(|end| self.out.with_extension(end)))
+            .chain(self.advice_path())
+    }
+
+    fn advice_path(&self) -> Option<PathBuf> {
+        (!self.program.is_empty()).then(|| self.out.with_extension("advice.csv"))
     }
 
     fn check_paths(&self) -> anyhow::Result<()> {
@@ -125,6 +148,10 @@ impl ReplayArguments {
             }
         }
     }
+}
+
+fn read_kind(file: &Path) -> anyhow::Result<Kind> {
+    Kind::from_yaml(&text_file::read(file)?).with_context(|| file.display().to_string())
 }
 
 fn write(path: &Path, content: &[u8]) -> anyhow::Result<()> {

@@ -47,7 +47,7 @@ pub use guard::{Fault, Finding, Inspection, replay_time};
 pub use input::Input;
 pub use lookups::Lookups;
 pub use plausibility::{Plausibility, Previous, SensorPace};
-pub use reason::{Currency, Explained, PLAN, REASON, Reason, StoredReason};
+pub use reason::{Currency, Explained, PLAN, REASON, Reason, StoredReason, reason_as_advice, stored_reason};
 pub use scope::Scope;
 pub use service::{Mode, Reach, Reading, STATE_BYTES_MAX, Service};
 pub use statistics::{mean, median};

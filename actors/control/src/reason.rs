@@ -10,7 +10,7 @@ use std::marker::PhantomData;
 
 use jiff::Timestamp;
 
-use crate::{Kind, Time};
+use crate::{Kind, Time, Value};
 
 /// The derived attribute that has a twin's reason.
 pub const REASON: &str = "reason";
@@ -59,7 +59,9 @@ impl<K: Kind> Reason<K> {
     pub(crate) fn released() -> Self {
         Self::new(RELEASED)
     }
+}
 
+impl<K> Reason<K> {
     /// Rounded here, so that a reason is stored again only if its sentence changes.
     pub(crate) fn with_number(self, name: &str, number: f64, decimals: u8) -> Self {
         let scale = 10f64.powi(decimals.into());
@@ -84,6 +86,37 @@ impl<K: Kind> Reason<K> {
     pub(crate) fn stored(self, is_advice: bool) -> String {
         if is_advice { format!("{} {ADVICE}", self.text) } else { self.text }
     }
+}
+
+/// The stored form of a reason that an external service gives, with the `arguments` that `template` has places for.
+pub fn stored_reason(
+    service: &str,
+    code: &str,
+    template: &str,
+    arguments: &BTreeMap<String, Value>,
+) -> Result<String, String> {
+    let mut reason = Reason::<()> { text: format!("{service}.{code}"), kind: PhantomData };
+    let mut rest = template;
+    while let Some((_, placeholder, after)) = next_placeholder(rest) {
+        let (name, format) = placeholder.split_once(':').unwrap_or((placeholder, "0"));
+        let value = arguments.get(name).ok_or_else(|| format!("the reason `{code}` needs `{name}`"))?;
+        let number = value.as_ref().number().filter(|number| number.is_finite());
+        reason = match (format, number, value.text()) {
+            ("name", _, Some(text)) => reason.with_name(name, text),
+            ("name", _, None) => return Err(format!("`{name}` of the reason `{code}` must be a text")),
+            ("time", Some(seconds), _) => reason.with_time(name, Time::from_seconds(seconds)),
+            (decimals, Some(number), _) => reason.with_number(name, number, decimals.parse().unwrap_or(0)),
+            (_, None, _) => return Err(format!("`{name}` of the reason `{code}` must be a finite number")),
+        };
+        rest = after;
+    }
+    Ok(reason.stored(false))
+}
+
+/// A stored reason, marked as that of a service that only advises. Any other text stays as it is.
+pub fn reason_as_advice(stored: &str) -> String {
+    let lacks_mark = StoredReason::parse(stored).is_some_and(|reason| !reason.is_advice);
+    Reason::<()> { text: stored.to_owned(), kind: PhantomData }.stored(lacks_mark)
 }
 
 /// The parts of a stored reason.
@@ -180,6 +213,19 @@ mod tests {
         let stored = reason.with_time("full", START.plus_seconds(17.0 * 3_600.0 + 10.0)).stored(false);
         assert_eq!(stored, "waste.overflows truck=a/truck-1.b rate=19.3 full=1767628800");
         assert_eq!(sentence(&stored), "a/truck-1.b: 19,3 % a day, full at 2026-01-05T16:00:00Z.");
+    }
+
+    #[test]
+    fn an_external_reason_is_rounded_like_a_built_in_one_and_needs_each_argument() {
+        let template = "{truck:name}: {rate:1} % a day, full at {full:time}.";
+        let mut arguments =
+            BTreeMap::from([("truck".to_owned(), "big one".into()), ("rate".to_owned(), Value::Number(19.26))]);
+        let stored = |arguments: &_| stored_reason("tours", "overflows", template, arguments);
+        assert_eq!(stored(&arguments).unwrap_err(), "the reason `overflows` needs `full`");
+        arguments.insert("full".to_owned(), Value::Integer(610));
+        let advice = reason_as_advice(&stored(&arguments).unwrap());
+        assert_eq!(advice, "tours.overflows truck=big_one rate=19.3 full=600 advice");
+        assert_eq!([reason_as_advice(&advice), reason_as_advice("It is full.")], [&advice, "It is full."]);
     }
 
     #[test]

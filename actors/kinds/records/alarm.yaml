@@ -163,6 +163,8 @@ texts:
     en: a gain could not be computed, and is not counted
   steps_fail:
     en: 'its steps fail: {cause:detail}'
+  program_stopped:
+    en: 'its program has taken no step since {last:time}; start it, or set the service to off'
   cannot_steer:
     en: 'it cannot set desired values: {cause:detail}'
   missed_readings:

@@ -55,4 +55,5 @@ versions! {
     ORPHANS_VERSION = 11: "closing streams that no node serves",
     MERGING_VERSION = 11: "merged files of history",
     SUMMARIES_VERSION = 11: "summaries of devices",
+    PROGRAMS_VERSION = 11: "leases of external services",
 }

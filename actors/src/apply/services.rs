@@ -28,6 +28,9 @@ impl ShardState {
         if let Some(state) = &fact.state {
             service.state = Bytes::copy_from_slice(state);
         }
+        if let Some(program) = &fact.program {
+            service.program.clone_from(program);
+        }
         if fact.steers {
             service.steered_us = moment.time_us;
         }

@@ -99,7 +99,7 @@ fn service_state(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> &'static str
     if setting::mode(kind, Some(twin)) == Mode::Off {
         return "off";
     }
-    let condition = crate::service::conditions(kind, twin).next();
+    let condition = crate::service::conditions(kind, twin, now).next();
     let stepped_us = twin.state.service(twin.name()).map_or(0, |record| record.stepped_us.max(record.steered_us));
     match condition {
         Some(condition) if condition.rule == "service_failed" => "failed",

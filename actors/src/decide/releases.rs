@@ -8,6 +8,7 @@ use kvarter_cluster::LogIndex;
 use kvarter_conventions::district_of_short;
 
 use crate::decide::desired::accept_wish;
+use crate::decide::programs::failed_programs;
 use crate::decide::services::SERVICE_GONE_US;
 use crate::decide::{Decider, Effect};
 use crate::kind::Class;
@@ -129,13 +130,14 @@ impl Decider<'_> {
 
     /// Ends desired values of services that have been inactive for longer than their devices' kinds allow, counted from
     /// `since_us`, the start of this leadership, at the earliest. Without another value, the safe state applies.
-    /// Also removes expired fences.
+    /// Also removes expired fences, and hands back the devices of failed programs.
     pub(crate) fn end_abandoned(&mut self, since_us: i64, facts_max: usize) -> Vec<Effect> {
         let fences: Vec<_> = expired_fences(&self.scratch, self.now.0).map(|fence| fence.name.to_string()).collect();
         for service in fences {
             let removed = message::ServiceStepped { service, is_removed: true, ..Default::default() };
             self.push(message::fact::Fact::ServiceStepped(removed));
         }
+        self.hand_back_failed(since_us, facts_max);
         let abandoned = abandoned(&self.scratch, self.catalog, self.now.0, since_us);
         let ended: Vec<_> = abandoned.take(facts_max).map(|(device, wish)| (device, wish.clone())).collect();
         for (device, wish) in ended {
@@ -163,7 +165,7 @@ impl Holders {
         now_us: i64,
         since_us: i64,
     ) -> bool {
-        if expired_fences(state, now_us).next().is_some() {
+        if expired_fences(state, now_us).chain(failed_programs(state, now_us, since_us)).next().is_some() {
             return true;
         }
         self.update(state, catalog);
@@ -191,7 +193,7 @@ impl Holders {
 }
 
 /// The desired values of a service on those of the `twins` that are devices or other services.
-fn held_by<'a>(
+pub(super) fn held_by<'a>(
     twins: impl Iterator<Item = TwinRef<'a>>,
     service: &'a str,
 ) -> impl Iterator<Item = (TwinRef<'a>, &'a Wish)> {

@@ -36,8 +36,9 @@ impl Decider<'_> {
         }
         let kind = self.catalog.current(&step.kind).filter(|kind| kind.class == Class::Service).cloned();
         let kind = kind.ok_or_else(|| Failure::invalid("kind", format!("`{}` is not a service kind", step.kind)))?;
+        let mut program = self.admit_program(step)?;
         if step.has_failed {
-            return self.report_failure(step, &kind);
+            return self.report_failure(step, &kind, program);
         }
         let stands = self.scratch.service(&step.name).map(|service| service.cursor).unwrap_or_default();
         if step.expected.unwrap_or_default() != stands {
@@ -53,6 +54,13 @@ impl Decider<'_> {
             !kind.inputs.is_empty() && self.catalog.knows(GUARDS_VERSION) && !self.catalog.runs_inside(&kind.name);
         let guard =
             if is_guarded { Guard::new(&self.scratch, self.catalog, &kind, step, mode) } else { Guard::default() };
+        if let Some(program) = &mut program {
+            self.advance_program(program, step, &kind, mode, &mut figures);
+            if mode != Mode::Automatic {
+                self.mark_advice(&mut said);
+            }
+        }
+        let step_number = program.as_ref().map_or(0, |program| program.step);
         let cursor = step.cursor.unwrap_or_default();
         self.push(fact::Fact::ServiceStepped(message::ServiceStepped {
             service: step.name.clone(),
@@ -63,6 +71,7 @@ impl Decider<'_> {
             steers: mode == Mode::Automatic,
             timed: self.catalog.knows(SERVICE_TIMES_VERSION),
             is_removed: false,
+            program: program.map(Box::new),
         }));
         let steered = mode == Mode::Automatic;
         let mut refused = if steered {
@@ -89,7 +98,7 @@ impl Decider<'_> {
             self.begin_gains(number, &kind, &said, step.observed_us);
         }
         self.record_derived(&said, step.observed_us);
-        Ok(Reply::ServiceStepTaken(message::ServiceStepTaken { steered, refused }))
+        Ok(Reply::ServiceStepTaken(message::ServiceStepTaken { steered, refused, step: step_number }))
     }
 
     /// Applies a delivery of a city-wide service, unless the same or a later one was applied.
@@ -117,16 +126,23 @@ impl Decider<'_> {
         Ok(Reply::ServiceStepTaken(message::ServiceStepTaken {
             steered: true,
             refused: self.steer(delivery, &Guard::default()),
+            step: 0,
         }))
     }
 
     /// Writes to a service's twin why its steps fail. The service does not count as running, so its desired values end.
-    fn report_failure(&mut self, step: &message::StepService, kind: &Kind) -> Result<Reply, Failure> {
+    fn report_failure(
+        &mut self,
+        step: &message::StepService,
+        kind: &Kind,
+        mut program: Option<message::ServiceProgram>,
+    ) -> Result<Reply, Failure> {
         let number = self.service_twin(step, kind)?;
-        if self.scratch.service(&step.name).is_none() {
-            // Lists of services have only the twins with a record.
-            let service = step.name.clone();
-            self.push(fact::Fact::ServiceStepped(message::ServiceStepped { service, ..Default::default() }));
+        if let Some(program) = &mut program {
+            program.failures = program.failures.saturating_add(1);
+        }
+        if program.is_some() || self.scratch.service(&step.name).is_none() {
+            self.store_program(&step.name, program);
         }
         let mode = setting::mode(kind, self.scratch.device(number));
         let mut said = vec![(number, crate::kind::MODE_NUMBER, Value::Text(mode.name().into()))];

@@ -33,6 +33,7 @@ mod ownership;
 mod parts;
 mod personal;
 mod plausibility;
+mod programs;
 mod properties;
 mod readings;
 mod reads;

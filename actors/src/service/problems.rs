@@ -8,13 +8,19 @@ use std::collections::BTreeMap;
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
-use kvarter_control::{Correction, Time};
+use kvarter_control::{Correction, Mode, Time};
 use prost::{DecodeError, Message};
 
-use crate::TwinRef;
 use crate::catalog::is_built_in_service;
 use crate::kind::{Attribute, Kind, PROBLEM_BYTES_MAX};
 use crate::message::{self, Failure, FailureReason, shard_request::Request};
+use crate::state::ServiceRecord;
+use crate::{ActorState, ActorStatus, Catalog, ShardState, TwinRef, setting};
+
+const FAILED: &str = "service_failed";
+
+/// After an outage of the cluster, a program needs a few seconds for its next step.
+const SILENCE_DELAY_S: u32 = 15;
 
 /// A loss is over at once, but is reported for a day, so that somebody sees it.
 const LOSS_SHOWN_US: i64 = 24 * 3_600 * 1_000_000;
@@ -83,9 +89,14 @@ impl Problems {
 
 /// The request that writes to a service's twin why its steps fail. The next committed step replaces that text.
 pub(super) fn failure_report(name: &str, kind: &str, cause: &str) -> Request {
+    Request::StepService(Box::new(failed_step(name, kind, cause)))
+}
+
+/// The report that a service cannot take its steps, for this `cause`.
+pub fn failed_step(name: &str, kind: &str, cause: &str) -> message::StepService {
     let (name, kind) = (name.to_owned(), kind.to_owned());
     let problem = Some(shortened(text::steps_fail(cause)));
-    Request::StepService(Box::new(message::StepService { name, kind, problem, has_failed: true, ..Default::default() }))
+    message::StepService { name, kind, problem, has_failed: true, ..Default::default() }
 }
 
 /// Whether a request was certainly not applied, and would fail again.
@@ -103,8 +114,12 @@ pub(super) fn panic_cause(panic: Box<dyn Any + Send>) -> String {
     format!("its code panicked ({})", crate::decide::panic_text(panic))
 }
 
-/// The conditions for alarms about the twin of a service.
-pub(crate) fn conditions(kind: &Kind, twin: TwinRef<'_>) -> impl Iterator<Item = message::Condition> + use<> {
+/// The conditions for alarms about the twin of a service. A failure comes first.
+pub(crate) fn conditions(
+    kind: &Kind,
+    twin: TwinRef<'_>,
+    now: Timestamp,
+) -> impl Iterator<Item = message::Condition> + use<> {
     let reported = |attribute: Option<&Attribute>| {
         let text = twin.reported_attribute(attribute?.number)?.value.text()?;
         (!text.is_empty()).then_some(text)
@@ -113,14 +128,58 @@ pub(crate) fn conditions(kind: &Kind, twin: TwinRef<'_>) -> impl Iterator<Item =
         |rule: &str, severity: &str, text: &str| message::Condition::with_numbers(rule, severity, twin.name(), text);
     let problem = reported(kind.problem_attribute()).map(|text| {
         if text.starts_with(&text::steps_fail("")) {
-            condition("service_failed", "high", text)
+            condition(FAILED, "high", text)
         } else {
             condition("service_problem", "medium", text)
         }
     });
+    let has_reported_failure = problem.as_ref().is_some_and(|problem| problem.rule == FAILED);
+    let silence = if has_reported_failure { None } else { silence(kind, twin, now) };
     // An external program gets its refusals in the response to its step.
     let refused = reported(kind.refused_attribute()).filter(|_| is_built_in_service(&kind.name));
-    problem.into_iter().chain(refused.map(|text| condition("service_refused", "medium", text)))
+    silence.into_iter().chain(problem).chain(refused.map(|text| condition("service_refused", "medium", text)))
+}
+
+/// The condition `service_failed`, if the twin of a service has it.
+pub(crate) fn failure(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> Option<message::Condition> {
+    conditions(kind, twin, now).next().filter(|condition| condition.rule == FAILED)
+}
+
+/// For an external service whose program takes no steps. One that only advises is less urgent.
+fn silence(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> Option<message::Condition> {
+    let record = twin.state.service(twin.name())?;
+    if !record.is_silent(now.0) || is_built_in_service(&kind.name) {
+        return None;
+    }
+    let severity = match setting::mode(kind, Some(twin)) {
+        Mode::Off => return None,
+        Mode::Advise => "medium",
+        Mode::Automatic => "high",
+    };
+    let text = text::program_stopped(jiff::Timestamp::from_second(record.stepped_us / 1_000_000).ok()?);
+    Some(message::Condition {
+        lasting_s: SILENCE_DELAY_S,
+        ..message::Condition::new(FAILED, severity, twin.name(), &text)
+    })
+}
+
+/// The external services of a shard, for the tree of its actors.
+pub(crate) fn program_statuses(state: &ShardState, catalog: &Catalog, now: Timestamp) -> Vec<ActorStatus> {
+    let status = |record: &ServiceRecord| {
+        let twin = state.device_named(&record.name).filter(|twin| !catalog.runs_inside(twin.kind()))?;
+        let failure = failure(catalog.kind(twin.kind())?, twin, now);
+        let state = match &failure {
+            Some(_) if record.program.failures > 0 => ActorState::Restarting,
+            Some(_) => ActorState::Stopped,
+            // It is off, and need not run.
+            None if record.is_silent(now.0) => return None,
+            None => ActorState::Running,
+        };
+        let last_failure = failure.map(|failure| failure.text).unwrap_or_default();
+        let restarts = record.program.failures.into();
+        Some(ActorStatus { state, restarts, last_failure, ..ActorStatus::running(twin.name()) })
+    };
+    state.services().filter_map(status).collect()
 }
 
 /// Cuts a text to the size of the attribute `problem`.

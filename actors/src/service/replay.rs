@@ -5,6 +5,7 @@
 
 mod city_service;
 mod journal;
+mod program;
 mod shard;
 #[cfg(test)]
 mod tests;
@@ -17,6 +18,7 @@ use kvarter_cluster::{LogIndex, Timestamp};
 use kvarter_control::{Definition, Reach, Time};
 
 use self::city_service::CityService;
+use self::program::ExternalService;
 use self::shard::Shard;
 use crate::alarms::Alarms;
 use crate::message::{self, Failure};
@@ -25,6 +27,7 @@ use crate::service::instance::Instance;
 use crate::service::router::{InstanceId, Router};
 use crate::{AttributeNumber, Catalog, DeviceNumber, ShardState, ValueRef};
 pub use journal::{Episode, Journal};
+pub use program::{Advice, Program, Turn};
 
 /// Without readings, a step grows to this share of the gap so far. A stray date then costs little time.
 const GAP_SHARE: f64 = 0.01;
@@ -51,6 +54,7 @@ pub struct Replay {
     city_router: CityRouter,
     /// That of alarms is the last.
     city_services: Vec<CityService>,
+    external: Option<ExternalService>,
     step: Duration,
     /// The readings of the current step, which began at their `base_us`.
     waiting: message::Readings,
@@ -78,10 +82,17 @@ impl Replay {
             router,
             instances: BTreeMap::new(),
             city_router,
+            external: None,
             step,
             waiting: message::Readings::default(),
             journal: Journal::default(),
         })
+    }
+
+    /// Also runs the external service of this kind, in each district with devices for it. Call it before the first reading.
+    pub fn add_program(&mut self, kind: &str, program: Box<dyn Program>) -> Result<(), Failure> {
+        self.external = Some(ExternalService::new(kind, program, &self.shard)?);
+        Ok(())
     }
 
     /// The numbers of an attribute of `{district}/{device}`.
@@ -148,6 +159,9 @@ impl Replay {
                 self.run_in_district(id)?;
             }
         }
+        if let Some(external) = &mut self.external {
+            external.run(&mut self.shard, &mut self.journal.advice)?;
+        }
         for service in &mut self.city_services {
             service.run(&mut self.shard, &mut self.city_router)?;
         }
@@ -169,6 +183,9 @@ impl Replay {
         for entry in &entries {
             self.router.read(entry.index, &entry.facts, state, catalog);
             self.journal.read(&entry.facts, state, catalog);
+        }
+        if let Some(external) = &mut self.external {
+            external.unread.extend(entries);
         }
     }
 

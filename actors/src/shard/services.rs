@@ -9,7 +9,9 @@ use ractor::{ActorCell, ActorId, ActorRef, ActorRuntime, SpawnErr};
 use tokio::sync::{oneshot, watch};
 
 use crate::CITY;
+use crate::ShardState;
 use crate::scheduler::SchedulerActor;
+use crate::service::program_statuses;
 use crate::service::{CityActor, CityReader, FIRST_SHARD, ReaderActor, ReaderMessage, SendBatch, shard_of_service};
 use crate::shard::{ShardContext, ShardMessage};
 use crate::supervision::{ActorStatus, Restarts};
@@ -99,6 +101,9 @@ impl Services {
     pub(crate) fn inspect(&self, mut status: ActorStatus, reply: oneshot::Sender<ActorStatus>) {
         let meta = self.ctx.city.cluster.meta();
         let here = self.slots.iter().filter(|slot| slot.runs_on(self.ctx.handle.id(), &meta));
+        let catalog = self.ctx.city.catalog.borrow().clone();
+        status.children.extend(program_statuses(&self.ctx.handle.view::<ShardState>().state, &catalog, self.ctx.now()));
+        // The reader's entry must be the last.
         status.children.extend(here.map(|slot| slot.restarts.status(slot.name(), slot.actor.is_some())));
         // If an answer gets lost, the caller leaves the shard out.
         match self.slots.last().and_then(|slot| slot.actor.as_ref()) {

@@ -11,6 +11,9 @@ use crate::state::page;
 /// Longest state of an external service, bytes.
 pub const SERVICE_STATE_BYTES_MAX: usize = 64 * 1024;
 
+/// A program that takes no step for this long has failed. One that steps once a minute may be late by half of that.
+const PROGRAM_SILENCE_MAX_US: i64 = 90 * 1_000_000;
+
 /// The mode of active services before services had twins.
 pub(crate) const OLD_MODE_ACTIVE: u32 = 1;
 
@@ -29,6 +32,8 @@ pub struct ServiceRecord {
     pub steered_us: i64,
     /// Time of the last step, microseconds since 1970; 0: unknown.
     pub(crate) stepped_us: i64,
+    /// The default for a built-in service.
+    pub(crate) program: message::ServiceProgram,
 }
 
 impl ServiceRecord {
@@ -36,6 +41,18 @@ impl ServiceRecord {
     pub(crate) const FENCE_INDEX: u64 = u64::MAX;
     /// Follows the service's name in that of its fence. No twin's name has a space.
     pub(crate) const FENCE_SUFFIX: &str = " deliveries";
+
+    /// The copy of its program that alone may take a step now.
+    pub(crate) fn holder(&self, now_us: i64) -> Option<&str> {
+        let message::ServiceProgram { holder, lease_ms, .. } = &self.program;
+        let is_held = now_us.saturating_sub(self.stepped_us) < i64::from(*lease_ms) * 1_000;
+        (is_held && !holder.is_empty()).then_some(holder)
+    }
+
+    /// For an external service: whether its program has taken steps, but none for too long.
+    pub(crate) fn is_silent(&self, now_us: i64) -> bool {
+        self.stepped_us > 0 && now_us.saturating_sub(self.stepped_us) >= PROGRAM_SILENCE_MAX_US
+    }
 
     /// Whether it is no service, but keeps the position of the last delivery of a city's service.
     pub(crate) fn is_fence(&self) -> bool {
@@ -59,6 +76,7 @@ impl ServicePage {
             state: decoded.state,
             steered_us: decoded.steered_us,
             stepped_us: decoded.stepped_us,
+            program: decoded.program.unwrap_or_default(),
         });
         Ok(Self { service })
     }
@@ -76,6 +94,8 @@ impl PageContent for ServicePage {
             state: service.state.clone(),
             steered_us: service.steered_us,
             stepped_us: service.stepped_us,
+            // Older programs must encode the same bytes.
+            program: (service.program != message::ServiceProgram::default()).then(|| service.program.clone()),
         });
         let nobody = || message::ServicePage { format: page::FORMAT, ..Default::default() };
         page::append(&page.unwrap_or_else(nobody), buffer);

@@ -27,6 +27,7 @@ mod town_records;
 mod whole_path;
 mod wording;
 
+pub use api::conversion::step::{inputs_to_public, step_from_public};
 pub use api::conversion::twin::registration_from_public;
 #[cfg(fuzzing)]
 pub use api::fuzz_gateway;

@@ -11,7 +11,7 @@ use kvarter_actors::{AttributeNumber, ShardState, TwinRef, ValueRef};
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Kind, Twin};
 use kvarter_control::kinds::Alarms;
-use kvarter_control::{DAY_S, Kind as _, POSSIBLE_GAIN_METRICS, Time};
+use kvarter_control::{DAY_S, Kind as _, POSSIBLE_GAIN_METRICS, StoredReason, Time};
 use kvarter_conventions::last_part;
 use kvarter_documents::report::{Currency, quantity};
 use kvarter_import::readings::Recording;
@@ -127,6 +127,15 @@ impl Outcome {
         Sentences { titles: self.titles(), kind: self.kind_of(source), source }
     }
 
+    /// `None`: the text is no reason of a known service.
+    pub(super) fn reason_sentence(&self, stored: &str) -> Option<String> {
+        let Self { language, zone, .. } = self;
+        let reason = StoredReason::parse(stored)?;
+        let template = language.translated(&self.kinds.named(reason.service)?.reasons.get(reason.code)?.title)?;
+        let time = |time| language.time(zone.to_datetime(time).time());
+        Some(reason.fill(template, &language.decimal_separator(), &kvarter_control::Currency::default(), &time))
+    }
+
     fn titles(&self) -> Titles<'_> {
         Titles { language: self.language, kinds: &self.kinds, zone: Some(&self.zone), twins: Some(&self.listed) }
     }
@@ -174,6 +183,9 @@ impl fmt::Display for Outcome {
                 let caution = if self.is_short() { " (under four weeks, so largely chance)" } else { "" };
                 writeln!(f, "  possible gain of {}, estimated: {amount}{caution}", service.name())?;
             }
+        }
+        if !self.journal.advice.is_empty() {
+            writeln!(f, "  {} that your service would have made", counted(self.journal.advice.len(), "change"))?;
         }
         writeln!(f, "  {}", counted(orders.len(), "work order"))?;
         writeln!(f, "  {}: {:.2} per 100 sensors and day", counted(alarms.len(), "alarm"), self.rate(alarms.len()))?;

@@ -162,7 +162,7 @@ fn doubts(outcome: &Outcome) -> Markup {
 
 fn service(outcome: &Outcome, twin: TwinRef<'_>) -> Markup {
     let language = outcome.language;
-    let kind = outcome.kinds.named(twin.kind()).expect("the node has the built-in kinds");
+    let kind = outcome.kinds.named(twin.kind()).expect("the node has all kinds");
     html! {
         article.possible {
             h3 { (language.translated(&kind.title).unwrap_or(&kind.name)) " " small { (twin.name()) } }

@@ -12,6 +12,8 @@ use kvarter_import::readings::{Recording, Series};
 use kvarter_kit::progress::Progress;
 use kvarter_records::conversion::value;
 
+use super::program::ServiceProcess;
+
 const STEP_MIN: Duration = Duration::from_secs(1);
 /// Most services decide no more often.
 const DEFAULT_STEP_MIN: Duration = Duration::from_mins(1);
@@ -28,10 +30,18 @@ pub(super) fn default_step(recording: &Recording) -> Duration {
     fastest.map_or(STEP_MAX, |interval| Duration::from_secs(interval.as_secs()).clamp(DEFAULT_STEP_MIN, STEP_MAX))
 }
 
-pub(super) fn play(town: ReplayTown, recording: &Recording, step: Duration) -> anyhow::Result<(Journal, ShardState)> {
+pub(super) fn play(
+    town: ReplayTown,
+    program: Option<ServiceProcess>,
+    recording: &Recording,
+    step: Duration,
+) -> anyhow::Result<(Journal, ShardState)> {
     let failed = |failure: Failure| anyhow!("the replay cannot continue: {}", failure.message);
     let (_, first) = recording.by_time().next().context("the files have no readings")?;
     let mut replay = Replay::new(town, Time(first.time_us), step).map_err(failed)?;
+    if let Some(program) = program {
+        replay.add_program(&program.kind.clone(), Box::new(program)).map_err(failed)?;
+    }
     let find =
         |series: &Series| replay.find(&series.device.short(), &series.attribute).expect("it is of the same list");
     let numbers: Vec<_> = recording.series.iter().map(find).collect();

@@ -10,6 +10,7 @@ use std::time::Duration;
 use anyhow::{Context as _, anyhow, bail};
 use jiff::tz::TimeZone;
 use kvarter_actors::message::DeviceRegistration;
+use kvarter_actors::{Class, Kind};
 use kvarter_api::v1::{KindClass, Twin};
 use kvarter_api::{Client, DeviceName, TwinSelection};
 use kvarter_cluster::Ports;
@@ -17,6 +18,7 @@ use kvarter_import::devices::ReplayLists;
 use kvarter_import::readings::{Devices, ReadingsOptions};
 use kvarter_kit::{ConnectionArguments, time};
 use kvarter_records::catalog::Kinds;
+use kvarter_records::conversion::kind_to_public;
 use tokio::time::{Instant, sleep};
 
 use crate::dev::{Home, HomeOptions};
@@ -42,6 +44,7 @@ struct ThrowAwayNode(Child);
 
 impl Registry {
     pub(super) async fn read(
+        own_kinds: &[Kind],
         lists: &ReplayLists,
         readings: &ReadingsOptions,
         zone: Option<&str>,
@@ -54,6 +57,11 @@ impl Registry {
         let home = Home::open(dir.path(), &options)?;
         let mut node = ThrowAwayNode::start(&home, zone)?;
         let client = node.connect(&home).await?;
+        // Services name the kinds of their inputs, so they come last.
+        let (services, others): (Vec<_>, Vec<_>) = own_kinds.iter().partition(|kind| kind.class == Class::Service);
+        for kind in others.into_iter().chain(services) {
+            client.put_kind(kind_to_public(kind)).await.with_context(|| format!("the kind `{}`", kind.name))?;
+        }
         lists.register(&client, readings).await?;
 
         let mut devices = Vec::new();

@@ -26,9 +26,16 @@ pub(super) fn services() -> Vec<Definition> {
     kvarter_services::all().into_iter().filter(|service| service.kind != CityFigures::NAME).collect()
 }
 
-/// The built-in kinds, whose defaults are the modes and `settings` of the replay.
-pub(super) fn catalog(settings: &[Setting]) -> anyhow::Result<Catalog> {
+/// The built-in kinds and the town's own, whose defaults are the modes and `settings` of the replay.
+pub(super) fn catalog(settings: &[Setting], own_kinds: &[Kind]) -> anyhow::Result<Catalog> {
     let mut kinds: Vec<Kind> = Catalog::built_in().kinds().map(|kind| Kind::clone(kind)).collect();
+    for mut own in own_kinds.iter().cloned() {
+        if own.class == Class::Service {
+            own.safe_state.insert(Mode::ATTRIBUTE.into(), Mode::Advise.name().into());
+        }
+        kinds.retain(|kind| kind.name != own.name);
+        kinds.push(own);
+    }
     for detector in kinds.iter_mut().filter(|kind| DETECTORS.contains(&kind.name.as_str())) {
         detector.safe_state.insert(Mode::ATTRIBUTE.into(), Mode::Automatic.name().into());
     }
@@ -83,7 +90,7 @@ mod tests {
 
     #[test]
     fn a_setting_becomes_the_default_and_a_wrong_one_is_named() {
-        let with = |text: &str| catalog(&[text.parse().unwrap()]).map_err(|error| format!("{error:#}"));
+        let with = |text: &str| catalog(&[text.parse().unwrap()], &[]).map_err(|error| format!("{error:#}"));
         let catalog = with("hot-spots.noiseLimit=60,5").unwrap();
         assert_eq!(catalog.kind("hot_spots").unwrap().safe_state["noiseLimit"].as_ref().number(), Some(60.5));
         assert!(with("hot_spots.noise=60").unwrap_err().contains("noiseLimit"));

@@ -54,7 +54,7 @@ fn what_a_service_can_not_have_is_told_in_every_mode() {
             derived: vec![about],
             ..quiet(2)
         };
-        let message::ServiceStepTaken { steered, refused: parts } = taken(&mut shard, asked);
+        let message::ServiceStepTaken { steered, refused: parts, .. } = taken(&mut shard, asked);
         assert_eq!(steered, mode == Mode::Automatic);
         assert!(parts.iter().all(|part| !part.transient), "{parts:?}");
         let mut parts: Vec<_> = parts.iter().map(|part| (part.place, part.attribute.as_str())).collect();

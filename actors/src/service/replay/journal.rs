@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use kvarter_control::kinds::{Alarm, WorkOrder, alarm, work_order};
 use kvarter_control::{AttributeKey, Kind as _, Time, Value, resolve};
 
+use super::Advice;
 use crate::message::{self, fact};
 use crate::{AttributeNumber, Catalog, DeviceNumber, Kind, ShardState, TwinRef, setting};
 
@@ -34,6 +35,8 @@ pub struct Journal {
     pub alarms: Vec<Episode>,
     pub orders: Vec<Episode>,
     pub doubts: Vec<Episode>,
+    /// What an external service would have set, whenever that changed.
+    pub advice: Vec<Advice>,
     /// Readings that the shard has not taken, such as those from before 2000.
     pub rejected: usize,
     /// By record, the index of its last episode in `alarms` or `orders`.

@@ -6,10 +6,14 @@ python draining.py village-0
 
 import asyncio
 import sys
+from datetime import timedelta
 
 from kvarter import Client, Service, Step
 
-START_LEVEL_M = 1.0
+HOLD = timedelta(minutes=5)
+PUMP_KW = 4.0
+TIMER_SHARE = 0.5
+"""The timer that the service replaces runs each pump for half of the time."""
 
 
 class Draining(Service):
@@ -20,8 +24,12 @@ class Draining(Service):
         stations = step.trusted("pump", "station")
         for pump, gauge in stations.items():
             level_m = levels_m.get(f"{self.district}/devices/{gauge}")
-            if level_m is not None:
-                step.wish(pump, speed=100 if level_m > START_LEVEL_M else 0)
+            if level_m is None:
+                continue
+            runs = level_m > step.settings["startLevel"]
+            step.hold(pump, HOLD, speed=100 if runs else 0)
+            step.explain(pump, "high" if runs else "low", level=level_m)
+            step.gain((TIMER_SHARE - runs) * PUMP_KW * step.elapsed_s / 3600)
         step.report(pumpsReleased=len(step.released & stations.keys()))
 
 

@@ -31,4 +31,5 @@ async def main(district: str) -> None:
         await LoudReports(client, district).run()
 
 
-asyncio.run(main(sys.argv[1]))
+if __name__ == "__main__":
+    asyncio.run(main(sys.argv[1]))

@@ -1,6 +1,6 @@
 """What a service may see of the inputs that its kind declares. The cluster decides which values are trusted."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -32,14 +32,19 @@ class DeviceClock:
 
 
 class Inputs:
-    """The inputs of a service at one time."""
+    """The mode, the settings and the inputs of a service at one time."""
 
     def __init__(
         self,
         declared: Sequence[kind_pb2.Input] = (),
         twins: Sequence[service_pb2.InputTwin] = (),
         replay_time: datetime | None = None,
+        *,
+        mode: str = "",
+        settings: Mapping[str, value_pb2.Value] | None = None,
     ) -> None:
+        self.mode = mode or "advise"
+        self.settings: dict[str, Any] = {name: from_value(value) for name, value in (settings or {}).items()}
         self._ages_max_s = {(one.kind, one.attribute): one.age_max_s for one in declared}
         self._twins = {twin.device: twin for twin in twins}
         self._time = replay_time or datetime.now(UTC)
@@ -49,6 +54,9 @@ class Inputs:
     def trusted(self, kind: str, attribute: str) -> dict[str, Any]:
         if (kind, attribute) not in self._ages_max_s:
             raise ValueError(f"`{kind}.{attribute}` is no input of the service: add it to `inputs` in its kind")
+        return self._values(kind, attribute)
+
+    def _values(self, kind: str, attribute: str) -> dict[str, Any]:
         twins = (twin for twin in self._twins.values() if twin.kind == kind and attribute in twin.values)
         return {twin.device: from_value(twin.values[attribute]) for twin in twins}
 

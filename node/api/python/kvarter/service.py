@@ -1,117 +1,48 @@
 """City services that run outside the cluster. After a crash they resume without losing or repeating an effect."""
 
 import asyncio
+import contextlib
 import json
 import logging
+import math
 import time
-from collections.abc import AsyncIterator, Mapping, MutableSequence, Sequence
-from dataclasses import dataclass
+from collections.abc import AsyncGenerator, Iterable, Sequence
 from datetime import UTC, datetime
-from typing import Any, ClassVar, TypeAlias, TypeGuard
+from typing import Any, ClassVar
 
-from kvarter.attribute import Row, encode
-from kvarter.client import PAGE_SIZE, Client, KvarterError, pause
+from kvarter.client import PAGE_SIZE, Client, pause
 from kvarter.inputs import DeviceClock, Inputs
-from kvarter.name import device_in_full
+from kvarter.lease import LEASE_S, Lease, is_transient
+from kvarter.step import PendingRows, Step, StepValue
 from kvarter.trace import step_span
-from kvarter.v1 import (
-    command_pb2,
-    feed_pb2,
-    kind_pb2,
-    service_pb2,
-    service_pb2_grpc,
-    twin_pb2,
-    twin_pb2_grpc,
-    value_pb2,
-)
-from kvarter.value import Given, to_named_value
+from kvarter.v1 import feed_pb2, kind_pb2, service_pb2, service_pb2_grpc, twin_pb2, twin_pb2_grpc, value_pb2
+
+__all__ = ["SIGN_INTERVAL_S", "PendingRows", "Service", "Step", "StepValue", "decide", "log"]
 
 log = logging.getLogger(__name__)
 
 SIGN_INTERVAL_S = 20.0
-"""Maximum time between steps. The desired values of a service that takes none for too long may end."""
-
-StepValue: TypeAlias = Given | Sequence[Row]
-
-
-@dataclass
-class PendingRows:
-    """Rows in a step. They are encoded when the step is committed, since that needs the kind of the device."""
-
-    device: str
-    """The full name; empty for the service itself."""
-    attribute: str
-    rows: Sequence[Row]
-    target: value_pb2.Value
+"""Maximum time between steps, however long the lease is."""
+CATCH_UP_S = 2.0
+"""A copy that continues waits this long for facts. A step before one on which it fails would hide the failure."""
+RESTART_PAUSE_MAX_S = 15.0
 
 
-def _are_rows(value: object) -> TypeGuard[Sequence[Row]]:
-    return isinstance(value, list | tuple) and all(isinstance(row, Mapping) for row in value)
-
-
-def _eager_value(name: str, value: StepValue) -> value_pb2.Value:
-    """The message for a value. For rows it is an empty text, which the cluster refuses unless it is replaced."""
-    return value_pb2.Value(text="") if _are_rows(value) else to_named_value(name, value)  # type: ignore[arg-type]
-
-
-class Step:
-    """The changes that a service makes at once. They are committed together, or not at all."""
-
-    def __init__(self, district: str, inputs: Inputs | None = None) -> None:
-        self._district = district
-        self._inputs = inputs or Inputs()
-        self.released = self._inputs.released
-        """Full names of the devices that are left to their local control. The cluster refuses changes of them."""
-        self.time = datetime.now(UTC)
-        """Time of the step."""
-        self.request = service_pb2.StepServiceRequest()
-        self.pending_rows: list[PendingRows] = []
-
-    def trusted(self, kind: str, attribute: str) -> dict[str, Any]:
-        """The current values of a declared input, by the devices' full names, as `from_value` gives them.
-
-        A device whose value is missing, too old, uncertain or out of range is left out.
-        """
-        return self._inputs.trusted(kind, attribute)
-
-    def wish(self, device: str, **values: StepValue) -> None:
-        """Sets desired values of a device of the district. They stay after the step; operators can override them."""
-        self._add(self.request.wishes, device, values)
-
-    def record(self, name: str, kind: str, **values: StepValue) -> None:
-        """Creates a record in the district if it is missing, and sets its values. Operators can override them."""
-        self.request.records.add(name=self._full(name), kind=kind)
-        self.wish(name, **values)
-
-    def derive(self, device: str, **values: StepValue) -> None:
-        """Reports values of attributes that are `derived` in the device's kind."""
-        self._add(self.request.derived, device, values)
-
-    def report(self, **figures: StepValue) -> None:
-        """Reports figures of the service itself."""
-        for name, figure in figures.items():
-            self.request.figures[name].CopyFrom(_eager_value(name, figure))
-        self.pending_rows = [it for it in self.pending_rows if it.device or it.attribute not in figures]
-        self._defer_rows("", figures, self.request.figures)
-
-    def order(self, command: command_pb2.IssueCommandRequest) -> None:
-        """Issues a command. Its `request_id` is required, and must be the same when the step is repeated."""
-        self.request.commands.append(command)
-
-    def _add(
-        self, entries: MutableSequence[service_pb2.DeviceValues], device: str, values: Mapping[str, StepValue]
-    ) -> None:
-        messages = {name: _eager_value(name, value) for name, value in values.items()}
-        entries.append(service_pb2.DeviceValues(device=self._full(device), values=messages))
-        self._defer_rows(self._full(device), values, entries[-1].values)
-
-    def _defer_rows(self, device: str, values: Mapping[str, StepValue], targets: Mapping[str, value_pb2.Value]) -> None:
-        for name, value in values.items():
-            if _are_rows(value):
-                self.pending_rows.append(PendingRows(device, name, [dict(row) for row in value], targets[name]))
-
-    def _full(self, device: str) -> str:
-        return device_in_full(device) if "/" in device else f"{self._district}/devices/{device}"
+def decide(
+    service: "Service", facts: Iterable[feed_pb2.Fact], inputs: Inputs, now: datetime, last_time: datetime | None
+) -> Step:
+    """Calls the service's `take` and `step`. It needs no cluster, so tests and replays use it too."""
+    for fact in filter(inputs.admits, facts):
+        service.take(fact)
+    step = Step(service.district, inputs)
+    step.time = now
+    step.elapsed_s = max(0.0, (now - (last_time or now)).total_seconds())
+    service.step(step)
+    step.request.state = json.dumps(service.memory).encode()
+    step.request.observe_time.FromDatetime(step.time)
+    if inputs.replay_time:
+        step.request.replay_time.FromDatetime(inputs.replay_time)
+    return step
 
 
 class Service:
@@ -131,6 +62,7 @@ class Service:
         self._client = client
         self._refused: dict[tuple[str, str, str], service_pb2.RefusedWish] = {}
         self._device_clock = DeviceClock()
+        self._lease = Lease(client, self.name, self.kind)
 
     def take(self, fact: feed_pb2.Fact) -> None:
         """Processes a fact of the district.
@@ -141,7 +73,8 @@ class Service:
     def step(self, step: Step) -> None:
         """Fills `step` with the changes to make at `step.time`.
 
-        Called after `take`, when a period begins (`period_s`), and at least every 20 s.
+        Called after `take`, when a period begins (`period_s`), and at least every 10 s. Set all desired
+        values in each step: they end while the service has failed.
         """
 
     def on_refused(self, wish: service_pb2.RefusedWish) -> None:
@@ -155,69 +88,86 @@ class Service:
             level, "%s can not have %s of %s: %s", self.name, wish.attribute or "what it asks", wish.device, wish.reason
         )
 
-    async def run(self) -> None:
-        """Runs until it is cancelled."""
-        tries = 0
-        while True:
-            try:
-                async for _ in self._steps():
-                    tries = 0
-            except KvarterError as error:
-                # Another program runs as this service, or the step was perhaps taken: get the current state.
-                if error.reason != "VERSION_CONFLICT" and not error.is_about_node:
-                    raise
-            tries += 1
-            await pause(tries)
+    async def run(self, *, holder: str = "", lease_s: float = LEASE_S) -> None:
+        """Runs until it is cancelled. While another copy holds the service, it stands by.
 
-    async def _steps(self) -> AsyncIterator[value_pb2.Position]:
-        state = await self._client.call(
-            lambda node: service_pb2_grpc.ServiceStepsStub(node).GetServiceState,
-            service_pb2.GetServiceStateRequest(name=self.name),
-            device=self.name,
-            is_repeatable=True,
-        )
+        An exception in `take` or `step` raises the alarm `service_failed`, and the service continues from its last
+        committed step. Other copies take over `lease_s` after that step, 1 to 60 s. `holder` names this copy, and must
+        be unique; a program that restarts under the same name need not wait for the lease.
+        """
+        self._lease.choose(holder, lease_s)
+        tries = 0
+        try:
+            while True:
+                try:
+                    async with contextlib.aclosing(self._steps(await self._lease.wait_until_free())) as steps:
+                        async for _ in steps:
+                            tries = 0
+                except Exception as error:
+                    if is_transient(error):
+                        await pause(tries + 1)
+                    else:
+                        await self._lease.report_failure(error)
+                        log.exception("%s has failed, and continues from its last step", self.name)
+                        await asyncio.sleep(min(RESTART_PAUSE_MAX_S, 0.5 * 2**tries))
+                tries = min(tries + 1, 10)
+        except asyncio.CancelledError:
+            await self._lease.resign()
+            raise
+
+    async def _steps(self, state: service_pb2.ServiceState) -> AsyncGenerator[None, None]:
         self.memory = json.loads(state.state or b"{}")
+        last_time: datetime | None = None
         stands = cursor = state.cursor
-        stepped = 0.0
+        interval_s = min(SIGN_INTERVAL_S, self._lease.length_s / 2)
+        # Without facts, this is when the next step is due. It is known once the feed has begun.
+        due = math.inf
         declared: Sequence[kind_pb2.Input] = ()
         declared_at = 0.0
+        facts: list[feed_pb2.Fact] = []
         # A new service starts at the end of the feed.
         messages = aiter(self._client.feed([self.district], [stands] if stands.index else []))
         coming = asyncio.ensure_future(anext(messages))
         try:
             while True:
-                until_period = self.period_s - time.time() % self.period_s
-                await asyncio.wait([coming], timeout=min(SIGN_INTERVAL_S, until_period))
-                others: list[feed_pb2.Fact] = []
+                await asyncio.wait([coming], timeout=min(interval_s, max(0.0, due - time.time())))
                 if coming.done():
                     message, coming = coming.result(), asyncio.ensure_future(anext(messages))
                     if message.HasField("gap"):
                         log.warning("%s was away for too long: some facts are gone", self.name)
                     cursor = message.next if message.HasField("next") else message.beginnings[0]
-                    others = [fact for fact in message.facts if fact.device != self.name]
+                    facts.extend(fact for fact in message.facts if fact.device != self.name)
+                    if due == math.inf:
+                        due = time.time() + (CATCH_UP_S if stands.index else 0.0)
                 now = time.time()
-                is_due = now // self.period_s != stepped // self.period_s or abs(now - stepped) >= SIGN_INTERVAL_S
-                if not others and not is_due:
+                # The clock may have been set back.
+                is_due = now >= due or math.inf > due > now + SIGN_INTERVAL_S
+                if not is_due and all(map(self._is_own, facts)):
                     continue
                 # Operators may change the inputs while the service runs.
                 if abs(now - declared_at) >= SIGN_INTERVAL_S:
                     declared = (await self._client.kind(self.kind)).inputs
                     declared_at = now
                 with step_span(self.name):
-                    inputs = await self._read_inputs(declared, others)
-                    for fact in filter(inputs.admits, others):
-                        self.take(fact)
-                    stepped = await self._commit(stands, cursor, inputs)
+                    inputs = await self._read_inputs(declared, facts)
+                    step_time = datetime.now(UTC)
+                    stepped = await self._commit(stands, cursor, decide(self, facts, inputs, step_time, last_time))
+                last_time = step_time
                 stands = cursor
-                yield stands
+                facts = []
+                due = min(stepped + interval_s, (stepped // self.period_s + 1) * self.period_s)
+                yield
         finally:
             coming.cancel()
 
+    def _is_own(self, fact: feed_pb2.Fact) -> bool:
+        """Whether its last step has caused the fact. A step for each renewed hold would never end."""
+        holders = {value.holder for value in fact.desired_changed.set}
+        return holders == {self.name.removeprefix("districts/").replace("/devices/", "/")}
+
     async def _read_inputs(self, declared: Sequence[kind_pb2.Input], news: Sequence[feed_pb2.Fact]) -> Inputs:
-        if not declared:
-            return Inputs()
         self._device_clock.observe(news)
-        replay_time = self._device_clock.replay_time()
+        replay_time = self._device_clock.replay_time() if declared else None
         request = service_pb2.GetServiceInputsRequest(name=self.name, kind=self.kind)
         if replay_time:
             request.replay_time.FromDatetime(replay_time)
@@ -227,33 +177,25 @@ class Service:
             device=self.name,
             is_repeatable=True,
         )
-        return Inputs(declared, answer.twins, replay_time)
+        return Inputs(declared, answer.twins, replay_time, mode=answer.mode, settings=answer.settings)
 
-    async def _commit(self, stands: value_pb2.Position, cursor: value_pb2.Position, inputs: Inputs) -> float:
-        """Takes a step; returns its time, seconds since 1970."""
-        step = Step(self.district, inputs)
-        self.step(step)
-        await self._encode_rows(step)
-        request = step.request
-        request.name, request.kind, request.state = self.name, self.kind, json.dumps(self.memory).encode()
-        request.expected.CopyFrom(stands)
-        request.cursor.CopyFrom(cursor)
-        request.observe_time.FromDatetime(step.time)
-        if inputs.replay_time:
-            request.replay_time.FromDatetime(inputs.replay_time)
-        answer = await self._client.call(
-            lambda node: service_pb2_grpc.ServiceStepsStub(node).StepService, request, device=self.name
-        )
+    async def _commit(self, stands: value_pb2.Position, cursor: value_pb2.Position, step: Step) -> float:
+        """Returns the time of the step, seconds since 1970."""
+        step.encode_rows(await self._kinds_of_rows(step))
+        step.request.expected.CopyFrom(stands)
+        step.request.cursor.CopyFrom(cursor)
+        answer = await self._lease.commit(step.request)
         refused = {(wish.device, wish.attribute, wish.reason): wish for wish in answer.refused}
         known, self._refused = self._refused, refused
         for wish in (wish for key, wish in refused.items() if key not in known):
             self.on_refused(wish)
         return step.time.timestamp()
 
-    async def _encode_rows(self, step: Step) -> None:
-        """Puts the step's rows into its request. Those of an unknown device or attribute are refused by the cluster."""
+    async def _kinds_of_rows(self, step: Step) -> dict[str, kind_pb2.Kind]:
+        """By `PendingRows.device`, without unknown devices."""
         kind_names = {"": self.kind} | {record.name: record.kind for record in step.request.records}
-        devices = list({pending.device for pending in step.pending_rows} - set(kind_names))
+        with_rows = {pending.device for pending in step.pending_rows}
+        devices = list(with_rows - set(kind_names))
         for first in range(0, len(devices), PAGE_SIZE):
             found = await self._client.call(
                 lambda node: twin_pb2_grpc.TwinServiceStub(node).BatchGetTwins,
@@ -262,9 +204,6 @@ class Service:
                 is_repeatable=True,
             )
             kind_names.update((twin.device.name, twin.device.kind) for twin in found.twins)
-        known = [pending for pending in step.pending_rows if pending.device in kind_names]
-        kinds = {name: await self._client.kind(name) for name in {kind_names[pending.device] for pending in known}}
-        for pending in known:
-            for attribute in kinds[kind_names[pending.device]].attributes:
-                if attribute.name == pending.attribute:
-                    pending.target.CopyFrom(encode(attribute, pending.rows))
+        kind_names = {device: name for device, name in kind_names.items() if device in with_rows}
+        kinds = {name: await self._client.kind(name) for name in set(kind_names.values())}
+        return {device: kinds[name] for device, name in kind_names.items()}

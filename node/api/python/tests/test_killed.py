@@ -12,6 +12,18 @@ from cluster import KVARTER, OnCluster
 
 EXAMPLES = Path(__file__).resolve().parent.parent / "examples"
 KILLS = 20
+PROGRAM = """
+import asyncio, sys
+sys.path.insert(0, sys.argv[1])
+from kvarter import Client
+from loud_reports import LoudReports
+
+async def main():
+    async with Client.from_profile() as client:
+        await LoudReports(client, "yard").run(holder="the only copy")
+
+asyncio.run(main())
+"""
 
 
 class Killed(OnCluster):
@@ -23,7 +35,7 @@ class Killed(OnCluster):
     def test_a_killed_service_counts_everything_once(self) -> None:
         self.put_kind("loud_reports", EXAMPLES / "loud_reports.yaml")
         self.assertIsNotNone(self.ask("twin", "register", "yard/meter", "--kind", "noise"))
-        service = [sys.executable, str(EXAMPLES / "loud_reports.py"), "yard"]
+        service = [sys.executable, "-c", PROGRAM, str(EXAMPLES)]
         running = self.start(service)
         self.eventually(lambda: self.counted() == 0)
 

@@ -5,8 +5,12 @@ use std::time::Duration;
 use kvarter_conventions::{DistrictName, ServiceName, unit_symbol};
 
 use super::{Client, TwinSelection};
+use crate::DeviceName;
 use crate::error::ApiError;
-use crate::v1::{Attribute, Kind, KindClass, Service, ServiceMode, SetServiceModeRequest, Twin};
+use crate::v1::{
+    Attribute, GetServiceStateRequest, Kind, KindClass, Service, ServiceMode, ServiceState, SetServiceModeRequest,
+    StepServiceRequest, StepServiceResponse, Twin,
+};
 use crate::v1::{CheckInputsRequest, InputCheck, ListGainsRequest, ServiceGains};
 
 /// Attributes with lower numbers are common to all services.
@@ -64,6 +68,17 @@ impl Client {
         let mut services = self.services(None, Duration::ZERO).await?;
         services.retain(|service| !service.is_in_drill_district());
         Ok(services)
+    }
+
+    /// Where an external service continues, and which of its copies holds it.
+    pub async fn service_state(&self, service: &DeviceName) -> Result<ServiceState, ApiError> {
+        self.call(Some(service.district()), GetServiceStateRequest { name: service.to_string() }).await
+    }
+
+    /// Commits a step of an external service. After any error, continue from [`Client::service_state`].
+    pub async fn step_service(&self, step: StepServiceRequest) -> Result<StepServiceResponse, ApiError> {
+        let service = step.name.parse::<DeviceName>().ok();
+        self.call(service.as_ref().map(DeviceName::district), step).await
     }
 
     /// Checks the inputs of the request's first services; call again for the others. It may take six deadlines.

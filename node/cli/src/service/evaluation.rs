@@ -28,9 +28,10 @@ pub(super) struct Evaluation<'a> {
 }
 
 impl Evaluation<'_> {
-    /// It has a twin, and lacks nothing that is required.
+    /// It has a twin, has not failed, and lacks nothing that is required.
     pub(super) fn is_ready(&self) -> bool {
-        self.instance.is_some() && self.check.inputs.iter().all(|state| !state.needed || state.lacks.is_empty())
+        self.instance.is_some_and(|instance| !instance.has_failed())
+            && self.check.inputs.iter().all(|state| !state.needed || state.lacks.is_empty())
     }
 
     pub(super) fn json(&self, kinds: &Kinds) -> Json {
@@ -56,6 +57,7 @@ impl Evaluation<'_> {
             "runs_with": self.service.runs_with,
             "mode": self.instance.map(Instance::mode),
             "running": self.instance.is_some_and(|instance| !instance.has_stopped()),
+            "failed": self.instance.is_some_and(Instance::has_failed),
             "inputs": self.service.inputs.iter().zip(&self.check.inputs).map(input).collect::<Vec<_>>(),
             "released": self.check.released,
             "without_hand_back": self.check.without_hand_back,

@@ -13,7 +13,7 @@ use kvarter_records::catalog::Kinds;
 use kvarter_records::input_check::{Service, is_needed};
 
 use super::evaluation::{Evaluation, age, is_source, registration, remedy};
-use super::instance::{FALLBACK, Instance, LEARNING, PROBLEM, REFUSED, modes, service_name};
+use super::instance::{FALLBACK, Instance, LEARNING, PROBLEM, REFUSED, modes, service_name, share};
 use crate::table::Table;
 use crate::twin;
 
@@ -113,7 +113,9 @@ impl Explanation<'_> {
             inputs.filter(|(index, _)| self.lacks(*index).next().is_some()).count()
         };
         let reports = |attribute: &str| instances.iter().any(|instance| instance.text(attribute).is_some());
+        let failed = instances.iter().filter(|instance| instance.has_failed()).count();
         let state = match (lacking(true), lacking(false)) {
+            _ if failed > 0 => share("has failed", failed, instances.len()),
             _ if self.service.inputs.is_empty() => "declares no inputs".to_owned(),
             (0, _) if reports(PROBLEM) => "has its required inputs, but reports a problem".to_owned(),
             (0, _) if self.lacks_all_readings() => "has its required inputs, but no current reading".to_owned(),

@@ -33,6 +33,11 @@ impl<'a> Instance<'a> {
         self.0.activity.is_some_and(|activity| !activity.running)
     }
 
+    /// Whether it has the condition of the alarm `service_failed`.
+    pub(super) fn has_failed(self) -> bool {
+        self.0.activity.is_some_and(|activity| activity.failed)
+    }
+
     /// A text that it reports, unless that is empty.
     pub(super) fn text(self, attribute: &str) -> Option<&'a str> {
         self.0.value(attribute)?.text().filter(|text| !text.is_empty())

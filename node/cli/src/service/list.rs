@@ -19,6 +19,7 @@ const NAMED_MAX: usize = 3;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Health {
+    Failed,
     Stopped,
     Problem,
     Fallback,
@@ -29,7 +30,9 @@ enum Health {
 impl Health {
     fn of(instance: Instance<'_>) -> Self {
         let reports = |attribute| instance.text(attribute).is_some();
-        if instance.has_stopped() {
+        if instance.has_failed() {
+            Self::Failed
+        } else if instance.has_stopped() {
             Self::Stopped
         } else if reports(PROBLEM) || reports(REFUSED) {
             Self::Problem

@@ -293,7 +293,7 @@ fn a_basin_is_ready_with_its_volume_or_with_its_level_and_a_curve() {
 #[test]
 fn a_list_sums_the_districts_of_a_service() {
     let lighting = |name, mode, saved: f64| saying(saying(twin(name, "lighting", &[]), "mode", mode), "gain", saved);
-    let stopped = Some(ServiceActivity { running: false, step_time: ago(600) });
+    let stopped = Some(ServiceActivity { running: false, failed: false, step_time: ago(600) });
     let services = [
         twin("a/flood", "flood", &[]),
         Twin { activity: stopped, ..saying(twin("a/leaks", "leaks", &[]), "suspicions", 1) },

@@ -405,8 +405,8 @@ stops:
     fn a_service_says_that_it_runs_or_since_when_it_does_not() {
         let step_time = Some(prost_types::Timestamp { seconds: 60, nanos: 0 });
         let shown = |activity| text(&Twin { activity, ..Twin::default() }, "lighting");
-        assert!(shown(Some(ServiceActivity { running: true, step_time })).contains(", running, "));
-        let stopped = shown(Some(ServiceActivity { running: false, step_time }));
+        assert!(shown(Some(ServiceActivity { running: true, failed: false, step_time })).contains(", running, "));
+        let stopped = shown(Some(ServiceActivity { running: false, failed: false, step_time }));
         assert!(stopped.contains(", not running since 1970-01-01 01:01:00+01:00, "), "{stopped}");
         assert!(shown(None).contains(", not connected, "));
     }

@@ -255,6 +255,7 @@ fn actor_to_public(actor: kvarter_actors::ActorStatus) -> ActorStatus {
         ActorState::Running => actor_status::State::Running,
         ActorState::Restarting => actor_status::State::Restarting,
         ActorState::Quarantined => actor_status::State::Quarantined,
+        ActorState::Stopped => actor_status::State::Stopped,
     };
     ActorStatus {
         name: actor.name,

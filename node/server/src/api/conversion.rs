@@ -3,6 +3,7 @@
 
 pub(crate) mod command;
 pub(crate) mod filter;
+pub(crate) mod step;
 pub(crate) mod twin;
 
 use kvarter_actors::message;

@@ -259,7 +259,7 @@ impl<'a> Plant<'a> {
     async fn step(&self, fleet: &Fleet) {
         let Steering { kind, attribute, values: [value, _], .. } = self.steering;
         let values = [(attribute.to_owned(), value.into())].into();
-        let wishes = vec![DeviceValues { device: self.name.to_string(), values }];
+        let wishes = vec![DeviceValues { device: self.name.to_string(), values, hold_time: None }];
         let step = StepServiceRequest { wishes, ..StepServiceRequest::default() };
         take_step(fleet, self.service().as_str(), &format!("steers_{kind}"), step).await;
     }

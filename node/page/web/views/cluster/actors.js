@@ -52,7 +52,7 @@ function labelOf(name, parent, index) {
 
 /** @param {{actor: Actor, label: Label}} props */
 function Line({ actor: { state, restarts, mailbox, lastFailure }, label: { title, icon, href, note } }) {
-  const trouble = { RESTARTING: restarts ? t("cluster-actors-restarting") : t("cluster-actors-starting"), QUARANTINED: t("cluster-actors-quarantined") }[state ?? ""];
+  const trouble = { RESTARTING: restarts ? t("cluster-actors-restarting") : t("cluster-actors-starting"), QUARANTINED: t("cluster-actors-quarantined"), STOPPED: t("services-stopped") }[state ?? ""];
   const facts = [note, restarts && t("cluster-actors-restarts", { count: Number(restarts) }), Number(mailbox) >= MAILBOX_LONG && t("cluster-actors-waiting", { count: Number(mailbox) })].filter(Boolean);
   return html`<${Icon} name=${trouble ? "triangle-alert" : icon} tone=${trouble ? "warning" : "quiet"} size=${14} />
     <span>

@@ -75,8 +75,11 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
         version: twin.version,
         open_commands,
         register_time: timestamp_if_any(twin.registered_us),
-        activity: (twin.stepped_us != 0)
-            .then(|| v1::ServiceActivity { running: twin.running, step_time: timestamp_if_any(twin.stepped_us) }),
+        activity: (twin.stepped_us != 0).then(|| v1::ServiceActivity {
+            running: twin.running,
+            failed: twin.has_failed,
+            step_time: timestamp_if_any(twin.stepped_us),
+        }),
         device,
         reporting: twin.reporting.map(|reporting| v1::Reporting {
             interval_s: reporting.interval_s,

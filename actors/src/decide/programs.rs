@@ -1,0 +1,160 @@
+//! What the shard enforces for the programs of external services: one copy steps, a failed one loses its devices, and
+//! advice gains nothing.
+
+use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, Value, reason_as_advice};
+
+use crate::decide::Decider;
+use crate::decide::releases::held_by;
+use crate::decide::services::Said;
+use crate::kind::{Attribute, Kind, Mode, ValueType};
+use crate::message::{self, Failure, FailureReason, ServiceProgram, fact};
+use crate::state::ServiceRecord;
+use crate::version::PROGRAMS_VERSION;
+use crate::{AttributeNumber, DeviceNumber, ShardState};
+
+/// After an outage, programs get this long to reach the new leader.
+const RECONNECTION_US: i64 = 30 * 1_000_000;
+
+/// The values that a step gives the twin of its service.
+type Figures = Vec<(AttributeNumber, Value)>;
+
+impl Decider<'_> {
+    /// The stored program of an external service, if this copy may step. `None`: none is kept for this service.
+    pub(super) fn admit_program(&self, step: &message::StepService) -> Result<Option<ServiceProgram>, Failure> {
+        if self.catalog.runs_inside(&step.kind) || !self.catalog.knows(PROGRAMS_VERSION) {
+            return Ok(None);
+        }
+        let record = self.scratch.service(&step.name);
+        let conflict = |text| Err(Failure::new(FailureReason::Conflict, text));
+        if let Some(holder) = record.and_then(|record| record.holder(self.now.0))
+            && holder != step.holder
+        {
+            return conflict(format!("the copy `{holder}` holds the service `{}`", step.name));
+        }
+        let program = record.map(|record| record.program.clone()).unwrap_or_default();
+        if !step.holder.is_empty() && step.expected_step != program.step {
+            return conflict(format!("the service `{}` has taken {} steps", step.name, program.step));
+        }
+        Ok(Some(program))
+    }
+
+    /// Counts the step in `program`, and corrects its `figures` for the `mode`.
+    pub(super) fn advance_program(
+        &self,
+        program: &mut ServiceProgram,
+        step: &message::StepService,
+        kind: &Kind,
+        mode: Mode,
+        figures: &mut Figures,
+    ) {
+        program.step += 1;
+        program.holder.clone_from(&step.holder);
+        program.lease_ms = step.lease_ms;
+        let has_recovered = std::mem::take(&mut program.failures) > 0;
+        if let Some(problem) = kind.problem_attribute()
+            && has_recovered
+            && figure(figures, problem).is_none()
+        {
+            figures.push((problem.number, "".into()));
+        }
+        if !kind.baseline.is_empty() {
+            self.count_gains(program, step, kind, mode, figures);
+        }
+    }
+
+    /// A program reports either what it has gained in this step, or its own totals.
+    fn count_gains(
+        &self,
+        program: &mut ServiceProgram,
+        step: &message::StepService,
+        kind: &Kind,
+        mode: Mode,
+        figures: &mut Figures,
+    ) {
+        let twin = self.scratch.device_named(&step.name);
+        let stored = |total: &Attribute| {
+            twin.and_then(|twin| twin.reported_attribute(total.number)?.value.as_ref().number()).unwrap_or(0.0)
+        };
+        for (name, possible_name) in GAIN_METRICS.into_iter().zip(POSSIBLE_GAIN_METRICS) {
+            let Some(achieved) = kind.attribute_named(name) else { continue };
+            let claimed = figure(figures, achieved).and_then(|claimed| claimed.as_ref().number());
+            figures.retain(|(number, _)| *number != achieved.number);
+            let advised = program.advised.get(name).copied().unwrap_or(0.0);
+            let added = step.gains.get(name).copied();
+            if mode == Mode::Automatic {
+                let total = claimed.map(|claimed| claimed - advised).or(added.map(|added| stored(achieved) + added));
+                figures.extend(total.map(|total| total_of(achieved, total)));
+                continue;
+            }
+            let now_advised = claimed.map(|claimed| claimed - stored(achieved));
+            program.advised.extend(now_advised.map(|amount| (name.to_owned(), amount)));
+            let added = now_advised.map(|amount| amount - advised).or(added);
+            if let Some((possible, added)) = kind.attribute_named(possible_name).zip(added)
+                && figure(figures, possible).is_none()
+            {
+                figures.push(total_of(possible, stored(possible) + added));
+            }
+        }
+    }
+
+    /// Marks the reasons among `said` as advice.
+    pub(super) fn mark_advice(&self, said: &mut [Said]) {
+        for (device, number, value) in said {
+            let attribute = self.device_with_kind(*device).and_then(|(_, kind)| kind.attribute(*number));
+            if let Some(reason) = value.text().filter(|_| attribute.is_some_and(Attribute::is_reason)) {
+                *value = reason_as_advice(reason).as_str().into();
+            }
+        }
+    }
+
+    /// Ends the commands and up to `values_max` desired values of failed programs.
+    pub(super) fn hand_back_failed(&mut self, led_since_us: i64, mut values_max: usize) {
+        let failed: Vec<_> = failed_programs(&self.scratch, self.now.0, led_since_us).cloned().collect();
+        for record in failed {
+            self.cancel_orders_of(&record.name);
+            let held = held_by(self.scratch.devices(DeviceNumber(0)), &record.name);
+            let held: Vec<_> = held.take(values_max).map(|(twin, wish)| (twin.number(), wish.clone())).collect();
+            held.iter().for_each(|(device, wish)| self.release_now(*device, wish));
+            values_max -= held.len();
+            if values_max == 0 {
+                return;
+            }
+            self.store_program(&record.name, Some(ServiceProgram { holder: String::new(), ..record.program }));
+        }
+    }
+
+    /// Changes the program without a step. It creates the service's record, which lists of services need.
+    pub(super) fn store_program(&mut self, service: &str, program: Option<ServiceProgram>) {
+        let cursor = self.scratch.service(service).map(|record| record.cursor).unwrap_or_default();
+        self.push(fact::Fact::ServiceStepped(message::ServiceStepped {
+            service: service.to_owned(),
+            cursor_index: cursor.index,
+            cursor_ordinal: cursor.ordinal,
+            program: program.map(Box::new),
+            ..Default::default()
+        }));
+    }
+}
+
+/// The services whose last copy has failed, and that may still hold devices.
+pub(super) fn failed_programs(
+    state: &ShardState,
+    now_us: i64,
+    led_since_us: i64,
+) -> impl Iterator<Item = &ServiceRecord> {
+    let could_reconnect = now_us.saturating_sub(led_since_us) >= RECONNECTION_US;
+    state
+        .services()
+        .filter(move |record| could_reconnect && !record.program.holder.is_empty() && record.is_silent(now_us))
+}
+
+fn figure<'a>(figures: &'a Figures, attribute: &Attribute) -> Option<&'a Value> {
+    figures.iter().find(|(number, _)| *number == attribute.number).map(|(_, value)| value)
+}
+
+fn total_of(attribute: &Attribute, total: f64) -> (AttributeNumber, Value) {
+    #[expect(clippy::cast_possible_truncation, reason = "it is a difference of two integers")]
+    let value =
+        if attribute.value_type == ValueType::Integer { Value::Integer(total as i64) } else { Value::Number(total) };
+    (attribute.number, value)
+}

@@ -1,0 +1,165 @@
+//! The programs of external services: one copy steps, a failed one loses its devices, and advice gains nothing.
+
+use kvarter_cluster::Timestamp;
+
+use super::commands::taken;
+use super::*;
+use crate::message::StepService;
+use crate::service::{failure, program_statuses};
+use crate::{ActorState, Kind, failed_step};
+
+const NAME: &str = "a/watering";
+const WATERING: &str = "
+name: watering
+class: service
+description: d
+source: s
+baseline: {en: a timer}
+attributes: [{number: 10, name: gain, type: number, unit: MTQ}]
+";
+const SECOND_US: i64 = 1_000_000;
+
+fn shard_in(mode: &str) -> Shard {
+    let mut shard = Shard::new();
+    let built_in = ["pump", "luminaire"].map(|name| Kind::clone(shard.catalog.kind(name).unwrap()));
+    shard.catalog = built_in.into_iter().chain([Kind::from_yaml(WATERING).unwrap()]).collect();
+    shard.ask(register([device("a/pump", "pump"), device("a/lamp", "luminaire")]));
+    taken(&mut shard, step_of("", 0));
+    set_mode(&mut shard, mode);
+    shard
+}
+
+fn set_mode(shard: &mut Shard, mode: &str) {
+    shard.ask(patch(NAME, "mode", ValueRef::Text(mode), 0));
+}
+
+/// An empty `holder` stands for a released client.
+fn step_of(holder: &str, expected_step: u64) -> StepService {
+    let (name, kind, holder) = (NAME.to_owned(), "watering".to_owned(), holder.to_owned());
+    StepService { name, kind, holder, expected_step, lease_ms: 20_000, observed_us: NOW_US, ..StepService::default() }
+}
+
+fn is_taken(shard: &mut Shard, step: StepService) -> bool {
+    match shard.ask(Request::StepService(Box::new(step))) {
+        Reply::Failure(failure) if failure.reason() == message::FailureReason::Conflict => false,
+        Reply::ServiceStepTaken(_) => true,
+        other => panic!("{other:?}"),
+    }
+}
+
+fn wish(device: &str, attribute: &str, for_ms: u64) -> message::PatchDesired {
+    let set = vec![named_value(attribute, ValueRef::Number(80.0))];
+    message::PatchDesired { name: device.to_owned(), set, for_ms, ..Default::default() }
+}
+
+/// The values that the service holds after a sweep under a leader that began at `led_since_us`.
+fn held_after_sweep(shard: &mut Shard, led_since_us: i64) -> usize {
+    shard.commit(|decider| decider.end_abandoned(led_since_us, 100));
+    shard.state.devices(DeviceNumber(0)).flat_map(TwinRef::wishes).filter(|wish| *wish.holder == *NAME).count()
+}
+
+fn alarm(shard: &Shard) -> Option<(String, String)> {
+    let twin = shard.state.device_named(NAME).unwrap();
+    failure(shard.catalog.kind("watering").unwrap(), twin, Timestamp(shard.now.0)).map(|it| (it.severity, it.text))
+}
+
+fn totals(shard: &Shard) -> [Option<f64>; 2] {
+    let twin = shard.state.device_named(NAME).unwrap();
+    let number = |name| shard.catalog.kind("watering").unwrap().attribute_named(name).unwrap().number;
+    ["gain", "possibleGain"].map(|name| twin.reported_attribute(number(name))?.value.as_ref().number())
+}
+
+#[test]
+fn one_copy_steps_until_its_lease_is_over_and_none_from_an_old_state() {
+    let mut shard = shard_in("automatic");
+    assert_eq!(taken(&mut shard, step_of("first", 1)).step, 2);
+    assert!(!is_taken(&mut shard, step_of("first", 1)), "a repeat");
+    shard.now.0 += 19 * SECOND_US;
+    assert!(!is_taken(&mut shard, step_of("second", 2)) && !is_taken(&mut shard, step_of("", 0)));
+    shard.now.0 += SECOND_US;
+    assert!(is_taken(&mut shard, step_of("second", 2)));
+    shard.now.0 += 60 * SECOND_US;
+    assert!(!is_taken(&mut shard, step_of("first", 2)), "it was frozen");
+    assert!(is_taken(&mut shard, step_of("", 0)) && is_taken(&mut shard, step_of("", 0)));
+    assert!(!is_taken(&mut shard, step_of("second", 3)));
+    assert!(is_taken(&mut shard, StepService { lease_ms: 0, ..step_of("second", 5) }));
+    assert!(is_taken(&mut shard, step_of("first", 6)));
+}
+
+#[test]
+fn no_lease_is_kept_while_an_older_program_may_lead() {
+    let mut shard = shard_in("advise");
+    shard.catalog = shard.catalog.clone().at(10, 0);
+    let before = shard.state.service(NAME).unwrap().program.clone();
+    assert!(is_taken(&mut shard, step_of("first", 0)) && is_taken(&mut shard, step_of("second", 0)));
+    assert_eq!(shard.state.service(NAME).unwrap().program, before);
+}
+
+#[test]
+fn a_silent_program_raises_an_alarm_and_loses_all_its_devices_unless_it_is_of_a_released_client() {
+    for (holder, held) in [("copy", 0), ("", 2)] {
+        let mut shard = shard_in("automatic");
+        let wishes = vec![wish("a/pump", "speed", 3_600_000), wish("a/lamp", "dimmingLevel", 0)];
+        taken(&mut shard, StepService { wishes, ..step_of(holder, 1) });
+        shard.now.0 += 89 * SECOND_US;
+        assert_eq!((held_after_sweep(&mut shard, 0), alarm(&shard)), (2, None));
+        shard.now.0 += SECOND_US;
+        let now_us = shard.now.0;
+        assert_eq!(held_after_sweep(&mut shard, now_us - 29 * SECOND_US), 2, "the cluster was down");
+        assert_eq!(held_after_sweep(&mut shard, 0), held);
+        assert_eq!(alarm(&shard).unwrap().0, "high");
+        assert_eq!(program_statuses(&shard.state, &shard.catalog, Timestamp(now_us))[0].state, ActorState::Stopped);
+        set_mode(&mut shard, "off");
+        assert_eq!(alarm(&shard), None);
+    }
+}
+
+#[test]
+fn a_reported_failure_is_no_step_and_lasts_until_the_next_one() {
+    let mut shard = shard_in("automatic");
+    taken(&mut shard, StepService { wishes: vec![wish("a/pump", "speed", 0)], ..step_of("copy", 1) });
+    let failed = |holder: &str| StepService {
+        holder: holder.to_owned(),
+        expected_step: 2,
+        ..failed_step(NAME, "watering", "ZeroDivisionError")
+    };
+    assert!(!is_taken(&mut shard, failed("standby")));
+    for _ in 0..3 {
+        shard.now.0 += 30 * SECOND_US;
+        assert!(is_taken(&mut shard, failed("copy")));
+        assert_eq!(alarm(&shard).unwrap().1, "its steps fail: ZeroDivisionError");
+    }
+    assert_eq!(held_after_sweep(&mut shard, 0), 0);
+    let [status] = &program_statuses(&shard.state, &shard.catalog, shard.now)[..] else { panic!() };
+    assert_eq!((status.state, status.restarts), (ActorState::Restarting, 3));
+    taken(&mut shard, step_of("copy", 2));
+    assert_eq!(alarm(&shard), None);
+}
+
+#[test]
+fn what_a_program_adds_to_its_total_while_it_advises_never_counts_as_saved() {
+    let mut shard = shard_in("advise");
+    let mut report = |mode: &str, total: f64| {
+        set_mode(&mut shard, mode);
+        taken(
+            &mut shard,
+            StepService { figures: vec![named_value("gain", ValueRef::Number(total))], ..step_of("", 0) },
+        );
+        totals(&shard)
+    };
+    assert_eq!(report("advise", 500.0), [None, Some(500.0)]);
+    assert_eq!(report("advise", 1_000.0), [None, Some(1_000.0)]);
+    assert_eq!(report("automatic", 1_030.0), [Some(30.0), Some(1_000.0)]);
+    assert_eq!(report("advise", 1_035.0), [Some(30.0), Some(1_005.0)]);
+    assert_eq!(report("automatic", 1_036.0), [Some(31.0), Some(1_005.0)]);
+}
+
+#[test]
+fn the_gain_of_a_step_is_added_to_the_total_of_its_mode() {
+    let mut shard = shard_in("advise");
+    for (step, (mode, gain)) in (1..).zip([("advise", 2.0), ("automatic", 5.0), ("automatic", -1.0), ("advise", 1.0)]) {
+        set_mode(&mut shard, mode);
+        taken(&mut shard, StepService { gains: [("gain".to_owned(), gain)].into(), ..step_of("copy", step) });
+    }
+    assert_eq!(totals(&shard), [Some(4.0), Some(3.0)]);
+}
