@@ -10,8 +10,9 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 
 pub(crate) const KIND: &str = "drill_counter";
-/// The kind of the devices whose readings it counts.
 pub(crate) const COUNTED_KIND: &str = "noise";
+/// Built-in services derive other attributes of the same device.
+pub(crate) const COUNTED_ATTRIBUTE: &str = "LAeq";
 
 const STANDBY_PAUSE: Duration = Duration::from_secs(1);
 /// Without readings, it still steps often enough to keep its lease.
@@ -78,7 +79,9 @@ impl ServiceCopyArgs {
             state.cursor = cursor;
             if let Ok(message) = timeout(STEP_INTERVAL_MAX, feed.next()).await {
                 let facts = message?.facts.into_iter().filter_map(|it| it.fact);
-                counts.readings += facts.filter(|it| matches!(it, fact::Fact::AttributeReported(_))).count() as u64;
+                let is_counted =
+                    |it: &_| matches!(it, fact::Fact::AttributeReported(it) if it.attribute == COUNTED_ATTRIBUTE);
+                counts.readings += facts.filter(is_counted).count() as u64;
             }
         }
     }

@@ -45,6 +45,8 @@ async fn check_the_report(fleet: &Fleet) {
                 reasons: {timer: {en: 'a timer at {level} %'}}, \
                 attributes: [{number: 100, name: gain, type: number, unit: EUR}]}";
     succeed(fleet, &format!("kind put {}", fleet.file("thrift.yaml", kind)), "").await;
+    take_step(fleet, "districts/works/devices/thrift", "thrift", StepServiceRequest::default()).await;
+    succeed(fleet, "service set works/thrift automatic", "").await;
     for (day, total) in [("2025-11-20", 500.0_f64), ("2025-12-10", 530.0), ("2025-12-20", 510.0), ("2026-01-10", 0.0)] {
         let baseline = if day < "2025-12-15" { "thrift.timer level=50" } else { "thrift.timer level=70" };
         let figures = [("gain".to_owned(), total.into()), ("baseline".to_owned(), baseline.into())].into();

@@ -16,11 +16,10 @@ use super::{Aftermath, Fault, FaultInjection};
 use crate::check::Violation;
 use crate::children::ProcessGroup;
 use crate::drill::{RECOVERY_MAX, device, street, until};
-use crate::service_copy::{COUNTED_KIND, Counts, KIND};
+use crate::service_copy::{COUNTED_ATTRIBUTE, COUNTED_KIND, Counts, KIND};
 
 const SERVICE: &str = "districts/drill-9998/devices/drill-counter";
 const SENSOR: &str = "districts/drill-9998/devices/sensor";
-const ATTRIBUTE: &str = "LAeq";
 /// For this long, each copy steps undisturbed.
 const TURN: Duration = Duration::from_secs(5);
 /// As the manual promises.
@@ -50,7 +49,8 @@ impl Fault for ServiceCopies {
         client.put_kind(kind).await?;
         register(client, vec![device(SENSOR, COUNTED_KIND)]).await?;
         let attributes = client.kind(COUNTED_KIND).await?.attributes;
-        let attribute = attributes.iter().find(|known| known.name == ATTRIBUTE).context("the sensor has no level")?;
+        let attribute =
+            attributes.iter().find(|known| known.name == COUNTED_ATTRIBUTE).context("the sensor has no level")?;
         let (stream, events, _) = open_attached(client, GatewayOptions::default(), &[SENSOR.to_owned()]).await?;
         let copies = Copies::start(injection)?;
         let first = copies.wait_for_holder_after("").await?;

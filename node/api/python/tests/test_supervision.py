@@ -67,8 +67,8 @@ class Supervised(OnCluster):
             await self.until(
                 lambda: "ZeroDivisionError: on purpose (test_" in (self.ask("alarm", "list", "--json") or "")
             )
-            self.assertIn("restarting", await asyncio.to_thread(self.ask, "cluster", "actors"))
-            self.assertIsNone(await asyncio.to_thread(self.ask, "service", "check", "loud-reports"))
+            await self.until(lambda: "restarting" in (self.ask("cluster", "actors") or ""))
+            await self.until(lambda: self.ask("service", "check", "loud-reports") is None)
             second.is_broken = False
             await self.until(lambda: self.ask("service", "check", "loud-reports"))
             for task in copies.values():
@@ -129,7 +129,7 @@ class WithoutCluster(unittest.TestCase):
             test.report("meter", "noise", LAeq=70.0)
             figures = test.step().figures
             test.restart()
-        self.assertEqual(figures, {"reports": 2})
+        self.assertEqual(figures["reports"], 2)
 
     def replay(self, program):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))

@@ -55,9 +55,9 @@ before(async () => {
   await cluster.register(devices.map((one) => ({ ...one, name: fullName(one.name) })));
   const earlier = Date.now() - 2 * DAY_MS;
   isEarlierInMonth = earlier >= bordersOf({ unit: "day" }, NOON_ZONE, Date.now())[0];
-  await step("d1", { gain: 100, gainMoney: 20, gainCo2: 10 }, earlier);
-  await step("d1", { gain: 130, gainMoney: 26, gainCo2: 13 });
-  await step("d2", { gain: 12, gainMoney: 2, gainCo2: 1.5, possibleGain: 500, possibleGainMoney: 100 });
+  await gain("d1", { gain: 100, gainMoney: 20, gainCo2: 10 }, earlier);
+  await gain("d1", { gain: 130, gainMoney: 26, gainCo2: 13 });
+  await gain("d2", { gain: 12, gainMoney: 2, gainCo2: 1.5, possibleGain: 500, possibleGainMoney: 100 });
   page = await openPage(browser, cluster, "/", { problems });
 }, { timeout: 2 * PATIENCE_MS });
 
@@ -68,6 +68,16 @@ afterEach(assertNoProblems);
 async function step(district, totals = {}, ms = Date.now()) {
   const figures = Object.fromEntries(Object.entries(totals).map(([metric, number]) => [metric, { number }]));
   await cluster.step(fullName(`${district}/saver`), SAVER.name, { figures, observeTime: new Date(ms).toISOString() });
+}
+
+/** The service is automatic for one step, and advises again afterwards. @param {string} district @param {Record<string, number>} totals */
+async function gain(district, totals, ms = Date.now()) {
+  const name = fullName(`${district}/saver`);
+  await step(district, {}, ms);
+  await cluster.call("TwinService/PatchDesired", { name, set: [{ attribute: "mode", value: { text: "automatic" } }] });
+  await step(district, totals, ms);
+  await cluster.call("TwinService/PatchDesired", { name, clear: ["mode"] });
+  await step(district, {}, ms);
 }
 
 /** What is desired of the service in both districts. @param {string} attribute */
@@ -113,7 +123,7 @@ test("the first screen says what the town saved today, without a click, and keep
   await shows(".tile", /Electricity saved today42 kWh.*Estimate, against fountains that always run$/);
   await shows(".tile", /Money saved today60 kr.*Estimate for 1 service$/);
   await shows(".tile", /CO₂ saved today4\.50 kg/);
-  await step("d1", { gain: 131, gainMoney: 28, gainCo2: 13.5 });
+  await gain("d1", { gain: 131, gainMoney: 28, gainCo2: 13.5 });
   await shows(".tile", /Money saved today75 kr/);
   await page.getByRole("link", { name: "Money saved today" }).click();
   await shows(".all-services tr", /43 kWh.*would have gained 500 kWh/);

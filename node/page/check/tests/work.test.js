@@ -41,6 +41,8 @@ let page;
 /** In Danish, and read-only. @type {Page} */
 let danish;
 let clicks = 0;
+/** A service without steps would add an alarm to those that the tests count. @type {NodeJS.Timeout} */
+let stepping;
 
 const full = (/** @type {string} */ name) => `districts/quay/devices/${name}`;
 const valves = Array.from({ length: 26 }, (_, number) => `valve-${number + 1}`);
@@ -58,12 +60,16 @@ before(async () => {
   ];
   await cluster.register(devices);
   await step({});
+  stepping = setInterval(() => step(FLOW_WISH), 45_000);
   page = await openPage(browser, cluster, "/work", { problems, ...PHONE });
   const cookie = await cookieFor((await cluster.run("page", "open")).trim());
   danish = await openPage(browser, cluster, "/work", { problems, ...PHONE, locale: "da-DK", cookie });
 }, { timeout: 2 * PATIENCE_MS });
 
-after(stop);
+after(() => {
+  clearInterval(stepping);
+  return stop();
+});
 
 beforeEach(() => {
   clicks = 0;
@@ -123,7 +129,7 @@ test("advice for the whole city names a stop whose id another district has too, 
 
 test("a device is taken for an hour in two clicks, or for any time, and given back in one", async () => {
   await cluster.call("TwinService/PatchDesired", { name: full("cooler"), set: [{ attribute: "mode", value: { text: "automatic" } }] });
-  await step(FLOW_WISH);
+  await step({ ...FLOW_WISH, derived: [{ device: full("valve-1"), values: { reason: { text: "cooler.warm heat=31" } } }] });
   const minutesLeft = async () => Math.ceil((Date.parse((await cluster.desired("quay/valve-1", "flowSetpoint")).untilTime) - Date.now()) / 300_000) * 5;
   await show(page, "/device/quay/valve-1", '.control:has-text("Set by Cooler")');
   await click("Take over: Flow");
