@@ -122,7 +122,8 @@ pub(crate) fn read(
         }
     };
     let ids = members.values().flatten().map(|number| TwinId(number.0));
-    let own = state.device_named(&request.name);
+    // The attributes of a twin of another kind have other meanings, and may be personal.
+    let own = state.device_named(&request.name).filter(|twin| twin.kind() == kind.name);
     let answer = message::TrustedInputsRead {
         twins: ids.map(trusted_twin).collect(),
         mode: setting::mode(kind, own).name().to_owned(),

@@ -87,6 +87,18 @@ fn one_copy_steps_until_its_lease_is_over_and_none_from_an_old_state() {
 }
 
 #[test]
+fn the_settings_of_a_service_are_never_the_values_of_another_twin() {
+    let mut shard = shard_in("automatic");
+    shard.ask(patch("a/pump", "speed", ValueRef::Number(80.0), 0));
+    let speed = shard.catalog.kind("pump").unwrap().attribute_named("speed").unwrap().number;
+    let mut kind = Kind::from_yaml(WATERING).unwrap();
+    kind.attributes = vec![crate::Attribute { writable: true, ..crate::Attribute::new(speed, "limit", crate::ValueType::Number) }];
+    let catalog = [kind].into_iter().collect();
+    let request = message::ReadTrustedInputs { name: "a/pump".into(), kind: "watering".into(), replay_us: None };
+    assert_eq!(crate::external_inputs::read(&shard.state, &catalog, shard.now, &request).unwrap().settings, []);
+}
+
+#[test]
 fn no_lease_is_kept_while_an_older_program_may_lead() {
     let mut shard = shard_in("advise");
     shard.catalog = shard.catalog.clone().at(10, 0);

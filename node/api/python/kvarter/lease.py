@@ -35,18 +35,14 @@ def _describe(error: Exception) -> str:
 
 
 class Lease:
-    def __init__(self, client: Client, name: str, kind: str) -> None:
+    def __init__(self, client: Client, name: str, kind: str, holder: str, length_s: float) -> None:
+        if not 1 <= length_s <= 60:
+            raise ValueError("lease_s must be between 1 and 60")
         self._client = client
         self._name = name
         self._kind = kind
-        self._holder = f"{socket.gethostname()[:100]}-{secrets.token_hex(4)}"
+        self._holder = holder or f"{socket.gethostname()[:100]}-{secrets.token_hex(4)}"
         self._step = 0
-        self.length_s = LEASE_S
-
-    def choose(self, holder: str, length_s: float) -> None:
-        if not 1 <= length_s <= 60:
-            raise ValueError("lease_s must be between 1 and 60")
-        self._holder = holder or self._holder
         self.length_s = length_s
 
     async def wait_until_free(self) -> service_pb2.ServiceState:

@@ -26,6 +26,15 @@ SIGN_INTERVAL_S = 20.0
 CATCH_UP_S = 2.0
 """A copy that continues waits this long for facts. A step before one on which it fails would hide the failure."""
 RESTART_PAUSE_MAX_S = 15.0
+RENEWED_ATTRIBUTES = frozenset(
+    ["reason", "gain", "gainMoney", "gainCo2", "possibleGain", "possibleGainMoney", "possibleGainCo2"]
+)
+
+
+def _is_renewal(fact: feed_pb2.Fact) -> bool:
+    """Whether each step of some service may cause the fact. A step for each would cause the next, without end."""
+    priorities = {value.priority for value in fact.desired_changed.set}
+    return priorities == {value_pb2.PRIORITY_SERVICE} or fact.attribute_reported.attribute in RENEWED_ATTRIBUTES
 
 
 def decide(
@@ -62,7 +71,6 @@ class Service:
         self._client = client
         self._refused: dict[tuple[str, str, str], service_pb2.RefusedWish] = {}
         self._device_clock = DeviceClock()
-        self._lease = Lease(client, self.name, self.kind)
 
     def take(self, fact: feed_pb2.Fact) -> None:
         """Processes a fact of the district.
@@ -95,7 +103,7 @@ class Service:
         committed step. Other copies take over `lease_s` after that step, 1 to 60 s. `holder` names this copy, and must
         be unique; a program that restarts under the same name need not wait for the lease.
         """
-        self._lease.choose(holder, lease_s)
+        self._lease = Lease(self._client, self.name, self.kind, holder, lease_s)
         tries = 0
         try:
             while True:
@@ -142,7 +150,7 @@ class Service:
                 now = time.time()
                 # The clock may have been set back.
                 is_due = now >= due or math.inf > due > now + SIGN_INTERVAL_S
-                if not is_due and all(map(self._is_own, facts)):
+                if not is_due and all(map(_is_renewal, facts)):
                     continue
                 # Operators may change the inputs while the service runs.
                 if abs(now - declared_at) >= SIGN_INTERVAL_S:
@@ -159,11 +167,6 @@ class Service:
                 yield
         finally:
             coming.cancel()
-
-    def _is_own(self, fact: feed_pb2.Fact) -> bool:
-        """Whether its last step has caused the fact. A step for each renewed hold would never end."""
-        holders = {value.holder for value in fact.desired_changed.set}
-        return holders == {self.name.removeprefix("districts/").replace("/devices/", "/")}
 
     async def _read_inputs(self, declared: Sequence[kind_pb2.Input], news: Sequence[feed_pb2.Fact]) -> Inputs:
         self._device_clock.observe(news)

@@ -84,6 +84,42 @@ class Supervised(OnCluster):
         self.assertEqual(counts, sorted(set(counts)))
         self.assertEqual(counts[0], 1)
 
+    def test_two_services_that_renew_holds_do_not_cause_each_other_to_step(self):
+        self.put_kind("loud_reports", EXAMPLES / "loud_reports.yaml")
+        times = []
+
+        class Holding(Service):
+            kind = "loud_reports"
+            period_s = 1
+
+            def __init__(self, client, pump):
+                super().__init__(client, "yard")
+                self.name += f"-{pump}"
+                self.pump = pump
+
+            def step(self, step):
+                times.append(step.time)
+                step.hold(self.pump, timedelta(minutes=1), speed=50)
+
+        async def run():
+            async with Client.from_profile(self.profile) as client:
+                for pump in "ab":
+                    await client.register(f"yard/{pump}", "pump")
+                tasks = [asyncio.create_task(Holding(client, pump).run()) for pump in "ab"]
+                for pump in "ab":
+                    await self.until(
+                        lambda pump=pump: self.ask("twin", "set", f"yard/loud-reports-{pump}", "mode=automatic")
+                    )
+                await self.until(lambda: all(self.twin(f"yard/{pump}")["wishes"] for pump in "ab"))
+                times.clear()
+                await self.until(lambda: len(times) >= 10)
+                for task in tasks:
+                    task.cancel()
+                await asyncio.gather(*tasks, return_exceptions=True)
+
+        asyncio.run(run())
+        self.assertGreater(times[9] - times[0], timedelta(seconds=1))
+
     def test_a_step_has_its_settings_and_gives_a_hold_a_reason_and_a_gain(self):
         self.put_kind("draining", EXAMPLES / "draining.yaml")
         self.assertIsNotNone(self.ask("twin", "register", "yard/gauge", "--kind", "flood_level"))
