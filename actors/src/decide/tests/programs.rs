@@ -92,7 +92,8 @@ fn the_settings_of_a_service_are_never_the_values_of_another_twin() {
     shard.ask(patch("a/pump", "speed", ValueRef::Number(80.0), 0));
     let speed = shard.catalog.kind("pump").unwrap().attribute_named("speed").unwrap().number;
     let mut kind = Kind::from_yaml(WATERING).unwrap();
-    kind.attributes = vec![crate::Attribute { writable: true, ..crate::Attribute::new(speed, "limit", crate::ValueType::Number) }];
+    kind.attributes =
+        vec![crate::Attribute { writable: true, ..crate::Attribute::new(speed, "limit", crate::ValueType::Number) }];
     let catalog = [kind].into_iter().collect();
     let request = message::ReadTrustedInputs { name: "a/pump".into(), kind: "watering".into(), replay_us: None };
     assert_eq!(crate::external_inputs::read(&shard.state, &catalog, shard.now, &request).unwrap().settings, []);

@@ -82,11 +82,12 @@ impl Totals {
             ));
         }
         if let Some(until) = hours_until {
-            lines.push(format!("up to {}, only summaries by hour remain: single readings may be missing", show(until)));
+            lines.push(format!("up to {}, only summaries by hour remain: single readings, and devices that keep no summaries, may be missing", show(until)));
         }
         lines.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
         if !silent.is_empty() {
-            let named = silent[..silent.len().min(NAMED_MAX)].join(", ");
+            let named = silent.iter().take(NAMED_MAX).map(|name| if name.is_empty() { "(no label)" } else { name });
+            let named = Vec::from_iter(named).join(", ");
             let more = if silent.len() > NAMED_MAX { ", …" } else { "" };
             lines.push(format!(
                 "warning: {} without readings in this span: {named}{more}",
