@@ -68,9 +68,9 @@ fn drill(report: &Report) -> Markup {
         p.muted { (report.subtitle()) }
         div.verdict.(class(report.outcome)) {
             b { (report.headline()) }
-            @for cause in report.causes() { p { (cause) } }
+            @for cause in report.causes() { p { (prose(&cause)) } }
         }
-        @for note in report.notes.iter().filter(|note| !note.is_empty()) { p.note { b { "Note: " } (note) } }
+        @for note in report.notes.iter().filter(|note| !note.is_empty()) { p.note { b { "Note: " } (prose(note)) } }
         (timeline::timeline(report))
         div.pair { (section(&table::expectations(report))) (section(&table::promises(report))) }
         (section(&table::rules(report)))
@@ -101,10 +101,22 @@ fn section(table: &Table) -> Markup {
                 @for row in &table.rows {
                     tbody {
                         tr { @for (content, column) in row.cells.iter().zip(table.columns) { (cell(content, column)) } }
-                        @for detail in &row.details { tr { td.detail.muted colspan=(row.cells.len()) { (detail) } } }
+                        @for detail in &row.details { tr { td.detail.muted colspan=(row.cells.len()) { (prose(detail)) } } }
                     }
                 }
             }
+        }
+    }
+}
+
+/// Shows what is between backticks as code, unless one of them has no partner.
+fn prose(text: &str) -> Markup {
+    if !text.matches('`').count().is_multiple_of(2) {
+        return html! { (text) };
+    }
+    html! {
+        @for (index, part) in text.split('`').enumerate() {
+            @if index.is_multiple_of(2) { (part) } @else { code { (part) } }
         }
     }
 }

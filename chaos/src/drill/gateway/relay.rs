@@ -98,18 +98,18 @@ impl Relay {
     }
 
     pub(super) fn cut(&self) {
-        self.tap.lock().log("check", "breaks all connections");
+        self.tap.lock().on_fault("breaks all connections");
         self.proxies.iter().for_each(Proxy::cut);
     }
 
     pub(super) fn block(&self) {
-        self.tap.lock().log("check", "breaks all connections, and all new ones");
+        self.tap.lock().on_fault("breaks all connections, and all new ones");
         self.proxies.iter().for_each(Proxy::block);
     }
 
     /// As after SIGSTOP, the endpoint accepts connections and answers nothing.
     pub(super) fn freeze(&self, endpoint: usize) {
-        self.tap.lock().log("check", format_args!("freezes {}", self.proxies[endpoint].address()));
+        self.tap.lock().on_fault(format_args!("freezes {}", self.proxies[endpoint].address()));
         self.proxies[endpoint].silence();
     }
 }

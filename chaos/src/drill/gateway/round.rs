@@ -90,6 +90,7 @@ impl<'a> Round<'a> {
     /// Only a [`Violation`] after [`Self::mark_caused`] breaks the rule. Any other error leaves it unchecked.
     pub(super) async fn run(mut self) -> RuleResult {
         let ended = self.cause().await;
+        let has_exited = matches!(self.program.exit(), Ok(Some(_)));
         let killed = self.program.kill().await;
         let Err(error) = ended.and(killed) else {
             let outcome = if self.is_caused { Outcome::Passed } else { Outcome::Incomplete };
@@ -99,7 +100,9 @@ impl<'a> Round<'a> {
         let mut seen = vec![format!("{error:#}")];
         let tap = self.tap();
         seen.extend(tap.refusal.iter().map(|refusal| format!("the node's last refusal was: {refusal}")));
-        seen.extend(tap.output.other.iter().map(|line| format!("the program's last other output was: {line}")));
+        if has_exited || !tap.is_disturbed {
+            seen.extend(tap.output.clues());
+        }
         RuleResult { outcome, seen, ..self.rule.unchecked() }
     }
 
@@ -208,13 +211,23 @@ impl<'a> Round<'a> {
         Ok(self.tap().lost_connection)
     }
 
-    /// Reports another reading of each pump. Then all readings of the round must be in the feed once.
+    /// Reports another reading of each pump. Then all readings of the round must be in the feed once, with their first time.
     pub(super) async fn expect_readings(&mut self) -> anyhow::Result<()> {
         self.report(NORTH).await?;
         self.report(SOUTH).await?;
         for (pump, flow) in self.reported.clone() {
-            if !self.wait(PATIENCE_S, |tap| tap.readings.times_stored(pump, flow) > 0).await? {
-                let tap = self.tap();
+            let is_stored = |tap: &Tap| tap.readings.times_stored(pump, flow) > 0;
+            self.wait(PATIENCE_S, |tap| is_stored(tap) || tap.readings.rejection(flow).is_some()).await?;
+            let tap = self.tap();
+            if let Some(rejection) = tap.readings.rejection(flow) {
+                bail!(broken(format!("the reading {flow} of {pump} was rejected with {rejection}")));
+            }
+            if let Some((first, last)) = tap.readings.changed_time(flow) {
+                bail!(broken(format!(
+                    "the reading {flow} of {pump} had `observed_us` {first}, and was sent again with {last}"
+                )));
+            }
+            if !is_stored(&tap) {
                 let fate = tap.readings.fate(flow, tap.connections.len());
                 bail!(broken(format!("the reading {flow} of {pump} was not stored within {PATIENCE_S} s: {fate}")));
             }
@@ -267,9 +280,14 @@ impl<'a> Round<'a> {
 
     /// Waits until the pump's last order is this speed, or a release.
     pub(super) async fn expect_order(&mut self, pump: &str, speed: Option<f64>) -> anyhow::Result<()> {
-        let line = speed.map_or_else(|| format!("release {pump}"), |speed| format!("set {pump} {speed}"));
-        self.expect(&format!("the pump's last order did not become `{line}`"), |tap| tap.output.follows(pump, speed))
-            .await
+        if self.wait(PATIENCE_S, |tap| tap.output.follows(pump, speed)).await? {
+            return Ok(());
+        }
+        let line =
+            |speed: Option<f64>| speed.map_or_else(|| format!("`release {pump}`"), |it| format!("`set {pump} {it}`"));
+        let last = self.tap().output.orders(pump).last().map_or_else(|| "none".to_owned(), |order| line(order.value));
+        let wanted = line(speed);
+        bail!(broken(format!("the pump's last order did not become {wanted} within {PATIENCE_S} s: it was {last}")))
     }
 
     pub(super) async fn is_release_pending(&self, pump: &str) -> anyhow::Result<bool> {

@@ -29,8 +29,8 @@ pub(crate) static RULES: [Rule; 12] = [
         is_basic: true,
         situation: "The program was started, and got lines `report DEVICE VALUE`.",
         remedy: "Call `DeviceGateway.Connect` with an endpoint, the `ca` and the token of the profile that KVARTER_PROFILE \
-                 names. Send `open`, and attach both pumps at the start. Send each value as attribute 2, in batches that are \
-                 numbered from 1.",
+                 names. Send `open`, and attach both pumps at the start. Send each value as attribute 2, with the present \
+                 time in microseconds as `observed_us`, in batches that are numbered from 1.",
         cause: |round| Box::pin(situations::readings(round)),
     },
     Rule {
@@ -48,7 +48,7 @@ pub(crate) static RULES: [Rule; 12] = [
         is_basic: true,
         situation: "The connection broke twice: once an acknowledgement was lost with it, and once a batch.",
         remedy: "Keep each batch until all its readings are acknowledged. Call `Connect` again, send `open` with the stream's \
-                 id and a higher `connection`, attach the devices, and resend those batches unchanged.",
+                 id and a higher `connection`, attach the devices without `first`, and resend those batches unchanged.",
         cause: |round| Box::pin(situations::resume(round)),
     },
     Rule {
@@ -94,8 +94,8 @@ pub(crate) static RULES: [Rule; 12] = [
         is_basic: false,
         situation: "A batch was lost with the connection, and the node refused to resume the stream with STREAM_EXPIRED.",
         remedy: "Read the reason from the `google.rpc.ErrorInfo` in the trailer `grpc-status-details-bin`. After \
-                 STREAM_EXPIRED, send `open` without an id, attach the devices, and send the unacknowledged readings in \
-                 batches that are numbered from 1.",
+                 STREAM_EXPIRED, send `open` without an id, attach the devices, and send the unacknowledged readings with \
+                 their old `observed_us`, in batches that are numbered from 1.",
         cause: |round| Box::pin(situations::expired_stream(round)),
     },
     Rule {
@@ -122,19 +122,21 @@ pub(crate) static RULES: [Rule; 12] = [
         title: "The gateway works after its own restart",
         is_basic: false,
         situation: "The program was killed, a hold ended, and the program was started again with the same STATE_DIRECTORY.",
-        remedy: "Open a new stream after a restart. To resume a stored one, raise its stored `connection`, and number new \
-                 batches from `DevicesAttached.next_sequence`. Obey a release also if this process never had the value.",
+        remedy: "If a desired value is `released`, print `release DEVICE`, also if this process never had the value. Open a \
+                 new stream after a restart. To resume a stored one, raise its stored `connection`, and number new batches \
+                 from `DevicesAttached.next_sequence`.",
         cause: |round| Box::pin(situations::restart(round)),
     },
     Rule {
         name: "hold-in-outage",
         title: "A hold ends on time without the cluster",
         is_basic: false,
-        situation: "Both pumps had a value with an `until_time`, and no node could be reached when that time came. The second \
-                    pump had a `following` value.",
+        situation: "Both pumps had a value with an `until_time`, and no node could be reached when that time came. The first \
+                    pump's value had replaced one with an earlier end. The second pump had a `following` value.",
         remedy: "Keep a desired value until its `until_time`, with a timer that runs without a connection. If nothing has \
                  replaced it 3 seconds later, apply its first `following` value, or release the device if it has none. \
-                 The code that steers devices must not wait for the acknowledgement of a reading.",
+                 Cancel the timer when another value arrives. The code that steers devices must not wait for the \
+                 acknowledgement of a reading.",
         cause: |round| Box::pin(situations::hold_in_outage(round)),
     },
 ];

@@ -4,12 +4,12 @@
 //! leaves this one unchecked.
 use std::time::Duration;
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, bail, ensure};
 use kvarter_api::v1::connect_response::Message;
 use kvarter_api::v1::{CommandDelivery, DesiredAttribute, DesiredState, HandBack, Priority};
 
 use super::round::{NORTH, PATIENCE_S, Round, SOUTH, SPEED_NUMBER, broken};
-use super::tap::{Limits, Loss, timestamp};
+use super::tap::{Limits, Loss, Tap, timestamp};
 use crate::check::{Ending, HoldEnd, PlantHistory, PlantOrder, Violation, violation_of_release};
 
 /// Speeds, percent: of an operator's hold, of the value below it, and of a deposed leader.
@@ -24,6 +24,10 @@ const LEAVE_MAX_S: u32 = 30;
 const SMALL_LIMITS: Limits = Limits { batch_readings_max: 4, readings_in_flight_max: 16 };
 const STALL_S: u32 = 2;
 const SHORT_HOLD: Duration = Duration::from_secs(5);
+/// After its `until_time`, a gateway keeps a value this long, so that the cluster can renew it without a gap.
+const GRACE: Duration = Duration::from_secs(3);
+/// A gateway's timer may be this much early.
+const TIMER_ERROR_MAX: Duration = Duration::from_millis(500);
 
 pub(super) async fn readings(round: &mut Round<'_>) -> anyhow::Result<()> {
     round.mark_caused();
@@ -57,6 +61,7 @@ pub(super) async fn resume(round: &mut Round<'_>) -> anyhow::Result<()> {
         let [before, number] = [lost.open.connection, next.open.connection];
         ensure!(number == 0 || number > before, broken(format!("`connection` was {before}, and then {number}")));
         round.expect_readings().await?;
+        ensure!(!next.has_first, broken("a pump was attached again on the same stream with `first` set"));
     }
     Ok(())
 }
@@ -220,15 +225,27 @@ pub(super) async fn hold_in_outage(round: &mut Round<'_>) -> anyhow::Result<()> 
         round.set(pump, Priority::Operator, Some(HELD)).await?;
     }
     let missing = format!("the program did not print `set DEVICE {HELD}` for both pumps");
-    round
-        .expect(&missing, |tap| tap.output.follows(NORTH, Some(HELD)) && tap.output.follows(SOUTH, Some(HELD)))
-        .await?;
+    let has_taken = |tap: &Tap, pump: &str| tap.output.orders(pump).iter().any(|order| order.value == Some(HELD));
+    round.expect(&missing, |tap| has_taken(tap, NORTH) && has_taken(tap, SOUTH)).await?;
     round.relay.block();
-    let end = round.tap().hold_end.context("no value with an end was delivered")?;
+    let start = round.tap().hold_start.context("no value with an end was delivered")?;
     round.mark_caused();
     round.expect_order(NORTH, None).await?;
     round.expect_order(SOUTH, Some(FOLLOWING)).await?;
-    [NORTH, SOUTH].into_iter().try_for_each(|pump| judge_hold(round, pump, Ending::Expiry, end))
+    // A busy machine only delays the program's lines, so it cannot make one early.
+    let end = start + SHORT_HOLD + GRACE - TIMER_ERROR_MAX;
+    for pump in [NORTH, SOUTH] {
+        let orders = round.tap().output.orders(pump).to_vec();
+        let left = orders.iter().skip_while(|order| order.value != Some(HELD)).find(|order| order.value != Some(HELD));
+        if let Some(early) = left.filter(|order| order.time < end) {
+            let after = early.time.saturating_sub(start);
+            bail!(broken(format!(
+                "{pump} left the held speed after {after:.1?}, but must keep it for the hold of {SHORT_HOLD:?} and {GRACE:?} more"
+            )));
+        }
+        judge_hold(round, pump, Ending::Expiry, end)?;
+    }
+    Ok(())
 }
 
 /// The pump must have left the held speed for good, and not before `end`.

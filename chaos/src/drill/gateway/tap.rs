@@ -25,8 +25,11 @@ use super::round::{NORTH, SOUTH};
 
 /// The id of a stream that was issued in 1970, which every shard has forgotten.
 const FORGOTTEN_STREAM: &str = "00000000000000000000000000000001-1";
-/// A gateway's timer may be this much early.
-const TIMER_ERROR_MAX: Duration = Duration::from_millis(500);
+const LOSS_MESSAGE: &str = "the check has ended this connection";
+/// The speed and the length of a hold that the first shortened one replaces at once. Its speed differs from the held one,
+/// so that a slow gateway may end it before it reads the next message.
+const REPLACED_SPEED: f64 = 60.0;
+const REPLACED_HOLD: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 pub(super) struct Faults {
@@ -70,6 +73,8 @@ pub(super) struct Connection {
     /// The names by alias of the devices that the gateway has asked to attach.
     devices: BTreeMap<u32, String>,
     attached: Vec<String>,
+    /// An attachment had `first`.
+    pub(super) has_first: bool,
 }
 
 pub(super) struct Tap {
@@ -82,13 +87,15 @@ pub(super) struct Tap {
     /// The last one on the latest connection.
     pub(super) refusal: Option<String>,
     pub(super) has_expired: bool,
+    /// The check has broken or frozen a connection, so the program has reason to print errors.
+    pub(super) is_disturbed: bool,
     pub(super) readings: Readings,
     pub(super) output: Output,
     /// The first delivery of each command, by id.
     pub(super) commands: BTreeMap<String, CommandDelivery>,
     answers: Vec<CommandAcknowledgement>,
-    /// The earliest time at which a shortened hold may end.
-    pub(super) hold_end: Option<Duration>,
+    /// When the first shortened hold was delivered.
+    pub(super) hold_start: Option<Duration>,
 }
 
 pub(super) fn timestamp(time: jiff::Timestamp) -> prost_types::Timestamp {
@@ -105,11 +112,12 @@ impl Tap {
             lost_connection: 0,
             refusal: None,
             has_expired: false,
+            is_disturbed: false,
             readings: Readings::default(),
             output: Output::default(),
             commands: BTreeMap::new(),
             answers: Vec::new(),
-            hold_end: None,
+            hold_start: None,
         })
     }
 
@@ -122,6 +130,11 @@ impl Tap {
         if let Err(error) = self.log.write_all(line.as_bytes()) {
             tracing::warn!(%error, "a line of the log is lost");
         }
+    }
+
+    pub(super) fn on_fault(&mut self, text: impl Display) {
+        self.is_disturbed = true;
+        self.log("check", text);
     }
 
     pub(super) fn on_output(&mut self, line: &str) {
@@ -153,6 +166,7 @@ impl Tap {
             }
             (Request::Attach(attach), Some(index)) => {
                 self.connections[index].devices.extend(attach.devices.iter().map(|it| (it.alias, it.device.clone())));
+                self.connections[index].has_first |= attach.devices.iter().any(|it| it.first);
             }
             (Request::Readings(batch), Some(index)) => {
                 self.readings.on_batch(index, batch);
@@ -202,8 +216,8 @@ impl Tap {
             }
             Response::Desired(desired) => {
                 desired.epoch += self.epoch_rise(desired.shard);
-                self.shorten_holds(desired);
                 responses.clone_from(&self.faults.inserted);
+                responses.extend(self.shorten_holds(desired).map(Response::Desired));
             }
             Response::Moving(_) | Response::LeaderElsewhere(_) => {}
         }
@@ -216,15 +230,24 @@ impl Tap {
     }
 
     /// The cluster's own hold lasts, so it cannot end before the outage has begun, however slow the machine is.
-    fn shorten_holds(&mut self, desired: &mut DesiredState) {
-        let Some(hold) = self.faults.hold else { return };
-        let earliest_end = self.elapsed() + hold - TIMER_ERROR_MAX;
+    /// For the first hold, it returns a shorter one to deliver before it.
+    fn shorten_holds(&mut self, desired: &mut DesiredState) -> Option<DesiredState> {
+        let hold = self.faults.hold?;
+        let start = self.elapsed();
         let now = wall_clock();
         desired.send_time = Some(timestamp(now));
         for value in desired.attributes.iter_mut().filter(|value| value.until_time.is_some()) {
             value.until_time = Some(timestamp(now + hold));
-            self.hold_end.get_or_insert(earliest_end);
         }
+        if self.hold_start.is_some() {
+            return None;
+        }
+        let mut replaced = desired.clone();
+        let value = replaced.attributes.iter_mut().find(|value| value.until_time.is_some())?;
+        value.value = Some(REPLACED_SPEED.into());
+        value.until_time = Some(timestamp(now + REPLACED_HOLD));
+        self.hold_start = Some(start);
+        Some(replaced)
     }
 
     fn lose(&mut self, message: Loss, connection: usize) -> Result<(), Status> {
@@ -232,8 +255,8 @@ impl Tap {
             return Ok(());
         }
         self.lost_connection = connection;
-        self.log("check", format_args!("loses this {message:?}, and ends the connection"));
-        Err(Status::unavailable("the check has ended this connection"))
+        self.on_fault(format_args!("loses this {message:?}, and ends the connection"));
+        Err(Status::unavailable(LOSS_MESSAGE))
     }
 
     pub(super) fn on_refusal(&mut self, connection: Option<usize>, status: &Status) {

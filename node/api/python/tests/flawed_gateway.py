@@ -17,7 +17,7 @@ from kvarter.v1 import gateway_pb2_grpc
 FLAW = sys.argv[1] if len(sys.argv) > 1 else ""
 PUMPS = ["districts/north/devices/pump-1", "districts/south/devices/pump-2"]
 FLOW = 2
-GRACE_S = 3
+GRACE_S = 0 if FLAW == "no-grace" else 3
 PINGS = [
     ("grpc.keepalive_time_ms", 4_000),
     ("grpc.http2.ping_timeout_ms", 4_000),
@@ -62,6 +62,9 @@ class Gateway:
             os._exit(7)
         self.queue[:0] = [readings[index] for readings, waiting in self.batches.values() for index in sorted(waiting)]
         self.stream, self.next_sequence, self.batches = "", 1, {}
+        if FLAW == "new-times":
+            for reading in self.queue:
+                reading.observed_us = time.time_ns() // 1_000
 
     def on_disconnected(self):
         self.is_attached = False
@@ -76,7 +79,9 @@ class Gateway:
         self.connection += 1
         self.store()
         self.send(open=pb.OpenStream(stream=self.stream, connection=self.connection, hand_back="HAND_BACK_CONFIRMED"))
-        self.send(attach={"devices": [{"alias": alias, "device": pump} for alias, pump in enumerate(PUMPS)]})
+        first = FLAW == "always-first" or not self.stream
+        devices = [{"alias": alias, "device": pump, "first": first} for alias, pump in enumerate(PUMPS)]
+        self.send(attach={"devices": devices})
         async for response in responses:
             name = response.WhichOneof("message")
             getattr(self, f"on_{name}")(getattr(response, name))
@@ -101,7 +106,7 @@ class Gateway:
         self.send_queue()
 
     def report(self, pump, flow):
-        observed_us = time.time_ns() // 1_000
+        observed_us = time.time_ns() // (1_000_000 if FLAW == "milliseconds" else 1_000)
         self.queue.append(pb.Reading(alias=PUMPS.index(pump), attribute=FLOW, observed_us=observed_us, number=flow))
         self.send_queue()
 
@@ -149,7 +154,7 @@ class Gateway:
                 self.send(acknowledgements={"releases": [release]})
 
     def apply(self, alias, value):
-        if timer := self.timers.get(alias):
+        if (timer := self.timers.get(alias)) and FLAW != "keeps-timers":
             timer.cancel()
         print(f"set {PUMPS[alias]} {value.value.number}" if value else f"release {PUMPS[alias]}", flush=True)
         if value and value.HasField("until_time") and FLAW != "no-timers":

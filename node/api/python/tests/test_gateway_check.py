@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -28,7 +29,12 @@ FLAWS = {
     "one-epoch": ("deposed-leader", "the valid command of shard"),
     "no-confirmations": ("hand-back", "no matching `ReleaseConfirmation`"),
     "reuses-numbers": ("restart", "READING_OUTCOME_ACCEPTED_EARLIER"),
-    "no-timers": ("hold-in-outage", "did not become `release "),
+    "no-timers": ("hold-in-outage", "within 20 s: it was `set districts/north/devices/pump-1 70`"),
+    "keeps-timers": ("hold-in-outage", "left the held speed after"),
+    "no-grace": ("hold-in-outage", "left the held speed after"),
+    "new-times": ("expired-stream", "and was sent again with"),
+    "always-first": ("resume", "with `first` set"),
+    "milliseconds": ("readings", "must be microseconds"),
     "forgets-commands": ("repeated-command", "executed more than once"),
     "no-deadlines": ("late-command", "`late` was executed"),
     "forgets-epochs": ("deposed-leader", "stale: executed for epoch"),
@@ -65,7 +71,7 @@ class GatewayCheck(unittest.TestCase):
         directory = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         runs = {name: ["--", *program] for name, program in SOUND.items()}
         runs |= {flaw: ["--rule", rule, "--", *FLAWED, flaw] for flaw, (rule, _) in FLAWS.items()}
-        runs["absent"] = ["--rule", "resume,restart", "--", "sh", "-c", "echo no licence >&2"]
+        runs["absent"] = ["--rule", "resume,restart", "--", "sh", "-c", "echo Error: no licence; echo v1"]
         runs["missing"] = ["--", "./missing"]
         with ThreadPoolExecutor(CHECKS_MAX) as pool:
             cls.results = dict(zip(runs, pool.map(lambda it: check(directory / it, *runs[it]), runs), strict=True))
@@ -87,13 +93,16 @@ class GatewayCheck(unittest.TestCase):
                 self.assertIn(words, "\n".join(rule["seen"]))
                 junit = ET.parse(result.directory / "junit.xml")  # noqa: S314
                 self.assertIn(rule["remedy"], junit.find(f".//testcase[@name='rule: {name}']/failure").text)
-                self.assertIn(rule["remedy"], (result.directory / "gateway-report.html").read_text())
+                remedy = re.sub("`(.*?)`", r"<code>\1</code>", rule["remedy"])
+                self.assertIn(remedy, (result.directory / "gateway-report.html").read_text())
                 self.assertIn("Open(OpenStream", (result.directory / f"gateway-report.logs/{name}.log").read_text())
 
     def test_a_rule_whose_situation_did_not_occur_is_not_checked(self):
         result = self.results["absent"]
         self.assertEqual((result.code, result.outcomes), (3, {"resume": "incomplete", "restart": "not_run"}))
-        self.assertIn("no licence", result.report["rules"][0]["seen"][-1])
+        ending, error, _last = result.report["rules"][0]["seen"]
+        self.assertIn("the program has ended", ending)
+        self.assertIn("no licence", error)
 
     def test_nothing_runs_without_the_program(self):
         result = self.results["missing"]

@@ -2,6 +2,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::LOSS_MESSAGE;
 use crate::check::PlantOrder;
 use crate::drill::gateway::round::{NORTH, SOUTH};
 
@@ -12,7 +13,9 @@ pub(crate) struct Output {
     /// The lines `set` and `release`, by device.
     orders: BTreeMap<String, Vec<PlantOrder>>,
     /// The last line that is none of these, also from standard error.
-    pub(crate) other: Option<String>,
+    other: Option<String>,
+    /// The last such line that looks like an error. A stack trace often follows it.
+    error: Option<String>,
 }
 
 impl Output {
@@ -27,9 +30,21 @@ impl Output {
     }
 
     pub(super) fn on_other_line(&mut self, line: &str) {
-        if line.contains(char::is_alphanumeric) {
-            self.other = Some(line.to_owned());
+        if !line.contains(char::is_alphanumeric) || line.contains(LOSS_MESSAGE) {
+            return;
         }
+        self.other = Some(line.to_owned());
+        let lowercase = line.to_lowercase();
+        if ["error:", "error [", "exception:", "panic"].iter().any(|mark| lowercase.contains(mark)) {
+            self.error = Some(line.to_owned());
+        }
+    }
+
+    /// The other lines that may explain a failure, as sentences.
+    pub(crate) fn clues(&self) -> impl Iterator<Item = String> {
+        let error = self.error.iter().map(|line| format!("the program's last error was: {line}"));
+        let other = self.other.iter().filter(|line| self.error.as_ref() != Some(*line));
+        error.chain(other.map(|line| format!("the program's last other output was: {line}")))
     }
 
     pub(crate) fn executions(&self, pump: &str, id: &str) -> usize {

@@ -1,7 +1,7 @@
 //! The flows that the gateway has sent, and those in the feed. All flows of a round differ, so a value names its reading.
 use std::collections::BTreeMap;
 
-use kvarter_api::v1::{ReadingBatch, ReadingsAcknowledged, reading};
+use kvarter_api::v1::{Reading, ReadingBatch, ReadingRejection, ReadingRejectionReason, ReadingsAcknowledged, reading};
 
 use crate::drill::gateway::round::FIRST_FLOW;
 
@@ -20,7 +20,11 @@ struct Sent {
     sequence: u64,
     index: u32,
     attribute: u32,
+    observed_us: i64,
+    /// As it was sent the first time.
+    first_observed_us: i64,
     outcome: Option<&'static str>,
+    rejection: Option<ReadingRejectionReason>,
 }
 
 impl Readings {
@@ -34,7 +38,18 @@ impl Readings {
                 _ => continue,
             };
             if flow >= FIRST_FLOW {
-                let sent = Sent { connection, sequence, index, attribute: reading.attribute, outcome: None };
+                let Reading { attribute, observed_us, .. } = *reading;
+                let first_observed_us = self.sent.get(&flow.to_bits()).map_or(observed_us, |it| it.first_observed_us);
+                let sent = Sent {
+                    connection,
+                    sequence,
+                    index,
+                    attribute,
+                    observed_us,
+                    first_observed_us,
+                    outcome: None,
+                    rejection: None,
+                };
                 self.sent.insert(flow.to_bits(), sent);
             }
         }
@@ -45,7 +60,8 @@ impl Readings {
             let rejection = acknowledged.rejections.iter().find(|rejection| rejection.index == *index);
             let place = (connection, acknowledged.sequence, *index);
             if let Some(sent) = self.sent.values_mut().find(|it| (it.connection, it.sequence, it.index) == place) {
-                sent.outcome = Some(rejection.map_or(outcome.as_str_name(), |it| it.reason().as_str_name()));
+                sent.outcome = Some(outcome.as_str_name());
+                sent.rejection = rejection.map(ReadingRejection::reason);
             }
         }
     }
@@ -57,6 +73,25 @@ impl Readings {
 
     pub(crate) fn times_stored(&self, pump: &str, flow: f64) -> usize {
         self.stored.iter().filter(|(device, stored)| device == pump && *stored == flow).count()
+    }
+
+    /// Why the node has rejected the reading, which is final.
+    pub(crate) fn rejection(&self, flow: f64) -> Option<String> {
+        let Sent { attribute, observed_us, rejection, .. } = *self.sent.get(&flow.to_bits())?;
+        let reason = rejection?;
+        let detail = match reason {
+            ReadingRejectionReason::AbsurdTime => {
+                format!("`observed_us` was {observed_us}, and must be microseconds since 1970")
+            }
+            _ => format!("it was sent as attribute {attribute}"),
+        };
+        Some(format!("{}: {detail}", reason.as_str_name()))
+    }
+
+    /// The first and the last `observed_us` of the reading, if they differ.
+    pub(crate) fn changed_time(&self, flow: f64) -> Option<(i64, i64)> {
+        let sent = self.sent.get(&flow.to_bits())?;
+        (sent.first_observed_us != sent.observed_us).then_some((sent.first_observed_us, sent.observed_us))
     }
 
     /// Why a reading is not stored, as far as the stream shows it. `connections` is their number so far.
