@@ -74,6 +74,11 @@ impl Guard {
         Ok(())
     }
 
+    /// The names of the devices that the step must not steer.
+    pub(crate) fn released(&self) -> impl Iterator<Item = &str> {
+        self.released.keys().map(String::as_str)
+    }
+
     /// The service's desired values that end.
     pub(crate) fn releases(&self) -> impl Iterator<Item = message::PatchDesired> {
         let steered = self.released.iter().filter(|(_, attributes)| !attributes.is_empty());

@@ -1,19 +1,25 @@
 //! What the shard enforces for the programs of external services: one copy steps, a failed one loses its devices, and
 //! advice gains nothing.
 
-use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, Value, reason_as_advice};
+use std::collections::BTreeSet;
 
-use crate::decide::Decider;
+use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, REASON, StoredReason, Value, reason_as_advice};
+
 use crate::decide::releases::held_by;
 use crate::decide::services::Said;
+use crate::decide::{Decider, accept_wish};
 use crate::kind::{Attribute, Kind, Mode, ValueType};
 use crate::message::{self, Failure, FailureReason, ServiceProgram, fact};
 use crate::state::ServiceRecord;
+use crate::state::wishes::Place;
 use crate::version::PROGRAMS_VERSION;
-use crate::{AttributeNumber, DeviceNumber, ShardState};
+use crate::{AttributeNumber, DeviceNumber, Priority, ShardState};
 
 /// After an outage, programs get this long to reach the new leader.
 const RECONNECTION_US: i64 = 30 * 1_000_000;
+
+/// So a hold may end a tenth of its time earlier than the last step has asked.
+const RENEWALS_PER_HOLD_MAX: i64 = 10;
 
 /// The values that a step gives the twin of its service.
 type Figures = Vec<(AttributeNumber, Value)>;
@@ -93,6 +99,50 @@ impl Decider<'_> {
                 && figure(figures, possible).is_none()
             {
                 figures.push(total_of(possible, stored(possible) + added));
+            }
+        }
+    }
+
+    /// Whether the service holds these values already, and for nearly as long. Each renewal reaches the device, whose
+    /// report may cause the next step at once.
+    pub(super) fn is_early_renewal(&self, service: &str, patch: &message::PatchDesired) -> bool {
+        let Some(twin) = self.scratch.device_named(&patch.name).filter(|_| patch.for_ms > 0) else { return false };
+        let hold_us = i64::try_from(patch.for_ms.saturating_mul(1_000)).unwrap_or(i64::MAX);
+        let until_us = self.now.0.saturating_add(hold_us);
+        let close_us = until_us - hold_us / RENEWALS_PER_HOLD_MAX..=until_us;
+        let is_held = |named: &message::NamedValue| {
+            let Some(Ok((attribute, value))) =
+                self.catalog.kind(twin.kind()).map(|kind| accept_wish(kind, named, &patch.name))
+            else {
+                return false;
+            };
+            twin.twin.wishes.at(&Place::exact(attribute.number, Priority::Service)).is_some_and(|held| {
+                *held.holder == *service
+                    && held.value == value
+                    && held.until_us.is_some_and(|it| close_us.contains(&it))
+            })
+        };
+        patch.set.iter().all(is_held)
+    }
+
+    /// Gives the general reason to the `released` devices for which the step has none.
+    pub(super) fn explain_releases<'n>(
+        &self,
+        service: &Kind,
+        released: impl Iterator<Item = &'n str>,
+        said: &mut Vec<Said>,
+    ) {
+        let general = format!("{}.released", service.name);
+        let explained: BTreeSet<_> = said.iter().map(|(device, number, _)| (*device, *number)).collect();
+        for twin in released.filter_map(|name| self.scratch.device_named(name)) {
+            let Some(reason) = self.catalog.kind(twin.kind()).and_then(|kind| kind.attribute_named(REASON)) else {
+                continue;
+            };
+            let last = twin.reported_attribute(reason.number).and_then(|last| StoredReason::parse(last.value.text()?));
+            if last.is_some_and(|last| last.service == service.name)
+                && !explained.contains(&(twin.number(), reason.number))
+            {
+                said.push((twin.number(), reason.number, general.as_str().into()));
             }
         }
     }

@@ -56,6 +56,7 @@ impl Decider<'_> {
             if is_guarded { Guard::new(&self.scratch, self.catalog, &kind, step, mode) } else { Guard::default() };
         if let Some(program) = &mut program {
             self.advance_program(program, step, &kind, mode, &mut figures);
+            self.explain_releases(&kind, guard.released(), &mut said);
             if mode != Mode::Automatic {
                 self.mark_advice(&mut said);
             }
@@ -254,7 +255,11 @@ impl Decider<'_> {
         step.safe_states.iter().for_each(|patch| self.set_safe_states(patch));
         step.releases.iter().for_each(|patch| self.release_values(&step.name, patch));
         guard.releases().for_each(|patch| self.release_values(&step.name, &patch));
+        let is_external = !step.is_delivery && !self.catalog.runs_inside(&step.kind);
         for (place, wishes) in step.wishes.iter().enumerate() {
+            if is_external && self.is_early_renewal(&step.name, wishes) {
+                continue;
+            }
             let (priority, holder) = (Priority::Service.to_message(), step.name.clone());
             let patch =
                 message::PatchDesired { priority, holder, if_version: 0, is_of_portal: false, ..wishes.clone() };

@@ -145,12 +145,21 @@ impl Replay {
         while next.since(self.shard.now) > self.step / 2 {
             let step = self.step.max(self.shard.now.since(gap_begin).mul_f64(GAP_SHARE));
             self.shard.now = self.shard.now.plus_seconds(step.as_secs_f64()).min(end);
-            self.run()?;
+            // A program would take two steps at almost the same time.
+            if self.shard.now == end { self.run_built_in()? } else { self.run()? }
         }
         Ok(())
     }
 
     fn run(&mut self) -> Result<(), Failure> {
+        self.read_entries();
+        if let Some(external) = &mut self.external {
+            external.run(&mut self.shard, &mut self.journal.advice)?;
+        }
+        self.run_built_in()
+    }
+
+    fn run_built_in(&mut self) -> Result<(), Failure> {
         self.shard.sweep();
         self.read_entries();
         let with_readings = self.router.due_instances();
@@ -158,9 +167,6 @@ impl Replay {
             if with_readings.binary_search(&id).is_ok() || !self.may_rest(id) {
                 self.run_in_district(id)?;
             }
-        }
-        if let Some(external) = &mut self.external {
-            external.run(&mut self.shard, &mut self.journal.advice)?;
         }
         for service in &mut self.city_services {
             service.run(&mut self.shard, &mut self.city_router)?;

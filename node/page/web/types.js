@@ -12,7 +12,7 @@
  * @typedef {{
  *   device: Device, reported?: Reported[], desired?: Desired[], outranked?: Desired[], releases?: {attribute: string, value?: Value}[],
  *   connectivity?: {connected?: boolean, changeTime?: string}, version?: string, registerTime?: string, openCommands?: string[],
- *   activity?: {running?: boolean, stepTime?: string}, scheduleSentences?: Title,
+ *   activity?: {running?: boolean, failed?: boolean, stepTime?: string}, scheduleSentences?: Title,
  *   recordState?: {status: string, unreviewed?: boolean, overdue?: boolean, countableUntilTime?: string},
  *   reporting?: {intervalS?: number, source?: string, silentAfterS?: number},
  * }} Twin

@@ -111,3 +111,16 @@ fn a_device_that_does_not_follow_an_external_service_is_released() {
     }
     assert_eq!(steered, [true, true, true, false, false, true]);
 }
+
+#[test]
+fn the_reason_of_a_released_device_says_that_it_is_released() {
+    let mut shard = shard_in("automatic");
+    let figures = vec![named_value("reason", ValueRef::Text("draining.high"))];
+    let derived = vec![message::DeviceFigures { name: "a/pump".into(), figures }];
+    take_step(&mut shard, message::StepService { derived, ..Default::default() });
+    shard.now.0 += 601 * 1_000_000;
+    take_step(&mut shard, message::StepService::default());
+    let number = shard.catalog.kind("pump").unwrap().attribute_named("reason").unwrap().number;
+    let reason = shard.state.device_named("a/pump").unwrap().reported_attribute(number).unwrap().value;
+    assert!(kvarter_control::StoredReason::parse(reason.text().unwrap()).unwrap().is_release());
+}

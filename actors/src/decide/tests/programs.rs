@@ -91,10 +91,8 @@ fn the_settings_of_a_service_are_never_the_values_of_another_twin() {
     let mut shard = shard_in("automatic");
     shard.ask(patch("a/pump", "speed", ValueRef::Number(80.0), 0));
     let speed = shard.catalog.kind("pump").unwrap().attribute_named("speed").unwrap().number;
-    let mut kind = Kind::from_yaml(WATERING).unwrap();
-    kind.attributes =
-        vec![crate::Attribute { writable: true, ..crate::Attribute::new(speed, "limit", crate::ValueType::Number) }];
-    let catalog = [kind].into_iter().collect();
+    let limit = format!("attributes: [{{number: {}, name: limit, type: number, writable: true}}, ", speed.0);
+    let catalog = Kind::from_yaml(&WATERING.replace("attributes: [", &limit)).into_iter().collect();
     let request = message::ReadTrustedInputs { name: "a/pump".into(), kind: "watering".into(), replay_us: None };
     assert_eq!(crate::external_inputs::read(&shard.state, &catalog, shard.now, &request).unwrap().settings, []);
 }
@@ -125,6 +123,22 @@ fn a_silent_program_raises_an_alarm_and_loses_all_its_devices_unless_it_is_of_a_
         set_mode(&mut shard, "off");
         assert_eq!(alarm(&shard), None);
     }
+}
+
+#[test]
+fn a_hold_is_renewed_only_after_a_tenth_of_its_time_unless_it_gets_shorter() {
+    let mut shard = shard_in("automatic");
+    let mut step = 0;
+    let mut end_after = |seconds: i64, hold_s: u64| {
+        shard.now.0 += seconds * SECOND_US;
+        step += 1;
+        taken(
+            &mut shard,
+            StepService { wishes: vec![wish("a/pump", "speed", hold_s * 1_000)], ..step_of("copy", step) },
+        );
+        (shard.state.device_named("a/pump").unwrap().wishes()[0].until_us.unwrap() - NOW_US) / SECOND_US
+    };
+    assert_eq!([end_after(0, 100), end_after(9, 100), end_after(2, 100), end_after(0, 95)], [100, 100, 111, 106]);
 }
 
 #[test]

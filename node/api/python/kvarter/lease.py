@@ -28,7 +28,7 @@ def is_transient(error: Exception) -> bool:
 
 
 def _describe(error: Exception) -> str:
-    text = f"{type(error).__name__}: {error}"
+    text = " ".join([f"{type(error).__name__}: {error}", *getattr(error, "__notes__", ())])
     frames = traceback.extract_tb(error.__traceback__)
     own = [frame for frame in frames if Path(frame.filename).parent != Path(__file__).parent]
     return f"{text} ({Path(own[-1].filename).name}, line {own[-1].lineno})" if own else text

@@ -26,15 +26,14 @@ SIGN_INTERVAL_S = 20.0
 CATCH_UP_S = 2.0
 """A copy that continues waits this long for facts. A step before one on which it fails would hide the failure."""
 RESTART_PAUSE_MAX_S = 15.0
-RENEWED_ATTRIBUTES = frozenset(
+STEP_ATTRIBUTES = frozenset(
     ["reason", "gain", "gainMoney", "gainCo2", "possibleGain", "possibleGainMoney", "possibleGainCo2"]
 )
 
 
-def _is_renewal(fact: feed_pb2.Fact) -> bool:
+def _is_of_any_step(fact: feed_pb2.Fact) -> bool:
     """Whether each step of some service may cause the fact. A step for each would cause the next, without end."""
-    priorities = {value.priority for value in fact.desired_changed.set}
-    return priorities == {value_pb2.PRIORITY_SERVICE} or fact.attribute_reported.attribute in RENEWED_ATTRIBUTES
+    return fact.attribute_reported.attribute in STEP_ATTRIBUTES
 
 
 def decide(
@@ -42,7 +41,11 @@ def decide(
 ) -> Step:
     """Calls the service's `take` and `step`. It needs no cluster, so tests and replays use it too."""
     for fact in filter(inputs.admits, facts):
-        service.take(fact)
+        try:
+            service.take(fact)
+        except Exception as error:
+            error.add_note(f"in a fact of {fact.device}")
+            raise
     step = Step(service.district, inputs)
     step.time = now
     step.elapsed_s = max(0.0, (now - (last_time or now)).total_seconds())
@@ -150,7 +153,7 @@ class Service:
                 now = time.time()
                 # The clock may have been set back.
                 is_due = now >= due or math.inf > due > now + SIGN_INTERVAL_S
-                if not is_due and all(map(_is_renewal, facts)):
+                if not is_due and all(map(_is_of_any_step, facts)):
                     continue
                 # Operators may change the inputs while the service runs.
                 if abs(now - declared_at) >= SIGN_INTERVAL_S:

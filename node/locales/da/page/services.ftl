@@ -1,5 +1,9 @@
 page-services-service = Tjeneste
 page-services-stopped = Kører ikke
+page-services-failed = { $count ->
+    [one] Tjenesten er fejlet i { $count } distrikt.
+   *[other] Tjenesten er fejlet i { $count } distrikter.
+}
 page-services-retired = Nedlagt
 page-services-leaves-alone = { $service } hverken bruger eller styrer denne enhed nu.
 page-services-no-services = Her kører ingen tjeneste.

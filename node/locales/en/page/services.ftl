@@ -2,6 +2,10 @@
 
 page-services-service = Service
 page-services-stopped = Not running
+page-services-failed = { $count ->
+    [one] The service has failed in { $count } district.
+   *[other] The service has failed in { $count } districts.
+}
 page-services-retired = Retired
 page-services-leaves-alone = { $service } does not use or control this device now.
 page-services-no-services = No service runs here.

@@ -3,7 +3,7 @@ import { present } from "../city.js";
 import { countsGain } from "../gains.js";
 import { CityMap } from "../map.js";
 import { useTours } from "../map/tours.js";
-import { ReadStatus, kinds } from "../parts.js";
+import { Badge, ReadStatus, kinds } from "../parts.js";
 import { Tabs } from "../parts/choices.js";
 import { Empty, Panel } from "../parts/layout.js";
 import { place, refine } from "../place.js";
@@ -32,7 +32,9 @@ function tabsOf({ services, allServices }) {
 /** @param {{system: import("../systems.js").System, tab: string, tours: import("../map/tours.js").Tours}} props */
 function SystemPanel({ system, tab, tours }) {
   const { services, error } = useServices(system.services, chosenDistrict());
-  const problemCount = services?.flatMap(({ twins }) => twins).filter(hasProblem).length;
+  const twins = services?.flatMap((service) => service.twins) ?? [];
+  const problemCount = twins.filter(hasProblem).length;
+  const failed = twins.filter(({ activity }) => activity?.failed);
   const ids = tabsOf(system);
   const chosen = ids.find((id) => id === tab) ?? "now";
   const search = String(place.value.query);
@@ -45,6 +47,9 @@ function SystemPanel({ system, tab, tours }) {
   }));
   return html`<${Panel} isMain title=${system.title} subtitle=${html`<${DistrictChoice} system=${system} />`} aside=${html`<${ModeSwitch} system=${system} />`}>
     ${chosen === "now" && html`<${ReadStatus} error=${error} isPadded />`}
+    ${failed.length > 0 && html`<p class="notice warning" role="status">
+      <a href=${systemAddress(system, "inputs")}><${Badge} state="warning">${t("services-failed", { count: failed.length })}<//></a>
+    </p>`}
     ${system.services.length > 0 && html`<div class="system-figures"><${Headline} system=${system} /></div>`}
     ${ids.length > 1 && html`<${Tabs} label=${system.title} choices=${choices} chosen=${chosen} />`}
     <${TABS[chosen]} system=${system} tours=${tours} />
