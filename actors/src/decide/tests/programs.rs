@@ -87,14 +87,13 @@ fn one_copy_steps_until_its_lease_is_over_and_none_from_an_old_state() {
 }
 
 #[test]
-fn the_settings_of_a_service_are_never_the_values_of_another_twin() {
-    let mut shard = shard_in("automatic");
-    shard.ask(patch("a/pump", "speed", ValueRef::Number(80.0), 0));
-    let speed = shard.catalog.kind("pump").unwrap().attribute_named("speed").unwrap().number;
-    let limit = format!("attributes: [{{number: {}, name: limit, type: number, writable: true}}, ", speed.0);
-    let catalog = Kind::from_yaml(&WATERING.replace("attributes: [", &limit)).into_iter().collect();
-    let request = message::ReadTrustedInputs { name: "a/pump".into(), kind: "watering".into(), replay_us: None };
-    assert_eq!(crate::external_inputs::read(&shard.state, &catalog, shard.now, &request).unwrap().settings, []);
+fn the_settings_of_a_service_are_never_those_of_a_twin_of_another_kind() {
+    let shard = shard_in("automatic");
+    for (kind, mode) in [("watering", "automatic"), ("other", "advise")] {
+        let catalog = [Kind::from_yaml(&WATERING.replace("watering", kind)).unwrap()].into_iter().collect();
+        let request = message::ReadTrustedInputs { name: NAME.into(), kind: kind.into(), replay_us: None };
+        assert_eq!(crate::external_inputs::read(&shard.state, &catalog, shard.now, &request).unwrap().mode, mode);
+    }
 }
 
 #[test]
