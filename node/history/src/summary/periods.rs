@@ -45,7 +45,7 @@ impl Periods {
         match row.event {
             Event::Reported if !self.query.trusts(row) => self.found.count_untrusted(row),
             Event::Reported => {
-                self.note_summary(row.time_us, row.role());
+                self.note_summary(row.time_us, Some(row));
                 self.end_held(row.time_us);
                 let change = self.balance.change_to(row);
                 self.part(self.current, row).add(row, change);
@@ -63,7 +63,7 @@ impl Periods {
     /// `next` is the first reading after the span, for a counter.
     pub(crate) fn finish(mut self, next: Option<&Row>) -> Result<Found, SearchError> {
         let until_us = next.map_or(self.query.now_us, |next| next.time_us);
-        self.note_summary(until_us, next.map_or(Role::Reading, Row::role));
+        self.note_summary(until_us, next);
         self.end_held(until_us);
         let mut points = Points::default();
         for part in self.parts.into_iter().flatten() {
@@ -73,11 +73,14 @@ impl Periods {
         Ok(Found { points: points.points, ..self.found })
     }
 
-    /// Notes if one row stands for more than an hour of readings, up to the row with this time and role.
-    fn note_summary(&mut self, until_us: i64, role: Role) {
-        let Some(held) = &self.held else { return };
-        let is_summary = matches!(held.role(), Role::Mean(_)) || matches!(role, Role::Last(_));
-        self.found.has_all_hours &= !is_summary || until_us - held.time_us <= HOUR_US;
+    /// Notes if one row stands for more than an hour of readings, up to the `next` row or the present.
+    fn note_summary(&mut self, until_us: i64, next: Option<&Row>) {
+        if let Some(held) = &self.held
+            && until_us - held.time_us > HOUR_US
+            && (matches!(held.role(), Role::Mean(_)) || next.is_some_and(|next| matches!(next.role(), Role::Last(_))))
+        {
+            self.found.has_all_hours = false;
+        }
     }
 
     /// Adds the held value to each period before `until_us`, and moves on to the period with that time.
