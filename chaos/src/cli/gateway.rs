@@ -26,7 +26,7 @@ client profile that KVARTER_PROFILE names. Its lines are:
   release DEVICE         on its output: the device returns to its local control
 
 Examples:
-  kvarter-chaos gateway -- python pumps.py
+  kvarter-chaos gateway -- python two_pumps.py
   kvarter-chaos gateway --rule resume,restart --junit gateway.xml -- node gateway.js
 
 Exit codes: 0 passed, 1 failed, 2 not run, 3 incomplete (interrupted, or a rule's situation did not occur)."

@@ -18,7 +18,7 @@ CHAOS = str(Path(KVARTER).with_name("kvarter-chaos"))
 FLAWED = [sys.executable, str(Path(__file__).with_name("flawed_gateway.py"))]
 SOUND = {
     "rust": [str(Path(KVARTER).parent / "examples/pumps")],
-    "python": [sys.executable, str(ROOT / "node/api/python/examples/pumps.py")],
+    "python": [sys.executable, str(ROOT / "node/api/python/examples/two_pumps.py")],
     "stubs": FLAWED,
 }
 FLAWS = {

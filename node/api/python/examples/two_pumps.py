@@ -1,6 +1,6 @@
 """A gateway for two pumps that are lines on standard input and output. It keeps all rules of the check for gateways.
 
-kvarter-chaos gateway -- python pumps.py
+kvarter-chaos gateway -- python two_pumps.py
 """
 
 import asyncio
