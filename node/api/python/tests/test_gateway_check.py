@@ -17,7 +17,7 @@ from cluster import KVARTER, ROOT
 CHAOS = str(Path(KVARTER).with_name("kvarter-chaos"))
 FLAWED = [sys.executable, str(Path(__file__).with_name("flawed_gateway.py"))]
 SOUND = {
-    "rust": [str(Path(KVARTER).parent / "examples/pumps")],
+    "rust": [os.environ.get("KVARTER_RUST_GATEWAY", str(Path(KVARTER).parent / "examples/pumps"))],
     "python": [sys.executable, str(ROOT / "node/api/python/examples/two_pumps.py")],
     "stubs": FLAWED,
 }
