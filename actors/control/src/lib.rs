@@ -26,6 +26,7 @@ mod reason;
 mod scope;
 mod service;
 mod statistics;
+pub mod template;
 pub mod test_harness;
 mod text;
 mod time;

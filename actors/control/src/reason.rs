@@ -10,6 +10,7 @@ use std::marker::PhantomData;
 
 use jiff::Timestamp;
 
+use crate::template::{Slot, split};
 use crate::{Kind, Time, Value};
 
 /// The derived attribute that has a twin's reason.
@@ -96,9 +97,8 @@ pub fn stored_reason(
     arguments: &BTreeMap<String, Value>,
 ) -> Result<String, String> {
     let mut reason = Reason::<()> { text: format!("{service}.{code}"), kind: PhantomData };
-    let mut rest = template;
-    while let Some((_, placeholder, after)) = next_placeholder(rest) {
-        let (name, format) = placeholder.split_once(':').unwrap_or((placeholder, "0"));
+    let (_, slots) = split(template);
+    for Slot { name, format, .. } in slots {
         let value = arguments.get(name).ok_or_else(|| format!("the reason `{code}` needs `{name}`"))?;
         let number = value.as_ref().number().filter(|number| number.is_finite());
         reason = match (format, number, value.text()) {
@@ -108,7 +108,6 @@ pub fn stored_reason(
             (decimals, Some(number), _) => reason.with_number(name, number, decimals.parse().unwrap_or(0)),
             (_, None, _) => return Err(format!("`{name}` of the reason `{code}` must be a finite number")),
         };
-        rest = after;
     }
     Ok(reason.stored(false))
 }
@@ -116,7 +115,7 @@ pub fn stored_reason(
 /// A stored reason, marked as that of a service that only advises. Any other text stays as it is.
 pub fn reason_as_advice(stored: &str) -> String {
     let lacks_mark = StoredReason::parse(stored).is_some_and(|reason| !reason.is_advice);
-    Reason::<()> { text: stored.to_owned(), kind: PhantomData }.stored(lacks_mark)
+    if lacks_mark { format!("{stored} {ADVICE}") } else { stored.to_owned() }
 }
 
 /// The parts of a stored reason.
@@ -153,47 +152,37 @@ impl<'a> StoredReason<'a> {
         currency: &Currency,
         write_time: &dyn Fn(Timestamp) -> String,
     ) -> String {
-        let mut sentence = String::new();
-        let mut rest = template;
-        while let Some((before, placeholder, after)) = next_placeholder(rest) {
-            sentence.push_str(before);
-            if let Some((after, money)) = after.strip_prefix(EURO).zip(self.money(placeholder, currency)) {
-                sentence.push_str(&money.replace('.', decimal_separator));
-                rest = after;
+        let (before, slots) = split(template);
+        let mut sentence = before.to_owned();
+        for slot in &slots {
+            if let Some((after, money)) = slot.after.strip_prefix(EURO).zip(self.money(slot, currency)) {
+                sentence += &money.replace('.', decimal_separator);
+                sentence += after;
             } else {
-                sentence.push_str(self.argument(placeholder, decimal_separator, write_time).as_deref().unwrap_or("?"));
-                rest = after;
+                sentence += self.argument(slot, decimal_separator, write_time).as_deref().unwrap_or("?");
+                sentence += slot.after;
             }
         }
-        sentence + rest
+        sentence
     }
 
     /// An argument in euros as an amount in `currency`, with the decimals of its placeholder or of its value.
-    fn money(&self, placeholder: &str, currency: &Currency) -> Option<String> {
-        let (name, format) = placeholder.split_once(':').unwrap_or((placeholder, "0"));
-        let euros = self.arguments.get(name)?;
+    fn money(&self, slot: &Slot<'_>, currency: &Currency) -> Option<String> {
+        let euros = self.arguments.get(slot.name)?;
         let given = euros.split_once('.').map_or(0, |(_, decimals)| decimals.len());
-        let decimals = given.max(format.parse().ok()?);
+        let decimals = if slot.format.is_empty() { given } else { given.max(slot.format.parse().ok()?) };
         let amount = euros.parse::<f64>().ok()? * currency.per_euro;
         Some(format!("{amount:.decimals$} {}", currency.code))
     }
 
-    fn argument(&self, placeholder: &str, separator: &str, write_time: &dyn Fn(Timestamp) -> String) -> Option<String> {
-        let (name, format) = placeholder.split_once(':').unwrap_or((placeholder, ""));
-        let value = self.arguments.get(name)?;
-        Some(match format {
+    fn argument(&self, slot: &Slot<'_>, separator: &str, write_time: &dyn Fn(Timestamp) -> String) -> Option<String> {
+        let value = self.arguments.get(slot.name)?;
+        Some(match slot.format {
             "time" => write_time(Timestamp::from_second(value.parse().ok()?).ok()?),
             "name" => (*value).to_owned(),
             _ => value.replace('.', separator),
         })
     }
-}
-
-/// The text before the first placeholder, the content of its braces, and the text after it.
-fn next_placeholder(template: &str) -> Option<(&str, &str, &str)> {
-    let (before, rest) = template.split_once('{')?;
-    let (placeholder, after) = rest.split_once('}')?;
-    Some((before, placeholder, after))
 }
 
 #[cfg(test)]

@@ -10,10 +10,7 @@ use fnv::FnvHashMap;
 pub(crate) use texts::TextId;
 use texts::Texts;
 
-use crate::row::{AFTER_GAP, Event, IMPORT_PREFIX, Row, Series, UNCERTAIN, Value};
-
-/// A new file begins at each full hour.
-const HOUR_US: i64 = 3_600 * 1_000_000;
+use crate::row::{AFTER_GAP, Event, HOUR_US, IMPORT_PREFIX, Row, Series, UNCERTAIN, Value};
 
 /// Binary zeros before the hash of an index that may end a nearly empty draft.
 const RARE: usize = 16;

@@ -13,12 +13,13 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, Kind, TextArgument, TextPart};
 use kvarter_control::kinds::{Alarm, Operations, Playbook};
+use kvarter_control::template::split;
 use kvarter_control::{Kind as _, resolve};
 use kvarter_languages::{DANISH, Language, text};
 use kvarter_model::{CITY, Catalog};
 
 pub use self::grammar::Grammar;
-use self::grammar::{WITHOUT, split};
+use self::grammar::WITHOUT;
 use crate::catalog::Kinds;
 use crate::conversion::kind_to_public;
 use crate::titles::{Titles, in_words};

@@ -6,10 +6,9 @@
 
 use kvarter_conventions::counter::{Counter, Source};
 
-use crate::row::{Role, Row};
+use crate::row::{HOUR_US, Role, Row};
 use crate::summary::count;
 
-const HOUR_US: i64 = 3_600_000_000;
 /// The rule remembers days in UTC.
 const DAY_US: i64 = 24 * HOUR_US;
 /// A longer pause may turn out to be a standstill, or show that the counter is not in use all day.

@@ -5,10 +5,8 @@
 
 use super::part::{Balance, Part};
 use super::{Found, Point, Points, Query};
-use crate::row::{Event, Role, Row};
+use crate::row::{Event, HOUR_US, Role, Row};
 use crate::search::SearchError;
-
-const HOUR_US: i64 = 3_600 * 1_000_000;
 
 pub(crate) struct Periods {
     query: Query,

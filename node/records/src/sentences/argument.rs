@@ -2,8 +2,7 @@
 
 use jiff::Timestamp;
 use kvarter_api::v1::TextArgument;
-
-use super::grammar::Slot;
+use kvarter_control::template::Slot;
 
 const UNITS: [(&str, u32); 3] = [(" s", 1), (" min", 60), (" h", 3_600)];
 

@@ -6,6 +6,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_api::v1::{Kind, TextArgument, TextPart};
+use kvarter_control::template::{Slot, split};
 
 use super::argument;
 use crate::catalog::Kinds;
@@ -36,25 +37,6 @@ struct Template<'k> {
     code: String,
     before: &'k str,
     slots: Vec<Slot<'k>>,
-}
-
-/// A placeholder, and the words up to the next one.
-pub(super) struct Slot<'k> {
-    pub(super) name: &'k str,
-    pub(super) format: &'k str,
-    pub(super) after: &'k str,
-}
-
-/// The words before the first placeholder, and the placeholders.
-pub(super) fn split(template: &str) -> (&str, Vec<Slot<'_>>) {
-    let mut parts = template.split('{');
-    let before = parts.next().unwrap_or_default();
-    let slots = parts.filter_map(|part| {
-        let (placeholder, after) = part.split_once('}')?;
-        let (name, format) = placeholder.split_once(':').unwrap_or((placeholder, ""));
-        Some(Slot { name, format, after })
-    });
-    (before, slots.collect())
 }
 
 impl<'k> Template<'k> {
