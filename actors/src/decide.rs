@@ -28,6 +28,7 @@ mod commands;
 mod desired;
 mod devices;
 mod erasure;
+mod gains;
 mod guard;
 mod imports;
 mod joining;

@@ -36,6 +36,7 @@ impl ShardState {
         }
         if fact.timed {
             service.stepped_us = moment.time_us;
+            service.program.failures = 0;
         }
         for item in &fact.items {
             if self.device(DeviceNumber(item.device)).is_some() {

@@ -1,28 +1,24 @@
-//! What the shard enforces for the programs of external services: one copy steps, a failed one loses its devices, and
-//! advice gains nothing.
+//! What the shard enforces for the programs of external services: one copy steps, and a failed one loses its devices.
 
 use std::collections::BTreeSet;
 
-use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, REASON, StoredReason, Value, reason_as_advice};
+use kvarter_control::{REASON, StoredReason, reason_as_advice};
 
 use crate::decide::releases::held_by;
-use crate::decide::services::Said;
+use crate::decide::services::{Figures, Said, figure};
 use crate::decide::{Decider, accept_wish};
-use crate::kind::{Attribute, Kind, Mode, ValueType};
+use crate::kind::{Attribute, Kind};
 use crate::message::{self, Failure, FailureReason, ServiceProgram, fact};
 use crate::state::ServiceRecord;
 use crate::state::wishes::Place;
 use crate::version::PROGRAMS_VERSION;
-use crate::{AttributeNumber, DeviceNumber, Priority, ShardState};
+use crate::{DeviceNumber, Priority, ShardState};
 
 /// After an outage, programs get this long to reach the new leader.
 const RECONNECTION_US: i64 = 30 * 1_000_000;
 
 /// So a hold may end a tenth of its time earlier than the last step has asked.
 const RENEWALS_PER_HOLD_MAX: i64 = 10;
-
-/// The values that a step gives the twin of its service.
-type Figures = Vec<(AttributeNumber, Value)>;
 
 impl Decider<'_> {
     /// The stored program of an external service, if this copy may step. `None`: none is kept for this service.
@@ -44,78 +40,19 @@ impl Decider<'_> {
         Ok(Some(program))
     }
 
-    /// Counts the step in `program`, and corrects its `figures` for the `mode`.
-    pub(super) fn advance_program(
-        &self,
-        program: &mut ServiceProgram,
-        step: &message::StepService,
-        kind: &Kind,
-        mode: Mode,
-        figures: &mut Figures,
-    ) {
-        program.step += 1;
-        program.holder.clone_from(&step.holder);
-        program.lease_ms = step.lease_ms;
-        let has_recovered = std::mem::take(&mut program.failures) > 0;
-        if let Some(problem) = kind.problem_attribute()
-            && has_recovered
-            && figure(figures, problem).is_none()
-        {
-            figures.push((problem.number, "".into()));
-        }
-        if !kind.baseline.is_empty() {
-            self.count_gains(program, step, kind, mode, figures);
-        }
-    }
-
-    /// A program reports either what it has gained in this step, or its own totals.
-    fn count_gains(
-        &self,
-        program: &mut ServiceProgram,
-        step: &message::StepService,
-        kind: &Kind,
-        mode: Mode,
-        figures: &mut Figures,
-    ) {
-        let twin = self.scratch.device_named(&step.name);
-        let stored = |total: &Attribute| {
-            twin.and_then(|twin| twin.reported_attribute(total.number)?.value.as_ref().number()).unwrap_or(0.0)
-        };
-        for (name, possible_name) in GAIN_METRICS.into_iter().zip(POSSIBLE_GAIN_METRICS) {
-            let Some(achieved) = kind.attribute_named(name) else { continue };
-            let claimed = figure(figures, achieved).and_then(|claimed| claimed.as_ref().number());
-            figures.retain(|(number, _)| *number != achieved.number);
-            let advised = program.advised.get(name).copied().unwrap_or(0.0);
-            let added = step.gains.get(name).copied();
-            if mode == Mode::Automatic {
-                let total = claimed.map(|claimed| claimed - advised).or(added.map(|added| stored(achieved) + added));
-                figures.extend(total.map(|total| total_of(achieved, total)));
-                continue;
-            }
-            let now_advised = claimed.map(|claimed| claimed - stored(achieved));
-            program.advised.extend(now_advised.map(|amount| (name.to_owned(), amount)));
-            let added = now_advised.map(|amount| amount - advised).or(added);
-            if let Some((possible, added)) = kind.attribute_named(possible_name).zip(added)
-                && figure(figures, possible).is_none()
-            {
-                figures.push(total_of(possible, stored(possible) + added));
-            }
-        }
-    }
-
     /// Whether the service holds these values already, and for nearly as long. Each renewal reaches the device, whose
     /// report may cause the next step at once.
     pub(super) fn is_early_renewal(&self, service: &str, patch: &message::PatchDesired) -> bool {
-        let Some(twin) = self.scratch.device_named(&patch.name).filter(|_| patch.for_ms > 0) else { return false };
+        if patch.for_ms == 0 {
+            return false;
+        }
+        let Some(twin) = self.scratch.device_named(&patch.name) else { return false };
+        let Some(kind) = self.catalog.kind(twin.kind()) else { return false };
         let hold_us = i64::try_from(patch.for_ms.saturating_mul(1_000)).unwrap_or(i64::MAX);
         let until_us = self.now.0.saturating_add(hold_us);
         let close_us = until_us - hold_us / RENEWALS_PER_HOLD_MAX..=until_us;
         let is_held = |named: &message::NamedValue| {
-            let Some(Ok((attribute, value))) =
-                self.catalog.kind(twin.kind()).map(|kind| accept_wish(kind, named, &patch.name))
-            else {
-                return false;
-            };
+            let Ok((attribute, value)) = accept_wish(kind, named, &patch.name) else { return false };
             twin.twin.wishes.at(&Place::exact(attribute.number, Priority::Service)).is_some_and(|held| {
                 *held.holder == *service
                     && held.value == value
@@ -198,13 +135,15 @@ pub(super) fn failed_programs(
         .filter(move |record| could_reconnect && !record.program.holder.is_empty() && record.is_silent(now_us))
 }
 
-fn figure<'a>(figures: &'a Figures, attribute: &Attribute) -> Option<&'a Value> {
-    figures.iter().find(|(number, _)| *number == attribute.number).map(|(_, value)| value)
-}
-
-fn total_of(attribute: &Attribute, total: f64) -> (AttributeNumber, Value) {
-    #[expect(clippy::cast_possible_truncation, reason = "it is a difference of two integers")]
-    let value =
-        if attribute.value_type == ValueType::Integer { Value::Integer(total as i64) } else { Value::Number(total) };
-    (attribute.number, value)
+/// Counts the step in `program`. If that had failed, the step's `figures` clear its problem.
+pub(super) fn advance(program: &mut ServiceProgram, step: &message::StepService, kind: &Kind, figures: &mut Figures) {
+    if program.failures > 0
+        && let Some(problem) = kind.problem_attribute()
+        && figure(figures, problem).is_none()
+    {
+        figures.push((problem.number, "".into()));
+    }
+    program.step += 1;
+    program.holder.clone_from(&step.holder);
+    program.lease_ms = step.lease_ms;
 }

@@ -8,7 +8,8 @@ use kvarter_conventions::{DeviceName, district_of_short, last_part};
 use crate::catalog::is_built_in_service;
 use crate::decide::commands::Issuer;
 use crate::decide::desired::accept_wish;
-use crate::decide::{Decider, links, trials};
+use crate::decide::gains::GainAccount;
+use crate::decide::{Decider, links, programs, trials};
 use crate::external_inputs::Guard;
 use crate::kind::{ADVICE_NUMBER, Attribute, Class, Kind, Mode};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
@@ -16,7 +17,7 @@ use crate::state::items::SERVICE_ITEM_BYTES_MAX;
 use crate::state::services::OLD_MODE_ACTIVE;
 use crate::state::wishes::Wish;
 use crate::state::{SERVICE_STATE_BYTES_MAX, ServiceRecord};
-use crate::version::{GUARDS_VERSION, PROBLEMS_VERSION, SERVICE_TIMES_VERSION};
+use crate::version::{GUARDS_VERSION, PROBLEMS_VERSION, PROGRAMS_VERSION, SERVICE_TIMES_VERSION};
 use crate::{AttributeNumber, DeviceNumber, Priority, setting};
 use kvarter_control::{STATE_BYTES_MAX, Value, listed};
 
@@ -29,6 +30,9 @@ pub(crate) const SERVICE_GONE_US: i64 = 60 * 1_000_000;
 /// A reported or derived value.
 pub(super) type Said = (DeviceNumber, AttributeNumber, Value);
 
+/// The values that a step gives the twin of its service.
+pub(super) type Figures = Vec<(AttributeNumber, Value)>;
+
 impl Decider<'_> {
     pub(super) fn step_service(&mut self, step: &message::StepService) -> Result<Reply, Failure> {
         if step.is_delivery {
@@ -38,7 +42,7 @@ impl Decider<'_> {
         let kind = kind.ok_or_else(|| Failure::invalid("kind", format!("`{}` is not a service kind", step.kind)))?;
         let mut program = self.admit_program(step)?;
         if step.has_failed {
-            return self.report_failure(step, &kind, program);
+            return self.report_failure(step, &kind);
         }
         let stands = self.scratch.service(&step.name).map(|service| service.cursor).unwrap_or_default();
         if step.expected.unwrap_or_default() != stands {
@@ -55,12 +59,13 @@ impl Decider<'_> {
         let guard =
             if is_guarded { Guard::new(&self.scratch, self.catalog, &kind, step, mode) } else { Guard::default() };
         if let Some(program) = &mut program {
-            self.advance_program(program, step, &kind, mode, &mut figures);
+            programs::advance(program, step, &kind, &mut figures);
             self.explain_releases(&kind, guard.released(), &mut said);
             if mode != Mode::Automatic {
                 self.mark_advice(&mut said);
             }
         }
+        let counts_gains = program.is_some() && !kind.baseline.is_empty();
         let step_number = program.as_ref().map_or(0, |program| program.step);
         let cursor = step.cursor.unwrap_or_default();
         self.push(fact::Fact::ServiceStepped(message::ServiceStepped {
@@ -81,6 +86,9 @@ impl Decider<'_> {
             // On a draft that is discarded.
             Decider::new(&self.scratch, self.catalog, self.limits, self.now).steer(step, &guard)
         };
+        if counts_gains {
+            self.count_gains(step, &kind, GainAccount::of(step, mode, &refused), &mut figures);
+        }
         refused.extend(unknown);
         let complaint = self.judge_refused(step, &mut refused);
         figures.push((crate::kind::MODE_NUMBER, Value::Text(mode.name().into())));
@@ -132,18 +140,15 @@ impl Decider<'_> {
     }
 
     /// Writes to a service's twin why its steps fail. The service does not count as running, so its desired values end.
-    fn report_failure(
-        &mut self,
-        step: &message::StepService,
-        kind: &Kind,
-        mut program: Option<message::ServiceProgram>,
-    ) -> Result<Reply, Failure> {
+    fn report_failure(&mut self, step: &message::StepService, kind: &Kind) -> Result<Reply, Failure> {
         let number = self.service_twin(step, kind)?;
-        if let Some(program) = &mut program {
+        let record = self.scratch.service(&step.name);
+        if self.catalog.knows(PROGRAMS_VERSION) {
+            let mut program = record.map(|record| record.program.clone()).unwrap_or_default();
             program.failures = program.failures.saturating_add(1);
-        }
-        if program.is_some() || self.scratch.service(&step.name).is_none() {
-            self.store_program(&step.name, program);
+            self.store_program(&step.name, Some(program));
+        } else if record.is_none() {
+            self.store_program(&step.name, None);
         }
         let mode = setting::mode(kind, self.scratch.device(number));
         let mut said = vec![(number, crate::kind::MODE_NUMBER, Value::Text(mode.name().into()))];
@@ -311,6 +316,10 @@ impl Decider<'_> {
     }
 }
 
+pub(super) fn figure<'a>(figures: &'a Figures, attribute: &Attribute) -> Option<&'a Value> {
+    figures.iter().find(|(number, _)| *number == attribute.number).map(|(_, value)| value)
+}
+
 fn refused_part(place: usize, attribute: &str, failure: Failure) -> message::RefusedPart {
     let place = u32::try_from(place).expect("a step has few parts");
     message::RefusedPart { place, failure: Some(failure), attribute: attribute.to_owned(), transient: false }
@@ -322,7 +331,7 @@ pub(super) fn values_of(
     values: &[message::NamedValue],
     field: &str,
     may_be_told: impl Fn(&Attribute) -> bool,
-) -> Result<Vec<(AttributeNumber, Value)>, Failure> {
+) -> Result<Figures, Failure> {
     let value_of = |named: &message::NamedValue| {
         let attribute = kind.attribute_named(&named.name).filter(|attribute| may_be_told(attribute));
         let attribute = attribute.ok_or_else(|| format!("a {} has no such `{}`", kind.name, named.name))?;

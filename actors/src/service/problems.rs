@@ -19,6 +19,9 @@ use crate::{ActorState, ActorStatus, Catalog, ShardState, TwinRef, setting};
 
 const FAILED: &str = "service_failed";
 
+/// Before cluster version 11, a service's record counted no failures, and its `problem` began with these bytes instead.
+const OLD_FAILURE_MARK: &str = "its steps fail: ";
+
 /// After an outage of the cluster, a program needs a few seconds for its next step.
 const SILENCE_DELAY_S: u32 = 15;
 
@@ -126,8 +129,9 @@ pub(crate) fn conditions(
     };
     let condition =
         |rule: &str, severity: &str, text: &str| message::Condition::with_numbers(rule, severity, twin.name(), text);
+    let program = twin.state.service(twin.name()).map(|record| &record.program);
     let problem = reported(kind.problem_attribute()).map(|text| {
-        if text.starts_with(&text::steps_fail("")) {
+        if program.is_some_and(|program| program.failures > 0) || text.starts_with(OLD_FAILURE_MARK) {
             condition(FAILED, "high", text)
         } else {
             condition("service_problem", "medium", text)
@@ -135,8 +139,9 @@ pub(crate) fn conditions(
     });
     let has_reported_failure = problem.as_ref().is_some_and(|problem| problem.rule == FAILED);
     let silence = if has_reported_failure { None } else { silence(kind, twin, now) };
-    // An external program gets its refusals in the response to its step.
-    let refused = reported(kind.refused_attribute()).filter(|_| is_built_in_service(&kind.name));
+    // A program without a lease gets its refusals only in the response to its step.
+    let is_supervised = is_built_in_service(&kind.name) || program.is_some_and(|program| !program.holder.is_empty());
+    let refused = if is_supervised { reported(kind.refused_attribute()) } else { None };
     silence.into_iter().chain(problem).chain(refused.map(|text| condition("service_refused", "medium", text)))
 }
 

@@ -32,7 +32,7 @@ pub struct ServiceRecord {
     pub steered_us: i64,
     /// Time of the last step, microseconds since 1970; 0: unknown.
     pub(crate) stepped_us: i64,
-    /// The default for a built-in service.
+    /// A built-in service uses only its `failures`.
     pub(crate) program: message::ServiceProgram,
 }
 

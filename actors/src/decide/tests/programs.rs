@@ -5,7 +5,7 @@ use kvarter_cluster::Timestamp;
 use super::commands::taken;
 use super::*;
 use crate::message::StepService;
-use crate::service::{failure, program_statuses};
+use crate::service::{conditions, failure, program_statuses};
 use crate::{ActorState, Kind, failed_step};
 
 const NAME: &str = "a/watering";
@@ -188,4 +188,34 @@ fn the_gain_of_a_step_is_added_to_the_total_of_its_mode() {
         taken(&mut shard, StepService { gains: [("gain".to_owned(), gain)].into(), ..step_of("copy", step) });
     }
     assert_eq!(totals(&shard), [Some(4.0), Some(3.0)]);
+}
+
+#[test]
+fn a_step_whose_changes_are_all_refused_raises_an_alarm_and_gains_nothing_then_or_later() {
+    let mut shard = shard_in("automatic");
+    let mut step = 0;
+    let mut report = |attributes: &[&str], total: f64| {
+        step += 1;
+        let wishes = attributes.iter().map(|attribute| wish("a/pump", attribute, 0)).collect();
+        let figures = vec![named_value("gain", ValueRef::Number(total))];
+        taken(&mut shard, StepService { wishes, figures, ..step_of("copy", step) });
+        let twin = shard.state.device_named(NAME).unwrap();
+        let mut found = conditions(shard.catalog.kind("watering").unwrap(), twin, shard.now);
+        (totals(&shard), found.any(|condition| condition.rule == "service_refused"))
+    };
+    assert_eq!(report(&["speed"], 1.0), ([Some(1.0), None], false));
+    assert_eq!(report(&["sped", "spede"], 11.0), ([Some(1.0), None], true));
+    assert_eq!(report(&["sped", "speed"], 13.0), ([Some(3.0), None], true));
+    assert_eq!(report(&[], 17.0), ([Some(7.0), None], false));
+}
+
+#[test]
+fn the_failure_of_a_built_in_service_is_known_in_any_wording_until_its_next_step() {
+    let mut shard = Shard::new();
+    for has_failed in [true, false] {
+        let problem = Some("it is broken".to_owned());
+        taken(&mut shard, StepService { problem, has_failed, ..failed_step("a/lighting", "lighting", "") });
+        let twin = shard.state.device_named("a/lighting").unwrap();
+        assert_eq!(failure(shard.catalog.kind("lighting").unwrap(), twin, shard.now).is_some(), has_failed);
+    }
 }

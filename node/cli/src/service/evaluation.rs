@@ -28,9 +28,9 @@ pub(super) struct Evaluation<'a> {
 }
 
 impl Evaluation<'_> {
-    /// It has a twin, has not failed, and lacks nothing that is required.
+    /// It has a twin, has not failed, makes no refused requests, and lacks nothing that is required.
     pub(super) fn is_ready(&self) -> bool {
-        self.instance.is_some_and(|instance| !instance.has_failed())
+        self.instance.is_some_and(|instance| !instance.has_failed() && instance.text(REFUSED).is_none())
             && self.check.inputs.iter().all(|state| !state.needed || state.lacks.is_empty())
     }
 

@@ -116,6 +116,7 @@ impl Explanation<'_> {
         let failed = instances.iter().filter(|instance| instance.has_failed()).count();
         let state = match (lacking(true), lacking(false)) {
             _ if failed > 0 => share("has failed", failed, instances.len()),
+            (0, _) if reports(REFUSED) => "makes requests that are refused".to_owned(),
             _ if self.service.inputs.is_empty() => "declares no inputs".to_owned(),
             (0, _) if reports(PROBLEM) => "has its required inputs, but reports a problem".to_owned(),
             (0, _) if self.lacks_all_readings() => "has its required inputs, but no current reading".to_owned(),
