@@ -39,7 +39,7 @@ pub(super) fn conditions(cluster: &Cluster) -> Vec<Condition> {
         let cause = complaint.split([':', ',']).next().unwrap_or_default();
         let nodes = nodes.join(", ");
         let condition = Condition::new(COMPLAINT, "high", cause, &text::complaint(&nodes, &complaint));
-        Condition { text_pattern: format!("{nodes}:"), ..condition }
+        Condition { text_pattern: text::complaint(&nodes, ""), ..condition }
     }));
     conditions.extend(of_recovery(cluster));
     conditions
@@ -61,8 +61,11 @@ fn of_recovery(cluster: &Cluster) -> impl Iterator<Item = Condition> {
 /// Whether an alarm is about a complaint of a node that does not answer. After a restart, this node does not know what
 /// such a node reported last.
 pub(super) fn is_unknown(cluster: &Cluster, rule: &str, description: &str) -> bool {
-    let Some((named, _)) = description.split_once(':').filter(|_| rule == COMPLAINT) else { return false };
+    if rule != COMPLAINT {
+        return false;
+    }
+    let words = || description.split(|sign: char| !sign.is_alphanumeric() && sign != '-');
     let meta = cluster.meta();
     let mut unreachable = meta.nodes.keys().filter(|node| **node != cluster.node() && !cluster.is_reachable(**node));
-    unreachable.any(|node| named.split(", ").any(|name| name == node.to_string()))
+    unreachable.any(|node| words().any(|word| word == node.to_string()))
 }

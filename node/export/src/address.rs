@@ -22,6 +22,7 @@ use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
 
 use crate::history::{Export, Grouping, NotRegistered, Period, Resolution};
+use crate::mistake::Mistake;
 use crate::query::Query;
 use crate::twins;
 
@@ -169,14 +170,9 @@ fn status_of(error: anyhow::Error) -> Status {
         let message = format!("`{}` is not registered; for a retired device, add attribute=NAME", device.short());
         return status(Code::NotFound, ErrorReason::NotFound, &message);
     }
-    let message = format!("{error:#}");
-    let invalid = |_other| status(Code::InvalidArgument, ErrorReason::Invalid, without_command(&message));
+    let message = error.downcast_ref::<Mistake>().map_or_else(|| format!("{error:#}"), |it| it.cause.clone());
+    let invalid = |_other| status(Code::InvalidArgument, ErrorReason::Invalid, &message);
     error.downcast::<Status>().unwrap_or_else(invalid)
-}
-
-/// `message` without the advice at its end, if that is to run a command.
-fn without_command(message: &str) -> &str {
-    message.rsplit_once(": ").filter(|(_, advice)| advice.contains("`kvarter ")).map_or(message, |(cause, _)| cause)
 }
 
 fn status(code: Code, reason: ErrorReason, message: &str) -> Status {
@@ -227,7 +223,8 @@ mod tests {
     fn errors_name_no_command() {
         let unknown = status_of(anyhow::Error::msg(NotRegistered(DeviceName::from_typed("centre/lamp").unwrap())));
         assert!(unknown.code() == Code::NotFound && !unknown.message().contains("kvarter"), "{unknown}");
-        let wrong = status_of(anyhow::anyhow!("no attribute `a`: see `kvarter kind get KIND`"));
+        let wrong =
+            status_of(anyhow::anyhow!(Mistake { cause: "no attribute `a`".to_owned(), advice: Some("run it") }));
         assert_eq!((wrong.code(), wrong.message()), (Code::InvalidArgument, "no attribute `a`"));
     }
 

@@ -24,6 +24,7 @@ pub use self::remarks::Remarks;
 use self::remarks::Totals;
 pub use self::span::{Period, Resolution, Span, read_time};
 use self::times::Times;
+use crate::mistake::Mistake;
 use crate::query::{Query, matches};
 
 pub struct Export<'a> {
@@ -104,7 +105,7 @@ impl Export<'_> {
             if selection.kind.is_none() {
                 selection.class = KindClass::Device;
             }
-            bail!(matches::none_text(&selection, self.client).await);
+            bail!(matches::none(&selection, self.client).await);
         }
         Ok((outline, stream))
     }
@@ -113,7 +114,8 @@ impl Export<'_> {
         let attributes = || outline.kinds.iter().flat_map(|kind| &kind.attributes);
         if let Some(missing) = self.attributes.iter().find(|name| attributes().all(|known| known.name != **name)) {
             let what = if self.grouping.is_some() { "a number to add up called" } else { "an attribute" };
-            bail!("none of these devices has {what} `{missing}`: see `kvarter kind get KIND`");
+            let cause = format!("none of these devices has {what} `{missing}`");
+            bail!(Mistake { cause, advice: Some("see `kvarter kind get KIND`") });
         }
         ensure!(attributes().next().is_some(), "these devices measure nothing: name the attributes to write");
         Ok(())

@@ -6,5 +6,6 @@
 pub mod address;
 mod drills;
 pub mod history;
+mod mistake;
 pub mod query;
 pub mod twins;

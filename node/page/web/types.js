@@ -13,6 +13,7 @@
  *   device: Device, reported?: Reported[], desired?: Desired[], outranked?: Desired[], releases?: {attribute: string, value?: Value}[],
  *   connectivity?: {connected?: boolean, changeTime?: string}, version?: string, registerTime?: string, openCommands?: string[],
  *   activity?: {running?: boolean, failed?: boolean, stepTime?: string}, scheduleSentences?: Title,
+ *   advice?: {changes?: {device: string, name: string, value?: string}[], omittedCount?: number},
  *   recordState?: {status: string, unreviewed?: boolean, overdue?: boolean, countableUntilTime?: string},
  *   reporting?: {intervalS?: number, source?: string, silentAfterS?: number},
  * }} Twin

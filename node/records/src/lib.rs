@@ -3,6 +3,7 @@
 //! Start at [`Record`] and [`set`]. Names, types and [`rows`] are generated from the [`kinds`]; each record's rules are
 //! in its module. [`titles`] and [`sentences`] word them for people. The services that act on records are in `actors/services`.
 
+mod advice;
 pub mod alarm;
 pub mod catalog;
 pub mod conversion;
@@ -28,6 +29,7 @@ pub mod warning;
 pub mod work_order;
 mod write;
 
+pub use advice::advice_of;
 pub use kvarter_control::{Attribute, Kind, Text, Type, kinds};
 pub use kvarter_model::modbus;
 pub use record::Record;

@@ -6,6 +6,8 @@ use kvarter_api::v1::{Twin, TwinFilter};
 use kvarter_api::{ApiError, Client, TwinSelection};
 use kvarter_kit::{has_scope, or_empty, similar};
 
+use crate::mistake::Mistake;
+
 /// The first twins of a selection; none only if it has none.
 pub async fn first(selection: TwinSelection, client: &Client) -> Result<Vec<Twin>, ApiError> {
     let mut pages = client.twins(selection);
@@ -19,10 +21,17 @@ pub async fn first(selection: TwinSelection, client: &Client) -> Result<Vec<Twin
 
 /// What a command says when its selection is empty.
 pub async fn none_text(selection: &TwinSelection, client: &Client) -> String {
+    none(selection, client).await.to_string()
+}
+
+pub(crate) async fn none(selection: &TwinSelection, client: &Client) -> Mistake {
     let has_scope = has_scope(client).await.is_ok_and(|has_scope| has_scope);
-    let hint = label_hint(selection, client).await;
     let readable = if has_scope { "that you may read " } else { "" };
-    format!("no device {readable}matches: {}", hint.as_deref().unwrap_or("check the options with `kvarter twin list`"))
+    let cause = format!("no device {readable}matches");
+    match label_hint(selection, client).await {
+        Some(hint) => Mistake { cause: format!("{cause}: {hint}"), advice: None },
+        None => Mistake { cause, advice: Some("check the options with `kvarter twin list`") },
+    }
 }
 
 /// Names a label that is like one of the selection. It reads only a few pages, and gives up if they cannot be read.

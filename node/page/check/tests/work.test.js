@@ -116,13 +116,13 @@ test("advice for the whole city names a stop whose id another district has too, 
   await cluster.call("TwinService/PatchDesired", { name: "districts/transit/devices/2", set: [{ attribute: "arrivals", value: { text: arrivals } }] });
   await show(page, "/device/transit/2", '.departures:has-text("Harbour")');
   // Only built-in services advise across districts, so the advice is given to its component.
-  const list = await page.evaluateHandle(async (text) => {
+  const list = await page.evaluateHandle(async (value) => {
     const [{ Advice }, { html, render }] = await Promise.all([import("/views/device/advice.js"), import("/vendor/preact.js")]);
-    const service = { device: { name: "districts/city/devices/public-transport" }, reported: [{ attribute: "advice", value: { text } }] };
+    const service = { device: { name: "districts/city/devices/public-transport" }, advice: { changes: [{ device: "2", name: "arrivals", value }] } };
     const parent = document.createElement("div");
     render(html`<${Advice} service=${service} />`, parent);
     return parent;
-  }, `2 arrivals=${arrivals}`);
+  }, arrivals);
   await until("the stop is named", async () => /School.*Would update “Arrivals”/.test((await list.textContent()) ?? ""));
   await list.evaluate(async (parent) => (await import("/vendor/preact.js")).render(null, parent));
 });

@@ -12,7 +12,7 @@ import { ListTable } from "../values.js";
 import { html, useEffect, useState } from "../vendor/preact.js";
 import { PENDING, districtTitle, full, short, t, titleOf, twinTitle } from "../words.js";
 import { mayEdit } from "./add.js";
-import { Advice, adviceOf } from "./device/advice.js";
+import { Advice } from "./device/advice.js";
 import { Values, hasRow, isFact } from "./device/attributes.js";
 import { Commands } from "./device/commands.js";
 import { History } from "./device/history.js";
@@ -135,7 +135,7 @@ function Cards({ shown }) {
     <div>
       ${kind.name === "bus_stop" && html`<${Card} key="departures" title=${t("system-departures")} isFlush><${Departures} twin=${twin} /><//>`}
       ${hasNow(shown) && html`<${Card} key="now" title=${t("device-now")}><${Now} shown=${shown} /><//>`}
-      ${isService(kind.name) && adviceOf(twin) && html`<${Card} key="advice" title=${t("device-advice")} isFlush><${Advice} service=${twin} /><//>`}
+      ${twin.advice && html`<${Card} key="advice" title=${t("device-advice")} isFlush><${Advice} service=${twin} /><//>`}
       ${plan && html`<${Card} key="plan" title=${titleOf(plan.attribute)} aside=${titleOf(plan.column)}>
         <${PlanChart} twin=${twin} height=${180} />
         <details><summary>${t("device-as-table")}</summary><${ListTable} attribute=${plan.attribute} value=${plan.value} district=${districtOf(twin.device)} /></details>

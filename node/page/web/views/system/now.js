@@ -6,7 +6,7 @@ import { chosenDistrict, modeOf, useServices } from "../../services.js";
 import { iconOf } from "../../systems.js";
 import { html } from "../../vendor/preact.js";
 import { number, t } from "../../words.js";
-import { Advice, adviceOf } from "../device/advice.js";
+import { Advice } from "../device/advice.js";
 import { IdeasEntry } from "../ideas.js";
 import { SystemNeeds } from "../today/needs.js";
 import { DataSets } from "./now/data_sets.js";
@@ -23,7 +23,7 @@ const SHOWN_ELSEWHERE = ["bus_stop"];
 
 /** @param {{system: System}} props */
 function Advised({ system }) {
-  const advising = useServices(system.services, chosenDistrict()).services?.flatMap(({ twins }) => twins).filter((twin) => modeOf(twin) === "advise" && adviceOf(twin)) ?? [];
+  const advising = useServices(system.services, chosenDistrict()).services?.flatMap(({ twins }) => twins).filter((twin) => modeOf(twin) === "advise" && twin.advice) ?? [];
   return advising.length > 0 && html`<section>
     <h2 class="now-head">${t("system-advice")}${advising.length > ADVISERS_MAX && html`<a href="/services">${t("more", { count: advising.length - ADVISERS_MAX })}</a>`}</h2>
     ${advising.slice(0, ADVISERS_MAX).map((twin) => html`<${Advice} key=${twin.device.name} service=${twin} />`)}

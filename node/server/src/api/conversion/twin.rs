@@ -87,10 +87,15 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
             silent_after_s: reporting.silent_after_s,
         }),
         record_state: None,
+        advice: None,
         schedule_sentences,
     };
     complete_category(&mut public, wording.languages);
-    v1::Twin { record_state: kvarter_records::state_of(&public, now_s), ..public }
+    v1::Twin {
+        record_state: kvarter_records::state_of(&public, now_s),
+        advice: kvarter_records::advice_of(&public),
+        ..public
+    }
 }
 
 /// What people have stated for the properties of a twin.
