@@ -1,4 +1,4 @@
-"""Runs a service without a cluster, for its unit tests. `kvarter replay` also checks it against its kind."""
+"""Runs a service without a cluster, for its unit tests. `kvarter replay` adds the cluster's guards."""
 
 import json
 from collections.abc import Callable, Mapping
@@ -11,7 +11,7 @@ from kvarter.client import Client
 from kvarter.inputs import Inputs
 from kvarter.service import Service, decide
 from kvarter.step import Step
-from kvarter.v1 import feed_pb2, service_pb2, value_pb2
+from kvarter.v1 import feed_pb2, kind_pb2, service_pb2, value_pb2
 from kvarter.value import Given, from_value, to_named_value
 
 NO_CLIENT = cast(Client, None)
@@ -57,6 +57,15 @@ def _outcome(step: Step) -> Outcome:
     )
 
 
+def _check_names(outcome: Outcome, kind: Mapping[str, Any]) -> None:
+    """Raises for a reason or a gain that the kind does not declare. The cluster would refuse the step."""
+    for code, _ in outcome.reasons.values():
+        if code not in kind.get("reasons", {}):
+            raise ValueError(f"the kind has no reason `{code}`: add it to `reasons`")
+    if outcome.request.HasField("gain") and not kind.get("baseline"):
+        raise ValueError("a gain needs a `baseline` in the kind")
+
+
 class _TestInputs(Inputs):
     """It knows no kind, so every value is a declared input."""
 
@@ -65,12 +74,17 @@ class _TestInputs(Inputs):
 
 
 class ServiceTest:
-    """A district with one service. Change `time`, `mode` and `settings` as the test needs."""
+    """A district with one service. Change `time`, `mode` and `settings` as the test needs.
+
+    `kind` is the content of the kind's YAML file. It gives the default settings, the inputs and their ages, and the
+    reasons.
+    """
 
     def __init__(
         self,
         service: Callable[[Client, str], Service],
         *,
+        kind: Mapping[str, Any] | None = None,
         district: str = "town",
         mode: str = "automatic",
         settings: Mapping[str, Given] | None = None,
@@ -79,19 +93,22 @@ class ServiceTest:
         self.service = self._create()
         self.time = datetime(2030, 6, 1, 12, tzinfo=UTC)
         self.mode = mode
-        self.settings = dict(settings or {})
+        self.settings = {**(kind or {}).get("safe_state", {}), **(settings or {})}
+        self._kind = kind
+        self._report_times: dict[tuple[str, str], datetime] = {}
         self._twins: dict[str, service_pb2.InputTwin] = {}
         self._facts: list[feed_pb2.Fact] = []
         self._state = b"{}"
         self._last_time: datetime | None = None
 
     def report(self, device: str, kind: str, /, **values: Given) -> None:
-        """A device reports values, or gets properties. They are trusted until `lose`."""
+        """A device reports values, or gets properties. They are trusted until `lose`, or until they are too old."""
         name = f"{self.service.district}/devices/{device}"
         twin = self._twins.setdefault(device, service_pb2.InputTwin(device=name, kind=kind))
         for attribute, given in values.items():
             value = to_named_value(attribute, given)
             twin.values[attribute].CopyFrom(value)
+            self._report_times[device, attribute] = self.time
             reading = feed_pb2.AttributeReported(attribute=attribute, value=value, quality=value_pb2.QUALITY_GOOD)
             reading.observe_time.FromDatetime(self.time)
             self._facts.append(feed_pb2.Fact(device=name, time=reading.observe_time, attribute_reported=reading))
@@ -103,16 +120,37 @@ class ServiceTest:
     def step(self, after: timedelta = timedelta(minutes=1)) -> Outcome:
         """Advances the time, and takes a step with the facts since the last one."""
         self.time += after
-        settings = {name: to_named_value(name, value) for name, value in self.settings.items()}
-        inputs = _TestInputs(twins=list(self._twins.values()), mode=self.mode, settings=settings)
-        step = decide(self.service, self._facts, inputs, self.time, self._last_time)
+        step = decide(self.service, self._facts, self._inputs(), self.time, self._last_time)
+        outcome = _outcome(step)
+        if self._kind is not None:
+            _check_names(outcome, self._kind)
         self._last_time = self.time
         self._facts = []
         self._state = step.request.state
-        return _outcome(step)
+        return outcome
 
     def restart(self) -> None:
         """Replaces the service by a new copy, which has only the committed `memory`."""
         self.service = self._create()
         self.service.memory = json.loads(self._state)
         self._last_time = None
+
+    def _inputs(self) -> Inputs:
+        settings = {name: to_named_value(name, value) for name, value in self.settings.items()}
+        twins = list(self._twins.values())
+        if self._kind is None:
+            return _TestInputs(twins=twins, mode=self.mode, settings=settings)
+        declared = [
+            kind_pb2.Input(kind=one["kind"], attribute=one["attribute"], age_max_s=one.get("age_max_s"))
+            for one in self._kind.get("inputs", [])
+        ]
+        for one in declared:
+            self._drop_stale(one)
+        return Inputs(declared, twins, self.time, mode=self.mode, settings=settings)
+
+    def _drop_stale(self, declared: kind_pb2.Input) -> None:
+        for device, twin in self._twins.items():
+            if twin.kind == declared.kind and declared.attribute in twin.values:
+                age = self.time - self._report_times[device, declared.attribute]
+                if 0 < declared.age_max_s < age.total_seconds():
+                    del twin.values[declared.attribute]

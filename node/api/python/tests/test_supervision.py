@@ -9,6 +9,7 @@ import unittest
 from datetime import timedelta
 from pathlib import Path
 
+import yaml
 from cluster import KVARTER, WAIT_MAX_S, OnCluster
 from kvarter import Client, Service
 from kvarter.testing import ServiceTest
@@ -158,6 +159,20 @@ class WithoutCluster(unittest.TestCase):
         self.assertEqual(test.step(after=timedelta(hours=1)).gain, 2.0)
         test.lose("gauge-1")
         self.assertEqual(test.step().wishes, {})
+
+    def test_a_kind_gives_a_test_its_settings_inputs_and_reasons(self):
+        def started(**changes):
+            test = ServiceTest(Draining, kind=yaml.safe_load((EXAMPLES / "draining.yaml").read_text()) | changes)
+            test.report("pump-1", "pump", station="gauge-1")
+            test.report("gauge-1", "flood_level", currentLevel=1.2)
+            return test
+
+        test = started()
+        self.assertEqual(test.step(after=timedelta(minutes=30)).wishes, {"pump-1": {"speed": 100}})
+        self.assertEqual(test.step().wishes, {})
+        self.assertRaisesRegex(ValueError, "is no input", started(inputs=[]).step)
+        self.assertRaisesRegex(ValueError, "no reason `high`", started(reasons={}).step)
+        self.assertRaisesRegex(ValueError, "needs a `baseline`", started(baseline={}).step)
 
     def test_a_restarted_service_has_only_its_memory(self):
         test = ServiceTest(LoudReports)
