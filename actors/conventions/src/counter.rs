@@ -201,7 +201,8 @@ impl Counter {
         if !(from.value < value && value.is_finite() && from.last_us < time_us) {
             return self.push(time_us, value);
         }
-        let step = Step { from_us: from.last_us, until_us: time_us, amount: Some(value - from.value), mark: None };
+        let mark = self.take_skipped();
+        let step = Step { from_us: from.last_us, until_us: time_us, amount: Some(value - from.value), mark };
         let steps = self.pause(from).into_iter().chain([step]).collect();
         self.pace.learn_sum(from, &step);
         self.plateaus[0] = Plateau { value, first_us: time_us, last_us: time_us };
@@ -241,13 +242,14 @@ impl Counter {
     /// Evaluates all that waits, and forgets the count.
     fn end(&mut self) -> Vec<Step> {
         let mut steps = self.settle(true);
-        steps.extend(self.plateaus.first().and_then(|accepted| self.pause(*accepted)));
+        let skipped = self.take_skipped();
+        let pause = self.plateaus.first().and_then(|accepted| self.pause(*accepted));
+        steps.extend(pause.map(|pause| Step { mark: pause.mark.or(skipped), ..pause }));
         if let [accepted, .., last] = self.plateaus[..] {
             let mark = Some(Mark::Unconfirmed);
             steps.push(Step { from_us: accepted.last_us, until_us: last.last_us, amount: None, mark });
         }
         self.plateaus.clear();
-        self.has_skipped = false;
         steps
     }
 
@@ -258,14 +260,28 @@ impl Counter {
             let change = Change { from, to, later, pace: &self.pace, may_wait };
             match change.evaluate(self.source) {
                 Verdict::Wait => break,
-                Verdict::Skip => {
-                    self.plateaus.remove(1);
-                    self.has_skipped = true;
-                }
+                Verdict::Skip => self.skip(),
                 Verdict::Accept(amount, mark) => self.accept(amount, mark, &mut steps),
             }
         }
         steps
+    }
+
+    /// Drops the first value that waits. A pause that it has interrupted goes on.
+    fn skip(&mut self) {
+        self.plateaus.remove(1);
+        self.has_skipped = true;
+        if let [accepted, next, ..] = self.plateaus[..]
+            && accepted.value == next.value
+        {
+            self.plateaus[0].last_us = next.last_us;
+            self.plateaus.remove(1);
+        }
+    }
+
+    /// The mark for the false readings since the last step, if there were any.
+    fn take_skipped(&mut self) -> Option<Mark> {
+        std::mem::take(&mut self.has_skipped).then_some(Mark::FalseReading)
     }
 
     /// Moves on to the first value that waits.
@@ -280,13 +296,7 @@ impl Counter {
         {
             self.pace.learn_jump(rise);
         }
-        let step = Step {
-            from_us,
-            until_us: to.first_us,
-            amount,
-            mark: mark.or(self.has_skipped.then_some(Mark::FalseReading)),
-        };
-        self.has_skipped = false;
+        let step = Step { from_us, until_us: to.first_us, amount, mark: mark.or(self.take_skipped()) };
         self.pace.learn(from, &step);
         steps.push(step);
     }

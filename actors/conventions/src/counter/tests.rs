@@ -56,6 +56,8 @@ fn a_few_readings_are_enough() {
         (&[0.0, 0.0, 500.0, 501.0], 1.0, &[Jump]),
         (&[0.0, 500.0, 0.0, 501.0, 502.0], 2.0, &[Jump, FalseReading]),
         (&[0.0, 80.0, 80.125], 0.125, &[Jump]),
+        (&[5e3, 5e3, 45e3, 45e3], 0.0, &[Unconfirmed]),
+        (&[500.0, 501.0, 0.0, 501.0], 1.0, &[FalseReading]),
         (&[0.0, 500.0], 0.0, &[Unconfirmed]),
         (&[500.0, 501.0, 0.0, 0.0], 1.0, &[Unconfirmed]),
         (&[500.0, 501.0, 9e6], 1.0, &[Unconfirmed]),
@@ -115,6 +117,22 @@ fn three_days_in_the_wrong_unit_and_a_spike_after_an_exchange_add_no_use() {
 }
 
 #[test]
+fn some_hours_in_a_larger_unit_lose_nothing() {
+    let mut counts: Vec<f64> = (0..480).map(|hour| f64::from(640_000 + 10 * hour)).collect();
+    counts[250..262].iter_mut().for_each(|count| *count /= 1e3);
+    assert_eq!((total(&steps(&counts)), marks(&steps(&counts))), (4_790.0, vec![Mark::FalseReading]));
+}
+
+#[test]
+fn a_false_zero_moves_no_use_of_a_count_that_is_renewed_daily() {
+    let sound = counts(&[0.0; HOURS], lamps);
+    let mut renewed: Vec<f64> = (0..HOURS).map(|hour| sound[hour / 24 * 24]).collect();
+    let expected = steps(&renewed);
+    renewed[10 * 24 + 20] = 0.0;
+    assert_eq!(steps(&renewed), expected);
+}
+
+#[test]
 fn renewals_put_no_use_into_the_pause_of_a_lamp() {
     let sound = counts(&[0.0; HOURS], lamps);
     for hours in [2_u8, 3, 4] {
@@ -162,6 +180,7 @@ proptest! {
         check(Mark::Late, 0.0, &|hour| for_a_while(hour, sound[begin]));
         check(Mark::Late, 98.0, &|hour| sound[begin.max(hour / 24 * 24)]);
         check(Mark::Still, used, &|_| sound[begin]);
+        check(Mark::Still, used, &|hour| if hour > begin && hour % 20 == 0 { 0.0 } else { sound[begin] });
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Decides what one change of a counter's value means, from its pace and from the values that follow.
 
 use super::pace::{Pace, Peak};
-use super::{DAY_US, HOUR_US, LOOKAHEAD, MEMORY_US, Mark, Plateau, Source};
+use super::{BURSTS_MAX, DAY_US, HOUR_US, LOOKAHEAD, MEMORY_US, Mark, Plateau, Source};
 
 /// A rise of up to this many times the largest recent one is ordinary.
 const ORDINARY_FACTOR: f64 = 2.0;
@@ -13,6 +13,8 @@ const GAP_FACTOR: f64 = 3.0;
 const FIRST_ZERO_FACTOR: f64 = 200.0;
 /// A count in Wh instead of kWh is this many times too high.
 const UNIT_FACTOR: f64 = 1e3;
+/// A count that is too low by that factor is ignored for this long. Then somebody has probably corrected its unit.
+const LOW_UNIT_MAX_US: i64 = DAY_US;
 /// A fall by less than this share of the largest rise is noise in the last digits.
 const NOISE_SHARE: f64 = 0.01;
 /// A counter that began again is below this share of its last reading.
@@ -118,6 +120,8 @@ impl Change<'_> {
         let is_other_unit = self.to.value > burst && (0.0..=ordinary).contains(&in_old_unit);
         if let Some(amount) = self.overflow(ordinary) {
             Verdict::Accept(Some(amount), Some(Mark::Overflow))
+        } else if is_other_unit && self.later.len() >= LOOKAHEAD && self.gap_us() < LOW_UNIT_MAX_US {
+            Verdict::Skip
         } else if self.may_be_reset() && self.to.value <= ordinary && !is_other_unit {
             Verdict::Accept(Some(self.to.value), Some(Mark::Reset))
         } else if -self.rise() < NOISE_SHARE * self.pace.peak().rise {
@@ -174,8 +178,9 @@ impl Change<'_> {
         let is_large = rise > burst * days;
         let usual = self.peak_around().within(self.gap_us());
         if usual == 0.0 {
-            // Without any other rise, the count itself is all there is to compare with.
-            return is_large && rise > JUMP_FACTOR * self.from.value;
+            // Without any other rise, there are only the count itself and the burst to compare with.
+            let was_idle = self.from.duration_us() > 0;
+            return is_large && rise > JUMP_FACTOR * self.from.value || was_idle && rise > BURSTS_MAX * burst * days;
         }
         let is_first_zero = self.from.value == 0.0 && self.pace.days.is_empty();
         let factor = if days > 2.0 && self.pace.days.len() >= 7 { GAP_FACTOR } else { JUMP_FACTOR };
