@@ -1,5 +1,7 @@
 //! Finds a lasting rise in noisy readings: their [`Means`] over hours or days, and a cumulative sum ([`Rise`]).
 
+use std::ops::RangeInclusive;
+
 use prost::Message;
 
 /// What a value may be above the usual one without counting, standard deviations.
@@ -45,7 +47,7 @@ impl Rise {
     }
 }
 
-/// Of the last two periods that had readings. A service's tick may come after the first readings of its own period.
+/// Of the last periods that had readings.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Means {
     #[prost(message, repeated, tag = "1")]
@@ -63,14 +65,23 @@ struct Period {
 }
 
 impl Means {
+    /// Keeps two periods, since a service's tick may come after the first readings of its own.
     pub(crate) fn add(&mut self, period: i64, value: f64) {
+        self.add_keeping(2, period, value);
+    }
+
+    pub(crate) fn add_keeping(&mut self, periods_max: usize, period: i64, value: f64) {
         if let Some(last) = self.periods.last_mut().filter(|last| last.number == period) {
             last.sum += value;
             last.count = last.count.saturating_add(1);
         } else {
-            self.periods.drain(..self.periods.len().saturating_sub(1));
             self.periods.push(Period { number: period, sum: value, count: 1 });
+            self.periods.drain(..self.periods.len().saturating_sub(periods_max));
         }
+    }
+
+    pub(crate) fn retain(&mut self, periods: &RangeInclusive<i64>) {
+        self.periods.retain(|known| periods.contains(&known.number));
     }
 
     /// With the number of its readings.

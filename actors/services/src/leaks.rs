@@ -34,7 +34,7 @@ use comparison::Record;
 use fit::Leak;
 use imported::Imported;
 use network::Network;
-use series::{DAY_H, Hour, Series};
+use series::{DAY_H, DAY_SLOTS, Hour, Series};
 use survey::Survey;
 use suspicion::{ACCEPTED_H, Location, Suspicion};
 
@@ -85,7 +85,7 @@ impl Service for Leaks {
 
     fn on_reading(&mut self, reading: &Reading<'_>, record: &mut Record) {
         if let Some(value) = reading.value().number() {
-            record.hours.add(hour_of(reading.observed), value);
+            record.hours.add_keeping(DAY_SLOTS, hour_of(reading.observed), value);
         }
     }
 

@@ -93,6 +93,12 @@ impl RecentFlows {
         }
     }
 
+    /// The flows up to the newest one of the last day, since a logger may deliver them hours later.
+    pub(super) fn until_newest(&self) -> Self {
+        let delay_h = (0..DAY_SLOTS).find(|ago| self.flow_m3_h(*ago).is_some()).unwrap_or(0);
+        Self { flows_m3_h: self.flows_m3_h[delay_h..].to_vec(), hour: self.hour - delay_h as i64, ..*self }
+    }
+
     /// `known_since` is the first hour of a leak that is known already. A burst then has to add to its flow.
     pub(super) fn burst(&self, known_since: Option<i64>, unobserved_variance: f64) -> Option<Burst> {
         let latest_m3_h = self.excess_m3_h(0).filter(|excess_m3_h| *excess_m3_h > 0.0)?;

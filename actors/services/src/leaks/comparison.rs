@@ -205,8 +205,10 @@ fn add_hour<'a>(
         record.imported = record.imported.and_then(Imported::aged);
         record.series.resize(own.len(), Series::default());
         if matches!(sensor, Sensor::Gauge(_)) {
+            record.add_late_hours(ended, hour);
             record.series[0].discard_zeros();
         }
+        record.hours.retain(&(ended..=ended + DAY_H));
         records.push(record);
         values.extend(own);
     }
@@ -242,6 +244,15 @@ impl Record {
     /// The mean of an hour since 1970.
     fn mean(&self, hour: i64) -> Option<f64> {
         self.hours.of(hour).map(|(mean, _)| mean)
+    }
+
+    /// Adds the hours whose readings came after they were evaluated. `hour` is `ended` in local time.
+    fn add_late_hours(&mut self, ended: i64, hour: Hour) {
+        for ago in 1..DAY_H {
+            if let Some(mean) = self.mean(ended - ago) {
+                self.series[0].fill(hour.number - ago, mean);
+            }
+        }
     }
 
     /// Also learns the gauge's noise.
@@ -303,10 +314,11 @@ impl Record {
         }
         let recent = self.recent_flows.get_or_insert_default();
         recent.add(day, hour.number);
+        let known_since = suspicion::known_since(suspicions, meter, hour.number);
         Zone {
             meter,
             is_on_map,
-            burst: recent.burst(suspicion::known_since(suspicions, meter, hour.number), day.unobserved_variance),
+            burst: recent.until_newest().burst(known_since, day.unobserved_variance),
             base_m3_h: oldest.and_then(|_| recent.base_m3_h()),
             excess_m3_h: oldest.and_then(|_| recent.median_excess_m3_h()),
             night_excess_m3_h: self.night_flow.is_found().then_some(self.night_excess_m3_h),

@@ -85,6 +85,13 @@ impl Series {
         }
     }
 
+    /// Gives an hour of the last day its value, if it has none.
+    pub(super) fn fill(&mut self, hour: i64, value: f64) {
+        if let Some(missing) = self.day.get_mut(slot(hour, DAY_H)).filter(|known| known.is_nan()) {
+            *missing = value;
+        }
+    }
+
     /// Keeps the readings of a dead gauge from being learnt as usual.
     pub(super) fn discard_zeros(&mut self) {
         if self.day.iter().filter(|value| **value == 0.0).count() >= ZERO_HOURS_MAX {

@@ -93,3 +93,27 @@ fn a_silent_meter_keeps_its_work_order_and_a_retired_one_does_not() {
     town.retire("east");
     assert_eq!(pass(&mut town, 1, |_, _, _| None), [""; 0]);
 }
+
+#[test]
+fn a_logger_that_delivers_its_hours_late_shows_a_burst_once() {
+    for batch_h in [1, 6, 12] {
+        let mut town = Harness::new::<Leaks>();
+        town.register::<WaterGauge>("east", None);
+        let mut logged = Vec::new();
+        for hour in 0..12 * DAY_H {
+            let burst_m3_h = if hour >= 10 * DAY_H { 20.0 } else { 0.0 };
+            logged.push((town.now, 40.0 + (hour as f64 / 11.0).sin() + burst_m3_h));
+            town.run_after(HOUR);
+            if logged.len() == batch_h {
+                let now = town.now;
+                for (observed, flow_m3_h) in logged.drain(..) {
+                    town.now = observed;
+                    town.report("east", INFLOW, flow_m3_h);
+                }
+                town.now = now;
+            }
+            assert!(burst_m3_h > 0.0 || town.names::<WorkOrder>().is_empty());
+        }
+        assert_eq!(town.names::<WorkOrder>().len(), 1, "batches of {batch_h} h");
+    }
+}
