@@ -40,7 +40,7 @@ impl Draw {
         let is_broken = power.map_or_else(|| reports_defect(lamp), |power| power.is_broken);
         if light.must_be_lit && !is_overridden {
             self.due += 1;
-            self.unlit += u32::from(is_broken || outage::is_off_at_night(lamp));
+            self.unlit += u32::from(is_broken || outage::is_off_at_night(lamp) || outage::is_silent(lamp, scope.now));
         }
         let Some(power) = power else { return };
         // After an outage of the service, a dark lamp still follows its order from the day.

@@ -252,6 +252,7 @@ fn a_silent_lamp_stops_saving_and_is_named() {
     street.report("lamp", DIMMING_LEVEL, 30.0);
     assert_eq!([(); 5].map(|()| gain_kwh(&mut street)), [0.028, 0.028, 0.028, 0.028, 0.0]);
     assert!(street.fallback().contains("lamp has not reported for two hours"), "{}", street.fallback());
+    assert_eq!(street.decisions.unlit_share, Some(1.0));
 }
 
 #[test]
