@@ -70,7 +70,7 @@ impl Plausibility {
         let unchanged_s = observed.since(previous.unchanged_since).as_secs();
         self.unchanged_max_s > 0
             && unchanged_s >= self.unchanged_max_s.into()
-            && unchanged_s >= self.rest_max_s(previous)
+            && unchanged_s >= self.rest_max_s(previous, observed)
             && !self.may_rest_at.contains(&previous.value)
     }
 }

@@ -14,6 +14,8 @@ const FORGETTING_PERIODS: u64 = 2;
 const GRADE_MAX: u8 = 31;
 /// The bit of a sensor that has changed by less than `coarse_step`.
 const FINE: u8 = 32;
+/// No plant is steered by readings that are this far apart, so waiting for a third delays no fallback.
+const DAILY_MIN_S: u64 = 20 * 3_600;
 
 /// What is known about one attribute of one device. Its six bits are in the log and in pages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -61,10 +63,11 @@ impl Plausibility {
     }
 
     /// The time after which the previous value is frozen, seconds.
-    pub(super) fn rest_max_s(&self, previous: Previous) -> u64 {
+    pub(super) fn rest_max_s(&self, previous: Previous, observed: Time) -> u64 {
         // Two readings are often equal by chance, however far they are apart.
         let is_first_repeat = previous.unchanged_since == previous.observed;
-        if is_first_repeat && self.extension_max_s() > 0 {
+        let is_daily = observed.since(previous.observed).as_secs() >= DAILY_MIN_S;
+        if is_first_repeat && (is_daily || self.extension_max_s() > 0) {
             return u64::MAX;
         }
         self.allowance_s(if self.is_undetectable(previous.value) { GRADE_MAX.into() } else { previous.pace.grade() })
@@ -183,5 +186,6 @@ mod tests {
     fn a_sensor_that_reports_rarely_needs_three_equal_readings() {
         let rule = Plausibility { unchanged_max_s: 3_600, slow_unchanged_max_s: 43_200, ..bin() };
         assert_eq!(trusted(&rule, &[(20, 5)]), [2]);
+        assert_eq!(trusted(&Plausibility { slow_unchanged_max_s: 0, ..rule }, &[(20, 5)]), [2]);
     }
 }
