@@ -27,15 +27,38 @@ pub(super) fn meters(all: &[Section]) -> Vec<Vec<Section>> {
 pub(super) fn inverters(all: &[Section]) -> Vec<Vec<Section>> {
     let mut inverters: Vec<Vec<Section>> = Vec::new();
     for device in devices(all) {
-        let repeats = |last: &[Section]| INVERTER.iter().any(|it| find(last, *it).and(find(device, *it)).is_some());
         match inverters.last_mut() {
-            Some(last) if !repeats(last) => last.extend(device),
+            Some(last) if !is_other_inverter(device, last) => last.extend(device),
             _ => inverters.push(device.to_vec()),
         }
     }
     inverters
 }
 
+fn is_other_inverter(device: &[Section], last: &[Section]) -> bool {
+    let has_any = |sections: &[Section], models: &[u16]| sections.iter().any(|it| models.contains(&it.model()));
+    if has_any(device, METER) {
+        INVERTER.iter().any(|model| has_any(last, &[*model]) && has_any(device, &[*model]))
+    } else {
+        has_any(last, INVERTER) && has_any(device, INVERTER)
+    }
+}
+
 fn devices(all: &[Section]) -> impl Iterator<Item = &[Section]> {
     all.chunk_by(|_, next| next.id != COMMON)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_second_inverter_may_have_other_models_unless_they_follow_a_meter() {
+        let count = |ids: &[u16]| {
+            let sections: Vec<_> = ids.iter().map(|id| Section { id: *id, address: 0, length: 200 }).collect();
+            inverters(&sections).len()
+        };
+        assert_eq!([count(&[1, 103, 1, 113]), count(&[1, 103, 1, 701])], [2, 2]);
+        assert_eq!([count(&[1, 103, 1, 203, 701]), count(&[1, 103, 1, 802])], [1, 1]);
+    }
 }
