@@ -6,6 +6,8 @@ use std::path::PathBuf;
 
 use anyhow::bail;
 use calamine::{Data, ExcelDateTime, Reader as _, SheetType, SheetVisible, Sheets};
+use jiff::SignedDuration;
+use jiff::civil::DateTime;
 
 use super::source::{Content, Source, Spool};
 use crate::remark;
@@ -13,6 +15,9 @@ use crate::remark;
 const ZIP_START: &[u8] = b"PK\x03\x04";
 /// Of `.xls`, and of any workbook with a password.
 const COMPOUND_FILE_START: &[u8] = b"\xd0\xcf\x11\xe0";
+
+/// A column that is filled down with `=A2+1/24` drifts by rounding, up to 0.3 µs in each row.
+const DRIFT_MAX_MS: u16 = 30;
 
 pub(super) fn is_workbook(start: &[u8]) -> bool {
     start.starts_with(ZIP_START) || start.starts_with(COMPOUND_FILE_START)
@@ -132,6 +137,27 @@ fn time_text(time: &ExcelDateTime) -> String {
         return format!("{:02}:{:02}:{:02}", (minutes / 60.0).floor(), minutes % 60.0, seconds % 60.0);
     }
     let (year, month, day, hour, minute, second, millisecond) = time.to_ymd_hms_milli();
-    let fraction = if millisecond == 0 { String::new() } else { format!(".{millisecond:03}") };
-    format!("{year:04}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}{fraction}")
+    let whole = format!("{year:04}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}");
+    if millisecond <= DRIFT_MAX_MS {
+        whole
+    } else if millisecond >= 1_000 - DRIFT_MAX_MS
+        && let Ok(time) = whole.parse::<DateTime>()
+    {
+        time.saturating_add(SignedDuration::from_secs(1)).strftime("%F %T").to_string()
+    } else {
+        format!("{whole}.{millisecond:03}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hours_that_are_filled_down_for_years_stay_whole() {
+        let text = |days| time_text(&ExcelDateTime::new(days, calamine::ExcelDateTimeType::DateTime, false));
+        let new_year = 45_658.0;
+        assert_eq!(text((0..3 * 8_760).fold(new_year, |days, _| days + 1.0 / 24.0)), "2028-01-01 00:00:00");
+        assert_eq!(text(new_year + 0.25 / 86_400.0), "2025-01-01 00:00:00.250");
+    }
 }
