@@ -65,14 +65,19 @@ impl Resume {
 
     /// Counts a failure and returns how long to wait, or the error if it is time to give up.
     pub(crate) fn fail(&mut self, error: ApiError, entropy: &Entropy) -> Result<Duration, ApiError> {
-        let now = Instant::now();
-        let give_up = *self.give_up.get_or_insert(now + self.resume_deadline);
         let retry_after = match &error {
             ApiError::NotApplied { retry_after, .. } => *retry_after,
             ApiError::Unknown { .. } => None,
             ApiError::Rejected { .. } => return Err(error),
         };
         let pause = self.failures.add(entropy, retry_after);
+        self.wait(pause, error)
+    }
+
+    /// Returns `pause`, or the error if that would end after the deadline.
+    pub(crate) fn wait(&mut self, pause: Duration, error: ApiError) -> Result<Duration, ApiError> {
+        let now = Instant::now();
+        let give_up = *self.give_up.get_or_insert(now + self.resume_deadline);
         if now + pause >= give_up { Err(error) } else { Ok(pause) }
     }
 }

@@ -53,8 +53,8 @@ const UNCERTAIN_OFFSET: u32 = 1_000_000_000;
 /// Connects devices to the cluster. All methods can be called from several tasks.
 ///
 /// Reports that are made at the same time share a batch. Like its stream, the gateway survives lost connections and
-/// nodes, and each reading is counted once. It outlasts `ClientConfig::resume_deadline` while it has holds to end.
-/// Dropping it breaks the connection; [`Gateway::close`] ends it in order.
+/// nodes, and each reading is counted once. While it has holds to end, it outlasts `ClientConfig::resume_deadline` and
+/// the refusal of its credentials. Dropping it breaks the connection; [`Gateway::close`] ends it in order.
 #[derive(Debug)]
 pub struct Gateway {
     client: Client,
@@ -418,7 +418,11 @@ async fn receive(mut events: GatewayEvents, state: Arc<State>, must_resume: Arc<
             // A renewal that has arrived comes before the end of its value.
             biased;
             event = events.next() => match event {
-                Some(event) => state.lock().handle(event, Instant::now()),
+                Some(event) => {
+                    // The next tick finds out whether the value has an end.
+                    must_resume.fetch_or(matches!(event, GatewayEvent::Desired(_)), Ordering::Relaxed);
+                    state.lock().handle(event, Instant::now());
+                }
                 None => return,
             },
             _ = ticks.tick() => {

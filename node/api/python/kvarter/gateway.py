@@ -43,6 +43,8 @@ BATCH_BYTES_MAX = 1 << 20
 """Size of the texts in one batch, well below the size of the largest request."""
 ORDERS_MAX = 1_000
 """Commands that wait for `Gateway.orders`. Further ones are dropped: the cluster sends them again."""
+REFUSAL_PAUSE_S = 10.0
+"""After a refusal that only a person, or the end of other streams, can lift."""
 EXPIRY_INTERVAL_S = 1.0
 """Between two checks for values that have ended."""
 CLOCK_ERROR_MAX_S = 60.0
@@ -354,15 +356,25 @@ class Gateway:
                     async with self._client.resumable(node):
                         await self._serve(gateway_pb2_grpc.DeviceGatewayStub(node).Connect(metadata=clock_metadata()))
                 except KvarterError as error:
-                    if error.reason != "STREAM_EXPIRED":
+                    if error.reason == "STREAM_EXPIRED":
+                        self._forget_stream()
+                    elif self._outlasts(error):
+                        log.warning("the cluster refuses the gateway, which tries again: %s", error)
+                        await asyncio.sleep(REFUSAL_PAUSE_S)
+                    else:
                         raise
-                    self._forget_stream()
         except BaseException as end:
             waiting = itertools.chain(self._queue, *(batch.waiting.values() for batch in self._batches.values()))
             for told in {id(it.report): it.report.told for it in waiting}.values():
                 if not told.done():
                     told.set_exception(end) if isinstance(end, Exception) else told.cancel()
             raise
+
+    def _outlasts(self, refusal: KvarterError) -> bool:
+        if refusal.reason in ("UNAUTHENTICATED", "FORBIDDEN"):
+            # A gateway that gave up now would leave devices with orders that nobody ends.
+            return self._holds.can_end_in_outage()
+        return refusal.reason == "LIMIT"
 
     def _forget_stream(self) -> None:
         """The next connection opens a new stream. Holds, epochs and executed commands stay."""

@@ -5,6 +5,7 @@ does the gateway go on with the values that the cluster has sent ahead, and then
 All `now_s` are of a monotonic clock.
 """
 
+import math
 from dataclasses import dataclass
 
 from google.protobuf.timestamp_pb2 import Timestamp
@@ -95,6 +96,12 @@ class Holds:
                     aliases.append(alias)
         return aliases
 
+    def can_end_in_outage(self) -> bool:
+        """Whether a long outage would end a value."""
+        values = (hold.desired for holds in self._holds.values() for hold in holds.values())
+        in_force = (it for it in values if not it.released)
+        return any(it.HasField("until_time") or self._ending_outage_s(it) < math.inf for it in in_force)
+
     def _advance(self, hold: Hold, now_s: float) -> bool:
         """Replaces a value that is over by its successor. Returns whether it was over."""
         if hold.desired.released or not self._is_over(hold.desired, now_s):
@@ -108,11 +115,13 @@ class Holds:
             return now_s + self._offset_s >= _seconds(desired.until_time) + GRACE_S
         if self._outage is None or self._outage.resumed_s is not None:
             return False
-        outage_s = now_s - self._outage.since_s
+        return now_s - self._outage.since_s >= self._ending_outage_s(desired)
+
+    def _ending_outage_s(self, desired: gateway_pb2.DesiredAttribute) -> float:
+        """The outage that ends a value without an end. A safe state and a default outlast any."""
         if desired.priority in OF_PERSONS:
-            return self._outage_max_s is not None and outage_s >= self._outage_max_s
-        # A safe state and a default have no maximum.
-        return desired.HasField("outage_max") and outage_s >= desired.outage_max.ToTimedelta().total_seconds()
+            return math.inf if self._outage_max_s is None else self._outage_max_s
+        return desired.outage_max.ToTimedelta().total_seconds() if desired.HasField("outage_max") else math.inf
 
     def _successor(self, ended: gateway_pb2.DesiredAttribute, now_s: float) -> gateway_pb2.DesiredAttribute:
         """The first of the following values that is not over, or else a release."""

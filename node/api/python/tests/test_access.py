@@ -106,6 +106,20 @@ class Vendor(OnCluster):
         with self.assertRaisesRegex(KvarterError, "UNAUTHENTICATED: the token .*was revoked"):
             self.soon(self.client.twin(OWN))
 
+    def test_a_revoked_gateway_ends_its_hold_before_it_fails(self) -> None:
+        self.admin("twin", "register", "quay/pump", "--kind", "pump")
+        self.grant("gateway", "quay")
+        with within(Gateway(self.client, ["quay/pump"])) as gateway:
+            orders = gateway.orders()
+            self.soon(gateway.report("quay/pump", flow=1))
+            self.admin("twin", "set", "quay/pump", "speed=80", "--for", "15s")
+            self.assertEqual(self.soon(anext(orders)).values, {"speed": 80})
+            self.admin("client", "revoke", "vendor")
+            while not self.soon(anext(orders)).is_released:
+                pass
+            with self.assertRaisesRegex(KvarterError, "UNAUTHENTICATED"):
+                self.soon(anext(orders))
+
     def test_a_service_runs_until_its_role_is_revoked(self) -> None:
         self.admin("kind", "put", str(ROOT / "node/api/python/examples/loud_reports.yaml"))
         self.admin("twin", "register", OWN, "--kind", "luminaire")

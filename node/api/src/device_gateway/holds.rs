@@ -120,12 +120,12 @@ impl Holds {
         aliases
     }
 
-    /// Whether there is an outage, and a value that will end if it lasts.
+    /// Whether a long outage would end a value.
     pub(super) fn can_end_in_outage(&self) -> bool {
         let can_end = |desired: &DesiredAttribute| {
             !desired.released && (desired.until_time.is_some() || outage_max(desired, self.outage_max).is_some())
         };
-        self.outage.is_some() && self.holds.values().any(|hold| can_end(&hold.desired))
+        self.holds.values().any(|hold| can_end(&hold.desired))
     }
 
     fn time(&self, now: Instant) -> SystemTime {

@@ -27,7 +27,10 @@ use crate::backoff::Resume;
 use crate::client::Client;
 use crate::endpoints::EndpointId;
 use crate::error::ApiError;
-use crate::v1::{Attachment, CommandAcknowledgement, HandBack, ReleaseConfirmation};
+use crate::v1::{Attachment, CommandAcknowledgement, ErrorReason, HandBack, ReleaseConfirmation};
+
+/// After a refusal that only a person, or the end of other streams, can lift.
+const REFUSAL_PAUSE: Duration = Duration::from_secs(10);
 
 /// Requests from [`super::GatewayStream`].
 #[derive(Debug)]
@@ -133,10 +136,7 @@ impl Driver {
 
     async fn reconnect(&mut self, mut error: ApiError) -> Result<Connection, ApiError> {
         loop {
-            if self.must_resume.load(Ordering::Relaxed) {
-                self.resume.postpone();
-            }
-            let pause = self.resume.fail(error, self.client.entropy())?;
+            let pause = self.pause_after(error)?;
             tracing::debug!(stream = self.stream, ?pause, "resuming the gateway stream");
             self.outbox.flush_during(sleep(pause)).await;
             match self.open(self.client.endpoints().pick_for_stream()).await {
@@ -144,6 +144,24 @@ impl Driver {
                 Err(failed) => error = failed,
             }
         }
+    }
+
+    /// How long to wait before the next attempt, or the error if there is none.
+    fn pause_after(&mut self, error: ApiError) -> Result<Duration, ApiError> {
+        let must_resume = self.must_resume.load(Ordering::Relaxed);
+        if must_resume {
+            self.resume.postpone();
+        }
+        let may_pass = match error.reason() {
+            Some(ErrorReason::Limit) => true,
+            Some(ErrorReason::Unauthenticated | ErrorReason::Forbidden) => must_resume,
+            _ => false,
+        };
+        if !may_pass {
+            return self.resume.fail(error, self.client.entropy());
+        }
+        tracing::warn!(%error, "the cluster refuses the gateway, which tries again");
+        if must_resume { Ok(REFUSAL_PAUSE) } else { self.resume.wait(REFUSAL_PAUSE, error) }
     }
 
     /// Resumes the stream at the node `id`.

@@ -197,7 +197,7 @@ async fn a_command_is_delivered_once_and_answered_each_time() {
 
 #[tokio::test(start_paused = true)]
 async fn a_failure_ends_all_commits_and_later_calls_with_its_reason() {
-    let mut fixture = Fixture::start(vec![Fate::LostAfter(2), Fate::Expired]).await;
+    let mut fixture = Fixture::start(vec![Fate::LostAfter(2), Fate::Refused("STREAM_EXPIRED")]).await;
     let full_window = vec![("level", 1.5.into()); BATCH_READINGS_MAX as usize];
     let sent = fixture.report("a", &full_window).await.unwrap();
     let blocked = fixture.report("a", &full_window).await.unwrap();
@@ -236,4 +236,27 @@ async fn a_report_that_closing_does_not_wait_for_is_perhaps_stored() {
     let totals = fixture.gateway.close(Duration::ZERO).await;
     assert_eq!((totals.sent, totals.acknowledged), (1, 0));
     assert_eq!(commit.await.unwrap_err().to_string(), "perhaps applied: the gateway stream has ended");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_shard_with_too_many_streams_only_delays_a_report() {
+    let fixture = Fixture::start(vec![Fate::LostAfter(2), Fate::Refused("LIMIT")]).await;
+    assert_eq!(rejections(fixture.report_level("a").await.unwrap()).await, [None]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_gateway_whose_token_is_refused_fails_only_after_it_has_ended_its_holds() {
+    let refusals = (0..100).map(|_| Fate::Refused("UNAUTHENTICATED"));
+    let mut fixture = Fixture::start([Fate::LostAfter(2)].into_iter().chain(refusals).collect()).await;
+    let time = |seconds| Some(prost_types::Timestamp { seconds, nanos: 0 });
+    let hold = DesiredAttribute { attribute: 1, value: Some(1.5.into()), until_time: time(400), ..Default::default() };
+    let state = DesiredState { attributes: vec![hold], send_time: time(100), ..Default::default() };
+    fixture.cluster.deliver(Message::Desired(state)).await;
+    fixture.deliveries.next().await.unwrap();
+    let begin = tokio::time::Instant::now();
+    drop(fixture.report_level("a").await.unwrap());
+
+    let Delivery::Desired { settings, .. } = fixture.deliveries.next().await.unwrap() else { panic!("a command") };
+    assert!(settings[0].is_released && (303..=304).contains(&begin.elapsed().as_secs()));
+    assert_eq!(fixture.deliveries.next().await.unwrap_err().reason(), Some(ErrorReason::Unauthenticated));
 }

@@ -145,7 +145,7 @@ async fn a_node_is_not_left_while_it_attaches_devices() {
 
 #[tokio::test(start_paused = true)]
 async fn a_stream_that_is_forgotten_ends_and_says_why() {
-    let (gateway, nodes) = Gateway::start(vec![Fate::LostAfter(3), Fate::Expired], 400);
+    let (gateway, nodes) = Gateway::start(vec![Fate::LostAfter(3), Fate::Refused("STREAM_EXPIRED")], 400);
     let (stream, events) = open(&nodes, config(&nodes)).await;
     stream.attach(attachments(8)).await.expect("the stream lives");
     stream.send(readings(8)).await.expect("the stream lives");

@@ -44,8 +44,8 @@ pub(crate) enum Fate {
     Slow(Duration),
     /// Acknowledges a batch that was never sent.
     Broken,
-    /// Refused when it is opened.
-    Expired,
+    /// Refused with this reason when it is opened.
+    Refused(&'static str),
 }
 
 /// What outlives connections and nodes: the replicated state.
@@ -188,8 +188,8 @@ impl Connection {
         let is_first = self.gateway.shards().connections == 1;
         assert_eq!(open.stream.is_empty(), is_first, "a stream is resumed by its id");
         self.gateway.shards().openings.push((open.connection, self.certificate.clone()));
-        if matches!(self.fate, Some(Fate::Expired)) {
-            return self.say(Err(refusal(Code::FailedPrecondition, "STREAM_EXPIRED"))).await;
+        if let Some(Fate::Refused(reason)) = self.fate {
+            return self.say(Err(refusal(Code::FailedPrecondition, reason))).await;
         }
         self.answer(Response::Opened(StreamOpened {
             stream: "stream-1".to_owned(),
