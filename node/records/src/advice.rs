@@ -38,7 +38,13 @@ fn change(part: &str) -> Option<AdvisedChange> {
     let (name, value) = rest.split_once('=').map_or((rest, None), |(name, value)| (name, Some(value.to_owned())));
     let is_device = device.chars().all(|sign| matches!(sign, 'a'..='z' | '0'..='9' | '-' | '/'));
     let is_name = name.chars().all(|sign| sign.is_ascii_alphanumeric() || sign == '_');
-    (is_device && is_name).then(|| AdvisedChange { device: device.to_owned(), name: name.to_owned(), value })
+    // A command has its district, unlike two words of a text.
+    let is_change = value.is_some() || device.contains('/');
+    (is_device && is_name && is_change).then(|| AdvisedChange {
+        device: device.to_owned(),
+        name: name.to_owned(),
+        value,
+    })
 }
 
 #[cfg(test)]
@@ -47,11 +53,11 @@ mod tests {
 
     #[test]
     fn advice_has_values_with_commas_commands_and_a_count_of_the_rest() {
-        let parts = ["battery-0 power=8.1", "2 text=Full, use Quay 7", "quay/pump-1 start"];
+        let parts = ["battery-0 power=8.1", "2 text=Full, turn left", "quay/pump-1 start"];
         for omitted in [0, 12] {
             let advice = decode(&kvarter_control::listed(parts.into_iter().map(str::to_owned), parts.len() + omitted));
             let found: Vec<_> = advice.changes.iter().map(|it| (&*it.device, &*it.name, it.value.as_deref())).collect();
-            let text = ("2", "text", Some("Full, use Quay 7"));
+            let text = ("2", "text", Some("Full, turn left"));
             assert_eq!(found, [("battery-0", "power", Some("8.1")), text, ("quay/pump-1", "start", None)]);
             assert_eq!(advice.omitted_count as usize, omitted);
         }

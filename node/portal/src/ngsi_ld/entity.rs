@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use kvarter_api::v1::{Attribute, Device, Kind, Point, ReportedAttribute, Twin, Value, ValueType, value};
-use kvarter_kit::data_model::model_of;
+use kvarter_kit::data_model::{is_fraction_in_model, model_of};
 use kvarter_kit::value_to_json;
 use serde_json::{Value as Json, json};
 
@@ -41,15 +41,6 @@ impl Model {
         ["name", "location", "dateObserved"].into_iter().chain(own.filter(|name| !matches!(*name, "id" | "type")))
     }
 
-    /// Whether the kind has a percentage where its Smart Data Model has a number from 0 to 1.
-    fn has_fraction(&self, attribute: &Attribute) -> bool {
-        let is_fraction = matches!(
-            (self.name.as_str(), attribute.name.as_str()),
-            ("StorageBatteryMeasurement", "stateOfCharge" | "stateOfHealth") | ("Vehicle", "battery")
-        );
-        is_fraction && attribute.unit == "P1" && self.context != CORE_CONTEXT
-    }
-
     fn attribute(&self, name: &str) -> Option<&Attribute> {
         self.attributes.iter().find(|attribute| attribute.name == name)
     }
@@ -71,7 +62,7 @@ impl Entity<'_> {
     /// `None` unless the attribute is published and its value is good.
     pub(super) fn value(&self, name: &str) -> Option<Json> {
         if let Some(value) = self.property(name).or_else(|| self.reading(name)?.value.as_ref()) {
-            return converted(value, self.model.attribute(name)?, self.model);
+            return converted(value, self.model.attribute(name)?);
         }
         let is_reported = self.twins.iter().flat_map(|twin| &twin.reported).any(|reading| reading.attribute == name);
         match name {
@@ -99,9 +90,8 @@ impl Entity<'_> {
     fn normalized(&self, name: &str, value: &Json) -> Json {
         let of_type = if value.get("coordinates").is_some() { "GeoProperty" } else { "Property" };
         let mut member = json!({ "type": of_type, "value": value });
-        let has_unit = |attribute: &&Attribute| {
-            !attribute.unit.is_empty() && !attribute.time && !self.model.has_fraction(attribute)
-        };
+        let has_unit =
+            |attribute: &&Attribute| !attribute.unit.is_empty() && !attribute.time && !is_fraction_in_model(attribute);
         if let Some(attribute) = self.model.attribute(name).filter(has_unit) {
             member["unitCode"] = json!(attribute.unit);
         }
@@ -126,7 +116,7 @@ impl Entity<'_> {
     }
 }
 
-fn converted(value: &Value, attribute: &Attribute, model: &Model) -> Option<Json> {
+fn converted(value: &Value, attribute: &Attribute) -> Option<Json> {
     match value.kind.as_ref()? {
         value::Kind::Point(point) => Some(geojson(*point)),
         value::Kind::Text(text) if matches!(attribute.r#type(), ValueType::List | ValueType::Geometry) => {
@@ -136,7 +126,7 @@ fn converted(value: &Value, attribute: &Attribute, model: &Model) -> Option<Json
             let since_1970 = jiff::SignedDuration::try_from_secs_f64(value.number()?).ok()?;
             Timestamp::from_duration(since_1970).ok().map(date_time)
         }
-        _ if model.has_fraction(attribute) => Some(json!(value.number()? / 100.0)),
+        _ if is_fraction_in_model(attribute) => Some(json!(value.number()? / 100.0)),
         _ => Some(value_to_json(value)),
     }
 }
