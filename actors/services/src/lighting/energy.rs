@@ -1,7 +1,7 @@
 //! Adds up the energy that lamps use, and what the service has saved against the town's previous control.
 
 use kvarter_control::kinds::{Luminaire, lighting, luminaire};
-use kvarter_control::{HOUR_S, Mode, Scope, Twin, mean};
+use kvarter_control::{HOUR_S, Mode, Scope, Time, Twin, mean};
 
 use super::power::{Power, reports_defect};
 use super::{Light, Lighting, outage};
@@ -40,7 +40,7 @@ impl Draw {
         let is_broken = power.map_or_else(|| reports_defect(lamp), |power| power.is_broken);
         if light.must_be_lit && !is_overridden {
             self.due += 1;
-            self.unlit += u32::from(is_broken || outage::is_off_at_night(lamp) || outage::is_silent(lamp, scope.now));
+            self.unlit += u32::from(is_broken || outage::is_off_at_night(lamp) || seems_powerless(lamp, scope.now));
         }
         let Some(power) = power else { return };
         // After an outage of the service, a dark lamp still follows its order from the day.
@@ -69,6 +69,12 @@ impl Draw {
 fn followed_level(lamp: Twin<'_, Luminaire>) -> Option<f64> {
     let ordered = lamp.ordered(luminaire::DIMMING_LEVEL)?;
     lamp.dimming_level().filter(|level| (level - ordered).abs() <= LEVEL_TOLERANCE)
+}
+
+/// Silence alone proves nothing, since many lamps report only changes.
+fn seems_powerless(lamp: Twin<'_, Luminaire>, now: Time) -> bool {
+    let ignores_order = lamp.ordered(luminaire::DIMMING_LEVEL).is_some() && followed_level(lamp).is_none();
+    ignores_order && outage::is_silent(lamp, now)
 }
 
 impl Lighting {

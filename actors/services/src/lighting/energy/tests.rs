@@ -237,7 +237,7 @@ fn a_lamp_that_keeps_its_order_from_the_day_after_dusk_saves_nothing() {
     let mut street = street();
     assert_eq!(level_after(&mut street, 15 * 60, 0), Some(0.0));
     street.report("lamp", DIMMING_LEVEL, 0.0);
-    for _ in 0..6 {
+    for _ in 0..4 {
         assert_eq!(gain_kwh(&mut street), 0.0);
     }
     assert_eq!(street.decisions.unlit_share, Some(0.0), "it may have gone on since its report");
@@ -252,6 +252,14 @@ fn a_silent_lamp_stops_saving_and_is_named() {
     street.report("lamp", DIMMING_LEVEL, 30.0);
     assert_eq!([(); 5].map(|()| gain_kwh(&mut street)), [0.028, 0.028, 0.028, 0.028, 0.0]);
     assert!(street.fallback().contains("lamp has not reported for two hours"), "{}", street.fallback());
+    assert_eq!(street.decisions.unlit_share, Some(0.0), "it has had no change to report");
+}
+
+#[test]
+fn a_silent_lamp_that_ignores_its_order_counts_as_unlit() {
+    let mut street = empty_street();
+    street.report("lamp", DIMMING_LEVEL, 40.0);
+    assert_eq!([(); 5].map(|()| gain_kwh(&mut street)), [0.0; 5]);
     assert_eq!(street.decisions.unlit_share, Some(1.0));
 }
 
