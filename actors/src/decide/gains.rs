@@ -8,6 +8,9 @@ use crate::decide::services::{Figures, figure};
 use crate::kind::{Attribute, Kind, Mode, ValueType};
 use crate::message::{RefusedPart, StepService};
 
+/// A program's total that falls to this share has begun again.
+const RESTART_SHARE: f64 = 0.1;
+
 /// The totals to which the gain of a step is added.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum GainAccount {
@@ -41,13 +44,28 @@ impl Decider<'_> {
         let stored = |total: &Attribute| {
             twin.and_then(|twin| twin.reported_attribute(total.number)?.value.as_ref().number()).unwrap_or(0.0)
         };
+        let mut totals = GAIN_METRICS.into_iter().filter_map(|name| kind.attribute_named(name));
+        let reports_totals = totals.any(|total| figure(figures, total).is_some());
+        // Nothing tells which part of such a total was advice.
+        let covers_advice = reports_totals && program.has_unreported_advice;
+        program.has_unreported_advice = !reports_totals
+            && step.gains.is_empty()
+            && (program.has_unreported_advice || account != GainAccount::Achieved);
+        let account = if covers_advice && account == GainAccount::Achieved { GainAccount::Possible } else { account };
         for (name, possible_name) in GAIN_METRICS.into_iter().zip(POSSIBLE_GAIN_METRICS) {
             let Some(achieved) = kind.attribute_named(name) else { continue };
             let claimed = figure(figures, achieved).and_then(|claimed| claimed.as_ref().number());
             figures.retain(|(number, _)| *number != achieved.number);
-            let unachieved = program.unachieved.get(name).copied().unwrap_or(0.0);
+            let mut unachieved = program.unachieved.get(name).copied().unwrap_or(0.0);
+            let last_claimed = stored(achieved) + unachieved;
             let added = match (claimed, step.gains.get(name)) {
-                (Some(claimed), _) => claimed - unachieved - stored(achieved),
+                // Otherwise its earlier advice would count as a loss.
+                (Some(claimed), _) if unachieved > 0.0 && (0.0..=RESTART_SHARE * last_claimed).contains(&claimed) => {
+                    unachieved = -stored(achieved);
+                    program.unachieved.insert(name.to_owned(), unachieved);
+                    claimed
+                }
+                (Some(claimed), _) => claimed - last_claimed,
                 (None, Some(added)) => *added,
                 (None, None) => continue,
             };

@@ -178,6 +178,19 @@ fn what_a_program_adds_to_its_total_while_it_advises_never_counts_as_saved() {
     assert_eq!(report("automatic", 1_030.0), [Some(30.0), Some(1_000.0)]);
     assert_eq!(report("advise", 1_035.0), [Some(30.0), Some(1_005.0)]);
     assert_eq!(report("automatic", 1_036.0), [Some(31.0), Some(1_005.0)]);
+    assert_eq!(report("automatic", 2.0), [Some(33.0), Some(1_005.0)], "it has lost its total");
+    assert_eq!(report("automatic", 3.0), [Some(34.0), Some(1_005.0)]);
+}
+
+#[test]
+fn a_rare_total_that_covers_steps_of_advice_is_no_saving() {
+    let mut shard = shard_in("automatic");
+    for (total, saved) in [(1_000.0, None), (1_900.0, Some(900.0))] {
+        taken(&mut shard, step_of("", 0));
+        let figures = vec![named_value("gain", ValueRef::Number(total))];
+        taken(&mut shard, StepService { figures, ..step_of("", 0) });
+        assert_eq!(totals(&shard), [saved, Some(1_000.0)]);
+    }
 }
 
 #[test]
@@ -201,12 +214,13 @@ fn a_step_whose_changes_are_all_refused_raises_an_alarm_and_gains_nothing_then_o
         taken(&mut shard, StepService { wishes, figures, ..step_of("copy", step) });
         let twin = shard.state.device_named(NAME).unwrap();
         let mut found = conditions(shard.catalog.kind("watering").unwrap(), twin, shard.now);
-        (totals(&shard), found.any(|condition| condition.rule == "service_refused"))
+        (totals(&shard).map(Option::unwrap_or_default), found.any(|condition| condition.rule == "service_refused"))
     };
-    assert_eq!(report(&["speed"], 1.0), ([Some(1.0), None], false));
-    assert_eq!(report(&["sped", "spede"], 11.0), ([Some(1.0), None], true));
-    assert_eq!(report(&["sped", "speed"], 13.0), ([Some(3.0), None], true));
-    assert_eq!(report(&[], 17.0), ([Some(7.0), None], false));
+    report(&[], 0.0);
+    assert_eq!(report(&["speed"], 1.0), ([1.0, 0.0], false));
+    assert_eq!(report(&["sped", "spede"], 11.0), ([1.0, 0.0], true));
+    assert_eq!(report(&["sped", "speed"], 13.0), ([3.0, 0.0], true));
+    assert_eq!(report(&[], 17.0), ([7.0, 0.0], false));
 }
 
 #[test]

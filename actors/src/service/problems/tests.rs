@@ -144,10 +144,11 @@ fn a_refused_step_is_an_alarm_and_no_sign_of_life_and_loses_no_state() {
     let mut town = town();
     town.may_fail = true;
     act(&mut town, SOUND);
-    let before = town.state.service(NAME).cloned();
+    let mut expected = town.state.service(NAME).cloned().unwrap();
+    expected.program.failures = 1;
     act(&mut town, INVALID_METRIC);
     town.store();
-    assert_eq!(town.state.service(NAME).cloned(), before);
+    assert_eq!(town.state.service(NAME), Some(&expected));
     let [alarm] = &alarms(&town)[..] else { panic!("one alarm") };
     assert!(
         alarm.starts_with("service_failed: its steps fail: ") && alarm.contains("`lamps` is out of range"),
