@@ -15,6 +15,7 @@ from kvarter.inputs import DeviceClock, Inputs
 from kvarter.lease import LEASE_S, Lease, is_transient
 from kvarter.step import PendingRows, Step, StepValue
 from kvarter.trace import step_span
+from kvarter.triggers import Triggers
 from kvarter.v1 import feed_pb2, kind_pb2, service_pb2, service_pb2_grpc, twin_pb2, twin_pb2_grpc, value_pb2
 
 __all__ = ["SIGN_INTERVAL_S", "PendingRows", "Service", "Step", "StepValue", "decide", "log"]
@@ -26,14 +27,6 @@ SIGN_INTERVAL_S = 20.0
 CATCH_UP_S = 2.0
 """A copy that continues waits this long for facts. A step before one on which it fails would hide the failure."""
 RESTART_PAUSE_MAX_S = 15.0
-STEP_ATTRIBUTES = frozenset(
-    ["reason", "gain", "gainMoney", "gainCo2", "possibleGain", "possibleGainMoney", "possibleGainCo2"]
-)
-
-
-def _is_of_any_step(fact: feed_pb2.Fact) -> bool:
-    """Whether each step of some service may cause the fact. A step for each would cause the next, without end."""
-    return fact.attribute_reported.attribute in STEP_ATTRIBUTES
 
 
 def decide(
@@ -107,6 +100,7 @@ class Service:
         be unique; a program that restarts under the same name need not wait for the lease.
         """
         self._lease = Lease(self._client, self.name, self.kind, holder, lease_s)
+        self._initial_state = json.dumps(self.memory).encode()
         tries = 0
         try:
             while True:
@@ -127,7 +121,7 @@ class Service:
             raise
 
     async def _steps(self, state: service_pb2.ServiceState) -> AsyncGenerator[None, None]:
-        self.memory = json.loads(state.state or b"{}")
+        self.memory = json.loads(state.state or self._initial_state)
         last_time: datetime | None = None
         stands = cursor = state.cursor
         interval_s = min(SIGN_INTERVAL_S, self._lease.length_s / 2)
@@ -136,6 +130,7 @@ class Service:
         declared: Sequence[kind_pb2.Input] = ()
         declared_at = 0.0
         facts: list[feed_pb2.Fact] = []
+        triggers = Triggers(self._client, self.district)
         # A new service starts at the end of the feed.
         messages = aiter(self._client.feed([self.district], [stands] if stands.index else []))
         coming = asyncio.ensure_future(anext(messages))
@@ -148,12 +143,14 @@ class Service:
                         log.warning("%s was away for too long: some facts are gone", self.name)
                     cursor = message.next if message.HasField("next") else message.beginnings[0]
                     facts.extend(fact for fact in message.facts if fact.device != self.name)
+                    if due == math.inf or any(fact.HasField("device_registered") for fact in message.facts):
+                        await triggers.refresh()
                     if due == math.inf:
                         due = time.time() + (CATCH_UP_S if stands.index else 0.0)
                 now = time.time()
                 # The clock may have been set back.
                 is_due = now >= due or math.inf > due > now + SIGN_INTERVAL_S
-                if not is_due and all(map(_is_of_any_step, facts)):
+                if not is_due and not any(map(triggers.includes, facts)):
                     continue
                 # Operators may change the inputs while the service runs.
                 if abs(now - declared_at) >= SIGN_INTERVAL_S:
@@ -162,7 +159,9 @@ class Service:
                 with step_span(self.name):
                     inputs = await self._read_inputs(declared, facts)
                     step_time = datetime.now(UTC)
-                    stepped = await self._commit(stands, cursor, decide(self, facts, inputs, step_time, last_time))
+                    step = decide(self, facts, inputs, step_time, last_time)
+                    triggers.exclude_derived(step.request)
+                    stepped = await self._commit(stands, cursor, step)
                 last_time = step_time
                 stands = cursor
                 facts = []

@@ -98,7 +98,7 @@ class ServiceTest:
         self._report_times: dict[tuple[str, str], datetime] = {}
         self._twins: dict[str, service_pb2.InputTwin] = {}
         self._facts: list[feed_pb2.Fact] = []
-        self._state = b"{}"
+        self._state = json.dumps(self.service.memory).encode()
         self._last_time: datetime | None = None
 
     def report(self, device: str, kind: str, /, **values: Given) -> None:

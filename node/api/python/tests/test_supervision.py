@@ -10,6 +10,7 @@ from datetime import timedelta
 from pathlib import Path
 
 import yaml
+
 from cluster import KVARTER, WAIT_MAX_S, OnCluster
 from kvarter import Client, Service
 from kvarter.testing import ServiceTest
@@ -85,7 +86,7 @@ class Supervised(OnCluster):
         self.assertEqual(counts, sorted(set(counts)))
         self.assertEqual(counts[0], 1)
 
-    def test_two_services_that_renew_holds_do_not_cause_each_other_to_step(self):
+    def test_two_services_that_renew_holds_and_report_do_not_cause_each_other_to_step(self):
         self.put_kind("loud_reports", EXAMPLES / "loud_reports.yaml")
         times = []
 
@@ -97,10 +98,13 @@ class Supervised(OnCluster):
                 super().__init__(client, "yard")
                 self.name += f"-{pump}"
                 self.pump = pump
+                self.memory["steps"] = 0
 
             def step(self, step):
                 times.append(step.time)
                 step.hold(self.pump, timedelta(minutes=1), speed=50)
+                self.memory["steps"] += 1
+                step.report(reports=self.memory["steps"])
 
         async def run():
             async with Client.from_profile(self.profile) as client:
