@@ -1,86 +1,100 @@
 //! The gains of external services. Only a step that steers devices saves anything.
+//!
+//! A program reports either what it has gained in this step, or its own totals. Both become [`Amounts`], which are
+//! added to the totals of the service's mode.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, Value};
 
-use crate::AttributeNumber;
-use crate::decide::Decider;
 use crate::decide::services::{Figures, figure};
+use crate::decide::{Decider, accept_wish};
 use crate::kind::{Attribute, Kind, Mode, ValueType};
-use crate::message::{RefusedPart, StepService};
+use crate::message::{PatchDesired, RefusedPart, ServiceProgram, StepService};
+use crate::{Priority, TwinRef};
 
 /// A program's total that falls to this share has begun again.
 const RESTART_SHARE: f64 = 0.1;
 
-/// The totals to which the gain of a step is added.
-#[derive(Clone, Copy, PartialEq)]
-pub(super) enum GainAccount {
-    Achieved,
-    Possible,
-    /// All its desired values and commands were refused.
-    Neither,
+/// By the names in [`GAIN_METRICS`].
+type Amounts = BTreeMap<String, f64>;
+
+/// How much of a step has an effect.
+pub(super) struct Effect<'s> {
+    /// The devices whose changes are refused, or overridden by a person.
+    unsteered: BTreeSet<&'s str>,
+    /// A gain that names no device may be that of such a change.
+    is_doubtful: bool,
 }
 
-impl GainAccount {
-    pub(super) fn of(step: &StepService, mode: Mode, refused: &[RefusedPart]) -> Self {
-        let changes = step.wishes.len() + step.commands.len();
-        let mut places: Vec<_> = refused.iter().map(|part| part.place as usize).filter(|it| *it < changes).collect();
-        places.dedup();
-        if changes > 0 && places.len() == changes {
-            Self::Neither
-        } else if mode == Mode::Automatic {
-            Self::Achieved
-        } else {
-            Self::Possible
-        }
+impl Effect<'_> {
+    /// An empty `device` stands for all.
+    fn counts(&self, device: &str) -> bool {
+        if device.is_empty() { !self.is_doubtful } else { !self.unsteered.contains(device) }
     }
 }
 
 impl Decider<'_> {
-    /// Puts the new totals into `figures`. A program reports either what it has gained in this step, or its own totals.
-    pub(super) fn count_gains(&mut self, step: &StepService, kind: &Kind, account: GainAccount, figures: &mut Figures) {
+    pub(super) fn effect_of<'s>(&self, step: &'s StepService, refused: &[RefusedPart]) -> Effect<'s> {
+        let wishes = step.wishes.iter().map(|patch| patch.name.as_str());
+        let devices: Vec<&str> = wishes.chain(step.commands.iter().map(|command| command.name.as_str())).collect();
+        let overridden = step.wishes.iter().filter(|patch| self.is_overridden(patch));
+        let mut unsteered: BTreeSet<&str> = overridden.map(|patch| patch.name.as_str()).collect();
+        let mut has_mistake = false;
+        for part in refused {
+            let Some(device) = devices.get(part.place as usize) else { continue };
+            unsteered.insert(device);
+            has_mistake |= !part.transient;
+        }
+        let steers_none = !devices.is_empty() && devices.iter().all(|device| unsteered.contains(device));
+        Effect { unsteered, is_doubtful: has_mistake || steers_none }
+    }
+
+    fn is_overridden(&self, patch: &PatchDesired) -> bool {
+        let Some(twin) = self.scratch.device_named(&patch.name) else { return false };
+        let Some(kind) = self.catalog.kind(twin.kind()) else { return false };
+        let accepted = patch.set.iter().filter_map(|named| accept_wish(kind, named, &patch.name).ok());
+        let mut held = accepted.flat_map(|(attribute, _)| twin.twin.wishes.wanted(attribute.number));
+        held.any(|wish| matches!(wish.priority, Priority::Emergency | Priority::Operator))
+    }
+
+    /// Puts the new totals into `figures`.
+    pub(super) fn count_gains(
+        &mut self,
+        step: &StepService,
+        kind: &Kind,
+        mode: Mode,
+        effect: &Effect<'_>,
+        figures: &mut Figures,
+    ) {
         let Some(record) = self.scratch.service(&step.name) else { return };
+        let Some(twin) = self.scratch.device_named(&step.name) else { return };
         let mut program = record.program.clone();
-        let twin = self.scratch.device_named(&step.name);
-        let stored = |total: &Attribute| {
-            twin.and_then(|twin| twin.reported_attribute(total.number)?.value.as_ref().number()).unwrap_or(0.0)
-        };
-        let mut totals = GAIN_METRICS.into_iter().filter_map(|name| kind.attribute_named(name));
-        let reports_totals = totals.any(|total| figure(figures, total).is_some());
-        // Nothing tells which part of such a total was advice.
-        let covers_advice = reports_totals && program.has_unreported_advice;
-        program.has_unreported_advice = !reports_totals
-            && step.gains.is_empty()
-            && (program.has_unreported_advice || account != GainAccount::Achieved);
-        let account = if covers_advice && account == GainAccount::Achieved { GainAccount::Possible } else { account };
-        for (name, possible_name) in GAIN_METRICS.into_iter().zip(POSSIBLE_GAIN_METRICS) {
-            let Some(achieved) = kind.attribute_named(name) else { continue };
-            let claimed = figure(figures, achieved).and_then(|claimed| claimed.as_ref().number());
-            figures.retain(|(number, _)| *number != achieved.number);
-            let mut unachieved = program.unachieved.get(name).copied().unwrap_or(0.0);
-            let last_claimed = stored(achieved) + unachieved;
-            let added = match (claimed, step.gains.get(name)) {
-                // Otherwise its earlier advice would count as a loss.
-                (Some(claimed), _) if unachieved > 0.0 && (0.0..=RESTART_SHARE * last_claimed).contains(&claimed) => {
-                    unachieved = -stored(achieved);
-                    program.unachieved.insert(name.to_owned(), unachieved);
-                    claimed
-                }
-                (Some(claimed), _) => claimed - last_claimed,
-                (None, Some(added)) => *added,
-                (None, None) => continue,
-            };
-            if claimed.is_some() && account != GainAccount::Achieved {
-                program.unachieved.insert(name.to_owned(), unachieved + added);
+        let claimed = take_totals(kind, figures);
+        let mut is_advice = mode != Mode::Automatic;
+        let mut amounts = Amounts::new();
+        if claimed.is_empty() {
+            let counted = step.gains.iter().filter(|gain| effect.counts(&gain.device));
+            for (name, amount) in counted.flat_map(|gain| &gain.amounts) {
+                *amounts.entry(name.clone()).or_default() += amount;
             }
-            let total = match account {
-                GainAccount::Achieved => Some(achieved),
-                GainAccount::Possible => kind.attribute_named(possible_name),
-                GainAccount::Neither => None,
-            };
-            if let Some(total) = total
+            // The first step only registers the twin, whose mode could not be set before.
+            program.has_unreported_advice |= is_advice && program.step > 1;
+        } else {
+            // Nothing tells which part of an increase was advice.
+            is_advice |= program.has_unreported_advice;
+            if !effect.is_doubtful {
+                amounts = increases(&claimed, &program, kind, twin);
+            }
+            program.has_unreported_advice = false;
+            program.totals.extend(claimed);
+        }
+        let totals = if is_advice { POSSIBLE_GAIN_METRICS } else { GAIN_METRICS };
+        for (name, total) in GAIN_METRICS.into_iter().zip(totals) {
+            if let Some((total, amount)) = kind.attribute_named(total).zip(amounts.get(name))
                 && figure(figures, total).is_none()
             {
-                figures.push(total_of(total, stored(total) + added));
+                figures.push((total.number, value_of(total, stored(twin, total) + amount)));
             }
         }
         if program != record.program {
@@ -89,9 +103,34 @@ impl Decider<'_> {
     }
 }
 
-fn total_of(attribute: &Attribute, total: f64) -> (AttributeNumber, Value) {
-    #[expect(clippy::cast_possible_truncation, reason = "it is a difference of two integers")]
-    let value =
-        if attribute.value_type == ValueType::Integer { Value::Integer(total as i64) } else { Value::Number(total) };
-    (attribute.number, value)
+/// Removes a program's own totals from its `figures`.
+fn take_totals(kind: &Kind, figures: &mut Figures) -> Amounts {
+    let mut totals = Amounts::new();
+    for total in GAIN_METRICS.into_iter().filter_map(|name| kind.attribute_named(name)) {
+        let amount = figure(figures, total).and_then(|value| value.as_ref().number());
+        totals.extend(amount.map(|amount| (total.name.clone(), amount)));
+        figures.retain(|(number, _)| *number != total.number);
+    }
+    totals
+}
+
+fn increases(claimed: &Amounts, program: &ServiceProgram, kind: &Kind, twin: TwinRef<'_>) -> Amounts {
+    let increase = |(name, total): (&String, &f64)| {
+        let achieved = stored(twin, kind.attribute_named(name)?);
+        // Earlier releases stored a program's total as it was.
+        let last = program.totals.get(name).copied().unwrap_or(achieved);
+        // As a fall, a restart would turn earlier advice into a loss.
+        let has_restarted = last > achieved && (0.0..=RESTART_SHARE * last).contains(total);
+        Some((name.clone(), if has_restarted { *total } else { total - last }))
+    };
+    claimed.iter().filter_map(increase).collect()
+}
+
+fn stored(twin: TwinRef<'_>, total: &Attribute) -> f64 {
+    twin.reported_attribute(total.number).and_then(|it| it.value.as_ref().number()).unwrap_or(0.0)
+}
+
+#[expect(clippy::cast_possible_truncation, reason = "it is a sum of integers")]
+fn value_of(attribute: &Attribute, total: f64) -> Value {
+    if attribute.value_type == ValueType::Integer { Value::Integer(total as i64) } else { Value::Number(total) }
 }

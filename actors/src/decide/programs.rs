@@ -12,7 +12,7 @@ use crate::message::{self, Failure, FailureReason, ServiceProgram, fact};
 use crate::state::ServiceRecord;
 use crate::state::wishes::Place;
 use crate::version::PROGRAMS_VERSION;
-use crate::{DeviceNumber, Priority, ShardState};
+use crate::{AttributeNumber, DeviceNumber, Priority, ShardState};
 
 /// After an outage, programs get this long to reach the new leader.
 const RECONNECTION_US: i64 = 30 * 1_000_000;
@@ -87,11 +87,29 @@ impl Decider<'_> {
     /// Marks the reasons among `said` as advice.
     pub(super) fn mark_advice(&self, said: &mut [Said]) {
         for (device, number, value) in said {
-            let attribute = self.device_with_kind(*device).and_then(|(_, kind)| kind.attribute(*number));
-            if let Some(reason) = value.text().filter(|_| attribute.is_some_and(Attribute::is_reason)) {
+            if self.is_reason(*device, *number)
+                && let Some(reason) = value.text()
+            {
                 *value = reason_as_advice(reason).as_str().into();
             }
         }
+    }
+
+    /// A device whose new values are invalid keeps its old ones, and so their reason.
+    pub(super) fn drop_refused_reasons(
+        &self,
+        step: &message::StepService,
+        refused: &[message::RefusedPart],
+        said: &mut Vec<Said>,
+    ) {
+        let invalid =
+            refused.iter().filter(|part| !part.transient).filter_map(|part| step.wishes.get(part.place as usize));
+        let devices: BTreeSet<_> = invalid.filter_map(|patch| self.scratch.find(&patch.name)).collect();
+        said.retain(|(device, number, _)| !(devices.contains(device) && self.is_reason(*device, *number)));
+    }
+
+    fn is_reason(&self, device: DeviceNumber, number: AttributeNumber) -> bool {
+        self.device_with_kind(device).and_then(|(_, kind)| kind.attribute(number)).is_some_and(Attribute::is_reason)
     }
 
     /// Ends the commands and up to `values_max` desired values of failed programs.

@@ -8,7 +8,6 @@ use kvarter_conventions::{DeviceName, district_of_short, last_part};
 use crate::catalog::is_built_in_service;
 use crate::decide::commands::Issuer;
 use crate::decide::desired::accept_wish;
-use crate::decide::gains::GainAccount;
 use crate::decide::{Decider, links, programs, trials};
 use crate::external_inputs::Guard;
 use crate::kind::{ADVICE_NUMBER, Attribute, Class, Kind, Mode};
@@ -65,7 +64,7 @@ impl Decider<'_> {
                 self.mark_advice(&mut said);
             }
         }
-        let counts_gains = program.is_some() && !kind.baseline.is_empty();
+        let has_program = program.is_some();
         let step_number = program.as_ref().map_or(0, |program| program.step);
         let cursor = step.cursor.unwrap_or_default();
         self.push(fact::Fact::ServiceStepped(message::ServiceStepped {
@@ -86,11 +85,14 @@ impl Decider<'_> {
             // On a draft that is discarded.
             Decider::new(&self.scratch, self.catalog, self.limits, self.now).steer(step, &guard)
         };
-        if counts_gains {
-            self.count_gains(step, &kind, GainAccount::of(step, mode, &refused), &mut figures);
-        }
         refused.extend(unknown);
         let complaint = self.judge_refused(step, &mut refused);
+        if has_program {
+            self.drop_refused_reasons(step, &refused, &mut said);
+        }
+        if has_program && !kind.baseline.is_empty() {
+            self.count_gains(step, &kind, mode, &self.effect_of(step, &refused), &mut figures);
+        }
         figures.push((crate::kind::MODE_NUMBER, Value::Text(mode.name().into())));
         if !step.only_stores {
             let advice =

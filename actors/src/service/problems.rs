@@ -139,9 +139,7 @@ pub(crate) fn conditions(
     });
     let has_reported_failure = problem.as_ref().is_some_and(|problem| problem.rule == FAILED);
     let silence = if has_reported_failure { None } else { silence(kind, twin, now) };
-    // A program without a lease gets its refusals only in the response to its step.
-    let is_supervised = is_built_in_service(&kind.name) || program.is_some_and(|program| !program.holder.is_empty());
-    let refused = if is_supervised { reported(kind.refused_attribute()) } else { None };
+    let refused = reported(kind.refused_attribute());
     silence.into_iter().chain(problem).chain(refused.map(|text| condition("service_refused", "medium", text)))
 }
 

@@ -63,6 +63,10 @@ fn alarm(shard: &Shard) -> Option<(String, String)> {
     failure(shard.catalog.kind("watering").unwrap(), twin, Timestamp(shard.now.0)).map(|it| (it.severity, it.text))
 }
 
+fn gain_of(device: &str, amount: f64) -> message::StepGain {
+    message::StepGain { device: device.to_owned(), amounts: [("gain".to_owned(), amount)].into() }
+}
+
 fn totals(shard: &Shard) -> [Option<f64>; 2] {
     let twin = shard.state.device_named(NAME).unwrap();
     let number = |name| shard.catalog.kind("watering").unwrap().attribute_named(name).unwrap().number;
@@ -184,7 +188,9 @@ fn what_a_program_adds_to_its_total_while_it_advises_never_counts_as_saved() {
 
 #[test]
 fn a_rare_total_that_covers_steps_of_advice_is_no_saving() {
-    let mut shard = shard_in("automatic");
+    let mut shard = shard_in("advise");
+    taken(&mut shard, step_of("", 0));
+    set_mode(&mut shard, "automatic");
     for (total, saved) in [(1_000.0, None), (1_900.0, Some(900.0))] {
         taken(&mut shard, step_of("", 0));
         let figures = vec![named_value("gain", ValueRef::Number(total))];
@@ -198,13 +204,13 @@ fn the_gain_of_a_step_is_added_to_the_total_of_its_mode() {
     let mut shard = shard_in("advise");
     for (step, (mode, gain)) in (1..).zip([("advise", 2.0), ("automatic", 5.0), ("automatic", -1.0), ("advise", 1.0)]) {
         set_mode(&mut shard, mode);
-        taken(&mut shard, StepService { gains: [("gain".to_owned(), gain)].into(), ..step_of("copy", step) });
+        taken(&mut shard, StepService { gains: vec![gain_of("", gain)], ..step_of("copy", step) });
     }
     assert_eq!(totals(&shard), [Some(4.0), Some(3.0)]);
 }
 
 #[test]
-fn a_step_whose_changes_are_all_refused_raises_an_alarm_and_gains_nothing_then_or_later() {
+fn a_step_with_an_invalid_change_raises_an_alarm_and_gains_nothing_then_or_later() {
     let mut shard = shard_in("automatic");
     let mut step = 0;
     let mut report = |attributes: &[&str], total: f64| {
@@ -216,11 +222,10 @@ fn a_step_whose_changes_are_all_refused_raises_an_alarm_and_gains_nothing_then_o
         let mut found = conditions(shard.catalog.kind("watering").unwrap(), twin, shard.now);
         (totals(&shard).map(Option::unwrap_or_default), found.any(|condition| condition.rule == "service_refused"))
     };
-    report(&[], 0.0);
     assert_eq!(report(&["speed"], 1.0), ([1.0, 0.0], false));
     assert_eq!(report(&["sped", "spede"], 11.0), ([1.0, 0.0], true));
-    assert_eq!(report(&["sped", "speed"], 13.0), ([3.0, 0.0], true));
-    assert_eq!(report(&[], 17.0), ([7.0, 0.0], false));
+    assert_eq!(report(&["sped", "speed"], 13.0), ([1.0, 0.0], true));
+    assert_eq!(report(&[], 17.0), ([5.0, 0.0], false));
 }
 
 #[test]
@@ -232,4 +237,25 @@ fn the_failure_of_a_built_in_service_is_known_in_any_wording_until_its_next_step
         let twin = shard.state.device_named("a/lighting").unwrap();
         assert_eq!(failure(shard.catalog.kind("lighting").unwrap(), twin, shard.now).is_some(), has_failed);
     }
+}
+
+#[test]
+fn a_device_whose_value_is_refused_or_overridden_gains_nothing() {
+    let mut shard = shard_in("automatic");
+    let step = |shard: &mut Shard, attribute: &str| {
+        let wishes = vec![wish("a/pump", attribute, 0), wish("a/lamp", "dimmingLevel", 0)];
+        let gains = vec![gain_of("a/pump", 10.0), gain_of("a/lamp", 1.0)];
+        let figures = vec![named_value("reason", ValueRef::Text(attribute))];
+        let derived = vec![message::DeviceFigures { name: "a/pump".to_owned(), figures }];
+        taken(shard, StepService { wishes, gains, derived, ..step_of("", 0) });
+        totals(shard)[0].unwrap()
+    };
+    assert_eq!([step(&mut shard, "speed"), step(&mut shard, "sped")], [11.0, 12.0]);
+    let reason = shard.catalog.kind("pump").unwrap().attribute_named("reason").unwrap().number;
+    let pump = shard.state.device_named("a/pump").unwrap();
+    assert_eq!(pump.reported_attribute(reason).unwrap().value.text(), Some("speed"));
+
+    let priority = crate::Priority::Operator.to_message();
+    shard.ask(Request::PatchDesired(message::PatchDesired { priority, ..wish("a/pump", "speed", 60_000) }));
+    assert_eq!(step(&mut shard, "speed"), 13.0);
 }

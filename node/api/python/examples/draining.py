@@ -29,7 +29,7 @@ class Draining(Service):
             runs = level_m > step.settings["startLevel"]
             step.hold(pump, HOLD, speed=100 if runs else 0)
             step.explain(pump, "high" if runs else "low", level=level_m)
-            step.gain((TIMER_SHARE - runs) * PUMP_KW * step.elapsed_s / 3600)
+            step.gain((TIMER_SHARE - runs) * PUMP_KW * step.elapsed_s / 3600, device=pump)
         step.report(pumpsReleased=len(step.released & stations.keys()))
 
 

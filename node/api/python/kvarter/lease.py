@@ -55,6 +55,7 @@ class Lease:
             await asyncio.sleep(min(STANDBY_POLL_S, self.length_s / 4))
         if other:
             log.warning("%s takes over from the copy %s", self._name, other)
+        log.info("%s steps as the copy %s", self._name, self._holder)
         return state
 
     async def commit(self, request: service_pb2.StepServiceRequest) -> service_pb2.StepServiceResponse:

@@ -78,16 +78,13 @@ class Step:
         values = {name: to_named_value(name, value) for name, value in arguments.items()}
         self.request.reasons.add(device=self._full(device), code=code, arguments=values)
 
-    def gain(self, amount: float, *, eur: float | None = None, co2_kg: float | None = None) -> None:
+    def gain(self, amount: float, *, device: str = "", eur: float | None = None, co2_kg: float | None = None) -> None:
         """Adds what the service has gained since its last step, in the unit of its attribute `gain`.
 
-        The cluster keeps the totals. While the service is not `automatic`, it counts as a possible gain.
+        The cluster keeps the totals. While the service is not `automatic`, it counts as a possible gain. The gain
+        of a `device` is left out while its values are refused or overridden.
         """
-        self.request.gain.amount += amount
-        if eur is not None:
-            self.request.gain.money_eur += eur
-        if co2_kg is not None:
-            self.request.gain.co2_kg += co2_kg
+        self.request.gains.add(device=device and self._full(device), amount=amount, money_eur=eur, co2_kg=co2_kg)
 
     def record(self, name: str, kind: str, **values: StepValue) -> None:
         """Creates a record in the district if it is missing, and sets its values. Operators can override them."""

@@ -52,7 +52,7 @@ def _outcome(step: Step) -> Outcome:
         releases={_id(it.device): list(it.attributes) for it in request.releases},
         reasons={_id(it.device): (it.code, _plain(it.arguments)) for it in request.reasons},
         figures=_plain(request.figures),
-        gain=request.gain.amount,
+        gain=sum(gain.amount for gain in request.gains),
         request=request,
     )
 
@@ -62,7 +62,7 @@ def _check_names(outcome: Outcome, kind: Mapping[str, Any]) -> None:
     for code, _ in outcome.reasons.values():
         if code not in kind.get("reasons", {}):
             raise ValueError(f"the kind has no reason `{code}`: add it to `reasons`")
-    if outcome.request.HasField("gain") and not kind.get("baseline"):
+    if outcome.request.gains and not kind.get("baseline"):
         raise ValueError("a gain needs a `baseline` in the kind")
 
 
@@ -96,22 +96,21 @@ class ServiceTest:
         self.settings = {**(kind or {}).get("safe_state", {}), **(settings or {})}
         self._kind = kind
         self._report_times: dict[tuple[str, str], datetime] = {}
+        """By full name and attribute."""
         self._twins: dict[str, service_pb2.InputTwin] = {}
         self._facts: list[feed_pb2.Fact] = []
         self._state = json.dumps(self.service.memory).encode()
         self._last_time: datetime | None = None
 
     def report(self, device: str, kind: str, /, **values: Given) -> None:
-        """A device reports values, or gets properties. They are trusted until `lose`, or until they are too old."""
+        """A device reports values just before the next step, or gets properties. They are trusted until `lose`."""
         name = f"{self.service.district}/devices/{device}"
         twin = self._twins.setdefault(device, service_pb2.InputTwin(device=name, kind=kind))
         for attribute, given in values.items():
             value = to_named_value(attribute, given)
             twin.values[attribute].CopyFrom(value)
-            self._report_times[device, attribute] = self.time
             reading = feed_pb2.AttributeReported(attribute=attribute, value=value, quality=value_pb2.QUALITY_GOOD)
-            reading.observe_time.FromDatetime(self.time)
-            self._facts.append(feed_pb2.Fact(device=name, time=reading.observe_time, attribute_reported=reading))
+            self._facts.append(feed_pb2.Fact(device=name, attribute_reported=reading))
 
     def lose(self, device: str) -> None:
         """The values of a device are no longer trusted, as when its sensor has died."""
@@ -120,6 +119,10 @@ class ServiceTest:
     def step(self, after: timedelta = timedelta(minutes=1)) -> Outcome:
         """Advances the time, and takes a step with the facts since the last one."""
         self.time += after
+        for fact in self._facts:
+            fact.time.FromDatetime(self.time)
+            fact.attribute_reported.observe_time.FromDatetime(self.time)
+            self._report_times[fact.device, fact.attribute_reported.attribute] = self.time
         step = decide(self.service, self._facts, self._inputs(), self.time, self._last_time)
         outcome = _outcome(step)
         if self._kind is not None:
@@ -140,6 +143,9 @@ class ServiceTest:
         twins = list(self._twins.values())
         if self._kind is None:
             return _TestInputs(twins=twins, mode=self.mode, settings=settings)
+        names = {attribute["name"] for attribute in self._kind.get("attributes", []) if attribute.get("writable")}
+        if unknown := settings.keys() - names - {"mode"}:
+            raise ValueError(f"the kind has no setting `{min(unknown)}`")
         declared = [
             kind_pb2.Input(kind=one["kind"], attribute=one["attribute"], age_max_s=one.get("age_max_s"))
             for one in self._kind.get("inputs", [])
@@ -149,8 +155,8 @@ class ServiceTest:
         return Inputs(declared, twins, self.time, mode=self.mode, settings=settings)
 
     def _drop_stale(self, declared: kind_pb2.Input) -> None:
-        for device, twin in self._twins.items():
+        for twin in self._twins.values():
             if twin.kind == declared.kind and declared.attribute in twin.values:
-                age = self.time - self._report_times[device, declared.attribute]
+                age = self.time - self._report_times[twin.device, declared.attribute]
                 if 0 < declared.age_max_s < age.total_seconds():
                     del twin.values[declared.attribute]

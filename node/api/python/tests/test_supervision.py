@@ -172,8 +172,10 @@ class WithoutCluster(unittest.TestCase):
             return test
 
         test = started()
+        self.assertTrue(test.step(after=timedelta(days=1)).wishes)
         self.assertEqual(test.step(after=timedelta(minutes=30)).wishes, {"pump-1": {"speed": 100}})
         self.assertEqual(test.step().wishes, {})
+        self.assertRaisesRegex(ValueError, "no setting `level`", started(safe_state={"level": 1}).step)
         self.assertRaisesRegex(ValueError, "is no input", started(inputs=[]).step)
         self.assertRaisesRegex(ValueError, "no reason `high`", started(reasons={}).step)
         self.assertRaisesRegex(ValueError, "needs a `baseline`", started(baseline={}).step)

@@ -35,6 +35,8 @@ const DAY_MS = 86_400_000;
 let page;
 /** Whether the gains of two days ago are in this month. */
 let isEarlierInMonth = false;
+/** By district. */
+const lastTotals = new Map();
 
 before(async () => {
   await start(1, { KVARTER_NODE__CITY__TIME_ZONE: NOON_ZONE });
@@ -75,6 +77,9 @@ async function gain(district, totals, ms = Date.now()) {
   const name = fullName(`${district}/saver`);
   await step(district, {}, ms);
   await cluster.call("TwinService/PatchDesired", { name, set: [{ attribute: "mode", value: { text: "automatic" } }] });
+  // The first totals after advice count as advice, so they repeat the last ones.
+  await step(district, lastTotals.get(district) ?? {}, ms - 1);
+  lastTotals.set(district, totals);
   await step(district, totals, ms);
   await cluster.call("TwinService/PatchDesired", { name, clear: ["mode"] });
   await step(district, {}, ms);

@@ -7,7 +7,7 @@ import { Badge, ReadStatus, kinds } from "../parts.js";
 import { Tabs } from "../parts/choices.js";
 import { Empty, Panel } from "../parts/layout.js";
 import { place, refine } from "../place.js";
-import { chosenDistrict, hasProblem, useServices } from "../services.js";
+import { chosenDistrict, hasProblem, textOf, useServices } from "../services.js";
 import { systemAddress, systems } from "../systems.js";
 import { html, useEffect } from "../vendor/preact.js";
 import { t } from "../words.js";
@@ -35,6 +35,8 @@ function SystemPanel({ system, tab, tours }) {
   const twins = services?.flatMap((service) => service.twins) ?? [];
   const problemCount = twins.filter(hasProblem).length;
   const failed = twins.filter(({ activity }) => activity?.failed);
+  const refusal = twins.some((twin) => textOf(twin, "refused")) && t("services-refused");
+  const trouble = failed.length > 0 ? t("services-failed", { count: failed.length }) : refusal;
   const ids = tabsOf(system);
   const chosen = ids.find((id) => id === tab) ?? "now";
   const search = String(place.value.query);
@@ -47,8 +49,8 @@ function SystemPanel({ system, tab, tours }) {
   }));
   return html`<${Panel} isMain title=${system.title} subtitle=${html`<${DistrictChoice} system=${system} />`} aside=${html`<${ModeSwitch} system=${system} />`}>
     ${chosen === "now" && html`<${ReadStatus} error=${error} isPadded />`}
-    ${failed.length > 0 && html`<p class="notice warning" role="status">
-      <a href=${systemAddress(system, "inputs")}><${Badge} state="warning">${t("services-failed", { count: failed.length })}<//></a>
+    ${trouble && html`<p class="notice warning" role="status">
+      <a href=${systemAddress(system, "inputs")}><${Badge} state="warning">${trouble}<//></a>
     </p>`}
     ${system.services.length > 0 && html`<div class="system-figures"><${Headline} system=${system} /></div>`}
     ${ids.length > 1 && html`<${Tabs} label=${system.title} choices=${choices} chosen=${chosen} />`}

@@ -80,7 +80,8 @@ pub fn step_from_public(
     for (index, given) in request.reasons.into_iter().enumerate() {
         derived.push(reason(given, service, &kind, catalog, &format!("reasons[{index}]"))?);
     }
-    let gains = request.gain.map(|gain| gains(gain, &kind, catalog)).transpose()?.unwrap_or_default();
+    let gains =
+        request.gains.iter().map(|given| gain(given, service, &kind, catalog)).collect::<Result<Vec<_>, _>>()?;
     let observed = request.observe_time.map(conversion::microseconds);
     if observed.is_none() && !(request.figures.is_empty() && derived.is_empty() && gains.is_empty()) {
         return Err(status::invalid("observe_time", "is required with figures, derived values, reasons and a gain"));
@@ -133,21 +134,22 @@ fn reason(
     Ok(message::DeviceFigures { name: neighbour(&device, service, &format!("{field}.device"))?, figures })
 }
 
-fn gains(gain: StepGain, kind: &str, catalog: &Catalog) -> Result<BTreeMap<String, f64>, Status> {
+fn gain(gain: &StepGain, service: &DeviceName, kind: &str, catalog: &Catalog) -> Result<message::StepGain, Status> {
     let counted = catalog.kind(kind).filter(|kind| !kind.baseline.is_empty());
     let total = counted.and_then(|kind| kind.attribute_named(GAIN_METRICS[0]));
     if total.is_none_or(|total| total.value_type != ValueType::Number) {
         return Err(status::invalid(
-            "gain",
+            "gains",
             format!("the kind `{kind}` needs a `baseline`, and `gain` of the type number"),
         ));
     }
     let amounts = GAIN_METRICS.into_iter().zip([Some(gain.amount), gain.money_eur, gain.co2_kg]);
-    let gains: BTreeMap<_, _> = amounts.filter_map(|(name, amount)| Some((name.to_owned(), amount?))).collect();
-    if gains.values().any(|amount| !amount.is_finite()) {
-        return Err(status::invalid("gain", "is not finite"));
+    let amounts: BTreeMap<_, _> = amounts.filter_map(|(name, amount)| Some((name.to_owned(), amount?))).collect();
+    if amounts.values().any(|amount| !amount.is_finite()) {
+        return Err(status::invalid("gains", "an amount is not finite"));
     }
-    Ok(gains)
+    let device = if gain.device.is_empty() { String::new() } else { neighbour(&gain.device, service, "gains.device")? };
+    Ok(message::StepGain { device, amounts })
 }
 
 fn wishes(devices: Vec<DeviceValues>, service: &DeviceName) -> Result<Vec<message::PatchDesired>, Status> {
@@ -258,7 +260,7 @@ mod tests {
             step.wishes = vec![DeviceValues { device, ..Default::default() }];
         };
         assert!(refusal(wish).starts_with("wishes[0].device: "));
-        assert!(refusal(|step| step.gain = Some(StepGain::default())).starts_with("gain: "));
+        assert!(refusal(|step| step.gains = vec![StepGain::default()]).starts_with("gains: "));
         assert!(refusal(|step| step.reasons = vec![DeviceReason::default()]).starts_with("reasons[0]: "));
         assert!(refusal(|step| step.failure = "an error".to_owned()).starts_with("failure: "));
         assert!(refusal(|step| step.lease_time = Duration::from_secs(61).try_into().ok()).starts_with("lease_time: "));
