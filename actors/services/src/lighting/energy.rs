@@ -55,7 +55,12 @@ impl Draw {
         }
         let caused = if scope.mode() == Mode::Automatic { followed_level(lamp) } else { Some(light.target) };
         let Some(level) = caused else { return };
-        let saved_w = power.watts(light.previous) - power.watts(level);
+        let previous = match reported {
+            // Advice cannot save what the lamp's own control saves already.
+            Some(reported) if scope.mode() != Mode::Automatic => light.previous.min(reported),
+            _ => light.previous,
+        };
+        let saved_w = power.watts(previous) - power.watts(level);
         if saved_w <= 0.0 || !outage::is_silent(lamp, scope.now) {
             self.saved_w += saved_w;
         } else if !self.has_silent_lamp {
