@@ -289,7 +289,10 @@ impl Counter {
         let from = self.plateaus.remove(0);
         let to = self.plateaus[0];
         let from_us = if mark == Some(Mark::Late) { self.pace.late_from_us(from, to) } else { from.last_us };
-        steps.extend(self.pause(Plateau { last_us: from_us, ..from }));
+        let pause = self.pause(Plateau { last_us: from_us, ..from });
+        // False readings within a standstill must not mark the day after it.
+        self.has_skipped &= pause.is_none_or(|pause| pause.mark.is_none());
+        steps.extend(pause);
         let rise = to.value - from.value;
         if mark == Some(Mark::Jump)
             && matches!(self.source, Source::Meter { burst } if (burst..BURSTS_MAX * burst).contains(&rise))

@@ -117,6 +117,13 @@ fn three_days_in_the_wrong_unit_and_a_spike_after_an_exchange_add_no_use() {
 }
 
 #[test]
+fn a_false_zero_within_a_standstill_marks_no_later_use() {
+    let mut counts = counts(&[0.0; HOURS], |hour, _| if (240..320).contains(&hour) { 0.0 } else { 2.0 });
+    counts[260] = 0.0;
+    assert_eq!(marks(&steps(&counts)), [Mark::Still]);
+}
+
+#[test]
 fn some_hours_in_a_larger_unit_lose_nothing() {
     let mut counts: Vec<f64> = (0..480).map(|hour| f64::from(640_000 + 10 * hour)).collect();
     counts[250..262].iter_mut().for_each(|count| *count /= 1e3);
