@@ -55,7 +55,7 @@ impl Outcome {
         self.end().since(self.begin()).as_secs_f64() / DAY_S
     }
 
-    /// Whether a gain over its days is largely chance.
+    /// Whether a gain over its days says little about a year.
     pub(super) fn is_short(&self) -> bool {
         self.days() < GAIN_DAYS_MIN
     }
@@ -180,7 +180,7 @@ impl fmt::Display for Outcome {
         for service in self.services() {
             let [gain, ..] = POSSIBLE_GAIN_METRICS;
             if let Some(amount) = self.possible(service, gain) {
-                let caution = if self.is_short() { " (under four weeks, so largely chance)" } else { "" };
+                let caution = if self.is_short() { " (under four weeks: do not scale it to a year)" } else { "" };
                 writeln!(f, "  possible gain of {}, estimated: {amount}{caution}", service.name())?;
             }
         }

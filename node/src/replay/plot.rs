@@ -85,6 +85,11 @@ fn plot(outcome: &Outcome, series: &Series, marks: &Marks<'_>) -> Markup {
         previous = readings.last().map(|last| Time(last.time_us));
     }
 
+    let places = [(0.0, "first"), (0.25, ""), (0.5, ""), (0.75, ""), (1.0, "last")];
+    let mut dates =
+        places.map(|(share, class)| (Time::from_seconds(times.low + share * (times.high - times.low)), class)).to_vec();
+    dates.dedup_by_key(|(time, _)| outcome.local(*time).date());
+
     let title = outcome.title(&device);
     let is_of_series = |episode: &&&Episode| episode.readings == 0 || episode.cause == series.attribute;
     html! {
@@ -103,8 +108,7 @@ fn plot(outcome: &Outcome, series: &Series, marks: &Marks<'_>) -> Markup {
                         rect.(LANES[lane].0) x=(x(episode.begin)) y=(top) width=(width) height=(LANE - 1.0) {}
                     }
                 }
-                @for (share, class) in [(0.0, "first"), (0.25, ""), (0.5, ""), (0.75, ""), (1.0, "last")] {
-                    @let time = Time::from_seconds(times.low + share * (times.high - times.low));
+                @for (time, class) in dates {
                     text.(class) x=(x(time)) y=(LABELS_Y) { (language.date(outcome.local(time).date())) }
                 }
             }

@@ -183,8 +183,8 @@ impl Values {
             match unit_symbol(&self.attribute.unit) {
                 _ if !number.rest.is_empty() => format!("`{}` is not a number in a unit of {name}", cell.text),
                 "" => format!(
-                    "{name} has no unit that can be converted, and the file has `{from}`. {} If the numbers are meant like \
-                     that, set --unit {name}=1", self.attribute.description
+                    "{name} has no unit that can be converted, and the file has `{from}`. Its kind says: {} Convert the \
+                     numbers to that; if they need no conversion, set --unit {name}=1", self.attribute.description
                 ),
                 to => format!("`{from}` cannot be converted to {to}: if it is {to}, set --unit '{name}={to}'"),
             }

@@ -78,7 +78,7 @@ async function gain(district, totals, ms = Date.now()) {
   await step(district, {}, ms);
   await cluster.call("TwinService/PatchDesired", { name, set: [{ attribute: "mode", value: { text: "automatic" } }] });
   // The first totals after advice count as advice, so they repeat the last ones.
-  await step(district, lastTotals.get(district) ?? {}, ms - 1);
+  await step(district, lastTotals.get(district) ?? {}, ms);
   lastTotals.set(district, totals);
   await step(district, totals, ms);
   await cluster.call("TwinService/PatchDesired", { name, clear: ["mode"] });
