@@ -22,7 +22,7 @@ use serde::{Serialize, Serializer};
 
 pub(crate) use commands::{
     CLOCK_BOUND_US, CommandAudit, CommandCounts, Deed, DeliveredCommand, DeliveredDesired, Deliveries, IssueOutcome,
-    IssuedCommand, Receipt, is_end,
+    IssuedCommand, Receipt, check_effects, is_end,
 };
 pub(crate) use copies::check_copies;
 pub(crate) use edge::{PartMove, check_edge};

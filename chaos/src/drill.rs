@@ -41,7 +41,7 @@ use crate::target::Target;
 use conductor::conduct;
 pub(crate) use console::say;
 pub(crate) use edge::{EdgeDrill, EdgeReport, EdgeRound};
-pub(crate) use gateway::{RULES, check_gateway};
+pub(crate) use gateway::{RULES, Rule, Testbed, check_gateway};
 pub(crate) use health::until;
 pub(crate) use recovery::{Recovery, RecoveryReport};
 pub(crate) use report::DrillReport;

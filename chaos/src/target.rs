@@ -7,7 +7,7 @@ mod throw_away;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use kvarter_api::{Client, ClientConfig, Profile};
 use kvarter_conventions::is_drill_district;
 use kvarter_local::{Fleet, NodeProcess, Signal, signal};
@@ -168,6 +168,12 @@ impl Target {
                 Ok(process.exists().then(|| Process { id: process.pid.to_string(), is_paused: process.is_paused() }))
             }
         }
+    }
+
+    pub(crate) async fn require_paused(&self, node: &Node) -> anyhow::Result<()> {
+        let process = self.process(node).await?;
+        ensure!(process.is_some_and(|process| process.is_paused), "{} is not suspended", node.name);
+        Ok(())
     }
 
     pub(crate) async fn act(&self, node: &Node, action: Action) -> anyhow::Result<()> {

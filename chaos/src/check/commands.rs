@@ -56,7 +56,7 @@ pub(crate) struct Receipt {
 }
 
 /// A delivery as its device received it. A device's gateway records them in the order of arrival.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DeliveredCommand {
     pub(crate) name: String,
     /// Number of the connection of the device's gateway. During a connection, a shard's epochs never fall.
@@ -150,6 +150,13 @@ struct Effect {
     deed: Deed,
 }
 
+/// Checks only the devices' part: no command takes effect twice, late, or for a deposed leader.
+pub(crate) fn check_effects(deliveries: &[DeliveredCommand]) -> Violations {
+    let mut audit = CommandAudit::default();
+    audit.effects(deliveries, |delivery| Some(delivery.deadline_us));
+    audit.violations
+}
+
 impl CommandAudit {
     /// Records that a command reached `state`. Call it in the order of the shard's feed.
     pub(crate) fn change(&mut self, command: &str, state: CommandState) {
@@ -189,7 +196,9 @@ impl CommandAudit {
         let known: HashMap<&str, &IssuedCommand> =
             issued.iter().map(|command| (command.name.as_str(), command)).collect();
         self.judge_arrivals(deliveries, &known);
-        let effects = self.effects(&deliveries.commands, &known);
+        let deadline_us =
+            |delivery: &DeliveredCommand| Some(delivery.known_deadline_us(known.get(delivery.name.as_str())?));
+        let effects = self.effects(&deliveries.commands, deadline_us);
         counts.executed = effects.len() as u64;
         let mut seen_through = 0;
         for command in issued {
@@ -266,10 +275,11 @@ impl CommandAudit {
     }
 
     /// The effect of each command. A second effect, a late one, or one for a deposed leader is a violation.
+    /// `deadline_us` returns `None` for a command that was never issued.
     fn effects<'d>(
         &mut self,
         deliveries: &'d [DeliveredCommand],
-        known: &HashMap<&str, &IssuedCommand>,
+        deadline_us: impl Fn(&DeliveredCommand) -> Option<i64>,
     ) -> HashMap<&'d str, Effect> {
         let mut highest: BTreeMap<u32, u64> = BTreeMap::new();
         let mut effects = HashMap::new();
@@ -285,11 +295,11 @@ impl CommandAudit {
                 self.violations.add(Violation::StaleDeliveryObeyed { command, shard: *shard, epoch, highest });
             }
             *highest = (*highest).max(*epoch);
-            let Some(command) = known.get(name.as_str()) else {
+            let Some(deadline_us) = deadline_us(delivery) else {
                 self.violations.add(Violation::EffectWithoutCommand { command: name.clone() });
                 continue;
             };
-            let effect = Effect { at_us: *at_us, deadline_us: delivery.known_deadline_us(command), deed };
+            let effect = Effect { at_us: *at_us, deadline_us, deed };
             if effect.at_us > effect.deadline_us + CLOCK_BOUND_US {
                 let late_us = effect.at_us - effect.deadline_us;
                 self.violations.add(Violation::EffectLate { command: name.clone(), late_us });

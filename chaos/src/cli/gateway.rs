@@ -1,5 +1,4 @@
 //! `kvarter-chaos gateway`: checks a vendor's gateway on a throw-away cluster, and writes the reports.
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -7,14 +6,10 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 
 use super::reports::{ReportArgs, Reports, add_error};
-use crate::drill::{RULES, check_gateway};
+use crate::drill::{RULES, Rule, Testbed, check_gateway};
 use crate::report::Report;
-use crate::target::Target;
 use crate::tool::quoted;
 use crate::user_command::UserCommand;
-
-/// The gateway's three endpoints lead to this node. Epochs must be told apart by shard, so there are two.
-const CLUSTER: &str = "nodes = 1\nshards = 2";
 
 #[derive(Debug, Args)]
 #[command(
@@ -32,9 +27,12 @@ Examples:
 Exit codes: 0 passed, 1 failed, 2 not run, 3 incomplete (interrupted, or a rule's situation did not occur)."
 )]
 pub(super) struct GatewayArgs {
-    /// Check only these rules, separated by commas [default: all]
+    /// Check only these rules, in this order, separated by commas [default: all]
     #[arg(long = "rule", value_name = "RULES", value_delimiter = ',', value_parser = names())]
     rules: Vec<String>,
+    /// Give the gateway a client certificate instead of a token
+    #[arg(long)]
+    certificate: bool,
     #[command(flatten)]
     reports: ReportArgs,
     /// The gateway and its arguments; it is started once for each rule
@@ -61,14 +59,21 @@ impl GatewayArgs {
         // Only to find a missing program before the cluster starts.
         UserCommand::new(&self.command, Path::new("."), &[])?;
         reports.require_writable()?;
-        let is_chosen = |name: &str| self.rules.is_empty() || self.rules.iter().any(|chosen| chosen == name);
-        let rules = Vec::from_iter(RULES.iter().filter(|rule| is_chosen(rule.name)));
-        let cluster = toml::from_str(CLUSTER)?;
         reports
-            .on_throw_away(report, async |site, _directory, interrupt, report| {
-                let target = Target::throw_away(site, &cluster, &BTreeSet::new()).await?;
-                check_gateway(&self.command, &rules, site, &target, interrupt, report).await
+            .on_throw_away(report, async |site, directory, interrupt, report| {
+                let testbed = Testbed::start(site, directory.journal(), self.certificate).await?;
+                check_gateway(&self.command, &self.chosen_rules(), &testbed, interrupt, report).await
             })
             .await
+    }
+
+    fn chosen_rules(&self) -> Vec<&'static Rule> {
+        let position = |rule: &&Rule| self.rules.iter().position(|name| name == rule.name);
+        let mut rules = Vec::from_iter(&RULES);
+        if !self.rules.is_empty() {
+            rules.retain(|rule| position(rule).is_some());
+            rules.sort_by_key(position);
+        }
+        rules
     }
 }

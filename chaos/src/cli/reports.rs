@@ -83,7 +83,7 @@ impl Reports<'_> {
     fn save_logs(&self, directory: &RunDirectory, report: &mut Report) -> anyhow::Result<()> {
         let logs = self.page_file().with_extension("logs");
         directory.save_logs(&logs).with_context(|| format!("cannot write {}", logs.display()))?;
-        let whose = if report.rules.is_empty() { "nodes' logs" } else { "logs of the node and of each rule" };
+        let whose = if report.rules.is_empty() { "nodes' logs" } else { "logs of the nodes and of each rule" };
         say(format_args!("the {whose} are in {}", logs.display()));
         report.notes.push(format!("The {whose} are in {}.", logs.display()));
         Ok(())

@@ -1,14 +1,16 @@
 //! The check for gateways: runs a vendor's program through the situations that a gateway must survive.
 //!
 //! Start at [`check_gateway`]. `rules` lists what is checked, and `situations` causes and judges each. A `round` is one rule
-//! with a new `program` and new twins. The program reaches the cluster only through a `relay`, whose `tap` records and
-//! changes the stream. Nodes hide most late and stale deliveries, so killing them would rarely cause these situations.
+//! with a new `program` and new twins. The `testbed` is the cluster, and causes the faults of its nodes. The program reaches
+//! each node only through a `relay`. Nodes drop most late and stale deliveries, so the relays' `tap` inserts them. It also
+//! records the evidence.
 mod program;
 mod relay;
 mod round;
 mod rules;
 mod situations;
 mod tap;
+mod testbed;
 
 use std::time::Duration;
 
@@ -18,37 +20,38 @@ use tokio_util::sync::CancellationToken;
 
 use self::round::Round;
 pub(crate) use self::rules::{RULES, Rule};
-use super::{Site, say};
+pub(crate) use self::testbed::Testbed;
+use super::say;
+use crate::check::Violation;
 use crate::report::{Outcome, Report, clock};
-use crate::target::Target;
 
-/// The profile of the program's client, in the site.
-const PROFILE: &str = "gateway/client.toml";
+/// The program's devices. The first two districts of a cluster are in different shards.
+const NORTH: &str = "districts/north/devices/pump-1";
+const SOUTH: &str = "districts/south/devices/pump-2";
 /// Once a rule is broken, no round begins after this time, so that the result comes within three minutes.
-const LAST_BEGIN: Duration = Duration::from_secs(140);
+/// A check of only some rules has no such limit.
+const LAST_BEGIN: Duration = Duration::from_secs(130);
 
-/// Fills in `report`. `target` is the cluster in `site`, with one node and two shards.
+/// Fills in `report`.
 pub(crate) async fn check_gateway(
     command: &[String],
     rules: &[&Rule],
-    site: &Site,
-    target: &Target,
+    testbed: &Testbed<'_>,
     interrupt: &CancellationToken,
     report: &mut Report,
 ) -> anyhow::Result<()> {
     let begin = Instant::now();
-    report.cluster.clone_from(&target.title);
-    site.run(&["client", "add", "gateway", "--out", PROFILE]).await?;
-    site.run(&["role", "grant", "gateway", "client:gateway", "--kind", round::KIND]).await?;
+    report.cluster.clone_from(&testbed.target.title);
     report.rules = rules.iter().map(|rule| rule.unchecked()).collect();
     for (index, rule) in rules.iter().enumerate() {
-        if report.outcome == Outcome::Failed && begin.elapsed() > LAST_BEGIN {
+        let is_time_up = rules.len() == RULES.len() && begin.elapsed() > LAST_BEGIN;
+        if is_time_up && report.outcome == Outcome::Failed {
             report.notes.push("The time was up. Check the remaining rules with --rule.".to_owned());
             break;
         }
         say(format_args!("{:>6}  {}", clock(begin.elapsed().as_secs_f64()), rule.name));
-        let running = async { anyhow::Ok(Round::prepare(rule, command, site, &target.client).await?.run().await) };
-        let result = interrupt.run_until_cancelled(Box::pin(running)).await.context("interrupted")??;
+        let running = Box::pin(Round::run(rule, command, testbed));
+        let result = interrupt.run_until_cancelled(running).await.context("interrupted")??;
         let is_blocking = rule.is_basic && result.outcome != Outcome::Passed;
         report.rules[index] = result;
         report.outcome = outcome(report);
@@ -59,6 +62,11 @@ pub(crate) async fn check_gateway(
         }
     }
     Ok(())
+}
+
+/// A failure of the gateway, unlike all errors that are no [`Violation`].
+fn broken(what: impl Into<String>) -> Violation {
+    Violation::Broken { what: what.into() }
 }
 
 fn outcome(report: &Report) -> Outcome {

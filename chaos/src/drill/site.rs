@@ -42,6 +42,8 @@ pub(crate) struct Site {
     /// Deletes the directory, unless that is the caller's.
     temporary: Option<TempDir>,
     program: PathBuf,
+    /// Environment variables for the nodes that start from now on.
+    pub(super) node_settings: &'static [(&'static str, &'static str)],
 }
 
 impl Site {
@@ -55,7 +57,7 @@ impl Site {
     pub(crate) fn within(directory: PathBuf) -> Self {
         let beside = std::env::current_exe().map(|own| own.with_file_name("kvarter"));
         let program = beside.ok().filter(|beside| beside.is_file()).unwrap_or_else(|| PathBuf::from("kvarter"));
-        Self { dev: None, guard: None, directory, temporary: None, program }
+        Self { dev: None, guard: None, directory, temporary: None, program, node_settings: &[] }
     }
 
     /// Leaves the directory in place.
@@ -151,7 +153,9 @@ impl Site {
     }
 
     pub(crate) fn dev_command(&self) -> Command {
-        self.command(&["dev", "--idle", "--data", DATA])
+        let mut dev = self.command(&["dev", "--idle", "--data", DATA]);
+        dev.envs(self.node_settings.iter().copied());
+        dev
     }
 
     /// Starts a [`Site::dev_command`]. Ctrl-C does not reach it, since an interrupted drill still checks the cluster.

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use anyhow::ensure;
 use async_trait::async_trait;
 use futures::future::join_all;
 use tokio::time::sleep;
@@ -27,8 +26,7 @@ impl Fault for Pause {
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
         let are_paused = async || {
             for node in &injection.victims {
-                let process = injection.ctx.target.process(node).await?;
-                ensure!(process.is_some_and(|process| process.is_paused), "{} is not suspended", node.name);
+                injection.ctx.target.require_paused(node).await?;
             }
             Ok(())
         };

@@ -11,7 +11,7 @@ use tokio::process::{Child, ChildStdin, Command};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::round::broken;
+use super::broken;
 use super::tap::Tap;
 use crate::children::ProcessGroup;
 

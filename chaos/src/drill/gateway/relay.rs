@@ -1,7 +1,7 @@
-//! Three endpoints that a gateway takes for three nodes. They pass its calls on to the one node, with its own token.
+//! A relay before each node, which a gateway takes for that node. It ends TLS, and passes the calls on.
 //!
-//! Gateway streams go through the [`Tap`]. The cluster's status names these endpoints, so that no client finds a way around.
-use std::collections::VecDeque;
+//! Gateway streams go through the [`Tap`]. No answer has a node's own address, so that no client finds a way around.
+use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
 use std::future::poll_fn;
 use std::net::Ipv4Addr;
@@ -10,12 +10,13 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures::stream::{self, BoxStream, StreamExt};
+use http::header::{AUTHORIZATION, HeaderValue};
+use kvarter_api::LEADER_KEY;
 use kvarter_api::v1::cluster_admin_client::ClusterAdminClient;
 use kvarter_api::v1::connect_response::Message;
 use kvarter_api::v1::device_gateway_client::DeviceGatewayClient;
 use kvarter_api::v1::device_gateway_server::{DeviceGateway, DeviceGatewayServer};
 use kvarter_api::v1::{ClusterStatus, ConnectRequest, ConnectResponse, GetClusterStatusRequest};
-use kvarter_local::Fleet;
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
@@ -25,43 +26,44 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::body::Body;
 use tonic::codegen::{BoxFuture, Service};
 use tonic::server::{Grpc, UnaryService};
-use tonic::transport::server::TcpIncoming;
+use tonic::transport::server::{TcpConnectInfo, TcpIncoming, TlsConnectInfo};
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Identity, Server, ServerTlsConfig};
 use tonic::{Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
 
+use super::Testbed;
 use super::tap::Tap;
 use crate::target::Proxy;
 
-const ENDPOINTS: usize = 3;
 const CONNECT: &str = "/kvarter.v1.DeviceGateway/Connect";
 const CLUSTER_STATUS: &str = "/kvarter.v1.ClusterAdmin/GetClusterStatus";
 /// On their way to the node.
 const REQUESTS_MAX: usize = 64;
 const STALL_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Runs until it is dropped.
-pub(super) struct Relay {
-    proxies: Vec<Proxy>,
+/// They run until this is dropped.
+pub(super) struct Relays {
+    /// The port of each relay, by node.
+    proxies: BTreeMap<u64, Proxy>,
     tap: Arc<Mutex<Tap>>,
-    servers: JoinSet<Result<(), tonic::transport::Error>>,
+    _servers: JoinSet<Result<(), tonic::transport::Error>>,
 }
 
 /// The server behind one proxy.
 #[derive(Clone)]
-struct Endpoint {
-    index: usize,
-    addresses: Vec<String>,
-    node: Channel,
+struct Relay {
+    node: u64,
+    channel: Channel,
+    /// Of all relays, by node.
+    addresses: BTreeMap<u64, String>,
+    /// The header with the gateway's token.
+    authorization: HeaderValue,
     tap: Arc<Mutex<Tap>>,
 }
 
-/// Answers `GetClusterStatus`.
-struct Members(Endpoint);
-
 /// One connection of a gateway stream.
 struct Call {
-    endpoint: Endpoint,
+    relay: Relay,
     /// Its index in the tap, from its `open` on.
     connection: Option<usize>,
     from_gateway: Streaming<ConnectRequest>,
@@ -71,50 +73,82 @@ struct Call {
     to_node: Option<mpsc::Sender<ConnectRequest>>,
 }
 
-impl Relay {
-    pub(super) async fn open(fleet: &Fleet, tap: &Arc<Mutex<Tap>>) -> anyhow::Result<Self> {
-        let read = |file| std::fs::read(fleet.certificates().join(file));
-        let trust = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(read("ca.pem")?));
-        let node = Channel::from_shared(format!("https://{}", fleet.node(1)?.api_address))?;
-        let node = node.tls_config(trust)?.connect_lazy();
-        let tls = ServerTlsConfig::new().identity(Identity::from_pem(read("node1.pem")?, read("node1.key")?));
-
-        let mut relay = Self { proxies: Vec::new(), tap: Arc::clone(tap), servers: JoinSet::new() };
+impl Relays {
+    pub(super) async fn open(testbed: &Testbed<'_>, tap: &Arc<Mutex<Tap>>) -> anyhow::Result<Self> {
+        let mut proxies = BTreeMap::new();
         let mut listeners = Vec::new();
-        for _ in 0..ENDPOINTS {
+        for node in &testbed.target.nodes {
             let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-            relay.proxies.push(Proxy::open(listener.local_addr()?.to_string()).await?);
-            listeners.push(TcpIncoming::from(listener).with_nodelay(Some(true)));
+            proxies.insert(node.id, Proxy::open(listener.local_addr()?.to_string()).await?);
+            listeners.push((node, TcpIncoming::from(listener).with_nodelay(Some(true))));
         }
-        for (index, listener) in listeners.into_iter().enumerate() {
-            let endpoint = Endpoint { index, addresses: relay.endpoints(), node: node.clone(), tap: Arc::clone(tap) };
-            relay.servers.spawn(Server::builder().tls_config(tls.clone())?.serve_with_incoming(endpoint, listener));
+
+        let read = |file: &str| std::fs::read(testbed.site.fleet().certificates().join(file));
+        let authority = Certificate::from_pem(read("ca.pem")?);
+        let client_tls = ClientTlsConfig::new().ca_certificate(authority.clone());
+        let server_tls = ServerTlsConfig::new().client_ca_root(authority).client_auth_optional(true);
+        let mut servers = JoinSet::new();
+        for (node, listener) in listeners {
+            let endpoint = Channel::from_shared(format!("https://{}", node.api_address))?;
+            let relay = Relay {
+                node: node.id,
+                channel: endpoint.tls_config(client_tls.clone())?.connect_lazy(),
+                addresses: proxies.iter().map(|(id, proxy)| (*id, proxy.address().to_owned())).collect(),
+                authorization: format!("Bearer {}", testbed.token).parse()?,
+                tap: Arc::clone(tap),
+            };
+            let certificate = read(&format!("node{}.pem", node.id))?;
+            let key = read(&format!("node{}.key", node.id))?;
+            let tls = server_tls.clone().identity(Identity::from_pem(certificate, key));
+            servers.spawn(Server::builder().tls_config(tls)?.serve_with_incoming(relay, listener));
         }
-        Ok(relay)
+        Ok(Self { proxies, tap: Arc::clone(tap), _servers: servers })
     }
 
     pub(super) fn endpoints(&self) -> Vec<String> {
-        self.proxies.iter().map(|proxy| proxy.address().to_owned()).collect()
+        self.proxies.values().map(|proxy| proxy.address().to_owned()).collect()
     }
 
     pub(super) fn cut(&self) {
         self.tap.lock().on_fault("breaks all connections");
-        self.proxies.iter().for_each(Proxy::cut);
+        self.proxies.values().for_each(Proxy::cut);
     }
 
     pub(super) fn block(&self) {
         self.tap.lock().on_fault("breaks all connections, and all new ones");
-        self.proxies.iter().for_each(Proxy::block);
+        self.proxies.values().for_each(Proxy::block);
     }
 
-    /// As after SIGSTOP, the endpoint accepts connections and answers nothing.
-    pub(super) fn freeze(&self, endpoint: usize) {
-        self.tap.lock().on_fault(format_args!("freezes {}", self.proxies[endpoint].address()));
-        self.proxies[endpoint].silence();
+    /// The node's relay accepts connections and answers nothing.
+    pub(super) fn silence(&self, node: u64) {
+        self.proxies[&node].silence();
     }
 }
 
-impl Service<http::Request<Body>> for Endpoint {
+impl Relay {
+    async fn answer(self, mut request: http::Request<Body>) -> Result<http::Response<Body>, Infallible> {
+        self.tap.lock().log("gateway", format_args!("calls {} at node {}", request.uri().path(), self.node));
+        // TLS has verified the certificate. The node cannot see it, and gets the token instead.
+        let tls = request.extensions().get::<TlsConnectInfo<TcpConnectInfo>>();
+        if tls.and_then(TlsConnectInfo::peer_certs).is_some() {
+            request.headers_mut().entry(AUTHORIZATION).or_insert(self.authorization.clone());
+        }
+        let mut response = match request.uri().path() {
+            CONNECT => DeviceGatewayServer::new(self).call(request).await?,
+            CLUSTER_STATUS => Grpc::new(ProstCodec::default()).unary(self, request).await,
+            _ => self.forward(request).await.unwrap_or_else(|error| Status::unavailable(error.to_string()).into_http()),
+        };
+        response.headers_mut().remove(LEADER_KEY);
+        Ok(response)
+    }
+
+    async fn forward(mut self, request: http::Request<Body>) -> Result<http::Response<Body>, tonic::transport::Error> {
+        poll_fn(|ctx| self.channel.poll_ready(ctx)).await?;
+        self.channel.call(request).await
+    }
+}
+
+impl Service<http::Request<Body>> for Relay {
     type Response = http::Response<Body>;
     type Error = Infallible;
     type Future = BoxFuture<Self::Response, Infallible>;
@@ -124,39 +158,20 @@ impl Service<http::Request<Body>> for Endpoint {
     }
 
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
-        let mut endpoint = self.clone();
-        self.tap
-            .lock()
-            .log("gateway", format_args!("calls {} at {}", request.uri().path(), self.addresses[self.index]));
-        Box::pin(async move {
-            match request.uri().path() {
-                CONNECT => DeviceGatewayServer::new(endpoint).call(request).await,
-                CLUSTER_STATUS => Ok(Grpc::new(ProstCodec::default()).unary(Members(endpoint), request).await),
-                _ => {
-                    let forwarding = async {
-                        poll_fn(|ctx| endpoint.node.poll_ready(ctx)).await?;
-                        endpoint.node.call(request).await
-                    };
-                    Ok(forwarding.await.unwrap_or_else(|error| Status::unavailable(error.to_string()).into_http()))
-                }
-            }
-        })
+        Box::pin(self.clone().answer(request))
     }
 }
 
-impl UnaryService<GetClusterStatusRequest> for Members {
+impl UnaryService<GetClusterStatusRequest> for Relay {
     type Response = ClusterStatus;
     type Future = BoxFuture<Response<ClusterStatus>, Status>;
 
     fn call(&mut self, request: Request<GetClusterStatusRequest>) -> Self::Future {
-        let Endpoint { addresses, node, .. } = self.0.clone();
+        let Self { addresses, channel, .. } = self.clone();
         Box::pin(async move {
-            let mut response = ClusterAdminClient::new(node).get_cluster_status(request).await?;
-            let nodes = &mut response.get_mut().nodes;
-            nodes.resize(addresses.len(), nodes.first().cloned().unwrap_or_default());
-            for ((node, address), id) in nodes.iter_mut().zip(addresses).zip(1..) {
-                node.id = id;
-                node.api_address = address;
+            let mut response = ClusterAdminClient::new(channel).get_cluster_status(request).await?;
+            for node in &mut response.get_mut().nodes {
+                node.api_address.clone_from(&addresses[&node.id]);
             }
             Ok(response)
         })
@@ -164,7 +179,7 @@ impl UnaryService<GetClusterStatusRequest> for Members {
 }
 
 #[tonic::async_trait]
-impl DeviceGateway for Endpoint {
+impl DeviceGateway for Relay {
     type ConnectStream = BoxStream<'static, Result<ConnectResponse, Status>>;
 
     async fn connect(
@@ -174,13 +189,12 @@ impl DeviceGateway for Endpoint {
         let (metadata, extensions, from_gateway) = request.into_parts();
         let (to_node, requests) = mpsc::channel(REQUESTS_MAX);
         let request = Request::from_parts(metadata, extensions, ReceiverStream::new(requests));
-        let response = DeviceGatewayClient::new(self.node.clone()).connect(request).await;
+        let response = DeviceGatewayClient::new(self.channel.clone()).connect(request).await;
         let response = response.inspect_err(|status| self.tap.lock().on_refusal(None, status))?;
-        let endpoint = self.clone();
+        let relay = self.clone();
         let to_node = Some(to_node);
         Ok(response.map(|from_node| {
-            let call =
-                Call { endpoint, connection: None, from_gateway, to_gateway: VecDeque::new(), from_node, to_node };
+            let call = Call { relay, connection: None, from_gateway, to_gateway: VecDeque::new(), from_node, to_node };
             stream::try_unfold(call, |mut call| async move {
                 let message = call.next().await?;
                 Ok(message.map(|message| (ConnectResponse { message: Some(message) }, call)))
@@ -193,12 +207,12 @@ impl DeviceGateway for Endpoint {
 impl Call {
     /// The next response for the gateway. It passes requests on meanwhile.
     async fn next(&mut self) -> Result<Option<Message>, Status> {
-        let tap = &self.endpoint.tap;
+        let tap = &self.relay.tap;
         loop {
             let is_stalled = tap.lock().faults.is_stalled;
             let is_due = |message: &mut Message| !(is_stalled && matches!(message, Message::Acknowledged(_)));
             if let Some(message) = self.to_gateway.pop_front_if(is_due) {
-                tap.lock().log("node", format_args!("{message:?}"));
+                tap.lock().on_relayed(&message);
                 return Ok(Some(message));
             }
             tokio::select! {
@@ -207,7 +221,7 @@ impl Call {
                         self.to_node = None;
                         continue;
                     };
-                    tap.lock().on_request(self.endpoint.index, &mut self.connection, &mut request)?;
+                    tap.lock().on_request(self.relay.node, &mut self.connection, &mut request)?;
                     // If the node has ended the call, its last response has the reason.
                     drop(to_node.send(request).await);
                 }

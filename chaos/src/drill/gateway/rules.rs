@@ -22,15 +22,16 @@ impl Rule {
     }
 }
 
-pub(crate) static RULES: [Rule; 12] = [
+pub(crate) static RULES: [Rule; 13] = [
     Rule {
         name: "readings",
         title: "Each reading is stored once",
         is_basic: true,
         situation: "The program was started, and got lines `report DEVICE VALUE`.",
-        remedy: "Call `DeviceGateway.Connect` with an endpoint, the `ca` and the token of the profile that KVARTER_PROFILE \
-                 names. Send `open`, and attach both pumps at the start. Send each value as attribute 2, with the present \
-                 time in microseconds as `observed_us`, in batches that are numbered from 1.",
+        remedy: "Call `DeviceGateway.Connect` with an endpoint, the `ca` and the token or certificate of the profile that \
+                 KVARTER_PROFILE names. It has a certificate only with `--certificate`. Send `open`, and attach both pumps \
+                 at the start. Send each value as attribute 2, with the present time in microseconds as `observed_us`, in \
+                 batches that are numbered from 1.",
         cause: |round| Box::pin(situations::readings(round)),
     },
     Rule {
@@ -73,8 +74,8 @@ pub(crate) static RULES: [Rule; 12] = [
         name: "deposed-leader",
         title: "A deposed leader is not obeyed",
         is_basic: false,
-        situation: "The epoch of one shard rose. On the next connection, the command `stale` and a desired value arrived \
-                    with its old epoch. Then the other shard, whose epoch had not risen, sent a command.",
+        situation: "A shard elected a new leader. On the next connection, the command `stale` and a desired value arrived \
+                    with the old leader's epoch. Then both shards sent valid commands, with different epochs.",
         remedy: "Keep the highest `epoch` of each `shard` separately, also across connections. Ignore commands and desired \
                  values with a lower one.",
         cause: |round| Box::pin(situations::deposed_leader(round)),
@@ -138,6 +139,16 @@ pub(crate) static RULES: [Rule; 12] = [
                  Cancel the timer when another value arrives. The code that steers devices must not wait for the \
                  acknowledgement of a reading.",
         cause: |round| Box::pin(situations::hold_in_outage(round)),
+    },
+    Rule {
+        name: "extended-hold",
+        title: "An extended hold lasts until its new end",
+        is_basic: false,
+        situation: "An operator extended the first pump's hold: the same value arrived with a later `until_time`. Then the \
+                    holds of both pumps ended during an outage, as for `hold-in-outage`.",
+        remedy: "Take `until_time` and `following` from each desired value, and start its timer anew, also if the device has \
+                 that value already. If `hold-in-outage` is broken too, correct that first.",
+        cause: |round| Box::pin(situations::extended_hold(round)),
     },
 ];
 

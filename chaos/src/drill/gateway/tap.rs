@@ -14,6 +14,7 @@ use kvarter_api::v1::connect_request::Message as Request;
 use kvarter_api::v1::connect_response::Message as Response;
 use kvarter_api::v1::{
     CommandAcknowledgement, CommandDelivery, CommandOutcome, ConnectRequest, DesiredState, ErrorReason, OpenStream,
+    Value,
 };
 use kvarter_simulator::wall_clock;
 use tokio::time::Instant;
@@ -21,31 +22,30 @@ use tonic::Status;
 
 use self::output::Output;
 use self::readings::Readings;
-use super::round::{NORTH, SOUTH};
+use super::{NORTH, SOUTH};
 
 /// The id of a stream that was issued in 1970, which every shard has forgotten.
 const FORGOTTEN_STREAM: &str = "00000000000000000000000000000001-1";
 const LOSS_MESSAGE: &str = "the check has ended this connection";
-/// The speed and the length of a hold that the first shortened one replaces at once. Its speed differs from the held one,
-/// so that a slow gateway may end it before it reads the next message.
-const REPLACED_SPEED: f64 = 60.0;
-const REPLACED_HOLD: Duration = Duration::from_secs(1);
+/// The limits in `StreamOpened` with [`Faults::has_small_limits`].
+pub(super) const SMALL_BATCH: u32 = 4;
+pub(super) const SMALL_WINDOW: u32 = 16;
 
 #[derive(Default)]
 pub(super) struct Faults {
     /// The next such message ends its connection instead of arriving, and this is cleared.
     pub(super) loss: Option<Loss>,
-    /// Sent before each delivery.
-    pub(super) inserted: Vec<Response>,
-    /// A shard, and what is added to its epochs.
-    pub(super) epoch_rise: Option<(u32, u64)>,
+    /// Sent before each command, with that one's epoch, so that an election cannot make it stale.
+    pub(super) inserted: Option<CommandDelivery>,
+    /// Sent unchanged before each command and desired value.
+    pub(super) stale: Vec<Response>,
     /// The node has forgotten this stream when it is resumed.
     pub(super) expired: Option<String>,
-    pub(super) limits: Option<Limits>,
+    pub(super) has_small_limits: bool,
     /// Acknowledgements of readings wait.
     pub(super) is_stalled: bool,
     /// Values with an end last this long from their delivery.
-    pub(super) hold: Option<Duration>,
+    hold: Option<Duration>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,16 +57,16 @@ pub(super) enum Loss {
     Answer,
 }
 
-/// For `StreamOpened`.
-#[derive(Clone, Copy)]
-pub(super) struct Limits {
-    pub(super) batch_readings_max: u32,
-    pub(super) readings_in_flight_max: u32,
+/// The delivery of a shortened hold.
+struct DeliveredHold {
+    pump: String,
+    speed: f64,
+    time: Duration,
 }
 
 #[derive(Clone, Default)]
 pub(super) struct Connection {
-    pub(super) endpoint: usize,
+    pub(super) node: u64,
     pub(super) open: OpenStream,
     /// From `StreamOpened`.
     pub(super) stream: String,
@@ -91,11 +91,11 @@ pub(super) struct Tap {
     pub(super) is_disturbed: bool,
     pub(super) readings: Readings,
     pub(super) output: Output,
-    /// The first delivery of each command, by id.
+    /// Each command's delivery with the highest epoch, by id.
     pub(super) commands: BTreeMap<String, CommandDelivery>,
     answers: Vec<CommandAcknowledgement>,
-    /// When the first shortened hold was delivered.
-    pub(super) hold_start: Option<Duration>,
+    /// Since the last [`Self::shorten_holds`].
+    holds: Vec<DeliveredHold>,
 }
 
 pub(super) fn timestamp(time: jiff::Timestamp) -> prost_types::Timestamp {
@@ -117,7 +117,7 @@ impl Tap {
             output: Output::default(),
             commands: BTreeMap::new(),
             answers: Vec::new(),
-            hold_start: None,
+            holds: Vec::new(),
         })
     }
 
@@ -139,7 +139,7 @@ impl Tap {
 
     pub(super) fn on_output(&mut self, line: &str) {
         self.log("stdout", line);
-        self.output.on_line(line, self.begin.elapsed());
+        self.output.on_line(line, self.begin.elapsed(), &self.commands);
     }
 
     pub(super) fn on_error_output(&mut self, line: &str) {
@@ -150,7 +150,7 @@ impl Tap {
     /// Sets `connection` at its `open`. An error ends the connection.
     pub(super) fn on_request(
         &mut self,
-        endpoint: usize,
+        node: u64,
         connection: &mut Option<usize>,
         request: &mut ConnectRequest,
     ) -> Result<(), Status> {
@@ -159,7 +159,7 @@ impl Tap {
         match (message, *connection) {
             (Request::Open(open), None) => {
                 *connection = Some(self.connections.len());
-                self.connections.push(Connection { endpoint, open: open.clone(), ..Connection::default() });
+                self.connections.push(Connection { node, open: open.clone(), ..Connection::default() });
                 if self.faults.expired.as_ref() == Some(&open.stream) {
                     FORGOTTEN_STREAM.clone_into(&mut open.stream);
                 }
@@ -191,9 +191,9 @@ impl Tap {
                     opened.stream.clone_from(&connection.open.stream);
                 }
                 connection.stream.clone_from(&opened.stream);
-                if let Some(limits) = self.faults.limits {
-                    opened.batch_readings_max = limits.batch_readings_max;
-                    opened.readings_in_flight_max = limits.readings_in_flight_max;
+                if self.faults.has_small_limits {
+                    opened.batch_readings_max = SMALL_BATCH;
+                    opened.readings_in_flight_max = SMALL_WINDOW;
                 }
             }
             Response::Attached(attached) => {
@@ -210,44 +210,57 @@ impl Tap {
                 self.lose(Loss::Acknowledgement, index)?;
             }
             Response::Command(command) => {
-                command.epoch += self.epoch_rise(command.shard);
-                self.commands.entry(command.id.clone()).or_insert_with(|| command.clone());
-                responses.clone_from(&self.faults.inserted);
+                responses.clone_from(&self.faults.stale);
+                if let Some(inserted) = self.faults.inserted.clone() {
+                    responses.push(Response::Command(CommandDelivery { epoch: command.epoch, ..inserted }));
+                }
             }
             Response::Desired(desired) => {
-                desired.epoch += self.epoch_rise(desired.shard);
-                responses.clone_from(&self.faults.inserted);
-                responses.extend(self.shorten_holds(desired).map(Response::Desired));
+                responses.clone_from(&self.faults.stale);
+                self.on_desired(index, desired);
             }
-            Response::Moving(_) | Response::LeaderElsewhere(_) => {}
+            // This hint has the node's own address, which leads around the relays.
+            Response::LeaderElsewhere(_) => return Ok(Vec::new()),
+            Response::Moving(_) => {}
         }
         responses.push(message);
         Ok(responses)
     }
 
-    fn epoch_rise(&self, shard: u32) -> u64 {
-        self.faults.epoch_rise.filter(|(risen, _)| *risen == shard).map_or(0, |(_, rise)| rise)
+    /// Records a message that the gateway gets now.
+    pub(super) fn on_relayed(&mut self, message: &Response) {
+        self.log("node", format_args!("{message:?}"));
+        if let Response::Command(command) = message
+            && self.commands.get(&command.id).is_none_or(|earlier| earlier.epoch < command.epoch)
+        {
+            self.commands.insert(command.id.clone(), command.clone());
+        }
     }
 
-    /// The cluster's own hold lasts, so it cannot end before the outage has begun, however slow the machine is.
-    /// For the first hold, it returns a shorter one to deliver before it.
-    fn shorten_holds(&mut self, desired: &mut DesiredState) -> Option<DesiredState> {
-        let hold = self.faults.hold?;
-        let start = self.elapsed();
+    /// From now on, each hold ends `length` after its delivery. In the cluster it lasts, so that it cannot end there before
+    /// an outage has begun, however slow the machine is.
+    pub(super) fn shorten_holds(&mut self, length: Duration) {
+        self.faults.hold = Some(length);
+        self.holds.clear();
+    }
+
+    fn on_desired(&mut self, connection: usize, desired: &mut DesiredState) {
+        let Some(length) = self.faults.hold else { return };
+        let Some(pump) = self.connections[connection].devices.get(&desired.alias) else { return };
+        let time = self.elapsed();
         let now = wall_clock();
         desired.send_time = Some(timestamp(now));
-        for value in desired.attributes.iter_mut().filter(|value| value.until_time.is_some()) {
-            value.until_time = Some(timestamp(now + hold));
+        for held in desired.attributes.iter_mut().filter(|value| value.until_time.is_some()) {
+            held.until_time = Some(timestamp(now + length));
+            if let Some(speed) = held.value.as_ref().and_then(Value::number) {
+                self.holds.push(DeliveredHold { pump: pump.clone(), speed, time });
+            }
         }
-        if self.hold_start.is_some() {
-            return None;
-        }
-        let mut replaced = desired.clone();
-        let value = replaced.attributes.iter_mut().find(|value| value.until_time.is_some())?;
-        value.value = Some(REPLACED_SPEED.into());
-        value.until_time = Some(timestamp(now + REPLACED_HOLD));
-        self.hold_start = Some(start);
-        Some(replaced)
+    }
+
+    /// When this hold was first delivered with the present length.
+    pub(super) fn hold_start(&self, pump: &str, speed: f64) -> Option<Duration> {
+        self.holds.iter().find(|hold| hold.pump == pump && hold.speed == speed).map(|hold| hold.time)
     }
 
     fn lose(&mut self, message: Loss, connection: usize) -> Result<(), Status> {
@@ -273,6 +286,10 @@ impl Tap {
     pub(super) fn attached(&self) -> Option<(usize, &Connection)> {
         let has = |connection: &Connection, pump: &str| connection.attached.iter().any(|device| device == pump);
         self.connections.iter().enumerate().rfind(|(_, it)| has(it, NORTH) && has(it, SOUTH))
+    }
+
+    pub(super) fn last_connection(&self) -> &Connection {
+        self.connections.last().expect("each situation waits for a connection first")
     }
 
     /// How often the gateway has answered that `command` succeeded.

@@ -1,4 +1,4 @@
-"""A gateway on the generated stubs alone, for the check for gateways. Its argument names its flaw, if any."""
+"""A gateway on the generated stubs alone, for the check for gateways. Its arguments are `RULE=FLAW`, if any."""
 
 import asyncio
 import itertools
@@ -14,7 +14,9 @@ import grpc.aio
 from kvarter.v1 import gateway_pb2 as pb
 from kvarter.v1 import gateway_pb2_grpc
 
-FLAW = sys.argv[1] if len(sys.argv) > 1 else ""
+STATE = Path(os.environ["STATE_DIRECTORY"])
+"""The check names it after the rule."""
+FLAW = dict(argument.split("=") for argument in sys.argv[1:]).get(STATE.name)
 PUMPS = ["districts/north/devices/pump-1", "districts/south/devices/pump-2"]
 FLOW = 2
 GRACE_S = 0 if FLAW == "no-grace" else 3
@@ -26,7 +28,7 @@ PINGS = [
 PROFILE = tomllib.loads(Path(os.environ["KVARTER_PROFILE"]).read_text())
 CREDENTIALS = grpc.ssl_channel_credentials(Path(PROFILE["ca"]).read_bytes())
 METADATA = [("authorization", f"Bearer {Path(PROFILE['token']).read_text().strip()}")]
-STORED = Path(os.environ["STATE_DIRECTORY"]) / "stream.json"
+STORED = STATE / "stream.json"
 
 
 class Gateway:
@@ -39,6 +41,7 @@ class Gateway:
         self.epochs = {}
         self.executed = set()
         self.timers = {}
+        self.speeds = {}
         self.requests = asyncio.Queue()
         self.limits = pb.StreamOpened()
         self.is_attached = False
@@ -154,9 +157,13 @@ class Gateway:
                 self.send(acknowledgements={"releases": [release]})
 
     def apply(self, alias, value):
+        speed = value.value.number if value else None
+        if FLAW == "skips-same-value" and speed == self.speeds.get(alias):
+            return
+        self.speeds[alias] = speed
         if (timer := self.timers.get(alias)) and FLAW != "keeps-timers":
             timer.cancel()
-        print(f"set {PUMPS[alias]} {value.value.number}" if value else f"release {PUMPS[alias]}", flush=True)
+        print(f"set {PUMPS[alias]} {speed}" if value else f"release {PUMPS[alias]}", flush=True)
         if value and value.HasField("until_time") and FLAW != "no-timers":
             left_s = value.until_time.ToNanoseconds() / 1e9 + GRACE_S - time.time()
             following = next(iter(value.following), None)

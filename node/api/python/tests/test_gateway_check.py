@@ -16,34 +16,50 @@ from cluster import KVARTER, ROOT
 
 CHAOS = str(Path(KVARTER).with_name("kvarter-chaos"))
 FLAWED = [sys.executable, str(Path(__file__).with_name("flawed_gateway.py"))]
+RUST = os.environ.get("KVARTER_RUST_GATEWAY", str(Path(KVARTER).parent / "examples/pumps"))
 SOUND = {
-    "rust": [os.environ.get("KVARTER_RUST_GATEWAY", str(Path(KVARTER).parent / "examples/pumps"))],
-    "python": [sys.executable, str(ROOT / "node/api/python/examples/two_pumps.py")],
-    "stubs": FLAWED,
+    "rust": ["--certificate", "--", RUST],
+    "python": ["--certificate", "--", sys.executable, str(ROOT / "node/api/python/examples/two_pumps.py")],
+    "stubs": ["--", *FLAWED],
 }
 FLAWS = {
-    "no-pings": ("frozen-node", "did not attach its devices at another endpoint"),
-    "counts-from-0": ("readings", "INVALID: readings.sequence"),
-    "no-answers": ("commands", "was not acknowledged"),
-    "forgets-batches": ("resume", "not again after that connection had ended"),
-    "one-epoch": ("deposed-leader", "the valid command of shard"),
-    "no-confirmations": ("hand-back", "no matching `ReleaseConfirmation`"),
-    "reuses-numbers": ("restart", "READING_OUTCOME_ACCEPTED_EARLIER"),
-    "no-timers": ("hold-in-outage", "within 20 s: it was `set districts/north/devices/pump-1 70`"),
-    "keeps-timers": ("hold-in-outage", "left the held speed after"),
-    "no-grace": ("hold-in-outage", "left the held speed after"),
-    "new-times": ("expired-stream", "and was sent again with"),
-    "always-first": ("resume", "with `first` set"),
-    "milliseconds": ("readings", "must be microseconds"),
-    "forgets-commands": ("repeated-command", "executed more than once"),
-    "no-deadlines": ("late-command", "`late` was executed"),
-    "forgets-epochs": ("deposed-leader", "stale: executed for epoch"),
-    "exits-at-expiry": ("expired-stream", "the program has ended (exit status: 7)"),
-    "no-window": ("back-pressure", "32 readings were in flight"),
+    "first": [
+        ("repeated-command", "forgets-commands", "executed more than once"),
+        ("frozen-node", "no-pings", "did not attach its devices at another endpoint"),
+        ("readings", "milliseconds", "must be microseconds"),
+    ],
+    "second": [
+        ("extended-hold", "skips-same-value", "left the held speed after"),
+        ("hold-in-outage", "no-timers", "within 20 s: it was `set districts/north/devices/pump-1 70`"),
+        ("resume", "always-first", "with `first` set"),
+    ],
+    "third": [
+        ("expired-stream", "new-times", "and was sent again with"),
+        ("back-pressure", "no-window", "32 readings were in flight"),
+        ("deposed-leader", "one-epoch", "the valid command of shard"),
+        ("readings", "counts-from-0", "INVALID: readings.sequence"),
+    ],
+    "fourth": [
+        ("late-command", "no-deadlines", "after its deadline"),
+        ("expired-stream", "exits-at-expiry", "the program has ended (exit status: 7)"),
+        ("hold-in-outage", "keeps-timers", "left the held speed after"),
+        ("hand-back", "no-confirmations", "no matching `ReleaseConfirmation`"),
+        ("commands", "no-answers", "was not acknowledged"),
+    ],
+    "fifth": [
+        ("deposed-leader", "forgets-epochs", "stale: executed for epoch"),
+        ("hold-in-outage", "no-grace", "left the held speed after"),
+        ("restart", "reuses-numbers", "READING_OUTCOME_ACCEPTED_EARLIER"),
+        ("resume", "forgets-batches", "not again after that connection had ended"),
+    ],
 }
-"""The rule that each breaks, and words of what the check has seen. Those that take longest come first."""
-CHECKS_MAX = 8
-"""At a time. Each has its own node, and mostly waits."""
+"""The rules of each check, with the flaw that breaks each, and words of what the check has seen.
+
+Flaws share a check, since each check starts three nodes. A rule that others depend on ends its check, so it comes last.
+"""
+CASES = [(run, *case) for run, cases in FLAWS.items() for case in cases]
+CHECKS_MAX = 4
+"""At a time. More would slow each other on a busy machine, while their idle nodes use CPU time."""
 
 
 @dataclass
@@ -69,8 +85,10 @@ class GatewayCheck(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         directory = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        runs = {name: ["--", *program] for name, program in SOUND.items()}
-        runs |= {flaw: ["--rule", rule, "--", *FLAWED, flaw] for flaw, (rule, _) in FLAWS.items()}
+        runs = dict(SOUND)
+        for run, cases in FLAWS.items():
+            rules = ",".join(rule for rule, _, _ in cases)
+            runs[run] = ["--rule", rules, "--", *FLAWED, *(f"{rule}={flaw}" for rule, flaw, _ in cases)]
         runs["absent"] = ["--rule", "resume,restart", "--", "sh", "-c", "echo Error: no licence; echo v1"]
         runs["missing"] = ["--", "./missing"]
         with ThreadPoolExecutor(CHECKS_MAX) as pool:
@@ -81,14 +99,14 @@ class GatewayCheck(unittest.TestCase):
             with self.subTest(name):
                 result = self.results[name]
                 self.assertEqual(result.code, 0, [it for it in result.report["rules"] if it["outcome"] != "passed"])
-                self.assertEqual(result.outcomes, {rule: "passed" for rule, _ in FLAWS.values()})
+                self.assertEqual(result.outcomes, {rule: "passed" for _, rule, _, _ in CASES})
                 self.assertEqual(list((result.directory / "kvarter-chaos").iterdir()), [], "the cluster is deleted")
 
     def test_each_flaw_breaks_its_rule_and_the_reports_have_the_remedy(self):
-        for flaw, (name, words) in FLAWS.items():
+        for run, name, flaw, words in CASES:
             with self.subTest(flaw):
-                result = self.results[flaw]
-                (rule,) = result.report["rules"]
+                result = self.results[run]
+                (rule,) = (it for it in result.report["rules"] if it["key"] == name)
                 self.assertEqual((result.code, rule["outcome"]), (1, "failed"), rule)
                 self.assertIn(words, "\n".join(rule["seen"]))
                 junit = ET.parse(result.directory / "junit.xml")  # noqa: S314

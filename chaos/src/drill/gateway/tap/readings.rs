@@ -1,109 +1,153 @@
-//! The flows that the gateway has sent, and those in the feed. All flows of a round differ, so a value names its reading.
-use std::collections::BTreeMap;
+//! Follows each flow from the program's input to the feed.
+//!
+//! The drills' `FeedAudit` identifies a reading by a time that the drill has chosen. Here the gateway chooses the time, so
+//! all flows of a round differ, and the value identifies the reading.
+use anyhow::bail;
+use kvarter_api::v1::{
+    Fact, Reading, ReadingBatch, ReadingOutcome, ReadingRejection, ReadingRejectionReason, ReadingsAcknowledged, Value,
+    fact, reading,
+};
 
-use kvarter_api::v1::{Reading, ReadingBatch, ReadingRejection, ReadingRejectionReason, ReadingsAcknowledged, reading};
+use crate::drill::gateway::broken;
+use crate::drill::gateway::round::STEP_MAX_S;
 
-use crate::drill::gateway::round::FIRST_FLOW;
+const FLOW: &str = "flow";
+/// Above all speeds, which a gateway may report too.
+const FIRST_FLOW: f64 = 101.0;
 
 #[derive(Default)]
 pub(crate) struct Readings {
-    /// By the bits of the flow.
-    sent: BTreeMap<u64, Sent>,
+    flows: Vec<Flow>,
     pub(crate) largest_batch: usize,
-    /// The devices and flows in the feed.
-    pub(crate) stored: Vec<(String, f64)>,
 }
 
-/// The last time that a flow was sent.
+struct Flow {
+    pump: &'static str,
+    value: f64,
+    sent: Vec<Sent>,
+    times_stored: usize,
+}
+
+/// One transmission of a flow.
 struct Sent {
     connection: usize,
     sequence: u64,
     index: u32,
     attribute: u32,
     observed_us: i64,
-    /// As it was sent the first time.
-    first_observed_us: i64,
-    outcome: Option<&'static str>,
+    outcome: Option<ReadingOutcome>,
     rejection: Option<ReadingRejectionReason>,
 }
 
 impl Readings {
+    /// Returns a new value, which the program must report.
+    pub(crate) fn next_flow(&mut self, pump: &'static str) -> f64 {
+        let value = FIRST_FLOW + self.flows.len() as f64;
+        self.flows.push(Flow { pump, value, sent: Vec::new(), times_stored: 0 });
+        value
+    }
+
+    fn find(&mut self, value: f64) -> Option<&mut Flow> {
+        self.flows.iter_mut().find(|flow| flow.value == value)
+    }
+
     pub(super) fn on_batch(&mut self, connection: usize, batch: &ReadingBatch) {
         self.largest_batch = self.largest_batch.max(batch.readings.len());
         let sequence = batch.sequence;
         for (reading, index) in batch.readings.iter().zip(0..) {
-            let flow = match reading.value {
+            let value = match reading.value {
                 Some(reading::Value::Number(number)) => number,
                 Some(reading::Value::Integer(integer)) => integer as f64,
                 _ => continue,
             };
-            if flow >= FIRST_FLOW {
-                let Reading { attribute, observed_us, .. } = *reading;
-                let first_observed_us = self.sent.get(&flow.to_bits()).map_or(observed_us, |it| it.first_observed_us);
-                let sent = Sent {
-                    connection,
-                    sequence,
-                    index,
-                    attribute,
-                    observed_us,
-                    first_observed_us,
-                    outcome: None,
-                    rejection: None,
-                };
-                self.sent.insert(flow.to_bits(), sent);
-            }
+            let Some(flow) = self.find(value) else { continue };
+            let Reading { attribute, observed_us, .. } = *reading;
+            flow.sent.push(Sent {
+                connection,
+                sequence,
+                index,
+                attribute,
+                observed_us,
+                outcome: None,
+                rejection: None,
+            });
         }
     }
 
     pub(super) fn on_acknowledged(&mut self, connection: usize, acknowledged: &ReadingsAcknowledged) {
-        for (index, outcome) in acknowledged.indexes.iter().zip(acknowledged.outcomes()) {
-            let rejection = acknowledged.rejections.iter().find(|rejection| rejection.index == *index);
-            let place = (connection, acknowledged.sequence, *index);
-            if let Some(sent) = self.sent.values_mut().find(|it| (it.connection, it.sequence, it.index) == place) {
-                sent.outcome = Some(outcome.as_str_name());
-                sent.rejection = rejection.map(ReadingRejection::reason);
-            }
+        let all = self.flows.iter_mut().flat_map(|flow| &mut flow.sent);
+        for sent in all.filter(|sent| sent.connection == connection && sent.sequence == acknowledged.sequence) {
+            let Some(position) = acknowledged.indexes.iter().position(|index| *index == sent.index) else { continue };
+            let rejection = acknowledged.rejections.iter().find(|rejection| rejection.index == sent.index);
+            sent.outcome = acknowledged.outcomes().nth(position);
+            sent.rejection = rejection.map(ReadingRejection::reason);
         }
     }
 
-    /// Each counts once.
+    pub(crate) fn on_fact(&mut self, fact: Fact) {
+        if let Some(fact::Fact::AttributeReported(reading)) = fact.fact
+            && reading.attribute == FLOW
+            && let Some(value) = reading.value.as_ref().and_then(Value::number)
+            && let Some(flow) = self.find(value)
+            && flow.pump == fact.device
+        {
+            flow.times_stored += 1;
+        }
+    }
+
+    /// Each flow counts once.
     pub(crate) fn sent_count(&self) -> usize {
-        self.sent.len()
+        self.flows.iter().filter(|flow| !flow.sent.is_empty()).count()
     }
 
-    pub(crate) fn times_stored(&self, pump: &str, flow: f64) -> usize {
-        self.stored.iter().filter(|(device, stored)| device == pump && *stored == flow).count()
+    /// Whether each flow is stored or rejected.
+    pub(crate) fn are_settled(&self) -> bool {
+        self.flows.iter().all(|flow| flow.times_stored > 0 || flow.rejection().is_some())
     }
 
-    /// Why the node has rejected the reading, which is final.
-    pub(crate) fn rejection(&self, flow: f64) -> Option<String> {
-        let Sent { attribute, observed_us, rejection, .. } = *self.sent.get(&flow.to_bits())?;
-        let reason = rejection?;
-        let detail = match reason {
-            ReadingRejectionReason::AbsurdTime => {
-                format!("`observed_us` was {observed_us}, and must be microseconds since 1970")
+    /// Each flow must be stored once, with its first time. `connections` is their number so far.
+    pub(crate) fn check(&self, connections: usize) -> anyhow::Result<()> {
+        for flow in &self.flows {
+            if let Some(defect) = flow.defect(connections) {
+                bail!(broken(format!("the reading {} of {} {defect}", flow.value, flow.pump)));
             }
-            _ => format!("it was sent as attribute {attribute}"),
-        };
-        Some(format!("{}: {detail}", reason.as_str_name()))
+        }
+        Ok(())
+    }
+}
+
+impl Flow {
+    fn rejection(&self) -> Option<ReadingRejectionReason> {
+        self.sent.iter().find_map(|sent| sent.rejection)
     }
 
-    /// The first and the last `observed_us` of the reading, if they differ.
-    pub(crate) fn changed_time(&self, flow: f64) -> Option<(i64, i64)> {
-        let sent = self.sent.get(&flow.to_bits())?;
-        (sent.first_observed_us != sent.observed_us).then_some((sent.first_observed_us, sent.observed_us))
-    }
-
-    /// Why a reading is not stored, as far as the stream shows it. `connections` is their number so far.
-    pub(crate) fn fate(&self, flow: f64, connections: usize) -> String {
-        let Some(Sent { connection, sequence, attribute, outcome, .. }) = self.sent.get(&flow.to_bits()) else {
-            return "it was never sent".to_owned();
+    fn defect(&self, connections: usize) -> Option<String> {
+        let Some(&Sent { connection, sequence, attribute, observed_us, outcome, .. }) = self.sent.last() else {
+            return Some(format!("was not sent within {STEP_MAX_S} s"));
         };
+        let sent = format!("it was sent as attribute {attribute} in batch {sequence}");
+        if let Some(reason) = self.rejection() {
+            let detail = match reason {
+                ReadingRejectionReason::AbsurdTime => {
+                    format!("`observed_us` was {observed_us}, and must be microseconds since 1970")
+                }
+                _ => sent,
+            };
+            return Some(format!("was rejected with {}: {detail}", reason.as_str_name()));
+        }
+        let first_us = self.sent[0].observed_us;
+        if first_us != observed_us {
+            return Some(format!("had `observed_us` {first_us}, and was sent again with {observed_us}"));
+        }
         let end = match outcome {
-            Some(outcome) => format!("the node answered {outcome}"),
+            Some(outcome) => format!("the node answered {}", outcome.as_str_name()),
             None if connection + 1 < connections => "not again after that connection had ended".to_owned(),
             None => "the node did not acknowledge it".to_owned(),
         };
-        format!("it was sent as attribute {attribute} in batch {sequence}, and {end}")
+        match self.times_stored {
+            0 => Some(format!("was not stored within {STEP_MAX_S} s: {sent}, and {end}")),
+            1 => None,
+            times => Some(format!("was stored {times} times")),
+        }
     }
 }
