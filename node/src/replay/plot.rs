@@ -88,7 +88,9 @@ fn plot(outcome: &Outcome, series: &Series, marks: &Marks<'_>) -> Markup {
     let places = [(0.0, "first"), (0.25, ""), (0.5, ""), (0.75, ""), (1.0, "last")];
     let mut dates =
         places.map(|(share, class)| (Time::from_seconds(times.low + share * (times.high - times.low)), class)).to_vec();
-    dates.dedup_by_key(|(time, _)| outcome.local(*time).date());
+    if !dates.iter().map(|(time, _)| outcome.local(*time).date()).is_sorted_by(|one, next| one < next) {
+        dates.drain(1..places.len() - 1);
+    }
 
     let title = outcome.title(&device);
     let is_of_series = |episode: &&&Episode| episode.readings == 0 || episode.cause == series.attribute;

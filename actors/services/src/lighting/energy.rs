@@ -57,7 +57,7 @@ impl Draw {
         let Some(level) = caused else { return };
         let previous = match reported {
             // Advice cannot save what the lamp's own control saves already.
-            Some(reported) if scope.mode() != Mode::Automatic => light.previous.min(reported),
+            Some(reported) if scope.mode() != Mode::Automatic => light.previous.min(reported.max(level)),
             _ => light.previous,
         };
         let saved_w = power.watts(previous) - power.watts(level);

@@ -230,7 +230,7 @@ fn advice_counts_what_its_levels_would_have_gained() {
     assert_eq!(level_after(&mut street, 30, 0), None);
     assert_eq!([street.gain().amount, street.possible_gain().amount], [0.0, 0.028], "70 % of 80 W");
     assert!(street.reason("lamp").starts_with("Advice only: Dimmed to its minimum of 30 %"));
-    street.report("lamp", DIMMING_LEVEL, 30.0);
+    street.report("lamp", DIMMING_LEVEL, 20.0);
     level_after(&mut street, 30, 0);
     assert_eq!(street.possible_gain().amount, 0.028, "it dims itself");
 }
