@@ -115,7 +115,14 @@ impl Service for Waste {
         let horizon = self.schedule_round(&town, &roster);
         self.count_gain(scope, &town, &roster, horizon);
         let is_current = self.dispatch(scope, &town, &mut roster, horizon);
-        let is_planned = self.plan_ahead(scope, &town, &roster);
+        let is_dispatching = !is_current && roster.on_duty() > 0;
+        let is_planned = if is_dispatching && self.schedule.may_plan_sheets_for_today(&town) {
+            // Two searches at once would hand out the same bins.
+            self.schedule.end_search();
+            false
+        } else {
+            self.plan_ahead(scope, &town, &roster)
+        };
         let has_sheets = self.schedule.plans().any(|plan| plan.binding_tours().next().is_some());
         if is_current && (roster.on_duty() > 0 || (has_sheets && is_planned)) {
             self.orders_needed = keep_orders(scope, &town, &self.bins_on_tours(&town, &roster)) as u64;

@@ -16,7 +16,7 @@ let isSyncing = false;
 
 /** @param {string} selector @param {ParentNode} [parent] */
 const find = (selector, parent = document) => /** @type {HTMLElement} */ (parent.querySelector(selector));
-const rows = () => [...find("#round").querySelectorAll("li")].sort((one, other) => Number(one.dataset.number) - Number(other.dataset.number));
+const rows = () => ["#ahead", "#behind"].flatMap((list) => [...find(list).querySelectorAll("li")]).sort((one, other) => Number(one.dataset.number) - Number(other.dataset.number));
 /** @param {string} id */
 const rowOf = (id) => rows().find(({ dataset }) => dataset.id === id);
 /** @param {HTMLElement} row */
@@ -143,7 +143,7 @@ async function sync() {
 /** An open task becomes the next one, and a marked one can be undone. @param {Event} event */
 function pick({ target }) {
   const row = target instanceof Element && target.closest("li");
-  if (!row) return;
+  if (!row || !row.dataset.id) return;
   const isOpen = row.dataset.state === "open";
   ids[isOpen ? "picked" : "marked"] = row.dataset.id ?? "";
   draw();

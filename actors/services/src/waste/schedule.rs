@@ -199,6 +199,13 @@ impl Schedule {
         is_current
     }
 
+    /// Whether a truck without a gateway may still get a new tour for today, also from a search that has begun.
+    pub(super) fn may_plan_sheets_for_today(&self, town: &Town<'_>) -> bool {
+        let draft = self.draft.0.as_ref().filter(|draft| draft.plan.day == town.today());
+        let has_draft = draft.is_some_and(|draft| draft.plan.tours.iter().any(|tour| tour.is_sheet));
+        self.is_today_open(town) && (has_draft || shifts_left(town).iter().any(|(truck, _)| !truck.is_connected))
+    }
+
     /// Takes the plan of a search that has ended, if it is still wanted.
     fn finish_search(&mut self, town: &Town<'_>, next_day: Option<i64>) {
         let Some(draft) = self.draft.0.take_if(|draft| draft.search.search.tours().is_some()) else { return };

@@ -16,8 +16,9 @@ portal-drivers-tour-size = { $bins ->
     [one] { $bins } beholder · { $length } km
    *[other] { $bins } beholdere · { $length } km
 }
-portal-drivers-tour-binding = Stoppene vises her på dagen.
-portal-drivers-tour-forecast = Dette er en prognose. Stoppene kommer, når vagten begynder.
+portal-drivers-tour-binding = Turen kan nå at ændre sig. Du kan markere stoppene på dagen.
+portal-drivers-tour-replaced = Turen planlægges igen. Stoppene vises her om et minut.
+portal-drivers-tour-forecast = Dette er en prognose. De endelige stop kommer, når vagten begynder.
 portal-drivers-stop-number = Stop { $number } af { $all }
 portal-drivers-job-number = Opgave { $number } af { $all }
 portal-drivers-end = færdig ca. { $time }

@@ -20,8 +20,9 @@ portal-drivers-tour-size = { $bins ->
     [one] { $bins } bin · { $length } km
    *[other] { $bins } bins · { $length } km
 }
-portal-drivers-tour-binding = Its stops appear here on that day.
-portal-drivers-tour-forecast = This is a forecast. The stops come when the shift begins.
+portal-drivers-tour-binding = The tour may change until that day. Then you can mark its stops.
+portal-drivers-tour-replaced = The tour is being planned again. Its stops appear here in a minute.
+portal-drivers-tour-forecast = This is a forecast. The final stops come when the shift begins.
 portal-drivers-stop-number = Stop { $number } of { $all }
 portal-drivers-job-number = Job { $number } of { $all }
 # After "Stop 3 of 8": when the tour is expected to end.

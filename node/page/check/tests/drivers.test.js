@@ -164,6 +164,17 @@ test("a driver with only a phone drives a tour through a dead spot", async () =>
   await phone.close();
 });
 
+test("after the shift, a phone lists the bins of tomorrow's tour, which cannot be marked yet", async () => {
+  await register("centre/bin-late", "waste_container", "Åboulevarden", {}, 2);
+  (await cluster.device("centre/bin-late")).types("fillingLevel=0.95");
+  await register("depot/early", "fleet_vehicle", "Truck 2", { serviceProvided: "garbageCollection", shiftStart: 4, shiftEnd: 8 });
+  const phone = await openPhone((await cluster.run("link", "create", "--vehicle", "depot/early", "--portal", portal)).trim());
+  await phone.locator("#next-tour").getByText("Åboulevarden").click();
+  assert.ok(await phone.locator("#actions").isHidden());
+  await checkAccessible(phone, "tomorrow");
+  await phone.close();
+});
+
 test("a crew closes its own work orders, and no others", async () => {
   hasSignal = true;
   for (const [index, title] of ["Mørk lampe", "Skæv mast", "Løst dæksel"].entries()) {

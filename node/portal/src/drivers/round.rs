@@ -28,13 +28,15 @@ pub(super) struct Round {
 }
 
 /// A tour that is planned, but is not the present one.
-#[derive(Debug, PartialEq)]
+#[derive(Debug)]
 pub(super) struct NextTour {
     pub(super) begin: Timestamp,
     pub(super) bins: usize,
     pub(super) length_km: f64,
     /// Otherwise the truck gets its stops through a gateway when its shift begins.
     pub(super) is_binding: bool,
+    /// They cannot be marked yet. Empty while the tour is being replaced.
+    pub(super) tasks: Vec<Task>,
 }
 
 #[derive(Debug, Default)]

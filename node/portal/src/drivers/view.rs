@@ -30,6 +30,7 @@ pub(super) async fn page(visit: &Visit, round: &Round, notices: &Markup) -> Answ
         div id="round" data-version=(round.version(notices)) data-day=(visit.day(visit.now))
             data-next=(text!(visit, "portal-drivers-next")) {
             section id="finished" hidden[!round.tasks.is_empty()] { (finished(visit, round)) }
+            @if let Some(next) = &round.next { (next_tour(visit, round, next)) }
             ol.rows id="ahead" {
                 @for ((number, task), previous) in (round.earlier + 1..).zip(&round.tasks).zip(previous_places) {
                     (row(visit, round, number, task, previous))
@@ -57,26 +58,39 @@ fn finished(visit: &Visit, round: &Round) -> Markup {
     };
     html! {
         h2.big { (heading) }
-        @if let Some(next) = &round.next {
-            (next_tour(visit, next))
-        } @else {
+        @if round.next.is_none() {
             p.quiet { (text!(visit, "portal-drivers-waiting")) }
         }
     }
 }
 
-fn next_tour(visit: &Visit, tour: &NextTour) -> Markup {
+/// It is folded while today's tour has open stops.
+fn next_tour(visit: &Visit, round: &Round, tour: &NextTour) -> Markup {
     let begin = text!(visit, "portal-drivers-next-tour", day = visit.day(tour.begin), time = visit.clock(tour.begin));
     let size =
         text!(visit, "portal-drivers-tour-size", bins = tour.bins, length = visit.language.number(tour.length_km, 1));
-    let stops = if tour.is_binding {
+    let is_unfolded = round.tasks.iter().all(|task| task.state != State::Open);
+    let status = if tour.tasks.is_empty() {
+        text!(visit, "portal-drivers-tour-replaced")
+    } else if tour.is_binding {
         text!(visit, "portal-drivers-tour-binding")
     } else {
         text!(visit, "portal-drivers-tour-forecast")
     };
     html! {
-        p id="next-tour" { strong { (begin) } br; (size) }
-        p.quiet { (stops) }
+        details.no-print id="next-tour" open[is_unfolded] {
+            summary { strong { (begin) } }
+            p { (size) }
+            p.quiet { (status) }
+            ol.rows {
+                @for task in &tour.tasks {
+                    li {
+                        span.grow { (task.title) span.quiet { (task.detail) } }
+                        @if let Some(time) = task.time { span.quiet { (visit.clock(time)) } }
+                    }
+                }
+            }
+        }
     }
 }
 

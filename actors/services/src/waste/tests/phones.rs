@@ -42,3 +42,23 @@ fn once_a_driver_marks_a_sheet_only_the_marked_bins_count_as_emptied() {
     plan(&mut town);
     assert_eq!([0, 1, 2].map(|bin| emptyings(&town, bin).len()), [1, 2, 2], "the others are on tomorrow's tour");
 }
+
+#[test]
+fn a_sheet_that_is_planned_at_the_same_time_takes_no_bins_from_a_phone() {
+    for runs_before_link in 0..3 {
+        let mut town = town(&["a/one", "a/two"], &BINS);
+        for truck in ["a/one", "a/two"] {
+            town.set(truck, fleet_vehicle::DAYS_OFF, "[]");
+        }
+        town.advance(Duration::from_hours(7));
+        for _ in 0..runs_before_link {
+            town.run();
+            town.compute();
+        }
+        give_link(&mut town, "a/one");
+        plan(&mut town);
+        plan(&mut town);
+        assert_eq!(recorded_stops(&town, "a/one").len(), 4, "after {runs_before_link} runs");
+        assert_eq!([0, 1, 2].map(|bin| emptyings(&town, bin).len()), [0; 3]);
+    }
+}

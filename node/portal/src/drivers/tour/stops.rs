@@ -72,15 +72,13 @@ pub(super) async fn read(visit: &Visit, name: &DeviceName) -> Result<Plan, Probl
 }
 
 /// The first tour with stops that has yet to begin, apart from today's sheet. Advice is no tour for a driver.
-fn next_tour(tours: &[plan::Tour], now: &Zoned) -> Option<NextTour> {
-    let is_next = |tour: &&plan::Tour| match tour.status.as_str() {
+fn next_tour<'t>(tours: &'t mut [plan::Tour], now: &Zoned) -> Option<&'t mut plan::Tour> {
+    let is_next = |tour: &plan::Tour| match tour.status.as_str() {
         "binding" => tour.begin.date() > now.date(),
         "forecast" => tour.begin > *now,
         _ => false,
     };
-    let tour = tours.iter().filter(is_next).find(|tour| tour.bins > 0)?;
-    let is_binding = tour.status == "binding";
-    Some(NextTour { begin: tour.begin.timestamp(), bins: tour.bins, length_km: tour.length_km, is_binding })
+    tours.iter_mut().find(|tour| is_next(tour) && tour.bins > 0)
 }
 
 /// Adds its sheet of today and its next tour. Returns whether it has such a sheet.
@@ -89,16 +87,32 @@ async fn add_sheet(visit: &Visit, truck: &Twin, round: &mut Round) -> Result<boo
     let attribute = |key| kinds.stored(key).ok_or(Problem::Unavailable);
     let mut tours =
         plan::read_tours(std::slice::from_ref(truck), attribute(fleet_vehicle::PLANNED_TOURS.key)?, &visit.zone);
-    round.next = next_tour(&tours, &visit.now.to_zoned(visit.zone.clone()));
+    if let Some(tour) = next_tour(&mut tours, &visit.now.to_zoned(visit.zone.clone())) {
+        let tasks = planned_tasks(visit, tour).await?.unwrap_or_default();
+        let is_binding = tour.status == "binding";
+        let begin = tour.begin.timestamp();
+        round.next = Some(NextTour { begin, bins: tour.bins, length_km: tour.length_km, is_binding, tasks });
+    }
     tours.retain(|tour| tour.status == "binding" && visit.is_today(tour.begin.timestamp()));
-    let Some(end) = tours.first().map(|tour| tour.end.timestamp()) else { return Ok(false) };
+    let Some(sheet) = tours.first_mut() else { return Ok(false) };
+    round.end = Some(sheet.end.timestamp());
+    round.tasks = planned_tasks(visit, sheet).await?.ok_or(Problem::Unavailable)?;
+    Ok(true)
+}
+
+/// `None` while the tour is being replaced.
+async fn planned_tasks(visit: &Visit, tour: &mut plan::Tour) -> Result<Option<Vec<Task>>, Problem> {
+    let kinds = visit.city().kinds().await?;
+    let attribute = |key| kinds.stored(key).ok_or(Problem::Unavailable);
     let bins = visit.city().all::<Bin>().await?;
     let bins = bins.iter().filter_map(|bin| bin.twin.as_deref());
-    plan::add_stops(&mut tours, bins, attribute(waste_container::PLANNED_EMPTYINGS.key)?, &visit.zone)
-        .map_err(|_being_replaced| Problem::Unavailable)?;
+    let emptyings = attribute(waste_container::PLANNED_EMPTYINGS.key)?;
+    if plan::add_stops(std::slice::from_mut(tour), bins, emptyings, &visit.zone).is_err() {
+        return Ok(None);
+    }
     let waste_kinds = &attribute(waste_container::STORED_WASTE_KIND.key)?.value_titles;
-    round.end = Some(end);
-    for stop in &tours[0].stops {
+    let mut tasks = Vec::new();
+    for stop in &tour.stops {
         let name = short(&stop.device.name);
         let time = stop.time.timestamp();
         let mut task = Task {
@@ -115,9 +129,9 @@ async fn add_sheet(visit: &Visit, truck: &Twin, round: &mut Round) -> Result<boo
             task.detail = waste.map(str::to_owned).unwrap_or_default();
             task.subject = name;
         }
-        round.tasks.push(task);
+        tasks.push(task);
     }
-    Ok(true)
+    Ok(Some(tasks))
 }
 
 async fn add_dispatched(visit: &Visit, vehicle: &DeviceName, record: &Twin, round: &mut Round) -> Result<(), Problem> {
@@ -206,8 +220,8 @@ mod tests {
             ([tour(5, 3, "binding"), tour(6, 0, "binding")], None),
             ([tour(5, 3, "advice"), tour(6, 2, "advice")], None),
         ];
-        for (tours, day) in cases {
-            let begin = next_tour(&tours, &at(5, 1)).map(|next| next.begin);
+        for (mut tours, day) in cases {
+            let begin = next_tour(&mut tours, &at(5, 1)).map(|next| next.begin.timestamp());
             assert_eq!(begin, day.map(|day| at(day, 6).timestamp()));
         }
     }
