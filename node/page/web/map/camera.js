@@ -21,6 +21,16 @@ const CHIPS_SHIFT = 12;
 const CROP_MAX = 1.2;
 const FEW_DEVICES = 100;
 
+/**
+ * Imported streets often reach far beyond the devices, so they count only for their own system, or while nothing else has a place.
+ * @param {string[]} kinds Those of the system.
+ */
+function framedTwins(kinds) {
+  const hasPlace = (/** @type {number} */ twin) => !Number.isNaN(city.value.x[twin]);
+  const devices = city.value.twinsOf((kind) => kind !== "road_segment" || kinds.includes(kind)).filter(hasPlace);
+  return devices.length > 0 ? devices : city.value.twinsOf(() => true).filter(hasPlace);
+}
+
 export class Camera {
   /**
    * @param {HTMLElement} target
@@ -130,9 +140,8 @@ export class Camera {
   }
 
   fit() {
-    const { x, kind, kinds } = city.value;
-    const located = city.value.twinsOf(() => true).filter((device) => !Number.isNaN(x[device]));
-    const placed = inTown(located, city.value);
+    const { kind, kinds } = city.value;
+    const placed = inTown(framedTwins(this.kinds), city.value);
     if (placed.length === 0) return;
     const isOwn = kinds.map((name) => this.kinds.includes(name));
     const box = boundingExtent([placed, placed.filter((device) => isOwn[kind[device]])].flatMap((devices) => cornersOf(devices, city.value)));
