@@ -4,6 +4,7 @@
 //! registers them (`devices/pass.rs`). Start at `devices/list.rs`, which reads the device of a row.
 
 mod columns;
+mod dev_eui;
 mod export;
 mod geojson;
 mod geometry;
@@ -39,6 +40,7 @@ use crate::plan::Counts;
 use crate::sheet::DecimalMark;
 use crate::value;
 use columns::Mapping;
+pub(crate) use dev_eui::DEV_EUI_LABEL;
 pub use export::Export;
 pub(crate) use heading::{Heading, plain};
 pub use inventory::{InventoryFile, read_inventory};
@@ -97,7 +99,9 @@ impl<'c> ListImport<'c> {
     /// Changes nothing. Fails if the list is wrong as a whole.
     pub async fn check(client: &'c Client, options: &ListOptions) -> anyhow::Result<Self> {
         let cluster = Cluster::read(client).await?;
-        let list = List::open(options, client.kinds().await?, time::city_zone(client).await?)?;
+        let mut list = List::open(options, client.kinds().await?, time::city_zone(client).await?)?;
+        let twins = async |names: Vec<String>| anyhow::Ok(cluster.twins(names.iter()).await?);
+        dev_eui::keep_registered_names(&mut list, twins).await?;
         let mut survey = Survey::new(&list);
         let filled = cluster.pass(&list, Purpose::Check, |outcome| survey.add(outcome)).await?;
         survey.check(&filled)?;
@@ -110,8 +114,11 @@ impl<'c> ListImport<'c> {
         summary
             .warnings
             .extend(districts.iter().filter_map(|it| drill_district_warning(last_part(it))).map(Into::into));
+        if list.columns.dev_eui.is_some() && summary.counts.new > 0 {
+            let advice = format!("the numbers name the devices, so their connector needs --id-label {DEV_EUI_LABEL}");
+            summary.warnings.push(advice.into());
+        }
         if let Some(references) = &survey.references {
-            let twins = async |names: Vec<String>| anyhow::Ok(cluster.twins(names.iter()).await?);
             summary.warnings.extend(references.warnings(twins, list.row_word).await?);
         }
         Ok(Self { list, cluster, summary })

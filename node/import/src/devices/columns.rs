@@ -22,6 +22,10 @@ const ID_ENDINGS: [&str; 5] = ["id", "nr", "nummer", "no", "number"];
 const NO_IDS: [&str; 6] = ["hus", "post", "house", "vej", "kommune", "matrikel"];
 /// Ids that programs assign, and that change when a file is exported again.
 const ROW_IDS: [&str; 4] = ["fid", "objectid", "ogcfid", "featureid"];
+const DEV_EUI: &str = "deveui";
+/// Beside a DevEUI, a heading with one of these words is about the sensor or its network.
+const SENSOR_WORDS: [&str; 10] =
+    ["seri", "sensor", "dev", "model", "app", "join", "tenant", "profil", "gateway", "net"];
 const DANISH_DISTRICTS: [&str; 2] = ["distrikt", "bydel"];
 const BRACKETS: [char; 4] = ['(', ')', '[', ']'];
 const EASTINGS: [&str; 5] = ["x", "oest", "east", "easting", "e"];
@@ -63,7 +67,7 @@ pub(super) enum Field {
 impl Field {
     /// The usual headings of each field by preference, normalised by [`plain`]. The first is the field's name.
     const NAMES: [(Self, &[&str]); 9] = [
-        (Self::Id, &["id", "device", "deviceid", "deveui", "maalepunkt", "maalepunktsid", "meteringpointid"]),
+        (Self::Id, &["id", "device", "deviceid", DEV_EUI, "maalepunkt", "maalepunktsid", "meteringpointid"]),
         (Self::Kind, &["kind"]),
         (Self::District, &["district"]),
         (Self::Title, &["title", "titel", "name", "navn", "betegnelse"]),
@@ -213,6 +217,21 @@ impl Wanted {
         self.skipped.iter().any(|skipped| heading.is_named(skipped))
     }
 
+    fn is_free(&self, heading: &Heading) -> bool {
+        let is_mapped = self.mappings.iter().any(|mapping| heading.is_named(&mapping.column));
+        heading.role.is_none() && !self.is_skipped(heading) && !is_mapped
+    }
+
+    /// The column of DevEUIs, unless the user or a heading such as `id` says where the ids are.
+    fn dev_eui(&self, headings: &[Heading]) -> Option<usize> {
+        if self.mappings.iter().any(|mapping| mapping.target == Target::Field(Field::Id)) {
+            return None;
+        }
+        let name = |heading: &Heading| if self.is_free(heading) { plain(&heading.text) } else { String::new() };
+        let names: Vec<String> = headings.iter().map(name).collect();
+        find(&names, Field::Id.names()).filter(|column| names[*column] == DEV_EUI)
+    }
+
     fn fields(&self, headings: &[Heading]) -> BTreeMap<Field, usize> {
         let mut mapped = BTreeMap::new();
         for mapping in &self.mappings {
@@ -220,12 +239,8 @@ impl Wanted {
                 mapped.insert(field, column_named(headings, &mapping.column));
             }
         }
-        let is_free = |heading: &Heading| {
-            let is_mapped = self.mappings.iter().any(|mapping| heading.is_named(&mapping.column));
-            heading.role.is_none() && !self.is_skipped(heading) && !is_mapped
-        };
         let names_by = |name: fn(&Heading) -> String| -> Vec<String> {
-            headings.iter().map(|heading| if is_free(heading) { name(heading) } else { String::new() }).collect()
+            headings.iter().map(|heading| if self.is_free(heading) { name(heading) } else { String::new() }).collect()
         };
         let names = names_by(|heading| plain(&heading.text));
         // Released versions had fewer fields, so scripts may name the columns of the others with `--label`.
@@ -243,7 +258,10 @@ impl Wanted {
         for (field, usual) in Field::NAMES {
             let column = match field {
                 _ if mapped.contains_key(&field) => mapped[&field],
-                Field::Id => find(&names, usual).or_else(|| foreign_id(&names)),
+                Field::Id => match find(&names, usual) {
+                    Some(column) if names[column] == DEV_EUI => number_beside_dev_eui(&unlabelled).or(Some(column)),
+                    column => column.or_else(|| foreign_id(&names)),
+                },
                 Field::District if !has_districts => find(&names, usual).or(find(&unlabelled, &DANISH_DISTRICTS)),
                 Field::ExpectedInterval => find(&without_units, usual),
                 Field::Geometry => find(&unlabelled, usual),
@@ -299,13 +317,24 @@ fn find(names: &[String], wanted: &[&str]) -> Option<usize> {
 }
 
 fn foreign_id(names: &[String]) -> Option<usize> {
+    number(names).or(find(names, &ROW_IDS)).or(find(names, Field::Title.names()))
+}
+
+fn number_beside_dev_eui(names: &[String]) -> Option<usize> {
+    let mut names = names.to_vec();
+    names.iter_mut().filter(|name| SENSOR_WORDS.iter().any(|word| name.contains(word))).for_each(String::clear);
+    number(&names)
+}
+
+/// The column with the numbers that the owner has given the devices.
+fn number(names: &[String]) -> Option<usize> {
     let is_id = |name: &str| {
         let mut stems = ID_ENDINGS.iter().filter_map(|ending| name.strip_suffix(ending));
         !ROW_IDS.contains(&name) && stems.any(|stem| !NO_IDS.contains(&stem))
     };
     let first = names.iter().position(|name| !name.is_empty() && !ROW_IDS.contains(&name.as_str()));
     let first = first.filter(|first| is_id(&names[*first]));
-    first.or(find(names, &FOREIGN_IDS)).or(find(names, &ROW_IDS)).or(find(names, Field::Title.names()))
+    first.or(find(names, &FOREIGN_IDS))
 }
 
 /// `oest` for `Øst (UTM32)`, `x` for `X-koordinat`.
@@ -318,6 +347,8 @@ fn coordinate_name(heading: &Heading) -> String {
 pub(super) struct Columns {
     pub(super) headings: Vec<Heading>,
     fields: BTreeMap<Field, usize>,
+    /// The column of DevEUIs, if it would have the ids but for a column of numbers.
+    pub(super) dev_eui: Option<usize>,
 }
 
 impl Columns {
@@ -327,7 +358,9 @@ impl Columns {
         for typed in mapped.chain(&wanted.labels).chain(&wanted.skipped) {
             column_named(&headings, typed).with_context(|| format!("there is no column `{typed}`"))?;
         }
-        let columns = Self { fields: wanted.fields(&headings), headings };
+        let fields = wanted.fields(&headings);
+        let dev_eui = wanted.dev_eui(&headings).filter(|column| fields.get(&Field::Id) != Some(column));
+        let columns = Self { headings, fields, dev_eui };
         for (column, heading) in columns.headings.iter().enumerate().filter(|(_, heading)| !heading.text.is_empty()) {
             let is_same = |other: &&Heading| other.text.to_lowercase() == heading.text.to_lowercase();
             let is_used = wanted.labels.is_empty() || wanted.is_label(heading) || columns.field_in(column).is_some();
@@ -335,6 +368,11 @@ impl Columns {
             ensure!(!is_twice || !is_used || wanted.is_skipped(heading), remark::column_twice(&heading.text));
         }
         Ok(columns)
+    }
+
+    pub(super) fn take_ids_from(&mut self, column: usize) {
+        self.fields.insert(Field::Id, column);
+        self.dev_eui = None;
     }
 
     pub(super) fn index(&self, field: Field) -> Option<usize> {

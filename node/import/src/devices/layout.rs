@@ -6,6 +6,7 @@ use kvarter_kit::unit;
 use kvarter_model::{LABELS_MAX, modbus};
 
 use super::columns::{Columns, FEATURE_ID, Field, Target, Wanted, column_named, is_street};
+use super::dev_eui::DEV_EUI_LABEL;
 use super::heading::{Heading, Role, plain};
 use crate::remark::{self, Remark};
 
@@ -42,6 +43,7 @@ impl Layout {
     pub(super) fn new(kind: Kind, columns: &Columns, wanted: &Wanted) -> Self {
         let properties = properties(&kind, columns, wanted);
         let mut layout = Self { kind, properties, labels: mapped_labels(columns, wanted), left_out: Vec::new() };
+        layout.labels.extend(columns.dev_eui.map(|column| (column, DEV_EUI_LABEL.to_owned())));
         // Columns such as `label:tank` go first, so that the `tank` of another kind does not take their key.
         let mut headings: Vec<_> = columns.headings.iter().enumerate().collect();
         headings.sort_by_key(|(_, heading)| heading.role.is_none());

@@ -12,6 +12,7 @@ use kvarter_geo::Crs;
 use kvarter_model::{LABEL_VALUE_BYTES_MAX, LABELS_MAX, TITLE_BYTES_MAX};
 
 use super::columns::{Columns, Field, Mapping, Target, Wanted};
+use super::dev_eui::DEV_EUI_LABEL;
 use super::heading::plain;
 use super::layout::{Layout, STREET_LABEL};
 use super::name::device_name;
@@ -131,6 +132,13 @@ impl List {
         Ok(list)
     }
 
+    pub(super) fn take_ids_from(&mut self, column: usize) {
+        self.columns.take_ids_from(column);
+        for layout in self.layouts.values_mut() {
+            *layout = Layout::new(layout.kind.clone(), &self.columns, &self.wanted);
+        }
+    }
+
     /// The columns whose decimal mark matters or shows that of others. Without any, the file is read once less.
     fn number_columns(&self) -> BTreeSet<usize> {
         let only = self.layout_named(&self.kind).filter(|_| !self.columns.has(Field::Kind));
@@ -181,11 +189,19 @@ impl List {
 
     /// Also returns the row's id if the name differs from it.
     pub(super) fn name<'r>(&self, row: &'r StringRecord) -> Result<(DeviceName, Option<&'r str>), Refusal> {
+        self.name_by(self.columns.cell(row, Field::Id), row)
+    }
+
+    pub(super) fn name_by<'r>(
+        &self,
+        id: &'r str,
+        row: &StringRecord,
+    ) -> Result<(DeviceName, Option<&'r str>), Refusal> {
         let district = match self.columns.cell(row, Field::District) {
             "" => &self.district,
             district => district,
         };
-        device_name(self.columns.cell(row, Field::Id), district, self.notation).map_err(Refusal::row)
+        device_name(id, district, self.notation).map_err(Refusal::row)
     }
 
     pub(super) fn entry(&self, row: &StringRecord, layout: &Layout) -> Result<Entry, Refusal> {
@@ -265,7 +281,8 @@ fn add_labels(
     }
     if let Some(id) = foreign_id.filter(|id| id.len() <= LABEL_VALUE_BYTES_MAX && !labels.contains_key(ID_LABEL)) {
         if labels.len() == LABELS_MAX {
-            let last = labels.keys().rfind(|key| *key != STREET_LABEL).expect("there are several labels").clone();
+            let is_spare = |key: &&String| ![STREET_LABEL, DEV_EUI_LABEL].contains(&key.as_str());
+            let last = labels.keys().rfind(is_spare).expect("there are several labels").clone();
             labels.remove(&last);
             left_out.push(last);
         }

@@ -23,7 +23,7 @@ use super::list::List;
 use super::pass::{Batches, Filled, Outcome, outcomes};
 use super::summary::Summary;
 use super::survey::Survey;
-use super::{ListOptions, geojson};
+use super::{ListOptions, dev_eui, geojson};
 use crate::plan::{self, Change};
 use crate::remark::{self, Remark};
 use crate::sheet::{Content, DecimalMark, Sheet};
@@ -68,7 +68,8 @@ fn read(
     preview: &mut PreviewListResponse,
 ) -> anyhow::Result<()> {
     let checking_kinds = plan::checking_kinds(&kinds)?;
-    let list = List::read(content, &options(request)?, kinds, TimeZone::get(time_zone)?)?;
+    let mut list = List::read(content, &options(request)?, kinds, TimeZone::get(time_zone)?)?;
+    block_on(dev_eui::keep_registered_names(&mut list, async |names: Vec<String>| twins(names)))?;
     let mut survey = Survey::new(&list);
     let mut batches = Batches::new(&list)?;
     while let Some(batch) = batches.next()? {

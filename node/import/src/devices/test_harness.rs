@@ -1,13 +1,15 @@
-//! Runs the first pass of an import without a cluster, as if that were empty.
+//! Runs the first pass of an import without a cluster.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use clap::Parser;
+use futures::executor::block_on;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Device, Kind, Twin};
 
 use super::ListOptions;
+use super::dev_eui::keep_registered_names;
 use super::list::List;
 use super::pass::{Batches, compare, outcomes};
 use super::summary::Summary;
@@ -47,17 +49,27 @@ pub(super) fn import(bytes: &[u8], options: &str) -> anyhow::Result<Imported> {
 }
 
 pub(super) fn import_with(kinds: Vec<Kind>, bytes: &[u8], options: &str) -> anyhow::Result<Imported> {
+    run(kinds, &BTreeMap::new(), bytes, options)
+}
+
+pub(super) fn import_after(registered: &[Device], bytes: &[u8], options: &str) -> anyhow::Result<Imported> {
+    let twin = |device: &Device| (device.name.clone(), Twin { device: Some(device.clone()), ..Twin::default() });
+    run(KINDS.clone(), &registered.iter().map(twin).collect(), bytes, options)
+}
+
+fn run(kinds: Vec<Kind>, known: &BTreeMap<String, Twin>, bytes: &[u8], options: &str) -> anyhow::Result<Imported> {
     let file = tempfile::NamedTempFile::new()?;
     std::fs::write(&file, bytes)?;
     let line = ["import", file.path().to_str().unwrap()].into_iter().chain(options.split_whitespace());
-    let list = List::open(&Line::try_parse_from(line)?.arguments, kinds, TimeZone::UTC)?;
+    let mut list = List::open(&Line::try_parse_from(line)?.arguments, kinds, TimeZone::UTC)?;
+    block_on(keep_registered_names(&mut list, async |_: Vec<String>| anyhow::Ok(known.clone())))?;
     let mut survey = Survey::new(&list);
     let mut batches = Batches::new(&list)?;
     let mut devices = Vec::new();
     let mut refused = Vec::new();
     let mut remarks = Vec::new();
     while let Some(batch) = batches.next()? {
-        for outcome in outcomes(batch, &BTreeMap::new(), &CHECKING_KINDS) {
+        for outcome in outcomes(batch, known, &CHECKING_KINDS) {
             match &outcome.result {
                 Ok((entry, _)) => devices.push(entry.device.clone()),
                 Err(refusal) => {

@@ -7,12 +7,16 @@ use kvarter_api::v1::{Device, Kind, KindClass};
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::{ID_LABEL, last_part, name_part};
 
+use crate::devices::DEV_EUI_LABEL;
+
 pub struct Devices {
     pub(super) kinds: Vec<Kind>,
     all: Vec<Registered>,
     /// Indexes in `all`, by the id that `twin import` has kept as a label, and by the last part of the name.
     by_id: HashMap<String, Vec<usize>>,
     by_name: HashMap<String, Vec<usize>>,
+    /// In the form of a name. It counts only if no id or name fits.
+    by_dev_eui: HashMap<String, Vec<usize>>,
     /// A title counts only if it is unique, and no id or name fits.
     by_title: HashMap<String, Vec<usize>>,
 }
@@ -36,7 +40,14 @@ impl Devices {
     }
 
     pub(super) fn new(kinds: Vec<Kind>) -> Self {
-        Self { kinds, all: Vec::new(), by_id: HashMap::new(), by_name: HashMap::new(), by_title: HashMap::new() }
+        Self {
+            kinds,
+            all: Vec::new(),
+            by_id: HashMap::new(),
+            by_name: HashMap::new(),
+            by_dev_eui: HashMap::new(),
+            by_title: HashMap::new(),
+        }
     }
 
     pub(super) fn add(&mut self, device: &Device) -> anyhow::Result<()> {
@@ -44,6 +55,9 @@ impl Devices {
         let Some(kind) = self.kinds.iter().position(|kind| kind.name == device.kind) else { return Ok(()) };
         if let Some(id) = device.labels.get(ID_LABEL) {
             self.by_id.entry(id.clone()).or_default().push(self.all.len());
+        }
+        if let Some(dev_eui) = device.labels.get(DEV_EUI_LABEL) {
+            self.by_dev_eui.entry(name_part(dev_eui)).or_default().push(self.all.len());
         }
         if let Some(title) = &device.title {
             self.by_title.entry(title.clone()).or_default().push(self.all.len());
@@ -85,6 +99,7 @@ impl Devices {
         let mut exact: Vec<_> = by_id.into_iter().chain(by_name).collect();
         exact.dedup_by_key(|device| device.name.clone());
         let named = if exact.is_empty() { in_district(self.by_name.get(&name_part(id))) } else { exact };
+        let named = if named.is_empty() { in_district(self.by_dev_eui.get(&name_part(id))) } else { named };
         let titled = in_district(self.by_title.get(id));
         if named.is_empty() && titled.len() == 1 { titled } else { named }
     }

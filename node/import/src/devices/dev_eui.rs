@@ -1,0 +1,120 @@
+//! Lists with both a number and a DevEUI. The number names a device, since its sensor may be exchanged. Earlier
+//! releases and connectors name devices by the DevEUI, and such devices must not be registered a second time.
+
+use std::collections::BTreeMap;
+
+use anyhow::bail;
+use kvarter_api::DeviceName;
+use kvarter_api::v1::Twin;
+
+use super::list::List;
+use crate::plan::BATCH_TWINS;
+use crate::remark;
+use crate::sheet::Rows;
+
+pub(crate) const DEV_EUI_LABEL: &str = "dev_eui";
+
+/// The two names that the device of a row may have.
+struct Names {
+    kind: String,
+    by_number: Option<DeviceName>,
+    by_dev_eui: Option<DeviceName>,
+}
+
+/// Makes the DevEUIs the list's ids if its devices are registered under them. Fails if others are registered under their
+/// numbers. `twins` finds the registered ones among full names.
+pub(super) async fn keep_registered_names(
+    list: &mut List,
+    twins: impl AsyncFn(Vec<String>) -> anyhow::Result<BTreeMap<String, Twin>>,
+) -> anyhow::Result<()> {
+    let Some(column) = list.columns.dev_eui else { return Ok(()) };
+    let mut by_number = None;
+    let mut by_dev_eui = None;
+    let mut rows = list.sheet.rows()?;
+    while let Some(batch) = next_batch(list, column, &mut rows)? {
+        let names = batch.iter().flat_map(|row| row.by_number.iter().chain(&row.by_dev_eui));
+        let names: Vec<String> = names.map(ToString::to_string).collect();
+        let known = twins(names).await?;
+        for row in batch {
+            let is_registered = |name: &DeviceName| {
+                let device = known.get(name.as_str()).and_then(|twin| twin.device.as_ref());
+                device.is_some_and(|device| device.kind == row.kind)
+            };
+            if row.by_number.as_ref().is_some_and(is_registered) {
+                by_number = row.by_number;
+            } else if row.by_dev_eui.as_ref().is_some_and(is_registered) {
+                by_dev_eui = row.by_dev_eui;
+            }
+        }
+    }
+    match (by_number, by_dev_eui) {
+        (_, None) => {}
+        (None, Some(_)) => list.take_ids_from(column),
+        (Some(one), Some(other)) => bail!(remark::needs_mapping(format!(
+            "{}: `{}` is named by its number, but `{}` by its DevEUI: split the list, or choose with --map id=COLUMN",
+            list.sheet,
+            one.short(),
+            other.short()
+        ))),
+    }
+    Ok(())
+}
+
+/// Skips what is wrong in a row, which the import reports later.
+fn next_batch(list: &List, column: usize, rows: &mut Rows) -> anyhow::Result<Option<Vec<Names>>> {
+    let mut batch = Vec::new();
+    while batch.len() < BATCH_TWINS / 2
+        && let Some((_, row)) = rows.next()?
+    {
+        let Ok(layout) = list.layout(row) else { continue };
+        batch.push(Names {
+            kind: layout.kind.name.clone(),
+            by_number: list.name(row).ok().map(|(name, _)| name),
+            by_dev_eui: list.name_by(row.get(column).unwrap_or_default(), row).ok().map(|(name, _)| name),
+        });
+    }
+    Ok((!batch.is_empty()).then_some(batch))
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_api::v1::Device;
+    use kvarter_conventions::last_part;
+
+    use crate::devices::test_harness::import_after;
+
+    const LIST: &str = "Beholdernr,DevEUI\nB 1,24E1\nB 2,24E2\n";
+
+    fn bins(registered: &[Device], list: &str, options: &str) -> anyhow::Result<Vec<Device>> {
+        let options = format!("--kind waste_container --district town {options}");
+        Ok(import_after(registered, list.as_bytes(), &options)?.devices)
+    }
+
+    #[test]
+    fn the_number_names_a_bin_and_its_dev_eui_is_always_a_label() {
+        let crowded = "Nr,a1,a2,a3,a4,a5,a6,a7,a8,Dev EUI\nB 1,a,a,a,a,a,a,a,a,24E1\n";
+        for (list, options) in [(LIST, ""), ("deveui,Bin no.\n24E1,B 1\n", ""), (crowded, ""), (crowded, "--label a1")]
+        {
+            let bin = &bins(&[], list, options).unwrap()[0];
+            assert_eq!([last_part(&bin.name), bin.labels["dev_eui"].as_str()], ["b-1", "24E1"], "{list}");
+        }
+    }
+
+    #[test]
+    fn numbers_of_other_things_name_no_bin() {
+        for heading in ["Husnr", "fid", "Application ID", "Serial number", "Navn"] {
+            let bin = &bins(&[], &format!("{heading},DevEUI\n7,24E1\n"), "").unwrap()[0];
+            assert_eq!(last_part(&bin.name), "24e1", "{heading}");
+        }
+    }
+
+    #[test]
+    fn a_list_keeps_the_names_of_its_earlier_import() {
+        let by_dev_eui = bins(&[], LIST, "--map id=DevEUI").unwrap();
+        let by_number = bins(&[], LIST, "").unwrap();
+        assert_eq!(bins(&by_dev_eui[1..], LIST, "").unwrap(), by_dev_eui);
+        assert_eq!(bins(&[by_number[0].clone(), by_dev_eui[0].clone()], LIST, "").unwrap(), by_number);
+        let error = bins(&[by_number[0].clone(), by_dev_eui[1].clone()], LIST, "").unwrap_err().to_string();
+        assert!(error.contains("`town/b-1` is named by its number, but `town/24e2` by its DevEUI"), "{error}");
+    }
+}
