@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use kvarter_control::kinds::{self, SOURCES, incident, incident_step, warning};
 use kvarter_control::playbook::{ANY_ALARM, DraftWarning, Playbook, Setting, Sign, Step, Words};
 use kvarter_control::{AttributeKey, Class, Kind as _, ValueRef};
-use kvarter_model::parse_playbook;
+use kvarter_model::{ValueType, parse_playbook};
 
 use super::require;
 use crate::{Attribute, Catalog, Kind};
@@ -95,7 +95,12 @@ fn check_setting(setting: &Setting, waits: bool, catalog: &Catalog) -> Result<()
     for (name, value) in setting.scalars() {
         check_choice("values", name, writable().map(|attribute| attribute.name.as_str()))?;
         let value = value.ok_or_else(|| format!("`{name}`: expected a number, a text, true or false"))?;
-        kind.attribute_named(name).expect("it is one of the choices").accept(Some(&value.to_message()))?;
+        let attribute = kind.attribute_named(name).expect("it is one of the choices");
+        // The service reads the document without the kinds, so it could not tell the text `off` from false.
+        if matches!(attribute.value_type, ValueType::Text | ValueType::Enum) && value.text().is_none() {
+            return Err(format!("`{name}` takes a text: put its value in quotes, as in \"off\""));
+        }
+        attribute.accept(Some(&value.to_message()))?;
     }
     crate::check_labels(&setting.labels)
 }

@@ -3,6 +3,8 @@
 //! These are the kinds that are not built in, the operators' settings of services, schedules, and the bindings of roles.
 //! Not here: devices (`kvarter twin import`), credentials, and settings of nodes.
 
+mod written;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -53,6 +55,14 @@ device: before that, its settings are skipped, and the exit code is 1. So is a s
     },
 }
 
+#[derive(Debug)]
+struct File {
+    settings: Settings,
+    /// The same with all scalars as texts.
+    written: Json,
+    kinds: Vec<v1::Kind>,
+}
+
 /// The first document of the file.
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -80,9 +90,11 @@ impl Call for ConfigCommand {
             }
             Self::Apply { file, dry_run } => {
                 let text = std::fs::read_to_string(&file).with_context(|| file.display().to_string())?;
-                let (settings, kinds) = parse(&text).with_context(|| file.display().to_string())?;
+                let known = client.kinds().await?;
+                let File { settings, written, kinds } =
+                    parse(&text, &known).with_context(|| file.display().to_string())?;
                 let kinds = put_kinds(&kinds, dry_run, client, output).await?;
-                let (services, missing) = set_services(&settings, dry_run, client, output).await?;
+                let (services, missing) = set_services(&settings, &written, dry_run, client, output).await?;
                 let (schedules, skipped) = portable::apply(&settings.schedules, dry_run, client, output).await?;
                 let roles = grant_roles(&settings.roles, dry_run, client, output).await?;
                 if kinds + services + schedules + roles + missing + skipped == 0 && !output.is_json() {
@@ -153,10 +165,12 @@ fn text(Settings { services, schedules, roles }: &Settings, kinds: &[v1::Kind]) 
     format!("{OPENING}services:{lines}{schedules}{roles}{kinds}")
 }
 
-fn parse(text: &str) -> anyhow::Result<(Settings, Vec<v1::Kind>)> {
+/// `known` are the cluster's kinds.
+fn parse(text: &str, known: &[v1::Kind]) -> anyhow::Result<File> {
     let text = text.replace("\r\n", "\n");
     let mut parts = text.split(BETWEEN);
-    let settings: Settings = serde_saphyr::from_str(parts.next().unwrap_or_default()).map_err(|error| {
+    let first = parts.next().unwrap_or_default();
+    let mut settings: Settings = serde_saphyr::from_str(first).map_err(|error| {
         anyhow::anyhow!(
             "it has to begin with `services:`, as `kvarter config export` prints it: {}",
             error.without_snippet()
@@ -169,10 +183,14 @@ fn parse(text: &str) -> anyhow::Result<(Settings, Vec<v1::Kind>)> {
     for (index, role) in settings.roles.iter().enumerate() {
         role.to_binding().with_context(|| format!("role {} of the file", index + 1))?;
     }
-    for (name, schedule) in &settings.schedules {
+    let kinds: Vec<v1::Kind> = kinds.collect::<anyhow::Result<_>>()?;
+    let all_kinds = [kinds.as_slice(), known].concat();
+    let written = written::read(first)?;
+    for (name, schedule) in &mut settings.schedules {
+        written::restore_texts(schedule, &written["schedules"][name], &all_kinds);
         portable::from_json(name, schedule).with_context(|| format!("schedule {name} of the file"))?;
     }
-    Ok((settings, kinds.collect::<anyhow::Result<_>>()?))
+    Ok(File { settings, written, kinds })
 }
 
 /// Returns how many kinds were changed.
@@ -193,6 +211,7 @@ async fn put_kinds(kinds: &[v1::Kind], dry_run: bool, client: &Client, output: O
 /// Returns how many services were changed, and how many do not exist.
 async fn set_services(
     wanted: &Settings,
+    written: &Json,
     dry_run: bool,
     client: &Client,
     output: Output,
@@ -211,6 +230,8 @@ async fn set_services(
         let kind = twin.device.as_ref().and_then(|device| kinds.iter().find(|kind| kind.name == device.kind));
         let attributes = kind.map_or(&[][..], |kind| &kind.attributes);
         let wish = |(attribute, value): (&String, &Json)| {
+            let is_text = written::takes_text(attributes, attribute);
+            let value = if is_text { &written["services"][name][attribute] } else { value };
             let typed = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
             // Exports have times as numbers.
             let value = Some(value::parse_as(attributes, attribute, &typed, &jiff::tz::TimeZone::UTC)?);
@@ -250,9 +271,39 @@ mod tests {
             let schedules = BTreeMap::from([("park/summer".to_owned(), fountain)]);
             let services = Settings { services, schedules, roles: vec![serde_json::from_value(role).unwrap()] };
             let text = text(&services, &kinds);
-            let (read, read_kinds) = parse(&text.replace('\n', "\r\n")).expect(&text);
-            assert_eq!((read, read_kinds.as_slice()), (services, kinds.as_slice()), "{text}");
+            let read = parse(&text.replace('\n', "\r\n"), &[]).expect(&text);
+            assert_eq!((read.settings, read.kinds.as_slice()), (services, kinds.as_slice()), "{text}");
         }
+    }
+
+    #[test]
+    fn a_scalar_without_quotes_gets_the_type_of_its_field() {
+        let text = "services: {quay/lighting: {mode: off}}
+schedules:
+  quay/work:
+    kind: sign
+    devices: [101, 007]
+    labels: {lit: yes, zone: 1.10}
+    country: NO
+    paused: yes
+    set: {power: on, blinks: on}
+    else: {power: off}
+---
+name: sign
+description: A sign.
+source: ours
+attributes:
+  - {number: 1, name: power, type: enum, values: [on, off], writable: true}
+  - {number: 2, name: blinks, type: boolean, writable: yes}
+safe_state: {power: off, blinks: off}
+";
+        let file = parse(text, &[]).unwrap();
+        let expected = json!({
+            "kind": "sign", "devices": ["101", "007"], "labels": { "lit": "yes", "zone": "1.10" }, "country": "NO",
+            "paused": true, "set": { "power": "on", "blinks": true }, "else": { "power": "off" },
+        });
+        assert_eq!(file.settings.schedules["quay/work"], expected);
+        assert_eq!(file.written["services"]["quay/lighting"]["mode"], "off");
     }
 
     #[test]
@@ -266,8 +317,10 @@ mod tests {
     #[test]
     fn a_file_of_another_sort_is_refused_with_what_is_expected() {
         for text in ["", "name: fountain\n", "services: 5\n"] {
-            assert!(format!("{:#}", parse(text).unwrap_err()).contains("kvarter config export"), "{text}");
+            assert!(format!("{:#}", parse(text, &[]).unwrap_err()).contains("kvarter config export"), "{text}");
         }
-        assert!(format!("{:#}", parse("services: {}\n---\nname: 5\n").unwrap_err()).contains("kind 1 of the file"));
+        assert!(
+            format!("{:#}", parse("services: {}\n---\nname: 5\n", &[]).unwrap_err()).contains("kind 1 of the file")
+        );
     }
 }

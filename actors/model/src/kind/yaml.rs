@@ -1,8 +1,11 @@
 //! Kinds as people write them: YAML, one kind per file.
 
+use std::collections::BTreeMap;
+
+use kvarter_control::Value;
 use serde_saphyr::{Error, Location, MessageFormatter, UserMessageFormatter};
 
-use crate::kind::{Kind, KindError};
+use crate::kind::{Kind, KindError, ValueType};
 
 /// Why a kind in YAML could not be read.
 #[derive(Debug, thiserror::Error)]
@@ -14,11 +17,28 @@ pub enum YamlError {
     Invalid(#[from] KindError),
 }
 
+/// The values whose type depends on their attribute, as they were written.
+#[derive(serde::Deserialize)]
+struct Written {
+    safe_state: BTreeMap<String, String>,
+}
+
 impl Kind {
     /// Reads and checks a kind written in YAML.
     pub fn from_yaml(text: &str) -> Result<Self, YamlError> {
         let syntax = |error: Error| YamlError::Syntax { reason: reason("kind", text, error.without_snippet()) };
-        Ok(serde_saphyr::from_str::<Kind>(text).map_err(syntax)?.check()?)
+        let mut kind: Kind = serde_saphyr::from_str(text).map_err(syntax)?;
+        for attribute in &kind.attributes {
+            // The parser has taken `off` for false, or `007` for a number.
+            if matches!(attribute.value_type, ValueType::Text | ValueType::Enum)
+                && let Some(value) = kind.safe_state.get_mut(&attribute.name)
+                && !matches!(value, Value::Text(_))
+            {
+                let written: Written = serde_saphyr::from_str(text).map_err(syntax)?;
+                *value = Value::Text(written.safe_state[&attribute.name].as_str().into());
+            }
+        }
+        Ok(kind.check()?)
     }
 }
 
