@@ -1,4 +1,4 @@
-//! What shards demand of the records of the operations centre, of data sets, of schedules and of trials: valid content, and the
+//! What shards demand of the records of the operations centre, of data sets, schedules, rotas and trials: valid content, and the
 //! rights to write it. Pure.
 //!
 //! The service `operations` and the scheduler act with the cluster's rights. So a caller who writes a record that makes them act
@@ -6,6 +6,7 @@
 
 mod data_set;
 mod playbook;
+mod rota;
 mod schedule;
 mod trial;
 mod warning;
@@ -30,6 +31,7 @@ const OTHERS: [AttributeKey; 3] = [incident::PLAYBOOK.key, incident_step::ACTION
 
 pub(crate) fn is_of_operations(kind: &Kind) -> bool {
     kind.is_schedule()
+        || kind.is_rota()
         || kind.is_trial()
         || [DATA_SET, PLAYBOOK, WARNING].into_iter().chain(OTHERS).any(|key| kind.has(key))
 }
@@ -86,6 +88,9 @@ impl<'a> RecordWrite<'a> {
         if self.kind.is_trial() {
             return trial::check(self, catalog, state);
         }
+        if self.kind.is_rota() {
+            return rota::check(self);
+        }
         if self.kind.has(WARNING) {
             return warning::check(self, now_s);
         }
@@ -111,6 +116,10 @@ impl<'a> RecordWrite<'a> {
         }
         if self.kind.is_trial() {
             return trial::check_rights(self, rights, state);
+        }
+        if self.kind.is_rota() {
+            // It steers nothing, so the permission to edit its record is enough.
+            return Ok(());
         }
         // The steps of an incident and schedules replace the values of others, and hold theirs for as long as they last.
         let rights = rights.without_vendor();

@@ -20,6 +20,7 @@ const PROTOS: [&str; 25] = [
     "kvarter/v1/open_data.proto",
     "kvarter/v1/order.proto",
     "kvarter/v1/page.proto",
+    "kvarter/v1/rota.proto",
     "kvarter/v1/schedule.proto",
     "kvarter/v1/service.proto",
     "kvarter/v1/service_control.proto",

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use kvarter_control::{Input, Plausibility};
 use serde::Deserialize;
 
-use crate::version::{RECORDS_VERSION, SCHEDULES_VERSION, TRANSLATIONS_VERSION, TRIALS_VERSION};
+use crate::version::{RECORDS_VERSION, ROTAS_VERSION, SCHEDULES_VERSION, TRANSLATIONS_VERSION, TRIALS_VERSION};
 use crate::{AttributeNumber, message};
 use kvarter_control::{TEXT_BYTES_MAX, Value, ValueRef};
 
@@ -405,6 +405,9 @@ impl Kind {
         }
         if self.is_schedule() {
             return SCHEDULES_VERSION;
+        }
+        if self.is_rota() {
+            return ROTAS_VERSION;
         }
         if self.is_trial() {
             return TRIALS_VERSION;

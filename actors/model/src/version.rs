@@ -51,6 +51,7 @@ versions! {
     SUMS_VERSION = 10: "sums of history",
     TURN_BACK_VERSION = 11: "turning a shard's time back",
     INTERVALS_VERSION = 11: "expected intervals of devices",
+    ROTAS_VERSION = 11: "on-call rotas",
     PACE_VERSION = 11: "learning how long a sensor rests",
     ORPHANS_VERSION = 11: "closing streams that no node serves",
     MERGING_VERSION = 11: "merged files of history",

@@ -53,6 +53,10 @@ struct SunEvent {
 impl Hours {
     pub(crate) const ALL_DAY: Self = Self { begin: Edge::Clock(0), end: Edge::Clock(DAY_MINUTES) };
 
+    pub(crate) fn begin_text(self) -> String {
+        self.begin.to_string()
+    }
+
     pub(crate) fn uses_sun(self) -> bool {
         !matches!((self.begin, self.end), (Edge::Clock(_), Edge::Clock(_)))
     }

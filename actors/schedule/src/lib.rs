@@ -8,6 +8,7 @@ mod days;
 mod document;
 mod error;
 mod hours;
+pub mod rota;
 mod schedule;
 pub mod test_harness;
 mod times;

@@ -116,7 +116,7 @@ impl Times {
 }
 
 /// The dates whose windows can reach into `span`.
-fn dates_around(span: &Range<Time>, zone: &TimeZone) -> impl Iterator<Item = Date> {
+pub(crate) fn dates_around(span: &Range<Time>, zone: &TimeZone) -> impl Iterator<Item = Date> {
     let date = |time: Time| zone.to_datetime(Timestamp::from_microsecond(time.0).unwrap_or_default()).date();
     let first = date(span.start).saturating_sub(2.days());
     let last = date(span.end).saturating_add(1.day());

@@ -18,6 +18,7 @@ mod kinds;
 mod members;
 mod open_data;
 mod orders;
+mod rotas;
 mod routing;
 mod schedules;
 mod services;

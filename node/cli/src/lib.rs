@@ -33,6 +33,7 @@ mod permissions;
 mod report;
 mod restore;
 mod role;
+mod rota;
 mod schedule;
 mod secret;
 mod service;
@@ -95,6 +96,8 @@ pub enum Command {
     Config(ClientCommand<config::ConfigCommand>),
     /// List, acknowledge and shelve alarms, and send notifications
     Alarm(ClientCommand<alarm::AlarmCommand>),
+    /// Set which receivers of alarms are on call, by the week and for swapped days
+    Rota(ClientCommand<rota::RotaCommand>),
     /// Lead incidents, release warnings, write reports, and apply playbooks
     Incident(ClientCommand<incident::IncidentCommand>),
     /// Erase a person's name from personal attributes, roles and sessions
@@ -160,6 +163,7 @@ impl Command {
             Self::Kind(command) => command.run(),
             Self::Config(command) => command.run(),
             Self::Alarm(command) => return alarm::run(command, languages),
+            Self::Rota(command) => command.run(),
             Self::Incident(command) => command.run_with(languages),
             Self::Erase(arguments) => arguments.run(),
             Self::Audit(arguments) => arguments.run(),

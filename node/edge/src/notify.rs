@@ -2,10 +2,11 @@
 //!
 //! One `watcher` polls the cluster. Each webhook and each mail address is a `channel`, which compares the alarms with
 //! its `ledger` and sends the difference, as `wording` writes it. Notifiers with the same receivers agree by a `lease` on
-//! which of them sends. `part` is what `kvarter edge` and the notifier's own command run.
+//! which of them sends. `part` is what `kvarter edge` and the notifier's own command run. `duty` applies the on-call rotas.
 
 mod channel;
 mod config;
+mod duty;
 mod format;
 mod glossary;
 mod groups;
@@ -18,6 +19,7 @@ mod notice;
 mod pace;
 mod part;
 mod receiver;
+mod rotas;
 mod store;
 #[cfg(test)]
 mod test_harness;

@@ -1,5 +1,7 @@
 //! An alarm as people and programs see it, read from its record in the city.
 
+use std::collections::BTreeSet;
+
 use kvarter_api::v1::Twin;
 use kvarter_api::{ApiError, Client, DistrictName, TwinSelection};
 use kvarter_kit::or_empty;
@@ -57,6 +59,12 @@ pub struct Alarm {
     pub(super) last_cleared_s: i64,
     #[serde(skip)]
     pub(super) routing: Routing,
+    /// The end of its last shelving; 0 without one.
+    #[serde(skip)]
+    pub(super) shelved_until_s: i64,
+    /// The receivers that need not get it, since others of their rota are on duty.
+    #[serde(skip)]
+    pub(super) spared: BTreeSet<String>,
     /// Of an outage: why the last call has failed.
     #[serde(skip)]
     pub(super) call_error: Option<String>,
@@ -145,10 +153,16 @@ impl Alarm {
             related: None,
             last_cleared_s: number(alarm::CLEARED_AT),
             routing: Routing { incident: text(alarm::INCIDENT), ..Routing::default() },
+            shelved_until_s: number(alarm::SHELVED_UNTIL),
+            spared: BTreeSet::new(),
             call_error: None,
             version: twin.version,
             work_order: None,
         })
+    }
+
+    pub(super) fn is_unacknowledged(&self) -> bool {
+        matches!(self.state, State::Active | State::Escalated)
     }
 
     pub(super) fn has_record(&self) -> bool {

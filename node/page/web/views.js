@@ -24,6 +24,8 @@ import { OrdersView } from "./views/orders.js";
 import { isOrderable } from "./views/orders/selection.js";
 import { ReportsView, maySeeReports, reportBadge } from "./views/reports.js";
 import { RolesView, maySeeRoles } from "./views/roles.js";
+import { RotasView } from "./views/rotas.js";
+import { maySeeRotas } from "./views/rotas/rota.js";
 import { ScheduleView } from "./views/schedule.js";
 import { SchedulesView } from "./views/schedules.js";
 import { EditScheduleView, NewScheduleView } from "./views/schedules/form.js";
@@ -54,6 +56,7 @@ const VIEWS = [
   { id: "incidents", route: "/incidents/:number", View: IncidentView, isOffered: maySeeIncidents },
   { id: "alarms", route: "/alarms", View: AlarmsView, menu: "top", icon: "bell", key: "a", badge: alarmBadge },
   { id: "alarms", route: "/alarms/:name", View: AlarmView },
+  { id: "alarms", route: "/on-call", View: RotasView, isOffered: maySeeRotas, title: () => t("rotas-title") },
   { id: "work", route: "/work", View: WorkView, menu: "top", icon: "clipboard-list", key: "j", isOffered: maySeeWork, badge: workBadge },
   { id: "work", route: "/links", View: LinksView, isOffered: mayMakeLinks, title: () => t("links-title") },
   { id: "reports", route: "/reports", View: ReportsView, menu: "top", icon: "inbox", isOffered: maySeeReports, badge: reportBadge },

@@ -37,6 +37,7 @@ mod partition_check;
 mod report;
 mod response_stream;
 mod roll_call;
+mod rotas;
 pub(crate) mod route;
 mod schedules;
 mod service_control;
@@ -247,6 +248,7 @@ async fn routes(parts: &Parts, lifetime: &Lifetime) -> Result<Routes, Reflection
         .add_service(limited!(command_service_server::CommandServiceServer, commands::Commands))
         .add_service(limited!(open_data_service_server::OpenDataServiceServer, open_data::OpenData))
         .add_service(limited!(order_service_server::OrderServiceServer, Orders(Records(parts.city.clone()))))
+        .add_service(limited!(rota_service_server::RotaServiceServer, rotas::Rotas))
         .add_service(limited!(schedule_service_server::ScheduleServiceServer, schedules::Schedules))
         .add_service(limited!(trial_service_server::TrialServiceServer, trials::Trials))
         .add_service(limited!(page_service_server::PageServiceServer, pages::Pages { links: parts.links.clone() }))

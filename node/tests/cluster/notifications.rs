@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
+use kvarter_api::v1::ErrorReason;
 use serde_json::Value as Json;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpListener;
@@ -133,6 +134,32 @@ async fn a_notifier_that_starts_while_the_cluster_is_down_reports_that_and_its_r
         fleet.restart(node);
     }
     webhooks.wait_for(&fleet, "cleared cluster_unreachable").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_alarm_spares_a_receiver_until_a_swap_puts_it_on_duty() {
+    let fleet = Fleet::single().await;
+    let (dir, mut tasks) = (tempfile::tempdir().unwrap(), JoinSet::new());
+    let webhooks = Webhooks::start(dir.path(), &mut tasks).await;
+    webhooks.is_repaired.store(true, Ordering::Relaxed);
+    let first = notifier(&fleet, dir.path(), "only");
+    fleet.eventually("a heartbeat", async || (*webhooks.heartbeats.lock().unwrap() > 0).then_some(())).await;
+    assert!(terminate(first).await.success());
+    fleet.command(&["rota", "put", "water", "room", "moved"]).await;
+    fleet.command(&["rota", "swap", "water", "jan..dec", "--to", "moved"]).await;
+    let _restarted = notifier(&fleet, dir.path(), "only");
+
+    fleet.register("park/bin", "waste_container").await;
+    let mut bin = fleet.device("park/bin");
+    bin.stdin.as_mut().unwrap().write_all(b"status=burning\n").await.unwrap();
+    fleet.eventually("the alarm", async || webhooks.texts.lock().unwrap().contains("burning").then_some(())).await;
+    let outdated = fleet.client().rotas(1).await.unwrap().rotas.remove(0).rota.unwrap();
+    assert_eq!(webhooks.count("raised burning"), 0);
+
+    fleet.command(&["rota", "swap", "water", "jan..dec", "--to", "room"]).await;
+    webhooks.wait_for(&fleet, "raised burning").await;
+    let refused = fleet.client().put_rota(outdated).await.unwrap_err();
+    assert_eq!(refused.reason(), Some(ErrorReason::VersionConflict));
 }
 
 #[tokio::test]

@@ -43,17 +43,24 @@ impl Catalog {
             refused: Vec::new(),
             is_complete: version >= TRANSLATIONS_VERSION && self.kinds().all(|kind| is_allowed(&kind)),
         };
-        if renewal.is_complete
-            && let Err(error) = self.extend(documents, &mut renewal)
+        if version >= TRANSLATIONS_VERSION
+            && let Err(error) = self.extend(documents, version, &mut renewal)
         {
             renewal.refused.push(error);
         }
         renewal
     }
 
-    fn extend(&self, documents: &BTreeMap<String, Bytes>, renewal: &mut Renewal) -> Result<(), DocumentError> {
+    fn extend(
+        &self,
+        documents: &BTreeMap<String, Bytes>,
+        version: u32,
+        renewal: &mut Renewal,
+    ) -> Result<(), DocumentError> {
         let before = documents.get(KEY).map(read).transpose()?;
-        let kinds = self.kinds().map(|kind| (kind.document_key(), kind.to_document())).collect();
+        // A kind that waits for a later version must not delay the others.
+        let allowed = || self.kinds().filter(|kind| kind.since() <= version);
+        let kinds = allowed().map(|kind| (kind.document_key(), kind.to_document())).collect();
         let mut own = BuiltInKinds { format: FORMAT, kinds, digests: Vec::new() };
         let digest = xxh3_64(&own.encode_to_vec());
         own.digests = before.as_ref().map(|before| before.digests.clone()).unwrap_or_default();
@@ -62,7 +69,7 @@ impl Catalog {
         }
         own.digests.push(digest);
         let is_first = is_of_first_release(documents);
-        for kind in self.kinds() {
+        for kind in allowed() {
             let key = kind.document_key();
             let Some(stored) = documents.get(&key).filter(|stored| **stored != own.kinds[&key]) else { continue };
             let stored = Kind::from_document(&key, stored)?;

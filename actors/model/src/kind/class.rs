@@ -63,6 +63,11 @@ impl Kind {
         self.is_record_with(kvarter_control::kinds::schedule::DOCUMENT.key)
     }
 
+    /// Whether this is the built-in kind of on-call rotas.
+    pub fn is_rota(&self) -> bool {
+        self.is_record_with(kvarter_control::kinds::rota::DUTY_PLAN.key)
+    }
+
     /// Whether this is the built-in kind of trials. A town's own kind may well have a `plan`, so `blocks` counts, too.
     pub fn is_trial(&self) -> bool {
         use kvarter_control::kinds::trial::{BLOCKS, PLAN};

@@ -58,6 +58,11 @@ calls! {
         halt_order(HaltOrderRequest) -> v1::Order: IdempotentWrite,
         undo_order(UndoOrderRequest) -> v1::Order: IdempotentWrite,
     }
+    rota_service_client::RotaServiceClient {
+        list_rotas(ListRotasRequest) -> v1::ListRotasResponse: Read,
+        put_rota(PutRotaRequest) -> v1::PutRotaResponse: Write,
+        remove_rota(RemoveRotaRequest) -> v1::RemoveRotaResponse: Write,
+    }
     schedule_service_client::ScheduleServiceClient {
         put_schedule(PutScheduleRequest) -> v1::PutScheduleResponse: LongWrite,
         preview_schedule(PreviewScheduleRequest) -> v1::SchedulePreview: Search,

@@ -66,6 +66,7 @@ impl<'a> Channel<'a> {
         outcome: watch::Sender<Outcome>,
         log: Log,
     ) -> Self {
+        ledger.receiver.clone_from(&receiver.name);
         ledger.groups.routes_by_severity = receiver.format().is_some_and(Format::tracks_alarms);
         let is_pagerduty = matches!(receiver.format(), Some(Format::PagerDuty { .. }));
         let changes_max = if is_pagerduty { PAGERDUTY_CHANGES_MAX } else { usize::MAX };

@@ -77,6 +77,12 @@ impl Groups {
     }
 }
 
+/// Whether a person who was sent `known` gets no message about `alarm`.
+pub(super) fn stands_for(known: &Alarm, alarm: &Alarm) -> bool {
+    let is_covered = alarm.rule == SUMMARY_RULE || known.severity >= alarm.severity;
+    alarm.same_cause_as == known.group() && alarm.severity != Severity::Critical && is_covered
+}
+
 fn note(notified: &mut BTreeMap<String, Severity>, group: &str, severity: Severity) {
     let known = notified.entry(group.to_owned()).or_default();
     *known = severity.max(*known);

@@ -10,6 +10,10 @@ use super::incidents::{INCIDENT, MESSAGE};
 use super::notice::{Change, Event, Notice};
 use crate::record::{Alarm, Severity, State};
 
+/// A receiver that takes over the duty also gets the alarms that ended within this time, seconds. Their messages to its
+/// predecessor may have been waiting or failing.
+const HANDOVER_OVERLAP_S: u64 = 180;
+
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Ledger {
     /// `false` until the first list of alarms. Those that are cleared in it ended before the receiver existed.
@@ -22,6 +26,9 @@ pub(super) struct Ledger {
     pub(super) pending: Option<Notice>,
     #[serde(default)]
     pub(super) groups: Groups,
+    /// The name that rotas have for its receiver.
+    #[serde(skip)]
+    pub(super) receiver: String,
 }
 
 /// The state file of earlier releases: when each alarm was raised, and its last event.
@@ -47,6 +54,11 @@ impl Ledger {
         self.open.get(name)
     }
 
+    /// Whether the receiver is off duty for an alarm that it does not know.
+    pub(super) fn is_spared(&self, alarm: &Alarm) -> bool {
+        alarm.spared.contains(&self.receiver) && !self.open.contains_key(&alarm.name)
+    }
+
     /// What a receiver of `severity` and worse does not know yet, the most urgent first; at most one change for each
     /// alarm. `alarms` are all of the cluster. The ledger takes note of those that need no message.
     pub(super) fn changes(&mut self, alarms: &[&Alarm], severity: Severity, now_s: i64) -> Vec<Change> {
@@ -54,7 +66,7 @@ impl Ledger {
         self.closed.retain(|name, _| names.contains(&**name));
         let removed = self.open().filter(|known| known.has_record() && !names.contains(&*known.name));
         let mut changes: Vec<_> = removed.map(|known| Change::ended(known, now_s)).collect();
-        changes.extend(alarms.iter().filter_map(|alarm| self.change(alarm, severity)));
+        changes.extend(alarms.iter().filter_map(|alarm| self.change(alarm, severity, now_s)));
         self.has_baseline = true;
         let urgency = |change: &Change| (change.event == Event::Cleared, Reverse(change.alarm.severity));
         changes.sort_by_key(urgency);
@@ -119,10 +131,17 @@ impl Ledger {
         }
     }
 
-    fn change(&mut self, alarm: &Alarm, severity: Severity) -> Option<Change> {
+    fn change(&mut self, alarm: &Alarm, severity: Severity, now_s: i64) -> Option<Change> {
         if alarm.routing.is_muted {
             // If the receiver knows it, it gets the end together with that of the incident.
             if alarm.state == State::Cleared {
+                self.closed.insert(alarm.name.clone(), alarm.raised_s);
+            }
+            return None;
+        }
+        if self.is_spared(alarm) {
+            let is_recent = self.has_baseline && alarm.cleared_s.abs_diff(now_s) < HANDOVER_OVERLAP_S;
+            if alarm.state == State::Cleared && !is_recent {
                 self.closed.insert(alarm.name.clone(), alarm.raised_s);
             }
             return None;

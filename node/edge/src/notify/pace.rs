@@ -43,6 +43,7 @@ pub(super) fn is_urgent(alarm: &Alarm, ledger: &Ledger) -> bool {
     let is_same = |known: &Alarm| known.severity == alarm.severity && known.raised_s == alarm.raised_s;
     alarm.severity == Severity::Critical
         && !alarm.routing.is_muted
+        && !ledger.is_spared(alarm)
         && !matches!(alarm.state, State::Shelved | State::Cleared)
         && !ledger.known(&alarm.name).is_some_and(is_same)
 }

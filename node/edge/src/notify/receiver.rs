@@ -6,6 +6,7 @@ use std::sync::Arc;
 use kvarter_kit::mail::{Mail, MailServer};
 use kvarter_kit::time::now;
 use kvarter_languages::Language;
+use kvarter_model::CITY;
 use lettre::message::Mailbox;
 use serde_json::{Value, json};
 use tokio::sync::watch;
@@ -13,6 +14,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::format::{Format, Present};
 use super::glossary::Glossary;
+use super::incidents::MESSAGE;
 use super::ledger::Ledger;
 use super::notice::{Change, Event, Notice};
 use super::webhook::Webhook;
@@ -67,6 +69,12 @@ impl Receiver {
         let readable = |sign: char| if sign.is_ascii_alphanumeric() { sign.to_ascii_lowercase() } else { '-' };
         let readable: String = name.chars().map(readable).take(READABLE_CHARS_MAX).collect();
         Self { record: format!("receiver-{readable}-{hash:08x}"), name, severity, topic, language, destination }
+    }
+
+    /// Whether its configuration lets it get an alarm that has no addressee.
+    pub(super) fn wants(&self, alarm: &Alarm) -> bool {
+        let is_about_itself = alarm.source.split_once('/') == Some((CITY, &*self.record));
+        self.topic == Topic::Alarms && !is_about_itself && (alarm.severity >= self.severity || alarm.rule == MESSAGE)
     }
 
     pub(super) fn mail_address(&self) -> Option<&str> {

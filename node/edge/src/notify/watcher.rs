@@ -16,11 +16,13 @@ use tokio::time::{Instant, sleep, timeout};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::channel::Outcome;
+use super::duty::Duty;
 use super::glossary::{self, Glossary, Wanted};
 use super::incidents::alarms;
 use super::lease::{self, Lease, Role, leases};
 use super::log::Log;
 use super::receiver::{Receiver, Topic};
+use super::rotas::KnownRotas;
 use super::work_orders::{self, WorkOrders};
 use crate::record::{Alarm, Severity};
 use crate::town;
@@ -61,6 +63,7 @@ pub(super) struct Watcher<'a> {
     glossary: &'a watch::Sender<Glossary>,
     log: Log,
     client: Option<Client>,
+    rotas: KnownRotas,
     answered: Instant,
     /// The error that was logged last, so that each poll does not repeat it.
     logged: Option<String>,
@@ -72,6 +75,9 @@ impl Snapshot {
             json!([it.name, it.raised_s, it.state, it.severity, it.description]).to_string() + &it.same_cause_as
         };
         let mut content: String = alarms.iter().filter(|it| !it.routing.is_muted).map(essentials).collect();
+        for alarm in alarms.iter().filter(|it| !it.routing.is_muted && !it.spared.is_empty()) {
+            content += &json!([alarm.name, alarm.spared]).to_string();
+        }
         for order in work_orders.as_deref().unwrap_or_default() {
             content += &essentials(order);
             content.extend(order.work_order.as_ref().map(|details| &*details.crew));
@@ -102,6 +108,20 @@ impl View {
         }
     }
 
+    /// Nobody can acknowledge alarms during an outage, so those that wait for it spare nobody.
+    pub(super) fn note_outage(&mut self, outage: Alarm) {
+        if self.outage.is_some() {
+            return;
+        }
+        if let Some(latest) = self.latest() {
+            let mut alarms = latest.alarms.clone();
+            alarms.iter_mut().filter(|it| it.is_unacknowledged()).for_each(|it| it.spared.clear());
+            let snapshot = Snapshot::new(alarms, latest.work_orders.clone());
+            self.advance(snapshot, self.roles.clone());
+        }
+        self.outage = Some(outage);
+    }
+
     /// Takes in an answer of the cluster.
     pub(super) fn advance(&mut self, snapshot: Snapshot, roles: BTreeMap<String, Role>) {
         self.snapshots.retain(|older| older.digest != snapshot.digest);
@@ -120,7 +140,17 @@ impl<'a> Watcher<'a> {
         glossary: &'a watch::Sender<Glossary>,
         log: Log,
     ) -> Self {
-        Self { notifier, outcomes, view, glossary, log, client: None, answered: Instant::now(), logged: None }
+        Self {
+            notifier,
+            outcomes,
+            view,
+            glossary,
+            log,
+            client: None,
+            rotas: KnownRotas::default(),
+            answered: Instant::now(),
+            logged: None,
+        }
     }
 
     /// Ends only if the client profile is unusable, or the output or `dir` cannot be written.
@@ -176,8 +206,8 @@ impl<'a> Watcher<'a> {
         orders: WorkOrders,
         wanted: &watch::Sender<Wanted>,
     ) -> std::io::Result<()> {
-        let snapshot = match alarms(client).await {
-            Ok(alarms) => Snapshot::new(alarms, orders),
+        let mut alarms = match alarms(client).await {
+            Ok(alarms) => alarms,
             // Whether it was applied says nothing about a read.
             Err(ApiError::NotApplied { message, .. } | ApiError::Unknown { message, .. }) => {
                 return self.on_failure(&message);
@@ -185,6 +215,9 @@ impl<'a> Watcher<'a> {
             Err(error) => return self.on_failure(&error.to_string()),
         };
         self.answered = Instant::now();
+        Box::pin(self.rotas.refresh(client, self.log)).await?;
+        self.duty(client).route(&mut alarms);
+        let snapshot = Snapshot::new(alarms, orders);
         let mut roles = BTreeMap::new();
         let ((), maintained) =
             tokio::join!(glossary::look_up(&snapshot, wanted, self.glossary), self.maintain_leases(client, &mut roles));
@@ -202,13 +235,22 @@ impl<'a> Watcher<'a> {
         Ok(())
     }
 
+    fn duty(&self, client: &Client) -> Duty<'_> {
+        let working = self.outcomes.iter().filter(|(_, outcome)| !matches!(*outcome.borrow(), Outcome::Failed(_)));
+        Duty {
+            rotas: &self.rotas.listed,
+            working: working.map(|(receiver, _)| *receiver).collect(),
+            now_s: kvarter_kit::time::of(client.clock()).as_second(),
+        }
+    }
+
     fn on_failure(&mut self, error: &str) -> std::io::Result<()> {
         if self.answered.elapsed() >= OUTAGE_DELAY {
             let host = self.glossary.borrow().host.clone();
             let description = format!("does not answer the notifier on {host}, so alarms cannot be read: {error}");
             let outage = Alarm::local(Alarm::OUTAGE, Severity::Critical, "cluster", description);
             let outage = Alarm { call_error: Some(error.to_owned()), ..outage };
-            self.view.send_modify(|view| view.outage = view.outage.take().or(Some(outage)));
+            self.view.send_modify(|view| view.note_outage(outage));
         }
         self.log_once(format!("cannot read the alarms: {error}"))
     }

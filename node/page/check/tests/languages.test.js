@@ -37,6 +37,7 @@ const VIEWS = [
   ["/ideas?chosen=city/idea-1", "blockquote ~ .report-actions"],
   ["/ideas?chosen=city/round-1", "form.stacked"],
   ["/orders?kind=luminaire", ".order-progress"],
+  ["/on-call", ".rotas .empty-state"],
   ["/schedules", ".schedules .row"],
   ["/schedules/quay/1", ".schedule:has(.week li) .schedule-summary a"],
   ["/schedules/quay/1/edit", ".schedule-form:has(.week li) .picked"],

@@ -10,6 +10,7 @@ import { html, useState } from "../vendor/preact.js";
 import { districtTitle, locale, shortMoment, t, titleOfName, titled } from "../words.js";
 import { Selection } from "./alarms/selection.js";
 import { Handling, Problem, Severity, Source, kindOf, subjectOf } from "./alarms/wording.js";
+import { maySeeRotas } from "./rotas/rota.js";
 
 const ROWS = 100;
 
@@ -111,7 +112,10 @@ export function AlarmsView() {
   const tone = groups.get("open")?.some(isSerious) ? "alarm" : "warning";
   const tabs = titled("alarms-group", ["open", "shelved", "cleared"]).map(({ id, title }) => ({ id, title, count: groups.get(id)?.length, tone: id === "open" ? tone : undefined }));
   return html`<section class="page inbox">
-    <${Heading}>${t("view-alarms")}<//>
+    <div class="title-bar">
+      <${Heading}>${t("view-alarms")}<//>
+      ${maySeeRotas() && html`<a class="button" href="/on-call">${t("rotas-title")}</a>`}
+    </div>
     ${areAlarmsOld.value && html`<p role="alert" data-tone="warning">${t("frame-alarms-old")}</p>`}
     <${Tabs} label=${t("state")} choices=${tabs} chosen=${group} onChoose=${(/** @type {string} */ id) => refine({ show: id === "open" ? "" : id })} />
     ${alarms.value ? html`<${AlarmList} key=${group} group=${group} grouped=${groups.get(group)} />` : html`<p class="quiet">${t("loading")}</p>`}

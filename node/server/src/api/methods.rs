@@ -120,6 +120,9 @@ fn need(service: &str, method: &str) -> Option<Need> {
         ("OrderService", "GetOrder" | "ListOrders") => Somewhere(&[Read]),
         ("OrderService", "PreviewOrder" | "StartOrder" | "HaltOrder" | "UndoOrder") => Somewhere(&[Steer]),
 
+        ("RotaService", "ListRotas") => Somewhere(&[Read]),
+        ("RotaService", "PutRota" | "RemoveRota") => Somewhere(&[EditRecords]),
+
         ("ScheduleService", "GetSchedule" | "ListSchedules" | "PreviewSchedule") => Somewhere(&[Read]),
         ("ScheduleService", "PutSchedule" | "PauseSchedule" | "RemoveSchedule") => Scheduling,
 

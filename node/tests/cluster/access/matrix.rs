@@ -197,6 +197,19 @@ fn rules_of_schedules() -> Vec<Rule> {
     ]
 }
 
+/// `notifications.rs` of the cluster's tests stores one.
+fn rules_of_rotas() -> Vec<Rule> {
+    let put = r#"{"rota": {"name": "water", "receivers": ["anna"], "firstDay": "2027-01-04", "handover": "08:00"}}"#;
+    vec![
+        rule("RotaService/ListRotas", ANY_READERS, "{}"),
+        rule("RotaService/PutRota", "operator engineer admin", put)
+            .for_whole_city()
+            .answers(Code::InvalidArgument, "no notifier has"),
+        rule("RotaService/RemoveRota", "operator crew engineer admin notifier portal ocpp part", r#"{"name": "none"}"#)
+            .answers(Code::NotFound, "there is no rota"),
+    ]
+}
+
 /// `trials.rs` of the cluster's tests starts one.
 fn rules_of_trials() -> Vec<Rule> {
     let start = r#"{"service": "DISTRICT/DEVICE", "meters": ["cabinet"], "weeks": 8}"#;
@@ -324,7 +337,7 @@ async fn each_method_serves_its_roles_and_hides_foreign_twins() {
     let subjects = subjects(&fleet).await;
     run(&fleet, "role grant admin client:dev").await;
     run(&fleet, "role revoke admin certificates").await;
-    let rules = [rules_of_the_cluster(), rules_of_twins(), rules_of_schedules(), rules_of_trials()];
+    let rules = [rules_of_the_cluster(), rules_of_twins(), rules_of_schedules(), rules_of_rotas(), rules_of_trials()];
     let rules: Vec<_> = rules.into_iter().flatten().collect();
     let with_rules: BTreeSet<_> = rules.iter().map(|rule| rule.method.to_owned()).collect();
     assert_eq!(subjects[0].connection.methods().await, with_rules);

@@ -5,7 +5,7 @@ use crate::Attribute;
 
 /// Starts `program` in a cluster with these documents, and returns what was refused.
 fn start(program: &Catalog, documents: &mut BTreeMap<String, Bytes>) -> Vec<String> {
-    let renewal = program.renewal(documents, TRANSLATIONS_VERSION);
+    let renewal = program.renewal(documents, u32::MAX);
     assert!(renewal.is_complete);
     documents.extend(renewal.documents.into_iter().map(|(key, document)| (key, document.unwrap())));
     renewal.refused.iter().map(ToString::to_string).collect()
@@ -71,6 +71,17 @@ fn older_programs_are_waited_for() {
     assert!(!waiting.is_complete);
     let keys: Vec<_> = waiting.documents.iter().map(|(key, _)| key.as_str()).collect();
     assert!(keys.contains(&"kinds/luminaire") && !keys.contains(&"kinds/pump") && !keys.contains(&KEY), "{keys:?}");
+}
+
+#[test]
+fn a_kind_of_a_later_version_does_not_delay_the_merge() {
+    let held = Catalog::built_in().renewal(&BTreeMap::new(), TRANSLATIONS_VERSION);
+    assert!(!held.is_complete);
+    let mut documents: BTreeMap<_, _> = held.documents.into_iter().map(|(key, it)| (key, it.unwrap())).collect();
+    assert!(documents.contains_key(KEY) && !documents.contains_key("kinds/rota"));
+    assert_eq!(Catalog::built_in().renewal(&documents, TRANSLATIONS_VERSION).documents, []);
+    assert_eq!(start(&Catalog::built_in(), &mut documents), [""; 0]);
+    assert!(documents.contains_key("kinds/rota"));
 }
 
 #[test]

@@ -145,7 +145,17 @@ pub(super) async fn write(
     let record = record_of(name).map_err(|error| status::invalid(error.field, error.message))?;
     let registration = registration(&record, status, document);
     check_may_write(caller, &registration)?;
-    let shard = caller.assign_district(record.district()).await.map_err(|failure| status::of_failure(&failure))?;
+    register(caller, registration, create_only).await
+}
+
+/// Registers one record, and returns whether that has changed it.
+pub(crate) async fn register(
+    caller: &Caller,
+    registration: message::DeviceRegistration,
+    create_only: bool,
+) -> Result<bool, Status> {
+    let district = district_of_short(&registration.name);
+    let shard = caller.assign_district(district).await.map_err(|failure| status::of_failure(&failure))?;
     let registered = caller.ask(shard, message::RegisterDevices { devices: vec![registration], create_only }).await?;
     let outcome = registered.outcomes.first().ok_or_else(|| ask::unexpected(shard))?;
     match conversion::named::<RegistrationOutcome>(outcome.outcome) {

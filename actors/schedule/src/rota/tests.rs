@@ -1,0 +1,74 @@
+//! The shifts of three receivers in Copenhagen.
+
+use jiff::Timestamp;
+
+use super::*;
+
+/// As cluster version 11 stores it.
+const STORED: &str = r#"{"receivers":["a","b","c"],"first_day":"2027-01-04","handover":"08:00","swaps":[{"receiver":"c","days":"2027-01-09..2027-01-10","hours":""}],"country":"DK"}"#;
+
+fn plan() -> DutyPlan {
+    DutyPlan::parse(STORED).unwrap()
+}
+
+fn with_swap(receiver: &str, days: &str, hours: &str) -> DutyPlan {
+    let mut plan = plan();
+    plan.swaps.push(PlannedSwap { receiver: receiver.to_owned(), days: days.to_owned(), hours: hours.to_owned() });
+    plan
+}
+
+/// The begin and the call order of each.
+fn shifts(plan: &DutyPlan, from: &str, until: &str) -> Vec<String> {
+    let zone = TimeZone::get("Europe/Copenhagen").unwrap();
+    let time = |date: &str| Time(zone.to_timestamp(date.parse().unwrap()).unwrap().as_microsecond());
+    let shifts = Rota::read(plan).unwrap().shifts(time(from)..time(until), &zone);
+    assert!(shifts.windows(2).all(|pair| pair[0].span.end == pair[1].span.start));
+    let shown = |shift: &DutyShift| {
+        let begin = zone.to_datetime(Timestamp::from_microsecond(shift.span.start.0).unwrap());
+        format!("{} {}", begin.strftime("%m-%d %H:%M"), shift.call_order.concat())
+    };
+    shifts.iter().map(shown).collect()
+}
+
+#[test]
+fn weeks_take_turns_after_a_gap_and_a_swap_calls_the_replaced_receiver_last() {
+    assert_eq!(
+        shifts(&plan(), "2027-01-01", "2027-01-27"),
+        ["01-01 00:00 ", "01-04 08:00 abc", "01-09 08:00 cba", "01-11 08:00 bca", "01-18 08:00 cab", "01-25 08:00 abc"]
+    );
+}
+
+#[test]
+fn the_later_swap_counts_and_may_leave_a_gap() {
+    let plan = with_swap("", "2027-01-09", "22:00..06:00");
+    assert_eq!(shifts(&plan, "2027-01-10", "2027-01-11"), ["01-10 00:00 ", "01-10 06:00 cba"]);
+}
+
+#[test]
+fn a_handover_happens_once_when_the_clocks_change() {
+    let plan = DutyPlan { first_day: "2027-03-21".to_owned(), handover: "02:30".to_owned(), ..plan() };
+    assert_eq!(shifts(&plan, "2027-03-27", "2027-04-05"), ["03-27 00:00 abc", "03-28 03:30 bca", "04-04 02:30 cab"]);
+    assert_eq!(shifts(&plan, "2027-10-30", "2027-11-02"), ["10-30 00:00 bca", "10-31 02:30 cab"]);
+}
+
+#[test]
+fn a_plan_is_stored_in_its_usual_form() {
+    let typed = DutyPlan { first_day: "2027-1-4".to_owned(), handover: "8".to_owned(), ..plan() };
+    assert_eq!(Rota::read(&typed).unwrap().to_plan().encode(), STORED);
+}
+
+#[test]
+fn a_mistake_names_its_field() {
+    for (plan, field) in [
+        (DutyPlan { receivers: Vec::new(), ..plan() }, "receivers"),
+        (DutyPlan { receivers: vec!["c".to_owned(); 2], ..plan() }, "receivers"),
+        (DutyPlan { first_day: "01-04".to_owned(), ..plan() }, "first_day"),
+        (DutyPlan { handover: "sunset".to_owned(), ..plan() }, "handover"),
+        (with_swap("d", "2027-02-01", ""), "swaps[1]"),
+        (with_swap("a", "2027-02-30", ""), "swaps[1]"),
+        (with_swap("a", "2027-02-01", "15:00"), "swaps[1]"),
+        (DutyPlan { country: String::new(), ..with_swap("a", "holidays", "") }, "swaps[1]"),
+    ] {
+        assert_eq!(Rota::read(&plan).unwrap_err().field, field, "{plan:?}");
+    }
+}

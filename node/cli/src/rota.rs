@@ -1,0 +1,146 @@
+//! `kvarter rota`: which receivers of alarms are on call. The cluster checks a rota, and computes its shifts.
+
+mod show;
+
+use anyhow::{Context as _, ensure};
+use jiff::ToSpan as _;
+use kvarter_api::Client;
+use kvarter_api::v1::{Rota, RotaSwap};
+use kvarter_kit::output::Output;
+use kvarter_kit::time;
+use serde_json::json;
+
+use super::call::Call;
+
+const SHOWN_DAYS: u32 = 35;
+const HANDOVER_DEFAULT: &str = "08:00";
+
+#[derive(Debug, clap::Subcommand)]
+pub(super) enum RotaCommand {
+    /// Show who is on duty, now and in the next weeks
+    List {
+        /// How many days to show, up to 366
+        #[arg(long = "for", value_name = "DAYS", default_value_t = SHOWN_DAYS)]
+        days: u32,
+    },
+    /// Create or change a rota, in which receivers take a week each
+    #[command(after_help = "\
+Examples:
+  kvarter rota put water anna bo carl
+  kvarter rota put water anna bo carl --from 2027-01-08 --handover 15:00
+
+Only the receiver on duty gets an alarm. If nobody acknowledges it, it goes to the next. Receivers in no rota get all alarms.")]
+    Put(RotaArguments),
+    /// Give the duty to another receiver for some days
+    #[command(after_help = "\
+Examples:
+  kvarter rota swap water 2027-01-09..2027-01-10 --to bo
+  kvarter rota swap water 2027-01-08 --hours 15:00..08:00 --to bo
+  kvarter rota swap water 2027-01-08 --undo")]
+    Swap(SwapArguments),
+    /// Remove a rota, so that its receivers get all alarms again
+    Remove {
+        /// Name of the rota
+        name: String,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct RotaArguments {
+    /// Name of the rota, e.g. water
+    name: String,
+    /// Names of receivers in edge.toml, in the order of their weeks
+    #[arg(required = true)]
+    receivers: Vec<String>,
+    /// The day on which the first receiver's week begins. Default for a new rota: this week's Monday
+    #[arg(long = "from", value_name = "DATE")]
+    first_day: Option<String>,
+    /// The time at which the duty changes. Default for a new rota: 08:00
+    #[arg(long, value_name = "TIME")]
+    handover: Option<String>,
+}
+
+#[derive(Debug, clap::Args)]
+#[command(group = clap::ArgGroup::new("duty").required(true))]
+pub(super) struct SwapArguments {
+    /// Name of the rota
+    name: String,
+    /// As in schedules: 2027-01-09..2027-01-10, 12-24 for each year, or holidays
+    days: String,
+    /// The receiver that takes the duty
+    #[arg(long, value_name = "RECEIVER", group = "duty")]
+    to: Option<String>,
+    /// Leave a gap, in which all of the rota's receivers are notified
+    #[arg(long, group = "duty")]
+    gap: bool,
+    /// Remove the swaps of these days
+    #[arg(long, group = "duty", conflicts_with = "hours")]
+    undo: bool,
+    /// Only these hours of each day, e.g. 15:00..08:00. Default: from the time of the handover to that time on the next day
+    #[arg(long)]
+    hours: Option<String>,
+}
+
+impl Call for RotaCommand {
+    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
+        match self {
+            Self::List { days } => return show::rotas(client, days, output).await,
+            Self::Put(arguments) => arguments.put(client, output).await?,
+            Self::Swap(arguments) => arguments.swap(client).await?,
+            Self::Remove { name } => {
+                client.remove_rota(&name).await?;
+                return Ok(output.say(&json!({ "name": name, "change": "removed" }), format!("{name} is removed"))?);
+            }
+        }
+        show::rotas(client, SHOWN_DAYS, output).await
+    }
+}
+
+impl RotaArguments {
+    async fn put(self, client: &Client, output: Output) -> anyhow::Result<()> {
+        let mut rota = match find(client, &self.name).await? {
+            Some(stored) => stored,
+            None => new_rota(client, self.name).await?,
+        };
+        let has_left = |swap: &mut RotaSwap| !swap.receiver.is_empty() && !self.receivers.contains(&swap.receiver);
+        let dropped: Vec<RotaSwap> = rota.swaps.extract_if(.., has_left).collect();
+        rota.receivers = self.receivers;
+        rota.first_day = self.first_day.unwrap_or(rota.first_day);
+        rota.handover = self.handover.unwrap_or(rota.handover);
+        client.put_rota(rota).await?;
+        for RotaSwap { receiver, days, .. } in dropped {
+            output.note(format!("removed the swap of {days}, since {receiver} has left the rota"))?;
+        }
+        Ok(())
+    }
+}
+
+impl SwapArguments {
+    async fn swap(self, client: &Client) -> anyhow::Result<()> {
+        let Self { name, days, to, gap, undo, hours } = self;
+        let stored = find(client, &name).await?;
+        let mut rota = stored.with_context(|| format!("there is no rota `{name}`: see `kvarter rota list`"))?;
+        if undo {
+            let exists = rota.swaps.iter().any(|swap| swap.days == days);
+            ensure!(exists, "`{name}` has no swap of `{days}`: write the days as `kvarter rota list` shows them");
+            rota.swaps.retain(|swap| swap.days != days);
+        } else {
+            let new = RotaSwap { receiver: to.unwrap_or_default(), days, hours: hours.unwrap_or_default() };
+            ensure!(gap || !new.receiver.is_empty(), "--to is empty: name a receiver, or use --gap");
+            rota.swaps.retain(|swap| swap.days != new.days || swap.hours != new.hours);
+            rota.swaps.push(new);
+        }
+        Ok(client.put_rota(rota).await?)
+    }
+}
+
+async fn find(client: &Client, name: &str) -> anyhow::Result<Option<Rota>> {
+    let listed = client.rotas(1).await?;
+    Ok(listed.rotas.into_iter().filter_map(|stored| stored.rota).find(|rota| rota.name == name))
+}
+
+async fn new_rota(client: &Client, name: String) -> anyhow::Result<Rota> {
+    let today = time::city_now(client).await?.date();
+    let monday = today.saturating_sub(today.weekday().to_monday_zero_offset().days());
+    Ok(Rota { name, first_day: monday.to_string(), handover: HANDOVER_DEFAULT.to_owned(), ..Rota::default() })
+}

@@ -1,0 +1,32 @@
+# On-call rotas.
+
+page-rotas-title = On call
+page-rotas-new = New rota
+page-rotas-none = No rota yet
+page-rotas-none-hint = In a rota, the receivers of alarms take a week each. Your administrator enters them and their addresses in the notifier's settings.
+page-rotas-rule = An alarm goes to the receiver on duty. If nobody acknowledges it within { $time }, it also goes to the next.
+page-rotas-outsiders = In no rota, and always notified: { $names }
+page-rotas-now = On duty now
+page-rotas-from = From { $day } at { $time }
+page-rotas-swapped = swapped
+page-rotas-then = backed up by { $names }
+page-rotas-gap = Nobody, so all are notified
+page-rotas-missing = { $name } is no longer set up as a receiver, so alarms go to the next.
+page-rotas-failing = Messages to { $name } fail, so alarms go to the next.
+page-rotas-remove-question = Remove the rota { $title }?
+page-rotas-remove-consequence = Its receivers will get alarms at all times, unless they are in another rota.
+page-rotas-name-hint = Use the letters a to z, digits and hyphens.
+page-rotas-week = Week { $number } of the rota
+page-rotas-begin = First week begins
+page-rotas-handover = Handover time
+page-rotas-swaps-dropped = Saving also removes the swaps of receivers that leave the rota.
+page-rotas-save = Save
+page-rotas-swap = Swap duty
+page-rotas-swaps = Swaps
+page-rotas-stand-in = Who takes the duty
+page-rotas-first-day = First day
+page-rotas-last-day = Last day
+page-rotas-daily-from = Each day from
+page-rotas-until = Until
+page-rotas-until-next-day = Until the next day at
+page-rotas-undo = Remove swap

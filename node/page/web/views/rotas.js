@@ -1,0 +1,83 @@
+// Who is on call: each rota with its next shifts. The forms are in `rotas/`.
+import { change } from "../api.js";
+import { Detail, Heading, ReadStatus, useRead } from "../parts.js";
+import { Confirmed } from "../parts/confirm.js";
+import { Card, Empty, Row } from "../parts/layout.js";
+import { html, useState } from "../vendor/preact.js";
+import { day, exactDuration, t, timeOfDay, titleOf } from "../words.js";
+import { RotaForm } from "./rotas/form.js";
+import { mayChangeRotas } from "./rotas/rota.js";
+import { SwapForm, Swaps } from "./rotas/swaps.js";
+
+/**
+ * @typedef {import("./rotas/rota.js").Receiver} Receiver
+ * @typedef {import("./rotas/rota.js").Shift} Shift
+ */
+
+const EVERY_MS = 3000;
+const DAYS = 56;
+
+/** @param {{shift: Shift, isNow: boolean}} props */
+function ShiftRow({ shift, isNow }) {
+  const [onDuty, ...others] = shift.callOrder ?? [];
+  const beginMs = Date.parse(shift.beginTime);
+  const about = [
+    isNow ? t("rotas-now") : t("rotas-from", { day: day(beginMs), time: timeOfDay(beginMs) }),
+    shift.swapped && t("rotas-swapped"),
+    others.length > 0 && t("rotas-then", { names: others.join(", ") }),
+  ];
+  return html`<${Row} icon=${isNow ? "bell" : "user"} title=${onDuty ?? t("rotas-gap")} subtitle=${about.filter(Boolean).join(" · ")} />`;
+}
+
+/** Says why a receiver is skipped, if it is. @param {{name: string, receivers: Receiver[]}} props */
+function Skipped({ name, receivers }) {
+  const receiver = receivers.find((one) => one.name === name);
+  if (!receiver) return html`<p data-tone="warning">${t("rotas-missing", { name })}</p>`;
+  return receiver.error && html`<p data-tone="warning">${t("rotas-failing", { name })} <${Detail} text=${receiver.error} /></p>`;
+}
+
+/** @param {{rota: import("./rotas/rota.js").Rota, shifts?: Shift[], receivers: Receiver[], onChange: () => void}} props */
+function RotaSection({ rota, shifts = [], receivers, onChange }) {
+  const [form, setForm] = useState(/** @type {"" | "swap" | "weeks"} */ (""));
+  const close = () => {
+    setForm("");
+    onChange();
+  };
+  const title = titleOf(rota);
+  const remove = () => change("RotaService/RemoveRota", { name: rota.name }).then(onChange);
+  return html`<h2>${title}</h2>
+    <div class="actions">
+      ${mayChangeRotas() && html`<button type="button" class="main" aria-expanded=${form === "swap"} onClick=${() => setForm("swap")}>${t("rotas-swap")}</button>
+        <button type="button" aria-expanded=${form === "weeks"} onClick=${() => setForm("weeks")}>${t("add-edit")}</button>
+        <${Confirmed} action=${t("remove")} question=${t("rotas-remove-question", { title })} consequence=${t("rotas-remove-consequence")} work=${remove} />`}
+      <a class="button" href=${`/device/city/rota-${rota.name}`}>${t("device-history")}</a>
+    </div>
+    ${rota.receivers.map((name) => html`<${Skipped} name=${name} receivers=${receivers} />`)}
+    ${form === "swap" && html`<${Card}><${SwapForm} rota=${rota} close=${close} /><//>`}
+    ${form === "weeks" && html`<${Card}><${RotaForm} stored=${rota} receivers=${receivers} close=${close} /><//>`}
+    <${Card} isFlush><ol>${shifts.map((shift, index) => html`<${ShiftRow} shift=${shift} isNow=${index === 0} />`)}</ol><//>
+    <${Swaps} rota=${rota} onChange=${onChange} />`;
+}
+
+export function RotasView() {
+  const { data, error, again } = useRead("RotaService/ListRotas", { days: DAYS }, EVERY_MS);
+  const [isAdding, setAdding] = useState(false);
+  const { rotas = [], receivers = [], escalateAfter } = /** @type {import("./rotas/rota.js").Listed} */ (data ?? {});
+  const outsiders = receivers.map(({ name }) => name).filter((name) => !rotas.some(({ rota }) => rota.receivers.includes(name)));
+  const close = () => {
+    setAdding(false);
+    again();
+  };
+  return html`<section class="page rotas">
+    <div class="title-bar">
+      <${Heading}>${t("rotas-title")}<//>
+      ${mayChangeRotas() && receivers.length > 0 && html`<button type="button" aria-expanded=${isAdding} onClick=${() => setAdding(true)}>${t("rotas-new")}</button>`}
+    </div>
+    <${ReadStatus} error=${error} isLoading=${!data} />
+    ${escalateAfter && html`<p class="quiet">${t("rotas-rule", { time: exactDuration(parseFloat(escalateAfter) * 1000) })}</p>`}
+    ${outsiders.length > 0 && html`<p class="quiet">${t("rotas-outsiders", { names: outsiders.join(", ") })}</p>`}
+    ${isAdding && html`<${Card} title=${t("rotas-new")}><${RotaForm} receivers=${receivers} close=${close} /><//>`}
+    ${data && rotas.length === 0 && !isAdding && html`<${Card}><${Empty} icon="bell" title=${t("rotas-none")}>${t("rotas-none-hint")}<//><//>`}
+    ${rotas.map((stored) => html`<${RotaSection} key=${stored.rota.name} ...${stored} receivers=${receivers} onChange=${again} />`)}
+  </section>`;
+}

@@ -1,0 +1,63 @@
+// The swaps of a rota, and the form that adds one.
+import { dayOf } from "../../clock.js";
+import { Act, useWork } from "../../parts.js";
+import { Card, Row } from "../../parts/layout.js";
+import { html, useState } from "../../vendor/preact.js";
+import { t } from "../../words.js";
+import { daysText, hoursText } from "../schedules/wording.js";
+import { mayChangeRotas, putRota } from "./rota.js";
+
+/** @typedef {import("./rota.js").Rota} Rota */
+
+const SATURDAY = 6;
+
+/** The next Saturday, which may be today, and the day after it. */
+function weekend() {
+  const date = new Date(dayOf(Date.now()));
+  date.setUTCDate(date.getUTCDate() + SATURDAY - date.getUTCDay());
+  const first = date.toISOString().slice(0, 10);
+  date.setUTCDate(date.getUTCDate() + 1);
+  return { first, last: date.toISOString().slice(0, 10) };
+}
+
+/** @param {{rota: Rota, close: () => void}} props */
+export function SwapForm({ rota, close }) {
+  const [draft, setDraft] = useState({ ...weekend(), receiver: rota.receivers[0], begin: rota.handover, end: rota.handover });
+  const { isBusy, error, submitting } = useWork();
+  /** @param {keyof typeof draft} key */
+  const field = (key) => ({ value: draft[key], onInput: (/** @type {any} */ event) => setDraft({ ...draft, [key]: event.target.value }) });
+  const submit = submitting(() => {
+    const { receiver, first, last, begin, end } = draft;
+    const isWholeDay = begin === rota.handover && end === rota.handover;
+    const swap = { receiver, days: `${first}..${last}`, hours: isWholeDay ? "" : `${begin}..${end}` };
+    return putRota({ ...rota, swaps: [...(rota.swaps ?? []), swap] }).then(close);
+  });
+  return html`<form class="stacked" onSubmit=${submit}>
+    <label class="field">${t("rotas-stand-in")} <select ...${field("receiver")}>
+      ${rota.receivers.map((name) => html`<option value=${name}>${name}</option>`)}
+      <option value="">${t("rotas-gap")}</option>
+    </select></label>
+    <div class="pair">
+      <label class="field">${t("rotas-first-day")} <input type="date" required ...${field("first")} /></label>
+      <label class="field">${t("rotas-last-day")} <input type="date" required min=${draft.first} ...${field("last")} /></label>
+      <label class="field">${t("rotas-daily-from")} <input type="time" required ...${field("begin")} /></label>
+      <label class="field">${draft.end <= draft.begin ? t("rotas-until-next-day") : t("rotas-until")} <input type="time" required ...${field("end")} /></label>
+    </div>
+    ${error && html`<p class="error" role="alert">${error}</p>`}
+    <div class="actions">
+      <button class="main" disabled=${isBusy}>${t("rotas-save")}</button>
+      <button type="button" onClick=${close}>${t("cancel")}</button>
+    </div>
+  </form>`;
+}
+
+/** The newest first. @param {{rota: Rota, onChange: () => void}} props */
+export function Swaps({ rota, onChange }) {
+  const { swaps = [] } = rota;
+  const rows = swaps.map(({ receiver, days, hours }, index) => {
+    const undo = () => putRota({ ...rota, swaps: swaps.toSpliced(index, 1) }).then(onChange);
+    const when = hours ? `${daysText(days)} · ${hoursText(hours)}` : daysText(days);
+    return html`<${Row} title=${receiver || t("rotas-gap")} subtitle=${when} action=${mayChangeRotas() && html`<${Act} work=${undo}>${t("rotas-undo")}<//>`} />`;
+  });
+  return rows.length > 0 && html`<${Card} title=${t("rotas-swaps")} isFlush><ul>${rows.toReversed()}</ul><//>`;
+}

@@ -1,0 +1,199 @@
+//! RotaService. It reads and writes the records of rotas; `kvarter_schedule::rota` checks them and computes their shifts.
+
+use std::collections::BTreeMap;
+
+use kvarter_actors::version::ROTAS_VERSION;
+use kvarter_actors::{CITY, message};
+use kvarter_api::v1::rota_service_server::RotaService;
+use kvarter_api::v1::{
+    self, AlarmReceiver, BatchGetTwinsRequest, ListRotasRequest, ListRotasResponse, ListTwinsRequest,
+    PatchDesiredRequest, PutRotaRequest, PutRotaResponse, RemoveRotaRequest, RemoveRotaResponse, RotaShift, RotaSwap,
+    StoredRota, Value,
+};
+use kvarter_control::kinds::{self, alarms, receiver, rota};
+use kvarter_control::{DAY_S, Kind, Time};
+use kvarter_conventions::{Country, DeviceName};
+use kvarter_records::conversion::kind_to_public;
+use kvarter_records::{Record, patch, set};
+use kvarter_schedule::rota::{DutyPlan, DutyShift, PlannedSwap, RECORD_PREFIX, Rota};
+use tonic::{Code, Request, Response, Status};
+
+use crate::api::caller::Caller;
+use crate::api::schedules::record::register;
+use crate::api::status;
+use crate::api::twins::{self, batch, list};
+
+const DAYS_DEFAULT: u32 = 35;
+const DAYS_MAX: u32 = 366;
+const SECOND_US: i64 = 1_000_000;
+
+pub(crate) struct Rotas;
+
+/// One that is not removed.
+struct RotaRecord {
+    name: String,
+    version: u64,
+    plan: DutyPlan,
+}
+
+#[tonic::async_trait]
+impl RotaService for Rotas {
+    async fn list_rotas(&self, request: Request<ListRotasRequest>) -> Result<Response<ListRotasResponse>, Status> {
+        let (caller, request) = Caller::of(request)?;
+        let days = status::checked_size("days", request.days, DAYS_DEFAULT, DAYS_MAX)?;
+        let now = Time(caller.now_s() * SECOND_US);
+        let end = now.plus_seconds(f64::from(days) * DAY_S);
+        let with_shifts = |record: RotaRecord| {
+            // Without shifts, all of its receivers are notified.
+            let shifts = Rota::read(&record.plan).map(|it| it.shifts(now..end, caller.time_zone())).unwrap_or_default();
+            StoredRota { rota: Some(record.into_public()), shifts: shifts.into_iter().map(shift_to_public).collect() }
+        };
+        let rotas = stored(&caller).await?.into_iter().map(with_shifts).collect();
+        let receivers = receivers(&caller).await?;
+        let escalate_after = escalate_after(&caller).await?;
+        Ok(Response::new(ListRotasResponse { rotas, receivers, escalate_after }))
+    }
+
+    async fn put_rota(&self, request: Request<PutRotaRequest>) -> Result<Response<PutRotaResponse>, Status> {
+        let (caller, request) = Caller::of(request)?;
+        let public = request.rota.ok_or_else(|| status::invalid("rota", "it is required"))?;
+        let new = RotaRecord::from_public(public, &caller);
+        let record = record_of(&new.name)?;
+        require_kind(&caller)?;
+        let checked = Rota::read(&new.plan).map_err(|error| status::invalid(error.field, error.message))?;
+        let plan = checked.to_plan().encode();
+        let values = [rota::STATUS.with(rota::Status::Active), rota::DUTY_PLAN.with(&plan)];
+        let registration = message::DeviceRegistration {
+            name: record.short(),
+            kind: kinds::Rota::NAME.to_owned(),
+            properties: values.into_iter().map(|(name, value)| (name.to_owned(), value.to_message())).collect(),
+            ..message::DeviceRegistration::default()
+        };
+        caller.check_may_register(&registration).map_err(|failure| status::of_failure(&failure))?;
+        check_new_receivers(&caller, &new).await?;
+        if new.version == 0 {
+            register(&caller, registration, true).await?;
+        } else {
+            let change = patch(record.as_str(), [set(rota::DUTY_PLAN, &plan)]);
+            twins::patch(&caller, PatchDesiredRequest { if_version: new.version, ..change }).await?;
+        }
+        Ok(Response::new(PutRotaResponse {}))
+    }
+
+    async fn remove_rota(&self, request: Request<RemoveRotaRequest>) -> Result<Response<RemoveRotaResponse>, Status> {
+        let (caller, RemoveRotaRequest { name }) = Caller::of(request)?;
+        let record = record_of(&name)?;
+        if !stored(&caller).await?.iter().any(|it| it.name == name) {
+            return Err(status::not_found(format!("there is no rota `{name}`: see `kvarter rota list`")));
+        }
+        twins::patch(&caller, patch(record.as_str(), [set(rota::STATUS, rota::Status::Removed)])).await?;
+        Ok(Response::new(RemoveRotaResponse {}))
+    }
+}
+
+impl RotaRecord {
+    fn of(record: &Record<'_, kinds::Rota>) -> Option<Self> {
+        if !record.is(rota::STATUS, rota::Status::Active) {
+            return None;
+        }
+        let name = record.name().strip_prefix(RECORD_PREFIX)?.to_owned();
+        let plan = DutyPlan::parse(record.text(rota::DUTY_PLAN)).unwrap_or_default();
+        Some(Self { name, version: record.version, plan })
+    }
+
+    fn from_public(public: v1::Rota, caller: &Caller) -> Self {
+        let v1::Rota { name, receivers, first_day, handover, swaps, version } = public;
+        let swaps = swaps.into_iter().map(|RotaSwap { receiver, days, hours }| PlannedSwap { receiver, days, hours });
+        let country = caller.time_zone().iana_name().and_then(Country::with_time_zone);
+        let country = country.map_or("", |country| country.code).to_owned();
+        Self { name, version, plan: DutyPlan { receivers, first_day, handover, swaps: swaps.collect(), country } }
+    }
+
+    fn into_public(self) -> v1::Rota {
+        let DutyPlan { receivers, first_day, handover, swaps, .. } = self.plan;
+        let swaps = swaps.into_iter().map(|PlannedSwap { receiver, days, hours }| RotaSwap { receiver, days, hours });
+        v1::Rota { name: self.name, receivers, first_day, handover, swaps: swaps.collect(), version: self.version }
+    }
+}
+
+fn shift_to_public(shift: DutyShift) -> RotaShift {
+    let time = |time: Time| Some(prost_types::Timestamp { seconds: time.0 / SECOND_US, nanos: 0 });
+    RotaShift {
+        begin_time: time(shift.span.start),
+        end_time: time(shift.span.end),
+        call_order: shift.call_order,
+        swapped: shift.is_swapped,
+    }
+}
+
+fn record_of(name: &str) -> Result<DeviceName, Status> {
+    match DeviceName::from_short(&format!("{RECORD_PREFIX}{name}")) {
+        Ok(record) if !name.is_empty() => Ok(record),
+        _ => Err(status::invalid("name", "write up to 58 of a-z, 0-9 and hyphens, such as `water`")),
+    }
+}
+
+fn require_kind(caller: &Caller) -> Result<(), Status> {
+    match caller.catalog().kind(kinds::Rota::NAME) {
+        Some(kind) if kind.is_rota() => Ok(()),
+        Some(_) => Err(status::limit("the town has a kind `rota` of its own, which hides the built-in one")),
+        None => Err(status::limit(caller.catalog().refusal("on-call rotas", ROTAS_VERSION))),
+    }
+}
+
+/// A receiver that has left the configuration may stay, so that it does not block a swap.
+async fn check_new_receivers(caller: &Caller, new: &RotaRecord) -> Result<(), Status> {
+    let known: Vec<String> = receivers(caller).await?.into_iter().map(|it| it.name).collect();
+    let old = stored(caller).await?.into_iter().find(|it| it.name == new.name);
+    let kept = old.map(|it| it.plan.receivers).unwrap_or_default();
+    let Some(name) = new.plan.receivers.iter().find(|name| !known.contains(name) && !kept.contains(name)) else {
+        return Ok(());
+    };
+    let problem = format!("no notifier has a receiver `{name}`: add it to edge.toml, or see `kvarter rota list`");
+    Err(status::invalid("receivers", problem))
+}
+
+async fn stored(caller: &Caller) -> Result<Vec<RotaRecord>, Status> {
+    if require_kind(caller).is_err() {
+        return Ok(Vec::new());
+    }
+    Ok(records::<kinds::Rota>(caller).await?.iter().filter_map(RotaRecord::of).collect())
+}
+
+async fn receivers(caller: &Caller) -> Result<Vec<AlarmReceiver>, Status> {
+    let mut errors: BTreeMap<String, String> = BTreeMap::new();
+    for record in records::<kinds::Receiver>(caller).await? {
+        if !record.has(receiver::RECEIVER) || record.is(receiver::STATUS, receiver::Status::Removed) {
+            continue;
+        }
+        let error = errors.entry(without_address(record.text(receiver::RECEIVER)).to_owned()).or_default();
+        if error.is_empty() {
+            error.push_str(record.text(receiver::ERROR));
+        }
+    }
+    Ok(errors.into_iter().map(|(name, error)| AlarmReceiver { name, error }).collect())
+}
+
+/// Notifiers of all releases keep a record for each mail address, with the text `NAME (ADDRESS)`.
+fn without_address(receiver: &str) -> &str {
+    receiver.rsplit_once(" (").filter(|(_, address)| address.contains('@')).map_or(receiver, |(name, _)| name)
+}
+
+async fn escalate_after(caller: &Caller) -> Result<Option<prost_types::Duration>, Status> {
+    let names = vec![DeviceName::in_full(&format!("{CITY}/{}", kinds::Alarms::NAME))];
+    let service = batch::get(caller, BatchGetTwinsRequest { names, consistency: None }).await?.twins.pop();
+    let defaults = caller.catalog().kind(kinds::Alarms::NAME).map(|kind| kind_to_public(kind).safe_state);
+    let name = alarms::ESCALATE_AFTER.key.name;
+    let setting = service.as_ref().and_then(|it| it.value(name)).or_else(|| defaults.as_ref()?.get(name));
+    let seconds = setting.and_then(Value::number);
+    Ok(seconds.and_then(|seconds| std::time::Duration::try_from_secs_f64(seconds).ok()?.try_into().ok()))
+}
+
+/// Those of the city, whose district may not exist yet.
+async fn records<K: Kind>(caller: &Caller) -> Result<Vec<Record<'static, K>>, Status> {
+    let parent = format!("districts/{CITY}");
+    match list::all(caller, ListTwinsRequest { parent, kind: K::NAME.to_owned(), ..Default::default() }).await {
+        Err(error) if error.code() == Code::NotFound => Ok(Vec::new()),
+        listed => Ok(listed?.into_iter().map(Record::owning).collect()),
+    }
+}
