@@ -160,7 +160,7 @@ impl Run<'_, '_> {
     }
 
     fn changes(&mut self, alarm: Alarm<'_>, condition: Option<&Condition>) -> Content {
-        if let Some(content) = alarm.corrected_times(self.now_s) {
+        if let Some(content) = alarm.corrected_times(self.now_s).or_else(|| self.suspension(alarm, condition)) {
             return content;
         }
         let mut content = Content::new();
@@ -174,6 +174,23 @@ impl Run<'_, '_> {
             content.push(alarm::ESCALATED.with(true));
         }
         content
+    }
+
+    /// What to write while its device is out of service, and when that ends. A fault that has outlasted the repair has to
+    /// be acknowledged again.
+    fn suspension(&self, alarm: Alarm<'_>, condition: Option<&Condition>) -> Option<Content> {
+        let is_out = self.absences.get(&alarm.key()).is_some_and(|absence| absence.is_out_of_service);
+        if !alarm.is_out_of_service() {
+            return is_out.then(|| vec![alarm::OUT_OF_SERVICE.with(true)]);
+        }
+        let mut content = match condition {
+            Some(condition) => records::raised_again(condition, self.now_s),
+            None if is_out || self.findings.is_unchecked(alarm.rule(), alarm.cause()) => return Some(Content::new()),
+            None if self.clear_after_s(alarm).is_some() => records::cleared(self.now_s),
+            None => Content::new(),
+        };
+        content.push(alarm::OUT_OF_SERVICE.with(false));
+        Some(content)
     }
 
     /// The delay of clearing for an alarm whose condition was not found. `None`: it may still be there.

@@ -41,6 +41,9 @@ impl<'a> Authorization<'a> {
                 self.twin(name, Permission::Steer).map(drop)
             }
             Request::RetireDevice(retire) => self.check_retirement(&retire.name),
+            Request::TakeOutOfService(message::TakeOutOfService { name, .. })
+            | Request::PutBackInService(message::PutBackInService { name, .. })
+            | Request::SetExemption(message::SetExemption { name, .. }) => self.check_availability(name),
             Request::PatchDesired(patch) => self.check_patch(patch),
             Request::ImportReadings(import) => import
                 .readings
@@ -82,6 +85,15 @@ impl<'a> Authorization<'a> {
         }
         require(self.rights, permission, twin.access_target())?;
         Ok(twin)
+    }
+
+    /// These steps have no end, and affect what others have set. A vendor's permission to steer allows neither.
+    pub(crate) fn check_availability(self, name: &str) -> Result<(), Failure> {
+        let twin = self.twin(name, Permission::Steer)?;
+        if self.rights.hold_max(twin.access_target()).is_some() {
+            return Err(forbidden("the role `vendor` cannot take out, put back or exempt a device: ask an operator"));
+        }
+        Ok(())
     }
 
     fn check_retirement(self, name: &str) -> Result<(), Failure> {

@@ -14,6 +14,7 @@ mod parts;
 mod receivers;
 mod references;
 mod releases;
+mod repairs;
 mod room;
 mod rules;
 mod schedules;
@@ -113,6 +114,10 @@ impl<'a> Scan<'a> {
         if !may_have_alarms(twin) {
             return;
         }
+        if twin.is_out_of_service() {
+            self.conditions.extend(repairs::overdue(twin, self.now));
+            return;
+        }
         let Some(rules) = self.kinds.get(twin.kind()) else { return };
         if rules.kind.class == Class::Record {
             self.conditions.extend(receivers::undelivered(rules.kind, twin, self.now));
@@ -154,7 +159,7 @@ impl<'a> Scan<'a> {
     /// Adds devices whose actors keep failing on this node.
     pub(crate) fn add_quarantined(&mut self, devices: impl IntoIterator<Item = DeviceNumber>) {
         let twins = devices.into_iter().filter_map(|device| self.state.device(device));
-        let twins = twins.filter(|twin| may_have_alarms(*twin));
+        let twins = twins.filter(|twin| may_have_alarms(*twin) && !twin.is_out_of_service());
         let text = text::NO_COMMANDS;
         self.conditions.extend(twins.map(|twin| Condition::of_twin("quarantined", "high", twin, text)));
     }
@@ -198,7 +203,9 @@ impl<'a> Scan<'a> {
         let unproven_keys = self.gateways.without_recovery();
         let mut absences = Vec::new();
         for alarm in active.iter().filter(|alarm| !answered_keys.contains(&(&*alarm.rule, &*alarm.cause))) {
-            let is_unknown = omitted_keys.contains(&(&*alarm.rule, &*alarm.cause))
+            let is_out_of_service = repairs::is_suspended(alarm, self.state);
+            let is_unknown = is_out_of_service
+                || omitted_keys.contains(&(&*alarm.rule, &*alarm.cause))
                 || unproven_keys.contains(&(&*alarm.rule, alarm.cause.clone()))
                 || self.lacks_evidence(alarm);
             let clear_after = self.rule_of(alarm).and_then(|rule| rule.clear_after);
@@ -207,6 +214,7 @@ impl<'a> Scan<'a> {
                     rule: alarm.rule.clone(),
                     cause: alarm.cause.clone(),
                     is_unknown,
+                    is_out_of_service,
                     clear_after_s: clear_after.map(|delay| delay.as_secs()),
                 });
             }
@@ -248,7 +256,7 @@ impl<'a> Scan<'a> {
     /// The device of an alarm; for that of a gateway or a group, its first member.
     fn twin_of(&self, alarm: &ActiveAlarm) -> Option<TwinRef<'a>> {
         let twin = self.state.device_named(&alarm.cause).or_else(|| self.state.device_named(&alarm.member));
-        twin.filter(|twin| may_have_alarms(*twin))
+        twin.filter(|twin| may_have_alarms(*twin) && !twin.is_out_of_service())
     }
 
     fn rule_of(&self, alarm: &ActiveAlarm) -> Option<&AlarmRule> {
@@ -306,6 +314,7 @@ fn is_suspect(twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
             rules.of_values.iter().any(may_be_met)
                 || rules.out_of_range(twin).is_some()
                 || rules.uncertain(twin).is_some()
+                || twin.is_out_of_service()
                 || !twin.releases().is_empty()
                 || twin.twin.expired_holds.early().next().is_some()
         }

@@ -24,6 +24,7 @@ use crate::version::CALLER_VERSION;
 use crate::{Catalog, DeviceNumber, ShardState, TwinRef};
 
 mod alarms;
+mod availability;
 mod commands;
 mod desired;
 mod devices;
@@ -238,6 +239,9 @@ impl<'a> Decider<'a> {
         Some(match asked {
             Request::RegisterDevices(request) => self.register_devices(request, rights),
             Request::RetireDevice(request) => self.retire_device(request),
+            Request::TakeOutOfService(request) => self.take_out_of_service(request, rights),
+            Request::PutBackInService(request) => self.put_back_in_service(request, rights),
+            Request::SetExemption(request) => self.set_exemption(request),
             Request::PatchDesired(request) => self.patch_desired(request),
             Request::OpenStream(request) => self.open_stream(request, rights),
             Request::AttachDevices(request) => self.attach_devices(request, rights),

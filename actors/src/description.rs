@@ -17,6 +17,8 @@ pub struct Description {
     pub title: Option<String>,
     pub route: Option<Box<message::Route>>,
     pub expected_interval_s: Option<u32>,
+    /// It has requests of its own, and no registration changes it.
+    pub availability: Option<Box<message::Availability>>,
 }
 
 macro_rules! described {
@@ -29,21 +31,36 @@ macro_rules! described {
                     title: self.title.clone(),
                     route: self.route.clone(),
                     expected_interval_s: self.expected_interval_s,
+                    availability: self.availability.clone(),
                 }
             }
         }
 
         /// All other fields have their defaults.
         impl From<Description> for message::$Message {
-            fn from(Description { location, labels, title, route, expected_interval_s }: Description) -> Self {
+            fn from(description: Description) -> Self {
+                let Description { location, labels, title, route, expected_interval_s, availability } = description;
                 let labels = Arc::unwrap_or_clone(labels);
-                Self { location, labels, title, route, expected_interval_s, ..Self::default() }
+                Self { location, labels, title, route, expected_interval_s, availability, ..Self::default() }
             }
         }
     )+};
 }
 
-described!(DeviceRegistration, DeviceRegistered, TwinRecord, Twin);
+described!(DeviceRegistered, TwinRecord, Twin);
+
+impl message::DeviceRegistration {
+    pub fn description(&self) -> Description {
+        Description {
+            location: self.location,
+            labels: self.labels.clone().into(),
+            title: self.title.clone(),
+            route: self.route.clone(),
+            expected_interval_s: self.expected_interval_s,
+            availability: None,
+        }
+    }
+}
 
 impl Description {
     /// Checks what a caller sent. The error names the invalid part.

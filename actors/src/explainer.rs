@@ -8,7 +8,7 @@ mod holding;
 use std::collections::BTreeMap;
 
 use jiff::tz::TimeZone;
-use kvarter_control::{Currency, REASON, StoredReason, ValueRef};
+use kvarter_control::{Currency, Exclusion, REASON, StoredReason, ValueRef};
 use kvarter_conventions::{district_of_short, last_part};
 
 pub use self::holding::{Holding, Origin};
@@ -46,6 +46,8 @@ pub enum Standing {
     Inactive,
     /// The device keeps its last order, since its gateway cannot tell it of a release.
     NotHandedBack,
+    /// The device is out of service, or exempt from the service.
+    Excluded(Exclusion),
 }
 
 impl Explainer {
@@ -73,8 +75,11 @@ impl Explainer {
         if is_steering && holdings.iter().any(|holding| holding.is_wanted) {
             holdings.retain(|holding| holding.is_scheduled() || holding.is_wanted && holding.origin != Origin::Own);
         }
+        let exclusion = twin.availability.as_ref().and_then(|it| it.exclusion(&reason.service.replace('_', "-")));
         let standing = if !twin.releases.is_empty() && twin.hand_back() == message::HandBack::Impossible {
             Standing::NotHandedBack
+        } else if let Some(exclusion) = exclusion {
+            Standing::Excluded(exclusion)
         } else if is_inactive {
             Standing::Inactive
         } else if is_steering && is_replaced && !reason.is_release() {

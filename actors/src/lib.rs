@@ -11,6 +11,7 @@ extern crate self as kvarter_actors;
 mod alarms;
 mod apply;
 mod authorization;
+mod availability;
 mod blocking;
 mod city;
 mod conditions;
@@ -35,6 +36,7 @@ mod service;
 mod setting;
 mod shard;
 mod state;
+mod station;
 mod supervision;
 mod trials;
 

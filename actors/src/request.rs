@@ -11,9 +11,9 @@ use kvarter_model::part;
 
 use crate::message::{self, Consistency, shard_request::Request};
 use crate::version::{
-    ACCESS_VERSION, ALARMS_VERSION, DELIVERIES_VERSION, GUARDS_VERSION, HAND_BACK_VERSION, HOLD_TIMES_VERSION,
-    IMPORT_UNDO_VERSION, IMPORTS_VERSION, INTERVALS_VERSION, LIMITS_VERSION, MAP_VERSION, ORDERS_VERSION,
-    PROPERTIES_VERSION, RECORDS_VERSION, RETIREMENT_VERSION, SCHEDULES_VERSION, WISHES_VERSION,
+    ACCESS_VERSION, ALARMS_VERSION, AVAILABILITY_VERSION, DELIVERIES_VERSION, GUARDS_VERSION, HAND_BACK_VERSION,
+    HOLD_TIMES_VERSION, IMPORT_UNDO_VERSION, IMPORTS_VERSION, INTERVALS_VERSION, LIMITS_VERSION, MAP_VERSION,
+    ORDERS_VERSION, PROPERTIES_VERSION, RECORDS_VERSION, RETIREMENT_VERSION, SCHEDULES_VERSION, WISHES_VERSION,
 };
 use crate::{Criticality, DeviceNumber, Priority, StreamId};
 
@@ -81,6 +81,9 @@ impl Request {
                 RequestKind::Intake.of(Low).since(if is_plain { 1 } else { PROPERTIES_VERSION })
             }
             Self::RetireDevice(_) => RequestKind::Change.of(Normal),
+            Self::TakeOutOfService(_) | Self::PutBackInService(_) | Self::SetExemption(_) => {
+                RequestKind::Change.of(High).since(AVAILABILITY_VERSION)
+            }
             Self::EraseValues(_) => RequestKind::Change.of(Normal).since(ACCESS_VERSION),
             Self::CountDevices(_) => RequestKind::Count.of(Normal).since(RETIREMENT_VERSION),
             Self::PatchDesired(patch) => {
@@ -190,6 +193,7 @@ impl Request {
 /// The first cluster version in which no program ignores a part of the request.
 fn list_version(list: &message::ListTwins) -> u32 {
     match &list.filter {
+        Some(filter) if filter.out_of_service || filter.outranked_schedule => AVAILABILITY_VERSION,
         Some(filter) if !filter.search.is_empty() || !filter.refers_to.is_empty() => PROPERTIES_VERSION,
         Some(filter) if filter.held.is_some() || !filter.labels.is_empty() => HOLD_TIMES_VERSION,
         _ if list.class != 0 => WISHES_VERSION,

@@ -2,9 +2,10 @@
 
 use std::{env, error::Error, fs, path::PathBuf};
 
-const PROTOS: [&str; 25] = [
+const PROTOS: &[&str] = &[
     "kvarter/v1/access.proto",
     "kvarter/v1/audit.proto",
+    "kvarter/v1/availability.proto",
     "kvarter/v1/cluster_admin.proto",
     "kvarter/v1/command.proto",
     "kvarter/v1/criticality.proto",
@@ -43,6 +44,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .bytes(".")
         // Rarely set. Unboxed, it would make every reading larger.
         .boxed("kvarter.v1.Reading.value.uncertain")
+        .boxed("kvarter.v1.Twin.out_of_service")
         .compile_fds(compiler.file_descriptor_set())?;
     Ok(())
 }

@@ -10,7 +10,7 @@ use kvarter_conventions::{district_of_short, last_part};
 
 use crate::kinds::alarm::text;
 use crate::twin::resolve;
-use crate::{Input, Quality, Role, Time, TwinId, Twins, ValueRef, first_of, listed};
+use crate::{Exclusion, Input, Quality, Role, Time, TwinId, Twins, ValueRef, first_of, listed};
 pub(crate) use input_clock::InputClock;
 pub use input_clock::replay_time;
 pub(crate) use obedience::Deviation;
@@ -80,6 +80,15 @@ impl Input {
         trusted_value(twins, id, &self.attribute, role, self.age_max_s, now).ok()
     }
 
+    /// Whether people should learn of a fault. That of an exempt device matters only if it releases others.
+    fn is_expected_of(&self, twins: &dyn Twins, id: TwinId) -> bool {
+        match twins.exclusion(id) {
+            Some(Exclusion::OutOfService) => false,
+            Some(Exclusion::Exempt) => !self.releases.is_empty(),
+            None => true,
+        }
+    }
+
     /// Whether a twin has trusted values for its whole alternative. `inputs` give their maximum ages.
     fn is_replaced(&self, twins: &dyn Twins, id: TwinId, inputs: &[Self], now: Time) -> bool {
         let is_trusted = |attribute: &String| {
@@ -106,6 +115,9 @@ fn property<'a>(twins: &'a dyn Twins, id: TwinId, attribute: &str, role: Role) -
 impl<'a> Inspection<'a> {
     pub fn new(twins: &'a dyn Twins, inputs: &'a [Input], now: Time) -> Self {
         let mut inspection = Self { twins, findings: Vec::new(), released: BTreeSet::new() };
+        let kinds: BTreeSet<&str> = inputs.iter().map(|input| input.kind.as_str()).collect();
+        let all = kinds.into_iter().flat_map(|kind| twins.of_kind(kind));
+        inspection.released.extend(all.filter(|id| twins.exclusion(*id).is_some()));
         for input in inputs {
             // A cluster that is being upgraded may still have the kinds of the older program.
             let Some(role) = twins.role(&input.kind, &input.attribute) else { continue };
@@ -115,7 +127,9 @@ impl<'a> Inspection<'a> {
                 if let Err(fault) = trusted_value(twins, id, &input.attribute, role, input.age_max_s, now)
                     && !input.is_replaced(twins, id, inputs, now)
                 {
-                    inspection.findings.push(Finding { input, twin: Some(id), fault });
+                    if input.is_expected_of(twins, id) {
+                        inspection.findings.push(Finding { input, twin: Some(id), fault });
+                    }
                     faulty.push(id);
                 }
             }

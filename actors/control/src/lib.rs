@@ -56,7 +56,7 @@ pub use text::{first_of, listed, record_name, truncate};
 pub use time::{DAY_S, HOUR_S, READING_LEAD_MAX_S, READING_LEAD_MAX_US, Time, UNOBSERVED_MAX};
 pub use trial::TrialDesign;
 pub use twin::{Twin, resolve};
-pub use twins::{Desired, Identity, Quality, Reported, TwinId, Twins};
+pub use twins::{Desired, Exclusion, Identity, Quality, Reported, TwinId, Twins};
 pub use unstored::Unstored;
 pub use value::{TEXT_BYTES_MAX, Value, ValueRef, point_bits, point_from_bits};
 pub use weekly::Usual;

@@ -239,7 +239,7 @@ impl<S: Service> Scope<'_, S> {
     }
 
     /// Sets the value that applies in place of the kind's safe state when the device is released or the service is gone.
-    /// Only for services of a district. It is also set for a released device.
+    /// Only for services of a district. It is also set for a released device, but not for an excluded one.
     pub fn set_safe_state<K: Kind, T: Type>(
         &mut self,
         twin: Twin<'_, K>,
@@ -247,7 +247,7 @@ impl<S: Service> Scope<'_, S> {
         value: T::Value<'_>,
     ) {
         let value = T::write(value);
-        if self.view.twins.desired(twin.id, attribute.key.name).own_safe_state != Some(value) {
+        if !twin.is_excluded() && self.view.twins.desired(twin.id, attribute.key.name).own_safe_state != Some(value) {
             self.change(twin.id, attribute.key.name, Change::SetSafeState(value.to_value()));
         }
     }
@@ -263,7 +263,9 @@ impl<S: Service> Scope<'_, S> {
     /// follows its name: "draws more than its limit".
     pub fn leave_out<K: Kind>(&mut self, twin: Twin<'_, K>, cause: &str) {
         self.released.insert(twin.id);
-        self.left_out.push(text::about(relative_name(twin.full_name(), self.ctx.service), cause));
+        if !twin.is_excluded() {
+            self.left_out.push(text::about(relative_name(twin.full_name(), self.ctx.service), cause));
+        }
     }
 
     fn change(&mut self, id: TwinId, attribute: &str, change: Change) {
@@ -343,7 +345,7 @@ impl<S: Service> Scope<'_, S> {
 
     /// Discards new desired values for the released twins, ends those that they have, and replaces its other reasons.
     pub(crate) fn release(&mut self) {
-        self.decisions.has_released = !self.released.is_empty();
+        self.decisions.has_released = self.released.iter().any(|id| self.view.twins.exclusion(*id).is_none());
         let twins = self.view.twins;
         let names: BTreeSet<&str> = self.released.iter().map(|id| twins.identity(*id).name).collect();
         let stays = |one: &DesiredChange| matches!(one.change, Change::SetSafeState(_)) || !names.contains(&*one.twin);

@@ -55,6 +55,11 @@ impl<'a, K: Kind> Twin<'a, K> {
         self.view.twins.identity(self.id).registered
     }
 
+    /// Whether it is out of service, or exempt from this service.
+    pub fn is_excluded(self) -> bool {
+        self.view.twins.exclusion(self.id).is_some()
+    }
+
     /// Rises with each change of the twin.
     pub fn version(self) -> u64 {
         self.view.twins.identity(self.id).version

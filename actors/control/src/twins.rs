@@ -21,6 +21,12 @@ pub trait Twins {
 
     fn identity(&self, id: TwinId) -> Identity<'_>;
 
+    /// Why people have taken the twin away from this service, if they have.
+    fn exclusion(&self, _id: TwinId) -> Option<Exclusion> {
+        None
+    }
+
+    /// The measurements of a device that is out of service are absent.
     fn reported(&self, id: TwinId, attribute: &str) -> Option<Reported<'_>>;
 
     /// Whether the device has ever reported a measurement.
@@ -36,6 +42,13 @@ pub trait Twins {
 
     /// The value in the kind's safe state, which for a service, a record or a property is its default.
     fn default_value(&self, kind: &str, attribute: &str) -> Option<ValueRef<'_>>;
+}
+
+/// Either releases a device, and neither is a problem of the service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Exclusion {
+    OutOfService,
+    Exempt,
 }
 
 #[derive(Clone, Copy)]

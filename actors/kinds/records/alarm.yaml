@@ -107,6 +107,11 @@ attributes:
     title: {en: Same cause as}
     type: text
     description: The first alarm with the same cause. Receivers that got that alarm get this one only if it is critical or more severe.
+  - number: 20
+    name: outOfService
+    title: {en: Out of service}
+    type: boolean
+    description: Its device is out of service. It counts as shelved until the device is put back.
 # The rules of the cluster itself. Those of a kind have their titles there.
 alarm_titles:
   silent: {en: No readings}
@@ -117,6 +122,7 @@ alarm_titles:
   gateway_silent: {en: Gateway sends no readings}
   hold_ended_early: {en: Holds ended early}
   not_handed_back: {en: Device was not handed back}
+  repair_overdue: {en: Still out of service}
   node_gone: {en: Node does not answer}
   cluster: {en: Problem on a node}
   restore_waits: {en: A restore waits for confirmation}
@@ -215,6 +221,8 @@ texts:
     en: 'keeps its last order for {attribute:attribute}, since its gateway cannot tell it that the order has ended'
   release_unconfirmed:
     en: 'may keep its last order for {attribute:attribute}: its gateway has not confirmed the release'
+  repair_overdue:
+    en: 'is out of service for longer than expected, and raises no other alarm: put it back, or set a new end'
   no_commands:
     en: 'gets no commands, since the code for it keeps failing: see the log'
   broken_reference:

@@ -219,6 +219,9 @@ fn run_pump(scope: &mut Scope<'_, Flood>, pump: Twin<'_, Pump>) {
     };
     let Some(trend) = level_trend(scope, station) else {
         scope.explain_release(pump, reason::failed_station(station.name()));
+        if station.is_excluded() {
+            return scope.unset(pump, pump::SPEED);
+        }
         return scope.leave_out(pump, &left_alone(text::NO_LEVEL));
     };
     let soon_m = trend.value + trend.smoothed_rise.max(0.0) * PUMP_AHEAD_H;
@@ -244,7 +247,7 @@ fn run_pump(scope: &mut Scope<'_, Flood>, pump: Twin<'_, Pump>) {
 
 fn nearest_station<'a>(scope: &Scope<'a, Flood>, pump: Twin<'_, Pump>) -> Option<Twin<'a, FloodLevel>> {
     let place = pump.place()?;
-    let stations = scope.twins::<FloodLevel>().into_iter();
+    let stations = scope.all::<FloodLevel>().into_iter();
     let distances = stations.filter_map(|station| Some((station.place()?.distance_m(place), station)));
     let near = distances.filter(|(distance_m, _)| *distance_m < NEAR_MAX_M);
     near.min_by(|one, other| one.0.total_cmp(&other.0)).map(|(_, station)| station)

@@ -107,7 +107,7 @@ impl Service for Leaks {
         if let Some(limit) = gauge_limit(scope) {
             scope.report_problem(text::at_limit(limit));
         }
-        let survey = Survey::new(&scope.twins(), &gauges);
+        let survey = Survey::new(&scope.all(), &gauges);
         if !survey.left_out.is_empty() {
             scope.report_problem(text::incomplete_map(first_few(&survey.left_out)));
         }
@@ -142,7 +142,7 @@ impl Service for Leaks {
 
     fn report_status(&self, scope: &mut Scope<'_, Self>) {
         let gauges = used_gauges(scope);
-        let mut survey = Survey::new(&scope.twins(), &gauges);
+        let mut survey = Survey::new(&scope.all(), &gauges);
         let pipes = survey.pipes.len() + survey.closed_pipes;
         let nodes = survey.nodes.len();
         let placed = survey.gauges.iter().filter(|gauge| gauge.node.is_some()).count();
@@ -159,7 +159,7 @@ impl Service for Leaks {
         };
         scope.report_learning(if days > 0 { &progress } else { "" });
         let summary: Vec<String> = [accepted, progress].into_iter().chain(gauge_limit(scope)).collect();
-        for gauge in scope.twins::<WaterGauge>().iter().skip(GAUGES_MAX) {
+        for gauge in scope.all::<WaterGauge>().iter().skip(GAUGES_MAX) {
             survey.left_out.push(text::beyond_limit(gauge.name(), GAUGES_MAX));
         }
         scope.report(leaks::NETWORK, &summary.join("; "));
@@ -237,12 +237,12 @@ fn hour_of(time: Time) -> i64 {
 }
 
 fn used_gauges<'a>(scope: &Scope<'a, Leaks>) -> Vec<Twin<'a, WaterGauge>> {
-    scope.twins().into_iter().take(GAUGES_MAX).collect()
+    scope.all().into_iter().take(GAUGES_MAX).collect()
 }
 
 /// What to say if there are more gauges than it uses.
 fn gauge_limit(scope: &Scope<'_, Leaks>) -> Option<String> {
-    let gauges = scope.twins::<WaterGauge>().len();
+    let gauges = scope.all::<WaterGauge>().len();
     (gauges > GAUGES_MAX).then(|| text::too_many_gauges(GAUGES_MAX, gauges))
 }
 

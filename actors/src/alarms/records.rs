@@ -95,7 +95,11 @@ impl<'a> Alarm<'a> {
     }
 
     pub(super) fn is_shelved(self, now_s: f64) -> bool {
-        is_shelved(self.0.shelved_until(), now_s)
+        self.is_out_of_service() || is_shelved(self.0.shelved_until(), now_s)
+    }
+
+    pub(super) fn is_out_of_service(self) -> bool {
+        self.0.out_of_service() == Some(true)
     }
 
     pub(super) fn must_escalate(self, now_s: f64, after_s: f64) -> bool {

@@ -320,7 +320,8 @@ fn an_alarm_is_cleared_only_with_evidence_and_after_the_delay_of_its_rule() {
     let mut city = City::new();
     tick(&mut city, 0, hot());
     let (rule, cause) = ("hot".to_owned(), "a/lamp".to_owned());
-    city.findings.absences = vec![Absence { rule, cause, is_unknown: true, clear_after_s: Some(300) }];
+    city.findings.absences =
+        vec![Absence { rule, cause, is_unknown: true, clear_after_s: Some(300), ..Absence::default() }];
     tick(&mut city, 5, vec![]);
     tick(&mut city, 400, vec![]);
     city.findings.absences[0].is_unknown = false;
@@ -343,4 +344,24 @@ fn a_shard_that_does_not_answer_keeps_its_alarms_and_delays() {
     city.findings.unchecked.clear();
     tick(&mut city, 60, vec![waiting]);
     assert!(is_active(&city, "city/open-a-door"));
+}
+
+#[test]
+fn an_alarm_rests_during_a_repair_and_is_raised_anew_if_the_fault_remains() {
+    for remains in [true, false] {
+        let mut city = City::new();
+        tick(&mut city, 0, hot());
+        city.acknowledge(LAMP);
+        let absence = Absence { rule: "hot".into(), cause: "a/lamp".into(), ..Absence::default() };
+        city.findings.absences = vec![Absence { is_unknown: true, is_out_of_service: true, ..absence }];
+        tick(&mut city, 5, vec![]);
+        tick(&mut city, 4_000, vec![]);
+        assert!(is_active(&city, LAMP));
+        assert_eq!(city.harness.metric(alarms::ACTIVE), Some(0));
+        city.findings.absences.clear();
+        tick(&mut city, 4_005, if remains { hot() } else { vec![] });
+        assert_eq!(is_active(&city, LAMP), remains);
+        city.tick();
+        assert_eq!(city.harness.metric(alarms::UNACKNOWLEDGED), Some(i64::from(remains)));
+    }
 }

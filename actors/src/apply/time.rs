@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use kvarter_cluster::{LogIndex, PageContent, PageTable};
 
-use crate::message::{CommandRecord, ExpiredHold, Release, TimeTurnedBack};
+use crate::message::{Availability, CommandRecord, ExpiredHold, Release, TimeTurnedBack};
 use crate::reading::Reading;
 use crate::state::commands::Moment;
 use crate::state::twins::{self, Twin};
@@ -83,6 +83,11 @@ impl Correction {
         let mut corrected = twin.clone();
         corrected.identity.registered_us = self.past(twin.identity.registered_us);
         corrected.session_us = self.past(twin.session_us);
+        let mut description = twin.identity.description();
+        if let Some(availability) = &mut description.availability {
+            self.correct_availability(availability);
+            corrected.identity.describe(description);
+        }
         if twin.identity.class == Class::Record {
             // Other ends are those of personal values, which the sweep limits to their lifetime.
             let holds = twin.wishes.all().iter().filter(|wish| wish.set_us != 0);
@@ -123,6 +128,17 @@ impl Correction {
         let is_early = hold.set_us <= self.now_us && ended_us < hold.until_us;
         let found_early_us = if hold.found_early_us == 0 { self.now_us } else { self.past(hold.found_early_us) };
         is_early.then_some(ExpiredHold { ended_us, found_early_us, ..hold })
+    }
+
+    /// An expected end that was stated during the wrong time keeps its remaining time.
+    fn correct_availability(self, availability: &mut Availability) {
+        availability.changed_us = self.past(availability.changed_us);
+        let Some(out) = &mut availability.out_of_service else { return };
+        if out.noted_us > self.now_us {
+            out.expected_end_us = self.moved(out.expected_end_us);
+        }
+        out.noted_us = self.past(out.noted_us);
+        out.since_us = self.past(out.since_us);
     }
 
     /// An open command of the wrong time expires, since its true age is unknown.

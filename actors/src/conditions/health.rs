@@ -83,7 +83,8 @@ impl TownHealth {
     fn add_alarm(&mut self, kind: &Kind, record: TwinRef<'_>, now: Timestamp) {
         let value = |key: AttributeKey| setting::value(kind, Some(record), key.name);
         let shelved_until_s = value(alarm::SHELVED_UNTIL.key).and_then(|until| until.as_ref().number());
-        if is_shelved(shelved_until_s, now.0 as f64 / 1e6) {
+        let is_out_of_service = value(alarm::OUT_OF_SERVICE.key) == Some(&Value::Boolean(true));
+        if is_out_of_service || is_shelved(shelved_until_s, now.0 as f64 / 1e6) {
             return;
         }
         let rule = value(alarm::RULE.key).and_then(Value::text).unwrap_or_default();

@@ -51,6 +51,14 @@ impl<'a> KindRules<'a> {
         self.of_values.iter().find(|rule| rule.name == name).or_else(|| self.of_silence.named(name))
     }
 
+    /// The rules that watch a twin, the most severe first and silence last.
+    pub(crate) fn names_for(&self, twin: TwinRef<'_>) -> Vec<String> {
+        let mut rules: Vec<&AlarmRule> = self.of_values.iter().collect();
+        rules.sort_by_key(|rule| std::cmp::Reverse(crate::kind::severity_rank(&rule.severity)));
+        rules.extend(self.expectation(twin).map(Expectation::first_rule));
+        rules.into_iter().map(|rule| rule.name.clone()).collect()
+    }
+
     pub(crate) fn lacks_gateway(&self, twin: TwinRef<'_>) -> bool {
         let stated = self.has_gateway.and_then(|number| twin.in_force(number));
         stated.is_some_and(|value| value.as_ref() == ValueRef::Boolean(false))

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use kvarter_control::kinds::{self, connector, part, pump, receiver, water_pump};
+use kvarter_control::kinds::{self, connector, part, receiver};
 use kvarter_control::{Kind as _, ValueRef, resolve};
 use kvarter_conventions::district_of_short;
 use kvarter_model::modbus;
@@ -13,7 +13,7 @@ use super::{Scan, gateways};
 use crate::kind::{Class, Kind};
 use crate::message::{Condition, ConditionSubject};
 use crate::state::TwinRef;
-use crate::{DeviceNumber, ReportedValue, TwinValue};
+use crate::{ReportedValue, TwinValue, station};
 
 const SOURCE_FAILING: &str = "source_failing";
 const UNREACHABLE: &str = "modbus_unreachable";
@@ -38,8 +38,6 @@ const EDGE: &str = "edge";
 
 /// A condition with more devices is too large to be explained by the alarms of single devices.
 const STATION_DEVICES_MAX: u32 = 20;
-/// As in the service `flood`: a pump without a `station` serves the nearest one within this distance.
-const STATION_DISTANCE_MAX_M: f64 = 300.0;
 /// Also ends a circle of references.
 const UPSTREAM_DEPTH_MAX: usize = 4;
 
@@ -133,7 +131,7 @@ impl<'a> Scan<'a> {
 
     fn of_device(&self, twin: TwinRef<'a>, kind: &'a Kind) -> ConditionSubject {
         let own_s = alive_s(twin, kind);
-        let mut links = Vec::from_iter(self.station(twin, kind));
+        let mut links = Vec::from_iter(station::served_by(twin, kind));
         if let Some(ValueRef::Text(address)) = value(twin, kind, modbus::ADDRESS)
             && !address.is_empty()
         {
@@ -155,22 +153,6 @@ impl<'a> Scan<'a> {
             is_doubted,
             ..subject(twin.name(), own_s)
         }
-    }
-
-    /// The level sensor or the tank that a pump serves.
-    fn station(&self, twin: TwinRef<'_>, kind: &Kind) -> Option<String> {
-        if kind.name == kinds::WaterPump::NAME {
-            return twin.target(kind, water_pump::TANK.key.name);
-        }
-        let named = twin.target(kind, pump::STATION.key.name);
-        if named.is_some() || kind.name != kinds::Pump::NAME {
-            return named;
-        }
-        let here = twin.location()?;
-        let levels = self.state.of_kind_in(kinds::FloodLevel::NAME, district_of_short(twin.name()), DeviceNumber(0));
-        let distances = levels.filter_map(|level| Some((level.location()?.distance_m(here), level)));
-        let (distance_m, nearest) = distances.min_by(|one, other| one.0.total_cmp(&other.0))?;
-        (distance_m <= STATION_DISTANCE_MAX_M).then(|| nearest.name().to_owned())
     }
 
     /// The devices that the problem of a service or a schedule names. `None` if a part of it is about something else.
@@ -198,7 +180,7 @@ impl<'a> Scan<'a> {
             return None;
         }
         let own = self.of_device(twin, kind);
-        let station = self.station(twin, kind).and_then(|station| self.twin_named(&station));
+        let station = station::served_by(twin, kind).and_then(|station| self.twin_named(&station));
         let station = station.map(|(twin, kind)| self.of_device(twin, kind));
         Some(station.filter(|station| station.is_doubted || station.alive_s < own.alive_s).unwrap_or(own))
     }

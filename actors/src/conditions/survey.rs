@@ -65,7 +65,7 @@ pub(crate) fn begin_survey(cluster: &Cluster, alarms: &ListedTwins<'_>) -> (Find
                 rule: alarm.rule,
                 cause: alarm.cause,
                 is_unknown: true,
-                clear_after_s: None,
+                ..Absence::default()
             });
         } else {
             active.push(alarm);

@@ -75,6 +75,7 @@ impl Decider<'_> {
         if self.catalog.holds_orders {
             return Err(Failure::restore_unconfirmed());
         }
+        device.check_available_to(issuer.service)?;
         let is_emergency = priority == Priority::Emergency;
         let open_max = OPEN_COMMANDS_MAX + if is_emergency { EMERGENCY_COMMANDS_MAX } else { 0 };
         if device.open_commands().count() >= open_max {
@@ -197,7 +198,10 @@ impl Decider<'_> {
         if !command.service.is_empty() && self.scratch.service(&command.service).is_none() {
             return;
         }
-        let Some((_, kind)) = self.device_with_kind(number) else { return };
+        let Some((twin, kind)) = self.device_with_kind(number) else { return };
+        if twin.exclusion(&command.service).is_some() {
+            return self.release_unanswered(number, command);
+        }
         let Some(priority) = Priority::from_message(command.priority) else { return };
         let holder = if command.service.is_empty() { holder_of(&command.id) } else { command.service.clone() };
         let caller: Option<Arc<str>> = (!command.caller.is_empty()).then(|| command.caller.as_str().into());

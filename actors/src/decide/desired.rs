@@ -48,6 +48,7 @@ impl Decider<'_> {
             }
             let (attribute, value) =
                 accept_wish(kind, named, &request.name).map_err(|text| Failure::invalid("set", text))?;
+            device.check_available_to(&request.holder)?;
             let bound = Bound::from_message(named.bound);
             let wish = Wish {
                 bound: bound.ok_or_else(|| Failure::invalid("set", format!("bound {} is not known", named.bound)))?,
@@ -82,6 +83,7 @@ impl Decider<'_> {
                 continue;
             }
             let attribute = writable(kind, name).map_err(|text| Failure::invalid("clear", text))?;
+            device.check_in_service()?;
             let is_own = |wish: &&Wish| {
                 wish.bound != Bound::Exact
                     && (wish.attribute, wish.priority, &*wish.holder) == (attribute.number, priority, &request.holder)
@@ -170,13 +172,23 @@ impl Decider<'_> {
         wish.bound == Bound::Exact && exact.all(|it| it.priority == Priority::Limit || it.place() == wish.place())
     }
 
-    /// Ends desired values, and sets others. An attribute that is left without any is released.
+    /// Ends desired values, and sets others. An attribute that is left without any is released. A device that is out of
+    /// service gets no new value, whatever its source.
     pub(super) fn change_wishes(
         &mut self,
         device: DeviceNumber,
         set: &[Wish],
         ended: &[Place],
     ) -> message::LogPosition {
+        if self.scratch.device(device).is_some_and(TwinRef::is_out_of_service) {
+            let properties: Vec<Wish> = set.iter().filter(|wish| wish.is_property).cloned().collect();
+            return self.write_wishes(device, &properties, ended);
+        }
+        self.write_wishes(device, set, ended)
+    }
+
+    /// The same, also for a device that is out of service.
+    pub(super) fn write_wishes(&mut self, device: DeviceNumber, set: &[Wish], ended: &[Place]) -> message::LogPosition {
         let was_automatic = self.is_automatic(device);
         let (limits, over) = self.limits_of(device, set, ended);
         let set: Vec<&Wish> = set.iter().chain(&limits).collect();

@@ -105,6 +105,7 @@ impl Decider<'_> {
         let interval_s = description.expected_interval_s.or_else(|| known?.description().expected_interval_s);
         check_interval(interval_s.unwrap_or(0), kind)?;
         description.expected_interval_s = interval_s.filter(|interval_s| *interval_s > 0);
+        description.availability = known.and_then(|known| known.description().availability);
         let mut changes = self.property_changes(kind, device, known)?;
         let is_described = known.is_some_and(|known| known.description() == description);
         if is_described && changes.is_empty() {
@@ -161,6 +162,10 @@ impl Decider<'_> {
         self.check_is_no_order(twin.kind())?;
         self.check_voting_retirement(twin)?;
         self.check_is_no_trial(twin)?;
+        // Its connector would hand it back.
+        if twin.wishes().iter().any(crate::Wish::is_kept) {
+            twin.check_in_service()?;
+        }
         let number = twin.number();
         if twin.twin.identity.class == Class::Service {
             self.release_service(&request.name)?;

@@ -43,6 +43,9 @@ impl Decider<'_> {
         let now_us = self.time_of(twin);
         let (mut begun, mut over) = (Vec::new(), Vec::new());
         for attribute in changed {
+            if twin.is_out_of_service() && after.wanted(attribute).next().is_none() {
+                continue;
+            }
             let place = Place::exact(attribute, Priority::Limit);
             let known = after.at(&place).cloned();
             let is_paused = known.as_ref().and_then(|known| known.until_us).is_some_and(|until_us| until_us > now_us);

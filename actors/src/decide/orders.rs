@@ -57,6 +57,9 @@ impl Decider<'_> {
         let number = twin.number();
         let holder = holder_of(&request.id);
         let held: Vec<Wish> = twin.wishes().iter().filter(|wish| *wish.holder == *holder).cloned().collect();
+        if !held.is_empty() {
+            twin.check_in_service()?;
+        }
         let kind = self.kind_of(twin)?;
         let mut position = None;
         for wish in held {

@@ -13,6 +13,7 @@ use crate::{AttributeNumber, Priority, Reader, StreamId};
 use kvarter_control::{Value, ValueRef};
 
 mod authorization;
+mod availability;
 mod batches;
 mod commands;
 mod conditions;

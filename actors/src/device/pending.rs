@@ -69,6 +69,9 @@ fn delivered(twin: TwinRef<'_>, kind: Option<&Kind>, in_force: &Wish) -> Deliver
 
 /// The values that the shard would put in force after `wanted`, if nobody set or renewed any.
 fn following(twin: TwinRef<'_>, kind: &Kind, wanted: &Wish) -> Vec<Wish> {
+    if wanted.is_kept() {
+        return wanted.safe_value(kind).into_iter().collect();
+    }
     let all = || twin.twin.wishes.wanted(wanted.attribute);
     let mut following: Vec<Wish> = all().skip(1).cloned().collect();
     let default = twin.twin.wishes.at(&Place::exact(wanted.attribute, Priority::Default));

@@ -52,6 +52,7 @@ impl Origin {
             Priority::Limit if holder == "interlock" => Self::Interlock,
             Priority::Limit if holder == "limit" => Self::Pace,
             Priority::Limit => Self::Bound,
+            Priority::Emergency if wish.is_kept() => Self::Operator,
             Priority::Emergency => Self::Emergency,
             Priority::Operator => Self::Operator,
             Priority::Schedule => match schedule_name(holder) {

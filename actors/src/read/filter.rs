@@ -23,7 +23,17 @@ impl<'f> Filter<'f> {
 
     /// An attribute that is not visible counts as one without a value.
     pub(super) fn matches(&self, twin: TwinRef<'_>, is_visible: impl Fn(AttributeNumber) -> bool) -> bool {
-        let message::TwinFilter { area, labels, held, r#where, refers_to, route_gateway, search: _ } = self.filter;
+        let message::TwinFilter {
+            area,
+            labels,
+            held,
+            r#where,
+            refers_to,
+            route_gateway,
+            out_of_service,
+            outranked_schedule,
+            search: _,
+        } = self.filter;
         let kind = self.catalog.kind(twin.kind()).map(AsRef::as_ref);
         let meets = |condition: &message::AttributeCondition| {
             let attribute = kind.and_then(|kind| kind.attribute_named(&condition.attribute));
@@ -40,6 +50,8 @@ impl<'f> Filter<'f> {
             && r#where.iter().all(meets)
             && (refers_to.is_empty() || kind.is_some_and(refers))
             && (route_gateway.is_empty() || route.is_some_and(|route| route.gateway == *route_gateway))
+            && (!out_of_service || twin.is_out_of_service())
+            && (!outranked_schedule || Wish::outranked_schedules(twin.wishes()).next().is_some())
             && self.search.finds(twin, kind)
     }
 }

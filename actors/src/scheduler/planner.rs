@@ -280,6 +280,9 @@ impl Planner {
 
     /// For each attribute, the value of the schedule with the best rank.
     fn ordered(&self, device: TwinRef<'_>, ctx: &PlanContext<'_>) -> Vec<Wish> {
+        if device.is_out_of_service() {
+            return Vec::new();
+        }
         let Some(kind) = ctx.catalog.kind(device.kind()) else { return Vec::new() };
         let mut holds = Vec::new();
         for name in self.selection.schedules_of(device.number()) {

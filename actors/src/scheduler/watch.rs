@@ -65,6 +65,10 @@ impl Watch {
     pub(super) fn advance(&mut self, copies: &mut Copies, ctx: &PlanContext<'_>) -> bool {
         let before = self.stored.map(|state| state.latch).unwrap_or_default();
         let outcome = match copies.sensor(&self.sensor, ctx) {
+            // Its devices are handed back, but that is no fault to report.
+            Sighting::Found(twin) if twin.availability.as_ref().is_some_and(|it| it.out_of_service.is_some()) => {
+                Some(Err(String::new()))
+            }
             Sighting::Found(twin) => self.step(before, &twin, ctx),
             Sighting::NotRegistered => Some(Err(text::about(&self.sensor, text::NOT_REGISTERED))),
             Sighting::Unknown => None,

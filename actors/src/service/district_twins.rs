@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kvarter_control::{Desired, Identity, Reported, Role, Time, TwinId, Twins, Value, ValueRef};
+use kvarter_control::{Desired, Exclusion, Identity, Reported, Role, Time, TwinId, Twins, Value, ValueRef};
 use kvarter_conventions::district_of_short;
 
 use crate::service::{quality, role};
@@ -52,9 +52,17 @@ impl Twins for DistrictTwins<'_> {
         self.twin(id).identity()
     }
 
+    fn exclusion(&self, id: TwinId) -> Option<Exclusion> {
+        self.twin(id).exclusion(self.service)
+    }
+
     fn reported(&self, id: TwinId, attribute: &str) -> Option<Reported<'_>> {
         let twin = self.twin(id);
-        let reported = twin.reported_attribute(self.attribute(twin.kind(), attribute)?.number)?;
+        let attribute = self.attribute(twin.kind(), attribute)?;
+        if twin.is_out_of_service() && role(attribute) == Role::Measured {
+            return None;
+        }
+        let reported = twin.reported_attribute(attribute.number)?;
         let quality = quality(reported.quality.into());
         Some(Reported { value: reported.value.as_ref(), observed: Time(reported.observed_us), quality })
     }

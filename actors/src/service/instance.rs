@@ -162,6 +162,9 @@ impl Instance {
                 }
                 self.time.observe(observed, accepted, Time(now.0));
             }
+            // Test runs during a repair say nothing about normal operation.
+            Event::Reading { device, is_imported: false, .. }
+                if ctx.state.device(device).is_some_and(crate::TwinRef::is_out_of_service) => {}
             Event::Reading { device, key, value, observed, is_imported } => {
                 let Some((name, _)) = ctx.state.identity(device) else { return };
                 let reading = Reading::new(name, key, value.as_ref(), observed);

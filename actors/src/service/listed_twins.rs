@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use fnv::FnvHashMap;
-use kvarter_control::{Desired, Identity, Quality, Reported, Role, Time, TwinId, Twins, Value, ValueRef};
+use kvarter_control::{Desired, Exclusion, Identity, Quality, Reported, Role, Time, TwinId, Twins, Value, ValueRef};
 
 use crate::service::{quality, role};
 use crate::state::wishes::Bound;
@@ -169,8 +169,19 @@ impl Twins for ListedTwins<'_> {
         }
     }
 
+    fn exclusion(&self, id: TwinId) -> Option<Exclusion> {
+        match self.twin(id) {
+            ListedTwin::InPlace(twin) => twin.exclusion(self.service),
+            ListedTwin::Copied(twin) => twin.availability.as_ref()?.exclusion(self.service),
+        }
+    }
+
     fn reported(&self, id: TwinId, attribute: &str) -> Option<Reported<'_>> {
-        self.twin(id).reported(self.kind(id)?.attribute_named(attribute)?)
+        let attribute = self.kind(id)?.attribute_named(attribute)?;
+        if self.exclusion(id) == Some(Exclusion::OutOfService) && role(attribute) == Role::Measured {
+            return None;
+        }
+        self.twin(id).reported(attribute)
     }
 
     fn has_reported(&self, id: TwinId) -> bool {

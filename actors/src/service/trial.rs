@@ -13,6 +13,9 @@ use crate::service::ServiceContext;
 use crate::service::district_twins::{DistrictTwins, Members};
 use crate::{Class, Priority, ShardState, TwinRef, TwinValue, trials};
 
+/// A change of availability marks the periods that begin within this time, since a service may skip some.
+const CHANGE_MARKED_US: i64 = 3_600 * 1_000_000;
+
 /// Empty while the service has no active trial.
 pub(super) struct InstanceTrial(Option<RunningTrial>);
 
@@ -141,7 +144,12 @@ fn marks(period: DecidedPeriod<'_>, ctx: ServiceContext<'_>) -> Marks {
     }
     for numbers in period.definition.sees.iter().filter_map(|kind| period.members.get(kind)) {
         let twins = numbers.iter().filter_map(|number| ctx.state.device(*number));
-        for wish in twins.filter(|twin| twin.twin.identity.class == Class::Device).flat_map(TwinRef::desired) {
+        let mut ages_us = twins.clone().filter_map(|twin| Some(period.begin.0 - twin.availability()?.changed_us));
+        if ages_us.any(|age_us| (0..CHANGE_MARKED_US).contains(&age_us)) {
+            marks.add(Mark::OtherDevices);
+        }
+        let devices = twins.filter(|twin| twin.twin.identity.class == Class::Device);
+        for wish in devices.filter(|twin| twin.exclusion(period.service).is_none()).flat_map(TwinRef::desired) {
             if wish.priority == Priority::Emergency || *wish.holder == *playbook::SERVICE {
                 marks.add(Mark::Incident);
             } else if wish.priority == Priority::Operator {

@@ -133,6 +133,14 @@ impl Wish {
         is_held && !self.holder.contains([':', ' ']) && kvarter_schedule::schedule_name(&self.holder).is_some()
     }
 
+    /// Among all values of a twin: each of a schedule that is overridden, with the one that overrides it.
+    pub fn outranked_schedules(all: &[Self]) -> impl Iterator<Item = (&Self, &Self)> {
+        all.iter().filter(|wish| wish.is_of_schedule()).filter_map(move |scheduled| {
+            let mut exact = all.iter().filter(|it| it.attribute == scheduled.attribute && it.bound == Bound::Exact);
+            Some((scheduled, exact.find(|it| it.is_order() || it.priority == Priority::Service)?))
+        })
+    }
+
     /// Whether it stays until a person changes it, which a value of a service or the safe state does not.
     pub fn is_stated(&self) -> bool {
         let is_of_person =

@@ -79,10 +79,12 @@ pub enum Mark {
     FewerMeters = 128,
     /// More lamps failed to light than in the other block of its pair, which would look like a saving.
     Unlit = 256,
+    /// A device was taken out of service, put back, exempted or included, so the blocks of the pair differ.
+    OtherDevices = 512,
 }
 
 impl Mark {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Operator,
         Self::Incident,
         Self::Released,
@@ -92,6 +94,7 @@ impl Mark {
         Self::NoData,
         Self::FewerMeters,
         Self::Unlit,
+        Self::OtherDevices,
     ];
 
     /// Whether the block's pair is left out of the result. Settings, incidents and releases may be effects of the

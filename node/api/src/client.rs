@@ -6,6 +6,7 @@
 mod access;
 mod answers;
 mod audit;
+mod availability;
 mod bulk;
 mod call;
 mod calls;

@@ -64,7 +64,14 @@ pub(super) fn twin(twin: &Twin) -> Json {
         let source = without(one.source().as_str_name(), "INTERVAL_SOURCE_");
         fields!(one: interval_s, silent_after_s; "source": source)
     });
-    fields!(twin: version, open_commands;
+    let out_of_service = twin.out_of_service.as_ref().map(|out| {
+        fields!(out: note, caller, station;
+            "start_time": time(out.start_time.as_ref()),
+            "expected_end_time": time(out.expected_end_time.as_ref()),
+        )
+    });
+    fields!(twin: version, open_commands, exempt_from;
+        "out_of_service": out_of_service,
         "reporting": reporting,
         "device": twin.device.as_ref().map(device),
         "reported": reported.collect::<Map<_, _>>(),

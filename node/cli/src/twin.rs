@@ -1,5 +1,6 @@
 //! `kvarter twin`: reads twins, sets desired values, registers and retires devices.
 
+mod availability;
 mod change;
 mod export;
 mod history;
@@ -29,6 +30,7 @@ use super::command::priority;
 use super::query::{Query, matches};
 use super::table::Table;
 use super::{duration, json};
+use availability::{Exemption, RepairedDevices, TakeOut};
 use change::Change;
 pub(super) use change::read_value;
 use export::ExportArguments;
@@ -78,6 +80,9 @@ Examples:
         query: Query,
         #[command(flatten)]
         export: ExportArguments,
+        /// Only devices that are out of service
+        #[arg(long)]
+        out_of_service: bool,
         /// Print at most this many twins
         #[arg(long, value_name = "COUNT")]
         limit: Option<usize>,
@@ -132,6 +137,25 @@ not be released.")]
         #[arg(long)]
         dry_run: bool,
     },
+    /// Take a device or a station out of service: it gets no new orders, and raises no alarms
+    #[command(after_help = "\
+Examples:
+  kvarter twin take-out quay/pump-1 --station --dry-run
+  kvarter twin take-out quay/pump-1 --station --note 'New impeller' --for 2d --keep all --hand-back pump-2
+
+This is no safety lock-out. Repeat the command to change the note or the end, or to hand a kept hold back.")]
+    TakeOut(TakeOut),
+    /// Put a device or a station back in service, with its alarms; this can start a pump
+    #[command(after_help = "\
+Examples:
+  kvarter twin put-back quay/pump-1 --station")]
+    PutBack(RepairedDevices),
+    /// Keep a service from steering devices, so that they follow their schedules or their own control
+    #[command(after_help = "\
+Examples:
+  kvarter twin exempt square/star-1 square/star-2 --from lighting
+  kvarter twin exempt square/star-1 --from lighting --undo")]
+    Exempt(Exemption),
     /// Register a device, or update the place, title, labels and properties of a registered one
     #[command(after_help = "\
 Examples:
@@ -166,8 +190,9 @@ impl Call for TwinCommand {
         match self {
             TwinCommand::Get { device, stale } => get(&device, stale.unwrap_or_default(), client, output).await,
             TwinCommand::History(arguments) => arguments.run(client, output).await,
-            TwinCommand::List { place, query, export, limit, stale } => {
-                let selection = query.selection(client).await?;
+            TwinCommand::List { place, query, export, out_of_service, limit, stale } => {
+                let mut selection = query.selection(client).await?;
+                selection.filter.out_of_service = out_of_service;
                 let district = place.or(selection.district);
                 let staleness_max = stale.unwrap_or_default();
                 let selection = TwinSelection { district, staleness_max, ..selection };
@@ -184,6 +209,9 @@ impl Call for TwinCommand {
             }
             TwinCommand::Holds(holds) => holds.list(client, output).await,
             TwinCommand::ReleaseAll { holds, dry_run } => holds.release(dry_run, client, output).await,
+            TwinCommand::TakeOut(step) => step.run(client, output).await,
+            TwinCommand::PutBack(devices) => devices.put_back(client, output).await,
+            TwinCommand::Exempt(exemption) => exemption.run(client, output).await,
             TwinCommand::Register(registration) => registration.run(client, output).await,
             TwinCommand::Import(arguments) => arguments.run(client, output).await,
             TwinCommand::Retire(retirement) => retirement.run(client, output).await,
@@ -274,6 +302,7 @@ fn list_row(twin: &Twin, kinds: &[Kind], zone: &TimeZone, table: &mut Table) {
         .filter_map(|attribute| {
             Some(format!("{}={}", attribute.name, show::brief(attribute, twin.value(&attribute.name)?, zone)))
         });
-    let values = values.collect::<Vec<_>>().join(" ");
+    let remarks = availability::remarks(twin, zone).into_iter().map(|remark| format!("({remark})"));
+    let values = remarks.chain(values).collect::<Vec<_>>().join(" ");
     table.row([&name, &device.kind, &device.title(), &connected, &place, &labels(&device), &values]);
 }

@@ -64,7 +64,7 @@ fn advice(error: &ApiError) -> Option<&'static str> {
         ErrorCause::UnknownDistrict | ErrorCause::UnknownDevice => Some("list the devices with `kvarter twin list`"),
         ErrorCause::SessionEnded => Some("log in again with `kvarter login`"),
         // The message names the command.
-        ErrorCause::RestoreUnconfirmed => None,
+        ErrorCause::RestoreUnconfirmed | ErrorCause::OutOfService => None,
         ErrorCause::Unspecified => advice_by_reason(error),
     }
 }

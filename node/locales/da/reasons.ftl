@@ -1,5 +1,7 @@
 reason-advice = Kun anbefaling: { $sentence }
 reason-released = Tjenesten udelader den, da et input har svigtet, eller den ikke følger ordrer.
+reason-out-of-service = Den er ude af drift, så tjenesterne udelader den.
+reason-exempt = Den er undtaget fra tjenesten { $service }.
 reason-inactive = Tjenesten { $service } er slået fra eller kører ikke, så den beslutter intet.
 reason-not-handed-back = Den beholder sin sidste ordre, da gatewayen ikke kan give besked om, at ordren er ophørt.
 reason-time-on-day = { $time } den { $day }/{ $month }

@@ -92,6 +92,10 @@ trial-mark-baseline-changed = { $count ->
     [one] I { $count } blok havde den hidtidige styring andre indstillinger.
    *[other] I { $count } blokke havde den hidtidige styring andre indstillinger.
 }
+trial-mark-other-devices = { $count ->
+    [one] I { $count } blok blev en enhed taget ud af drift, sat i drift igen eller undtaget.
+   *[other] I { $count } blokke blev en enhed taget ud af drift, sat i drift igen eller undtaget.
+}
 trial-mark-unlit = { $count ->
     [one] I { $count } blok var der lamper, som ikke lyste, og det er ingen besparelse.
    *[other] I { $count } blokke var der lamper, som ikke lyste, og det er ingen besparelse.

@@ -3,6 +3,8 @@
 # $sentence is the whole reason of a service that only advises.
 reason-advice = Advice only: { $sentence }
 reason-released = The service leaves it out, since an input has failed or it ignores its orders.
+reason-out-of-service = It is out of service, so services leave it out.
+reason-exempt = It is exempt from the service { $service }.
 reason-inactive = The service { $service } is off or not running, so it decides nothing.
 reason-not-handed-back = It keeps its last order, since its gateway cannot tell it that the order has ended.
 # A time on another day. It follows "at".

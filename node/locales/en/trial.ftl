@@ -97,6 +97,10 @@ trial-mark-baseline-changed = { $count ->
     [one] In { $count } block, the previous control had other settings.
    *[other] In { $count } blocks, the previous control had other settings.
 }
+trial-mark-other-devices = { $count ->
+    [one] In { $count } block, a device was taken out of service, put back or exempted.
+   *[other] In { $count } blocks, a device was taken out of service, put back or exempted.
+}
 trial-mark-unlit = { $count ->
     [one] In { $count } block, lamps failed to light, which is no saving.
    *[other] In { $count } blocks, lamps failed to light, which is no saving.

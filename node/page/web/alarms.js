@@ -25,6 +25,7 @@ const CHANGES_AT_ONCE = 6;
  *   state: "escalated" | "active" | "acknowledged" | "shelved" | "cleared", source: string, description: string, raisedMs: number,
  *   clearedMs: number, members: string[], memberCount: number, note: string, incident: string, place: {latitude?: number, longitude?: number} | undefined,
  *   labels: Record<string, string> | undefined, acknowledgedMs: number, acknowledgedBy?: string, shelvedUntilMs: number, shelvedBy?: string,
+ *   isOutOfService: boolean,
  * }} Alarm
  */
 
@@ -64,7 +65,7 @@ export function isSerious({ severity }) {
   return severity === "high" || severity === "critical";
 }
 
-/** The title of an alarm's rule. Those of the cluster's own rules are in the kind `alarm`. @param {Alarm} alarm @param {string} [kind] of its cause */
+/** The title of an alarm's rule. Those of the cluster's own rules are in the kind `alarm`. @param {{rule: string}} alarm @param {string} [kind] of its cause */
 export function ruleTitle({ rule }, kind = "") {
   const titleIn = (/** @type {string} */ name) => kinds.value.get(name)?.alarmTitles?.[rule]?.title;
   return titleOf({ name: rule, title: titleIn(kind) ?? titleIn("alarm") });
@@ -94,6 +95,7 @@ function alarmOf(twin) {
     acknowledgedBy: record.holder("acknowledgedAt"),
     shelvedUntilMs: record.ms("shelvedUntil"),
     shelvedBy: record.holder("shelvedUntil"),
+    isOutOfService: record.value("outOfService")?.boolean === true,
   };
 }
 

@@ -43,7 +43,7 @@ export function fits({ texts }, round) {
  */
 export function alarmState(value, nowS) {
   if (value("status") === "cleared") return "cleared";
-  if (Number(value("shelvedUntil")) > nowS) return "shelved";
+  if (value("outOfService") === true || Number(value("shelvedUntil")) > nowS) return "shelved";
   if (value("acknowledgedAt") !== null && Number(value("acknowledgedAt")) >= Number(value("raisedAt"))) return "acknowledged";
   return value("escalated") ? "escalated" : "active";
 }

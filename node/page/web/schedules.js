@@ -10,7 +10,10 @@ import { full, short, titleOf } from "./words.js";
  *   set?: Record<string, Value>, otherwise?: Record<string, Value>,
  * }} Schedule
  * @typedef {{time: string, on?: boolean}} Switching
- * @typedef {{schedule: Schedule, state?: string, deviceCount?: number, problem?: string, nextSwitching?: Switching, record: string}} Stored
+ * @typedef {{
+ *   schedule: Schedule, state?: string, deviceCount?: number, problem?: string, nextSwitching?: Switching, record: string,
+ *   outrankedBy?: string[], outrankedCount?: number, outrankedIncomplete?: boolean,
+ * }} Stored
  * @typedef {{beginMinute?: number, endMinute?: number}} Span
  * @typedef {{date: string, holiday?: boolean, sunriseTime?: string, sunsetTime?: string, daylight?: Span[], windows?: Span[]}} Day
  * @typedef {{

@@ -15,6 +15,7 @@
  *   activity?: {running?: boolean, failed?: boolean, stepTime?: string}, scheduleSentences?: Title,
  *   advice?: {changes?: {device: string, name: string, value?: string}[], omittedCount?: number},
  *   recordState?: {status: string, unreviewed?: boolean, overdue?: boolean, countableUntilTime?: string},
+ *   outOfService?: {note: string, caller?: string, startTime: string, expectedEndTime: string, station?: string}, exemptFrom?: string[],
  *   reporting?: {intervalS?: number, source?: string, silentAfterS?: number},
  * }} Twin
  *
@@ -27,7 +28,7 @@
  *   valueTitles?: Record<string, {title?: Title}>, personalDays?: number, descriptionIn?: Title, group?: string, standard?: string,
  * }} Attribute
  * @typedef {{name: string, title?: Title, description?: string, arguments?: Attribute[], sets?: Record<string, string>, holdS?: number}} CommandKind
- * @typedef {{kind: string, attribute: string, releases?: string[], required?: boolean, ageMaxS?: number, alternative?: string[], without?: string, withoutIn?: Title}} Input
+ * @typedef {{kind: string, attribute: string, releases?: string[], required?: boolean, ageMaxS?: number, followsWithinS?: number, alternative?: string[], without?: string, withoutIn?: Title}} Input
  * @typedef {{
  *   name: string, description?: string, attributes?: Attribute[], commands?: CommandKind[], class?: string, headline?: string, about?: string,
  *   closed?: string[], title?: Title, alarmTitles?: Record<string, {title?: Title}>, safeState?: Record<string, Value>,

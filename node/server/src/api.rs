@@ -11,6 +11,7 @@ mod allowance;
 pub(crate) mod ask;
 mod audit;
 pub(crate) mod authentication;
+mod availability;
 mod backup_files;
 mod boundary;
 mod call_context;
@@ -243,6 +244,7 @@ async fn routes(parts: &Parts, lifetime: &Lifetime) -> Result<Routes, Reflection
         .add_service(limited!(service_control_server::ServiceControlServer, service_control::ServicesAsReleased))
         .add_service(limited!(service_steps_server::ServiceStepsServer, services::Services))
         .add_service(limited!(service_results_server::ServiceResultsServer, service_results::Results::new()))
+        .add_service(limited!(availability_service_server::AvailabilityServiceServer, availability::Availability))
         .add_service(limited!(warning_service_server::WarningServiceServer, warnings::Warnings))
         .add_service(limited!(cluster_admin_server::ClusterAdminServer, admin))
         .add_service(limited!(command_service_server::CommandServiceServer, commands::Commands))

@@ -13,7 +13,7 @@ use jiff::Timestamp;
 use kvarter_actors::{
     Catalog, Explained, Explainer, Holding, INACTIVE, Kind, Origin, REPLACED, Standing, Title, ValueRef, message,
 };
-use kvarter_control::StoredReason;
+use kvarter_control::{Exclusion, StoredReason};
 use kvarter_conventions::unit_symbol;
 use kvarter_languages::{Language, Languages, text};
 use kvarter_records::translation::{ENGLISH, STORED, context, translated_title};
@@ -55,6 +55,15 @@ impl Wording {
             Standing::Inactive => {
                 let service = |language| self.service_title(reason.service, language, catalog);
                 parts.push(self.in_all(|language| text!(language, "reason-inactive", service = service(language))));
+                Some(INACTIVE)
+            }
+            Standing::Excluded(Exclusion::OutOfService) => {
+                parts.push(self.in_all(|language| text!(language, "reason-out-of-service")));
+                Some(INACTIVE)
+            }
+            Standing::Excluded(Exclusion::Exempt) => {
+                let service = |language| self.service_title(reason.service, language, catalog);
+                parts.push(self.in_all(|language| text!(language, "reason-exempt", service = service(language))));
                 Some(INACTIVE)
             }
             Standing::NotHandedBack => {

@@ -91,6 +91,9 @@ fn ignores_order(twins: &dyn Twins, id: TwinId, input: &Input, now: Time, deviat
 }
 
 fn deviation(twins: &dyn Twins, id: TwinId, input: &Input, now: Time, known: Option<Deviation>) -> Option<Deviation> {
+    if twins.exclusion(id).is_some() {
+        return None;
+    }
     let reported = twins.reported(id, &input.attribute)?;
     let fingerprint = reported.value.fingerprint();
     let known = known.filter(|known| known.fingerprint == fingerprint && !Time(known.since_us).is_ahead_of(now));

@@ -78,8 +78,8 @@ pub(super) enum Sensor<'a> {
 impl<'a> Sensor<'a> {
     /// The pumps and tanks that have ever had a reading.
     pub(super) fn influences(scope: &Scope<'a, Leaks>) -> Vec<Self> {
-        let pumps = scope.twins().into_iter().map(Self::Pump);
-        let tanks = scope.twins().into_iter().map(Self::Tank);
+        let pumps = scope.all().into_iter().map(Self::Pump);
+        let tanks = scope.all().into_iter().map(Self::Tank);
         pumps.chain(tanks).filter(|sensor| sensor.record(scope).is_some()).collect()
     }
 

@@ -78,8 +78,7 @@ pub(super) fn learn(scope: &mut Scope<'_, Leaks>) {
         let record = Sensor::record(sensor, scope)?;
         Some(Source { sensor, record, imported: record.imported.as_ref()? })
     };
-    let mut sources: Vec<_> =
-        scope.twins().into_iter().map(Sensor::Gauge).filter_map(source).take(GAUGES_MAX).collect();
+    let mut sources: Vec<_> = scope.all().into_iter().map(Sensor::Gauge).filter_map(source).take(GAUGES_MAX).collect();
     let gauges = sources.len();
     sources.extend(Sensor::influences(scope).into_iter().filter_map(source).take(INFLUENCES_MAX));
     let mut learnt = replay(scope, &sources, gauges).into_iter();

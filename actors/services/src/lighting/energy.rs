@@ -38,7 +38,7 @@ impl Draw {
         }
         let is_overridden = lamp.overridden(luminaire::DIMMING_LEVEL).is_some();
         let is_broken = power.map_or_else(|| reports_defect(lamp), |power| power.is_broken);
-        if light.must_be_lit && !is_overridden {
+        if light.must_be_lit && !is_overridden && !lamp.is_excluded() {
             self.due += 1;
             self.unlit += u32::from(is_broken || outage::is_off_at_night(lamp) || seems_powerless(lamp, scope.now));
         }

@@ -86,6 +86,7 @@ fn alarms<'a>(city: &mut City<'a>, doubted: &BTreeSet<&str>) -> Vec<Observation<
         city.report(operations::CHECKED_UNTIL, newest_s.min(now_s));
     }
     records.retain(|record| record.status() == Some(alarm::Status::Active) && record.shelved_until() <= Some(now_s));
+    records.retain(|record| record.out_of_service() != Some(true));
     let mut critical: BTreeMap<_, usize> = BTreeMap::new();
     for record in records.iter().filter(|record| record.severity() == Some(Severity::Critical)) {
         *critical.entry(record.rule()).or_default() += 1;

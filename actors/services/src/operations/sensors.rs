@@ -44,8 +44,8 @@ impl Sensors {
         let gateways =
             city.twins::<Alarm>().into_iter().filter(|it| it.rule().is_some_and(|rule| GATEWAY_RULES.contains(&rule)));
         doubted.extend(gateways.flat_map(members).filter(|name| city.find::<FloodLevel>(name).is_some()));
-        let levels = city.twins::<FloodLevel>().into_iter().map(|gauge| (gauge.full_name(), gauge.current_level()));
-        let rains = city.twins::<Weather>().into_iter().map(|station| (station.full_name(), station.precipitation()));
+        let levels = city.all::<FloodLevel>().into_iter().map(|gauge| (gauge.full_name(), gauge.current_level()));
+        let rains = city.all::<Weather>().into_iter().map(|station| (station.full_name(), station.precipitation()));
         let now_s = city.input_time().seconds();
         let earlier = std::mem::take(&mut self.unchanged_since_s);
         for (name, value) in levels.chain(rains) {
@@ -69,7 +69,7 @@ pub(super) fn report_doubts(
     incidents: &mut [Incident],
 ) {
     let gauges: Vec<_> =
-        city.twins::<FloodLevel>().into_iter().filter(|gauge| doubted.contains(gauge.full_name())).collect();
+        city.all::<FloodLevel>().into_iter().filter(|gauge| doubted.contains(gauge.full_name())).collect();
     let mut named = BTreeSet::new();
     for incident in incidents.iter_mut().filter(|incident| incident.is_open()) {
         let Some(playbook) = playbooks.get(&*incident.playbook) else { continue };

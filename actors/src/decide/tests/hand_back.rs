@@ -5,11 +5,11 @@ use super::conditions::found;
 use super::*;
 use crate::message::{DeliveredValue, HandBack, PatchDesired};
 
-const PUMP: &str = "a/pump";
-const LAMP: &str = "a/lamp";
+pub(super) const PUMP: &str = "a/pump";
+pub(super) const LAMP: &str = "a/lamp";
 
 /// A pump that stands still and a lamp, at the gateway of stream 1. The service `a/lighting` is automatic.
-fn shard(hand_back: HandBack) -> Shard {
+pub(super) fn shard(hand_back: HandBack) -> Shard {
     let mut shard = Shard::new();
     shard.ask(register([device(PUMP, "pump"), device(LAMP, "luminaire")]));
     connect(&mut shard, 1, hand_back);
@@ -19,7 +19,7 @@ fn shard(hand_back: HandBack) -> Shard {
     shard
 }
 
-fn connect(shard: &mut Shard, stream: u128, hand_back: HandBack) -> Vec<Effect> {
+pub(super) fn connect(shard: &mut Shard, stream: u128, hand_back: HandBack) -> Vec<Effect> {
     let open = Request::OpenStream(message::OpenStream { hand_back: hand_back.into(), ..opening(stream) });
     let [_, attached] = shard.ask_together([open, attach(stream, &[PUMP, LAMP])]);
     attached.effects
@@ -36,20 +36,20 @@ fn attribute_of(name: &str) -> &'static str {
     if name == PUMP { "speed" } else { "dimmingLevel" }
 }
 
-fn hold(name: &str, value: f64, priority: Priority, for_s: u64) -> PatchDesired {
+pub(super) fn hold(name: &str, value: f64, priority: Priority, for_s: u64) -> PatchDesired {
     PatchDesired { for_ms: for_s * 1_000, ..desiring(name, attribute_of(name), ValueRef::Number(value), priority) }
 }
 
-fn release(name: &str, priority: Priority) -> PatchDesired {
+pub(super) fn release(name: &str, priority: Priority) -> PatchDesired {
     clearing(name, attribute_of(name), priority)
 }
 
-fn service_holds(shard: &mut Shard, name: &str, value: f64, for_s: u64) {
+pub(super) fn service_holds(shard: &mut Shard, name: &str, value: f64, for_s: u64) {
     let wishes = vec![hold(name, value, Priority::Service, for_s)];
     steer(shard, message::StepService { wishes, ..Default::default() });
 }
 
-fn wait(shard: &mut Shard, seconds: i64) {
+pub(super) fn wait(shard: &mut Shard, seconds: i64) {
     shard.now.0 += seconds * SECOND_US;
     shard.commit(|decider| {
         decider.sweep(100);
@@ -68,7 +68,7 @@ fn number(delivered: &DeliveredValue) -> f64 {
 }
 
 /// What the pump would be sent: each value, and whether it is released.
-fn sent(shard: &Shard) -> Vec<(f64, bool)> {
+pub(super) fn sent(shard: &Shard) -> Vec<(f64, bool)> {
     shard.pending(PUMP).desired.iter().map(|delivered| (number(delivered), delivered.is_released)).collect()
 }
 

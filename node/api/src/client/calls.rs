@@ -33,6 +33,12 @@ calls! {
         // ... or retire a device that was registered again.
         retire_device(RetireDeviceRequest) -> v1::RetireDeviceResponse: Write,
     }
+    availability_service_client::AvailabilityServiceClient {
+        // A late repeat might undo a colleague's step.
+        take_out_of_service(TakeOutOfServiceRequest) -> v1::AvailabilityChange: Write,
+        put_back_in_service(PutBackInServiceRequest) -> v1::AvailabilityChange: Write,
+        set_exemption(SetExemptionRequest) -> v1::SetExemptionResponse: Write,
+    }
     open_data_service_client::OpenDataServiceClient {
         list_published_twins(ListPublishedTwinsRequest) -> v1::ListTwinsResponse: Read,
         get_published_history(GetPublishedHistoryRequest) -> v1::TwinHistory: Search,

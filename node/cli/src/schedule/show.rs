@@ -60,7 +60,8 @@ fn stored_error(finding: &ScheduleFinding) -> String {
 }
 
 pub(super) fn with_state(stored: &StoredSchedule, preview: &SchedulePreview) -> String {
-    let problem = if stored.problem.is_empty() { String::new() } else { format!("; it {}", stored.problem) };
+    let problems = problems(stored);
+    let problem = if problems.is_empty() { problems } else { format!("; it {problems}") };
     described(&format!("is {}{problem}", state(stored)), preview, stored.next_switching.as_ref())
 }
 
@@ -109,9 +110,23 @@ pub(super) fn table(schedules: &[StoredSchedule], zone: &TimeZone) -> Table {
     for stored in schedules {
         let Some(schedule) = &stored.schedule else { continue };
         let next = stored.next_switching.as_ref().map(|next| switching(next, zone)).unwrap_or_default();
-        table.row([&schedule.name, &state(stored), &stored.device_count, &next, &schedule.title, &stored.problem]);
+        table.row([&schedule.name, &state(stored), &stored.device_count, &next, &schedule.title, &problems(stored)]);
     }
     table
+}
+
+/// Follows "it".
+fn problems(stored: &StoredSchedule) -> String {
+    let holders = stored.outranked_by.join(", ");
+    let outranked = match (stored.outranked_count, stored.outranked_incomplete) {
+        (0, false) => String::new(),
+        (0, true) => "may be outranked: not all devices were checked".to_owned(),
+        (count, false) => format!("is outranked by {holders} on {count} of its devices"),
+        (count, true) => format!("is outranked by {holders} on at least {count} of its devices"),
+    };
+    let mut parts = vec![stored.problem.clone(), outranked];
+    parts.retain(|part| !part.is_empty());
+    parts.join(", and ")
 }
 
 fn state(stored: &StoredSchedule) -> &'static str {
@@ -218,7 +233,7 @@ fn local(time: Timestamp, zone: &TimeZone) -> Zoned {
 }
 
 pub(super) fn stored_json(stored: &StoredSchedule) -> Json {
-    fields!(stored: device_count, problem, record;
+    fields!(stored: device_count, problem, record, outranked_by, outranked_count, outranked_incomplete;
         "name": stored.schedule.as_ref().map(|schedule| &schedule.name),
         "schedule": stored.schedule.as_ref().map(portable::to_json),
         "state": stored.state().as_str_name().trim_start_matches("SCHEDULE_STATE_"),

@@ -27,7 +27,7 @@ const PAIRS_MIN: u32 = 5;
 const FEW_SPARE_PAIRS: u32 = 2;
 
 /// The marks in the order in which they are counted, each as the end of a sentence about blocks.
-const MARKS: [(TrialMark, &str); 9] = [
+const MARKS: [(TrialMark, &str); 10] = [
     (TrialMark::Operator, "with an operator's setting"),
     (TrialMark::Incident, "with an incident"),
     (TrialMark::Released, "with released devices"),
@@ -37,6 +37,7 @@ const MARKS: [(TrialMark, &str); 9] = [
     (TrialMark::BaselineChanged, "with other settings of the previous control"),
     (TrialMark::Interrupted, "with the service interrupted"),
     (TrialMark::Unlit, "with lamps that failed to light"),
+    (TrialMark::OtherDevices, "with a device taken out, put back or exempted"),
 ];
 
 /// `kind` is that of the service.

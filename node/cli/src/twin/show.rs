@@ -14,7 +14,7 @@ use kvarter_kit::time;
 use kvarter_records::modbus;
 use serde_json::{Map, Value as Json};
 
-use super::{authors, holder, is_connected, labels, references, release, running, wished};
+use super::{authors, availability, holder, is_connected, labels, references, release, running, wished};
 use crate::table::Table;
 use crate::{json, subjects};
 
@@ -45,7 +45,9 @@ pub(crate) async fn get(name: &DeviceName, stale: Duration, client: &Client, out
         return Ok(output.json(&shown)?);
     }
     let zone = time::shown_zone(client, output).await;
-    let note = subjects::name_people(authors(twin.desired.iter_mut().chain(&mut twin.outranked)), client).await;
+    let people = authors(twin.desired.iter_mut().chain(&mut twin.outranked));
+    let people = people.chain(twin.out_of_service.as_mut().map(|out| &mut out.caller));
+    let note = subjects::name_people(people, client).await;
     let titles = titles(&twin, &kind, stale, client).await?;
     output.line(Shown { twin: &twin, kind: &kind, zone: &zone, titles }.text(answer.age_ms))?;
     note.map_or(Ok(()), |note| output.line(note))?;
@@ -192,6 +194,7 @@ impl Shown<'_> {
         let age = if age_ms == 0 { String::new() } else { format!(", at most {age_ms} ms old") };
         let mut lines =
             vec![format!("{} ({}){state}, version {}{age}", short(&device.name), device.kind, self.twin.version)];
+        lines.extend(availability::remarks(self.twin, self.zone));
         lines.extend(device.title.clone());
         lines.extend(device.location.as_ref().map(|point| format!("at {}", value::place(point))));
         if !device.labels.is_empty() {

@@ -45,6 +45,7 @@ pub(super) struct ListedTwin {
     pub(super) model: String,
     pub(super) status: String,
     pub(super) error: String,
+    pub(super) is_out_of_service: bool,
     /// The budgeted writes of a day.
     pub(super) writes: u32,
     pub(super) writes_day: i64,
@@ -129,6 +130,7 @@ impl ListedTwin {
             model: text(device.properties.get(MODEL)),
             status: text(twin.value(STATUS)),
             error: text(twin.value(ERROR)),
+            is_out_of_service: twin.out_of_service.is_some(),
             writes: count.and_then(|count| u32::try_from(count).ok()).unwrap_or(0),
             writes_day: observed.map_or(0, day_of),
             held: twin.desired.iter().map(|desired| desired.attribute.clone()).collect(),

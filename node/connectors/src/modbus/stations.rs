@@ -52,6 +52,7 @@ struct Member {
     place: Option<(Rc<Station>, usize)>,
     /// `None`: it is not served at present.
     assignment: Option<Assignment>,
+    is_out_of_service: bool,
     /// For its next address, each with the time of its delivery. The cluster does not repeat them.
     holds: Vec<(DesiredSetting, Instant)>,
 }
@@ -164,6 +165,7 @@ impl<'a> Stations<'a> {
     fn serve(&mut self, assignment: Assignment, twin: &ListedTwin, listed_at: Instant) {
         let station = self.station(&assignment.endpoint);
         let member = self.members.entry(assignment.name.clone()).or_default();
+        member.is_out_of_service = twin.is_out_of_service;
         // After a restore, or a new registration of its name, no release will end these.
         let is_gone =
             |(hold, at): &mut (DesiredSetting, Instant)| *at < listed_at && !twin.held.contains(&hold.attribute);
@@ -194,14 +196,15 @@ impl<'a> Stations<'a> {
         station
     }
 
-    /// The connector fails only if all its devices do.
+    /// The connector fails only if all its devices do, and one of them is in service.
     fn report_health(&self, served: usize) {
         let health = self.uplink.directory.health;
         let is_dead = |member: &Member| member.look(|served| served.device.is_dead()) == Some(true);
+        let assigned = || self.members.values().filter(|member| member.assignment.is_some());
         if served == 0 {
             health.keep_notice("devices", &format!("none has the kind of a mapping and a usable `{ADDRESS}` yet"));
             health.succeed();
-        } else if self.members.values().filter(|member| member.assignment.is_some()).all(is_dead) {
+        } else if assigned().all(is_dead) && assigned().any(|member| !member.is_out_of_service) {
             health.fail(format_args!("no answer from its {}: see their `modbusError`", counted(served, "device")));
         } else {
             health.succeed();

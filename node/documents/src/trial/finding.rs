@@ -374,6 +374,7 @@ fn mark_id(mark: TrialMark) -> Option<&'static str> {
         TrialMark::BaselineChanged => Some("trial-mark-baseline-changed"),
         TrialMark::Interrupted => Some("trial-mark-interrupted"),
         TrialMark::Unlit => Some("trial-mark-unlit"),
+        TrialMark::OtherDevices => Some("trial-mark-other-devices"),
         TrialMark::Unspecified => None,
     }
 }

@@ -1,4 +1,6 @@
 page-schedules-new = Ny tidsplan
+page-schedules-outranked = Tilsidesat af { $who } på { $count } af dens enheder.
+page-schedules-outranked-incomplete = Ikke alle enheder er undersøgt for tilsidesættelser.
 page-schedules-none = Ingen tidsplaner endnu
 page-schedules-none-hint = En tidsplan styrer enheder efter uret, kalenderen, solen eller en måling.
 page-schedules-who-may = Tidsplaner oprettes og ændres af dem, der må styre enhederne uden tidsgrænse, for eksempel operatører og administratorer.
@@ -149,8 +151,8 @@ page-schedules-finding-OUT_OF_RANGE = Værdien er uden for området for »{ $att
 page-schedules-finding-UNKNOWN_SENSOR = Sensoren { $subject } findes ikke, eller du må ikke se den.
 page-schedules-finding-NEVER_STARTS = Den ville aldrig starte: »{ $attribute }« kan ikke passere { $value }.
 page-schedules-finding-NEVER_STOPS = Den ville aldrig stoppe: »{ $attribute }« kan ikke passere { $value }.
-page-schedules-finding-SERVICE_OUTRANKS = Tjenesten »{ $subject }« kører automatisk og tilsidesætter tidsplanen, når den sætter »{ $attribute }«.
-page-schedules-finding-SERVICE_WOULD_OUTRANK = Tjenesten »{ $subject }« vil tilsidesætte »{ $attribute }«, hvis den gøres automatisk.
+page-schedules-finding-SERVICE_OUTRANKS = Tjenesten »{ $subject }« kører automatisk og tilsidesætter tidsplanen, når den sætter »{ $attribute }«. Vælg »Undtag« på hver enheds side for at undgå det.
+page-schedules-finding-SERVICE_WOULD_OUTRANK = Tjenesten »{ $subject }« vil tilsidesætte »{ $attribute }«, hvis den gøres automatisk. Vælg »Undtag« på hver enheds side for at undgå det.
 page-schedules-finding-SCHEDULE_OUTRANKS = Tidsplanen »{ $subject }« sætter samtidig »{ $attribute }« til noget andet på { $count } af enhederne og tilsidesætter denne.
 page-schedules-finding-OUTRANKS_SCHEDULE = Tidsplanen »{ $subject }« sætter samtidig »{ $attribute }« til noget andet på { $count } af enhederne. Denne tilsidesætter den.
 page-schedules-finding-OPERATOR_HOLDS = »{ $attribute }« er overtaget på { $count } af enhederne og følger tidsplanen, når den gives tilbage. Se { $subject }.

@@ -47,6 +47,7 @@ page-trials-mark-no-data = Der var lange huller i målingerne, eller de manglede
 page-trials-mark-not-automatic = Tjenesten var ikke automatisk
 page-trials-mark-baseline-changed = Den hidtidige styring havde andre indstillinger
 page-trials-mark-interrupted = Tjenesten kørte ikke i flere timer
+page-trials-mark-other-devices = En enhed blev taget ud, sat i drift eller undtaget
 page-trials-mark-unlit = Nogle lamper lyste ikke
 page-trials-faulty-meters = Målere, der ikke kunne måle alle døgn: { $meters } ({ $count } i alt).
 page-trials-stopped-before = Tidligere forsøg med denne tjeneste blev standset uden resultat: { $trials }. Begynder man forfra, indtil tallene ser gode ud, overvurderes besparelsen.

@@ -116,3 +116,27 @@ page-device-interval-learning = The interval is not learnt yet.
 page-device-interval-kind = { $interval }, as usual for its kind.
 page-device-interval-steering = { $interval }, as usual for its kind. No other is learnt, since a service steers by this device.
 page-device-interval-silent = An alarm is raised after { $time } without a reading.
+
+## Repairs and exemptions.
+
+page-holder-repair = the repair
+page-repair-out = Out of service
+page-repair-take-out = Take out of service
+page-repair-put-back = Put back in service
+page-repair-change = Update the repair
+page-repair-about = “{ $note }”, noted by { $who }. Since { $since }, expected until { $end }.
+page-repair-note = Reason
+page-repair-duration = Expected duration
+page-repair-station = The whole station
+page-repair-no-lock-out = This is no safety lock-out. Kvarter sends no new orders, but the plant can still start. Isolate it on site before you work on it.
+page-repair-may-start = The plant can start at once. Make sure that nobody is working on it.
+page-repair-keep = Keep this value, also after a power cut
+page-repair-hand-back = Hand back to its own control, which can start it
+page-repair-hold-ends = { $setting } is no longer kept for the repair.
+page-repair-alarms-off = Nobody will be notified of: { $alarms }
+page-repair-alarms-on = Monitored again: { $alarms }
+page-exemption-services = Services that can control it
+page-exemption-begin = Exempt
+page-exemption-end = End exemption
+page-exemption-is = Exempt: the service leaves it alone
+page-exemption-is-not = Overrides schedules when automatic

@@ -1,6 +1,8 @@
 ### Texts of schedules.
 
 page-schedules-new = New schedule
+page-schedules-outranked = Overridden by { $who } on { $count } of its devices.
+page-schedules-outranked-incomplete = Not all devices were checked for overrides.
 page-schedules-none = No schedules yet
 page-schedules-none-hint = A schedule switches devices by the clock, the calendar, the sun or a reading.
 page-schedules-who-may = Schedules are made and changed by those who may control the devices without a time limit, such as operators and admins.
@@ -157,8 +159,8 @@ page-schedules-finding-OUT_OF_RANGE = This value is outside the range of “{ $a
 page-schedules-finding-UNKNOWN_SENSOR = The sensor { $subject } does not exist, or you may not see it.
 page-schedules-finding-NEVER_STARTS = It would never start: “{ $attribute }” cannot pass { $value }.
 page-schedules-finding-NEVER_STOPS = It would never stop: “{ $attribute }” cannot pass { $value }.
-page-schedules-finding-SERVICE_OUTRANKS = The service “{ $subject }” is automatic, and overrides this schedule whenever it sets “{ $attribute }”.
-page-schedules-finding-SERVICE_WOULD_OUTRANK = The service “{ $subject }” will override “{ $attribute }” if it is made automatic.
+page-schedules-finding-SERVICE_OUTRANKS = The service “{ $subject }” is automatic, and overrides this schedule whenever it sets “{ $attribute }”. To prevent that, choose “Exempt” on the page of each device.
+page-schedules-finding-SERVICE_WOULD_OUTRANK = The service “{ $subject }” will override “{ $attribute }” if it is made automatic. To prevent that, choose “Exempt” on the page of each device.
 page-schedules-finding-SCHEDULE_OUTRANKS = The schedule “{ $subject }” sets another “{ $attribute }” on { $count } of these devices at the same time, and overrides this one.
 page-schedules-finding-OUTRANKS_SCHEDULE = The schedule “{ $subject }” sets another “{ $attribute }” on { $count } of these devices at the same time. This one overrides it.
 page-schedules-finding-OPERATOR_HOLDS = “{ $attribute }” is taken over on { $count } of these devices, and follows the schedule once it is given back. See { $subject }.

@@ -50,6 +50,7 @@ page-trials-mark-no-data = The readings had long gaps, or were missing or faulty
 page-trials-mark-not-automatic = The service was not automatic
 page-trials-mark-baseline-changed = The previous control had other settings
 page-trials-mark-interrupted = The service did not run for hours
+page-trials-mark-other-devices = A device was taken out, put back or exempted
 page-trials-mark-unlit = Lamps failed to light
 page-trials-faulty-meters = Meters that could not measure some days: { $meters } ({ $count } in all).
 page-trials-stopped-before = Earlier trials of this service were stopped without a result: { $trials }. Starting again until the figures look good would overstate the saving.

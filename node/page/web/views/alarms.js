@@ -8,6 +8,7 @@ import { CLOSED_MAX } from "../records.js";
 import { TwinLink, useDevices } from "../twins.js";
 import { html, useState } from "../vendor/preact.js";
 import { districtTitle, locale, shortMoment, t, titleOfName, titled } from "../words.js";
+import { Repairs } from "./alarms/repairs.js";
 import { Selection } from "./alarms/selection.js";
 import { Handling, Problem, Severity, Source, kindOf, subjectOf } from "./alarms/wording.js";
 import { maySeeRotas } from "./rotas/rota.js";
@@ -51,7 +52,7 @@ function AlarmRow({ alarm, device, isSelected, toggle }) {
     <p class="alarm-level small"><${Severity} severity=${alarm.severity} /> <time>${shortMoment(alarm.raisedMs)}</time></p>
     <div class="alarm-action">
       ${canAct && isNew(alarm) && html`<${Act} work=${() => acknowledge(alarm).then(lookAtAlarms)}>${t("alarms-acknowledge")}<//>`}
-      ${canAct && alarm.state === "shelved" && html`<${Act} work=${() => unshelve(alarm).then(lookAtAlarms)}>${t("alarms-unshelve")}<//>`}
+      ${canAct && alarm.state === "shelved" && !alarm.isOutOfService && html`<${Act} work=${() => unshelve(alarm).then(lookAtAlarms)}>${t("alarms-unshelve")}<//>`}
     </div>
   </li>`;
 }
@@ -119,5 +120,6 @@ export function AlarmsView() {
     ${areAlarmsOld.value && html`<p role="alert" data-tone="warning">${t("frame-alarms-old")}</p>`}
     <${Tabs} label=${t("state")} choices=${tabs} chosen=${group} onChoose=${(/** @type {string} */ id) => refine({ show: id === "open" ? "" : id })} />
     ${alarms.value ? html`<${AlarmList} key=${group} group=${group} grouped=${groups.get(group)} />` : html`<p class="quiet">${t("loading")}</p>`}
+    <${Repairs} />
   </section>`;
 }

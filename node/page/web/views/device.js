@@ -15,10 +15,12 @@ import { mayEdit } from "./add.js";
 import { Advice } from "./device/advice.js";
 import { Values, hasRow, isFact } from "./device/attributes.js";
 import { Commands } from "./device/commands.js";
+import { Exemptions } from "./device/exemptions.js";
 import { History } from "./device/history.js";
 import { Interval } from "./device/interval.js";
 import { Now, hasNow } from "./device/now.js";
 import { PlanChart, planOf } from "./device/plan.js";
+import { RepairButton } from "./device/repair.js";
 import { Problems, Status } from "./device/status.js";
 import { headingOf, isComparable, useTwin, valuesOf } from "./device/twin.js";
 import { Departures } from "./system/now/departures.js";
@@ -80,6 +82,7 @@ function Head({ shown }) {
       <div class="actions">
         ${onMap && html`<a class="button" href=${onMap}><${Icon} name="map-pin" />${t("device-on-map")}</a>`}
         ${toSchedule && html`<a class="button" href=${toSchedule}><${Icon} name="calendar-clock" />${t("schedules-new")}</a>`}
+        ${!twin.outOfService && html`<${RepairButton} shown=${shown} action=${t("repair-take-out")} />`}
         ${mayEdit(twin.device) && html`<a class="button" href=${`/edit/${short(twin.device.name)}`}><${Icon} name="sliders-horizontal" />${t("add-edit")}</a>`}
       </div>
     </div>
@@ -149,10 +152,11 @@ function Cards({ shown }) {
     </div>
     <div>
       ${table(isService(kind.name) ? t("device-figures-and-settings") : t("device-readings"), readings)}
-      ${may("steer", twin.device) && html`<${Commands} key="commands" device=${twin.device} kind=${kind} />`}
+      ${may("steer", twin.device) && !twin.outOfService && html`<${Commands} key="commands" device=${twin.device} kind=${kind} />`}
       ${!isRecord(kind.name) && table(t("device-properties"), facts)}
       ${table(t("device-modbus"), modbus.filter((one) => hasRow(shown, one)))}
       ${!isRecord(kind.name) && !isService(kind.name) && html`<${Interval} key="interval" shown=${shown} />`}
+      ${isDeviceKind(kind.name) && html`<${Exemptions} key="exemptions" shown=${shown} />`}
       <${Referrers} key="referrers" name=${twin.device.name} />
       <${Technical} key="technical" shown=${shown} />
     </div>

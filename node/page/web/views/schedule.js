@@ -10,6 +10,7 @@ import { html, useEffect } from "../vendor/preact.js";
 import { districtTitle, short, t } from "../words.js";
 import { Findings } from "./schedules/findings.js";
 import { Week, usePreview, validDate } from "./schedules/week.js";
+import { Outranked } from "./schedules/outranked.js";
 import { Conditions, Problem, Selected, State, daysText, hoursText, nextText, valueTexts, weekdaysText } from "./schedules/wording.js";
 
 /** @typedef {import("../schedules.js").Schedule} Schedule */
@@ -73,6 +74,7 @@ function Details({ stored, onChange }) {
       ${mayChange(schedule) && html`<${Actions} schedule=${schedule} onChange=${onChange} />`}
     </div>
     ${problem && html`<div class="twin-alarm"><${Problem} stored=${stored} /></div>`}
+    <${Outranked} stored=${stored} />
     <${ReadStatus} error=${error} />
     ${preview && html`<div class="twin-columns">
       <${Card}>

@@ -6,6 +6,7 @@ import { districtOfSchedule, mayMakeSchedules, scheduleTitle } from "../schedule
 import { iconOf } from "../systems.js";
 import { html, useState } from "../vendor/preact.js";
 import { districtTitle, locale, t } from "../words.js";
+import { Outranked } from "./schedules/outranked.js";
 import { Problem, State, nextText } from "./schedules/wording.js";
 
 /** @typedef {import("../schedules.js").Stored} Stored */
@@ -29,7 +30,7 @@ function ScheduleRow({ stored }) {
   const kind = schedule.kind ?? "";
   const about = [kindName(kind), districtTitle(districtOfSchedule(schedule)), t("devices-count", { count: deviceCount }), nextText(stored)];
   return html`<${Row} icon=${iconOf(kind)} title=${scheduleTitle(schedule)} href=${`/schedules/${schedule.name}`} subtitle=${about.filter(Boolean).join(" · ")}
-    action=${html`<${State} stored=${stored} />`}>${problem && html`<${Problem} stored=${stored} />`}<//>`;
+    action=${html`<${State} stored=${stored} />`}>${problem && html`<${Problem} stored=${stored} />`}<${Outranked} stored=${stored} /><//>`;
 }
 
 export function SchedulesView() {

@@ -39,6 +39,9 @@ macro_rules! questions {
 questions! {
     RegisterDevices => DevicesRegistered,
     RetireDevice => Done,
+    TakeOutOfService => AvailabilityChanged,
+    PutBackInService => AvailabilityChanged,
+    SetExemption => Done,
     EraseValues => ValuesErased,
     ReadTwin => TwinRead,
     ReadTwins => TwinsRead,

@@ -106,6 +106,8 @@ fn need(service: &str, method: &str) -> Option<Need> {
 
         ("AuditService", "ListAuditEntries") => Everywhere(&[Audit]),
 
+        ("AvailabilityService", "TakeOutOfService" | "PutBackInService" | "SetExemption") => Somewhere(&[Steer]),
+
         ("ClusterAdmin", "GetClusterStatus") => AnyRole,
         ("ClusterAdmin", "ListLocalReplicas" | "ListLocalActors") => Everywhere(&[Read, ManageNodes]),
         ("ClusterAdmin", "DrainNode" | "RemoveNode" | "DeclareNodeLost" | "GetNodeReport" | "ConfirmRestore") => {

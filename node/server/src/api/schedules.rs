@@ -5,6 +5,7 @@ mod check;
 mod conditions;
 mod devices;
 mod finding;
+mod outranked;
 pub(super) mod record;
 mod rivals;
 mod timeline;
@@ -95,7 +96,9 @@ impl ScheduleService for Schedules {
     async fn get_schedule(&self, request: Request<GetScheduleRequest>) -> Result<Response<StoredSchedule>, Status> {
         let (caller, request) = Caller::of(request)?;
         let record = ScheduleRecord::required(&caller, &request.name).await?;
-        Ok(Response::new(record.with_state(now(&caller), caller.time_zone())))
+        let mut stored = record.with_state(now(&caller), caller.time_zone());
+        outranked::add(&caller, std::slice::from_mut(&mut stored)).await;
+        Ok(Response::new(stored))
     }
 
     async fn list_schedules(
@@ -116,7 +119,8 @@ impl ScheduleService for Schedules {
         let schedules = spawn_blocking(move || {
             twins.iter().filter_map(ScheduleRecord::of).map(|record| record.with_state(time, &zone)).collect::<Vec<_>>()
         });
-        let schedules = schedules.await.map_err(|error| status::broken_contract(error.to_string()))?;
+        let mut schedules = schedules.await.map_err(|error| status::broken_contract(error.to_string()))?;
+        outranked::add(&caller, &mut schedules).await;
         Ok(Response::new(ListSchedulesResponse { schedules, next_page_token }))
     }
 

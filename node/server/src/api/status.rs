@@ -49,6 +49,7 @@ pub(crate) fn of_failure(failure: &Failure) -> Status {
         FailureCause::Unspecified => details(public),
         FailureCause::UnknownKind => caused(public, ErrorCause::UnknownKind, &failure.missing),
         FailureCause::UnknownDevice => caused(public, ErrorCause::UnknownDevice, &failure.missing),
+        FailureCause::OutOfService => caused(public, ErrorCause::OutOfService, ""),
         FailureCause::RestoreUnconfirmed => caused(public, ErrorCause::RestoreUnconfirmed, ""),
     };
     if matches!(reason, FailureReason::Overloaded | FailureReason::DiskFull) {

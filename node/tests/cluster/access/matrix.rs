@@ -154,6 +154,13 @@ fn rules_of_twins() -> Vec<Rule> {
         no_order("OrderService/UndoOrder", STEERERS),
         rule("ServiceResults/CheckInputs", READERS, check).answers(Code::Ok, OWN),
         rule("ServiceResults/ListGains", READERS, gains).answers(Code::Ok, "retentionDays"),
+        rule("AvailabilityService/TakeOutOfService", "operator admin", r#"{"name": "TWIN", "dryRun": true}"#),
+        rule("AvailabilityService/PutBackInService", "operator admin", r#"{"name": "TWIN"}"#),
+        rule(
+            "AvailabilityService/SetExemption",
+            "operator admin",
+            r#"{"name": "TWIN", "service": "lighting", "exempt": false}"#,
+        ),
         rule("WarningService/ListWarnings", ANY_READERS, r#"{"incident": "TWIN"}"#),
         rule("WarningService/PrepareWarning", READERS, r#"{"step": "TWIN", "messageType": "Alert"}"#)
             .answers(Code::NotFound, "is no incident_step"),

@@ -17,7 +17,7 @@ export function Selection({ selected, keep }) {
   const [note, setNote] = useState("");
   const [isShelving, setShelving] = useState(false);
   const unacknowledged = selected.filter(isNew);
-  const shelved = selected.filter((alarm) => alarm.state === "shelved");
+  const shelved = selected.filter((alarm) => alarm.state === "shelved" && !alarm.isOutOfService);
   const apply = async (/** @type {Alarm[]} */ alarms, /** @type {(alarm: Alarm) => Promise<unknown>} */ change) => {
     const { left, failure } = await actOn(alarms, change);
     keep(left);

@@ -87,6 +87,7 @@ export function Source({ alarm, device }) {
 /** Who has dealt with an alarm, and until when. @param {Props} props */
 export function Handling({ alarm }) {
   if (alarm.state === "cleared") return t("alarms-cleared-at", { time: shortMoment(alarm.clearedMs) });
+  if (alarm.state === "shelved" && alarm.isOutOfService) return t("repair-out");
   if (alarm.state === "shelved") return t("alarms-shelved-by", { who: holderTitle(alarm.shelvedBy), time: shortMoment(alarm.shelvedUntilMs) });
   if (alarm.state === "acknowledged") return t("alarms-acknowledged-by", { who: holderTitle(alarm.acknowledgedBy), time: shortMoment(alarm.acknowledgedMs) });
   return t(`alarm-state-${alarm.state}`);

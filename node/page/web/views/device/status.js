@@ -8,6 +8,7 @@ import { duration, moment, short, t, valueTitle } from "../../words.js";
 import { Handling, Problem, Severity, Source, subjectOf } from "../alarms/wording.js";
 import { State } from "../devices.js";
 import { ServiceProblems, Warnings } from "../system/remarks.js";
+import { RepairNotice } from "./repair.js";
 import { ageOf, valuesOf } from "./twin.js";
 
 /** @typedef {import("./twin.js").Shown} Shown */
@@ -32,13 +33,15 @@ export function Status({ shown }) {
 }
 
 /** @param {{shown: Shown}} props */
-export function Problems({ shown: { twin, kind } }) {
+export function Problems({ shown }) {
+  const { twin, kind } = shown;
   const name = short(twin.device.name);
   // A service's alarm repeats its problem, which `Warnings` shows.
   const problem = isService(kind.name) && valuesOf(twin, { name: "problem" }).reported?.value?.text;
   const own = alarmsByDevice.value.get(name) ?? [];
   const subjects = useDevices(own.filter(({ source }) => source !== name).map(subjectOf).filter(Boolean));
-  return html`${own.map((alarm) => html`<div key=${alarm.name} class="twin-alarm">
+  return html`<${RepairNotice} shown=${shown} />
+    ${own.map((alarm) => html`<div key=${alarm.name} class="twin-alarm">
       <${Severity} severity=${alarm.severity} />
       <span><${Problem} alarm=${alarm.description === problem ? { ...alarm, description: "" } : alarm} device=${twin.device} /></span>
       ${alarm.source !== name && html`<span><${Source} alarm=${alarm} device=${subjects.get(subjectOf(alarm))} /></span>`}

@@ -82,6 +82,7 @@ export function isControl({ twin, kind }, attribute) {
  */
 export function allowedPriorities({ twin, kind }, attribute) {
   if (!attribute.writable && !attribute.property) return [];
+  if (attribute.writable && twin.outOfService) return [];
   // A schedule has a form and rights of its own.
   if (isSchedule(twin.device)) return [];
   if (attribute.personalDays && !may("read-personal", twin.device)) return [];

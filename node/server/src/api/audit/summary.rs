@@ -71,6 +71,13 @@ impl<'a> Summary<'a> {
         if descriptor.name().ends_with("TrialRequest") {
             return self.trial(message);
         }
+        if descriptor.name() == "HoldChoice" {
+            let Some(device) = text("device").and_then(|name| name.parse::<DeviceName>().ok()) else { return };
+            let choice = if message.has_field_by_name("keep") { "keep" } else { "hand_back" };
+            let attribute = cut(&text("attribute").unwrap_or_default(), TEXT_CHARS);
+            self.objects.insert(device.to_string());
+            return self.say(format!("{choice}={}:{attribute}", device.short()));
+        }
         // A desired value, an argument or a condition.
         let value_name = descriptor.get_field_by_name("value").and_then(|_| text("attribute").or_else(|| text("name")));
         for (field, value) in message.fields() {
@@ -87,6 +94,9 @@ impl<'a> Summary<'a> {
                 }
                 ("id", _, Value::String(id)) if descriptor.name().ends_with("ImportRequest") => {
                     self.say(format!("id={}", cut(id, TEXT_CHARS)));
+                }
+                ("service", _, Value::String(service)) if descriptor.name() == "SetExemptionRequest" => {
+                    self.say(format!("service={}", cut(service, TEXT_CHARS)));
                 }
                 (name, _, _) if IGNORED.contains(&name) => {}
                 (name, _, _) => self.field(&field, name, value),

@@ -1,6 +1,7 @@
 //! Filters of lists. They are checked against the catalog here, so that a mistyped name is an error instead of matching
 //! nothing.
 
+use kvarter_actors::version::AVAILABILITY_VERSION;
 use kvarter_actors::{Attribute, Catalog, ValueError, ValueRef, ValueType, check_labels, message};
 use kvarter_api::v1;
 use kvarter_api::v1::twin_filter::Area;
@@ -22,6 +23,9 @@ pub(crate) fn from_public(
     field: &str,
 ) -> Result<Option<message::TwinFilter>, Status> {
     let Some(filter) = filter.filter(|filter| *filter != v1::TwinFilter::default()) else { return Ok(None) };
+    if (filter.out_of_service || filter.outranked_schedule) && !catalog.knows(AVAILABILITY_VERSION) {
+        return Err(status::limit(catalog.refusal("this filter", AVAILABILITY_VERSION)));
+    }
     status::check_count(&format!("{field}.where"), filter.r#where.len(), CONDITIONS_MAX, "conditions")?;
     let conditions =
         filter.r#where.into_iter().enumerate().map(|(place, condition)| {
@@ -38,8 +42,18 @@ pub(crate) fn from_public(
         "" => String::new(),
         target => name::parse_device(target, &format!("{field}.refers_to"))?.short(),
     };
-    let v1::TwinFilter { labels, search, route_gateway, .. } = filter;
-    Ok(Some(message::TwinFilter { r#where, area, held, labels, search, refers_to, route_gateway }))
+    let v1::TwinFilter { labels, search, route_gateway, out_of_service, outranked_schedule, .. } = filter;
+    Ok(Some(message::TwinFilter {
+        r#where,
+        area,
+        held,
+        labels,
+        search,
+        refers_to,
+        route_gateway,
+        out_of_service,
+        outranked_schedule,
+    }))
 }
 
 fn held_from_public(held: v1::HoldFilter, field: &str) -> Result<message::HoldFilter, Status> {

@@ -62,7 +62,10 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
         value: release.value.map(value::to_public),
         end_time: Some(timestamp(release.end_us)),
     };
+    let availability = twin.availability.map(|boxed| *boxed).unwrap_or_default();
     let mut public = v1::Twin {
+        out_of_service: availability.out_of_service.map(out_of_service_to_public).map(Box::new),
+        exempt_from: availability.exempt_from,
         releases: twin.releases.into_iter().map(release).collect(),
         reported: twin.reported.into_iter().map(reported).collect(),
         desired: wishes(desired),
@@ -98,6 +101,16 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
     }
 }
 
+fn out_of_service_to_public(out: message::OutOfService) -> v1::OutOfService {
+    v1::OutOfService {
+        note: out.note,
+        caller: out.caller,
+        start_time: Some(timestamp(out.since_us)),
+        expected_end_time: Some(timestamp(out.expected_end_us)),
+        station: out.station,
+    }
+}
+
 /// What people have stated for the properties of a twin.
 fn properties(twin: &message::Twin, kind: &Kind) -> BTreeMap<String, v1::Value> {
     let properties = kind.attributes.iter().filter(|attribute| attribute.property);
@@ -111,7 +124,7 @@ fn properties(twin: &message::Twin, kind: &Kind) -> BTreeMap<String, v1::Value> 
 
 /// `name` is `{district}/{device}`.
 pub(crate) fn device_to_public(name: &str, kind: &str, description: Description) -> v1::Device {
-    let Description { location, labels, title, route, expected_interval_s } = description;
+    let Description { location, labels, title, route, expected_interval_s, availability: _ } = description;
     let labels = std::sync::Arc::unwrap_or_clone(labels);
     let location = location.map(|location| value::point_to_public(location.into()));
     v1::Device {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kvarter_actors::{Attribute, CITY, Kind, Mode, Priority, message};
 use kvarter_api::v1::{HandBack, ScheduleFinding, ScheduleFindingCode as Code, TwinFilter};
 use kvarter_control::Value;
-use kvarter_conventions::district_of_short;
+use kvarter_conventions::{district_of_short, last_part};
 use kvarter_schedule::Schedule;
 use tonic::Status;
 
@@ -144,8 +144,10 @@ async fn services(
     let name = &attribute.name;
     let field = format!("set[{name}]");
     let outranks = |service: &str| {
-        let message =
-            format!("the service `{service}` is automatic, and outranks this schedule whenever it sets `{name}`");
+        let message = format!(
+            "the service `{service}` is automatic, and outranks this schedule whenever it sets `{name}`: {}",
+            remedy(service)
+        );
         finding(Code::ServiceOutranks, &field, service, &message)
     };
     if let Some(wish) = devices.iter().find_map(|device| hold(device, attribute, &[Priority::Service])) {
@@ -157,13 +159,20 @@ async fn services(
     let all = TwinFilter::default();
     let mut warnings = Vec::new();
     for kind in kinds {
+        if !devices.is_empty() && devices.iter().all(|device| is_exempt(device, kind)) {
+            continue;
+        }
         let mode = kind.attribute_named(Mode::ATTRIBUTE).map_or(0, |mode| mode.number.to_message());
         let mut instances = within_reach(caller, schedule, &kind.name, &all, usize::MAX).await?;
         instances.retain(|instance| districts.contains(district_of_short(&instance.name)));
         let automatic = instances.iter().find(|instance| Mode::named(record::value(instance, mode)) == Mode::Automatic);
         warnings.push(automatic.map_or_else(
             || {
-                let message = format!("the service `{}` will outrank this schedule once it is automatic", kind.name);
+                let message = format!(
+                    "the service `{}` will outrank this schedule once it is automatic: {}",
+                    kind.name,
+                    remedy(&kind.name)
+                );
                 let subject = instances.first().map_or(&kind.name, |instance| &instance.name);
                 finding(Code::ServiceWouldOutrank, &field, subject, &message)
             },
@@ -171,6 +180,14 @@ async fn services(
         ));
     }
     Ok(warnings)
+}
+
+fn remedy(service: &str) -> String {
+    format!("prevent that with `kvarter twin exempt DEVICE --from {}`", last_part(service))
+}
+
+fn is_exempt(device: &message::Twin, service: &Kind) -> bool {
+    device.availability.as_ref().is_some_and(|it| it.exempt_from.contains(&service.name.replace('_', "-")))
 }
 
 /// A service checks that devices follow the attributes that it sets.

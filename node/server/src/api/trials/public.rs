@@ -166,6 +166,7 @@ fn mark(mark: Mark) -> TrialMark {
         Mark::NoData => TrialMark::NoData,
         Mark::FewerMeters => TrialMark::FewerMeters,
         Mark::Unlit => TrialMark::Unlit,
+        Mark::OtherDevices => TrialMark::OtherDevices,
     }
 }
 

@@ -1,0 +1,64 @@
+//! Reads whether a device is out of service, or exempt from a service. `decide/availability.rs` changes that.
+
+use kvarter_control::Exclusion;
+use kvarter_conventions::last_part;
+
+use crate::message::{Availability, Failure, FailureCause, FailureReason, OutOfService};
+use crate::{Priority, TwinRef, Wish};
+
+/// Holder of the values that a device keeps while it is out of service.
+pub(crate) const KEPT: &str = "repair";
+
+impl Availability {
+    /// `service` is the name of its twin.
+    pub(crate) fn exclusion(&self, service: &str) -> Option<Exclusion> {
+        if self.out_of_service.is_some() {
+            return Some(Exclusion::OutOfService);
+        }
+        self.exempt_from.iter().any(|name| name == last_part(service)).then_some(Exclusion::Exempt)
+    }
+}
+
+impl<'a> TwinRef<'a> {
+    pub(crate) fn availability(self) -> Option<&'a Availability> {
+        self.twin.identity.availability()
+    }
+
+    pub(crate) fn out_of_service(self) -> Option<&'a OutOfService> {
+        self.availability()?.out_of_service.as_ref()
+    }
+
+    pub(crate) fn is_out_of_service(self) -> bool {
+        self.out_of_service().is_some()
+    }
+
+    pub(crate) fn exclusion(self, service: &str) -> Option<Exclusion> {
+        self.availability()?.exclusion(service)
+    }
+
+    /// `HELD`: it is out of service.
+    pub(crate) fn check_in_service(self) -> Result<(), Failure> {
+        if !self.is_out_of_service() {
+            return Ok(());
+        }
+        let text = format!(
+            "`{}` is out of service: `kvarter twin get` says why, and `kvarter twin put-back` ends that",
+            self.name()
+        );
+        Err(Failure { cause: FailureCause::OutOfService.into(), ..Failure::new(FailureReason::Held, text) })
+    }
+
+    /// `HELD`: it is out of service, or `holder` is a service from which it is exempt.
+    pub(crate) fn check_available_to(self, holder: &str) -> Result<(), Failure> {
+        if self.exclusion(holder) == Some(Exclusion::Exempt) {
+            return Err(Failure::new(FailureReason::Held, format!("`{}` is exempt from `{holder}`", self.name())));
+        }
+        self.check_in_service()
+    }
+}
+
+impl Wish {
+    pub(crate) fn is_kept(&self) -> bool {
+        self.priority == Priority::Emergency && *self.holder == *KEPT
+    }
+}

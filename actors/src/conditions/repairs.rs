@@ -1,0 +1,25 @@
+//! Devices that are out of service for longer than expected. They have no other condition.
+
+use kvarter_cluster::Timestamp;
+use kvarter_control::kinds::alarm::text;
+
+use crate::message::{ActiveAlarm, Condition};
+use crate::state::{ShardState, TwinRef};
+
+const OVERDUE: &str = "repair_overdue";
+
+/// The devices of a station share one alarm.
+pub(super) fn overdue(twin: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
+    let out = twin.out_of_service().filter(|out| out.expected_end_us <= now.0)?;
+    let mut condition = Condition::of_twin(OVERDUE, "high", twin, text::REPAIR_OVERDUE);
+    if !out.station.is_empty() {
+        condition.cause.clone_from(&out.station);
+        condition.add_twin(twin);
+    }
+    Some(condition)
+}
+
+/// Whether an alarm was raised before its device was taken out. Clearing it would tell people that the fault is over.
+pub(super) fn is_suspended(alarm: &ActiveAlarm, state: &ShardState) -> bool {
+    alarm.rule != OVERDUE && state.device_named(&alarm.cause).is_some_and(TwinRef::is_out_of_service)
+}

@@ -1,0 +1,322 @@
+//! Takes devices out of service, puts them back, and exempts them from services.
+//!
+//! A hold that is kept becomes an emergency's value without an end. The values below it can then expire unnoticed.
+
+use std::sync::Arc;
+
+use kvarter_access::Rights;
+use kvarter_conventions::last_part;
+
+use crate::authorization::forbidden;
+use crate::availability::KEPT;
+use crate::conditions::KindRules;
+use crate::decide::Decider;
+use crate::message::{self, Availability, Failure, FailureReason, HoldChoice, fact, shard_reply::Reply};
+use crate::state::CommandState;
+use crate::state::wishes::{Bound, Place, SAFE_STATE, Wish};
+use crate::{Class, DeviceNumber, Kind, Priority, TwinRef, station};
+
+/// Twins are stored in pages of bounded size.
+const REPAIR_NOTE_BYTES_MAX: usize = 500;
+const EXEMPTIONS_MAX: usize = 16;
+
+/// Bounds the entry.
+const STATION_MEMBERS_MAX: usize = 1_000;
+
+/// What the choices of a request do to the desired values of one device.
+#[derive(Default)]
+struct HoldChanges {
+    set: Vec<Wish>,
+    ended: Vec<Place>,
+}
+
+impl Decider<'_> {
+    pub(super) fn take_out_of_service(
+        &mut self,
+        request: &message::TakeOutOfService,
+        rights: &Rights,
+    ) -> Result<Reply, Failure> {
+        let (station, twins) = self.selected_devices(&request.name, request.station, rights)?;
+        let reply = self.affected(&twins)?;
+        if request.dry_run {
+            return Ok(reply);
+        }
+        check_note_and_end(request)?;
+        self.check_choices(&request.holds, &twins)?;
+        let mut planned = Vec::new();
+        for twin in twins {
+            check_has_no_delivered_command(twin)?;
+            let changes = hold_changes(twin, self.kind_of(twin)?, &request.holds)?;
+            planned.push((twin.number(), self.noted(twin, request, &station), changes));
+        }
+        for (device, out, changes) in planned {
+            self.change_availability(device, |availability| availability.out_of_service = Some(out));
+            self.cancel_undelivered(device, "the device was taken out of service", |_| true);
+            if !changes.set.is_empty() || !changes.ended.is_empty() {
+                self.write_wishes(device, &changes.set, &changes.ended);
+            }
+        }
+        Ok(reply)
+    }
+
+    pub(super) fn put_back_in_service(
+        &mut self,
+        request: &message::PutBackInService,
+        rights: &Rights,
+    ) -> Result<Reply, Failure> {
+        let (_, mut twins) = self.selected_devices(&request.name, request.station, rights)?;
+        twins.retain(|twin| twin.is_out_of_service());
+        let reply = self.affected(&twins)?;
+        if request.dry_run {
+            return Ok(reply);
+        }
+        let devices: Vec<_> = twins.iter().map(|twin| (twin.number(), twin.wishes().to_vec())).collect();
+        for (device, mut wishes) in devices {
+            self.change_availability(device, |availability| availability.out_of_service = None);
+            wishes.iter().filter(|wish| wish.is_kept()).for_each(|kept| self.end_kept(device, kept));
+            // Bounds had no effect on attributes that were handed back.
+            wishes.retain(|wish| wish.bound != Bound::Exact);
+            if !wishes.is_empty() {
+                self.change_wishes(device, &wishes, &[]);
+            }
+        }
+        Ok(reply)
+    }
+
+    pub(super) fn set_exemption(&mut self, request: &message::SetExemption) -> Result<Reply, Failure> {
+        let twin = self.required_device(&request.name)?;
+        let device = twin.number();
+        let service = request.service.replace('_', "-");
+        let mut services = twin.availability().map(|known| known.exempt_from.clone()).unwrap_or_default();
+        if !services.contains(&service) {
+            self.check_may_use(&service, twin)?;
+        }
+        services.retain(|other| *other != service);
+        if request.exempt {
+            services.push(service.clone());
+            services.sort();
+        }
+        if services.len() > EXEMPTIONS_MAX {
+            let text = format!("a device can be exempt from at most {EXEMPTIONS_MAX} services");
+            return Err(Failure::new(FailureReason::Limit, text));
+        }
+        let held: Vec<Wish> = twin
+            .wishes()
+            .iter()
+            .filter(|wish| wish.priority >= Priority::Service && last_part(&wish.holder) == service)
+            .cloned()
+            .collect();
+        self.change_availability(device, |availability| availability.exempt_from = services);
+        if request.exempt {
+            self.cancel_undelivered(device, "the device is exempt from its service", |issuer| {
+                last_part(issuer) == service
+            });
+            held.iter().for_each(|wish| self.release_now(device, wish));
+        }
+        Ok(Reply::Done(message::Done { position: None }))
+    }
+
+    fn required_device(&self, name: &str) -> Result<TwinRef<'_>, Failure> {
+        let twin = self.scratch.required(name)?;
+        if twin.twin.identity.class != Class::Device {
+            return Err(Failure::invalid("name", format!("`{name}` is a service or a record, not a device")));
+        }
+        Ok(twin)
+    }
+
+    /// The name of the station, which is empty for a single device, and the devices.
+    fn selected_devices(
+        &self,
+        name: &str,
+        is_station: bool,
+        rights: &Rights,
+    ) -> Result<(String, Vec<TwinRef<'_>>), Failure> {
+        let named = self.required_device(name)?;
+        if !is_station {
+            return Ok((String::new(), vec![named]));
+        }
+        let station = station::name_of(named, self.kind_of(named)?);
+        let members = station::members(&station, named, self.catalog);
+        if members.iter().any(|twin| self.authorization(rights).check_availability(twin.name()).is_err()) {
+            return Err(forbidden(format!("your role does not cover all devices at the station of `{name}`")));
+        }
+        if members.len() > STATION_MEMBERS_MAX {
+            let text = format!("the station `{station}` has more than {STATION_MEMBERS_MAX} devices");
+            return Err(Failure::new(FailureReason::Limit, text));
+        }
+        Ok((station, members))
+    }
+
+    fn affected(&self, twins: &[TwinRef<'_>]) -> Result<Reply, Failure> {
+        let mut devices = Vec::new();
+        for twin in twins {
+            let kind = self.kind_of(*twin)?;
+            devices.push(message::AffectedDevice {
+                name: twin.name().to_owned(),
+                kind: kind.name.clone(),
+                title: twin.title().unwrap_or_default().to_owned(),
+                holds: holds(*twin).map(Wish::to_message).collect(),
+                alarm_rules: KindRules::new(kind, self.catalog).names_for(*twin),
+            });
+        }
+        Ok(Reply::AvailabilityChanged(message::AvailabilityChanged { devices }))
+    }
+
+    /// Handing back what is no longer held is no error, so that a request can be repeated.
+    fn check_choices(&self, choices: &[HoldChoice], twins: &[TwinRef<'_>]) -> Result<(), Failure> {
+        for (index, HoldChoice { device, attribute, kept }) in choices.iter().enumerate() {
+            let invalid = |problem: &str| Failure::invalid("holds", format!("`{attribute}` of `{device}` {problem}"));
+            let twin =
+                *twins.iter().find(|twin| twin.name() == device).ok_or_else(|| invalid("is not part of this step"))?;
+            let writable = self.kind_of(twin)?.attribute_named(attribute).filter(|it| it.writable);
+            let number = writable.ok_or_else(|| invalid("is not a writable attribute"))?.number;
+            if choices[..index].iter().any(|other| other.device == *device && other.attribute == *attribute) {
+                return Err(invalid("is named twice"));
+            }
+            let held = holds(twin).find(|wish| wish.attribute == number).map(|wish| wish.value.to_message());
+            if kept.is_some() && *kept != held {
+                let text = format!("`{attribute}` of `{device}` is not held at that value now: choose again");
+                return Err(Failure::new(FailureReason::Conflict, text));
+            }
+        }
+        Ok(())
+    }
+
+    /// A device that is out already keeps its beginning and its station.
+    fn noted(&self, twin: TwinRef<'_>, request: &message::TakeOutOfService, station: &str) -> message::OutOfService {
+        let earlier = twin.out_of_service();
+        let expected_us = i64::try_from(request.expected_ms.saturating_mul(1_000)).unwrap_or(i64::MAX);
+        message::OutOfService {
+            note: request.note.trim().to_owned(),
+            caller: self.caller.clone(),
+            noted_us: self.now.0,
+            since_us: earlier.map_or(self.now.0, |earlier| earlier.since_us),
+            expected_end_us: self.now.0.saturating_add(expected_us),
+            station: earlier.map_or(station, |earlier| &earlier.station).to_owned(),
+        }
+    }
+
+    fn check_may_use(&self, service: &str, twin: TwinRef<'_>) -> Result<(), Failure> {
+        let built_in =
+            self.catalog.kind(&service.replace('-', "_")).filter(|kind| self.catalog.runs_inside(&kind.name));
+        let is_steerable = self.kind_of(twin)?.attributes.iter().any(|attribute| attribute.writable);
+        let problem = match built_in {
+            Some(kind) if is_steerable && kind.inputs.iter().any(|input| input.kind == twin.kind()) => return Ok(()),
+            Some(_) => format!("`{service}` steers no {}", twin.kind()),
+            None if self.scratch.services().any(|known| last_part(&known.name) == service) => return Ok(()),
+            None => {
+                format!("there is no service `{service:.64}`: name one of `kvarter service list`, without its district")
+            }
+        };
+        Err(Failure::invalid("service", problem))
+    }
+
+    fn change_availability(&mut self, device: DeviceNumber, change: impl FnOnce(&mut Availability)) {
+        let Some(twin) = self.scratch.device(device) else { return };
+        let before = twin.availability().cloned().unwrap_or_default();
+        let mut after = before.clone();
+        change(&mut after);
+        if after == before {
+            return;
+        }
+        if after.out_of_service.is_some() != twin.is_out_of_service() || after.exempt_from != before.exempt_from {
+            after.changed_us = self.now.0;
+        }
+        let described = message::DeviceRegistered {
+            device: device.0,
+            name: twin.name().to_owned(),
+            kind: twin.kind().to_owned(),
+            availability: Some(Box::new(after)),
+            ..twin.description().into()
+        };
+        self.push(fact::Fact::DeviceRegistered(described));
+    }
+
+    /// `is_meant` gets the service that has issued a command, or an empty text.
+    fn cancel_undelivered(&mut self, device: DeviceNumber, detail: &str, is_meant: impl Fn(&str) -> bool) {
+        let open = self.scratch.device(device).into_iter().flat_map(TwinRef::open_commands);
+        let meant = open.filter(|it| it.state == CommandState::Accepted.to_message() && is_meant(&it.service));
+        let ids: Vec<String> = meant.map(|command| command.id.clone()).collect();
+        for id in ids {
+            self.end_command(device, &id, CommandState::Cancelled, detail);
+        }
+    }
+
+    /// An emergency's hold that had the same place returns, unless its time is over.
+    fn end_kept(&mut self, device: DeviceNumber, kept: &Wish) {
+        let replaced = kept.earlier.as_ref().and_then(|earlier| Wish::from_message(earlier.replaced.as_deref()?));
+        if let Some(replaced) = replaced.filter(|replaced| !replaced.is_over(self.now.0)) {
+            self.change_wishes(device, &[replaced], &[]);
+        } else {
+            self.release_now(device, kept);
+        }
+    }
+}
+
+/// The values in force, except safe states.
+fn holds(twin: TwinRef<'_>) -> impl Iterator<Item = &Wish> {
+    twin.desired().filter(|wish| *wish.holder != *SAFE_STATE)
+}
+
+fn check_note_and_end(request: &message::TakeOutOfService) -> Result<(), Failure> {
+    if request.note.trim().is_empty() || request.note.len() > REPAIR_NOTE_BYTES_MAX {
+        return Err(Failure::invalid(
+            "note",
+            format!("tell your colleagues why, in 1 to {REPAIR_NOTE_BYTES_MAX} bytes"),
+        ));
+    }
+    if request.expected_ms == 0 {
+        return Err(Failure::invalid("expected_duration", "it is required"));
+    }
+    Ok(())
+}
+
+/// The gateway could still execute it, for example when the power returns.
+fn check_has_no_delivered_command(twin: TwinRef<'_>) -> Result<(), Failure> {
+    let Some(command) = twin.open_commands().find(|it| it.state == CommandState::Delivered.to_message()) else {
+        return Ok(());
+    };
+    let text = format!(
+        "the gateway of `{}` has the command `{}`, which cannot be recalled: wait for its answer or its deadline",
+        twin.name(),
+        command.id
+    );
+    Err(Failure::new(FailureReason::Limit, text))
+}
+
+fn hold_changes(twin: TwinRef<'_>, kind: &Kind, choices: &[HoldChoice]) -> Result<HoldChanges, Failure> {
+    let mut changes = HoldChanges::default();
+    for held in holds(twin) {
+        let name = kind.attribute(held.attribute).map_or("", |attribute| &attribute.name);
+        let array = twin.twin.wishes.of(held.attribute);
+        match choices.iter().find(|choice| choice.device == twin.name() && choice.attribute == name) {
+            Some(HoldChoice { kept: None, .. }) => {
+                let exact = array.iter().filter(|wish| wish.bound == Bound::Exact);
+                let (staying, ending): (Vec<&Wish>, Vec<&Wish>) =
+                    exact.partition(|wish| wish.is_property || *wish.holder == *SAFE_STATE);
+                changes.ended.extend(ending.into_iter().map(Wish::place));
+                if staying.is_empty() {
+                    changes.set.extend(held.safe_value(kind));
+                }
+            }
+            _ if array.iter().any(Wish::is_kept) => {}
+            Some(_) => changes.set.push(kept(twin, held)),
+            None => {
+                let text = format!("`{name}` of `{}` is held: choose to keep it or to hand it back", twin.name());
+                return Err(Failure::new(FailureReason::Conflict, text));
+            }
+        }
+    }
+    Ok(changes)
+}
+
+fn kept(twin: TwinRef<'_>, held: &Wish) -> Wish {
+    let replaced = twin.twin.wishes.at(&Place::exact(held.attribute, Priority::Emergency));
+    let earlier = replaced.map(|wish| message::Earlier { replaced: Some(Box::new(wish.to_message())), reported: None });
+    Wish {
+        holder: KEPT.into(),
+        tolerance: held.tolerance,
+        earlier: earlier.map(Arc::new),
+        ..Wish::new(held.attribute, Priority::Emergency, held.value.clone())
+    }
+}

@@ -1,0 +1,178 @@
+//! A device that is out of service gets nothing new and raises no alarm, until a person puts it back.
+
+use kvarter_control::{Inspection, Time, TwinId, Twins as _};
+
+use super::hand_back::{LAMP, PUMP, connect, hold, release, sent, service_holds, shard, wait};
+use super::*;
+use crate::Wish;
+use crate::conditions::Scan;
+use crate::message::{HandBack, HoldChoice, TakeOutOfService};
+use crate::service::DistrictTwins;
+
+/// For an hour.
+fn taking_out(name: &str) -> TakeOutOfService {
+    TakeOutOfService { name: name.into(), note: "impeller".into(), expected_ms: 3_600_000, ..Default::default() }
+}
+
+/// Takes the pump out. Without a speed to keep, it is handed back.
+fn choose(speed: Option<f64>) -> Request {
+    let kept = speed.map(|speed| ValueRef::Number(speed).to_message());
+    let holds = vec![HoldChoice { device: PUMP.into(), attribute: "speed".into(), kept }];
+    Request::TakeOutOfService(TakeOutOfService { holds, ..taking_out(PUMP) })
+}
+
+fn put_back(station: bool) -> Request {
+    Request::PutBackInService(message::PutBackInService { name: PUMP.into(), station, dry_run: false })
+}
+
+fn exempt(service: &str, exempt: bool) -> Request {
+    Request::SetExemption(message::SetExemption { name: LAMP.into(), service: service.into(), exempt })
+}
+
+fn out(shard: &Shard) -> Vec<String> {
+    let filter = message::TwinFilter { out_of_service: true, ..Default::default() };
+    filtered(&shard.reader(), filter).into_iter().map(|twin| twin.name).collect()
+}
+
+fn pump_alarms(shard: &Shard) -> Vec<String> {
+    let conditions = Scan::new(&shard.state, &shard.catalog, shard.now).finish(&[]).conditions;
+    conditions.into_iter().filter(|it| it.cause == PUMP).map(|it| it.rule).collect()
+}
+
+fn schedule(shard: &mut Shard, device: u32) {
+    let wish = Wish {
+        holder: "a/schedule-night".into(),
+        until_us: Some(shard.now.0 + HOUR_US),
+        ..Wish::new(AttributeNumber(1), Priority::Schedule, Value::Number(70.0))
+    };
+    let changes = vec![message::ScheduledChange { device, set: vec![wish.to_message()], released: Vec::new() }];
+    shard.ask(Request::StepSchedules(message::StepSchedules { changes, ..Default::default() }));
+}
+
+#[test]
+fn a_kept_hold_outlasts_its_end_a_registration_a_restart_and_its_gateway() {
+    let mut shard = shard(HandBack::Confirmed);
+    service_holds(&mut shard, PUMP, 80.0, 900);
+    shard.patch(hold(PUMP, 0.0, Priority::Operator, 60));
+    shard.ask(choose(Some(0.0)));
+    let delivered = shard.pending(PUMP).desired;
+    assert!(delivered[0].until_us == 0 && delivered[0].following.is_empty(), "{delivered:?}");
+    shard.register([labelled(PUMP, "pump", "street", "Kajen")]);
+    wait(&mut shard, 7_200);
+    shard.restart();
+    assert!(connect(&mut shard, 2, HandBack::Confirmed).contains(&Effect::Activate(DeviceNumber(0))));
+    assert_eq!(shard.pending(PUMP).desired, delivered);
+    shard.refusal(Request::PatchDesired(release(PUMP, Priority::Emergency)));
+    shard.refusal(retire(PUMP));
+    shard.ask(put_back(false));
+    assert_eq!(sent(&shard), [(0.0, true)]);
+}
+
+#[test]
+fn a_hold_with_time_left_continues_after_the_repair() {
+    for priority in [Priority::Emergency, Priority::Operator] {
+        let mut shard = shard(HandBack::Confirmed);
+        shard.patch(hold(PUMP, 30.0, priority, 60));
+        let before = shard.pending(PUMP);
+        shard.ask_together([choose(Some(30.0)), choose(Some(30.0))]);
+        assert_ne!(shard.pending(PUMP), before);
+        shard.ask(put_back(false));
+        assert_eq!(shard.pending(PUMP), before);
+    }
+}
+
+#[test]
+fn a_device_that_is_handed_back_gets_its_release_and_nothing_else() {
+    let mut shard = shard(HandBack::Confirmed);
+    service_holds(&mut shard, PUMP, 80.0, 900);
+    shard.patch(hold(PUMP, 30.0, Priority::Operator, 0));
+    shard.ask(Request::IssueCommand(set_speed("waiting", 50.0)));
+    shard.ask(choose(None));
+    shard.refusal(Request::IssueCommand(set_speed("late", 50.0)));
+    shard.refusal(Request::PatchDesired(hold(PUMP, 50.0, Priority::Emergency, 0)));
+    service_holds(&mut shard, PUMP, 90.0, 900);
+    schedule(&mut shard, 0);
+    assert_eq!(sent(&shard), [(30.0, true)]);
+    assert!(shard.pending(PUMP).commands.is_empty());
+}
+
+#[test]
+fn a_step_needs_a_note_an_end_current_choices_and_no_command_at_the_gateway() {
+    let mut shard = shard(HandBack::Confirmed);
+    let mut field = |request| shard.refusal(Request::TakeOutOfService(request)).field;
+    assert_eq!(field(TakeOutOfService { note: " ".into(), ..taking_out(PUMP) }), "note");
+    assert_eq!(field(TakeOutOfService { expected_ms: 0, ..taking_out(PUMP) }), "expected_duration");
+    assert_eq!(field(taking_out("a/lighting")), "name");
+    service_holds(&mut shard, PUMP, 80.0, 900);
+    assert_eq!(shard.refusal(Request::TakeOutOfService(taking_out(PUMP))).reason(), FailureReason::Conflict);
+    assert_eq!(shard.refusal(choose(Some(0.0))).reason(), FailureReason::Conflict);
+    shard.ask(Request::IssueCommand(set_speed("sent", 50.0)));
+    shard.commit(|decider| decider.mark_delivered([(DeviceNumber(0), "sent")]));
+    assert_eq!(shard.refusal(choose(None)).reason(), FailureReason::Limit);
+}
+
+#[test]
+fn a_station_returns_without_the_pump_that_has_its_own_repair() {
+    let mut shard = shard(HandBack::Confirmed);
+    shard.register([PUMP, "a/spare"].map(|name| with_properties(name, "pump", &[("station", ValueRef::Text("well"))])));
+    shard.register([device("a/well", "flood_level")]);
+    shard.ask(Request::TakeOutOfService(taking_out("a/spare")));
+    shard.ask(Request::TakeOutOfService(TakeOutOfService { station: true, ..taking_out(PUMP) }));
+    assert_eq!(out(&shard), [PUMP, "a/spare", "a/well"]);
+    shard.ask(put_back(true));
+    assert_eq!(out(&shard), ["a/spare"]);
+}
+
+#[test]
+fn only_an_overdue_end_is_an_alarm_until_it_is_put_back() {
+    let mut shard = shard(HandBack::Confirmed);
+    shard.submit(&[(0, 4, 1, ValueRef::Text("blocked"))]);
+    shard.ask(choose(None));
+    assert!(pump_alarms(&shard).is_empty());
+    assert!(!conditions::is_over(&shard, &conditions::alarm("blocked", PUMP, "")));
+    wait(&mut shard, 3_600);
+    assert_eq!(pump_alarms(&shard), ["repair_overdue"]);
+    shard.ask(put_back(false));
+    assert_eq!(pump_alarms(&shard), ["blocked"]);
+}
+
+#[test]
+fn an_end_that_was_set_by_a_wrong_clock_is_corrected_with_it() {
+    let mut shard = shard(HandBack::Confirmed);
+    shard.now.0 += 400 * DAY_US;
+    shard.ask(choose(None));
+    shard.commit(|decider| decider.turn_back(Timestamp(NOW_US)));
+    let out = shard.state.device_named(PUMP).unwrap().out_of_service().unwrap();
+    assert_eq!((out.since_us, out.expected_end_us), (NOW_US, NOW_US + HOUR_US));
+}
+
+#[test]
+fn a_service_has_neither_its_readings_nor_a_problem() {
+    let mut shard = shard(HandBack::Confirmed);
+    shard.ask(choose(None));
+    let members = [("pump".to_owned(), [DeviceNumber(0)].into())].into();
+    let twins = DistrictTwins { state: &shard.state, catalog: &shard.catalog, service: "a/flood", members: &members };
+    let inspection = Inspection::new(&twins, &shard.catalog.kind("flood").unwrap().inputs, Time(NOW_US));
+    assert!(inspection.released.contains(&TwinId(0)) && inspection.findings.is_empty());
+    assert!(twins.reported(TwinId(0), "speed").is_none());
+}
+
+#[test]
+fn an_exempt_lamp_follows_its_schedule() {
+    let mut shard = shard(HandBack::Confirmed);
+    let outranked = |shard: &Shard| {
+        filtered(&shard.reader(), message::TwinFilter { outranked_schedule: true, ..Default::default() }).len()
+    };
+    schedule(&mut shard, 1);
+    service_holds(&mut shard, LAMP, 30.0, 0);
+    assert_eq!(outranked(&shard), 1);
+    shard.refusal(exempt("lightning", true));
+    shard.refusal(exempt("flood", true));
+    shard.ask(exempt("lighting", true));
+    service_holds(&mut shard, LAMP, 30.0, 0);
+    assert_eq!(outranked(&shard), 0);
+    assert_eq!(shard.pending(LAMP).desired[0].value, Some(ValueRef::Number(70.0).to_message()));
+    shard.ask(exempt("lighting", false));
+    service_holds(&mut shard, LAMP, 30.0, 0);
+    assert_eq!(outranked(&shard), 1);
+}

@@ -1,0 +1,49 @@
+//! A station is a level sensor or a tank with its pumps, or a device with those that name it as their `upstream`.
+
+use kvarter_control::Kind as _;
+use kvarter_control::kinds::{self, pump, water_pump};
+use kvarter_conventions::district_of_short;
+
+use crate::{Catalog, Class, DeviceNumber, Kind, TwinRef};
+
+/// As in the service `flood`: a pump without a `station` serves the nearest one within this distance.
+const STATION_DISTANCE_MAX_M: f64 = 300.0;
+
+/// The level sensor or the tank that a pump serves.
+pub(crate) fn served_by(twin: TwinRef<'_>, kind: &Kind) -> Option<String> {
+    if kind.name == kinds::WaterPump::NAME {
+        return twin.target(kind, water_pump::TANK.key.name);
+    }
+    let named = twin.target(kind, pump::STATION.key.name);
+    if named.is_some() || kind.name != kinds::Pump::NAME {
+        return named;
+    }
+    let here = twin.location()?;
+    let levels = twin.state.of_kind_in(kinds::FloodLevel::NAME, district_of_short(twin.name()), DeviceNumber(0));
+    let distances = levels.filter_map(|level| Some((level.location()?.distance_m(here), level)));
+    let (distance_m, nearest) = distances.min_by(|one, other| one.0.total_cmp(&other.0))?;
+    (distance_m <= STATION_DISTANCE_MAX_M).then(|| nearest.name().to_owned())
+}
+
+/// The name of a device's station. While it is out of service with one, changed references do not count.
+pub(crate) fn name_of(twin: TwinRef<'_>, kind: &Kind) -> String {
+    match twin.out_of_service() {
+        Some(out) if !out.station.is_empty() => out.station.clone(),
+        _ => served_by(twin, kind).unwrap_or_else(|| twin.name().to_owned()),
+    }
+}
+
+/// The devices of `station` in the district of `named`. One that was taken out separately has a repair of its own, and
+/// is left out unless it is the named one.
+pub(crate) fn members<'a>(station: &str, named: TwinRef<'a>, catalog: &'a Catalog) -> Vec<TwinRef<'a>> {
+    let mut members = vec![named];
+    for kind in catalog.kinds().filter(|kind| kind.class == Class::Device) {
+        let is_member = |twin: &TwinRef<'_>| match twin.out_of_service() {
+            Some(out) => out.station == station,
+            None => name_of(*twin, kind) == station || twin.target(kind, "upstream").as_deref() == Some(station),
+        };
+        let twins = named.state.of_kind_in(&kind.name, district_of_short(named.name()), DeviceNumber(0));
+        members.extend(twins.filter(|twin| twin.number() != named.number()).filter(is_member));
+    }
+    members
+}

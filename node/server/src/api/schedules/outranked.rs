@@ -1,0 +1,65 @@
+//! Finds who overrides the values of schedules now, with one search for each kind of device.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kvarter_actors::version::AVAILABILITY_VERSION;
+use kvarter_actors::{CITY, Wish, message};
+use kvarter_api::v1::{StoredSchedule, TwinFilter};
+use kvarter_conventions::{DeviceName, district_of_short};
+
+use super::devices::{self, CHECKED_MAX};
+use super::finding::count;
+use crate::api::caller::Caller;
+
+#[derive(Default)]
+struct Overrides<'a> {
+    devices: BTreeSet<&'a str>,
+    holders: BTreeSet<String>,
+}
+
+/// A search that fails marks its schedules as incomplete, so that they can be listed without all shards.
+pub(super) async fn add(caller: &Caller, schedules: &mut [StoredSchedule]) {
+    if !caller.catalog().knows(AVAILABILITY_VERSION) {
+        return;
+    }
+    let caller = caller.with_deadline(caller.deadline() / 4);
+    let filter = TwinFilter { outranked_schedule: true, ..TwinFilter::default() };
+    for (kind, district) in searches(schedules) {
+        let found = devices::first(&caller, &district, &kind, &filter, CHECKED_MAX + 1).await;
+        let is_complete = found.as_ref().is_ok_and(|twins| twins.len() <= CHECKED_MAX);
+        let mut by_record = overrides(found.as_deref().unwrap_or_default());
+        for stored in schedules.iter_mut().filter(|it| it.schedule.as_ref().is_some_and(|it| it.kind == kind)) {
+            let Overrides { devices, holders } = by_record.remove(&stored.record).unwrap_or_default();
+            stored.outranked_by = holders.into_iter().collect();
+            stored.outranked_count = count(devices.len());
+            stored.outranked_incomplete = !is_complete;
+        }
+    }
+}
+
+/// For each kind, the district of its schedules, or `-` if they reach several.
+fn searches(schedules: &[StoredSchedule]) -> BTreeMap<String, String> {
+    let mut searches = BTreeMap::new();
+    for schedule in schedules.iter().filter_map(|stored| stored.schedule.as_ref()).filter(|it| !it.paused()) {
+        let district = district_of_short(&schedule.name);
+        let searched = searches.entry(schedule.kind.clone()).or_insert_with(|| district.to_owned());
+        if district == CITY || searched.as_str() != district {
+            "-".clone_into(searched);
+        }
+    }
+    searches
+}
+
+/// By the full name of each schedule's record.
+fn overrides(twins: &[message::Twin]) -> BTreeMap<String, Overrides<'_>> {
+    let mut by_record = BTreeMap::<String, Overrides<'_>>::new();
+    for twin in twins {
+        let wishes: Vec<Wish> = twin.desired.iter().filter_map(Wish::from_message).collect();
+        for (scheduled, above) in Wish::outranked_schedules(&wishes) {
+            let overrides = by_record.entry(DeviceName::in_full(&scheduled.holder)).or_default();
+            overrides.devices.insert(&twin.name);
+            overrides.holders.insert(above.caller.as_ref().unwrap_or(&above.holder).to_string());
+        }
+    }
+    by_record
+}
