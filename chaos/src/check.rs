@@ -83,7 +83,7 @@ pub(crate) enum Violation {
     RefusedCommandApplied { command: String },
     #[error("{command}: executed more than once")]
     EffectRepeated { command: String },
-    #[error("{command}: executed {late_us} µs after its deadline")]
+    #[error("{command}: executed {:.3} s after its deadline", *.late_us as f64 / 1e6)]
     EffectLate { command: String, late_us: i64 },
     #[error("{command}: executed, but never issued")]
     EffectWithoutCommand { command: String },

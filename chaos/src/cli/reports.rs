@@ -66,7 +66,9 @@ impl Reports<'_> {
 
     /// Writes and prints `report`, and returns its exit code.
     pub(super) fn finish(&self, mut report: Report) -> anyhow::Result<ExitCode> {
-        report.runner_memory_bytes = peak_memory_bytes();
+        if report.rules.is_empty() {
+            report.runner_memory_bytes = peak_memory_bytes();
+        }
         if let Err(error) = self.write_files(&report) {
             add_error(&mut report, &error);
         }

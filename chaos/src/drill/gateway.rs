@@ -46,18 +46,24 @@ pub(crate) async fn check_gateway(
     for (index, rule) in rules.iter().enumerate() {
         let is_time_up = rules.len() == RULES.len() && begin.elapsed() > LAST_BEGIN;
         if is_time_up && report.outcome == Outcome::Failed {
-            report.notes.push("The time was up. Check the remaining rules with --rule.".to_owned());
+            let remaining = Vec::from_iter(rules[index..].iter().map(|rule| rule.name)).join(",");
+            report.notes.push(format!("The time was up. Check the remaining rules with `--rule {remaining}`."));
             break;
         }
         say(format_args!("{:>6}  {}", clock(begin.elapsed().as_secs_f64()), rule.name));
         let running = Box::pin(Round::run(rule, command, testbed));
-        let result = interrupt.run_until_cancelled(running).await.context("interrupted")??;
+        let mut result = interrupt.run_until_cancelled(running).await.context("interrupted")??;
+        let failed = report.rules.iter().filter(|earlier| earlier.outcome == Outcome::Failed);
+        let failed = Vec::from_iter(failed.map(|earlier| earlier.key)).join("`, `");
+        if result.outcome == Outcome::Incomplete && !failed.is_empty() {
+            result.seen.push(format!("an earlier broken rule may be the cause; correct `{failed}` first"));
+        }
         let is_blocking = rule.is_basic && result.outcome != Outcome::Passed;
         report.rules[index] = result;
         report.outcome = outcome(report);
         report.duration_s = begin.elapsed().as_secs_f64();
         if is_blocking && index + 1 < rules.len() {
-            report.notes.push(format!("The remaining rules depend on `{}`, and were not checked.", rule.name));
+            report.notes.push(format!("The remaining rules depend on `{}`. Correct that first.", rule.name));
             break;
         }
     }

@@ -109,8 +109,18 @@ impl Relays {
         self.proxies.values().map(|proxy| proxy.address().to_owned()).collect()
     }
 
+    /// The number of TCP connections so far, at all relays.
+    pub(super) fn attempts(&self) -> u64 {
+        self.proxies.values().map(Proxy::attempts).sum()
+    }
+
+    pub(super) fn attempts_at(&self, node: u64) -> u64 {
+        self.proxies[&node].attempts()
+    }
+
+    /// Also ends a [`Self::block`].
     pub(super) fn cut(&self) {
-        self.tap.lock().on_fault("breaks all connections");
+        self.tap.lock().on_fault("breaks all connections, and accepts new ones");
         self.proxies.values().for_each(Proxy::cut);
     }
 
@@ -190,7 +200,7 @@ impl DeviceGateway for Relay {
         let (to_node, requests) = mpsc::channel(REQUESTS_MAX);
         let request = Request::from_parts(metadata, extensions, ReceiverStream::new(requests));
         let response = DeviceGatewayClient::new(self.channel.clone()).connect(request).await;
-        let response = response.inspect_err(|status| self.tap.lock().on_refusal(None, status))?;
+        let response = response.map_err(|status| self.tap.lock().on_refusal(None, &status))?;
         let relay = self.clone();
         let to_node = Some(to_node);
         Ok(response.map(|from_node| {
@@ -226,7 +236,7 @@ impl Call {
                     drop(to_node.send(request).await);
                 }
                 response = self.from_node.message() => {
-                    let response = response.inspect_err(|status| tap.lock().on_refusal(self.connection, status))?;
+                    let response = response.map_err(|status| tap.lock().on_refusal(self.connection, &status))?;
                     let Some(response) = response else { return Ok(None) };
                     if let Some((message, connection)) = response.message.zip(self.connection) {
                         self.to_gateway.extend(tap.lock().on_response(connection, message)?);

@@ -18,6 +18,8 @@ use crate::report::{Outcome, RuleResult};
 /// For each thing that the gateway must do, in the seconds of [`Round::wait`].
 pub(super) const STEP_MAX_S: u64 = 20;
 const START_MAX_S: u64 = 40;
+/// For the gateway to notice an outage, and again for it to read its input.
+const NOTICE_S: u64 = 2;
 const POLLS_PER_S: u32 = 10;
 
 pub(super) struct Round<'a> {
@@ -51,10 +53,15 @@ impl<'a> Round<'a> {
         Ok(round.conclude(ended).await)
     }
 
-    /// Only a [`Violation`] after [`Self::mark_caused`] breaks the rule. Any other error leaves it unchecked.
+    /// Only INVALID, or a [`Violation`] after [`Self::mark_caused`], breaks the rule. Other errors leave it unchecked.
     async fn conclude(mut self, ended: anyhow::Result<()>) -> RuleResult {
         let has_exited = matches!(self.program.exit(), Ok(Some(_)));
         let killed = self.program.kill().await;
+        if let Some(refusal) = &self.tap().invalid {
+            let mut seen = vec![format!("the node refused a request with {refusal}")];
+            seen.extend(ended.err().map(|error| format!("{error:#}")));
+            return RuleResult { outcome: Outcome::Failed, seen, ..self.rule.unchecked() };
+        }
         let Err(error) = ended.and(killed) else {
             let outcome = if self.is_caused { Outcome::Passed } else { Outcome::Incomplete };
             return RuleResult { outcome, ..self.rule.unchecked() };
@@ -95,7 +102,7 @@ impl<'a> Round<'a> {
 
     /// Returns whether `is_met` within `seconds`. A second counts only when the cluster has committed a write after it, and
     /// its polls do not catch up. So the limit stretches on a busy machine, and a slow cluster is not the gateway's fault.
-    async fn wait(&mut self, seconds: u64, is_met: impl Fn(&Tap) -> bool) -> anyhow::Result<bool> {
+    pub(super) async fn wait(&mut self, seconds: u64, is_met: impl Fn(&Tap) -> bool) -> anyhow::Result<bool> {
         for _ in 0..seconds {
             for _ in 0..POLLS_PER_S {
                 let exit = self.program.exit()?;
@@ -158,6 +165,17 @@ impl<'a> Round<'a> {
     pub(super) async fn report(&mut self, pump: &'static str) -> anyhow::Result<()> {
         let flow = self.tap().readings.next_flow(pump);
         self.program.write(&format!("report {pump} {flow}")).await
+    }
+
+    /// Begins an outage, and reports `count` readings of each pump, so that the gateway can batch them.
+    pub(super) async fn report_in_outage(&mut self, count: u32) -> anyhow::Result<()> {
+        self.relays.block();
+        self.pass(NOTICE_S).await?;
+        for _ in 0..count {
+            self.report(NORTH).await?;
+            self.report(SOUTH).await?;
+        }
+        self.pass(NOTICE_S).await
     }
 
     /// Reports a reading, and ends the connection at `loss`. Returns the index of that connection.

@@ -47,9 +47,12 @@ pub(crate) static RULES: [Rule; 13] = [
         name: "resume",
         title: "A lost connection loses no reading",
         is_basic: true,
-        situation: "The connection broke twice: once an acknowledgement was lost with it, and once a batch.",
-        remedy: "Keep each batch until all its readings are acknowledged. Call `Connect` again, send `open` with the stream's \
-                 id and a higher `connection`, attach the devices without `first`, and resend those batches unchanged.",
+        situation: "The connection broke twice: once an acknowledgement was lost with it, and once a batch. Then both \
+                    pumps reported during an outage, and the next connection lost one shard's part of those readings.",
+        remedy: "Keep each batch until all its readings are acknowledged; each shard acknowledges only its own `indexes`. \
+                 Before each new call of `Connect`, pause for a random time that grows to about 2 seconds. Send `open` with \
+                 the stream's id and a higher `connection`, attach the devices without `first`, and \
+                 resend those batches unchanged.",
         cause: |round| Box::pin(situations::resume(round)),
     },
     Rule {
@@ -85,8 +88,9 @@ pub(crate) static RULES: [Rule; 13] = [
         title: "The gateway leaves a frozen node",
         is_basic: false,
         situation: "The gateway's node stopped answering and kept its sockets open, while there was nothing to send.",
-        remedy: "Turn on HTTP/2 pings with a timeout of a few seconds; in most gRPC libraries these are the options \
-                 `grpc.keepalive_time_ms` and `grpc.keepalive_timeout_ms`. Resume at another of the profile's `endpoints`.",
+        remedy: "After a failure, resume at the next of the profile's `endpoints`, and limit the time for the TLS handshake. \
+                 To detect a frozen node, send HTTP/2 pings with a timeout of a few seconds, also while the stream is idle. \
+                 Your library may call them keepalive.",
         cause: |round| Box::pin(situations::frozen_node(round)),
     },
     Rule {
@@ -103,9 +107,10 @@ pub(crate) static RULES: [Rule; 13] = [
         name: "back-pressure",
         title: "Readings wait while the cluster is slow",
         is_basic: false,
-        situation: "`StreamOpened` had small limits, and no acknowledgement came while more readings than that were reported.",
+        situation: "`StreamOpened` had small limits, and no acknowledgement came while more readings than that were reported. \
+                    Then an outage left a backlog of more readings than a batch may have.",
         remedy: "Keep to `batch_readings_max` and `readings_in_flight_max` of `StreamOpened`. Queue further readings, and \
-                 send them when acknowledgements arrive.",
+                 send them when acknowledgements arrive. Split a backlog into several batches.",
         cause: |round| Box::pin(situations::back_pressure(round)),
     },
     Rule {

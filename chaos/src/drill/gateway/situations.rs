@@ -12,7 +12,7 @@ use kvarter_api::v1::{CommandDelivery, DesiredAttribute, DesiredState, HandBack,
 use super::round::{Round, STEP_MAX_S};
 use super::tap::{Loss, SMALL_BATCH, SMALL_WINDOW, timestamp};
 use super::{NORTH, SOUTH, broken};
-use crate::check::{Ending, HoldEnd, PlantHistory, check_effects, violation_of_release};
+use crate::check::{Ending, HoldEnd, PlantHistory, Violation, check_effects, violation_of_release};
 
 const SPEED_NUMBER: u32 = 1;
 /// Speeds, percent: of an operator's hold, of the hold before it, of the value below it, and of a deposed leader.
@@ -25,6 +25,8 @@ const LATE_BY: Duration = Duration::from_secs(2);
 const ELECTIONS_MAX: usize = 5;
 /// Enough for pings every 10 s with a timeout of 10 s.
 const LEAVE_MAX_S: u64 = 30;
+/// Of connection attempts in an outage, on average. A pause of 100 ms stays below it.
+const ATTEMPTS_PER_S_MAX: f64 = 12.0;
 const STALL_S: u64 = 2;
 /// Lengths of a hold that is replaced. The next one is used if the machine was too slow to replace it before its end.
 const FIRST_HOLDS_S: [u64; 3] = [2, 10, 30];
@@ -71,7 +73,35 @@ pub(super) async fn resume(round: &mut Round<'_>) -> anyhow::Result<()> {
         round.expect_readings().await?;
         ensure!(!next.has_first, broken("a pump was attached again on the same stream with `first` set"));
     }
+    expect_pauses_in_outage(round).await?;
+    lose_half_of_backlog(round).await
+}
+
+/// The outage continues afterwards, with a backlog of one reading of each pump.
+async fn expect_pauses_in_outage(round: &mut Round<'_>) -> anyhow::Result<()> {
+    let start = round.tap().elapsed();
+    let earlier = round.relays.attempts();
+    round.report_in_outage(1).await?;
+    let attempts = round.relays.attempts() - earlier;
+    let length_s = round.tap().elapsed().saturating_sub(start).as_secs_f64();
+    let seen = format!("the gateway tried to connect {attempts} times in an outage of {length_s:.1} s");
+    round.tap().log("check", &seen);
+    let excess = broken(format!("{seen}; the limit is {ATTEMPTS_PER_S_MAX} per second"));
+    ensure!(attempts as f64 <= ATTEMPTS_PER_S_MAX * length_s, excess);
     Ok(())
+}
+
+/// Ends the outage. Only the first pump's shard gets its part of the backlog before the connection breaks again.
+async fn lose_half_of_backlog(round: &mut Round<'_>) -> anyhow::Result<()> {
+    round.tap().faults.loses_south = true;
+    round.relays.cut();
+    // Not required: a gateway with one batch in flight may be waiting for the other shard.
+    round.wait(STEP_MAX_S, |tap| tap.readings.is_last_acknowledged(NORTH)).await?;
+    // The command follows the acknowledgement, so its execution proves that one's arrival.
+    round.execute(NORTH).await?;
+    round.tap().faults.loses_south = false;
+    round.relays.cut();
+    round.expect_readings().await.context("after an outage, only one shard acknowledged its part of the readings")
 }
 
 pub(super) async fn repeated_command(round: &mut Round<'_>) -> anyhow::Result<()> {
@@ -154,8 +184,13 @@ pub(super) async fn frozen_node(round: &mut Round<'_>) -> anyhow::Result<()> {
     let frozen = round.tap().last_connection().node;
     round.freeze(frozen).await?;
     round.mark_caused();
-    let missing = "the gateway did not attach its devices at another endpoint";
-    round.expect_within(LEAVE_MAX_S, missing, |tap| tap.attached().is_some_and(|(_, it)| it.node != frozen)).await?;
+    let earlier = round.relays.attempts_at(frozen);
+    if !round.wait(LEAVE_MAX_S, |tap| tap.attached().is_some_and(|(_, it)| it.node != frozen)).await? {
+        let missing = format!("the gateway did not attach its devices at another endpoint within {LEAVE_MAX_S} s");
+        let has_redialled = round.relays.attempts_at(frozen) > earlier;
+        let detail = if has_redialled { ": it connected to the frozen endpoint again" } else { "" };
+        bail!(broken(missing + detail));
+    }
     round.execute(NORTH).await?;
     round.expect_readings().await
 }
@@ -188,6 +223,9 @@ pub(super) async fn back_pressure(round: &mut Round<'_>) -> anyhow::Result<()> {
     let excess = format!("{in_flight} readings were in flight, and `readings_in_flight_max` was {SMALL_WINDOW}");
     ensure!(in_flight <= SMALL_WINDOW as usize, broken(excess));
     round.tap().faults.is_stalled = false;
+    round.expect_readings().await?;
+    round.report_in_outage(SMALL_BATCH).await?;
+    round.relays.cut();
     round.expect_readings().await?;
     let largest = round.tap().readings.largest_batch;
     let excess = format!("a batch had {largest} readings, and `batch_readings_max` was {SMALL_BATCH}");
@@ -255,7 +293,8 @@ async fn expire_holds(round: &mut Round<'_>, first_speed: f64) -> anyhow::Result
         // A busy machine only delays the program's lines, so it cannot make one early.
         let end = hold.end + GRACE - TIMER_ERROR_MAX;
         let checked = check_hold(round, pump, Ending::Expiry, hold.start..end);
-        checked.with_context(|| format!("a speed must be kept for its hold of {length:?} and {GRACE:?} more"))?;
+        let required = format!("its hold of {} s and a grace period of {} s", length.as_secs(), GRACE.as_secs());
+        checked.with_context(|| format!("a speed must be kept for {required}"))?;
     }
     Ok(())
 }
@@ -281,11 +320,14 @@ fn check_hold(round: &Round<'_>, pump: &str, ending: Ending, hold: Range<Duratio
         order.value = None;
     }
     let left = orders.iter().find(|order| order.value.is_none()).map_or(tap.elapsed(), |order| order.time);
-    let kept = left.saturating_sub(hold.start);
+    let kept_s = left.saturating_sub(hold.start).as_secs_f64();
     let end = Some(HoldEnd { ending, earliest: hold.end, latest: hold.end });
     let history = PlantHistory { device: pump.to_owned(), end, orders, ..PlantHistory::default() };
     match violation_of_release(&history, Some(tap.elapsed())) {
-        Some(violation) => bail!(broken(format!("{violation}; it left the held speed after {kept:.1?}"))),
+        Some(Violation::ReleasedEarly { .. }) => {
+            bail!(broken(format!("{pump} left the held speed after {kept_s:.1} s, which is too early")))
+        }
+        Some(violation) => Err(violation.into()),
         None => Ok(()),
     }
 }

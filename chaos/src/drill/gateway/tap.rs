@@ -26,6 +26,10 @@ use super::{NORTH, SOUTH};
 
 /// The id of a stream that was issued in 1970, which every shard has forgotten.
 const FORGOTTEN_STREAM: &str = "00000000000000000000000000000001-1";
+/// Errors name a stream by this many digits of its id.
+const STREAM_DIGITS: usize = 32;
+/// The highest valid alias. Its readings reach no shard, and the others of their batch keep their indexes.
+const UNATTACHED_ALIAS: u32 = 1_048_575;
 const LOSS_MESSAGE: &str = "the check has ended this connection";
 /// The limits in `StreamOpened` with [`Faults::has_small_limits`].
 pub(super) const SMALL_BATCH: u32 = 4;
@@ -35,6 +39,8 @@ pub(super) const SMALL_WINDOW: u32 = 16;
 pub(super) struct Faults {
     /// The next such message ends its connection instead of arriving, and this is cleared.
     pub(super) loss: Option<Loss>,
+    /// Connections that open now lose the second pump's part of each batch.
+    pub(super) loses_south: bool,
     /// Sent before each command, with that one's epoch, so that an election cannot make it stale.
     pub(super) inserted: Option<CommandDelivery>,
     /// Sent unchanged before each command and desired value.
@@ -75,6 +81,7 @@ pub(super) struct Connection {
     attached: Vec<String>,
     /// An attachment had `first`.
     pub(super) has_first: bool,
+    loses_south: bool,
 }
 
 pub(super) struct Tap {
@@ -86,6 +93,8 @@ pub(super) struct Tap {
     pub(super) lost_connection: usize,
     /// The last one on the latest connection.
     pub(super) refusal: Option<String>,
+    /// The first refusal with INVALID.
+    pub(super) invalid: Option<String>,
     pub(super) has_expired: bool,
     /// The check has broken or frozen a connection, so the program has reason to print errors.
     pub(super) is_disturbed: bool,
@@ -111,6 +120,7 @@ impl Tap {
             connections: Vec::new(),
             lost_connection: 0,
             refusal: None,
+            invalid: None,
             has_expired: false,
             is_disturbed: false,
             readings: Readings::default(),
@@ -159,7 +169,8 @@ impl Tap {
         match (message, *connection) {
             (Request::Open(open), None) => {
                 *connection = Some(self.connections.len());
-                self.connections.push(Connection { node, open: open.clone(), ..Connection::default() });
+                let loses_south = self.faults.loses_south;
+                self.connections.push(Connection { node, open: open.clone(), loses_south, ..Connection::default() });
                 if self.faults.expired.as_ref() == Some(&open.stream) {
                     FORGOTTEN_STREAM.clone_into(&mut open.stream);
                 }
@@ -171,6 +182,12 @@ impl Tap {
             (Request::Readings(batch), Some(index)) => {
                 self.readings.on_batch(index, batch);
                 self.lose(Loss::Batch, index)?;
+                let Connection { devices, loses_south, .. } = &self.connections[index];
+                for reading in &mut batch.readings {
+                    if *loses_south && devices.get(&reading.alias).is_some_and(|pump| pump == SOUTH) {
+                        reading.alias = UNATTACHED_ALIAS;
+                    }
+                }
             }
             (Request::Acknowledgements(answers), Some(index)) if !answers.acknowledgements.is_empty() => {
                 self.answers.extend(answers.acknowledgements.iter().cloned());
@@ -204,6 +221,10 @@ impl Tap {
                         self.refusal = Some(format!("alias {} is not attached: {}", device.alias, device.error));
                     }
                 }
+            }
+            Response::Acknowledged(part) if connection.loses_south && part.shard.is_none() => {
+                self.on_fault(format_args!("has lost the indexes {:?} of batch {}", part.indexes, part.sequence));
+                return Ok(Vec::new());
             }
             Response::Acknowledged(acknowledged) => {
                 self.readings.on_acknowledged(index, acknowledged);
@@ -272,14 +293,30 @@ impl Tap {
         Err(Status::unavailable(LOSS_MESSAGE))
     }
 
-    pub(super) fn on_refusal(&mut self, connection: Option<usize>, status: &Status) {
+    /// Returns the status that the gateway gets.
+    pub(super) fn on_refusal(&mut self, connection: Option<usize>, status: &Status) -> Status {
+        let status = self.restore_stream_id(status).unwrap_or_else(|| status.clone());
         let reason = ApiError::from(status.clone()).reason();
         self.has_expired |= reason == Some(ErrorReason::StreamExpired);
         let refusal = format!("{}: {}", reason.map_or("no reason", |it| it.as_str_name()), status.message());
         self.log("node", &refusal);
+        if reason == Some(ErrorReason::Invalid) {
+            self.invalid.get_or_insert_with(|| refusal.clone());
+        }
         if connection.is_none_or(|index| index + 1 == self.connections.len()) {
             self.refusal = Some(refusal);
         }
+        status
+    }
+
+    /// Replaces [`FORGOTTEN_STREAM`] with the gateway's id. Their lengths are equal, so the encoded details stay valid.
+    fn restore_stream_id(&self, status: &Status) -> Option<Status> {
+        let own = self.faults.expired.as_ref()?.get(..STREAM_DIGITS)?;
+        let forgotten = &FORGOTTEN_STREAM[..STREAM_DIGITS];
+        let mut details = status.details().to_vec();
+        let start = details.windows(STREAM_DIGITS).position(|bytes| bytes == forgotten.as_bytes())?;
+        details[start..][..STREAM_DIGITS].copy_from_slice(own.as_bytes());
+        Some(Status::with_details(status.code(), status.message().replace(forgotten, own), details.into()))
     }
 
     /// The latest connection that has attached both pumps, with its index.

@@ -1,6 +1,8 @@
 //! A port that leads to one server through a [`Network`] of its own, which can break, block or silence all connections.
 use std::io;
 use std::net::Ipv4Addr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
@@ -15,6 +17,7 @@ const SERVER: u64 = 1;
 pub(crate) struct Proxy {
     address: String,
     network: Network,
+    attempts: Arc<AtomicU64>,
     _task: JoinSet<()>,
 }
 
@@ -24,13 +27,19 @@ impl Proxy {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let own = listener.local_addr()?.to_string();
         let network = Network::default();
+        let attempts = Arc::default();
         let mut task = JoinSet::new();
-        task.spawn(serve(listener, address, network.clone()));
-        Ok(Self { address: own, network, _task: task })
+        task.spawn(serve(listener, address, network.clone(), Arc::clone(&attempts)));
+        Ok(Self { address: own, network, attempts, _task: task })
     }
 
     pub(crate) fn address(&self) -> &str {
         &self.address
+    }
+
+    /// The number of connections so far, including blocked and silenced ones.
+    pub(crate) fn attempts(&self) -> u64 {
+        self.attempts.load(Ordering::Relaxed)
     }
 
     /// Breaks all connections; new ones are accepted.
@@ -54,11 +63,12 @@ impl Proxy {
     }
 }
 
-async fn serve(listener: TcpListener, address: String, network: Network) {
+async fn serve(listener: TcpListener, address: String, network: Network, attempts: Arc<AtomicU64>) {
     loop {
         if let Ok((client, _)) = listener.accept().await
             && client.set_nodelay(true).is_ok()
         {
+            attempts.fetch_add(1, Ordering::Relaxed);
             let link = Link { caller: Caller::Gateway, node: Some(SERVER), conditions: network.conditions.subscribe() };
             network.spawn(link.carry(client, address.clone()));
         }

@@ -58,13 +58,15 @@ class Gateway:
                     if b"STREAM_EXPIRED" in details:
                         self.forget_stream()
             self.on_disconnected()
-            await asyncio.sleep(0.5)
+            await asyncio.sleep(0 if FLAW == "no-pause" else 0.5)
 
     def forget_stream(self):
         if FLAW == "exits-at-expiry":
             os._exit(7)
         self.queue[:0] = [readings[index] for readings, waiting in self.batches.values() for index in sorted(waiting)]
-        self.stream, self.next_sequence, self.batches = "", 1, {}
+        self.stream, self.batches = "", {}
+        if FLAW != "keeps-counting":
+            self.next_sequence = 1
         if FLAW == "new-times":
             for reading in self.queue:
                 reading.observed_us = time.time_ns() // 1_000
@@ -116,7 +118,8 @@ class Gateway:
     def send_queue(self):
         while self.is_attached and self.queue:
             in_flight = 0 if FLAW == "no-window" else sum(len(waiting) for _, waiting in self.batches.values())
-            room = min(self.limits.batch_readings_max, self.limits.readings_in_flight_max - in_flight)
+            batch_max = len(self.queue) if FLAW == "large-batches" else self.limits.batch_readings_max
+            room = min(batch_max, self.limits.readings_in_flight_max - in_flight)
             if room == 0:
                 return
             readings, self.queue = self.queue[:room], self.queue[room:]
@@ -127,7 +130,7 @@ class Gateway:
     def on_acknowledged(self, acknowledged):
         if batch := self.batches.get(acknowledged.sequence):
             batch[1].difference_update(acknowledged.indexes)
-            if not batch[1]:
+            if not batch[1] or FLAW == "ignores-indexes":
                 del self.batches[acknowledged.sequence]
         self.send_queue()
 

@@ -52,6 +52,12 @@ FLAWS = {
         ("restart", "reuses-numbers", "READING_OUTCOME_ACCEPTED_EARLIER"),
         ("resume", "forgets-batches", "not again after that connection had ended"),
     ],
+    "sixth": [
+        ("expired-stream", "keeps-counting", "INVALID: readings.sequence"),
+        ("back-pressure", "large-batches", "`batch_readings_max` was 4"),
+        ("resume", "ignores-indexes", "only one shard acknowledged its part"),
+    ],
+    "seventh": [("resume", "no-pause", "the gateway tried to connect")],
 }
 """The rules of each check, with the flaw that breaks each, and words of what the check has seen.
 

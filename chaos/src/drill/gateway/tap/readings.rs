@@ -100,6 +100,11 @@ impl Readings {
         self.flows.iter().filter(|flow| !flow.sent.is_empty()).count()
     }
 
+    pub(crate) fn is_last_acknowledged(&self, pump: &str) -> bool {
+        let last = self.flows.iter().rfind(|flow| flow.pump == pump);
+        last.is_some_and(|flow| flow.sent.iter().any(|sent| sent.outcome.is_some()))
+    }
+
     /// Whether each flow is stored or rejected.
     pub(crate) fn are_settled(&self) -> bool {
         self.flows.iter().all(|flow| flow.times_stored > 0 || flow.rejection().is_some())
