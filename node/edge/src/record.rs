@@ -59,9 +59,6 @@ pub struct Alarm {
     pub(super) last_cleared_s: i64,
     #[serde(skip)]
     pub(super) routing: Routing,
-    /// The end of its last shelving; 0 without one.
-    #[serde(skip)]
-    pub(super) shelved_until_s: i64,
     /// The receivers that need not get it, since others of their rota are on duty.
     #[serde(skip)]
     pub(super) spared: BTreeSet<String>,
@@ -153,7 +150,6 @@ impl Alarm {
             related: None,
             last_cleared_s: number(alarm::CLEARED_AT),
             routing: Routing { incident: text(alarm::INCIDENT), ..Routing::default() },
-            shelved_until_s: number(alarm::SHELVED_UNTIL),
             spared: BTreeSet::new(),
             call_error: None,
             version: twin.version,

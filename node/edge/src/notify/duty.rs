@@ -1,9 +1,9 @@
 //! Decides which receivers an alarm spares, since others of their rota are on duty. Pure.
 //!
-//! Nothing is stored: the answer follows from the rotas and the alarm's age, so restarts and standbys agree on it. In
+//! Nothing is stored: the answer follows from the rotas and how long the alarm has waited. In
 //! doubt, nobody is spared. A receiver that already knows an alarm follows it to its end; `ledger` sees to that.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_api::v1::{ListRotasResponse, StoredRota};
 
@@ -17,6 +17,10 @@ const ESCALATION_MARGIN_S: i64 = 20;
 /// An alarm that begins further in the future shows a wrong clock, seconds.
 const AHEAD_MAX_S: i64 = 60;
 
+/// Since when each alarm has waited for an acknowledgement, seconds since 1970. Unlike `raised_s`, it stays when the alarm
+/// gets worse, and leaves out time on the shelf. A restarted notifier begins with `raised_s`.
+pub(super) type WaitingSince = BTreeMap<String, i64>;
+
 pub(super) struct Duty<'a> {
     pub(super) rotas: &'a ListRotasResponse,
     /// Those of the configuration for which this notifier knows of no failure.
@@ -26,21 +30,29 @@ pub(super) struct Duty<'a> {
 
 impl Duty<'_> {
     /// Sets `spared` of each alarm. A playbook's message to one receiver ignores the rotas.
-    pub(super) fn route(&self, alarms: &mut [Alarm]) {
+    pub(super) fn route(&self, alarms: &mut [Alarm], earlier: &WaitingSince) -> WaitingSince {
+        let mut waiting = WaitingSince::new();
         if self.rotas.rotas.is_empty() {
-            return;
+            return waiting;
         }
-        let acknowledged: Vec<Alarm> = alarms.iter().filter(|it| it.state == State::Acknowledged).cloned().collect();
-        for alarm in alarms.iter_mut().filter(|it| it.routing.addressee.is_none()) {
-            let is_waiting = alarm.is_unacknowledged() && !acknowledged.iter().any(|other| answers(other, alarm));
-            let escalations = if is_waiting { self.escalations(alarm) } else { 0 };
-            alarm.spared = self.spared(alarm, escalations);
+        let is_answered = |alarm: &Alarm| alarms.iter().any(|other| answers(other, alarm));
+        let waits: Vec<bool> = alarms.iter().map(|alarm| alarm.is_unacknowledged() && !is_answered(alarm)).collect();
+        for (alarm, is_waiting) in alarms.iter_mut().zip(waits) {
+            let since_s = if is_waiting { *earlier.get(&alarm.name).unwrap_or(&alarm.raised_s) } else { self.now_s };
+            if alarm.state != State::Cleared {
+                waiting.insert(alarm.name.clone(), since_s);
+            }
+            if alarm.routing.addressee.is_none() {
+                let escalations = if is_waiting { self.escalations(alarm, since_s) } else { 0 };
+                alarm.spared = self.spared(alarm, escalations);
+            }
         }
+        waiting
     }
 
     /// How many receivers it has reached after the first.
-    fn escalations(&self, alarm: &Alarm) -> usize {
-        let age_s = self.now_s.saturating_sub(alarm.raised_s.max(alarm.shelved_until_s));
+    fn escalations(&self, alarm: &Alarm, since_s: i64) -> usize {
+        let age_s = self.now_s.saturating_sub(since_s);
         let interval_s = self.rotas.escalate_after.map_or(0, |interval| interval.seconds);
         if age_s < -AHEAD_MAX_S || interval_s <= 0 {
             return usize::MAX;
@@ -77,9 +89,16 @@ fn members(stored: &StoredRota) -> &[String] {
 }
 
 /// People acknowledge only the alarm that they were sent for a cause, and an incident instead of its messages.
-fn answers(acknowledged: &Alarm, alarm: &Alarm) -> bool {
-    let is_its_message = alarm.rule == MESSAGE && incident_of(alarm) == Some(&*acknowledged.name);
-    is_its_message || groups::stands_for(acknowledged, alarm)
+fn answers(other: &Alarm, alarm: &Alarm) -> bool {
+    match other.state {
+        State::Acknowledged if alarm.rule == MESSAGE => incident_of(alarm) == Some(&*other.name),
+        State::Acknowledged => groups::stands_for(other, alarm),
+        // The cause has ended. If the alarm outlasts it, the cluster takes it out of the group.
+        State::Cleared => {
+            other.name == alarm.same_cause_as && other.severity >= alarm.severity && groups::stands_for(other, alarm)
+        }
+        State::Active | State::Escalated | State::Shelved => false,
+    }
 }
 
 #[cfg(test)]

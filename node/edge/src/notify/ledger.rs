@@ -22,6 +22,9 @@ pub(super) struct Ledger {
     open: BTreeMap<String, Alarm>,
     /// Alarms whose end needs no message, with the times at which they were raised.
     closed: BTreeMap<String, i64>,
+    /// Alarms that have just ended while the receiver was off duty, with the times at which that was first seen.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    spared_ends: BTreeMap<String, i64>,
     /// A notice that perhaps was delivered. It is repeated unchanged, so that the receiver can recognise it.
     pub(super) pending: Option<Notice>,
     #[serde(default)]
@@ -64,6 +67,7 @@ impl Ledger {
     pub(super) fn changes(&mut self, alarms: &[&Alarm], severity: Severity, now_s: i64) -> Vec<Change> {
         let names: BTreeSet<&str> = alarms.iter().map(|alarm| &*alarm.name).collect();
         self.closed.retain(|name, _| names.contains(&**name));
+        self.spared_ends.retain(|name, _| names.contains(&**name));
         let removed = self.open().filter(|known| known.has_record() && !names.contains(&*known.name));
         let mut changes: Vec<_> = removed.map(|known| Change::ended(known, now_s)).collect();
         changes.extend(alarms.iter().filter_map(|alarm| self.change(alarm, severity, now_s)));
@@ -103,6 +107,7 @@ impl Ledger {
     /// Records that the receiver has got the change.
     pub(super) fn confirm(&mut self, change: &Change) {
         let alarm = &change.alarm;
+        self.spared_ends.remove(&alarm.name);
         if change.event == Event::Cleared {
             if alarm.name == Alarm::OUTAGE {
                 self.groups.outage_end_s = Some(alarm.cleared_s);
@@ -140,10 +145,7 @@ impl Ledger {
             return None;
         }
         if self.is_spared(alarm) {
-            let is_recent = self.has_baseline && alarm.cleared_s.abs_diff(now_s) < HANDOVER_OVERLAP_S;
-            if alarm.state == State::Cleared && !is_recent {
-                self.closed.insert(alarm.name.clone(), alarm.raised_s);
-            }
+            self.pass_over(alarm, now_s);
             return None;
         }
         let is_wanted = alarm.severity >= severity || alarm.rule == MESSAGE;
@@ -166,6 +168,19 @@ impl Ledger {
             None => self.first_event(alarm, is_wanted)?,
         };
         Some(Change { event, alarm: alarm.clone() })
+    }
+
+    /// Closes a spared alarm some time after its end was first seen.
+    fn pass_over(&mut self, alarm: &Alarm, now_s: i64) {
+        if alarm.state != State::Cleared || self.closed.get(&alarm.name) == Some(&alarm.raised_s) {
+            self.spared_ends.remove(&alarm.name);
+            return;
+        }
+        let seen_s = *self.spared_ends.entry(alarm.name.clone()).or_insert(now_s);
+        if !self.has_baseline || seen_s.abs_diff(now_s) >= HANDOVER_OVERLAP_S {
+            self.closed.insert(alarm.name.clone(), alarm.raised_s);
+            self.spared_ends.remove(&alarm.name);
+        }
     }
 
     fn first_event(&mut self, alarm: &Alarm, is_wanted: bool) -> Option<Event> {

@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep, timeout};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::channel::Outcome;
-use super::duty::Duty;
+use super::duty::{Duty, WaitingSince};
 use super::glossary::{self, Glossary, Wanted};
 use super::incidents::alarms;
 use super::lease::{self, Lease, Role, leases};
@@ -64,6 +64,7 @@ pub(super) struct Watcher<'a> {
     log: Log,
     client: Option<Client>,
     rotas: KnownRotas,
+    waiting: WaitingSince,
     answered: Instant,
     /// The error that was logged last, so that each poll does not repeat it.
     logged: Option<String>,
@@ -148,6 +149,7 @@ impl<'a> Watcher<'a> {
             log,
             client: None,
             rotas: KnownRotas::default(),
+            waiting: WaitingSince::new(),
             answered: Instant::now(),
             logged: None,
         }
@@ -216,7 +218,7 @@ impl<'a> Watcher<'a> {
         };
         self.answered = Instant::now();
         Box::pin(self.rotas.refresh(client, self.log)).await?;
-        self.duty(client).route(&mut alarms);
+        self.waiting = self.duty(client).route(&mut alarms, &self.waiting);
         let snapshot = Snapshot::new(alarms, orders);
         let mut roles = BTreeMap::new();
         let ((), maintained) =

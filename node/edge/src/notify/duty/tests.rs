@@ -12,7 +12,8 @@ use crate::record::{Severity, word};
 struct Team {
     config: Config,
     rotas: ListRotasResponse,
-    /// As on disk, so each delivery follows a restart.
+    waiting: WaitingSince,
+    /// As on disk.
     ledgers: Vec<String>,
 }
 
@@ -34,6 +35,7 @@ impl Team {
         let mut team = Self {
             config: config(&["a", "b", "c"].map(table).concat()),
             rotas: ListRotasResponse { rotas: rotas.into(), receivers: Vec::new(), escalate_after },
+            waiting: WaitingSince::new(),
             ledgers: vec![serde_json::to_string(&Ledger::default()).unwrap(); 3],
         };
         team.poll(&[], 0);
@@ -44,14 +46,16 @@ impl Team {
         Self::new([rota("abc", "abc")])
     }
 
-    fn snapshot(&self, alarms: &[Alarm], now_s: i64) -> Snapshot {
+    fn snapshot(&mut self, alarms: &[Alarm], now_s: i64) -> Snapshot {
         let mut alarms = alarms.to_vec();
-        Duty { rotas: &self.rotas, working: self.config.receivers.iter().collect(), now_s }.route(&mut alarms);
+        let duty = Duty { rotas: &self.rotas, working: self.config.receivers.iter().collect(), now_s };
+        self.waiting = duty.route(&mut alarms, &self.waiting);
         Snapshot::new(alarms, None)
     }
 
     fn poll(&mut self, alarms: &[Alarm], now_s: i64) -> String {
-        self.deliver(&self.snapshot(alarms, now_s), now_s)
+        let snapshot = self.snapshot(alarms, now_s);
+        self.deliver(&snapshot, now_s)
     }
 
     fn deliver(&mut self, snapshot: &Snapshot, now_s: i64) -> String {
@@ -87,7 +91,8 @@ fn an_acknowledgement_also_stops_the_alarms_that_were_not_sent_for_the_same_caus
     alarms[0].state = State::Acknowledged;
     assert_eq!(team.poll(&alarms, 1_000), "a acknowledged");
     alarms[1].severity = Severity::Critical;
-    assert_eq!(team.poll(&alarms, 1_002), "a raised, b raised");
+    assert_eq!(team.poll(&alarms, 1_002), "a raised");
+    assert_eq!(team.poll(&alarms, 1_930), "b raised");
 }
 
 #[test]
@@ -95,7 +100,8 @@ fn a_handover_brings_the_open_alarms_and_both_receivers_get_their_end() {
     let mut team = Team::usual();
     let [open] = pump(State::Acknowledged);
     let alarms = [open, Alarm { state: State::Cleared, ..alarm("old") }];
-    assert_eq!(team.poll(&alarms, 1_000), "a raised, a cleared");
+    assert_eq!(team.poll(&alarms, 800), "a raised, a cleared");
+    assert_eq!(team.poll(&alarms, 1_000), "");
     let before = team.snapshot(&alarms, 1_000);
     team.rotas.rotas = vec![rota("abc", "bca")];
     assert_ne!(team.snapshot(&alarms, 1_002).digest, before.digest, "a standby must not take it as delivered");
@@ -106,9 +112,9 @@ fn a_handover_brings_the_open_alarms_and_both_receivers_get_their_end() {
 #[test]
 fn the_next_receiver_gets_what_has_ended_just_before_a_failure_was_noticed() {
     let mut team = Team::usual();
-    assert_eq!(team.poll(&pump(State::Cleared), 10), "a cleared");
+    assert_eq!(team.poll(&pump(State::Cleared), 1_010), "a cleared");
     team.rotas.receivers.push(AlarmReceiver { name: "a".to_owned(), error: "503".to_owned() });
-    assert_eq!(team.poll(&pump(State::Cleared), 25), "b cleared");
+    assert_eq!(team.poll(&pump(State::Cleared), 1_025), "b cleared");
 }
 
 #[test]
@@ -144,5 +150,14 @@ fn a_rota_spares_no_outsider_and_nobody_on_duty_in_another() {
 
 #[test]
 fn time_on_the_shelf_does_not_count() {
-    assert_eq!(Team::usual().poll(&[Alarm { shelved_until_s: 9_000, ..alarm("pump") }], 9_002), "a raised");
+    let mut team = Team::usual();
+    assert_eq!(team.poll(&pump(State::Shelved), 9_000), "");
+    assert_eq!(team.poll(&pump(State::Active), 9_002), "a raised");
+}
+
+#[test]
+fn a_further_case_does_not_postpone_the_next_receiver() {
+    let mut team = Team::usual();
+    assert_eq!(team.poll(&pump(State::Active), 10), "a raised");
+    assert_eq!(team.poll(&[Alarm { raised_s: 929, ..alarm("pump") }], 930), "a raised, b raised");
 }
