@@ -58,7 +58,7 @@ class Gateway:
                     if b"STREAM_EXPIRED" in details:
                         self.forget_stream()
             self.on_disconnected()
-            await asyncio.sleep(0 if FLAW == "no-pause" else 0.5)
+            await asyncio.sleep(0.5)
 
     def forget_stream(self):
         if FLAW == "exits-at-expiry":

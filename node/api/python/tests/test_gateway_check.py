@@ -57,7 +57,6 @@ FLAWS = {
         ("back-pressure", "large-batches", "`batch_readings_max` was 4"),
         ("resume", "ignores-indexes", "only one shard acknowledged its part"),
     ],
-    "seventh": [("resume", "no-pause", "the gateway tried to connect")],
 }
 """The rules of each check, with the flaw that breaks each, and words of what the check has seen.
 
