@@ -28,6 +28,7 @@ replay-no-gain = Denne tjeneste opgør ingen gevinst.
 replay-gain-not-shown = Denne optagelse viser ingen gevinst. Det udelukker den ikke: tjenesten kan mangle et input eller kræve et anlæg, der reagerer.
 replay-gain = Dette er et skøn for hele optagelsen, sammenlignet med { $baseline }.
 replay-rough-gain = Dette er et groft skøn for hele optagelsen, sammenlignet med { $baseline }.
+replay-recorded-dimming = Dæmpning, som optagelsen allerede viser, tæller ikke som gevinst.
 replay-short = Optagelsen er kortere end fire uger, så tallet kan ikke omregnes til et år. Det afhænger af årstiden og af disse få dage. Tjenesterne kan stadig have været ved at lære, og indholdet af tanke eller batterier ved slutningen er ikke medregnet.
 replay-loss = Et negativt tal er et tab i forhold til dette grundlag. Det omfatter de uger, hvor tjenesten lærte, og den havde ingen prognoser.
 replay-slow-input = { $attribute }: tjenesten forventer højst { $age } mellem målingerne, så resultaterne kan være ufuldstændige. Målere, der melder sjældnere i filerne: { $count }.

@@ -30,6 +30,7 @@ replay-no-gain = This service counts no gain.
 replay-gain-not-shown = This recording shows no gain. That is no evidence against one: the service may lack an input, or need a plant that reacts.
 replay-gain = This is an estimate for the whole recording, compared with { $baseline }.
 replay-rough-gain = This is a rough estimate for the whole recording, compared with { $baseline }.
+replay-recorded-dimming = Dimming that the recording already shows is not counted as a gain.
 replay-short = The recording is shorter than four weeks, so do not scale this figure to a year. It depends on the season and on these few days. Services may still have been learning, and what tanks or batteries hold at the end is not valued.
 replay-loss = A negative figure is a loss against that baseline. It includes the weeks in which the service was learning, and it had no forecasts.
 replay-slow-input = { $attribute }: the service expects a reading at least every { $age }, so its results may be incomplete. Sensors that report less often in the files: { $count }.

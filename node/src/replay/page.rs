@@ -7,7 +7,10 @@ use std::time::Duration;
 use kvarter_actors::replay::Episode;
 use kvarter_actors::{TwinRef, ValueRef};
 use kvarter_api::v1::Kind;
-use kvarter_control::{BASELINE, Currency, DAY_S, GAIN_METRICS, HOUR_S, POSSIBLE_GAIN_METRICS, StoredReason, Time};
+use kvarter_control::kinds::Lighting;
+use kvarter_control::{
+    BASELINE, Currency, DAY_S, GAIN_METRICS, HOUR_S, Kind as _, POSSIBLE_GAIN_METRICS, StoredReason, Time,
+};
 use kvarter_conventions::district_of_short;
 use kvarter_documents::report::{STYLE, render};
 use kvarter_languages::{Language, text};
@@ -198,6 +201,7 @@ fn gain(outcome: &Outcome, twin: TwinRef<'_>, kind: &Kind) -> Markup {
         } @else {
             p.figures { @for (name, figure) in figures { span { (outcome.attribute_title(twin.name(), name)) " " strong { (figure) } } } }
             p { (text!(language, if kind.rough { "replay-rough-gain" } else { "replay-gain" }, baseline = baseline)) }
+            @if kind.name == Lighting::NAME { p { (text!(language, "replay-recorded-dimming")) } }
             @if outcome.is_short() { p.caution { (text!(language, "replay-short")) } }
             @if has_loss { p.caution { (text!(language, "replay-loss")) } }
         }
