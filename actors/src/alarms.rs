@@ -187,7 +187,7 @@ impl Run<'_, '_> {
             Some(condition) => records::raised_again(condition, self.now_s),
             None if is_out || self.findings.is_unchecked(alarm.rule(), alarm.cause()) => return Some(Content::new()),
             None if self.clear_after_s(alarm).is_some() => records::cleared(self.now_s),
-            None => Content::new(),
+            None => vec![alarm::RAISED_AT.with(self.now_s), alarm::ESCALATED.with(false)],
         };
         content.push(alarm::OUT_OF_SERVICE.with(false));
         Some(content)

@@ -61,4 +61,12 @@ impl Wish {
     pub(crate) fn is_kept(&self) -> bool {
         self.priority == Priority::Emergency && *self.holder == *KEPT
     }
+
+    /// The hold of an emergency whose place this kept value has taken.
+    pub(crate) fn replaced_by_kept(&self) -> Option<Self> {
+        if !self.is_kept() {
+            return None;
+        }
+        Self::from_message(self.earlier.as_ref()?.replaced.as_deref()?)
+    }
 }

@@ -114,11 +114,15 @@ impl<'a> Scan<'a> {
         if !may_have_alarms(twin) {
             return;
         }
+        let Some(rules) = self.kinds.get(twin.kind()) else { return };
         if twin.is_out_of_service() {
             self.conditions.extend(repairs::overdue(twin, self.now));
+            // Other gateways deliver the release when the power returns.
+            if twin.hand_back() == message::HandBack::Impossible {
+                self.conditions.extend(releases::not_handed_back(rules.kind, twin, self.now));
+            }
             return;
         }
-        let Some(rules) = self.kinds.get(twin.kind()) else { return };
         if rules.kind.class == Class::Record {
             self.conditions.extend(receivers::undelivered(rules.kind, twin, self.now));
             self.conditions.extend(parts::condition(rules.kind, twin, self.now));

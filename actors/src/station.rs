@@ -25,8 +25,21 @@ pub(crate) fn served_by(twin: TwinRef<'_>, kind: &Kind) -> Option<String> {
     (distance_m <= STATION_DISTANCE_MAX_M).then(|| nearest.name().to_owned())
 }
 
+/// The name and the devices of a device's station. One that would be alone belongs to the device upstream.
+pub(crate) fn around<'a>(twin: TwinRef<'a>, kind: &Kind, catalog: &'a Catalog) -> (String, Vec<TwinRef<'a>>) {
+    let name = name_of(twin, kind);
+    let own = members(&name, twin, catalog);
+    match twin.target(kind, "upstream") {
+        Some(upstream) if own.len() == 1 && !twin.is_out_of_service() => {
+            let shared = members(&upstream, twin, catalog);
+            (upstream, shared)
+        }
+        _ => (name, own),
+    }
+}
+
 /// The name of a device's station. While it is out of service with one, changed references do not count.
-pub(crate) fn name_of(twin: TwinRef<'_>, kind: &Kind) -> String {
+fn name_of(twin: TwinRef<'_>, kind: &Kind) -> String {
     match twin.out_of_service() {
         Some(out) if !out.station.is_empty() => out.station.clone(),
         _ => served_by(twin, kind).unwrap_or_else(|| twin.name().to_owned()),
@@ -35,7 +48,7 @@ pub(crate) fn name_of(twin: TwinRef<'_>, kind: &Kind) -> String {
 
 /// The devices of `station` in the district of `named`. One that was taken out separately has a repair of its own, and
 /// is left out unless it is the named one.
-pub(crate) fn members<'a>(station: &str, named: TwinRef<'a>, catalog: &'a Catalog) -> Vec<TwinRef<'a>> {
+fn members<'a>(station: &str, named: TwinRef<'a>, catalog: &'a Catalog) -> Vec<TwinRef<'a>> {
     let mut members = vec![named];
     for kind in catalog.kinds().filter(|kind| kind.class == Class::Device) {
         let is_member = |twin: &TwinRef<'_>| match twin.out_of_service() {

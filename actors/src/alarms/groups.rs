@@ -111,7 +111,7 @@ impl Run<'_, '_> {
         let recent = records.values().filter(|alarm| alarm.is_active() || alarm.0.cleared_at() >= Some(since_s));
         let mut all: Vec<(Precedence, Candidate<'c>)> = Vec::new();
         all.extend(uptime.outage_end_s.map(|end_s| ranked(Candidate::outage(end_s), 0)));
-        for alarm in recent.filter(|alarm| !new.contains(alarm.name())) {
+        for alarm in recent.filter(|alarm| !new.contains(alarm.name()) && !alarm.is_out_of_service()) {
             // The list is JSON, and names need no escapes.
             let members = alarm.0.members().unwrap_or_default().split('"').skip(1).step_by(2);
             let mut candidate = described(alarm.name(), alarm.rule(), alarm.cause(), members, subjects);

@@ -1,4 +1,4 @@
-//! Devices that are out of service for longer than expected. They have no other condition.
+//! Devices that are out of service for longer than expected.
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
@@ -12,7 +12,7 @@ const OVERDUE: &str = "repair_overdue";
 pub(super) fn overdue(twin: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
     let out = twin.out_of_service().filter(|out| out.expected_end_us <= now.0)?;
     let mut condition = Condition::of_twin(OVERDUE, "high", twin, text::REPAIR_OVERDUE);
-    if !out.station.is_empty() {
+    if !out.station.is_empty() && out.station != twin.name() {
         condition.cause.clone_from(&out.station);
         condition.add_twin(twin);
     }

@@ -5,6 +5,8 @@
 use std::sync::Arc;
 
 use kvarter_access::Rights;
+use kvarter_control::Kind as _;
+use kvarter_control::kinds::Charging;
 use kvarter_conventions::last_part;
 
 use crate::authorization::forbidden;
@@ -111,9 +113,22 @@ impl Decider<'_> {
             self.cancel_undelivered(device, "the device is exempt from its service", |issuer| {
                 last_part(issuer) == service
             });
+            if service == Charging::NAME {
+                self.reset_safe_states(device);
+            }
             held.iter().for_each(|wish| self.release_now(device, wish));
         }
         Ok(Reply::Done(message::Done { position: None }))
+    }
+
+    /// `charging` replaces the kind's safe state with a share of the connection, which may be zero.
+    fn reset_safe_states(&mut self, device: DeviceNumber) {
+        let Some((twin, kind)) = self.device_with_kind(device) else { return };
+        let stored = twin.wishes().iter().filter(|wish| *wish.holder == *SAFE_STATE);
+        let of_kind: Vec<Wish> = stored.filter_map(|wish| wish.safe_value(kind).filter(|safe| safe != wish)).collect();
+        if !of_kind.is_empty() {
+            self.change_wishes(device, &of_kind, &[]);
+        }
     }
 
     fn required_device(&self, name: &str) -> Result<TwinRef<'_>, Failure> {
@@ -135,8 +150,7 @@ impl Decider<'_> {
         if !is_station {
             return Ok((String::new(), vec![named]));
         }
-        let station = station::name_of(named, self.kind_of(named)?);
-        let members = station::members(&station, named, self.catalog);
+        let (station, members) = station::around(named, self.kind_of(named)?, self.catalog);
         if members.iter().any(|twin| self.authorization(rights).check_availability(twin.name()).is_err()) {
             return Err(forbidden(format!("your role does not cover all devices at the station of `{name}`")));
         }
@@ -244,8 +258,7 @@ impl Decider<'_> {
 
     /// An emergency's hold that had the same place returns, unless its time is over.
     fn end_kept(&mut self, device: DeviceNumber, kept: &Wish) {
-        let replaced = kept.earlier.as_ref().and_then(|earlier| Wish::from_message(earlier.replaced.as_deref()?));
-        if let Some(replaced) = replaced.filter(|replaced| !replaced.is_over(self.now.0)) {
+        if let Some(replaced) = kept.replaced_by_kept().filter(|replaced| !replaced.is_over(self.now.0)) {
             self.change_wishes(device, &[replaced], &[]);
         } else {
             self.release_now(device, kept);

@@ -57,7 +57,8 @@ impl Decider<'_> {
         let number = twin.number();
         let holder = holder_of(&request.id);
         let held: Vec<Wish> = twin.wishes().iter().filter(|wish| *wish.holder == *holder).cloned().collect();
-        if !held.is_empty() {
+        let mut replaced = twin.wishes().iter().filter_map(Wish::replaced_by_kept);
+        if !held.is_empty() || replaced.any(|wish| *wish.holder == *holder) {
             twin.check_in_service()?;
         }
         let kind = self.kind_of(twin)?;

@@ -24,11 +24,12 @@ pub(super) fn divide<'a>(
     chargers: &[Twin<'a, EvCharger>],
     connection_w: f64,
 ) -> Vec<(Twin<'a, EvCharger>, f64)> {
-    let overridden_w: f64 = chargers.iter().filter_map(|charger| charger.overridden(CHARGING_LIMIT)).sum();
-    let mut left_w = connection_w - overridden_w;
-    let mut shares: Vec<_> = chargers.iter().map(|charger| (*charger, 0.0)).collect();
+    let fixed_w = |charger: Twin<'_, EvCharger>| charger.overridden(CHARGING_LIMIT).or_else(|| excluded_w(charger));
+    let taken_w: f64 = chargers.iter().copied().filter_map(fixed_w).sum();
+    let mut left_w = connection_w - taken_w;
+    let mut shares: Vec<_> = chargers.iter().map(|charger| (*charger, excluded_w(*charger).unwrap_or(0.0))).collect();
     let mut ranked: Vec<_> = shares.iter_mut().collect();
-    ranked.retain(|(charger, _)| charger.overridden(CHARGING_LIMIT).is_none());
+    ranked.retain(|(charger, _)| fixed_w(*charger).is_none());
     ranked.sort_by_key(|(charger, _)| rank(scope, *charger));
     let mut supplied = Vec::new();
     for (charger, share_w) in ranked {
@@ -47,6 +48,11 @@ pub(super) fn divide<'a>(
         scope.set_safe_state(charger, CHARGING_LIMIT, share_w);
     }
     shares
+}
+
+/// The limit of a charger that is out of service or exempt, which this service cannot change.
+fn excluded_w(charger: Twin<'_, EvCharger>) -> Option<f64> {
+    if charger.is_excluded() { charger.setting(CHARGING_LIMIT) } else { None }
 }
 
 fn rank(scope: &Scope<'_, Charging>, charger: Twin<'_, EvCharger>) -> Rank {

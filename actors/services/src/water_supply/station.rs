@@ -27,6 +27,10 @@ fn hours_of(hours: &RunningHours, pump: Pump<'_>) -> f64 {
     hours.get(pump.name()).copied().unwrap_or_default()
 }
 
+fn is_on(pump: Pump<'_>) -> bool {
+    is_running(pump) || pump.overridden(water_pump::RUNNING) == Some(true)
+}
+
 pub(super) struct Station<'a> {
     /// The pumps that are not released, in the order in which they start now.
     pub(super) steered: Vec<Pump<'a>>,
@@ -44,7 +48,7 @@ impl<'a> Station<'a> {
     ) -> Self {
         let (released, steered): (Vec<Pump<'a>>, Vec<Pump<'a>>) =
             in_starting_order(pumps, hours).into_iter().partition(|pump| scope.is_released(*pump));
-        let released_running = released.into_iter().filter(|pump| is_running(*pump)).count();
+        let released_running = released.into_iter().filter(|pump| is_on(*pump)).count();
         Self { steered, pumps_max: pumps_max(tank), released_running }
     }
 
@@ -56,7 +60,6 @@ impl<'a> Station<'a> {
     /// Whether each steered pump is to run, if so many are wanted. At the limit, a pump starts only after another one has
     /// reported that it has stopped.
     pub(super) fn orders(&self, wanted: usize) -> Vec<bool> {
-        let is_on = |pump: Pump<'_>| is_running(pump) || pump.overridden(water_pump::RUNNING) == Some(true);
         let others_on = self.steered.iter().skip(wanted).filter(|pump| is_on(**pump)).count();
         let room = self.pumps_max.saturating_sub(self.released_running + others_on);
         let mut chosen: Vec<usize> = (0..wanted).collect();

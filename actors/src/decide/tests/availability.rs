@@ -176,3 +176,30 @@ fn an_exempt_lamp_follows_its_schedule() {
     service_holds(&mut shard, LAMP, 30.0, 0);
     assert_eq!(outranked(&shard), 1);
 }
+
+#[test]
+fn a_hand_back_that_the_gateway_cannot_make_is_still_an_alarm() {
+    let mut shard = shard(HandBack::Impossible);
+    shard.patch(hold(PUMP, 100.0, Priority::Operator, 0));
+    shard.ask(choose(None));
+    assert_eq!(pump_alarms(&shard), ["not_handed_back"]);
+}
+
+#[test]
+fn an_order_whose_value_is_kept_cannot_be_undone() {
+    let mut shard = shard(HandBack::Confirmed);
+    let priority = Priority::Emergency.to_message();
+    shard.ask(Request::IssueCommand(message::IssueCommand { priority, is_undoable: true, ..set_speed("all", 100.0) }));
+    shard.ask(acknowledge(0, "all", 1));
+    shard.ask(choose(Some(100.0)));
+    let undo = Request::UndoCommand(message::UndoCommand { name: PUMP.into(), id: "all".into() });
+    assert_eq!(shard.refusal(undo).reason(), FailureReason::Held);
+}
+
+#[test]
+fn the_station_of_a_lamp_is_its_cabinet() {
+    let mut shard = Shard::with("cabinet", &["a/cabinet"]);
+    shard.register([LAMP, "a/next"].map(|name| labelled(name, "luminaire", "upstream", "cabinet")));
+    shard.ask(Request::TakeOutOfService(TakeOutOfService { station: true, ..taking_out(LAMP) }));
+    assert_eq!(out(&shard), ["a/cabinet", LAMP, "a/next"]);
+}

@@ -1,7 +1,7 @@
 // Takes a device or its station out of service, shows that, and puts it back.
 import { holdMaxMs, may } from "../../access.js";
 import { ruleTitle } from "../../alarms.js";
-import { change, read } from "../../api.js";
+import { change } from "../../api.js";
 import { holderTitle } from "../../holders.js";
 import { Badge, attributeOf, isDeviceKind, useWork } from "../../parts.js";
 import { DurationField, parseDuration } from "../../parts/duration.js";
@@ -74,7 +74,7 @@ function StepDialog({ shown: { twin, again }, isReturn, action, close }) {
   const [devices, setDevices] = useState(/** @type {Affected[] | null} */ (null));
   const method = isReturn ? PUT_BACK : TAKE_OUT;
   const request = { name: twin.device.name, station };
-  const preview = async () => setDevices((await read(method, { ...request, dryRun: true })).devices ?? []);
+  const preview = async () => setDevices((await change(method, { ...request, dryRun: true })).devices ?? []);
   useEffect(() => dialog.current?.showModal(), []);
   useEffect(() => {
     setDevices(null);
