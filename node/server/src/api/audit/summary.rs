@@ -27,8 +27,8 @@ const NAMES: [&str; 6] = ["name", "names", "device", "parent", "add", "remove"];
 const SUBJECTS: [&str; 2] = ["subject", "person"];
 /// Fields whose texts are chosen by engineers, and are shown.
 const SHOWN: [&str; 7] = ["action", "attribute", "clear", "districts", "kind", "kinds", "labels"];
-/// The same in a schedule.
-const SHOWN_TIMES: [&str; 6] = ["country", "days", "except", "hours", "weekdays", "when"];
+/// The same in a schedule or a rota. Receivers may have the names of people, and are left out.
+const SHOWN_TIMES: [&str; 8] = ["country", "days", "except", "first_day", "handover", "hours", "weekdays", "when"];
 /// Fields that do not describe the change.
 const IGNORED: [&str; 7] =
     ["consistency", "if_version", "page_size", "page_token", "request_id", "timeout", "wave_size"];
@@ -67,6 +67,10 @@ impl<'a> Summary<'a> {
             && let Some(record) = text("name").and_then(|name| kvarter_schedule::record_of(&name).ok())
         {
             return self.schedule(message, &record);
+        }
+        if matches!(descriptor.name(), "Rota" | "RemoveRotaRequest") {
+            let record = format!("{}{}", kvarter_schedule::rota::RECORD_PREFIX, text("name").unwrap_or_default());
+            self.objects.extend(DeviceName::from_short(&record).ok().map(String::from));
         }
         if descriptor.name().ends_with("TrialRequest") {
             return self.trial(message);
@@ -318,6 +322,14 @@ mod tests {
         assert_eq!(text, "title=… hours=sunset..23:00 dimmingLevel=100 else dimmingLevel=100 devices=lamp-1");
         let resumed = described("PauseSchedule", json!({"name": "harbour/night"}), &Policy::default());
         assert_eq!(resumed, (vec![record.to_owned()], "paused=false".to_owned()));
+    }
+
+    #[test]
+    fn a_rota_is_described_by_its_record_and_times() {
+        let put = json!({"rota": {"name": "water", "receivers": ["anna"], "handover": "08:00"}});
+        let (objects, text) = described("PutRota", put, &Policy::default());
+        assert_eq!(objects, ["districts/city/devices/rota-water"]);
+        assert_eq!(text, "receivers=… handover=08:00");
     }
 
     #[test]
