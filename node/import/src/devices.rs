@@ -114,10 +114,6 @@ impl<'c> ListImport<'c> {
         summary
             .warnings
             .extend(districts.iter().filter_map(|it| drill_district_warning(last_part(it))).map(Into::into));
-        if list.columns.dev_eui.is_some() && summary.counts.new > 0 {
-            let advice = format!("the numbers name the devices, so their connector needs --id-label {DEV_EUI_LABEL}");
-            summary.warnings.push(advice.into());
-        }
         if let Some(references) = &survey.references {
             summary.warnings.extend(references.warnings(twins, list.row_word).await?);
         }

@@ -23,9 +23,9 @@ const NO_IDS: [&str; 6] = ["hus", "post", "house", "vej", "kommune", "matrikel"]
 /// Ids that programs assign, and that change when a file is exported again.
 const ROW_IDS: [&str; 4] = ["fid", "objectid", "ogcfid", "featureid"];
 const DEV_EUI: &str = "deveui";
-/// Beside a DevEUI, a heading with one of these words is about the sensor or its network.
-const SENSOR_WORDS: [&str; 10] =
-    ["seri", "sensor", "dev", "model", "app", "join", "tenant", "profil", "gateway", "net"];
+/// Beside a DevEUI, a heading with one of these words is about the sensor, its network or its delivery.
+const SENSOR_WORDS: [&str; 11] =
+    ["seri", "sensor", "dev", "model", "app", "join", "tenant", "profil", "gateway", "net", "loebe"];
 const DANISH_DISTRICTS: [&str; 2] = ["distrikt", "bydel"];
 const BRACKETS: [char; 4] = ['(', ')', '[', ']'];
 const EASTINGS: [&str; 5] = ["x", "oest", "east", "easting", "e"];

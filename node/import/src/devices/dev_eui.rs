@@ -7,6 +7,7 @@ use anyhow::bail;
 use kvarter_api::DeviceName;
 use kvarter_api::v1::Twin;
 
+use super::hashes::Hashes;
 use super::list::List;
 use crate::plan::BATCH_TWINS;
 use crate::remark;
@@ -17,12 +18,13 @@ pub(crate) const DEV_EUI_LABEL: &str = "dev_eui";
 /// The two names that the device of a row may have.
 struct Names {
     kind: String,
+    dev_eui: String,
     by_number: Option<DeviceName>,
     by_dev_eui: Option<DeviceName>,
 }
 
-/// Makes the DevEUIs the list's ids if its devices are registered under them. Fails if others are registered under their
-/// numbers. `twins` finds the registered ones among full names.
+/// Makes the DevEUIs the list's ids if its devices are registered under them, or if the numbers of a new list are
+/// incomplete or repeated. Fails if names of both sorts are in use. `twins` finds the registered ones among full names.
 pub(super) async fn keep_registered_names(
     list: &mut List,
     twins: impl AsyncFn(Vec<String>) -> anyhow::Result<BTreeMap<String, Twin>>,
@@ -30,26 +32,33 @@ pub(super) async fn keep_registered_names(
     let Some(column) = list.columns.dev_eui else { return Ok(()) };
     let mut by_number = None;
     let mut by_dev_eui = None;
+    let mut numbers = Hashes::default();
+    let mut are_numbers_ids = true;
     let mut rows = list.sheet.rows()?;
     while let Some(batch) = next_batch(list, column, &mut rows)? {
         let names = batch.iter().flat_map(|row| row.by_number.iter().chain(&row.by_dev_eui));
         let names: Vec<String> = names.map(ToString::to_string).collect();
         let known = twins(names).await?;
         for row in batch {
-            let is_registered = |name: &DeviceName| {
-                let device = known.get(name.as_str()).and_then(|twin| twin.device.as_ref());
-                device.is_some_and(|device| device.kind == row.kind)
+            are_numbers_ids &=
+                row.by_number.as_ref().map_or(row.dev_eui.is_empty(), |name| numbers.insert(name.as_str()));
+            let registered = |name: Option<&DeviceName>| {
+                known.get(name?.as_str())?.device.as_ref().filter(|device| device.kind == row.kind)
             };
-            if row.by_number.as_ref().is_some_and(is_registered) {
-                by_number = row.by_number;
-            } else if row.by_dev_eui.as_ref().is_some_and(is_registered) {
+            let numbered = registered(row.by_number.as_ref());
+            let is_settled = numbered.is_some_and(|device| device.labels.get(DEV_EUI_LABEL) == Some(&row.dev_eui));
+            if !is_settled && registered(row.by_dev_eui.as_ref()).is_some() {
                 by_dev_eui = row.by_dev_eui;
+            }
+            if numbered.is_some() {
+                by_number = row.by_number;
             }
         }
     }
     match (by_number, by_dev_eui) {
-        (_, None) => {}
-        (None, Some(_)) => list.take_ids_from(column),
+        (Some(_), None) => {}
+        (None, None) if are_numbers_ids => {}
+        (None, _) => list.take_ids_from(column),
         (Some(one), Some(other)) => bail!(remark::needs_mapping(format!(
             "{}: `{}` is named by its number, but `{}` by its DevEUI: split the list, or choose with --map id=COLUMN",
             list.sheet,
@@ -67,10 +76,12 @@ fn next_batch(list: &List, column: usize, rows: &mut Rows) -> anyhow::Result<Opt
         && let Some((_, row)) = rows.next()?
     {
         let Ok(layout) = list.layout(row) else { continue };
+        let dev_eui = row.get(column).unwrap_or_default();
         batch.push(Names {
+            dev_eui: dev_eui.to_owned(),
             kind: layout.kind.name.clone(),
             by_number: list.name(row).ok().map(|(name, _)| name),
-            by_dev_eui: list.name_by(row.get(column).unwrap_or_default(), row).ok().map(|(name, _)| name),
+            by_dev_eui: list.name_by(dev_eui, row).ok().map(|(name, _)| name),
         });
     }
     Ok((!batch.is_empty()).then_some(batch))
@@ -102,9 +113,16 @@ mod tests {
 
     #[test]
     fn numbers_of_other_things_name_no_bin() {
-        for heading in ["Husnr", "fid", "Application ID", "Serial number", "Navn"] {
+        for heading in ["Husnr", "Løbenr", "fid", "Application ID", "Serial number", "Navn"] {
             let bin = &bins(&[], &format!("{heading},DevEUI\n7,24E1\n"), "").unwrap()[0];
             assert_eq!(last_part(&bin.name), "24e1", "{heading}");
+        }
+    }
+
+    #[test]
+    fn numbers_that_are_repeated_or_incomplete_name_no_bin() {
+        for list in ["Rutenr,DevEUI\n7,24E1\n7,24E2\n", "Nr,DevEUI\n7,24E1\n,24E2\n"] {
+            assert_eq!(bins(&[], list, "").unwrap(), bins(&[], list, "--map id=DevEUI").unwrap());
         }
     }
 
