@@ -12,7 +12,9 @@ use serde_json::{Map, Value as Json};
 /// The document with texts in place of its booleans and numbers.
 pub(super) fn read(document: &str) -> anyhow::Result<Json> {
     let guessed: Json = serde_saphyr::from_str(document)?;
-    Ok(serde_saphyr::with_deserializer_from_str(document, |parser| Shape(&guessed).deserialize(parser))?)
+    let written = serde_saphyr::with_deserializer_from_str(document, |parser| Shape(&guessed).deserialize(parser));
+    // A scalar with a tag such as `!!int` cannot be read as a text.
+    Ok(written.unwrap_or(guessed))
 }
 
 pub(super) fn takes_text(attributes: &[Attribute], name: &str) -> bool {
