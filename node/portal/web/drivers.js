@@ -114,6 +114,7 @@ async function refresh() {
     const focused = document.activeElement?.closest("li")?.dataset.id ?? "";
     const warnings = find("#warnings", page);
     if (!warnings.isEqualNode(find("#warnings"))) find("#warnings").replaceChildren(...warnings.children);
+    if (find("#next-tour[open]")) page.querySelector("#next-tour")?.setAttribute("open", "");
     for (const part of ["#route", "#round"]) find(part).replaceWith(find(part, page));
     draw();
     rowOf(focused)?.querySelector("button")?.focus({ preventScroll: true });
