@@ -52,18 +52,15 @@ test("the overview of a town with streets and bins names the streets and draws t
   assert.equal(await page.locator("h1").innerText(), "Bil 1");
 });
 
-test("streets far beyond the devices do not change the scale of the overview", async () => {
-  const scale = async () => {
-    const page = await openPage(browser, cluster, "/");
-    await page.locator(".map-legend").getByText(/bin/i).waitFor();
-    await page.locator(".ol-zoom-in").click();
-    await page.waitForURL(/at=/);
-    return decodeURIComponent(page.url()).split(",").at(-1);
-  };
-  const fitted = await scale();
+test("the overview has the devices in its middle, although streets reach far beyond them", async () => {
   const file = join(cluster.directory, "remote.geojson");
   const geometry = { type: "LineString", coordinates: [[-70.66, -33.6], [-70.64, -33.6]] };
   await writeFile(file, JSON.stringify({ features: [{ properties: { highway: "primary" }, geometry }] }));
   await cluster.run("import", "streets", file, "--district", "campo");
-  assert.equal(await scale(), fitted);
+  const page = await openPage(browser, cluster, "/");
+  await page.locator(".map-legend").getByText(/bin/i).waitFor();
+  // The address has the map's middle only after a move.
+  await page.locator(".ol-zoom-in").click();
+  await page.waitForURL(/at=/);
+  assert.match(page.url(), /at=-33\.45/);
 });
