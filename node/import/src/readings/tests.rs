@@ -139,7 +139,7 @@ fn a_file_that_might_be_misread_is_refused_with_the_next_step() {
             "57 in line 4: it is a fraction",
         ),
         ("fillingLevel (%)", &fractions, "set --unit fillingLevel=1 if they are fractions"),
-        ("fillingLevel (cm)", "bin-1,2026-12-01,1", "the file has `cm`. Filled fraction of the volume"),
+        ("fillingLevel (cm)", "bin-1,2026-12-01,1", "the file has `cm`. Its kind says: Filled fraction of the volume"),
         ("temperature (°F)", "bin-1,2026-12-01,50", "`°F` cannot be converted to °C"),
         ("fillingLevel", "bin-1,2026-12-01,0,5", "line 2: it has 4 cells for 3 columns"),
         ("fillingLevel", "bin-1,2026-12-01,full", "line 2: `fillingLevel`: `full` is not a number"),
