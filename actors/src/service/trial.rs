@@ -13,9 +13,6 @@ use crate::service::ServiceContext;
 use crate::service::district_twins::{DistrictTwins, Members};
 use crate::{Class, Priority, ShardState, TwinRef, TwinValue, trials};
 
-/// A change of availability marks the periods that begin within this time, since a service may skip some.
-const CHANGE_MARKED_US: i64 = 3_600 * 1_000_000;
-
 /// Empty while the service has no active trial.
 pub(super) struct InstanceTrial(Option<RunningTrial>);
 
@@ -117,7 +114,8 @@ fn continued(known: Option<RunningTrial>, period: DecidedPeriod<'_>, ctx: Servic
     })?;
     let members = members(&trial.plan, state);
     let twins = DistrictTwins { members: &members, ..twins };
-    trial.on_decision(&Context { twins: &twins, ..context }, period.decisions, marks(period, ctx));
+    let marks = marks(period, trial.ledger.last_observed(), ctx);
+    trial.on_decision(&Context { twins: &twins, ..context }, period.decisions, marks);
     Some(trial)
 }
 
@@ -130,7 +128,7 @@ fn members(plan: &TrialPlan, state: &ShardState) -> Members {
     members
 }
 
-fn marks(period: DecidedPeriod<'_>, ctx: ServiceContext<'_>) -> Marks {
+fn marks(period: DecidedPeriod<'_>, previous_begin: Time, ctx: ServiceContext<'_>) -> Marks {
     let mut marks = Marks::default();
     if period.mode != Mode::Automatic {
         marks.add(Mark::NotAutomatic);
@@ -144,8 +142,8 @@ fn marks(period: DecidedPeriod<'_>, ctx: ServiceContext<'_>) -> Marks {
     }
     for numbers in period.definition.sees.iter().filter_map(|kind| period.members.get(kind)) {
         let twins = numbers.iter().filter_map(|number| ctx.state.device(*number));
-        let mut ages_us = twins.clone().filter_map(|twin| Some(period.begin.0 - twin.availability()?.changed_us));
-        if ages_us.any(|age_us| (0..CHANGE_MARKED_US).contains(&age_us)) {
+        let mut changes = twins.clone().filter_map(|twin| Some(Time(twin.availability()?.changed_us)));
+        if changes.any(|changed| (previous_begin..period.begin).contains(&changed)) {
             marks.add(Mark::OtherDevices);
         }
         let devices = twins.filter(|twin| twin.twin.identity.class == Class::Device);

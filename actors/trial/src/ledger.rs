@@ -87,6 +87,11 @@ impl Ledger {
         }
     }
 
+    /// The beginning of the last period that it has counted.
+    pub fn last_observed(&self) -> Time {
+        Time(self.now_us)
+    }
+
     /// Whether only a jump of the clocks leads to `time`. Periods and readings of such a time must not be counted.
     pub fn doubts(&self, time: Time, confirmed: Time) -> bool {
         !time.is_confirmed_by(confirmed) && time.since(Time(self.now_us)) > UNCONFIRMED_STEP_MAX

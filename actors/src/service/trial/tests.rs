@@ -232,3 +232,19 @@ fn a_jump_of_the_clocks_ends_a_trial_only_once_it_is_confirmed() {
     town.run_until(town.hour + 1);
     assert!(has_result(&town));
 }
+
+#[test]
+fn only_the_pair_in_which_a_lamp_is_taken_out_is_left_out() {
+    let mut town = Town::new();
+    town.shard.register("spare", "luminaire");
+    town.run_until(BEGIN_H + 5);
+    let name = "a/spare".to_owned();
+    let holds = vec![message::HoldChoice { device: name.clone(), attribute: "dimmingLevel".into(), kept: None }];
+    let step = message::TakeOutOfService { name, holds, note: "mast".into(), expected_ms: 1, ..Default::default() };
+    town.shard.ask(Request::TakeOutOfService(step));
+    town.run_until(END_H);
+    let trial = town.trial();
+    let marks = |block: usize| trial.blocks[block].marks.iter().collect::<Vec<_>>();
+    assert_eq!([marks(0), marks(2)], [vec![Mark::OtherDevices], vec![]]);
+    assert_eq!(trial.result.unwrap().pairs, 5);
+}

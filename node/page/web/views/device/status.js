@@ -26,7 +26,7 @@ export function Status({ shown }) {
   const own = isService(kind.name) ? [] : (kind.attributes ?? []).filter((one) => !one.derived && !one.property);
   const newestMs = Math.min(...own.map((one) => ageOf(shown, one).ms));
   return html`<p class="facts">
-    ${device >= 0 && html`<${State} device=${device} />`}
+    ${device >= 0 && !twin.outOfService && html`<${State} device=${device} />`}
     ${newestMs !== Infinity && html`<span class="quiet">${t("device-last-heard", { age: duration(newestMs) })}</span>`}
     ${behindMs(device) > 0 && present().behindMs === 0 && html`<span class="clock" title=${t("simulated-hint")}>${t("device-simulated", { time: moment(deviceNow(device)) })}</span>`}
   </p>`;
