@@ -90,7 +90,7 @@ test("a vendor sees and steers its own kind, and nothing else", async () => {
   assert.deepEqual(await page.getByLabel("Kind").locator("option").allInnerTexts(), ["Any", "Fan"]);
   assert.equal(await page.getByRole("link", { name: "Add a device" }).count(), 0);
 
-  assert.deepEqual(await controlsOf(page, "north/fan"), ["Set Speed", "Stop", "Set Limit"]);
+  assert.deepEqual(await controlsOf(page, "north/fan"), ["Take out of service", "Set Speed", "Stop", "Set Limit"]);
   await has(page, 'tr:has-text("Neighbour") td:nth-child(2):not(:has(a))', ["heater"]);
   await show(page, "/device/north/heater", "text=your roles do not include it");
   await show(page, "/cluster", "text=Your roles do not include this view");
@@ -151,7 +151,7 @@ test("an operator of one district who reads all has controls only there", async 
   await page.getByRole("link", { name: "Fan, North" }).waitFor();
   await has(page, ".alarms li:has(button) .cause", ["Heater, South"]);
   assert.deepEqual(await controlsOf(page, "north/fan"), []);
-  assert.deepEqual(await controlsOf(page, "south/fan"), ["Set Speed", "Stop", "Set Limit"]);
+  assert.deepEqual(await controlsOf(page, "south/fan"), ["Take out of service", "Set Speed", "Stop", "Set Limit"]);
 
   await show(page, "/orders?kind=fan", "text=devices that you may not control");
   assert.ok(await page.getByRole("button", { name: "Review" }).isDisabled());
