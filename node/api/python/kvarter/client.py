@@ -292,15 +292,8 @@ class Client:
         request = twin_pb2.ListTwinsRequest(parent=district_in_full(district), kind=kind, page_size=PAGE_SIZE)
         if search or refers_to:
             request.filter.CopyFrom(twin_pb2.TwinFilter(search=search, refers_to=device_in_full(refers_to)))
-        while True:
-            page = await self.call(
-                lambda node: twin_pb2_grpc.TwinServiceStub(node).ListTwins, request, is_repeatable=True
-            )
-            for twin in page.twins:
-                yield twin
-            if not page.next_page_token:
-                return
-            request.page_token = page.next_page_token
+        async for twin in list_twins(self, request):
+            yield twin
 
     async def register(
         self,
@@ -563,3 +556,16 @@ def may_be_lost(address: str = "") -> Iterator[None]:
 async def pause(tries: int) -> None:
     """Waits for a random time, whose limit doubles with each attempt."""
     await asyncio.sleep(random.uniform(0.0, min(PAUSE_MAX_S, 0.05 * 2**tries)))
+
+
+async def list_twins(client: Client, request: twin_pb2.ListTwinsRequest) -> AsyncIterator[twin_pb2.Twin]:
+    """Yields the twins of all pages. It changes the `page_token` of the request."""
+    while True:
+        page = await client.call(
+            lambda node: twin_pb2_grpc.TwinServiceStub(node).ListTwins, request, is_repeatable=True
+        )
+        for twin in page.twins:
+            yield twin
+        if not page.next_page_token:
+            return
+        request.page_token = page.next_page_token

@@ -1,7 +1,7 @@
 """The facts that cause a step at once. Those that steps cause wait for the next one, or steps would never pause."""
 
-from kvarter.client import PAGE_SIZE, Client
-from kvarter.v1 import feed_pb2, kind_pb2, service_pb2, twin_pb2, twin_pb2_grpc
+from kvarter.client import PAGE_SIZE, Client, list_twins
+from kvarter.v1 import feed_pb2, kind_pb2, service_pb2, twin_pb2
 
 
 class Triggers:
@@ -24,11 +24,5 @@ class Triggers:
         """Reads which twins of the district are services."""
         request = twin_pb2.ListTwinsRequest(parent=self._district, page_size=PAGE_SIZE)
         setattr(request, "class", kind_pb2.KIND_CLASS_SERVICE)
-        while True:
-            page = await self._client.call(
-                lambda node: twin_pb2_grpc.TwinServiceStub(node).ListTwins, request, is_repeatable=True
-            )
-            self._services.update(twin.device.name for twin in page.twins)
-            if not page.next_page_token:
-                return
-            request.page_token = page.next_page_token
+        async for twin in list_twins(self._client, request):
+            self._services.add(twin.device.name)
