@@ -81,11 +81,6 @@ impl StateMachine for ShardState {
 }
 
 impl ShardState {
-    /// Whether it stems from a backup, however long ago.
-    pub(crate) fn was_restored(&self) -> bool {
-        self.epoch().0 >= INHERITED_EPOCHS
-    }
-
     /// Applies facts, the first of which has this ordinal; returns the ordinal after the last.
     pub(crate) fn apply_from(&mut self, index: LogIndex, first_ordinal: u32, entry: &message::Facts) -> u32 {
         let header = self.header_mut(index);

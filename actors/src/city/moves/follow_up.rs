@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{BoxFuture, join3};
+use futures::future::{BoxFuture, join};
 use kvarter_cluster::{LogIndex, NodeId};
 use kvarter_conventions::district_of_short;
 use tokio::time::sleep;
@@ -23,7 +23,7 @@ const CALL_DEADLINE: Duration = Duration::from_secs(3);
 pub(in crate::city) fn run(ctx: Arc<ShardContext>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let city = City { inner: Arc::clone(&ctx.city) };
-        let duties = join3(complete_pending(&ctx, &city), announce(&ctx), reconcile_restore(&ctx, &city));
+        let duties = join(poll_departures(&ctx, &city), reconcile_restore(&ctx, &city));
         ctx.stop.run_until_cancelled(Box::pin(duties)).await;
     })
 }
@@ -32,23 +32,30 @@ fn context() -> CallContext {
     CallContext { deadline: CALL_DEADLINE, ..CallContext::default() }
 }
 
-async fn complete_pending(ctx: &ShardContext, city: &City) {
-    let shard = ctx.handle.id();
+async fn poll_departures(ctx: &ShardContext, city: &City) {
+    let mut announced = Announced::new();
     // The last state that had nothing to do.
     let mut seen = None;
     loop {
         let view = ctx.handle.view::<ShardState>();
+        let epoch = view.state.epoch().0;
         let pending = pending_by_district(&view.state, seen);
-        if pending.is_empty() {
+        let due = notices(&view.state, seen, &announced);
+        if pending.is_empty() && due.is_empty() {
             seen = Some(view.applied);
         }
         drop(view);
-        for (district, departures) in pending {
-            if let Err(failure) = city.complete_moves(shard, &district, departures, &context()).await {
-                tracing::warn!(%shard, %district, error = %failure.message, "devices are waiting for their new district");
-            }
-        }
+        join(complete(ctx, city, pending), announce(ctx, epoch, due, &mut announced)).await;
         sleep(POLL_INTERVAL).await;
+    }
+}
+
+async fn complete(ctx: &ShardContext, city: &City, pending: BTreeMap<String, Vec<Departure>>) {
+    let shard = ctx.handle.id();
+    for (district, departures) in pending {
+        if let Err(failure) = city.complete_moves(shard, &district, departures, &context()).await {
+            tracing::warn!(%shard, %district, error = %failure.message, "devices are waiting for their new district");
+        }
     }
 }
 
@@ -68,29 +75,17 @@ fn departures(state: &ShardState, after: Option<LogIndex>) -> impl Iterator<Item
 type Announced = BTreeSet<(u32, bytes::Bytes)>;
 
 /// Without a notice, the gateway of a silent device would get no order until its next reading.
-async fn announce(ctx: &ShardContext) {
-    let mut announced = Announced::new();
-    let mut seen = None;
-    loop {
-        sleep(POLL_INTERVAL).await;
-        let view = ctx.handle.view::<ShardState>();
-        let epoch = view.state.epoch().0;
-        let due = notices(&view.state, seen, &announced);
-        if due.is_empty() {
-            seen = Some(view.applied);
-        }
-        drop(view);
-        for (node, notices) in due {
-            for notices in notices.chunks(STEP_DEVICES_MAX) {
-                let deliveries = message::Deliveries { shard: ctx.handle.id().0, epoch, deliveries: notices.to_vec() };
-                let outcomes = ctx.send_deliveries(node, deliveries).await;
-                if outcomes.is_empty() {
-                    break;
-                }
-                for (notice, outcome) in notices.iter().zip(outcomes) {
-                    if matches!(outcome, WRITTEN | NO_SUCH_STREAM) {
-                        announced.insert((notice.device, notice.stream.clone()));
-                    }
+async fn announce(ctx: &ShardContext, epoch: u64, due: BTreeMap<NodeId, Vec<Delivery>>, announced: &mut Announced) {
+    for (node, notices) in due {
+        for notices in notices.chunks(STEP_DEVICES_MAX) {
+            let deliveries = message::Deliveries { shard: ctx.handle.id().0, epoch, deliveries: notices.to_vec() };
+            let outcomes = ctx.send_deliveries(node, deliveries).await;
+            if outcomes.is_empty() {
+                break;
+            }
+            for (notice, outcome) in notices.iter().zip(outcomes) {
+                if matches!(outcome, WRITTEN | NO_SUCH_STREAM) {
+                    announced.insert((notice.device, notice.stream.clone()));
                 }
             }
         }
@@ -116,14 +111,10 @@ fn notices(state: &ShardState, after: Option<LogIndex>, announced: &Announced) -
     notices
 }
 
-/// Orders wait until every restored shard has removed its document. A cluster that starts from bare shard files has none.
+/// Orders wait until every restored shard has removed its document.
 async fn reconcile_restore(ctx: &ShardContext, city: &City) {
     let shard = ctx.handle.id();
     let key = recovery::pending_moves(shard);
-    let was_restored = ctx.handle.view::<ShardState>().state.was_restored();
-    if was_restored && !city.cluster().meta().documents.contains_key(&key) {
-        repeat_arrivals(ctx, city).await;
-    }
     let mut changes = city.cluster().meta_changes();
     while changes.wait_for(|meta| meta.documents.contains_key(&key)).await.is_ok() {
         repeat_arrivals(ctx, city).await;
