@@ -30,8 +30,8 @@ pub use foreign_id::{
 };
 pub use holidays::Country;
 pub use name::{
-    CommandId, CommandName, DeviceName, DistrictName, MalformedName, ServiceName, district_of, district_of_short,
-    last_part, short,
+    CommandId, CommandName, DeviceName, DistrictName, FORMER_NAMES_MAX, HOPS_MAX, MalformedName, ServiceName,
+    district_of, district_of_short, last_part, short,
 };
 pub use place::Point;
 pub use sun::Sun;

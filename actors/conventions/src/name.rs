@@ -8,6 +8,11 @@ use std::str::FromStr;
 
 const PART_BYTES_MAX: usize = 63;
 
+/// Names that a device can have had before its present one. A query of history reads each of them.
+pub const FORMER_NAMES_MAX: usize = 32;
+/// Moves that are followed without reaching a twin. A device has fewer names, so only a circle exceeds it.
+pub const HOPS_MAX: usize = 2 * FORMER_NAMES_MAX;
+
 /// Why a text is not a name of the expected form.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MalformedName {

@@ -3,6 +3,7 @@
 //! A departure retires the twin without a hand-back, and keeps a copy. [`super::arrivals`] makes a twin of that.
 
 use kvarter_access::{Permission, Rights};
+use kvarter_conventions::FORMER_NAMES_MAX;
 
 use crate::decide::Decider;
 use crate::message::{self, Arrival, Departure, DeviceMove, Failure, FailureReason, MoveOutcome};
@@ -10,9 +11,6 @@ use crate::message::{fact::Fact, shard_reply::Reply};
 use crate::state::CommandState;
 use crate::state::wishes::SAFE_STATE;
 use crate::{DeviceNumber, Priority, StreamId, TwinRef, Wish};
-
-/// A query of history reads each of them.
-const FORMER_NAMES_MAX: usize = 32;
 
 impl Decider<'_> {
     pub(super) fn depart_devices(&mut self, request: &message::DepartDevices, rights: &Rights) -> Reply {

@@ -53,7 +53,7 @@ DETAIL_BYTES_MAX = 256
 UNCERTAIN_OFFSET = 1_000_000_000
 """Sent instead of `Reading.uncertain`: a stream may resume on a node before release 0.2.0, which knows only this."""
 HOPS_MAX = 64
-"""Moves that are followed without reaching a twin. Only a circle exceeds it."""
+"""Moves that are followed without reaching a twin, as in `actors/conventions/src/name.rs`."""
 NAMED_MAX = 5
 """Devices that one message names; it counts the others."""
 

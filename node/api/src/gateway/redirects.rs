@@ -5,11 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use kvarter_conventions::HOPS_MAX;
+
 use super::aliases::Aliases;
 use crate::v1::{AttachedDevice, Attachment, DeviceMoved};
-
-/// Moves that are followed without reaching a twin. A device has fewer names, so only a circle exceeds it.
-const HOPS_MAX: u32 = 64;
 
 #[derive(Debug, Default)]
 pub(super) struct Redirects {
@@ -22,7 +21,7 @@ pub(super) struct Redirects {
 #[derive(Debug, Default)]
 struct Redirect {
     alias: u32,
-    hops: u32,
+    hops: usize,
     /// The node's answer to the attachment of `alias`.
     answer: Option<AttachedDevice>,
 }
@@ -108,6 +107,6 @@ mod tests {
     fn a_circle_of_moves_ends() {
         let mut redirects = Redirects::default();
         let aliases = std::iter::successors(Some(0), |alias| follow(&mut redirects, *alias));
-        assert_eq!(aliases.count(), HOPS_MAX as usize + 1);
+        assert_eq!(aliases.count(), HOPS_MAX + 1);
     }
 }

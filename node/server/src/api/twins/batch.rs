@@ -7,7 +7,7 @@ use kvarter_access::Permission;
 use kvarter_actors::message::{self, Failure, FailureReason};
 use kvarter_api::v1::{BatchGetTwinsRequest, BatchGetTwinsResponse};
 use kvarter_cluster::ShardId;
-use kvarter_conventions::{DeviceName, district_of_short, short};
+use kvarter_conventions::{DeviceName, HOPS_MAX, district_of_short, short};
 use tonic::Status;
 
 use crate::api::caller::Caller;
@@ -16,8 +16,6 @@ use crate::api::{name, status};
 
 /// Names in one request.
 pub(crate) const NAMES_MAX: usize = 1_000;
-/// More moves than a device can make.
-const HOPS_MAX: usize = 64;
 /// For this long, a pending move delays the read, so that its device does not seem to be retired.
 const MOVE_WAIT_S: u64 = 10;
 
