@@ -118,7 +118,7 @@ attributes:
     description: Time of the level from which the forecast starts, seconds since 1970.
   - number: 12
     name: dateLastEmptying
-    title: {en: Last emptied}
+    title: {en: Last emptied or first measured}
     type: number
     unit: SEC
     summary: state
