@@ -4,16 +4,18 @@
 //! join the next shard batch. A request that fails without an answer is repeated unchanged: every request of a session
 //! is idempotent in the shard.
 
+mod deliveries;
+
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::time::Duration;
 
 use kvarter_actors::message::{self, Failure, FailureReason, StreamTotals, shard_reply::Reply, shard_request::Request};
-use kvarter_api::v1::{HandBack, Reading};
+use kvarter_api::v1::Reading;
 use kvarter_cluster::ShardId;
 use kvarter_conventions::Backoff;
 
 use super::names::Names;
-use super::outbox::{Outbox, confirmation};
+use super::outbox::Outbox;
 use super::shard_batch::{BatchSize, ShardBatch};
 use super::stream::{ATTACH_DEVICES_MAX, Ended};
 use super::stream_context::{CallId, StreamContext};
@@ -25,10 +27,6 @@ pub(crate) struct ShardSessionId(pub(crate) u32);
 
 /// Pauses after failures; jitter is added where they are slept.
 pub(crate) const PAUSES: Backoff = Backoff { first: Duration::from_millis(25), max: Duration::from_secs(1) };
-
-/// Commands that a session keeps for devices that are not attached yet. Beyond this the oldest is dropped, and the
-/// shard repeats it.
-const EARLY_MAX: usize = 256;
 
 /// Repeats of an attachment while a move is pending: about ten seconds. The device is refused after them, so that a
 /// destination without a leader does not stop the stream's other devices.
@@ -174,64 +172,6 @@ impl ShardSession {
     /// Whether the shard may know the stream, and so must learn of its end.
     pub(crate) fn is_touched(&self) -> bool {
         self.is_opened || !matches!(self.in_flight, InFlight::Nothing)
-    }
-
-    /// Passes on a delivery from the shard. Drops it if its epoch is outdated, and keeps it if its device is not
-    /// attached yet.
-    pub(crate) fn deliver(&mut self, epoch: u64, delivery: message::Delivery, ctx: &mut StreamContext) {
-        if epoch < self.epoch {
-            return;
-        }
-        self.epoch = epoch;
-        if let Some(message::delivery::Delivery::MovedTo(name)) = &delivery.delivery {
-            self.names.aliases(&delivery.name).for_each(|alias| ctx.announce_move(alias, name));
-            return;
-        }
-        let alias = self.aliases.get(&delivery.device).copied().or_else(|| self.attach_named(&delivery, ctx));
-        match (alias, &delivery.delivery) {
-            (Some(alias), Some(message::delivery::Delivery::Desired(_))) => {
-                self.early_desired.remove(&delivery.device);
-                self.deliver_desired(alias, delivery, ctx);
-            }
-            (Some(alias), _) => ctx.deliver(self.shard, epoch, alias, delivery),
-            (None, Some(message::delivery::Delivery::Desired(_))) => {
-                self.early_desired.insert(delivery.device, (epoch, delivery));
-            }
-            (None, _) => {
-                if self.early.len() == EARLY_MAX {
-                    self.early.pop_front();
-                }
-                self.early.push_back((epoch, delivery));
-            }
-        }
-    }
-
-    /// A gateway that does not know releases takes a message's first end for that of all its values. So it gets them in a
-    /// message of their own, and this confirms them.
-    fn deliver_desired(&mut self, alias: u32, mut delivery: message::Delivery, ctx: &mut StreamContext) {
-        let Some(message::delivery::Delivery::Desired(desired)) = &mut delivery.delivery else { return };
-        let is_separate = ctx.identity.hand_back == HandBack::Unspecified;
-        let attributes: Vec<_> = desired.attributes.extract_if(.., |value| is_separate && value.is_released).collect();
-        let has_others = !desired.attributes.is_empty();
-        attributes
-            .iter()
-            .for_each(|release| self.outbox.push(alias, confirmation(release.attribute, release.until_us)));
-        if !attributes.is_empty() {
-            let releases = message::DesiredDelivery { attributes, traceparent: desired.traceparent.clone() };
-            let releases = Some(message::delivery::Delivery::Desired(releases));
-            ctx.deliver(self.shard, self.epoch, alias, message::Delivery { delivery: releases, ..Default::default() });
-        }
-        if has_others {
-            ctx.deliver(self.shard, self.epoch, alias, delivery);
-        }
-    }
-
-    /// Attaches a device that was registered again under the name of one of the client's devices, as the shard has
-    /// done.
-    fn attach_named(&mut self, delivery: &message::Delivery, ctx: &mut StreamContext) -> Option<u32> {
-        let alias = self.names.aliases(&delivery.name).find(|alias| !ctx.aliases.is_being_attached(*alias))?;
-        self.attach(alias, delivery.device, ctx);
-        Some(alias)
     }
 
     /// Sends the next request if none is in flight; the same for the outbox.
@@ -404,14 +344,6 @@ impl ShardSession {
     fn attach(&mut self, alias: u32, device: u32, ctx: &mut StreamContext) {
         ctx.aliases.attach(alias, device);
         self.aliases.insert(device, alias);
-    }
-
-    /// Passes on deliveries that arrived before their device was attached.
-    fn deliver_early(&mut self, ctx: &mut StreamContext) {
-        let desired = std::mem::take(&mut self.early_desired).into_values();
-        for (epoch, delivery) in std::mem::take(&mut self.early).into_iter().chain(desired) {
-            self.deliver(epoch, delivery, ctx);
-        }
     }
 
     fn submit(&mut self, shard_batch: ShardBatch, ctx: &mut StreamContext) {

@@ -1,0 +1,80 @@
+//! Passes a shard's deliveries on to the gateway, and keeps those for devices that are not attached yet.
+
+use kvarter_actors::message;
+use kvarter_api::v1::HandBack;
+
+use super::ShardSession;
+use crate::api::gateway::outbox::confirmation;
+use crate::api::gateway::stream_context::StreamContext;
+
+/// Commands that a session keeps for devices that are not attached yet. Beyond this the oldest is dropped, and the
+/// shard repeats it.
+const EARLY_MAX: usize = 256;
+
+impl ShardSession {
+    /// Passes on a delivery from the shard. Drops it if its epoch is outdated, and keeps it if its device is not
+    /// attached yet.
+    pub(crate) fn deliver(&mut self, epoch: u64, delivery: message::Delivery, ctx: &mut StreamContext) {
+        if epoch < self.epoch {
+            return;
+        }
+        self.epoch = epoch;
+        if let Some(message::delivery::Delivery::MovedTo(name)) = &delivery.delivery {
+            self.names.aliases(&delivery.name).for_each(|alias| ctx.announce_move(alias, name));
+            return;
+        }
+        let alias = self.aliases.get(&delivery.device).copied().or_else(|| self.attach_named(&delivery, ctx));
+        match (alias, &delivery.delivery) {
+            (Some(alias), Some(message::delivery::Delivery::Desired(_))) => {
+                self.early_desired.remove(&delivery.device);
+                self.deliver_desired(alias, delivery, ctx);
+            }
+            (Some(alias), _) => ctx.deliver(self.shard, epoch, alias, delivery),
+            (None, Some(message::delivery::Delivery::Desired(_))) => {
+                self.early_desired.insert(delivery.device, (epoch, delivery));
+            }
+            (None, _) => {
+                if self.early.len() == EARLY_MAX {
+                    self.early.pop_front();
+                }
+                self.early.push_back((epoch, delivery));
+            }
+        }
+    }
+
+    /// A gateway that does not know releases takes a message's first end for that of all its values. So it gets them in a
+    /// message of their own, and this confirms them.
+    fn deliver_desired(&mut self, alias: u32, mut delivery: message::Delivery, ctx: &mut StreamContext) {
+        let Some(message::delivery::Delivery::Desired(desired)) = &mut delivery.delivery else { return };
+        let is_separate = ctx.identity.hand_back == HandBack::Unspecified;
+        let attributes: Vec<_> = desired.attributes.extract_if(.., |value| is_separate && value.is_released).collect();
+        let has_others = !desired.attributes.is_empty();
+        attributes
+            .iter()
+            .for_each(|release| self.outbox.push(alias, confirmation(release.attribute, release.until_us)));
+        if !attributes.is_empty() {
+            let releases = message::DesiredDelivery { attributes, traceparent: desired.traceparent.clone() };
+            let releases = Some(message::delivery::Delivery::Desired(releases));
+            ctx.deliver(self.shard, self.epoch, alias, message::Delivery { delivery: releases, ..Default::default() });
+        }
+        if has_others {
+            ctx.deliver(self.shard, self.epoch, alias, delivery);
+        }
+    }
+
+    /// Attaches a device that was registered again under the name of one of the client's devices, as the shard has
+    /// done.
+    fn attach_named(&mut self, delivery: &message::Delivery, ctx: &mut StreamContext) -> Option<u32> {
+        let alias = self.names.aliases(&delivery.name).find(|alias| !ctx.aliases.is_being_attached(*alias))?;
+        self.attach(alias, delivery.device, ctx);
+        Some(alias)
+    }
+
+    /// Passes on deliveries that arrived before their device was attached.
+    pub(super) fn deliver_early(&mut self, ctx: &mut StreamContext) {
+        let desired = std::mem::take(&mut self.early_desired).into_values();
+        for (epoch, delivery) in std::mem::take(&mut self.early).into_iter().chain(desired) {
+            self.deliver(epoch, delivery, ctx);
+        }
+    }
+}
