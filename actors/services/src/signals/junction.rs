@@ -11,6 +11,7 @@ mod choice;
 mod detector;
 mod gridlock;
 mod guarantee;
+mod lane;
 mod model;
 mod turning;
 
@@ -18,13 +19,14 @@ use kvarter_control::stored_times;
 use prost::Message;
 
 pub(super) use self::choice::{Cause, Choice};
-use self::detector::{Detector, QUEUE_FULL, Sample};
+use self::detector::{Detector, Sample};
 use self::gridlock::{Gridlock, Traffic};
+pub(super) use self::lane::{Lane, LoopSight, Priority};
 use kvarter_control::kinds::signals::text;
 
+use super::fixed_plan;
 use super::layout::LaneLayout;
 use super::loops::{LoopState, Loops};
-use super::{STOP_S, fixed_plan};
 use crate::whole::whole;
 
 /// Amber and clearance between two phases, seconds (BEK 426/2023, § 238: amber 4 s).
@@ -141,44 +143,6 @@ struct Flow {
     since_passed_s: f64,
 }
 
-/// The cars that a signal sees in a lane.
-#[derive(Clone, Debug)]
-pub(super) struct Lane {
-    /// Seconds until each reaches the stop line; 0 for those that stand.
-    pub(super) arrivals_s: Vec<u32>,
-    /// How much their waiting counts on average, compared with that of a car.
-    pub(super) weight: f64,
-    /// What a vehicle that has to stop loses on average, on top of the time it stands, seconds.
-    pub(super) stop_s: f64,
-    /// All of them are bicycles.
-    pub(super) has_bicycles_alone: bool,
-    /// The highest among them.
-    pub(super) priority: Priority,
-    /// `None`: a radar sees them.
-    pub(super) loops: Option<LoopSight>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Priority {
-    Normal,
-    LateBus,
-    Emergency,
-}
-
-/// What is certain about a lane whose vehicles are estimated from loops.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct LoopSight {
-    /// The sum of the counts of its loops.
-    pub(super) counted: u64,
-    pub(super) is_at_line: bool,
-    /// Vehicles that were counted since the last observation, as near to the stop line as a sound loop lies.
-    pub(super) moved: f64,
-    /// All its loops are covered, the advance loop among them. They may also be stuck.
-    pub(super) is_full: bool,
-    /// Vehicles that arrive later have not reached the advance loop yet.
-    pub(super) travel_s: u32,
-}
-
 /// A pedestrian crossing.
 #[derive(Clone, Debug)]
 pub(super) struct Crossing {
@@ -208,34 +172,6 @@ pub(super) struct Passed {
     /// Seconds that all together stood.
     #[prost(double, tag = "2")]
     pub(super) waited_s: f64,
-}
-
-impl Lane {
-    pub(super) const EMPTY: Self = Self {
-        arrivals_s: Vec::new(),
-        weight: 1.0,
-        stop_s: STOP_S,
-        has_bicycles_alone: false,
-        priority: Priority::Normal,
-        loops: None,
-    };
-
-    pub(super) fn standing(&self) -> usize {
-        self.arrivals_s.iter().filter(|arrival_s| **arrival_s == 0).count()
-    }
-
-    /// Whether a vehicle is seen to wait, and not only estimated to.
-    fn has_queue(&self) -> bool {
-        self.loops.map_or_else(|| self.standing() > 0, |loops| loops.is_at_line)
-    }
-
-    fn is_full(&self) -> bool {
-        self.loops.map_or_else(|| self.standing() >= QUEUE_FULL as usize, |loops| loops.is_full)
-    }
-
-    fn cars(&self) -> u32 {
-        u32::try_from(self.arrivals_s.len()).unwrap_or(u32::MAX)
-    }
 }
 
 impl Passed {
