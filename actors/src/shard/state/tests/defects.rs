@@ -1,6 +1,7 @@
 //! Work that panics while it is decided does not affect other work.
 
 use proptest::collection::vec;
+use proptest::prelude::*;
 
 use super::*;
 use crate::decide::poison;
