@@ -10,6 +10,7 @@ mod backups;
 mod commands;
 mod counts;
 mod failover;
+mod moves;
 mod new_kinds;
 mod test_harness;
 

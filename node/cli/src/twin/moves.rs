@@ -76,7 +76,9 @@ impl Move {
             return succeed_if(self.dry_run && !is_blocked);
         }
 
-        let request = MoveDevicesRequest { moves, with_holds: self.with_holds || has_holds(&effects), dry_run: false };
+        let holds = effects.iter().filter(|effect| effect.hold.is_some());
+        let confirmed_hold_ids = holds.map(|effect| effect.hold_id.clone()).collect();
+        let request = MoveDevicesRequest { moves, confirmed_hold_ids, dry_run: false };
         loop {
             let progress = client.move_devices(request.clone()).await;
             let remaining = progress.context("the move is not finished: repeat this command")?.remaining_count;
@@ -159,7 +161,7 @@ fn has_holds(effects: &[Effect]) -> bool {
 }
 
 async fn preview(moves: &[DeviceMove], client: &Client) -> Result<MoveDevicesResponse, ApiError> {
-    client.move_devices(MoveDevicesRequest { moves: moves.to_vec(), with_holds: false, dry_run: true }).await
+    client.move_devices(MoveDevicesRequest { moves: moves.to_vec(), dry_run: true, ..Default::default() }).await
 }
 
 fn add_prefix(moves: &mut [DeviceMove], prefix: &str, effects: &[Effect]) -> anyhow::Result<()> {

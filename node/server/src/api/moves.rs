@@ -36,7 +36,7 @@ impl MoveService for Moves {
         &self,
         request: Request<MoveDevicesRequest>,
     ) -> Result<Response<MoveDevicesResponse>, Status> {
-        let (caller, MoveDevicesRequest { moves, with_holds, dry_run }) = Caller::of(request)?;
+        let (caller, MoveDevicesRequest { moves, confirmed_hold_ids, dry_run }) = Caller::of(request)?;
         if dry_run {
             caller.audit().mark_as_routine();
         }
@@ -44,7 +44,8 @@ impl MoveService for Moves {
         status::check_count("moves", moves.len(), MOVES_MAX, "devices")?;
         let moves = moves.iter().enumerate().map(move_from_public).collect::<Result<_, _>>()?;
         let run = Box::pin(run::Run::prepare(&caller, moves)).await?;
-        let response = if dry_run { run.preview() } else { Box::pin(run.advance(&caller, with_holds)).await? };
+        let response =
+            if dry_run { run.preview() } else { Box::pin(run.advance(&caller, &confirmed_hold_ids)).await? };
         // The entry with the changed twins replaces that of the call.
         caller.audit().mark_as_routine();
         Ok(Response::new(response))

@@ -6,7 +6,7 @@ import { attributeOf } from "../../parts.js";
 import { html, useState } from "../../vendor/preact.js";
 import { districtTitle, shown, t, titleOf, valueTitle } from "../../words.js";
 
-/** @typedef {{type: string, subject?: string, detail?: string, devices: string[], deviceCount: number, blocking?: boolean, kind?: string, hold?: Desired}} Effect */
+/** @typedef {{type: string, subject?: string, detail?: string, devices: string[], deviceCount: number, blocking?: boolean, kind?: string, hold?: Desired, holdId?: string}} Effect */
 
 /** So many effects of one type are shown at first. */
 const FIRST = 5;

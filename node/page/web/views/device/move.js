@@ -51,12 +51,13 @@ function MoveDialog({ names, close }) {
   const isReady = plan !== null && !plan.effects.some(({ blocking }) => blocking);
   const submit = async (/** @type {FormData} */ form) => {
     if (!isReady) return setPlan(await planFor(names, destination));
-    const { moves } = plan;
+    const { moves, effects } = plan;
+    const confirmedHoldIds = form.has("holds") ? effects.flatMap(({ holdId }) => holdId ?? []) : [];
     // After a failure, the next step is a new preview.
     setPlan(null);
     for (let remaining = moves.length; remaining > 0;) {
       setMoved(moves.length - remaining);
-      remaining = (await changeSlowly(MOVE, { moves, withHolds: form.has("holds") })).remainingCount ?? 0;
+      remaining = (await changeSlowly(MOVE, { moves, confirmedHoldIds })).remainingCount ?? 0;
     }
     dialog.current?.close();
     return go(isSingle ? `/device/${short(moves[0].newName)}` : `/devices?district=${destination.district}`);

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use kvarter_actors::{Kind, message};
-use kvarter_api::v1::{Effect, EffectType};
+use kvarter_api::v1::{DesiredValue, Effect, EffectType};
+use prost::Message as _;
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::api::conversion::twin;
 
@@ -29,7 +31,12 @@ impl Effects {
         let hold = twin::desired_to_public(hold.clone(), Some(kind));
         let mut effect = new_effect(EffectType::Hold, device, &hold.attribute);
         count(&mut effect, device);
-        self.holds.push(Effect { kind: kind.name.clone(), hold: Some(hold), ..effect });
+        self.holds.push(Effect {
+            kind: kind.name.clone(),
+            hold_id: hold_id(device, &hold),
+            hold: Some(hold),
+            ..effect
+        });
     }
 
     /// The blocking ones first, and then by type.
@@ -38,6 +45,13 @@ impl Effects {
         all.sort_by_key(|effect| (!effect.blocking, effect.r#type));
         all
     }
+}
+
+/// Ignores the end of the hold, which its holder may renew during a move.
+fn hold_id(device: &str, hold: &DesiredValue) -> String {
+    let mut bytes = DesiredValue { until_time: None, ..hold.clone() }.encode_length_delimited_to_vec();
+    bytes.extend_from_slice(device.as_bytes());
+    format!("{:016x}", xxh3_64(&bytes))
 }
 
 fn new_effect(of_type: EffectType, subject: &str, detail: &str) -> Effect {

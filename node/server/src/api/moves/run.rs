@@ -72,9 +72,13 @@ impl Run {
     }
 
     /// Moves at least one of the remaining devices, or fails.
-    pub(super) async fn advance(self, caller: &Caller, with_holds: bool) -> Result<MoveDevicesResponse, Status> {
+    pub(super) async fn advance(
+        self,
+        caller: &Caller,
+        confirmed_hold_ids: &[String],
+    ) -> Result<MoveDevicesResponse, Status> {
         let Self { begun, mut plan, remaining } = self;
-        check_effects(&std::mem::take(&mut plan.effects).into_sorted(), with_holds)?;
+        check_effects(&std::mem::take(&mut plan.effects).into_sorted(), confirmed_hold_ids)?;
         let call_time = (begun.elapsed() * CALL_TIME_PER_PLANNING).max(CALL_TIME).min(caller.deadline() / 2);
         caller.extend_summary_policy(&remaining).await?;
         let audited = caller.audit().items();
@@ -159,7 +163,7 @@ fn note_outcome(one: &DeviceMove, outcome: &MoveOutcome, survey: &Survey, plan: 
     }
 }
 
-fn check_effects(effects: &[Effect], with_holds: bool) -> Result<(), Status> {
+fn check_effects(effects: &[Effect], confirmed_hold_ids: &[String]) -> Result<(), Status> {
     if let Some(effect) = effects.iter().find(|effect| effect.blocking) {
         let cause = format!("{} {}", effect.r#type().as_str_name(), effect.detail);
         let text = format!("`{}` blocks the move ({}): a dry run names all obstacles", effect.subject, cause.trim());
@@ -169,12 +173,11 @@ fn check_effects(effects: &[Effect], with_holds: bool) -> Result<(), Status> {
             status::limit(text)
         });
     }
-    match effects.iter().find(|effect| effect.hold.is_some()) {
-        Some(Effect { subject, detail, .. }) if !with_holds => Err(status::limit(format!(
-            "`{detail}` of `{subject}` is held: confirm that holds come along, or release it"
-        ))),
-        _ => Ok(()),
-    }
+    let confirmed: BTreeSet<_> = confirmed_hold_ids.iter().collect();
+    let unconfirmed = effects.iter().find(|effect| effect.hold.is_some() && !confirmed.contains(&effect.hold_id));
+    let Some(Effect { subject, detail, .. }) = unconfirmed else { return Ok(()) };
+    let text = format!("`{detail}` of `{subject}` has an unconfirmed hold: preview the move again, or release it");
+    Err(status::of_failure(&Failure::new(FailureReason::Conflict, text)))
 }
 
 async fn write_reference(caller: &Caller, patch: &message::PatchDesired, audited: &Items) -> Result<(), Status> {
