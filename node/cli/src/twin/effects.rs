@@ -86,6 +86,7 @@ fn sentence(effect: &Effect) -> String {
                  other programs need the new names"
             )
         }
+        EffectType::Alarm => format!("the active alarm `{subject}` of {devices} will be raised anew"),
         EffectType::Playbook => {
             format!("playbook {subject} no longer steers {devices} in incidents of the present district")
         }

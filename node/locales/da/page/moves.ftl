@@ -39,3 +39,4 @@ page-move-open-command = { $subject } kan først flyttes, når dens åbne komman
 page-move-schedule-removed = Tidsplanen { $subject } fjernes, fordi alle dens enheder flytter.
 page-move-station-changes = Pumpen { $subject } har ingen angivet station og vil følge en anden niveaumåler eller ingen.
 page-move-gateway = Gatewayen til { $devices } skal følge med. Det gør Kvarters aktuelle konnektorer, hvis du ikke ændrer distriktet i deres indstillinger. Andre programmer skal have de nye navne.
+page-move-alarm = Den aktive alarm “{ $rule }” for { $devices } udløses på ny.

@@ -1,4 +1,5 @@
 // What a move or a retirement affects, as sentences.
+import { ruleTitle } from "../../alarms.js";
 import { readSlowly } from "../../api.js";
 import { roleTitle } from "../../frame/account.js";
 import { holderTitle, serviceOf } from "../../holders.js";
@@ -48,6 +49,7 @@ function sentence({ type, subject = "", detail = "", devices: names, deviceCount
     case "EFFECT_TYPE_SCHEDULE_REMOVED": return t("move-schedule-removed", { subject });
     case "EFFECT_TYPE_STATION_CHANGES": return t("move-station-changes", { subject });
     case "EFFECT_TYPE_GATEWAY": return t("move-gateway", { devices });
+    case "EFFECT_TYPE_ALARM": return t("move-alarm", { rule: ruleTitle({ rule: subject }, detail), devices });
     default: return `${subject}: ${devices}`;
   }
 }

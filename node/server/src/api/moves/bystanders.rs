@@ -1,6 +1,6 @@
-//! Names what a move affects without changing it: gateways, stations, playbooks, trials, services and roles. Pure.
+//! Names what a move affects without changing it: alarms, gateways, stations, playbooks, trials, services, roles. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_access::{Binding, Permission, Rights};
 use kvarter_actors::{CITY, Class, Definition, Kind, Mode, STATION_DISTANCE_MAX_M, Wish, message};
@@ -19,6 +19,7 @@ pub(super) fn add(situation: &Situation<'_>, effects: &mut Effects) {
     let movers: Vec<_> = situation.movers.values().filter(|mover| !mover.has_moved()).copied().collect();
     let built_in = kvarter_services::all();
     add_ended_holds(survey, &movers, effects);
+    add_alarms(survey, &movers, effects);
     add_gateways(&movers, effects);
     add_stations(situation, effects);
     add_playbooks(survey, &movers, effects);
@@ -40,6 +41,24 @@ fn add_ended_holds(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects)
         let Some(kind) = survey.kind_of(mover.twin).filter(|kind| kind.class == Class::Device) else { continue };
         for hold in mover.twin.desired.iter().filter(|it| Wish::from_message(it).is_some_and(|wish| wish.is_order())) {
             effects.add_hold(mover.from, kind, hold);
+        }
+    }
+}
+
+fn add_alarms(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects) {
+    let mut rules_by_device = BTreeMap::<String, BTreeSet<&str>>::new();
+    for alarm in survey.of_kind(kinds::Alarm::NAME) {
+        let Some(rule) = survey.setting(alarm, kinds::alarm::RULE.key.name) else { continue };
+        let members = survey.setting(alarm, kinds::alarm::MEMBERS.key.name).unwrap_or_default();
+        let mut devices: Vec<String> = serde_json::from_str(members).unwrap_or_default();
+        devices.extend(survey.setting(alarm, kinds::alarm::ALERT_SOURCE.key.name).map(str::to_owned));
+        for device in devices {
+            rules_by_device.entry(device).or_default().insert(rule);
+        }
+    }
+    for mover in movers.iter().filter(|mover| mover.to.is_some()) {
+        for rule in rules_by_device.get(mover.from).into_iter().flatten() {
+            effects.add(EffectType::Alarm, rule, &mover.twin.kind, mover.from);
         }
     }
 }

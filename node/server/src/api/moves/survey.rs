@@ -68,6 +68,7 @@ impl Survey {
             survey.list(caller, ALL_DISTRICTS, &kind, KindClass::Record, None).await?;
         }
         if !new_names.is_empty() {
+            survey.list(caller, ALL_DISTRICTS, kinds::Alarm::NAME, KindClass::Record, None).await?;
             survey.read_links(caller, names, new_names).await?;
         }
         Ok(survey)

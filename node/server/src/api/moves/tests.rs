@@ -211,3 +211,13 @@ fn a_replaced_name_can_be_taken_back() {
     assert_eq!(plan.patches_undone[0].1.set[0].value, Some(ValueRef::Text("x").to_message()));
     assert_eq!(plan.schedules_undone[0].1.document.when, ["x.dimmingLevel > 1"]);
 }
+
+#[test]
+fn alarms_are_named_for_their_sources_and_members() {
+    let mut town = Town::with_lamps(&["a/x", "a/y", "a/well-lit"]);
+    town.add("city/alarm-1", "alarm", &[("rule", "silent"), ("alertSource", "a/x"), ("members", r#"["a/y"]"#)]);
+    for affected in ["a/x>b/x", "a/y>a/z"] {
+        assert_eq!(subjects(town.plan(affected), EffectType::Alarm), ["silent"]);
+    }
+    assert!(subjects(town.plan("a/x a/well-lit>a/z"), EffectType::Alarm).is_empty());
+}
