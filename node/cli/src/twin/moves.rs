@@ -7,8 +7,8 @@ use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{DeviceMove, Effect, EffectType, KindClass, MoveDevicesRequest, MoveDevicesResponse, Twin};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::{last_part, short};
-use kvarter_kit::or_empty;
 use kvarter_kit::output::{self, Output};
+use kvarter_kit::{failure, or_empty};
 use serde_json::json;
 
 use super::{effects, retire};
@@ -81,7 +81,7 @@ impl Move {
         let request = MoveDevicesRequest { moves, confirmed_hold_ids, dry_run: false };
         loop {
             let progress = client.move_devices(request.clone()).await;
-            let remaining = progress.context("the move is not finished: repeat this command")?.remaining_count;
+            let remaining = progress.map_err(unfinished)?.remaining_count;
             if remaining == 0 {
                 return Ok(output.say(&answer(count), format!("moved {}", counted(count)))?);
             }
@@ -156,6 +156,18 @@ impl Move {
     }
 }
 
+/// Hides the error from the general advice for calls, since a part of a move may be done and repeating it is safe.
+#[derive(Debug, thiserror::Error)]
+#[error("the move was interrupted; repeat this command to finish it")]
+struct MoveInterrupted(#[source] ApiError);
+
+fn unfinished(error: ApiError) -> anyhow::Error {
+    if matches!(error, ApiError::Rejected { .. }) {
+        return failure::explained(error).context("the move is not finished");
+    }
+    MoveInterrupted(error).into()
+}
+
 fn has_holds(effects: &[Effect]) -> bool {
     effects.iter().any(|effect| effect.hold.is_some())
 }
@@ -177,4 +189,18 @@ fn add_prefix(moves: &mut [DeviceMove], prefix: &str, effects: &[Effect]) -> any
 
 fn counted(count: u32) -> String {
     if count == 1 { "1 device".to_owned() } else { format!("{count} devices") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_interrupted_move_advises_only_to_repeat_it() {
+        let lost = ApiError::Unknown { reason: None, message: "no answer".to_owned() };
+        let error = failure::explained_if_of_a_call(unfinished(lost));
+        let text = format!("{error:#}");
+        assert!(text.contains("repeat this command") && text.ends_with("no answer"), "{text}");
+        assert_eq!(failure::as_json(&error)["outcome"], "perhaps_applied");
+    }
 }

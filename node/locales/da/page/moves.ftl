@@ -40,3 +40,4 @@ page-move-schedule-removed = Tidsplanen { $subject } fjernes, fordi alle dens en
 page-move-station-changes = Pumpen { $subject } har ingen angivet station og vil følge en anden niveaumåler eller ingen.
 page-move-gateway = Gatewayen til { $devices } skal følge med. Det gør Kvarters aktuelle konnektorer, hvis du ikke ændrer distriktet i deres indstillinger. Andre programmer skal have de nye navne.
 page-move-alarm = Den aktive alarm “{ $rule }” for { $devices } udløses på ny.
+page-move-interrupted = Forespørgslen blev afbrudt.

@@ -42,3 +42,4 @@ page-move-schedule-removed = The schedule { $subject } is removed, since all its
 page-move-station-changes = The pump { $subject } names no station, and will serve another level gauge or none.
 page-move-gateway = The gateway of { $devices } must follow. Kvarter's current connectors do, if you leave their district setting unchanged. Other programs need the new names.
 page-move-alarm = The active alarm “{ $rule }” of { $devices } will be raised anew.
+page-move-interrupted = The request was interrupted.

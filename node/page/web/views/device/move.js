@@ -1,5 +1,5 @@
 // Renames a device, or moves devices to another district, after showing what that affects.
-import { changeSlowly } from "../../api.js";
+import { CallError, changeSlowly } from "../../api.js";
 import { InputError } from "../../parse.js";
 import { useWork } from "../../parts.js";
 import { DistrictField, asId } from "../../parts/district.js";
@@ -16,11 +16,20 @@ import { Effects } from "./effects.js";
 
 const MOVE = "MoveService/MoveDevices";
 
+/** Repeating a move is safe, so an unknown outcome does not get the usual warning. @param {object} request */
+async function callMove(request) {
+  try {
+    return await changeSlowly(MOVE, request);
+  } catch (error) {
+    throw error instanceof CallError && error.reason !== "OUTCOME_UNKNOWN" ? error : new InputError(t("move-interrupted"));
+  }
+}
+
 /** @param {string[]} names @param {(name: string) => string} rename @returns {Promise<MovePlan>} */
 async function preview(names, rename) {
   const moves = names.map((name) => ({ name: full(name), newName: full(rename(name)) })).filter((one) => one.name !== one.newName);
   if (moves.length === 0) throw new InputError(t("move-choose"));
-  const { effects = [] } = await changeSlowly(MOVE, { moves, dryRun: true });
+  const { effects = [] } = await callMove({ moves, dryRun: true });
   return { moves, effects };
 }
 
@@ -57,7 +66,7 @@ function MoveDialog({ names, close }) {
     setPlan(null);
     for (let remaining = moves.length; remaining > 0;) {
       setMoved(moves.length - remaining);
-      remaining = (await changeSlowly(MOVE, { moves, confirmedHoldIds })).remainingCount ?? 0;
+      remaining = (await callMove({ moves, confirmedHoldIds })).remainingCount ?? 0;
     }
     dialog.current?.close();
     return go(isSingle ? `/device/${short(moves[0].newName)}` : `/devices?district=${destination.district}`);
