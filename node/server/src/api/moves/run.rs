@@ -36,6 +36,12 @@ pub(super) struct Run {
     remaining: Vec<DeviceMove>,
 }
 
+struct MoveProgress {
+    /// The devices that still have their old names.
+    unmoved: BTreeSet<String>,
+    first_refusal: Option<Status>,
+}
+
 impl Run {
     /// Changes nothing.
     pub(super) async fn prepare(caller: &Caller, moves: Vec<DeviceMove>) -> Result<Self, Status> {
@@ -73,39 +79,65 @@ impl Run {
 
     /// Moves at least one of the remaining devices, or fails.
     pub(super) async fn advance(
-        self,
+        mut self,
         caller: &Caller,
         confirmed_hold_ids: &[String],
     ) -> Result<MoveDevicesResponse, Status> {
-        let Self { begun, mut plan, remaining } = self;
-        check_effects(&std::mem::take(&mut plan.effects).into_sorted(), confirmed_hold_ids)?;
-        let call_time = (begun.elapsed() * CALL_TIME_PER_PLANNING).max(CALL_TIME).min(caller.deadline() / 2);
-        caller.extend_summary_policy(&remaining).await?;
+        check_effects(&std::mem::take(&mut self.plan.effects).into_sorted(), confirmed_hold_ids)?;
+        let call_time = (self.begun.elapsed() * CALL_TIME_PER_PLANNING).max(CALL_TIME).min(caller.deadline() / 2);
+        caller.extend_summary_policy(&self.remaining).await?;
         let audited = caller.audit().items();
-        for patches in plan.patches.chunks(BATCH_PATCHES) {
-            let written = join_all(patches.iter().map(|patch| write_reference(caller, patch, &audited))).await;
+        self.write_new_names(caller, &audited).await?;
+        let progress = self.move_batches(caller, call_time, &audited).await?;
+        self.finish(caller, progress, &audited).await
+    }
+
+    /// Writes them into references and schedules.
+    async fn write_new_names(&self, caller: &Caller, audited: &Items) -> Result<(), Status> {
+        for patches in self.plan.patches.chunks(BATCH_PATCHES) {
+            let written = join_all(patches.iter().map(|patch| write_reference(caller, patch, audited))).await;
             written.into_iter().collect::<Result<(), _>>()?;
         }
-        write_schedules(caller, &plan.schedules_before, &audited).await?;
+        write_schedules(caller, &self.plan.schedules_before, audited).await
+    }
 
+    /// Stops when an awaited device is refused, or after `call_time` if any device has moved.
+    async fn move_batches(
+        &self,
+        caller: &Caller,
+        call_time: Duration,
+        audited: &Items,
+    ) -> Result<MoveProgress, Status> {
+        let Self { begun, plan, remaining } = self;
         let mut unmoved: BTreeSet<_> = remaining.iter().map(|one| one.from.clone()).collect();
         let mut first_refusal = None;
         let (awaited, others) = remaining.split_at(remaining.partition_point(|one| plan.awaited.contains(&one.from)));
         for batch in awaited.chunks(BATCH_DEVICES).chain(others.chunks(BATCH_DEVICES)) {
-            let refusal = move_batch(caller, batch, &mut unmoved, &audited).await?;
+            let refusal = move_batch(caller, batch, &mut unmoved, audited).await?;
             first_refusal = first_refusal.or(refusal);
             let is_stuck = first_refusal.is_some() && plan.awaited.contains(&batch[0].from);
             if is_stuck || unmoved.len() < remaining.len() && begun.elapsed() > call_time {
                 break;
             }
         }
+        Ok(MoveProgress { unmoved, first_refusal })
+    }
+
+    /// Takes writes back after a refusal, or removes the old names from schedules after the last device.
+    async fn finish(
+        &self,
+        caller: &Caller,
+        progress: MoveProgress,
+        audited: &Items,
+    ) -> Result<MoveDevicesResponse, Status> {
+        let MoveProgress { unmoved, first_refusal } = progress;
         if let Some(refusal) = first_refusal {
-            Box::pin(undo(caller, &plan, &unmoved, &audited)).await?;
-            if unmoved.len() == remaining.len() {
+            Box::pin(undo(caller, &self.plan, &unmoved, audited)).await?;
+            if unmoved.len() == self.remaining.len() {
                 return Err(refusal);
             }
         } else if unmoved.is_empty() {
-            write_schedules(caller, &plan.schedules_after, &audited).await?;
+            write_schedules(caller, &self.plan.schedules_after, audited).await?;
         }
         Ok(response(Vec::new(), unmoved.len()))
     }
