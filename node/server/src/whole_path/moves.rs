@@ -1,13 +1,16 @@
 //! Moves during which a colleague sets a hold.
 
+use std::time::Duration;
+
 use axum::Router;
+use futures::FutureExt as _;
 use kvarter_api::v1::move_service_client::MoveServiceClient;
 use kvarter_api::v1::twin_service_client::TwinServiceClient;
 use kvarter_api::v1::{
-    BatchRegisterDevicesRequest, DesiredValue, Device, DeviceMove, MoveDevicesRequest, MoveDevicesResponse,
-    PatchDesiredRequest, Priority, Value,
+    BatchRegisterDevicesRequest, DesiredValue, Device, DeviceMove, GetTwinRequest, MoveDevicesRequest,
+    MoveDevicesResponse, PatchDesiredRequest, Priority, Value,
 };
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 use tonic::{Code, Status};
 
 use super::test_harness::SimulatedCluster;
@@ -41,6 +44,12 @@ impl Quay {
         TwinServiceClient::new(self.api()).patch_desired(request).await.unwrap();
     }
 
+    async fn upstream(&self) -> Value {
+        let request = GetTwinRequest { name: NEIGHBOUR.to_owned(), consistency: None };
+        let twin = TwinServiceClient::new(self.api()).get_twin(request).await.unwrap().into_inner().twin.unwrap();
+        twin.value("upstream").unwrap().clone()
+    }
+
     /// Previews the renaming of the lamp, and returns the request that confirms its holds.
     async fn preview(&self) -> MoveDevicesRequest {
         let moves = vec![DeviceMove { name: LAMP.to_owned(), new_name: format!("{LAMP}-2") }];
@@ -66,4 +75,20 @@ async fn a_confirmation_covers_only_the_holds_of_its_preview() {
     }
     let current = quay.preview().await;
     assert_eq!(quay.send(current).await.unwrap().remaining_count, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn references_are_taken_back_after_a_refused_move() {
+    let quay = Box::pin(Quay::start()).await;
+    let request = quay.preview().await;
+    // The handler runs only while this future is polled, so it pauses between the reference and the departure.
+    let mut moving = Box::pin(quay.send(request));
+    while quay.upstream().await != Value::from("lamp-2") {
+        let answer = moving.as_mut().now_or_never();
+        assert!(answer.is_none(), "{answer:?}");
+        sleep(Duration::from_millis(20)).await;
+    }
+    quay.hold(0.0).await;
+    assert_eq!(moving.await.unwrap_err().code(), Code::Aborted);
+    assert_eq!(quay.upstream().await, Value::from("lamp"));
 }
