@@ -109,6 +109,8 @@ alarm_titles:
 texts:
   former_sensor:
     en: '`{id:word}` is a former sensor of {device:name}'
+  ambiguous_sender:
+    en: 'a moved device had this id: use `--district {district:word}` for it, or label {device:name} `connector={connector:word}` and restart'
   shared_sensor:
     en: '`{id:word}` is the sensor of both {one:name} and {other:name}'
   not_labelled:

@@ -39,7 +39,7 @@ pub(super) fn restore(file: &mut File, text: &str) {
 fn restore_field(field: &str, value: &mut Json, written: &Json, words: &[(&str, &str)]) {
     match value {
         Json::Bool(_) if written.as_str().is_some_and(|word| words.contains(&(field, word))) => {
-            value.clone_from(written)
+            value.clone_from(written);
         }
         Json::Object(members) => {
             for (name, member) in members {

@@ -93,10 +93,20 @@ pub(crate) async fn all_twins(
     shard: ShardId,
     list: message::ListTwins,
 ) -> Result<Vec<message::Twin>, Status> {
+    all_twins_as(city, shard, list, &own_context()).await
+}
+
+/// All pages of the twins that `list` selects, with the rights and the deadline of `context`.
+pub(crate) async fn all_twins_as(
+    city: &City,
+    shard: ShardId,
+    list: message::ListTwins,
+    context: &CallContext,
+) -> Result<Vec<message::Twin>, Status> {
     let (mut twins, mut next) = (Vec::new(), Some(0));
     while let Some(from_device) = next {
         let page = message::ListTwins { from_device, limit: PAGE_SIZE, ..list.clone() };
-        let listed = ask(city, shard, page, own_context()).await?;
+        let listed = ask(city, shard, page, context.clone()).await?;
         twins.extend(listed.twins);
         next = listed.next_device;
     }

@@ -254,6 +254,14 @@ impl Caller {
         ask::ask(&self.node.city, shard, question, self.context.clone()).await
     }
 
+    pub(crate) async fn all_twins(
+        &self,
+        shard: ShardId,
+        list: message::ListTwins,
+    ) -> Result<Vec<message::Twin>, Status> {
+        ask::all_twins_as(&self.node.city, shard, list, &self.context).await
+    }
+
     /// Like [`Self::ask`], for handlers that decide by the failure.
     pub(crate) async fn try_ask<Q: Question>(&self, shard: ShardId, question: Q) -> Result<Q::Answer, Failure> {
         ask::try_ask(&self.node.city, shard, question, self.context.clone()).await

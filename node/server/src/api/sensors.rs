@@ -56,15 +56,12 @@ async fn other_device(caller: &Caller, device: &DeviceName, id: &str) -> Result<
         message::ListTwins { district: district.to_owned(), filter: Some(Box::new(filter)), ..Default::default() };
     let is_other = |twin: &&message::Twin| twin.name != device.short() && !is_in_drill_district(&twin.name);
     let reader = caller.as_reader_of(Scope::default());
-    for shard in caller.shards() {
-        let mut next = Some(0);
-        while let Some(from_device) = next {
-            let listed = reader.ask(shard, message::ListTwins { from_device, ..list.clone() }).await?;
-            if let Some(message::Twin { name, kind, labels, .. }) = listed.twins.iter().find(is_other) {
-                let may_read = caller.rights().allows(Permission::Read, Target { name, kind, labels });
-                return if may_read { Ok(Some(name.clone())) } else { Err(in_use("a device outside your role")) };
-            }
-            next = listed.next_device;
+    let shards = if district.is_empty() { caller.shards() } else { vec![caller.shard_of(district).await?] };
+    for shard in shards {
+        let twins = reader.all_twins(shard, list.clone()).await?;
+        if let Some(message::Twin { name, kind, labels, .. }) = twins.iter().find(is_other) {
+            let may_read = caller.rights().allows(Permission::Read, Target { name, kind, labels });
+            return if may_read { Ok(Some(name.clone())) } else { Err(in_use("a device outside your role")) };
         }
     }
     Ok(None)
