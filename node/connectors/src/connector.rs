@@ -162,9 +162,9 @@ pub(crate) async fn serve(
     let failed = tokio::select! {
         ended = running => return ended,
         () = stopping => return Ok(()),
-        Err(failed) = intake::run(submissions, directory, naming, &orders_tx) => failed,
+        Err(failed) = intake::run(submissions, directory, naming) => failed,
         Err(failed) = health.report(client, gateway) => failed,
-        Err(failed) = pass_orders(deliveries, directory, orders_tx.clone()) => failed.into(),
+        Err(failed) = pass_orders(deliveries, directory, orders_tx) => failed.into(),
     };
     Err(failed)
 }

@@ -43,8 +43,6 @@ pub(crate) struct Directory<'a> {
 
 struct Entries {
     members: HashMap<DeviceName, Member>,
-    /// A device that takes orders has been a member.
-    expects_orders: bool,
     /// The id of the cluster in which the members are registered.
     cluster: String,
     /// Devices that could not be attached, with the cluster's reason unless they are merely not registered.
@@ -88,7 +86,6 @@ impl<'a> Directory<'a> {
     pub(crate) fn new(client: &'a Client, gateway: &'a Gateway, health: &'a Health) -> Self {
         let entries = Entries {
             members: HashMap::new(),
-            expects_orders: false,
             cluster: client.cluster_id(),
             absent: HashMap::new(),
             absent_since: Instant::now(),
@@ -209,7 +206,6 @@ impl<'a> Directory<'a> {
                     let is_own = naming.is_own(&added.device);
                     let address = naming.address_as(&name, &added.device);
                     entries.absent.remove(&name);
-                    entries.expects_orders |= takes_orders(&added.kind);
                     let readings = LastReadings::default();
                     let has_route = is_own && added.device.route.is_some();
                     let member =
@@ -359,10 +355,6 @@ impl<'a> Directory<'a> {
         }
     }
 
-    pub(crate) fn expects_orders(&self) -> bool {
-        self.entries().expects_orders
-    }
-
     pub(crate) fn is_member(&self, name: &DeviceName) -> bool {
         self.entries().members.contains_key(name)
     }
@@ -380,10 +372,6 @@ impl<'a> Directory<'a> {
     fn entries(&self) -> MutexGuard<'_, Entries> {
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-fn takes_orders(kind: &Kind) -> bool {
-    !kind.commands.is_empty() || kind.attributes.iter().any(|attribute| attribute.writable && !attribute.property)
 }
 
 impl Entries {

@@ -235,10 +235,6 @@ impl Health {
         state.unknown_senders.truncate(UNKNOWN_SENDERS_MAX);
     }
 
-    pub(crate) fn has_unknown_senders(&self) -> bool {
-        !self.state().unknown_senders.is_empty()
-    }
-
     pub(crate) fn retain_senders(&self, is_unknown: impl Fn(&str) -> bool) {
         self.state().unknown_senders.retain(|(id, _)| is_unknown(id));
     }

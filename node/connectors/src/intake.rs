@@ -12,7 +12,6 @@ use kvarter_trace::Span;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio::time::timeout;
 
-use crate::connector::Order;
 use crate::directory::Directory;
 use crate::last_readings::Placement;
 use crate::naming::Naming;
@@ -126,12 +125,11 @@ pub(crate) async fn run(
     submissions: mpsc::Receiver<Submission>,
     directory: &Directory<'_>,
     naming: Naming,
-    orders: &mpsc::Sender<Order>,
 ) -> anyhow::Result<()> {
     let (reported_tx, reported_rx) = mpsc::channel(MESSAGES_MAX);
     // The number of the last message that has its receipt.
     let (settled_tx, settled_rx) = watch::channel(0);
-    let reporting = report_all(submissions, reported_tx, settled_rx, directory, naming, orders);
+    let reporting = report_all(submissions, reported_tx, settled_rx, directory, naming);
     try_join(reporting, settle_all(reported_rx, settled_tx, directory)).await?;
     Ok(())
 }
@@ -142,16 +140,10 @@ async fn report_all(
     mut settled: watch::Receiver<u64>,
     directory: &Directory<'_>,
     mut naming: Naming,
-    orders: &mpsc::Sender<Order>,
 ) -> Result<(), ApiError> {
     let mut round = Vec::new();
     let mut number = 0;
     while timeout(ROUND_PAUSE, submissions.recv_many(&mut round, ROUND_MESSAGES)).await != Ok(0) {
-        // Between messages, an exchange matters only to orders and to the list of unknown senders.
-        let may_send = !orders.is_closed() && directory.expects_orders();
-        if round.is_empty() && !may_send && !directory.health.has_unknown_senders() {
-            continue;
-        }
         let has_unknown = has_unknown_sender(&round, &naming, directory);
         if naming.refresh(directory.client, has_unknown).await? {
             directory.follow_exchanges(&naming.senders);
