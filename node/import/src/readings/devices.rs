@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use anyhow::ensure;
+use anyhow::{bail, ensure};
 use kvarter_api::v1::{Device, Kind, KindClass};
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::{ID_LABEL, last_part, name_part};
@@ -33,7 +33,9 @@ impl Devices {
     /// Those of a district, or of the city.
     pub async fn list(client: &Client, district: Option<DistrictName>) -> anyhow::Result<Self> {
         let mut devices = Self::new(client.kinds().await?);
-        let mut pages = client.twins(TwinSelection { district, class: KindClass::Device, ..TwinSelection::default() });
+        let selection =
+            TwinSelection { district: district.clone(), class: KindClass::Device, ..TwinSelection::default() };
+        let mut pages = client.twins(selection);
         while let Some(page) = pages.next().await? {
             for twin in page {
                 let Some(device) = twin.device else { continue };
@@ -42,6 +44,11 @@ impl Devices {
                     devices.exchanged.insert(device.name);
                 }
             }
+        }
+        if devices.all.is_empty()
+            && let Some(district) = &district
+        {
+            Box::pin(check_not_moved(client, district.district())).await?;
         }
         ensure!(!devices.all.is_empty(), "no device is registered: register them first, with `kvarter twin import`");
         Ok(devices)
@@ -112,4 +119,22 @@ impl Devices {
         let titled = in_district(self.by_title.get(id));
         if named.is_empty() && titled.len() == 1 { titled } else { named }
     }
+}
+
+/// Fails with a new name if devices have left `district`, which is empty.
+async fn check_not_moved(client: &Client, district: &str) -> anyhow::Result<()> {
+    let mut selection = TwinSelection { class: KindClass::Device, ..TwinSelection::default() };
+    district.clone_into(&mut selection.filter.former_district);
+    let twins = client.twins(selection).collect().await?;
+    for twin in &twins {
+        let old = twin.names().find(|name| name.district() == district);
+        if let Some((old, new)) = old.zip(twin.names().last()) {
+            bail!(
+                "the devices of `{district}` have moved, such as {} to {}: use their new district and names",
+                old.short(),
+                new.short()
+            );
+        }
+    }
+    Ok(())
 }

@@ -44,7 +44,7 @@ test("a LoRaWAN bin gets a sensor that its connector has seen, and the old one i
   assert.equal(await levelAfter(old, 0.6), 0.5);
   const { twins } = await cluster.call("TwinService/ListTwins", { parent: "districts/quay", kind: "waste_container" });
   assert.equal(twins.length, 1);
-  await assert.rejects(cluster.run("twin", "exchange", "quay/star", "--sensor", fresh), /quay\/bin-7 has this sensor/);
+  await assert.rejects(cluster.run("twin", "exchange", "quay/star", "--sensor", fresh), /sensor_id: quay\/bin-7 has this sensor/);
   const danish = await openPage(browser, cluster, "/connectors", { problems, locale: "da-DK" });
   await danish.getByText("er en tidligere sensor for").waitFor();
 });

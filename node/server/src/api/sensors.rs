@@ -1,7 +1,7 @@
 //! SensorService. The device's shard decides the exchange; this looks for another device with that sensor first.
 
 use kvarter_access::{Permission, Scope, Target};
-use kvarter_actors::message::{self, Failure, FailureReason};
+use kvarter_actors::message;
 use kvarter_actors::version::SENSORS_VERSION;
 use kvarter_api::v1::sensor_service_server::SensorService;
 use kvarter_api::v1::{ExchangeSensorRequest, ExchangeSensorResponse};
@@ -69,5 +69,5 @@ async fn other_device(caller: &Caller, device: &DeviceName, id: &str) -> Result<
 
 fn in_use(other: &str) -> Status {
     let text = format!("{other} has this sensor: give it another one first, or retire it if it is a duplicate");
-    status::of_failure(&Failure::new(FailureReason::Conflict, text))
+    status::invalid("sensor_id", text)
 }

@@ -67,11 +67,31 @@ async fn an_operator_of_a_district_is_told_what_cannot_work_and_what_would_outra
     );
 
     a_district_is_merged_with_its_schedule_and_a_hold(&fleet).await;
+    Box::pin(a_moved_meter_is_shown_under_its_present_name(&fleet)).await;
 
     // With the first lamp, there is one more than a preview checks.
     register(fleet.client(), (0..1_000).map(|number| device(&format!("quay/lamp-{number}"), "luminaire", "a"))).await;
     let labelled = Schedule { labels: [("vendor".to_owned(), "a".to_owned())].into(), ..night(&[]) };
     assert_eq!(findings(&anna.client, labelled).await.last(), Some(&Code::ManyDevices));
+}
+
+async fn a_moved_meter_is_shown_under_its_present_name(fleet: &Fleet) {
+    for command in [
+        "twin register west/meter --kind electricity_meter",
+        "summaries add west/meter",
+        "twin move west/meter --to park --yes",
+        "twin move park/meter --to park/school --yes",
+    ] {
+        run(fleet, command).await;
+    }
+    let policy = fleet.client().summary_policy().await.unwrap();
+    assert_eq!(policy.devices, ["districts/park/devices/school"]);
+
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("readings.csv");
+    std::fs::write(&file, "device,time,totalActiveEnergyImport\nmeter,2026-01-01T00:00:00Z,1\n").unwrap();
+    let refused = run_failing(fleet, &format!("import readings {} --district west", file.display())).await;
+    assert!(refused.contains("west/meter to park/school"), "{refused}");
 }
 
 async fn a_district_is_merged_with_its_schedule_and_a_hold(fleet: &Fleet) {

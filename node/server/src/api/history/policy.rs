@@ -1,6 +1,7 @@
 //! Shows and changes which devices keep summaries.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use kvarter_access::Permission;
 use kvarter_actors::SUMMARY_POLICY;
@@ -9,6 +10,7 @@ use kvarter_api::v1::{self, BatchGetTwinsRequest, UpdateSummaryPolicyRequest};
 use kvarter_cluster::{Cluster, MetaView};
 use kvarter_conventions::{DeviceName, short};
 use prost::Message as _;
+use tokio::time::timeout;
 use tonic::Status;
 
 use crate::api::caller::Caller;
@@ -20,11 +22,13 @@ use crate::history::{History, SummaryPolicy};
 pub(super) const SELECTED_MAX: usize = 10_000;
 /// Twins in one call of [`batch::get`].
 const BATCH_TWINS: usize = 1_000;
+/// The policy must stay available while a shard has no leader.
+const NAMES_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) async fn get(caller: &Caller, history: &History) -> Result<v1::SummaryPolicy, Status> {
     let cluster = caller.whole_city(&[Permission::Read])?.cluster();
     let meta = cluster.read_meta().await.map_err(|error| status::of_meta_error(&error))?;
-    Ok(to_public(&SummaryPolicy::of(&meta), history))
+    Ok(to_public(caller, &SummaryPolicy::of(&meta), history).await)
 }
 
 pub(super) async fn update(
@@ -46,7 +50,7 @@ pub(super) async fn update(
     let old = SummaryPolicy::of(&meta);
     let new = old.changed(request.enabled.map_or(old.is_off, |enabled| !enabled), &add, &remove);
     store_policy(cluster, &meta, &new).await?;
-    Ok(to_public(&new, history))
+    Ok(to_public(caller, &new, history).await)
 }
 
 /// Summaries from before a move are stored under the name of that time.
@@ -100,12 +104,30 @@ async fn about_people(caller: &Caller, names: &[String]) -> Result<BTreeMap<Stri
     Ok(selected)
 }
 
-fn to_public(policy: &SummaryPolicy, history: &History) -> v1::SummaryPolicy {
+/// The full names, without those that have moved to another one of `names`. Some of those remain if a shard does not answer.
+async fn without_former_names(caller: &Caller, names: &[String]) -> Vec<String> {
+    let all: BTreeSet<String> = names.iter().cloned().collect();
+    let mut present = all.clone();
+    for batch in names.chunks(BATCH_TWINS) {
+        let read = Box::pin(caller.name_records(batch.iter().cloned().collect()));
+        let Ok(Ok(records)) = timeout(NAMES_TIMEOUT, read).await else { break };
+        for record in records {
+            if record.departure.is_some_and(|departure| !departure.is_pending() && all.contains(&departure.to)) {
+                present.remove(&record.name);
+            }
+        }
+    }
+    present.iter().map(|name| DeviceName::in_full(name)).collect()
+}
+
+async fn to_public(caller: &Caller, policy: &SummaryPolicy, history: &History) -> v1::SummaryPolicy {
+    let devices = without_former_names(caller, &policy.devices).await;
+    let removed_devices = without_former_names(caller, &policy.excluded).await;
     let settings = history.settings();
     v1::SummaryPolicy {
         enabled: !policy.is_off,
-        devices: policy.devices.iter().map(|device| DeviceName::in_full(device)).collect(),
-        removed_devices: policy.excluded.iter().map(|device| DeviceName::in_full(device)).collect(),
+        devices,
+        removed_devices,
         hourly_days: settings.hourly_days,
         daily_days: settings.daily_days,
         bytes_max: settings.summary_bytes,
