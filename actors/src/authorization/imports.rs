@@ -3,9 +3,9 @@
 use kvarter_access::{Permission, Role, Target};
 
 use super::{Authorization, forbidden};
-use crate::DeviceNumber;
 use crate::message::{self, Failure};
 use crate::state::imports::ImportPage;
+use crate::{DeviceNumber, TwinRef};
 
 impl<'a> Authorization<'a> {
     /// The imports that the caller may read, with the numbers of their pages. An empty `district` or `id` selects all.
@@ -27,6 +27,15 @@ impl<'a> Authorization<'a> {
     pub(super) fn check_import_undo(self, undo: &message::UndoImport) -> Result<(), Failure> {
         let visible = self.visible_imports(&undo.district, &undo.id);
         visible.into_iter().try_for_each(|(_, page)| self.require_for_import(page))
+    }
+
+    /// The refusal leaves out the new name, which the caller may not be allowed to read.
+    pub(crate) fn check_moved_undo(self, twin: TwinRef<'_>, old_name: &str) -> Result<(), Failure> {
+        if self.rights.allows(Permission::Configure, twin.access_target()) {
+            return Ok(());
+        }
+        let roles = Role::names_with(Permission::Configure);
+        Err(forbidden(format!("device `{old_name}` has moved: the undo needs the role {roles} for its new name")))
     }
 
     fn require_for_import(self, page: &ImportPage) -> Result<(), Failure> {

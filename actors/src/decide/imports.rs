@@ -76,10 +76,12 @@ impl Decider<'_> {
     /// A repeat changes nothing.
     pub(super) fn undo_import(&mut self, request: &message::UndoImport, rights: &Rights) -> Result<Reply, Failure> {
         check_id(&request.id, "id")?;
+        if !request.moved.is_empty() {
+            return self.revert_moved(request, rights).map(Reply::ImportsListed);
+        }
         let visible = self.authorization(rights).visible_imports(&request.district, &request.id);
         let pages: Vec<u32> = visible.into_iter().map(|(number, _)| number).collect();
-        let reverted = self.revert_list_part(&pages, rights)?;
-        let mut listed = message::ImportsListed { reverted, ..Default::default() };
+        let mut listed = self.revert_list_part(&pages, request, rights)?;
         for &page in &pages {
             let Some(known) = self.scratch.imports.page(page) else { continue };
             if !known.changes.is_empty() {

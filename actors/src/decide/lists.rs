@@ -3,6 +3,7 @@
 //! The content of records is never copied: it may be personal, and an erasure would not reach the copy.
 
 mod fields;
+mod moved;
 mod undo;
 
 use std::cmp::Reverse;

@@ -14,7 +14,7 @@ const TITLE: &str = "title";
 const PLACE: &str = "place";
 const INTERVAL: &str = "expected_interval";
 const LABEL: &str = "label:";
-const PROPERTY: &str = "property:";
+pub(super) const PROPERTY: &str = "property:";
 const DIGEST_BYTES: usize = 8;
 
 #[derive(Default)]

@@ -24,41 +24,100 @@ struct Reversal {
 }
 
 impl Decider<'_> {
-    /// Takes back the next changes of one of these imports, if any has some. Returns the names of the changed twins.
+    /// Takes back the next changes of one of these imports, if any has some, or asks to follow their moves first.
     pub(in crate::decide) fn revert_list_part(
         &mut self,
         pages: &[u32],
+        request: &message::UndoImport,
         rights: &Rights,
-    ) -> Result<Vec<String>, Failure> {
+    ) -> Result<message::ImportsListed, Failure> {
         let mut parts = pages.iter().filter_map(|page| Some((*page, next_part(self.scratch.imports.page(*page)?))));
-        let Some((page, changes)) = parts.find(|(_, changes)| !changes.is_empty()) else { return Ok(Vec::new()) };
+        let Some((page, mut changes)) = parts.find(|(_, changes)| !changes.is_empty()) else {
+            return Ok(message::ImportsListed::default());
+        };
+        let to_follow = self.part_to_follow(&changes);
+        if to_follow.is_some() && to_follow != request.followed {
+            return Ok(message::ImportsListed { to_follow, ..Default::default() });
+        }
+        let count = u32::try_from(changes.len()).expect("a part is short");
+        let rebased = self.rebase_later_lists(page, &changes);
+        let mut all_kept = Vec::new();
+        if let Some(followed) = to_follow {
+            changes.retain(|change| followed.moved.iter().all(|moved| moved.device != change.device));
+            for change in &mut changes {
+                self.follow_references(change, &request.new_names);
+            }
+            all_kept.clone_from(&request.kept);
+        }
+        let needed = self.still_referred_to(page, &changes);
+        let mut listed = self.revert_changes(changes, &needed, rights)?;
+        all_kept.append(&mut listed.kept);
+        self.push(fact::Fact::ListReverted(message::ListReverted { page, changes: count, kept: all_kept, rebased }));
+        Ok(listed)
+    }
+
+    /// Takes back the changes of devices that have moved to this shard. Kept twins have the names that the list gave them.
+    pub(in crate::decide) fn revert_moved(
+        &mut self,
+        request: &message::UndoImport,
+        rights: &Rights,
+    ) -> Result<message::ImportsListed, Failure> {
+        let mut changes = Vec::new();
+        let mut skipped = Vec::new();
+        for change in &request.moved {
+            let name = request.new_names.get(&change.name).unwrap_or(&change.name);
+            if self.scratch.departure(name).is_some() {
+                let text = format!("device `{}` is being moved: repeat the undo", change.name);
+                return Err(Failure::new(message::FailureReason::Conflict, text));
+            }
+            let is_listed = |former: &message::FormerName| former.name == change.name && former.device == change.device;
+            match self.scratch.device_named(name).filter(|twin| twin.former_names().iter().any(is_listed)) {
+                None => skipped.push(kept(change, KeptReason::Gone)),
+                // A move counts as use: this shard cannot see what depends on the former names.
+                Some(_) if !change.added_digest.is_empty() => skipped.push(kept(change, KeptReason::InUse)),
+                Some(twin) => {
+                    self.authorization(rights).check_moved_undo(twin, &change.name)?;
+                    let mut followed = ListChange { device: twin.number().0, ..change.clone() };
+                    self.follow_references(&mut followed, &request.new_names);
+                    changes.push(followed);
+                }
+            }
+        }
+        let mut listed = self.revert_changes(changes, &BTreeSet::new(), rights)?;
+        listed.kept.extend(skipped);
+        Ok(listed)
+    }
+
+    /// Retires none of the `needed` devices. The answer has only `reverted` and `kept`.
+    fn revert_changes(
+        &mut self,
+        changes: Vec<ListChange>,
+        needed: &BTreeSet<String>,
+        rights: &Rights,
+    ) -> Result<message::ImportsListed, Failure> {
         // Earlier labels may be outside of the caller's scope. The changes then remain for somebody with more rights.
         let registrations: Vec<_> = changes.iter().filter_map(|change| self.reversal(change).registration).collect();
         for permitted in self.authorization(rights).check_registrations(&registrations) {
             permitted?;
         }
-        let needed = self.still_referred_to(page, &changes);
-        let rebased = self.rebase_later_lists(page, &changes);
-        let mut reverted = message::ListReverted { page, rebased, ..Default::default() };
-        let mut names = Vec::new();
+        let mut listed = message::ImportsListed::default();
         for change in changes {
             let reversal = self.reversal(&change);
-            reverted.changes += 1;
             if reversal.retires && needed.contains(&change.name) {
-                reverted.kept.push(kept(&change, KeptReason::InUse));
+                listed.kept.push(kept(&change, KeptReason::InUse));
                 continue;
             }
             if let Err(refusal) = self.reverse(&change.name, &reversal) {
-                reverted.kept.push(KeptTwin { refusal, ..kept(&change, KeptReason::Refused) });
+                listed.kept.push(KeptTwin { refusal, ..kept(&change, KeptReason::Refused) });
                 continue;
             }
-            if reversal.retires || reversal.registration.is_some() {
-                names.push(change.name);
+            if reversal.retires {
+                listed.reverted.push(change.name);
             }
-            reverted.kept.extend(reversal.kept);
+            listed.reverted.extend(reversal.registration.map(|registration| registration.name));
+            listed.kept.extend(reversal.kept);
         }
-        self.push(fact::Fact::ListReverted(reverted));
-        Ok(names)
+        Ok(listed)
     }
 
     /// Without this, the undo of a later list would bring back the values of `part` that it has replaced.
@@ -87,13 +146,14 @@ impl Decider<'_> {
         rebased
     }
 
-    /// The changes of `part` whose values the twins no longer have, by device and field.
+    /// The changes of `part` whose values the twins no longer have, and all of moved twins, by device and field.
     fn replaced_fields(&self, part: &[ListChange]) -> BTreeMap<(u32, String), FieldChange> {
         let mut replaced = BTreeMap::new();
         for change in part {
-            let Some((twin, kind)) = self.device_with_kind(DeviceNumber(change.device)) else { continue };
-            let present = Fields::of(twin, kind);
-            for one in change.fields.iter().filter(|one| present.value(&one.field) != one.after.as_ref()) {
+            let present = self.device_with_kind(DeviceNumber(change.device)).map(|(twin, kind)| Fields::of(twin, kind));
+            let is_replaced =
+                |one: &&FieldChange| present.as_ref().is_none_or(|it| it.value(&one.field) != one.after.as_ref());
+            for one in change.fields.iter().filter(is_replaced) {
                 replaced.insert((change.device, one.field.clone()), one.clone());
             }
         }

@@ -53,7 +53,7 @@ fn extension(id: &str, devices: &[&str]) -> Request {
 }
 
 fn undo(id: &str) -> Request {
-    Request::UndoImport(message::UndoImport { district: String::new(), id: id.into() })
+    Request::UndoImport(message::UndoImport { id: id.into(), ..Default::default() })
 }
 
 #[test]

@@ -14,7 +14,7 @@ fn import_list(id: &str, devices: impl IntoIterator<Item = message::DeviceRegist
 }
 
 fn undo(id: &str) -> Request {
-    Request::UndoImport(message::UndoImport { district: String::new(), id: id.into() })
+    Request::UndoImport(message::UndoImport { id: id.into(), ..Default::default() })
 }
 
 fn undo_part(shard: &mut Shard, id: &str) -> message::ImportsListed {

@@ -1,7 +1,9 @@
 //! ImportService: old readings, lists of devices, and the undo of both.
 
 use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
+use kvarter_access::Permission;
 use kvarter_actors::KEPT_NAMED_MAX;
 use kvarter_actors::message::{self, Failure};
 use kvarter_api::v1::import_service_server::ImportService;
@@ -11,7 +13,7 @@ use kvarter_api::v1::{
     UndoImportResponse,
 };
 use kvarter_cluster::ShardId;
-use kvarter_conventions::DeviceName;
+use kvarter_conventions::{DeviceName, district_of_short};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
@@ -25,6 +27,8 @@ use crate::audit::Outcome;
 const READINGS_MAX: usize = 10_000;
 /// Imports in one answer.
 const LISTED_MAX: usize = 5_000;
+/// Names whose moves are looked up in one request.
+const NAMES_MAX: usize = 500;
 
 pub(super) struct Imports(pub(super) ListPreviews);
 
@@ -80,7 +84,7 @@ impl ImportService for Imports {
     async fn undo_import(&self, request: Request<UndoImportRequest>) -> Result<Response<UndoImportResponse>, Status> {
         let (caller, UndoImportRequest { parent, id }) = Caller::of(request)?;
         let (district, shards) = shards_of(&caller, &parent).await?;
-        let undo = message::UndoImport { district, id: id.clone() };
+        let undo = message::UndoImport { district, id: id.clone(), ..Default::default() };
         let mut imports = Vec::new();
         let mut kept = Vec::new();
         for shard in shards {
@@ -133,16 +137,83 @@ async fn undo_in(
     shard: ShardId,
     undo: &message::UndoImport,
 ) -> Result<message::ImportsListed, Status> {
+    let mut request = undo.clone();
     loop {
-        let undone = caller.ask(shard, undo.clone()).await?;
-        let audited = caller.audit().items();
-        for name in &undone.reverted {
-            audited.note(DeviceName::in_full(name), Outcome::Done);
-        }
+        let undone = undo_part(caller, shard, request).await?;
         if !undone.is_unfinished {
             return Ok(undone);
         }
+        request = match undone.to_follow {
+            Some(part) => Box::pin(follow_moves(caller, undo, part)).await?,
+            None => undo.clone(),
+        };
     }
+}
+
+async fn undo_part(
+    caller: &Caller,
+    shard: ShardId,
+    undo: message::UndoImport,
+) -> Result<message::ImportsListed, Status> {
+    let undone = caller.ask(shard, undo).await?;
+    let audited = caller.audit().items();
+    for name in &undone.reverted {
+        audited.note(DeviceName::in_full(name), Outcome::Done);
+    }
+    Ok(undone)
+}
+
+/// Restores the moved devices of `part` where they are now, and returns the request that completes the part. The list's
+/// shard keeps the changes until then, so a repeat continues after a failure.
+async fn follow_moves(
+    caller: &Caller,
+    undo: &message::UndoImport,
+    part: Box<message::ListPart>,
+) -> Result<message::UndoImport, Status> {
+    let names = part.moved.iter().map(|change| &change.name).chain(&part.targets).cloned().collect();
+    let new_names = present_names(caller, names).await?;
+    let mut by_shard = BTreeMap::<_, Vec<_>>::new();
+    for change in &part.moved {
+        let name = new_names.get(&change.name).unwrap_or(&change.name);
+        let district = district_of_short(name);
+        if !caller.rights().allows_in(Permission::Configure, district) {
+            let text = format!("device `{}` has moved out of your districts: ask an admin for the undo", change.name);
+            return Err(status::forbidden(text));
+        }
+        let shard = caller.shard_of(district).await?;
+        by_shard.entry(shard).or_default().push(change.clone());
+    }
+    let request = message::UndoImport { new_names, ..undo.clone() };
+    let mut kept = Vec::new();
+    for (shard, moved) in by_shard {
+        kept.extend(undo_part(caller, shard, message::UndoImport { moved, ..request.clone() }).await?.kept);
+    }
+    Ok(message::UndoImport { followed: Some(part), kept, ..request })
+}
+
+/// The last name to which each of these `names` leads, if its device has moved.
+async fn present_names(caller: &Caller, names: BTreeSet<String>) -> Result<BTreeMap<String, String>, Status> {
+    let mut links = BTreeMap::<String, String>::new();
+    let mut open = names.clone();
+    while !open.is_empty() {
+        let batch = std::iter::from_fn(|| open.pop_first()).take(NAMES_MAX).collect();
+        let records = caller.name_records(batch).await?;
+        for departure in records.into_iter().filter_map(|record| record.departure) {
+            if departure.is_pending() {
+                let text = "a device that the list names is being moved: repeat the undo";
+                return Err(status::of_failure(&Failure::new(message::FailureReason::Conflict, text)));
+            }
+            open.insert(departure.to.clone());
+            links.insert(departure.from, departure.to);
+        }
+        open.retain(|name| !links.contains_key(name));
+    }
+    let with_last = |name: String| {
+        // Links that were read during a move back can form a cycle.
+        let last = std::iter::successors(links.get(&name), |next| links.get(*next)).take(links.len()).last()?;
+        Some((name, last.clone()))
+    };
+    Ok(names.into_iter().filter_map(with_last).collect())
 }
 
 fn kept_to_public(kept: message::KeptTwin) -> KeptTwin {

@@ -1,14 +1,15 @@
-//! Moves during which a colleague sets a hold.
+//! Moves during which a colleague sets a hold, and the undo of a list after moves.
 
 use std::time::Duration;
 
 use axum::Router;
 use futures::FutureExt as _;
+use kvarter_api::v1::import_service_client::ImportServiceClient;
 use kvarter_api::v1::move_service_client::MoveServiceClient;
 use kvarter_api::v1::twin_service_client::TwinServiceClient;
 use kvarter_api::v1::{
     BatchRegisterDevicesRequest, DesiredValue, Device, DeviceMove, GetTwinRequest, MoveDevicesRequest,
-    MoveDevicesResponse, PatchDesiredRequest, Priority, Value,
+    MoveDevicesResponse, PatchDesiredRequest, Priority, UndoImportRequest, Value,
 };
 use tokio::time::{Instant, sleep};
 use tonic::{Code, Status};
@@ -91,4 +92,43 @@ async fn references_are_taken_back_after_a_refused_move() {
     quay.hold(0.0).await;
     assert_eq!(moving.await.unwrap_err().code(), Code::Aborted);
     assert_eq!(quay.upstream().await, Value::from("lamp"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_undo_of_a_list_follows_moved_devices_and_references() {
+    const WRONG: &str = "districts/quay/devices/wrong";
+    const AWAY: &str = "districts/hill/devices/neighbour";
+    const LAST: &str = "districts/hill/devices/last";
+    let quay = Box::pin(Quay::start()).await;
+    let mut twins = TwinServiceClient::new(quay.api());
+    for (import_id, name, property, value) in [
+        ("", WRONG, "minimumLevel", Value::from(20.0)),
+        ("list", NEIGHBOUR, "upstream", Value::from("wrong")),
+        ("list", WRONG, "minimumLevel", Value::from(3.0)),
+        ("", WRONG, "minimumLevel", Value::from(40.0)),
+    ] {
+        let properties = [(property.to_owned(), value)].into();
+        let devices =
+            vec![Device { name: name.to_owned(), kind: "luminaire".to_owned(), properties, ..Device::default() }];
+        let request = BatchRegisterDevicesRequest { devices, import_id: import_id.to_owned(), ..Default::default() };
+        twins.batch_register_devices(request).await.unwrap();
+    }
+    for (from, to) in [
+        (NEIGHBOUR, AWAY),
+        (AWAY, LAST),
+        (LAMP, "districts/quay/devices/lamp-2"),
+        (WRONG, "districts/hill/devices/wrong-2"),
+    ] {
+        let moves = vec![DeviceMove { name: from.to_owned(), new_name: to.to_owned() }];
+        assert_eq!(quay.send(MoveDevicesRequest { moves, ..Default::default() }).await.unwrap().remaining_count, 0);
+    }
+
+    let request = UndoImportRequest { parent: "districts/quay".to_owned(), id: "list".to_owned() };
+    let undone = ImportServiceClient::new(quay.api()).undo_import(request).await.unwrap().into_inner();
+    assert_eq!(undone.kept.len(), 1);
+    assert_eq!(undone.kept[0].name, WRONG);
+    assert_eq!(undone.kept[0].fields, ["property:minimumLevel"]);
+    let request = GetTwinRequest { name: LAST.to_owned(), consistency: None };
+    let twin = twins.get_twin(request).await.unwrap().into_inner().twin.unwrap();
+    assert_eq!(twin.value("upstream"), Some(&Value::from("quay/lamp-2")));
 }

@@ -1,0 +1,81 @@
+//! Translates the changes of a list to the names that devices have after moves. The API's node looks those names up.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kvarter_control::message::value::Kind as Content;
+use kvarter_control::resolve;
+use kvarter_conventions::{district_of_short, last_part};
+
+use super::fields::{Fields, PROPERTY};
+use crate::decide::Decider;
+use crate::message::{ListChange, ListPart, Value};
+use crate::{Attribute, DeviceNumber, Kind, ValueRef};
+
+impl Decider<'_> {
+    /// `None`: no move can have affected these changes.
+    pub(super) fn part_to_follow(&self, changes: &[ListChange]) -> Option<Box<ListPart>> {
+        let mut moved = Vec::new();
+        let mut targets = BTreeSet::new();
+        for change in changes {
+            let kind = if let Some(twin) = self.scratch.device(DeviceNumber(change.device)) {
+                twin.kind()
+            } else if let Some(kind) = self.kind_of_moved(&change.name) {
+                moved.push(change.clone());
+                kind
+            } else {
+                continue;
+            };
+            let Some(kind) = self.catalog.kind(kind) else { continue };
+            for one in change.fields.iter().filter(|one| is_reference(kind, &one.field)) {
+                targets.extend(one.before.iter().chain(&one.after).filter_map(|value| target(value, &change.name)));
+            }
+        }
+        if moved.is_empty() && targets.is_empty() {
+            return None;
+        }
+        Some(Box::new(ListPart { moved, targets: targets.into_iter().collect() }))
+    }
+
+    /// The kind of the device that has left this name, or may have returned to it.
+    fn kind_of_moved(&self, name: &str) -> Option<&str> {
+        if let Some(departure) = self.scratch.departure(name) {
+            return Some(departure.kind.as_str());
+        }
+        let twin = self.scratch.device_named(name).filter(|twin| !twin.former_names().is_empty())?;
+        Some(twin.kind())
+    }
+
+    /// Rewrites the references of `change`, so that they mean the same devices as at the time of the import.
+    pub(super) fn follow_references(&self, change: &mut ListChange, new_names: &BTreeMap<String, String>) {
+        let Some((twin, kind)) = self.device_with_kind(DeviceNumber(change.device)) else { return };
+        let present = Fields::of(twin, kind);
+        let owner = twin.name();
+        for one in change.fields.iter_mut().filter(|one| is_reference(kind, &one.field)) {
+            let current = present.value(&one.field);
+            for value in one.before.iter_mut().chain(&mut one.after) {
+                let Some(old) = target(value, &change.name) else { continue };
+                let new = new_names.get(&old).unwrap_or(&old);
+                let is_same = |other: &Value| target(other, owner).is_some_and(|name| name == *new || name == old);
+                if let Some(current) = current
+                    && is_same(current)
+                {
+                    value.clone_from(current);
+                } else if target(value, owner).as_ref() != Some(new) {
+                    let is_beside = district_of_short(new) == district_of_short(owner);
+                    *value = ValueRef::Text(if is_beside { last_part(new) } else { new.as_str() }).to_message();
+                }
+            }
+        }
+    }
+}
+
+fn is_reference(kind: &Kind, field: &str) -> bool {
+    field.strip_prefix(PROPERTY).and_then(|name| kind.attribute_named(name)).is_some_and(Attribute::is_reference)
+}
+
+fn target(reference: &Value, owner: &str) -> Option<String> {
+    match &reference.kind {
+        Some(Content::Text(text)) if !text.is_empty() => Some(resolve(text, owner)),
+        _ => None,
+    }
+}
