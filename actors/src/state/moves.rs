@@ -110,7 +110,7 @@ impl Departure {
     }
 
     /// The answer to a request for the old name.
-    pub(crate) fn refusal(&self) -> Failure {
+    pub fn refusal(&self) -> Failure {
         let Self { from, to, .. } = self;
         let failure = if self.is_pending() {
             Failure::overloaded(format!("device `{from}` is being moved to `{to}`: try again"), PENDING_RETRY)

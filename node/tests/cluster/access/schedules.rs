@@ -84,6 +84,8 @@ async fn a_moved_meter_is_shown_under_its_present_name(fleet: &Fleet) {
     ] {
         run(fleet, command).await;
     }
+    let refused = run_failing(fleet, "summaries remove park/meter --yes").await;
+    assert!(refused.contains("park/school"), "{refused}");
     let policy = fleet.client().summary_policy().await.unwrap();
     assert_eq!(policy.devices, ["districts/park/devices/school"]);
 

@@ -53,7 +53,8 @@ pub(super) async fn update(
     Ok(to_public(caller, &new, history).await)
 }
 
-/// Summaries from before a move are stored under the name of that time.
+/// Summaries from before a move are stored under the name of that time. Removing only that name would erase a part of
+/// the history of a device that stays selected, so it is refused.
 async fn add_former_names(
     caller: &Caller,
     add: &mut BTreeMap<String, bool>,
@@ -64,6 +65,9 @@ async fn add_former_names(
         for record in caller.name_records(names.iter().cloned().collect()).await? {
             let former_names = record.former_names.into_iter().map(|former| former.name);
             if remove.contains(&record.name) {
+                if let Some(departure) = record.departure {
+                    return Err(status::of_failure(&departure.refusal()));
+                }
                 remove.extend(former_names);
             } else if let Some(&is_about_people) = add.get(&record.name) {
                 add.extend(former_names.map(|name| (name, is_about_people)));
