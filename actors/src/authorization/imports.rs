@@ -1,5 +1,8 @@
 //! Rights for an import: a caller has the permissions that it has for every device of that import.
 
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+
 use kvarter_access::{Permission, Role, Target};
 
 use super::{Authorization, forbidden};
@@ -7,11 +10,15 @@ use crate::message::{self, Failure};
 use crate::state::imports::ImportPage;
 use crate::{DeviceNumber, TwinRef};
 
+/// By former device number. Filled on first use, since that scans all names.
+type Departures<'a> = OnceCell<BTreeMap<u32, &'a message::Departure>>;
+
 impl<'a> Authorization<'a> {
     /// The imports that the caller may read, with the numbers of their pages. An empty `district` or `id` selects all.
     pub(crate) fn visible_imports(self, district: &str, id: &str) -> Vec<(u32, &'a ImportPage)> {
         let mut imports = self.state.imports_of(district, id);
-        imports.retain(|(_, page)| self.allows_for_import(Permission::Read, page));
+        let departures = OnceCell::new();
+        imports.retain(|(_, page)| self.allows_for_import(Permission::Read, page, &departures));
         imports
     }
 
@@ -39,7 +46,7 @@ impl<'a> Authorization<'a> {
     }
 
     fn require_for_import(self, page: &ImportPage) -> Result<(), Failure> {
-        if self.allows_for_import(Permission::Configure, page) {
+        if self.allows_for_import(Permission::Configure, page, &OnceCell::new()) {
             return Ok(());
         }
         let text = format!(
@@ -51,16 +58,23 @@ impl<'a> Authorization<'a> {
     }
 
     /// A device that was retired long ago has no kind and no labels any more, so its readings need the whole district. In a
-    /// list the other devices decide, since an undo does nothing to it.
-    fn allows_for_import(self, permission: Permission, page: &ImportPage) -> bool {
+    /// list, a moved device counts as it was when it left. A retired one does not count, since an undo skips it.
+    fn allows_for_import(self, permission: Permission, page: &ImportPage, departures: &Departures<'a>) -> bool {
         let district = format!("{}/", page.import.district);
-        let allows = |device: DeviceNumber| {
-            let known = self.state.identity(device).zip(self.state.labels(device));
-            known.is_some_and(|((name, kind), labels)| self.rights.allows(permission, Target { name, kind, labels }))
-        };
-        let counts = |device: &DeviceNumber| !page.import.is_list() || self.state.identity(*device).is_some();
-        let mut devices = page.devices.iter().copied().map(DeviceNumber).filter(counts).peekable();
-        self.rights.allows(permission, Target::without_labels(&district, ""))
-            || (devices.peek().is_some() && devices.all(allows))
+        if self.rights.allows(permission, Target::without_labels(&district, "")) {
+            return true;
+        }
+        let mut verdicts = page.devices.iter().filter_map(|&number| {
+            let device = DeviceNumber(number);
+            if let Some(((name, kind), labels)) = self.state.identity(device).zip(self.state.labels(device)) {
+                return Some(self.rights.allows(permission, Target { name, kind, labels }));
+            }
+            if !page.import.is_list() {
+                return Some(false);
+            }
+            let by_number = departures.get_or_init(|| self.state.departures().map(|it| (it.device, it)).collect());
+            by_number.get(&number).map(|departure| self.rights.allows(permission, departure.access_target()))
+        });
+        verdicts.next() == Some(true) && verdicts.all(|is_allowed| is_allowed)
     }
 }

@@ -60,6 +60,11 @@ impl ShardState {
         self.name_record(name)?.departure.as_ref()
     }
 
+    /// Scans all names.
+    pub(crate) fn departures(&self) -> impl Iterator<Item = &Departure> {
+        self.name_records(None).filter_map(|record| record.departure.as_ref())
+    }
+
     /// Whether a device has moved to this name, and has it still or was retired under it.
     pub(crate) fn has_former_names(&self, name: &str) -> bool {
         self.name_record(name).is_some_and(|record| !record.former_names.is_empty())

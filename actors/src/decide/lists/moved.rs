@@ -9,14 +9,15 @@ use kvarter_conventions::{district_of_short, last_part};
 use super::fields::{Fields, PROPERTY};
 use crate::decide::Decider;
 use crate::message::{ListChange, ListPart, Value};
+use crate::state::imports::ImportPage;
 use crate::{Attribute, DeviceNumber, Kind, ValueRef};
 
 impl Decider<'_> {
-    /// `None`: no move can have affected these changes.
+    /// `None`: no move can have affected these changes. An added device that has moved is kept, and not followed.
     pub(super) fn part_to_follow(&self, changes: &[ListChange]) -> Option<Box<ListPart>> {
         let mut moved = Vec::new();
         let mut targets = BTreeSet::new();
-        for change in changes {
+        for change in changes.iter().filter(|change| change.added_digest.is_empty()) {
             let kind = if let Some(twin) = self.scratch.device(DeviceNumber(change.device)) {
                 twin.kind()
             } else if let Some(kind) = self.kind_of_moved(&change.name) {
@@ -37,12 +38,18 @@ impl Decider<'_> {
     }
 
     /// The kind of the device that has left this name, or may have returned to it.
-    fn kind_of_moved(&self, name: &str) -> Option<&str> {
+    pub(super) fn kind_of_moved(&self, name: &str) -> Option<&str> {
         if let Some(departure) = self.scratch.departure(name) {
             return Some(departure.kind.as_str());
         }
         let twin = self.scratch.device_named(name).filter(|twin| !twin.former_names().is_empty())?;
         Some(twin.kind())
+    }
+
+    /// Whether a device of this list has moved, and may now be outside of its district.
+    pub(super) fn may_have_left_district(&self, page: &ImportPage) -> bool {
+        let mut departures = self.scratch.departures().filter(|it| page.devices.contains(&it.device));
+        departures.any(|it| it.new_district().is_some() || it.is_pending() || self.scratch.departure(&it.to).is_some())
     }
 
     /// Rewrites the references of `change`, so that they mean the same devices as at the time of the import.

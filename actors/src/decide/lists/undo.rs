@@ -71,17 +71,15 @@ impl Decider<'_> {
                 return Err(Failure::new(message::FailureReason::Conflict, text));
             }
             let is_listed = |former: &message::FormerName| former.name == change.name && former.device == change.device;
-            match self.scratch.device_named(name).filter(|twin| twin.former_names().iter().any(is_listed)) {
-                None => skipped.push(kept(change, KeptReason::Gone)),
-                // A move counts as use: this shard cannot see what depends on the former names.
-                Some(_) if !change.added_digest.is_empty() => skipped.push(kept(change, KeptReason::InUse)),
-                Some(twin) => {
-                    self.authorization(rights).check_moved_undo(twin, &change.name)?;
-                    let mut followed = ListChange { device: twin.number().0, ..change.clone() };
-                    self.follow_references(&mut followed, &request.new_names);
-                    changes.push(followed);
-                }
-            }
+            let Some(twin) = self.scratch.device_named(name).filter(|twin| twin.former_names().iter().any(is_listed))
+            else {
+                skipped.push(kept(change, KeptReason::Gone));
+                continue;
+            };
+            self.authorization(rights).check_moved_undo(twin, &change.name)?;
+            let mut followed = ListChange { device: twin.number().0, ..change.clone() };
+            self.follow_references(&mut followed, &request.new_names);
+            changes.push(followed);
         }
         let mut listed = self.revert_changes(changes, &BTreeSet::new(), rights)?;
         listed.kept.extend(skipped);
@@ -160,13 +158,17 @@ impl Decider<'_> {
         replaced
     }
 
-    /// The added devices of `part` to which a device will refer after the undo.
+    /// The added devices of `part` to which a device may refer after the undo.
     fn still_referred_to(&self, page: u32, part: &[ListChange]) -> BTreeSet<String> {
         let mut needed = BTreeSet::new();
         let added: BTreeSet<_> = part.iter().filter(|it| !it.added_digest.is_empty()).map(|it| &it.name).collect();
         let Some(page) = self.scratch.imports.page(page) else { return needed };
         if added.is_empty() {
             return needed;
+        }
+        // The references of a device in another district may be on another shard.
+        if self.may_have_left_district(page) {
+            return added.into_iter().cloned().collect();
         }
         let pending: BTreeMap<_, _> = page.newest_changes().map(|change| (change.device, change)).collect();
         for kind in self.catalog.kinds().filter(|kind| kind.class == Class::Device) {
@@ -187,7 +189,9 @@ impl Decider<'_> {
     fn reversal(&self, change: &ListChange) -> Reversal {
         let keep = |reason| Reversal { kept: Some(kept(change, reason)), ..Reversal::default() };
         let Some((twin, kind)) = self.device_with_kind(DeviceNumber(change.device)) else {
-            return keep(KeptReason::Gone);
+            // A move counts as use: this shard cannot see what depends on the new name.
+            let is_used = !change.added_digest.is_empty() && self.kind_of_moved(&change.name).is_some();
+            return keep(if is_used { KeptReason::InUse } else { KeptReason::Gone });
         };
         if kind.class != Class::Device {
             return keep(KeptReason::Record);

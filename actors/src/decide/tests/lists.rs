@@ -1,6 +1,9 @@
 //! Imported lists, and their undo.
 
+use kvarter_access::Rights;
+
 use super::authorization::binding;
+use super::moves::relocate;
 use super::*;
 use crate::message::KeptReason;
 
@@ -113,6 +116,41 @@ fn an_added_device_stays_if_one_that_stays_refers_to_it() {
     shard.ask(import_list("wrong", [pump("a/p1", "t1"), device("a/t1", "water_tank"), device("a/t2", "water_tank")]));
     shard.ask(register([pump("a/p2", "t2")]));
     assert_eq!(reasons(&undo_part(&mut shard, "wrong")), [("a/t2", KeptReason::InUse)]);
+}
+
+#[test]
+fn added_devices_stay_if_one_that_has_left_the_district_may_refer_to_them() {
+    let mut shard = Shard::new();
+    let supplied = with_properties("a/lamp-1", "luminaire", &[("upstream", ValueRef::Text("a/lamp-0"))]);
+    shard.ask(import_list("wrong", [lamp(0, 3.0), supplied]));
+    relocate(&mut shard, "a/lamp-1", &mut Shard::new(), "b/lamp-1");
+    assert_eq!(reasons(&undo_part(&mut shard, "wrong")), ["a/lamp-0", "a/lamp-1"].map(|it| (it, KeptReason::InUse)));
+    assert!(shard.state.device_named("a/lamp-0").is_some());
+}
+
+#[test]
+fn an_added_device_that_has_moved_is_kept_without_asking_its_new_district() {
+    let mut shard = Shard::new();
+    shard.ask(import_list("wrong", [lamp(0, 3.0)]));
+    relocate(&mut shard, "a/lamp-0", &mut Shard::new(), "b/lamp-0");
+    let undone = undo_part(&mut shard, "wrong");
+    assert_eq!(undone.to_follow, None);
+    assert_eq!(reasons(&undone), [("a/lamp-0", KeptReason::InUse)]);
+}
+
+#[test]
+fn a_list_stays_in_scope_when_the_old_twins_of_its_moved_devices_are_forgotten() {
+    let mut shard = Shard::new();
+    shard.ask(import_list("wrong", [labelled("a/lamp", "luminaire", "owner", "me")]));
+    let departure = relocate(&mut shard, "a/lamp", &mut Shard::new(), "b/lamp");
+    shard.sweep_after(2 * DAY);
+    assert_eq!(shard.state.identity(DeviceNumber(departure.device)), None);
+    for (owner, count) in [("you", 0), ("me", 1), ("me", 1)] {
+        let bindings = [binding("engineer", Some("luminaire"), Some(owner))];
+        let reply = shard.ask_as("", Some(Rights::of(&bindings)), undo("wrong"));
+        let Reply::ImportsListed(listed) = reply else { panic!("{reply:?}") };
+        assert_eq!(listed.imports.len(), count, "{owner}");
+    }
 }
 
 #[test]

@@ -41,7 +41,7 @@ fn settle(shard: &mut Shard, arrivals: Vec<Arrival>) {
     shard.ask(Request::SettleMoves(message::SettleMoves { arrivals }));
 }
 
-fn relocate(source: &mut Shard, from: &str, destination: &mut Shard, to: &str) -> Departure {
+pub(super) fn relocate(source: &mut Shard, from: &str, destination: &mut Shard, to: &str) -> Departure {
     let departure = depart(source, from, to);
     settle(source, arrive(destination, &departure));
     departure
