@@ -1,5 +1,7 @@
 //! Finds the twin's name for a source's id, and says how a new device is registered.
 
+mod merges;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hasher as _;
 use std::sync::Arc;
@@ -220,91 +222,6 @@ impl Naming {
         Ok(list(client, self.only_district(), filter, stopped).await?.into_iter().map(|(_, name)| name).collect())
     }
 
-    /// Finds the ids that moves into the district have made ambiguous. [`Naming::name`] refuses them, unless the twin
-    /// with that name has this connector's route or label.
-    pub(crate) async fn check_district(&mut self, client: &Client, source: &str) -> anyhow::Result<()> {
-        let Some(district) = self.only_district() else { return Ok(()) };
-        let relevant = |twin: &Twin| (!twin.former_names.is_empty() || self.is_own_twin(twin)).then(|| twin.clone());
-        let listed = list(client, Some(district), TwinFilter::default(), relevant).await?;
-        let twins: Vec<_> = listed.into_iter().map(|(_, twin)| twin).collect();
-        self.check_former_districts(client, source, district, &twins).await?;
-        let mut ambiguous = self.ambiguous_names(&twins, district);
-        let names: Vec<_> = ambiguous.keys().cloned().collect();
-        let namesakes = through_outages(|| client.twins_following_all(&names)).await?;
-        let is_assigned = |device: &Device| {
-            self.is_own(device) || device.labels.get(CONNECTOR_LABEL).is_some_and(|name| name == self.connector())
-        };
-        ambiguous.retain(|name, _| !namesakes.get(name).and_then(|twin| twin.device.as_ref()).is_some_and(is_assigned));
-        self.ambiguous = ambiguous;
-        Ok(())
-    }
-
-    fn is_own_twin(&self, twin: &Twin) -> bool {
-        twin.device.as_ref().is_some_and(|device| device.kind == health::KIND && self.is_own(device))
-    }
-
-    /// A move changes nothing for a connector that served `district` before it.
-    fn ambiguous_names(&self, twins: &[Twin], district: &str) -> BTreeMap<DeviceName, DeviceName> {
-        let is_local = |twin: &Twin| twin.names().next().is_some_and(|name| name.district() == district);
-        let own = twins.iter().filter(|twin| self.is_own_twin(twin) && is_local(twin));
-        let first_start = own.map(|twin| named_at(twin, 0)).min();
-        let mut ambiguous = BTreeMap::new();
-        for twin in twins {
-            let Some(arrival) = twin.names().position(|name| name.district() == district) else { continue };
-            if first_start.is_some_and(|start| start < named_at(twin, arrival)) {
-                continue;
-            }
-            let old_names = twin.names().take(arrival);
-            ambiguous.extend(old_names.filter_map(|old| Some((namesake(twin, &old, district)?, old))));
-        }
-        ambiguous
-    }
-
-    /// Fails if this connector has served `source` in another district, from which one of `twins` came under a new name.
-    async fn check_former_districts(
-        &self,
-        client: &Client,
-        source: &str,
-        district: &str,
-        twins: &[Twin],
-    ) -> anyhow::Result<()> {
-        let names = twins.iter().flat_map(Twin::names).filter(|name| name.district() != district);
-        let homes: BTreeSet<_> = names.map(|name| name.district().to_owned()).collect();
-        // The district's own connector may have the same name and source. Its restart must not wait for other shards.
-        if homes.is_empty() || self.has_served(client, source, district).await? {
-            return Ok(());
-        }
-        for home in homes {
-            let Some(renaming) = twins.iter().find_map(|twin| self.renaming(twin, &home, district)) else { continue };
-            if self.has_served(client, source, &home).await? {
-                anyhow::bail!(
-                    "{renaming}, so with `--district {district}` its sender would report for another twin and get that \
-                     twin's orders. Keep `--district {home}`: the connector follows moved devices. If the senders have \
-                     the new names as their ids, give the connector another --name"
-                );
-            }
-        }
-        Ok(())
-    }
-
-    async fn has_served(&self, client: &Client, source: &str, district: &str) -> Result<bool, ApiError> {
-        let own_twin = |twin: &Twin| self.is_own_twin(twin).then_some(());
-        let own = list(client, Some(district), with_source(source), own_twin).await?;
-        Ok(own.iter().any(|(first_name, ())| first_name.district() == district))
-    }
-
-    /// Describes the move of a device that this connector may serve, if its id in `home` does not name it in `district`.
-    fn renaming(&self, twin: &Twin, home: &str, district: &str) -> Option<String> {
-        let device = twin.device.as_ref()?;
-        let has_connector = device.route.is_some() || device.labels.contains_key(CONNECTOR_LABEL);
-        if device.kind == health::KIND || (has_connector && !self.is_own(device)) {
-            return None;
-        }
-        let old = twin.names().find(|name| name.district() == home)?;
-        let is_renamed = namesake(twin, &old, district).is_some();
-        is_renamed.then(|| format!("{} has moved to {}", old.short(), short(&device.name)))
-    }
-
     /// The route by which [`Naming::stored_address`] finds this address again.
     pub(crate) fn route(&self, address: &Address) -> Route {
         let address = serde_json::to_string(address).expect("an address has only texts");
@@ -350,18 +267,6 @@ impl Naming {
 /// A source must not report for services, records or connectors.
 pub(crate) fn is_for_sources(kind: &Kind) -> bool {
     matches!(kind.class(), KindClass::Device | KindClass::Unspecified) && kind.name != health::KIND
-}
-
-/// The name to which the id in a twin's `old` name leads in `district`, unless that is a name of the same twin.
-fn namesake(twin: &Twin, old: &DeviceName, district: &str) -> Option<DeviceName> {
-    let namesake = DeviceName::new(district, last_part(old.as_str())).ok()?;
-    twin.names().all(|name| name != namesake).then_some(namesake)
-}
-
-/// When the twin got the name at `index` of [`Twin::names`], as seconds and nanoseconds.
-fn named_at(twin: &Twin, index: usize) -> (i64, i32) {
-    let time = twin.former_names.get(index).map_or(twin.register_time, |former| former.begin_time);
-    time.map_or((0, 0), |time| (time.seconds, time.nanos))
 }
 
 fn with_source(source: &str) -> TwinFilter {
@@ -460,8 +365,6 @@ fn name_in(district: Option<&String>, id: &str) -> Result<DeviceName, Refusal> {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_api::v1::FormerName;
-
     use super::*;
 
     fn name(id: &str) -> Result<String, Refusal> {
@@ -483,13 +386,13 @@ mod tests {
         );
     }
 
-    fn naming(connector: &str, id_label: Option<&str>) -> Naming {
+    pub(super) fn naming(connector: &str, id_label: Option<&str>) -> Naming {
         let labels = [(CONNECTOR_LABEL.to_owned(), connector.to_owned())].into();
         let template = Template { labels, location: None, registers: true };
         Naming::new(None, false, id_label.map(str::to_owned), Kinds::default(), template)
     }
 
-    fn pump(labels: &[(&str, &str)], route: Option<Route>) -> Device {
+    pub(super) fn pump(labels: &[(&str, &str)], route: Option<Route>) -> Device {
         let labels = labels.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
         Device { name: DeviceName::in_full("quay/pump-1"), labels, route, ..Device::default() }
     }
@@ -502,49 +405,6 @@ mod tests {
         let moved = pump(&[(CONNECTOR_LABEL, "old")], Some(new.route(&address)));
         assert!(new.is_own(&moved) && !old.is_own(&moved));
         assert_eq!(new.stored_address(&moved), address);
-    }
-
-    #[test]
-    fn only_a_renamed_device_of_its_own_keeps_a_connector_in_its_district() {
-        let renaming = |old: &str, connector: &str| {
-            let former_names = vec![FormerName { name: DeviceName::in_full(old), ..FormerName::default() }];
-            let twin =
-                Twin { device: Some(pump(&[(CONNECTOR_LABEL, connector)], None)), former_names, ..Twin::default() };
-            naming("pumps", None).renaming(&twin, "north", "quay")
-        };
-        assert_eq!(renaming("north/pump-2", "pumps").as_deref(), Some("north/pump-2 has moved to quay/pump-1"));
-        assert_eq!(renaming("north/pump-1", "pumps"), None);
-        assert_eq!(renaming("north/pump-2", "other"), None);
-        assert_eq!(renaming("quay/pump-2", "pumps"), None);
-    }
-
-    #[test]
-    fn only_a_connector_that_is_newer_than_a_merge_refuses_the_id_of_a_renamed_device() {
-        let twin = |device: Device, named_s: i64| {
-            let mut twin = Twin { device: Some(device), ..Twin::default() };
-            twin.register_time.get_or_insert_default().seconds = named_s;
-            twin
-        };
-        let name = |id: &str, first_start_s: Option<i64>| {
-            let former_names = vec![FormerName { name: DeviceName::in_full("north/pump-2"), ..FormerName::default() }];
-            let mut twins = vec![Twin { former_names, ..twin(pump(&[], None), 20) }];
-            let own = Device {
-                name: DeviceName::in_full("quay/pumps"),
-                kind: health::KIND.to_owned(),
-                ..pump(&[(CONNECTOR_LABEL, "pumps")], None)
-            };
-            twins.extend(first_start_s.map(|start_s| twin(own, start_s)));
-            let mut naming = naming("pumps", None);
-            naming.ambiguous = naming.ambiguous_names(&twins, "quay");
-            let address = Address { id: id.to_owned(), parts: Vec::new() };
-            let observation = Observation { address, district: Some("quay".to_owned()), ..Observation::default() };
-            naming.name(&observation).map(|name| name.short())
-        };
-        let refused = Err(text::ambiguous_sender("north", "quay/pump-2", "pumps"));
-        assert_eq!(name("pump-2", None), refused);
-        assert_eq!(name("pump-2", Some(30)), refused);
-        assert_eq!(name("pump-2", Some(10)).as_deref(), Ok("quay/pump-2"));
-        assert_eq!(name("pump-1", None).as_deref(), Ok("quay/pump-1"));
     }
 
     #[test]
