@@ -43,6 +43,8 @@ pub(crate) struct Naming {
     pub(crate) senders: Senders,
     /// Names whose senders may be those of moved devices, each with that device's former name.
     ambiguous: BTreeMap<DeviceName, DeviceName>,
+    /// The first names of moved devices that belong to another district's connector, which may have the same name.
+    foreign: BTreeSet<DeviceName>,
     kinds: Kinds,
     template: Template,
 }
@@ -57,7 +59,16 @@ impl Naming {
     ) -> Self {
         let has_sensor_ids = id_label.is_some();
         let senders = Senders::new(id_label);
-        Self { district, has_districts, has_sensor_ids, senders, ambiguous: BTreeMap::new(), kinds, template }
+        Self {
+            district,
+            has_districts,
+            has_sensor_ids,
+            senders,
+            ambiguous: BTreeMap::new(),
+            foreign: BTreeSet::new(),
+            kinds,
+            template,
+        }
     }
 
     /// Learns which device has which sensor. `has_unknown`: a sender has no twin yet. False: nothing has changed.
@@ -165,13 +176,13 @@ impl Naming {
         self.template.labels.get(CONNECTOR_LABEL).map_or("", String::as_str)
     }
 
-    /// Whether this connector attaches the device when it starts. A route is newer than the label.
+    /// Whether the device names this connector. A route is newer than the label.
     pub(crate) fn is_own(&self, device: &Device) -> bool {
         let routed = device.route.as_ref().map(|route| &route.gateway);
         routed.or(device.labels.get(CONNECTOR_LABEL)).is_some_and(|name| name == self.connector())
     }
 
-    /// The devices that have this connector's route or label, each with what it has reported.
+    /// The devices that have this connector's route or label and are not `foreign`, each with what it has reported.
     pub(crate) async fn own_readings(
         &self,
         client: &Client,
@@ -188,7 +199,9 @@ impl Naming {
         let mut own = BTreeMap::new();
         for filter in [labelled, routed] {
             for (first_name, (routed_name, readings)) in list(client, self.only_district(), filter, readings).await? {
-                own.insert(routed_name.unwrap_or(first_name), readings);
+                if !self.foreign.contains(&first_name) {
+                    own.insert(routed_name.unwrap_or(first_name), readings);
+                }
             }
         }
         Ok(own)
@@ -199,10 +212,10 @@ impl Naming {
         if twin.former_names.is_empty() || !self.is_by_name() {
             return None;
         }
-        let address: Address = serde_json::from_str(&twin.device.as_ref()?.route.as_ref()?.address).ok()?;
+        let id = routed_id(twin.device.as_ref()?)?;
         twin.names().find(|name| {
             let district = self.only_district().unwrap_or(name.district()).to_owned();
-            name_in(Some(&district), &address.id).as_ref() == Ok(name)
+            name_in(Some(&district), &id).as_ref() == Ok(name)
         })
     }
 
@@ -216,7 +229,8 @@ impl Naming {
         let stopped = |twin: &Twin| {
             let name =
                 twin.device.as_ref().filter(|device| device.kind == health::KIND)?.labels.get(CONNECTOR_LABEL)?;
-            (!is_connected(twin) && name != self.connector()).then(|| name.clone())
+            let is_local = self.only_district().is_none_or(|district| originates_in(twin, district));
+            (is_local && !is_connected(twin) && name != self.connector()).then(|| name.clone())
         };
         let filter = with_source(source);
         Ok(list(client, self.only_district(), filter, stopped).await?.into_iter().map(|(_, name)| name).collect())
@@ -267,6 +281,15 @@ impl Naming {
 /// A source must not report for services, records or connectors.
 pub(crate) fn is_for_sources(kind: &Kind) -> bool {
     matches!(kind.class(), KindClass::Device | KindClass::Unspecified) && kind.name != health::KIND
+}
+
+fn routed_id(device: &Device) -> Option<String> {
+    let address: Address = serde_json::from_str(&device.route.as_ref()?.address).ok()?;
+    Some(address.id)
+}
+
+fn originates_in(twin: &Twin, district: &str) -> bool {
+    twin.names().next().is_some_and(|name| name.district() == district)
 }
 
 fn with_source(source: &str) -> TwinFilter {

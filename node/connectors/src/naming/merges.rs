@@ -7,12 +7,12 @@ use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_conventions::{last_part, short};
 use kvarter_kit::through_outages;
 
-use super::{CONNECTOR_LABEL, Naming, list, with_source};
+use super::{CONNECTOR_LABEL, Naming, list, name_in, originates_in, routed_id, with_source};
 use crate::health;
 
 impl Naming {
     /// Finds the ids that moves into the district have made ambiguous. [`Naming::name`] refuses them, unless the twin
-    /// with that name has this connector's route or label.
+    /// with that name has this connector's route or label. Also finds the devices that it must not attach at its start.
     pub(crate) async fn check_district(&mut self, client: &Client, source: &str) -> anyhow::Result<()> {
         let Some(district) = self.only_district() else { return Ok(()) };
         let relevant = |twin: &Twin| (!twin.former_names.is_empty() || self.is_own_twin(twin)).then(|| twin.clone());
@@ -26,6 +26,7 @@ impl Naming {
             self.is_own(device) || device.labels.get(CONNECTOR_LABEL).is_some_and(|name| name == self.connector())
         };
         ambiguous.retain(|name, _| !namesakes.get(name).and_then(|twin| twin.device.as_ref()).is_some_and(is_assigned));
+        self.foreign = self.foreign_names(&twins, district);
         self.ambiguous = ambiguous;
         Ok(())
     }
@@ -34,21 +35,51 @@ impl Naming {
         twin.device.as_ref().is_some_and(|device| device.kind == health::KIND && self.is_own(device))
     }
 
+    /// When a connector with this name first started in each district.
+    fn first_starts(&self, twins: &[Twin]) -> BTreeMap<String, (i64, i32)> {
+        let mut starts = BTreeMap::new();
+        for twin in twins.iter().filter(|twin| self.is_own_twin(twin)) {
+            let Some(name) = twin.names().next() else { continue };
+            let start = named_at(twin, 0);
+            let first = starts.entry(name.district().to_owned()).or_insert(start);
+            *first = start.min(*first);
+        }
+        starts
+    }
+
     /// A move changes nothing for a connector that served `district` before it.
     fn ambiguous_names(&self, twins: &[Twin], district: &str) -> BTreeMap<DeviceName, DeviceName> {
-        let is_local = |twin: &Twin| twin.names().next().is_some_and(|name| name.district() == district);
-        let own = twins.iter().filter(|twin| self.is_own_twin(twin) && is_local(twin));
-        let first_start = own.map(|twin| named_at(twin, 0)).min();
+        let starts = self.first_starts(twins);
         let mut ambiguous = BTreeMap::new();
-        for twin in twins {
-            let Some(arrival) = twin.names().position(|name| name.district() == district) else { continue };
-            if first_start.is_some_and(|start| start < named_at(twin, arrival)) {
-                continue;
-            }
-            let old_names = twin.names().take(arrival);
-            ambiguous.extend(old_names.filter_map(|old| Some((namesake(twin, &old, district)?, old))));
+        for twin in twins.iter().filter(|twin| !has_arrived_after(twin, district, starts.get(district).copied())) {
+            ambiguous
+                .extend(names_before(twin, district).filter_map(|old| Some((namesake(twin, &old, district)?, old))));
         }
         ambiguous
+    }
+
+    /// A route has only the connector's name, which the connectors of several districts may share.
+    fn foreign_names(&self, twins: &[Twin], district: &str) -> BTreeSet<DeviceName> {
+        let starts = self.first_starts(twins);
+        let mut foreign = BTreeSet::new();
+        for twin in twins {
+            let Some(first_name) = twin.names().next() else { continue };
+            let routed = twin.device.as_ref().and_then(routed_id);
+            let id = routed.as_deref().unwrap_or_else(|| last_part(first_name.as_str()));
+            let has_id = |name: &DeviceName| name_in(Some(&name.district().to_owned()), id).as_ref() == Ok(name);
+            let is_by_sensor =
+                self.senders.is_sensor_of(&first_name, id) || self.senders.exchanged_id(&first_name).is_some();
+            let is_named_here = twin.names().any(|name| name.district() == district && has_id(&name));
+            // Its orders would go to the sender that has this id here.
+            let is_named_elsewhere = !is_by_sensor && !is_named_here && twin.names().any(|name| has_id(&name));
+            let has_new_id = is_named_here && !names_before(twin, district).any(|old| has_id(&old));
+            let came_with_connector = has_arrived_after(twin, district, starts.get(district).copied())
+                && names_before(twin, district).any(|old| starts.contains_key(old.district()));
+            if is_named_elsewhere || (came_with_connector && !has_new_id) {
+                foreign.insert(first_name);
+            }
+        }
+        foreign
     }
 
     /// Fails if this connector has served `source` in another district, from which one of `twins` came under a new name.
@@ -59,7 +90,7 @@ impl Naming {
         district: &str,
         twins: &[Twin],
     ) -> anyhow::Result<()> {
-        let names = twins.iter().flat_map(Twin::names).filter(|name| name.district() != district);
+        let names = twins.iter().flat_map(|twin| names_before(twin, district));
         let homes: BTreeSet<_> = names.map(|name| name.district().to_owned()).collect();
         // The district's own connector may have the same name and source. Its restart must not wait for other shards.
         if homes.is_empty() || self.has_served(client, source, district).await? {
@@ -79,9 +110,9 @@ impl Naming {
     }
 
     async fn has_served(&self, client: &Client, source: &str, district: &str) -> Result<bool, ApiError> {
-        let own_twin = |twin: &Twin| self.is_own_twin(twin).then_some(());
+        let own_twin = |twin: &Twin| (self.is_own_twin(twin) && originates_in(twin, district)).then_some(());
         let own = list(client, Some(district), with_source(source), own_twin).await?;
-        Ok(own.iter().any(|(first_name, ())| first_name.district() == district))
+        Ok(!own.is_empty())
     }
 
     /// Describes the move of a device that this connector may serve, if its id in `home` does not name it in `district`.
@@ -91,10 +122,20 @@ impl Naming {
         if device.kind == health::KIND || (has_connector && !self.is_own(device)) {
             return None;
         }
-        let old = twin.names().find(|name| name.district() == home)?;
+        let old = names_before(twin, district).find(|name| name.district() == home)?;
         let is_renamed = namesake(twin, &old, district).is_some();
         is_renamed.then(|| format!("{} has moved to {}", old.short(), short(&device.name)))
     }
+}
+
+/// The names that the twin had before its first one in `district`.
+fn names_before(twin: &Twin, district: &str) -> impl Iterator<Item = DeviceName> {
+    let arrival = twin.names().position(|name| name.district() == district);
+    twin.names().take(arrival.unwrap_or(0))
+}
+
+fn has_arrived_after(twin: &Twin, district: &str, start: Option<(i64, i32)>) -> bool {
+    start.is_some_and(|start| start < named_at(twin, names_before(twin, district).count()))
 }
 
 /// The name to which the id in a twin's `old` name leads in `district`, unless that is a name of the same twin.
@@ -159,5 +200,55 @@ mod tests {
         assert_eq!(name("pump-2", Some(30)), refused);
         assert_eq!(name("pump-2", Some(10)).as_deref(), Ok("quay/pump-2"));
         assert_eq!(name("pump-1", None).as_deref(), Ok("quay/pump-1"));
+    }
+
+    /// It got the last of its `names` at `named_s`, and has a route with `id`.
+    fn routed(names: &[&str], id: &str, named_s: i64) -> Twin {
+        let (name, former) = names.split_last().unwrap();
+        let route = naming("pumps", None).route(&Address { id: id.to_owned(), parts: Vec::new() });
+        let device = Device { name: DeviceName::in_full(name), ..pump(&[], Some(route)) };
+        let former_names =
+            former.iter().map(|old| FormerName { name: DeviceName::in_full(old), ..FormerName::default() }).collect();
+        let mut twin = Twin { device: Some(device), former_names, ..Twin::default() };
+        twin.register_time.get_or_insert_default().seconds = named_s;
+        twin
+    }
+
+    fn is_foreign(twins: &[Twin], district: &str) -> bool {
+        naming("pumps", None).foreign_names(twins, district).iter().any(|name| name.short() == "north/pump-2")
+    }
+
+    #[test]
+    fn a_renamed_device_belongs_to_the_district_in_which_its_id_names_it() {
+        let twins = |id: &str| [routed(&["north/pump-2", "quay/north-pump-2"], id, 20)];
+        assert!(is_foreign(&twins("pump-2"), "quay"));
+        assert!(!is_foreign(&twins("pump-2"), "north"));
+        assert!(!is_foreign(&twins("north-pump-2"), "quay"));
+        assert!(is_foreign(&twins("north-pump-2"), "north"));
+    }
+
+    #[test]
+    fn a_device_that_keeps_its_id_stays_with_the_connector_that_moved_with_it() {
+        let twins = |first_start_s: i64| {
+            let connector = |mut twin: Twin| {
+                health::KIND.clone_into(&mut twin.device.as_mut().unwrap().kind);
+                twin
+            };
+            [
+                routed(&["north/pump-2", "quay/pump-2"], "pump-2", 20),
+                connector(routed(&["quay/pumps"], "pumps", first_start_s)),
+                connector(routed(&["north/pumps", "quay/north-pumps"], "pumps", 20)),
+            ]
+        };
+        assert!(is_foreign(&twins(10), "quay"));
+        assert!(!is_foreign(&twins(10), "north"));
+        assert!(!is_foreign(&twins(10)[..2], "quay"), "north's connector is retired");
+        assert!(!is_foreign(&twins(30), "quay"), "north's connector has changed its district");
+    }
+
+    #[test]
+    fn a_connector_may_return_to_the_district_that_its_devices_have_left() {
+        let twin = routed(&["north/pump-2", "quay/north-pump-2"], "pump-2", 20);
+        assert_eq!(naming("pumps", None).renaming(&twin, "quay", "north"), None);
     }
 }
