@@ -315,6 +315,7 @@ fn is_suspect(twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
                 || rules.out_of_range(twin).is_some()
                 || rules.uncertain(twin).is_some()
                 || twin.is_out_of_service()
+                || twin.awaits_gateway()
                 || !twin.releases().is_empty()
                 || twin.twin.expired_holds.early().next().is_some()
         }

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, HashSet};
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
 use kvarter_control::{Kind as _, kinds};
+use kvarter_conventions::district_of_short;
 
 use super::rules::KindRules;
 use crate::StreamId;
@@ -32,6 +33,8 @@ pub(super) struct Gateways<'a> {
     state: &'a ShardState,
     now: Timestamp,
     by_stream: BTreeMap<StreamId, Gateway<'a>>,
+    /// Moved devices whose gateways have not followed, by district: their streams are unknown here.
+    unattached: BTreeMap<String, Condition>,
 }
 
 pub(super) struct Gateway<'a> {
@@ -52,26 +55,22 @@ impl Gateway<'_> {
         is_sending && self.clock_us.is_some_and(|clock_us| clock_us < self.stream.issued_us)
     }
 
-    /// Adds a device that has lost it. The condition is as severe as the rules of silence that the device meets.
+    /// Adds a device that has lost it.
     fn lose(&mut self, id: StreamId, twin: TwinRef<'_>, rules: &KindRules<'_>, since_us: i64, now: Timestamp) {
         let condition = self.lost.get_or_insert_with(|| lost(id, self.stream, since_us));
-        condition.add_twin(twin);
-        let age_us = now.0.saturating_sub(since_us);
-        for rule in rules.expectation(twin).into_iter().flat_map(|expectation| expectation.rules_met(age_us)) {
-            condition.raise_severity(&rule.severity);
-        }
+        add_member(condition, twin, rules, now.0.saturating_sub(since_us));
     }
 }
 
 impl<'a> Gateways<'a> {
     pub(super) fn new(state: &'a ShardState, now: Timestamp) -> Self {
-        Self { state, now, by_stream: BTreeMap::new() }
+        Self { state, now, by_stream: BTreeMap::new(), unattached: BTreeMap::new() }
     }
 
     /// Adds a device to its gateway. Returns whether that gateway is gone, or sends nothing.
     pub(super) fn add(&mut self, twin: TwinRef<'_>, rules: &KindRules<'_>, last_us: Option<i64>) -> bool {
         let silent_after_us = rules.silent_after_us(twin);
-        let Some(id) = twin.session() else { return false };
+        let Some(id) = twin.session() else { return self.add_unattached(twin, rules) };
         if twin.has_reported_only_properties(rules.kind) {
             return false;
         }
@@ -86,6 +85,19 @@ impl<'a> Gateways<'a> {
             gateway.lose(id, twin, rules, since_us, now);
         }
         is_lost
+    }
+
+    /// Adds a device without a stream. Returns whether it has moved, and its gateway has not followed in time.
+    fn add_unattached(&mut self, twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
+        let since_us = twin.registered_us();
+        let age_us = self.now.0.saturating_sub(since_us);
+        if !twin.awaits_gateway() || age_us <= GONE_AFTER_US || twin.has_reported_only_properties(rules.kind) {
+            return false;
+        }
+        let district = district_of_short(twin.name());
+        let gone = || Condition { since_us, ..Condition::new(GONE, "high", district, text::GATEWAY_GONE) };
+        add_member(self.unattached.entry(district.to_owned()).or_insert_with(gone), twin, rules, age_us);
+        true
     }
 
     /// Adds devices without checking whether they have lost their gateway. `last_us` is their last sign of life.
@@ -135,7 +147,7 @@ impl<'a> Gateways<'a> {
     }
 
     pub(super) fn conditions(&self) -> impl Iterator<Item = Condition> {
-        self.by_stream.values().filter_map(|gateway| gateway.lost.clone())
+        self.by_stream.values().filter_map(|gateway| gateway.lost.clone()).chain(self.unattached.values().cloned())
     }
 
     /// Rules and causes of the alarms that must not be cleared, since their gateways have not recovered: they are not
@@ -179,6 +191,14 @@ impl<'a> Gateways<'a> {
 /// Whether it is the twin in which a connector reports its status.
 pub(super) fn is_connector(twin: TwinRef<'_>) -> bool {
     twin.kind() == kinds::Connector::NAME
+}
+
+/// The condition is as severe as the rules of silence that the device meets.
+fn add_member(condition: &mut Condition, twin: TwinRef<'_>, rules: &KindRules<'_>, age_us: i64) {
+    condition.add_twin(twin);
+    for rule in rules.expectation(twin).into_iter().flat_map(|expectation| expectation.rules_met(age_us)) {
+        condition.raise_severity(&rule.severity);
+    }
 }
 
 fn lost(id: StreamId, stream: &Stream, since_us: i64) -> Condition {

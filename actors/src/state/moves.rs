@@ -87,6 +87,11 @@ impl<'a> TwinRef<'a> {
     pub fn former_names(self) -> &'a [FormerName] {
         self.state.name_record(self.name()).map_or(&[], |record| &record.former_names)
     }
+
+    /// Whether it had a gateway before its move, and none has attached it since. Its arrival sets both times.
+    pub(crate) fn awaits_gateway(self) -> bool {
+        self.twin.session_us == self.registered_us() && self.session().is_none() && !self.former_names().is_empty()
+    }
 }
 
 impl Departure {

@@ -1,6 +1,7 @@
 //! A device has one twin after a move, however its steps are repeated, delayed or restored.
 
 use super::authorization::binding;
+use super::conditions::{alarm, found, is_over};
 use super::hand_back::{LAMP, PUMP, hold, sent, service_holds, shard};
 use super::*;
 use crate::message::{Arrival, Departure, DeviceMove, FailureCause, HandBack, MoveOutcome};
@@ -76,6 +77,22 @@ fn a_hold_and_a_reading_of_the_last_entry_come_along() {
     }
     destination.ask(open(1, "gateway", 1));
     assert_eq!(destination.submit(&reading).totals.unwrap().duplicate, 1);
+}
+
+#[test]
+fn a_gateway_that_does_not_follow_is_gone() {
+    let mut source = shard(HandBack::Confirmed);
+    source.ask(register([device("a/spare", "luminaire")]));
+    let mut destination = Shard::new();
+    relocate(&mut source, LAMP, &mut destination, "b/lamp");
+    relocate(&mut source, "a/spare", &mut destination, "b/spare");
+    destination.now.0 += 29 * SECOND_US;
+    assert_eq!(found(&destination), []);
+    destination.now.0 += 2 * SECOND_US;
+    assert_eq!(found(&destination), [("gateway_gone".to_owned(), "b".to_owned(), 1)]);
+    destination.ask(open(1, "gateway", 1));
+    destination.ask(attach(1, &["b/lamp"]));
+    assert!(is_over(&destination, &alarm("gateway_gone", "b", "b/lamp")));
 }
 
 #[test]
