@@ -27,7 +27,10 @@ async fn what_a_later_list_does_not_mention_stays_and_a_wrong_list_is_undone() {
     assert_eq!(fleet.command(&["import", "list"]).await.matches(id).count(), 2);
     fleet.command(&["twin", "set", "quay/new", "minimumLevel=40"]).await;
     let undone = fleet.command(&["import", "undo", id]).await;
-    assert!(undone.contains("quay/new: is new, but was used or changed since"), "{undone}");
+    assert!(
+        undone.contains("quay/new: is new, but was used or changed since, or it or another listed device was moved"),
+        "{undone}"
+    );
     assert_eq!(fleet.read("harbour/lamp-1").await.unwrap().device.unwrap(), device);
 }
 

@@ -103,7 +103,9 @@ fn why_kept(twin: &KeptTwin) -> String {
     match twin.reason() {
         Reason::Changed => format!("keeps what was changed since: {}", twin.fields.join(", ")),
         Reason::Gone => "was retired or moved since".to_owned(),
-        Reason::InUse => "is new, but was used or changed since; `kvarter twin retire` removes it".to_owned(),
+        Reason::InUse => "is new, but was used or changed since, or it or another listed device was moved; \
+                          `kvarter twin retire` removes it"
+            .to_owned(),
         Reason::Record => "stays as imported, since the earlier content of records is not stored".to_owned(),
         Reason::Refused | Reason::Unspecified => format!("stays as imported: {}", twin.refusal),
     }
