@@ -110,7 +110,7 @@ texts:
   former_sensor:
     en: '`{id:word}` is a former sensor of {device:name}'
   ambiguous_sender:
-    en: 'a moved device had this id: use `--district {district:word}` for it, or label {device:name} `connector={connector:word}` and restart'
+    en: 'a moved device had this id: it needs its old connector, with `--district {district:word}`. Only if the sender is {device:name}, register it with the label `connector={connector:word}` and restart'
   shared_sensor:
     en: '`{id:word}` is the sensor of both {one:name} and {other:name}'
   not_labelled:
