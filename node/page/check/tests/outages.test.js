@@ -64,7 +64,13 @@ test("when a node is killed, its page goes on at another one, which shows the ne
   await cluster.kill(node);
   await cardOf(node).locator(".dead", { hasText: "Shard 1" }).waitFor();
   await status.locator(".node:not(.silent):has(.leader.new) .tree").getByText("Shard 1").waitFor();
-  const failover = new RegExp(`Shard 1: Node \\d took over from Node ${node}.*\\d s without a leader`);
+  const change = await until("the node lists the new leader", async () => {
+    const { leaderChanges = [] } = await cluster.call("ClusterAdmin/GetClusterStatus", {}, cluster.pages.get(another));
+    return leaderChanges.find((/** @type {any} */ { shard, from }) => shard === 1 && Number(from) === node);
+  });
+  // A busy node can hear of the new leader before it has missed the old one.
+  const gap = change.withoutLeader ? ".*\\d s without a leader" : "";
+  const failover = new RegExp(`Shard 1: Node ${change.to} took over from Node ${node}${gap}`);
   await status.locator(".timeline li", { hasText: failover }).first().waitFor();
   await status.getByText(`Node ${node} fell silent`).first().waitFor();
   await elsewhere;
