@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Lets a small town live through 405 days, and fails if its nodes need more and more.
 
-    chaos/long_run.py target/debug      the directory with `kvarter`
+    chaos/long_run.py target/release    the directory with `kvarter`
 
 The clocks of all processes advance together, 15 days at a time. Needs Linux and libfaketime.
 chaos/docs/long-run.md describes the town, its faults and the checks. A run that fails keeps its directory.
@@ -207,6 +207,8 @@ class Town:
         Path("devices.csv").write_text("".join(["device,kind,latitude,longitude,powerRating\n", *lamps, *bins]))
         cluster.wait_until_serving()
         cluster.run("twin", "import", "devices.csv")
+        # Summaries keep some old readings, which would hide whether the history of the checked bins expires.
+        cluster.run("summaries", "remove", *(f"{district}/bin-0" for district in DISTRICTS), "--yes")
         at_night = ["--hours", "sunset..sunrise", "--set", "dimmingLevel=80", "--else", "dimmingLevel=0"]
         cluster.run("schedule", "put", "west/night", "--kind", "luminaire", *at_night)
 
