@@ -56,6 +56,9 @@ async fn selected_meters_keep_their_use_and_marks_after_expiry_and_a_restore_unt
         (rows.len() == 2 && remarks.contains("only summaries by hour remain")).then_some(rows)
     };
     assert_eq!(fleet.eventually("only the schools' summaries remain", has_expired).await, schools);
+    let show = ["twin", "history", "quay/school-1", "totalActiveEnergyImport", "--from", "2025-11-01", "--json"];
+    let names_summaries = async || fleet.json(&show).await["hours_until_time"].is_string().then_some(());
+    fleet.eventually("JSON has the end of the summaries", names_summaries).await;
 
     let place = dir.path().join("backups");
     let to = place.to_str().unwrap();
