@@ -51,7 +51,7 @@ A new town first lives through its past: three weeks in which its services learn
 they steer. Then it runs on the real clock.
 
 Ctrl-C waits until everything sent is acknowledged, and drains the nodes; a second Ctrl-C kills them. The next start \
-continues with the same data. If the process of a node ends, this is reported, and it is restarted after 10 s: try \
+continues with the same data. A node that ends is restarted after 10 s, unless it was removed from the cluster: try \
 `kill -9` with a process id from fleet.json. Other `kvarter` commands find this cluster when you run them in the same \
 directory.
 

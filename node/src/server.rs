@@ -37,7 +37,7 @@ Exit codes:
 
 /// Exit codes that tell a supervisor not to restart the node.
 const WRONG_SETTINGS: u8 = 2;
-const REMOVED: u8 = 3;
+pub(crate) const REMOVED: u8 = 3;
 const REFUSED: u8 = 4;
 
 #[derive(Debug, clap::Args)]

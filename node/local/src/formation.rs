@@ -77,10 +77,26 @@ impl Nodes {
 
     /// Returns when the nodes have formed a cluster, with the status from one of them.
     pub async fn formed(&self, within: Duration) -> Result<ClusterStatus, NotFormed> {
+        self.formed_without(|_| 0, within).await
+    }
+
+    /// Like [`Nodes::formed`], but does not wait for removed nodes. The nodes' ids must count from 1 without a gap.
+    pub async fn formed_without_removed(&self, within: Duration) -> Result<ClusterStatus, NotFormed> {
+        let ids = 1..=self.clients.len() as u64;
+        self.formed_without(|status| status.removed_nodes.iter().filter(|&id| ids.contains(id)).count(), within).await
+    }
+
+    /// `count_absent` counts the nodes that need not answer.
+    async fn formed_without(
+        &self,
+        count_absent: impl Fn(&ClusterStatus) -> usize,
+        within: Duration,
+    ) -> Result<ClusterStatus, NotFormed> {
         let give_up = Instant::now() + within;
         loop {
             let mut statuses = self.ask(async |node| node.cluster_status().await).await;
-            match (missing(self.clients.len(), &statuses), statuses.pop()) {
+            let absent = statuses.iter().map(&count_absent).max().unwrap_or(0);
+            match (missing(self.clients.len().saturating_sub(absent), &statuses), statuses.pop()) {
                 (None, Some(status)) => return Ok(status),
                 (Some(missing), _) if Instant::now() >= give_up => return Err(NotFormed { waited: within, missing }),
                 _ => sleep(LOOK_PAUSE).await,

@@ -133,7 +133,7 @@ impl Session {
         let Some(client) = connected else { return Ok(None) };
         let client = client.with_context(|| format!("no node answers; their logs are in {dir}"))?;
         let observer = Observer::new(&client, &self.home)?;
-        let formation = observer.nodes.formed(FORMATION_MAX);
+        let formation = observer.nodes.formed_without_removed(FORMATION_MAX);
         let Some(formed) = self.drive_until_stop(Box::pin(formation)).await? else { return Ok(None) };
         formed.with_context(|| format!("the cluster did not form; the nodes' logs are in {dir}"))?;
 
@@ -259,7 +259,7 @@ impl Session {
             tokio::select! {
                 done = &mut work => return Ok(Some(done)),
                 change = self.supervision.next_change() => {
-                    let change = change?.context("the supervisors have ended")?;
+                    let change = change?.context("all nodes were removed from the cluster")?;
                     self.note(&change)?;
                 }
                 _ = self.ticks.tick(), if !self.scene.is_empty() => self.show()?,

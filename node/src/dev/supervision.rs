@@ -42,6 +42,10 @@ pub(super) enum ProcessChange {
         status: ExitStatus,
         log: PathBuf,
     },
+    /// It ended because its node was removed from the cluster; it is not restarted.
+    Removed {
+        node: NodeId,
+    },
     /// It ended on request.
     Stopped {
         node: NodeId,
@@ -50,10 +54,10 @@ pub(super) enum ProcessChange {
 }
 
 impl ProcessChange {
-    /// Whether the process failed, as opposed to being started or stopped.
+    /// Whether the process failed, as opposed to being started, removed or stopped.
     pub(super) fn is_failure(&self) -> bool {
         match self {
-            Self::Started { .. } => false,
+            Self::Started { .. } | Self::Removed { .. } => false,
             Self::NotStarted { .. } | Self::Died { .. } => true,
             Self::Stopped { status, .. } => !status.success(),
         }
@@ -71,6 +75,7 @@ impl fmt::Display for ProcessChange {
             Self::Died { node, status, log } => {
                 write!(f, "{node} ended ({status}), it starts again in {pause_s} s; its log: {}", log.display())
             }
+            Self::Removed { node } => write!(f, "{node} was removed from the cluster and stays stopped"),
             Self::Stopped { node, status } => write!(f, "{node} stopped ({status})"),
         }
     }
@@ -126,7 +131,9 @@ impl Supervision {
                 self.processes.iter_mut().filter(|process| process.id == node.0).for_each(|process| process.pid = *pid);
                 self.fleet.write(self.processes.iter().filter(|process| process.pid != 0))?;
             }
-            ProcessChange::Died { node, .. } | ProcessChange::Stopped { node, .. } => {
+            ProcessChange::Died { node, .. }
+            | ProcessChange::Removed { node }
+            | ProcessChange::Stopped { node, .. } => {
                 self.running.remove(node);
             }
             ProcessChange::NotStarted { .. } => {}

@@ -162,6 +162,30 @@ async fn ctrl_c_ends_a_play_in_order() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_removed_node_stays_stopped_and_the_next_run_does_not_wait_for_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let console = dir.path().join("console.log");
+    let data = dir.path().join("dev");
+    let count = |text: &str| std::fs::read_to_string(&console).unwrap().matches(text).count();
+    for is_first_run in [true, false] {
+        let mut command = kvarter();
+        command.args(["dev", "--idle", "--nodes", "4", "--data"]).arg(&data);
+        let mut process = command.stderr(std::fs::File::create(&console).unwrap()).spawn().unwrap();
+        eventually("the cluster has formed", async || count("the cluster has formed") == 1).await;
+        if is_first_run {
+            let mut remove = kvarter();
+            remove.args(["cluster", "node", "remove", "4", "--profile"]).arg(data.join("client.toml"));
+            let output = remove.output().await.unwrap();
+            assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        }
+        eventually("the removal is reported", async || count("node-4 was removed") > 0).await;
+        signal(process.id().expect("it runs"), Signal::INT).unwrap();
+        assert!(timeout(RUN_MAX, process.wait()).await.expect("it ends").unwrap().success());
+        assert_eq!(["node-4 started", "node-4 was removed", "starts again"].map(count), [1, 1, 0]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn nodes_do_not_outlive_the_program_that_started_them() {
     let dir = tempfile::tempdir().unwrap();
     let mut playing = Playing::start(dir.path()).await;

@@ -15,6 +15,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::{ProcessChange, RESTART_PAUSE};
+use crate::server::REMOVED;
 
 /// Maximum time for a process to drain before it is killed; longer than the node's own limit.
 const DRAIN_MAX: Duration = Duration::from_secs(30);
@@ -43,7 +44,7 @@ struct Life {
 }
 
 impl Supervisor {
-    /// Starts the process, and restarts it after each end, until it is stopped.
+    /// Starts the process, and restarts it after each end, until it is stopped or its node is removed.
     pub(super) async fn run(self) {
         while !self.stop.is_cancelled() {
             let change = match self.start() {
@@ -54,7 +55,11 @@ impl Supervisor {
                 }
                 Err(error) => ProcessChange::NotStarted { node: self.node, error },
             };
+            let is_removed = matches!(change, ProcessChange::Removed { .. });
             self.tell(change).await;
+            if is_removed {
+                return;
+            }
             self.stop.run_until_cancelled(sleep(RESTART_PAUSE)).await;
         }
     }
@@ -77,9 +82,17 @@ impl Supervisor {
     /// Waits for the process to end, on its own or because of `stop`.
     async fn live(&self, mut life: Life) -> ProcessChange {
         let node = self.node;
-        match self.stop.run_until_cancelled(ended(&mut life.child)).await {
-            Some(status) => ProcessChange::Died { node, status, log: self.log() },
-            None => ProcessChange::Stopped { node, status: self.drain(life).await },
+        let own_end = self.stop.run_until_cancelled(ended(&mut life.child)).await;
+        let status = match own_end {
+            Some(status) => status,
+            None => self.drain(life).await,
+        };
+        if status.code() == Some(i32::from(REMOVED)) {
+            ProcessChange::Removed { node }
+        } else if own_end.is_some() {
+            ProcessChange::Died { node, status, log: self.log() }
+        } else {
+            ProcessChange::Stopped { node, status }
         }
     }
 
