@@ -11,13 +11,16 @@ pub const ERRORS_VARIABLE: &str = "KVARTER_ERRORS";
 
 /// The error of a call, with its invalid fields and advice on further lines.
 #[derive(Debug)]
-struct Explained(ApiError);
+struct Explained {
+    error: ApiError,
+    advice: Option<&'static str>,
+}
 
 impl std::error::Error for Explained {}
 
 impl fmt::Display for Explained {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self(error) = self;
+        let Self { error, advice } = self;
         write!(f, "{error}")?;
         if let ApiError::Rejected { message, violations, .. } = error {
             let fields = violations
@@ -27,24 +30,32 @@ impl fmt::Display for Explained {
                 write!(f, "\n  {field}: {description}")?;
             }
         }
-        advice(error).map_or(Ok(()), |advice| write!(f, "\n  {advice}"))
+        advice.map_or(Ok(()), |advice| write!(f, "\n  {advice}"))
     }
 }
 
 /// The error of a command whose call failed.
 pub fn explained(error: ApiError) -> anyhow::Error {
-    Explained(error).into()
+    let advice = advice(&error).or_else(|| advice_by_outcome(&error));
+    Explained { error, advice }.into()
 }
 
-/// [`explained`] if `error` is that of a call; otherwise unchanged.
+/// [`explained`] if `error` is that of a call; otherwise unchanged. The text of a context is kept. It replaces the advice
+/// on the call's outcome, since the command may have done more than this call.
 pub fn explained_if_of_a_call(error: anyhow::Error) -> anyhow::Error {
-    error.downcast().map_or_else(|other| other, explained)
+    let Some(of_call) = error.downcast_ref::<ApiError>().cloned() else { return error };
+    let contexts: Vec<_> = error.chain().rev().skip(1).map(ToString::to_string).collect();
+    if contexts.is_empty() {
+        return explained(of_call);
+    }
+    let cause = anyhow::Error::new(Explained { advice: advice(&of_call), error: of_call });
+    contexts.into_iter().fold(cause, anyhow::Error::context)
 }
 
 /// The error of a command, for programs. The codes are null unless a call has failed.
 pub fn as_json(error: &anyhow::Error) -> Json {
     let of_call = error.chain().find_map(|cause| {
-        cause.downcast_ref::<ApiError>().or_else(|| cause.downcast_ref().map(|Explained(error)| error))
+        cause.downcast_ref::<ApiError>().or_else(|| cause.downcast_ref().map(|Explained { error, .. }| error))
     });
     let outcome = of_call.map(|error| match error {
         ApiError::NotApplied { .. } => "not_applied",
@@ -89,9 +100,15 @@ fn advice_by_reason(error: &ApiError) -> Option<&'static str> {
         }
         (_, Some(ErrorReason::Forbidden)) => Some("`kvarter whoami` shows your roles"),
         (_, Some(ErrorReason::OtherTown)) => Some("to work for this town instead, name another directory"),
-        (ApiError::NotApplied { .. }, _) => Some("nothing was changed; `kvarter cluster status` shows what is wrong"),
-        (ApiError::Unknown { .. }, _) => Some("it may have been applied, or may still be: check before you repeat it"),
-        (ApiError::Rejected { .. }, _) => None,
+        _ => None,
+    }
+}
+
+fn advice_by_outcome(error: &ApiError) -> Option<&'static str> {
+    match error {
+        ApiError::NotApplied { .. } => Some("nothing was changed; `kvarter cluster status` shows what is wrong"),
+        ApiError::Unknown { .. } => Some("it may have been applied, or may still be: check before you repeat it"),
+        ApiError::Rejected { .. } => None,
     }
 }
 
@@ -109,6 +126,16 @@ mod tests {
         let error = ApiError::Unknown { reason: None, message: "no answer".to_owned() };
         let text = explained(error).to_string();
         assert!(text.starts_with("perhaps applied: no answer\n") && text.contains("before you repeat"), "{text}");
+    }
+
+    #[test]
+    fn a_context_is_kept_and_replaces_only_the_advice_on_the_outcome() {
+        let busy = "\n  the cluster is busy: try again later";
+        for (reason, advice) in [(None, ""), (Some(ErrorReason::Overloaded), busy)] {
+            let error = ApiError::NotApplied { reason, message: "no".to_owned(), retry_after: None };
+            let error = explained_if_of_a_call(anyhow::Error::new(error).context("inner").context("outer"));
+            assert_eq!(format!("{error:#}"), format!("outer: inner: not applied: no{advice}"));
+        }
     }
 
     fn rejected(reason: ErrorReason, message: &str, field: &str, description: &str) -> anyhow::Error {

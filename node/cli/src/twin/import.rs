@@ -6,7 +6,6 @@ use kvarter_api::v1::ListImportsRequest;
 use kvarter_import::devices::{ListImport, ListOptions, Purpose};
 use kvarter_import::plan::Counts;
 use kvarter_import::readings::ALL_DISTRICTS;
-use kvarter_kit::failure;
 use kvarter_kit::output::Output;
 use serde_json::json;
 
@@ -60,7 +59,7 @@ impl ImportArguments {
         if !output.is_json() {
             output.line(summary)?;
         }
-        let totals = import.pass(Purpose::Register, print_refusal).await.map_err(failure::explained_if_of_a_call);
+        let totals = import.pass(Purpose::Register, print_refusal).await;
         let incomplete = || format!("the import {} is incomplete; repeat it when the cause is gone", import.id());
         let (counts, refused) = totals.with_context(incomplete)?;
         let Counts { new, changed, unchanged } = counts;

@@ -7,8 +7,8 @@ use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{DeviceMove, Effect, EffectType, KindClass, MoveDevicesRequest, MoveDevicesResponse, Twin};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::{last_part, short};
+use kvarter_kit::or_empty;
 use kvarter_kit::output::{self, Output};
-use kvarter_kit::{failure, or_empty};
 use serde_json::json;
 
 use super::{effects, retire};
@@ -156,16 +156,13 @@ impl Move {
     }
 }
 
-/// Hides the error from the general advice for calls, since a part of a move may be done and repeating it is safe.
-#[derive(Debug, thiserror::Error)]
-#[error("the move was interrupted; repeat this command to finish it")]
-struct MoveInterrupted(#[source] ApiError);
-
 fn unfinished(error: ApiError) -> anyhow::Error {
-    if matches!(error, ApiError::Rejected { .. }) {
-        return failure::explained(error).context("the move is not finished");
-    }
-    MoveInterrupted(error).into()
+    let context = if matches!(error, ApiError::Rejected { .. }) {
+        "the move is not finished"
+    } else {
+        "the move was interrupted; repeat this command to finish it"
+    };
+    anyhow::Error::new(error).context(context)
 }
 
 fn has_holds(effects: &[Effect]) -> bool {
@@ -193,6 +190,8 @@ fn counted(count: u32) -> String {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_kit::failure;
+
     use super::*;
 
     #[test]

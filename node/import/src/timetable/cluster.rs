@@ -8,7 +8,6 @@ use kvarter_api::v1::{
     DesiredValue, Device, KindClass, PatchDesiredRequest, Priority, RegistrationOutcome, Twin, Value, value,
 };
 use kvarter_api::{ApiError, Client, DistrictName, TwinSelection};
-use kvarter_kit::failure::explained_if_of_a_call;
 use kvarter_kit::or_empty;
 use kvarter_model::DISTRICT_DEVICES_DEFAULT;
 use kvarter_records::kinds::timetable::{self, Status};
@@ -79,8 +78,7 @@ fn stored(twin: Twin) -> Stored {
 /// New trips are written before old ones end, so an import that is interrupted leaves a timetable in force, and
 /// repeating it does the rest.
 pub(super) async fn apply(client: &Client, plan: &Plan, district: &District) -> anyhow::Result<()> {
-    let applied = apply_in_order(client, plan, district).await.map_err(explained_if_of_a_call);
-    applied.context("the import is incomplete; repeat it when the cause is gone")
+    apply_in_order(client, plan, district).await.context("the import is incomplete; repeat it when the cause is gone")
 }
 
 async fn apply_in_order(client: &Client, plan: &Plan, district: &District) -> anyhow::Result<()> {
