@@ -27,8 +27,6 @@ use crate::audit::Outcome;
 const READINGS_MAX: usize = 10_000;
 /// Imports in one answer.
 const LISTED_MAX: usize = 5_000;
-/// Names whose moves are looked up in one request.
-const NAMES_MAX: usize = 500;
 
 pub(super) struct Imports(pub(super) ListPreviews);
 
@@ -196,8 +194,7 @@ async fn present_names(caller: &Caller, names: BTreeSet<String>) -> Result<BTree
     let mut links = BTreeMap::<String, String>::new();
     let mut open = names.clone();
     while !open.is_empty() {
-        let batch = std::iter::from_fn(|| open.pop_first()).take(NAMES_MAX).collect();
-        let records = caller.name_records(batch).await?;
+        let records = caller.name_records(std::mem::take(&mut open)).await?;
         for departure in records.into_iter().filter_map(|record| record.departure) {
             if departure.is_pending() {
                 let text = "a device that the list names is being moved: repeat the undo";

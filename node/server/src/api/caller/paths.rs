@@ -23,6 +23,7 @@ use crate::api::feed::Subscription;
 use crate::api::gateway::{self, StreamRegistry};
 use crate::api::response_stream::ResponseStream;
 use crate::api::roll_call::RollCall;
+use crate::api::twins::batch::NAMES_MAX;
 use crate::api::{ask, cluster_status, status};
 use crate::history::{HistoryQuery, Tenure, WantedSeries};
 
@@ -138,8 +139,10 @@ impl Caller {
             }
         }
         for (shard, names) in by_shard {
-            let read = message::ReadNames { names, ..Default::default() };
-            records.extend(ask::ask(&self.node.city, shard, read, own_context()).await?.records);
+            for batch in names.chunks(NAMES_MAX) {
+                let read = message::ReadNames { names: batch.to_vec(), ..Default::default() };
+                records.extend(ask::ask(&self.node.city, shard, read, own_context()).await?.records);
+            }
         }
         Ok(records)
     }

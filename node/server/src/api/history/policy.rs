@@ -60,18 +60,16 @@ async fn add_former_names(
     add: &mut BTreeMap<String, bool>,
     remove: &mut BTreeSet<String>,
 ) -> Result<(), Status> {
-    let names: Vec<_> = add.keys().chain(remove.iter()).cloned().collect();
-    for names in names.chunks(BATCH_TWINS) {
-        for record in caller.name_records(names.iter().cloned().collect()).await? {
-            let former_names = record.former_names.into_iter().map(|former| former.name);
-            if remove.contains(&record.name) {
-                if let Some(departure) = record.departure {
-                    return Err(status::of_failure(&departure.refusal()));
-                }
-                remove.extend(former_names);
-            } else if let Some(&is_about_people) = add.get(&record.name) {
-                add.extend(former_names.map(|name| (name, is_about_people)));
+    let names = add.keys().chain(remove.iter()).cloned().collect();
+    for record in caller.name_records(names).await? {
+        let former_names = record.former_names.into_iter().map(|former| former.name);
+        if remove.contains(&record.name) {
+            if let Some(departure) = record.departure {
+                return Err(status::of_failure(&departure.refusal()));
             }
+            remove.extend(former_names);
+        } else if let Some(&is_about_people) = add.get(&record.name) {
+            add.extend(former_names.map(|name| (name, is_about_people)));
         }
     }
     Ok(())
@@ -108,13 +106,12 @@ async fn about_people(caller: &Caller, names: &[String]) -> Result<BTreeMap<Stri
     Ok(selected)
 }
 
-/// The full names, without those that have moved to another one of `names`. Some of those remain if a shard does not answer.
+/// The full names, without those that have moved to another one of `names`. Those remain if a shard does not answer.
 async fn without_former_names(caller: &Caller, names: &[String]) -> Vec<String> {
     let all: BTreeSet<String> = names.iter().cloned().collect();
     let mut present = all.clone();
-    for batch in names.chunks(BATCH_TWINS) {
-        let read = Box::pin(caller.name_records(batch.iter().cloned().collect()));
-        let Ok(Ok(records)) = timeout(NAMES_TIMEOUT, read).await else { break };
+    let read = Box::pin(caller.name_records(all.clone()));
+    if let Ok(Ok(records)) = timeout(NAMES_TIMEOUT, read).await {
         for record in records {
             if record.departure.is_some_and(|departure| !departure.is_pending() && all.contains(&departure.to)) {
                 present.remove(&record.name);
