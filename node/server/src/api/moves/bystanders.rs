@@ -8,6 +8,7 @@ use kvarter_api::v1::EffectType;
 use kvarter_control::playbook::{Playbook, Setting};
 use kvarter_control::{Kind as _, Reach, kinds};
 use kvarter_conventions::{Point, district_of_short};
+use kvarter_records::rows::{self, alarm::Members};
 use kvarter_trial::TrialPlan;
 
 use super::effects::Effects;
@@ -50,9 +51,9 @@ fn add_alarms(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects) {
     for alarm in survey.of_kind(kinds::Alarm::NAME) {
         let Some(rule) = survey.setting(alarm, kinds::alarm::RULE.key.name) else { continue };
         let members = survey.setting(alarm, kinds::alarm::MEMBERS.key.name).unwrap_or_default();
-        let mut devices: Vec<String> = serde_json::from_str(members).unwrap_or_default();
-        devices.extend(survey.setting(alarm, kinds::alarm::ALERT_SOURCE.key.name).map(str::to_owned));
-        for device in devices {
+        let members = rows::of_list::<Members>(&members.into(), None);
+        let source = survey.setting(alarm, kinds::alarm::ALERT_SOURCE.key.name).map(str::to_owned);
+        for device in members.into_iter().map(|row| row.member).chain(source) {
             rules_by_device.entry(device).or_default().insert(rule);
         }
     }
