@@ -158,30 +158,45 @@ impl Decider<'_> {
         replaced
     }
 
-    /// The added devices of `part` to which a device may refer after the undo.
+    /// Includes the added devices of `part` to which a device may refer after the undo, also through other added ones.
     fn still_referred_to(&self, page: u32, part: &[ListChange]) -> BTreeSet<String> {
         let mut needed = BTreeSet::new();
-        let added: BTreeSet<_> = part.iter().filter(|it| !it.added_digest.is_empty()).map(|it| &it.name).collect();
         let Some(page) = self.scratch.imports.page(page) else { return needed };
-        if added.is_empty() {
+        let added = part.iter().filter(|change| !change.added_digest.is_empty());
+        let mut targets: Vec<_> = added.map(|change| change.name.as_str()).collect();
+        if targets.is_empty() {
             return needed;
         }
         // The references of a device in another district may be on another shard.
         if self.may_have_left_district(page) {
-            return added.into_iter().cloned().collect();
+            return targets.into_iter().map(str::to_owned).collect();
         }
         let pending: BTreeMap<_, _> = page.newest_changes().map(|change| (change.device, change)).collect();
+        let mut referrers = BTreeMap::<String, Vec<_>>::new();
         for kind in self.catalog.kinds().filter(|kind| kind.class == Class::Device) {
             for twin in self.scratch.of_kind_in(&kind.name, &page.import.district, DeviceNumber(0)) {
-                for (attribute, target) in twin.references(kind).filter(|(_, target)| added.contains(target)) {
-                    let reversal = pending.get(&twin.number().0).map(|it| self.reversal(it)).unwrap_or_default();
-                    let is_restored =
-                        reversal.registration.is_some_and(|it| it.properties.contains_key(&attribute.name));
-                    if !reversal.retires && !is_restored {
-                        needed.insert(target);
-                    }
+                for (attribute, target) in twin.references(kind) {
+                    referrers.entry(target).or_default().push((twin, attribute));
                 }
             }
+        }
+        let mut reached = Vec::new();
+        // These references count only if their device turns out to be needed.
+        let mut of_retiring = BTreeMap::<&str, Vec<&str>>::new();
+        while let Some(target) = targets.pop() {
+            for (twin, attribute) in referrers.remove(target).unwrap_or_default() {
+                let reversal = pending.get(&twin.number().0).map(|it| self.reversal(it)).unwrap_or_default();
+                if reversal.retires {
+                    of_retiring.entry(twin.name()).or_default().push(target);
+                    targets.push(twin.name());
+                } else if !reversal.registration.is_some_and(|it| it.properties.contains_key(&attribute.name)) {
+                    reached.push(target);
+                }
+            }
+        }
+        while let Some(name) = reached.pop() {
+            reached.extend(of_retiring.remove(name).unwrap_or_default());
+            needed.insert(name.to_owned());
         }
         needed
     }

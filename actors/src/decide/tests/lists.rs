@@ -119,6 +119,15 @@ fn an_added_device_stays_if_one_that_stays_refers_to_it() {
 }
 
 #[test]
+fn a_whole_chain_of_added_devices_stays_if_one_that_stays_refers_to_its_end() {
+    let mut shard = Shard::new();
+    let supplied = |name, upstream| with_properties(name, "luminaire", &[("upstream", ValueRef::Text(upstream))]);
+    shard.ask(import_list("wrong", [lamp(0, 3.0), supplied("a/lamp-1", "a/lamp-0"), supplied("a/lamp-2", "a/lamp-1")]));
+    shard.ask(register([supplied("a/other", "a/lamp-1")]));
+    assert_eq!(reasons(&undo_part(&mut shard, "wrong")), ["a/lamp-0", "a/lamp-1"].map(|it| (it, KeptReason::InUse)));
+}
+
+#[test]
 fn added_devices_stay_if_one_that_has_left_the_district_may_refer_to_them() {
     let mut shard = Shard::new();
     let supplied = with_properties("a/lamp-1", "luminaire", &[("upstream", ValueRef::Text("a/lamp-0"))]);
