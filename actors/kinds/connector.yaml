@@ -109,8 +109,10 @@ alarm_titles:
 texts:
   former_sensor:
     en: '`{id:word}` is a former sensor of {device:name}'
-  ambiguous_sender:
-    en: 'a moved device had this id: it needs its old connector, with `--district {district:word}`. Only if the sender is {device:name}, register it with the label `connector={connector:word}` and restart'
+  known_by_other_name:
+    en: '{device:name} has moved, and its sender is known as {known:name}. Give any other sender another id. Only if this is that device, give it the label `known_as={name:word}`'
+  served_by_other_name:
+    en: '{device:name} is still connected as {served:name}: restart the connector that has it'
   shared_sensor:
     en: '`{id:word}` is the sensor of both {one:name} and {other:name}'
   not_labelled:

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 
 use crate::health::Health;
 use crate::last_readings::LastReadings;
-use crate::naming::{CONNECTOR_LABEL, Naming};
+use crate::naming::{CONNECTOR_LABEL, Candidate, Naming, is_named_by_source, moves};
 use crate::observation::{Address, OFFLINE, Observation, Refusal, quoted};
 use crate::senders::{Senders, spelt_for_topics};
 
@@ -106,13 +106,42 @@ impl<'a> Directory<'a> {
     /// Attaches the devices of earlier runs, so that they get their desired values before they next report.
     /// `skips_connected` leaves the orders of those that another server has attached to that server.
     pub(crate) async fn attach_known(&self, naming: &Naming, skips_connected: bool) -> Result<(), ApiError> {
-        let known = naming.own_readings(self.client, skips_connected).await?;
-        let (names, readings): (Vec<_>, Vec<_>) = known.into_iter().unzip();
+        self.adopt(naming.own_devices(self.client, skips_connected).await?, naming).await
+    }
+
+    /// Attaches registered devices.
+    async fn adopt(&self, mut candidates: BTreeMap<DeviceName, Candidate>, naming: &Naming) -> Result<(), ApiError> {
+        self.claim(&mut candidates).await?;
+        let names: Vec<_> = candidates.keys().cloned().collect();
         for names in names.chunks(DEVICES_PER_CALL) {
             self.attach(names, naming).await?;
         }
-        for (name, readings) in names.iter().zip(readings) {
-            self.with_readings(name, |last| *last = readings);
+        for (name, candidate) in candidates {
+            self.with_readings(&name, |last| *last = candidate.readings);
+        }
+        Ok(())
+    }
+
+    /// Stores the claims of `candidates`, and removes those for which that fails.
+    async fn claim(&self, candidates: &mut BTreeMap<DeviceName, Candidate>) -> Result<(), ApiError> {
+        let claims: Vec<_> = candidates.values().filter_map(|candidate| candidate.claim.as_deref().cloned()).collect();
+        if claims.is_empty() {
+            return Ok(());
+        }
+        let outcomes = through_outages(|| self.client.register(claims.clone())).await?;
+        let errors: HashMap<_, _> = outcomes.into_iter().map(|outcome| (outcome.name, outcome.error)).collect();
+        // Another sender may have claimed a twin at the same time.
+        let names: Vec<_> =
+            candidates.iter().filter(|(_, it)| it.claim.is_some()).map(|(name, _)| name.clone()).collect();
+        for (name, twin) in through_outages(|| self.client.twins_following_all(&names)).await? {
+            if moves::served_as(&twin).as_ref() == Some(&name) {
+                continue;
+            }
+            let claim = candidates.remove(&name).and_then(|candidate| candidate.claim);
+            let error = claim.and_then(|claim| errors.get(&claim.name)).map_or("", String::as_str);
+            let refusal =
+                moves::objection(&name, &twin).unwrap_or_else(|| format!("its route cannot be stored: {error}"));
+            self.entries().refuse(name, refusal);
         }
         Ok(())
     }
@@ -127,24 +156,21 @@ impl<'a> Directory<'a> {
         }
         // Looking first keeps a registration from replacing the labels and the place that a person has set.
         let names: Vec<_> = unknown.keys().cloned().collect();
-        let mut found = Vec::new();
-        let mut found_readings = Vec::new();
+        let addresses: HashMap<_, _> = seen.iter().map(|(name, observation)| (*name, &observation.address)).collect();
+        let mut found = BTreeMap::new();
         for (name, twin) in through_outages(|| self.client.twins_following(&names)).await? {
             unknown.remove(&name);
-            match naming.objection(&twin) {
-                Some(refusal) => self.entries().refuse(name, refusal),
-                None => {
-                    found.push(name);
-                    found_readings.push(LastReadings::of(&twin));
-                }
+            if let Some(refusal) = naming.objection(&name, &twin) {
+                self.entries().refuse(name, refusal);
+            } else if let Some(address) = addresses.get(&name) {
+                let candidate = naming.candidate(&name, &twin, address);
+                found.insert(name, candidate);
             }
         }
+        self.adopt(found, naming).await?;
         let new_devices = self.entries().note_missing(unknown);
         let registered = self.register(new_devices).await?;
-        self.attach(&[found.as_slice(), &registered].concat(), naming).await?;
-        for (name, readings) in found.iter().zip(found_readings) {
-            self.with_readings(name, |last| *last = readings);
-        }
+        self.attach(&registered, naming).await?;
         for name in &registered {
             if let Some(member) = self.entries().members.get_mut(name) {
                 member.is_new = true;
@@ -202,9 +228,9 @@ impl<'a> Directory<'a> {
         for (name, outcome) in names.iter().cloned().zip(outcomes) {
             match outcome {
                 Ok(added) => {
-                    let owns_id = added.device.labels.contains_key(CONNECTOR_LABEL);
+                    let owns_id = is_named_by_source(&added.device);
                     let is_own = naming.is_own(&added.device);
-                    let address = naming.address_as(&name, &added.device);
+                    let address = naming.stored_address(&name, &added.device);
                     entries.absent.remove(&name);
                     let readings = LastReadings::default();
                     let has_route = is_own && added.device.route.is_some();
@@ -274,10 +300,9 @@ impl<'a> Directory<'a> {
         let twins = through_outages(|| self.client.twins_following(&names)).await?;
         let routed = |(device, twin): (DeviceName, Twin)| {
             let is_held = !twin.desired.is_empty() || !twin.releases.is_empty();
-            let Device { name, kind, location, labels, .. } = twin.device?;
             let address = unrouted.get(&device)?;
             self.readdress(&device, address, is_held)?;
-            Some(Device { name, kind, location, labels, route: Some(naming.route(address)), ..Device::default() })
+            naming.with_route(&device, &twin, address)
         };
         let devices: Vec<_> = twins.into_iter().filter_map(routed).collect();
         if devices.is_empty() {

@@ -9,7 +9,7 @@ use kvarter_conventions::unit_symbol;
 use kvarter_kit::{printable, value_to_json as to_json};
 
 use crate::connector::{Connector, kind_named};
-use crate::naming::Naming;
+use crate::naming::{Naming, moves};
 use crate::observation::{FittedValue, Observation, Refusal, listed};
 use crate::values::out_of_range;
 
@@ -69,6 +69,9 @@ async fn preview(observation: &Observation, naming: &Naming, client: &Client) ->
         Err(refusal) => return Ok(Preview::refused(refusal)),
     };
     let twin = client.twins_following(std::slice::from_ref(&name)).await?.remove(&name);
+    if let Some(refusal) = twin.as_ref().and_then(|twin| moves::objection(&name, twin)) {
+        return Ok(Preview::refused(refusal));
+    }
     let found = match twin.and_then(|twin| twin.device) {
         Some(device) => kind_named(naming.kinds(), &device.kind).map(|kind| (device, kind, "registered")),
         None => naming.registration(&name, observation).map(|(device, kind)| (device, kind, "new")),

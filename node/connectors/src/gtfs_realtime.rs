@@ -151,10 +151,10 @@ impl Connector for GtfsRealtime {
         if self.server.is_none() {
             return Ok(());
         }
-        let names = Vec::from_iter(naming.own_readings(client, false).await?.into_keys());
+        let names = Vec::from_iter(naming.own_devices(client, false).await?.into_keys());
         for (name, twin) in through_outages(|| client.twins_following(&names)).await? {
             if let Some(device) = &twin.device {
-                self.fleet.resume(naming.address_as(&name, device).id, &twin);
+                self.fleet.resume(naming.stored_address(&name, device).id, &twin);
             }
         }
         Ok(())

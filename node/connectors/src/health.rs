@@ -34,6 +34,7 @@ const UNKNOWN_SENDERS_MAX: usize = 30;
 const ORIGIN_BYTES: usize = 160;
 const REASON_BYTES: usize = 400;
 const TEXT_BYTES: usize = 600;
+const NEEDED_ROLE: &str = "It needs the role `gateway` for that twin and its devices";
 /// Lines about single messages and devices that are logged in one [`REPORT_PAUSE`]; the rest is counted.
 const LINES_MAX: usize = 10;
 
@@ -96,12 +97,8 @@ impl Health {
         let state =
             State { clock: client.clock().clone(), twin, source: printable(source, TEXT_BYTES), ..State::default() };
         let health = Self { name: name.clone(), state: Arc::new(Mutex::new(state)), work };
-        health.attach(client, gateway).await.with_context(|| {
-            format!(
-                "the connector cannot use its twin {}. It needs the role `gateway` for that twin and its devices",
-                name.short()
-            )
-        })?;
+        let attached = health.attach(client, gateway).await;
+        attached.with_context(|| format!("the connector cannot use its twin {}", name.short()))?;
         Ok(health)
     }
 
@@ -111,13 +108,16 @@ impl Health {
         match twins.remove(&self.name) {
             Some(twin) => {
                 self.state().has_run_before = Record::of(&twin).has(connector::LAST_ACCEPTED_AT);
+                if let Some(first) = twin.names().next().filter(|first| *first != self.name) {
+                    bail!("the twin of {} has moved to that name: choose another one with --name", first.short());
+                }
                 let kind = twin.device.unwrap_or_default().kind;
                 ensure!(kind == KIND, "a {kind} has that name: choose another one with --name");
             }
             None => {
                 let twin = self.state().twin.clone();
                 let registered = through_outages(|| client.register_all(vec![twin.clone()])).await?;
-                registered.map_err(|refused| anyhow::anyhow!(refused.reason))?;
+                registered.map_err(|refused| anyhow::anyhow!("{}. {NEEDED_ROLE}", refused.reason))?;
             }
         }
         match gateway.add_one(&self.name).await {
@@ -128,7 +128,7 @@ impl Health {
                 Ok(())
             }
             Err(AddError::Call(error)) => Err(error.into()),
-            Err(refused) => bail!("{refused}"),
+            Err(refused) => bail!("{refused}. {NEEDED_ROLE}"),
         }
     }
 

@@ -181,7 +181,7 @@ impl Connector for Modbus {
         let Kit { directory, intake, orders, stop, lease, .. } = kit;
         let mappings: Vec<_> = self.mappings.into_iter().map(Rc::new).collect();
         let (results, results_rx) = mpsc::channel(ORDERS_MAX);
-        let uplink = Uplink { directory, district: self.district.as_deref(), intake, lease, results };
+        let uplink = Uplink { directory, intake, lease, results };
         let (listings, listings_rx) = mpsc::channel(1);
         let stations = Stations::new(&mappings, &self.kinds, self.networks, &uplink);
         tokio::select! {

@@ -1,6 +1,6 @@
 //! Finds the twin's name for a source's id, and says how a new device is registered.
 
-mod merges;
+pub(crate) mod moves;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hasher as _;
@@ -34,6 +34,29 @@ pub(crate) struct Template {
     pub(crate) registers: bool,
 }
 
+/// A registered device that the connector is about to attach.
+pub(crate) struct Candidate {
+    pub(crate) readings: LastReadings,
+    /// The registration that must come first, if the twin has moved and was not yet served under this name.
+    pub(crate) claim: Option<Box<Device>>,
+}
+
+/// The address of a route.
+#[derive(serde::Serialize, serde::Deserialize)]
+struct StoredAddress {
+    #[serde(flatten)]
+    address: Address,
+    /// The short name under which the connector serves a moved twin, unless that is its first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    later_name: Option<String>,
+}
+
+impl StoredAddress {
+    fn of(route: &Route) -> Option<Self> {
+        serde_json::from_str(&route.address).ok()
+    }
+}
+
 pub(crate) struct Naming {
     district: Option<String>,
     /// Messages may name other districts.
@@ -41,10 +64,6 @@ pub(crate) struct Naming {
     /// Messages have the ids of sensors, so it matters which device has which sensor.
     pub(crate) has_sensor_ids: bool,
     pub(crate) senders: Senders,
-    /// Names whose senders may be those of moved devices, each with that device's former name.
-    ambiguous: BTreeMap<DeviceName, DeviceName>,
-    /// The first names of moved devices that belong to another district's connector, which may have the same name.
-    foreign: BTreeSet<DeviceName>,
     kinds: Kinds,
     template: Template,
 }
@@ -59,16 +78,7 @@ impl Naming {
     ) -> Self {
         let has_sensor_ids = id_label.is_some();
         let senders = Senders::new(id_label);
-        Self {
-            district,
-            has_districts,
-            has_sensor_ids,
-            senders,
-            ambiguous: BTreeMap::new(),
-            foreign: BTreeSet::new(),
-            kinds,
-            template,
-        }
+        Self { district, has_districts, has_sensor_ids, senders, kinds, template }
     }
 
     /// Learns which device has which sensor. `has_unknown`: a sender has no twin yet. False: nothing has changed.
@@ -86,19 +96,14 @@ impl Naming {
         match (self.by_sensor(observation)?, &self.senders.label) {
             (Some(name), _) => Ok(name.clone()),
             (None, Some(label)) => Err(text::not_labelled(shortened(id), label)),
-            (None, None) => {
-                let name = name_in(observation.district.as_ref().or(self.district.as_ref()), id)?;
-                match self.ambiguous.get(&name) {
-                    Some(old) => Err(text::ambiguous_sender(old.district(), name.short(), self.connector())),
-                    None => Ok(name),
-                }
-            }
+            (None, None) => name_in(observation.district.as_ref().or(self.district.as_ref()), id),
         }
     }
 
     /// The device that has the observation's sender as its sensor. Fails for a former sensor.
     pub(crate) fn by_sensor(&self, observation: &Observation) -> Result<Option<&DeviceName>, Refusal> {
-        self.senders.find(&observation.address.id, observation.district.as_deref().map(name_part).as_deref())
+        let district = observation.district.as_deref().map(name_part);
+        self.senders.find(&observation.address.id, district.as_deref().or(self.only_district()))
     }
 
     /// The sender's own name, if a mere label `dev_eui` leads to `found` instead. Earlier releases registered that name.
@@ -152,7 +157,10 @@ impl Naming {
     }
 
     /// Why this connector must not attach a registered device. Desired values go to the gateway that attached it last.
-    pub(crate) fn objection(&self, twin: &Twin) -> Option<Refusal> {
+    pub(crate) fn objection(&self, name: &DeviceName, twin: &Twin) -> Option<Refusal> {
+        if let Some(refusal) = moves::objection(name, twin) {
+            return Some(refusal);
+        }
         let device = twin.device.as_ref()?;
         let name = short(&device.name);
         match device.labels.get(CONNECTOR_LABEL) {
@@ -182,46 +190,39 @@ impl Naming {
         routed.or(device.labels.get(CONNECTOR_LABEL)).is_some_and(|name| name == self.connector())
     }
 
-    /// The devices that have this connector's route or label and are not `foreign`, each with what it has reported.
-    pub(crate) async fn own_readings(
+    /// The devices that have this connector's route or label, and that it may attach before their next message.
+    pub(crate) async fn own_devices(
         &self,
         client: &Client,
         skips_connected: bool,
-    ) -> Result<BTreeMap<DeviceName, LastReadings>, ApiError> {
+    ) -> Result<BTreeMap<DeviceName, Candidate>, ApiError> {
         let labels = [(CONNECTOR_LABEL.to_owned(), self.connector().to_owned())].into();
         let labelled = TwinFilter { labels, ..TwinFilter::default() };
         let routed = TwinFilter { route_gateway: self.connector().to_owned(), ..TwinFilter::default() };
-        let readings = |twin: &Twin| {
-            let device = twin.device.as_ref()?;
-            let is_skipped = device.kind == health::KIND || (skips_connected && is_connected(twin));
-            (!is_skipped && self.is_own(device)).then(|| (self.routed_name(twin), LastReadings::of(twin)))
-        };
-        let mut own = BTreeMap::new();
+        let own = |twin: &Twin| if skips_connected && is_connected(twin) { None } else { self.own_device(twin) };
+        let mut devices = BTreeMap::new();
         for filter in [labelled, routed] {
-            for (first_name, (routed_name, readings)) in list(client, self.only_district(), filter, readings).await? {
-                if !self.foreign.contains(&first_name) {
-                    own.insert(routed_name.unwrap_or(first_name), readings);
-                }
-            }
+            devices.extend(list(client, self.only_district(), filter, own).await?);
         }
-        Ok(own)
+        Ok(devices)
     }
 
-    /// Among the names of a moved twin, the first to which the messages on its route lead.
-    fn routed_name(&self, twin: &Twin) -> Option<DeviceName> {
-        if twin.former_names.is_empty() || !self.is_by_name() {
+    fn own_device(&self, twin: &Twin) -> Option<Candidate> {
+        let device = twin.device.as_ref()?;
+        let name = moves::name_for(twin, self.only_district())?;
+        if device.kind == health::KIND || !self.is_own(device) || moves::objection(&name, twin).is_some() {
             return None;
         }
-        let id = routed_id(twin.device.as_ref()?)?;
-        twin.names().find(|name| {
-            let district = self.only_district().unwrap_or(name.district()).to_owned();
-            name_in(Some(&district), &id).as_ref() == Ok(name)
-        })
+        let address = self.stored_address(&name, device);
+        let candidate = self.candidate(&name, twin, &address);
+        // The id that it had under another name may be that of another sender here.
+        (candidate.claim.is_none() || self.leads_to(&address.id, &name)).then_some(candidate)
     }
 
-    /// [`Naming::stored_address`] of a device that the source knows as `name`, which may be a former one.
-    pub(crate) fn address_as(&self, name: &DeviceName, device: &Device) -> Address {
-        self.stored_address(&Device { name: name.to_string(), ..device.clone() })
+    pub(crate) fn candidate(&self, name: &DeviceName, twin: &Twin, address: &Address) -> Candidate {
+        let is_claimed = moves::served_as(twin).as_ref() == Some(name);
+        let claim = if is_claimed { None } else { self.with_route(name, twin, address).map(Box::new) };
+        Candidate { readings: LastReadings::of(twin), claim }
     }
 
     /// The other connectors of this source that do not run. This one may be meant to replace them.
@@ -236,45 +237,47 @@ impl Naming {
         Ok(list(client, self.only_district(), filter, stopped).await?.into_iter().map(|(_, name)| name).collect())
     }
 
-    /// The route by which [`Naming::stored_address`] finds this address again.
-    pub(crate) fn route(&self, address: &Address) -> Route {
-        let address = serde_json::to_string(address).expect("an address has only texts");
-        Route { gateway: self.connector().to_owned(), address }
+    /// The twin's registration with the route by which [`Naming::stored_address`] finds `address` again.
+    pub(crate) fn with_route(&self, known_as: &DeviceName, twin: &Twin, address: &Address) -> Option<Device> {
+        let later_name = (twin.names().next()? != *known_as).then(|| known_as.short());
+        let stored = StoredAddress { address: address.clone(), later_name };
+        let address = serde_json::to_string(&stored).expect("an address has only texts");
+        let route = Some(Route { gateway: self.connector().to_owned(), address });
+        let Device { name, kind, location, labels, .. } = twin.device.clone()?;
+        Some(Device { name, kind, location, labels, route, ..Device::default() })
     }
 
-    /// The address of a device that has sent nothing since the start.
-    pub(crate) fn stored_address(&self, device: &Device) -> Address {
-        if let Some(address) = self.routed_address(device) {
+    /// The address of a device that has sent nothing since the start. `name` may be a former one.
+    pub(crate) fn stored_address(&self, name: &DeviceName, device: &Device) -> Address {
+        if let Some(address) = self.routed_address(name, device) {
             return address;
         }
-        let id = match self.only_id(device) {
+        let id = match self.only_id(name, device) {
             Some(id) => spelt_for_topics(id),
-            None => label_of(device, ID_LABEL).unwrap_or_else(|| last_part(&device.name)).to_owned(),
+            None => label_of(device, ID_LABEL).unwrap_or_else(|| last_part(name.as_str())).to_owned(),
         };
         Address { id, parts: device.labels.clone().into_iter().collect() }
     }
 
     /// The id of a device that is not found by its name.
-    fn only_id<'a>(&'a self, device: &'a Device) -> Option<&'a str> {
-        let exchanged = self.senders.exchanged_id(&device.name.parse().ok()?);
-        exchanged.or_else(|| label_of(device, self.senders.label.as_ref()?))
+    fn only_id<'a>(&'a self, name: &DeviceName, device: &'a Device) -> Option<&'a str> {
+        self.senders.exchanged_id(name).or_else(|| label_of(device, self.senders.label.as_ref()?))
     }
 
     /// `None` also if the route's id is the name of another twin.
-    fn routed_address(&self, device: &Device) -> Option<Address> {
+    fn routed_address(&self, name: &DeviceName, device: &Device) -> Option<Address> {
         let route = device.route.as_ref().filter(|route| route.gateway == self.connector())?;
-        let address: Address = serde_json::from_str(&route.address).ok()?;
-        let is_current = match self.only_id(device) {
-            Some(id) if self.senders.key(id) == self.senders.key(&address.id) => true,
+        let address = StoredAddress::of(route)?.address;
+        match self.only_id(name, device) {
+            Some(id) if self.senders.key(id) == self.senders.key(&address.id) => Some(address),
             // New hardware is expected in the same application.
-            Some(id) => return Some(Address { id: spelt_for_topics(id), ..address }),
-            None if self.senders.is_sensor_of(&device.name.parse().ok()?, &address.id) => true,
-            None => {
-                let name: DeviceName = device.name.parse().ok()?;
-                name_in(Some(&name.district().to_owned()), &address.id) == Ok(name)
-            }
-        };
-        is_current.then_some(address)
+            Some(id) => Some(Address { id: spelt_for_topics(id), ..address }),
+            None => self.leads_to(&address.id, name).then_some(address),
+        }
+    }
+
+    fn leads_to(&self, id: &str, name: &DeviceName) -> bool {
+        self.senders.is_sensor_of(name, id) || name_in(Some(&name.district().to_owned()), id).as_ref() == Ok(name)
     }
 }
 
@@ -283,9 +286,10 @@ pub(crate) fn is_for_sources(kind: &Kind) -> bool {
     matches!(kind.class(), KindClass::Device | KindClass::Unspecified) && kind.name != health::KIND
 }
 
-fn routed_id(device: &Device) -> Option<String> {
-    let address: Address = serde_json::from_str(&device.route.as_ref()?.address).ok()?;
-    Some(address.id)
+/// Whether a connector has registered the device under the name by which it is served.
+pub(crate) fn is_named_by_source(device: &Device) -> bool {
+    let later_name = device.route.as_ref().and_then(StoredAddress::of).and_then(|stored| stored.later_name);
+    device.labels.contains_key(CONNECTOR_LABEL) && later_name.is_none()
 }
 
 fn originates_in(twin: &Twin, district: &str) -> bool {
@@ -307,7 +311,7 @@ fn is_connected(twin: &Twin) -> bool {
 
 /// The devices of a district or the city that pass `filter`, each with what `keep` finds in its twin.
 /// The city does not include a drill's copies of its devices. A district includes those that have moved away. Each
-/// has its first name, so that a move changes nothing for the connector.
+/// has the name of [`moves::name_for`], so that a move changes nothing for the connector.
 pub(crate) async fn list<T>(
     client: &Client,
     district: Option<&str>,
@@ -320,7 +324,7 @@ pub(crate) async fn list<T>(
         filter,
         ..TwinSelection::default()
     };
-    let named = |twin: &Twin| twin.names().next().zip(keep(twin));
+    let named = |twin: &Twin| moves::name_for(twin, district).zip(keep(twin));
     let listing = async || {
         let mut pages = client.twins(selection.clone());
         let mut devices: Vec<(DeviceName, T)> = Vec::new();
@@ -345,14 +349,12 @@ pub(crate) async fn list<T>(
 pub(crate) async fn missed_by<T>(
     client: &Client,
     listed: &[(DeviceName, T)],
-    mut known: BTreeSet<DeviceName>,
+    known: impl Iterator<Item = &DeviceName>,
 ) -> Result<BTreeMap<DeviceName, Twin>, ApiError> {
-    for (name, _) in listed {
-        known.remove(name);
-    }
-    let names = Vec::from_iter(known);
+    let listed: BTreeSet<_> = listed.iter().map(|(name, _)| name).collect();
+    let names: Vec<_> = known.filter(|name| !listed.contains(name)).cloned().collect();
     let mut twins = through_outages(|| client.twins_following_all(&names)).await?;
-    twins.retain(|_, twin| !twin.former_names.is_empty());
+    twins.retain(|_, twin| !twin.former_names.is_empty() && !twin.names().any(|name| listed.contains(&name)));
     Ok(twins)
 }
 
@@ -415,29 +417,39 @@ mod tests {
         Naming::new(None, false, id_label.map(str::to_owned), Kinds::default(), template)
     }
 
-    pub(super) fn pump(labels: &[(&str, &str)], route: Option<Route>) -> Device {
+    pub(super) fn pump(labels: &[(&str, &str)]) -> Device {
         let labels = labels.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-        Device { name: DeviceName::in_full("quay/pump-1"), labels, route, ..Device::default() }
+        Device { name: DeviceName::in_full("quay/pump-1"), labels, ..Device::default() }
+    }
+
+    fn routed(naming: &Naming, labels: &[(&str, &str)], address: &Address) -> Device {
+        let twin = Twin { device: Some(pump(labels)), ..Twin::default() };
+        naming.with_route(&twin.names().next().unwrap(), &twin, address).unwrap()
+    }
+
+    fn address_of(naming: &Naming, device: &Device) -> Address {
+        naming.stored_address(&device.name.parse().unwrap(), device)
     }
 
     #[test]
     fn a_device_belongs_to_the_connector_of_its_route_and_has_the_address_of_its_last_message() {
         let (old, new) = (naming("old", None), naming("new", None));
         let address = Address { id: "Pump_1".to_owned(), parts: vec![("application".to_owned(), "town".to_owned())] };
-        assert!(old.is_own(&pump(&[(CONNECTOR_LABEL, "old")], None)));
-        let moved = pump(&[(CONNECTOR_LABEL, "old")], Some(new.route(&address)));
+        assert!(old.is_own(&pump(&[(CONNECTOR_LABEL, "old")])));
+        let moved = routed(&new, &[(CONNECTOR_LABEL, "old")], &address);
+        assert_eq!(moved.route.as_ref().unwrap().address, r#"{"id":"Pump_1","parts":[["application","town"]]}"#);
         assert!(new.is_own(&moved) && !old.is_own(&moved));
-        assert_eq!(new.stored_address(&moved), address);
+        assert_eq!(address_of(&new, &moved), address);
     }
 
     #[test]
     fn a_route_to_another_device_is_not_followed() {
         let address = |id: &str| Address { id: id.to_owned(), parts: Vec::new() };
         let by_name = naming("pumps", None);
-        assert_eq!(by_name.stored_address(&pump(&[], Some(by_name.route(&address("pump-2"))))).id, "pump-1");
+        assert_eq!(address_of(&by_name, &routed(&by_name, &[], &address("pump-2"))).id, "pump-1");
         let by_label = naming("pumps", Some("serial"));
-        let replaced = pump(&[("serial", "new")], Some(by_label.route(&address("old"))));
-        assert_eq!(by_label.stored_address(&replaced).id, "new");
+        let replaced = routed(&by_label, &[("serial", "new")], &address("old"));
+        assert_eq!(address_of(&by_label, &replaced).id, "new");
     }
 
     #[test]

@@ -127,10 +127,10 @@ impl<C: Connector> ConnectorPart<C> {
     }
 
     async fn start(mut self, client: &Client, context: &Context, has_started: &Cell<bool>) -> anyhow::Result<()> {
-        let (twin, mut naming) = Box::pin(self.prepare(client)).await?;
+        let (twin, naming) = Box::pin(self.prepare(client)).await?;
         let Self { connector, common, server, .. } = self;
         let description = connector.describe();
-        if naming.is_by_name() && description.served_kinds.is_empty() {
+        if description.served_kinds.is_empty() {
             Box::pin(naming.check_district(client, &description.source)).await?;
         }
         let hand_back = connector.hand_back();

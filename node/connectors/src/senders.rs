@@ -10,7 +10,7 @@ use kvarter_conventions::{DEV_EUI_LABEL, SENSOR_CHECK_PERIOD, eui, last_part, se
 use kvarter_records::kinds::connector::text;
 use tokio::time::{Instant, timeout};
 
-use crate::naming::{list, missed_by};
+use crate::naming::{list, missed_by, moves};
 use crate::observation::{Refusal, is_same_name, shortened};
 
 /// An unknown sender lets the twins be listed again, but no more often than this.
@@ -27,8 +27,9 @@ struct SensorIds {
     present: String,
     /// Empty unless its sensor was exchanged.
     former: Vec<String>,
-    /// Those of all names that the device has had.
+    /// Those of the names under which it may be served.
     districts: Vec<String>,
+    has_moved: bool,
 }
 
 #[derive(Default)]
@@ -75,7 +76,7 @@ impl Senders {
             let filter = TwinFilter { sensor_id_within_s, ..TwinFilter::default() };
             let mut devices = list(client, district, filter, |twin| self.ids_of(twin)).await?;
             // Their senders would be registered as new devices.
-            let missed = missed_by(client, &devices, self.devices.keys().cloned().collect()).await?;
+            let missed = missed_by(client, &devices, self.devices.keys()).await?;
             devices.extend(missed.into_iter().filter_map(|(name, twin)| Some((name, self.ids_of(&twin)?))));
             self.replace(devices);
             self.listed_at = Some(Instant::now());
@@ -102,15 +103,17 @@ impl Senders {
     fn ids_of(&self, twin: &Twin) -> Option<SensorIds> {
         let device = twin.device.as_ref()?;
         let labelled = label_of(device, self.label.as_deref().unwrap_or(DEV_EUI_LABEL));
-        let districts = twin.names().map(|name| name.district().to_owned()).collect();
+        let names = moves::known_as(twin).map_or_else(|| twin.names().collect(), |name| vec![name]);
+        let has_moved = !twin.former_names.is_empty();
+        let districts = names.iter().map(|name| name.district().to_owned()).collect();
         let Some(sensor) = twin.sensor.as_ref().filter(|sensor| !sensor.id.is_empty()) else {
-            return Some(SensorIds { present: labelled?.to_owned(), former: Vec::new(), districts });
+            return Some(SensorIds { present: labelled?.to_owned(), former: Vec::new(), districts, has_moved });
         };
         let mut former = sensor.former_ids.clone();
         // The old sensor may have been found by either.
         former.extend(labelled.map(str::to_owned));
-        former.extend(twin.names().map(|name| last_part(name.as_str()).to_owned()));
-        Some(SensorIds { present: sensor.id.clone(), former, districts })
+        former.extend(names.iter().map(|name| last_part(name.as_str()).to_owned()));
+        Some(SensorIds { present: sensor.id.clone(), former, districts, has_moved })
     }
 
     fn replace(&mut self, devices: Vec<(DeviceName, SensorIds)>) {
@@ -126,17 +129,25 @@ impl Senders {
         }
     }
 
-    /// The device that has this sensor. If the message names a `district`, only an exchange leads its EUI elsewhere.
+    /// The device that has this sensor. Only an exchange or a move leads an EUI out of the sender's `district`.
     pub(crate) fn find(&self, id: &str, district: Option<&str>) -> Result<Option<&DeviceName>, Refusal> {
         if self.devices.is_empty() {
             return Ok(None);
         }
-        let is_unique =
-            |name: &DeviceName| self.label.is_some() || (eui(id).is_some() && self.exchanged_id(name).is_some());
+        let has_moved = |name: &DeviceName| self.devices[name].has_moved;
+        let is_unique = |name: &DeviceName| {
+            self.label.is_some() || (eui(id).is_some() && (has_moved(name) || self.exchanged_id(name).is_some()))
+        };
+        let is_local = |name: &DeviceName| {
+            district.is_none_or(|district| self.devices[name].districts.iter().any(|it| it == district))
+        };
         let named = self.by_key.get(&self.key(id)).into_iter().flatten();
-        let was_in = |name: &DeviceName, district: &str| self.devices[name].districts.iter().any(|it| it == district);
-        let near = named.filter(|name| is_unique(name) || district.is_none_or(|district| was_in(name, district)));
-        let (present, former): (Vec<_>, Vec<_>) = near.partition(|name| self.is_sensor_of(name, id));
+        let near = named.filter(|name| is_unique(name) || is_local(name));
+        let (mut present, former): (Vec<_>, Vec<_>) = near.partition(|name| self.is_sensor_of(name, id));
+        // Merged districts may have used the same serial number.
+        if present.iter().any(|name| is_local(name)) {
+            present.retain(|name| is_local(name) || !has_moved(name));
+        }
         match (present.as_slice(), former.first()) {
             ([name], _) => Ok(Some(*name)),
             ([one, other, ..], _) => Err(text::shared_sensor(shortened(id), one.short(), other.short())),
@@ -199,12 +210,29 @@ mod tests {
     }
 
     #[test]
+    fn the_ids_of_a_merged_district_do_not_hide_those_of_the_destination() {
+        let device = |name: &str, district: &str, former: Vec<String>| {
+            let districts = vec![district.to_owned()];
+            let ids = SensorIds { present: "7".to_owned(), former, districts, has_moved: district != "quay" };
+            (DeviceName::from_short(name).unwrap(), ids)
+        };
+        let find = |label: Option<&str>, id| {
+            let mut senders = Senders::new(label.map(str::to_owned));
+            let moved = device("quay/north-bin", "north", vec!["bin".to_owned()]);
+            senders.replace(vec![moved, device("quay/pump", "quay", Vec::new())]);
+            senders.find(id, Some("quay")).map(|name| name.map(DeviceName::short))
+        };
+        assert_eq!(find(Some("serial"), "7"), Ok(Some("quay/pump".to_owned())));
+        assert_eq!(find(None, "bin"), Ok(None));
+    }
+
+    #[test]
     fn a_sender_leads_to_the_one_device_that_has_it_now() {
         let device = |name: &str, present: &str, former: &[&str]| {
             let former = former.iter().map(|id| (*id).to_owned()).collect();
             (
                 DeviceName::from_short(name).unwrap(),
-                SensorIds { present: present.to_owned(), former, districts: vec!["a".to_owned()] },
+                SensorIds { present: present.to_owned(), former, districts: vec!["a".to_owned()], has_moved: false },
             )
         };
         let mut senders = Senders::new(None);

@@ -7,6 +7,7 @@ mod case;
 mod chargers;
 mod downlinks;
 mod hand_back;
+mod merges;
 pub(crate) mod mosquitto;
 mod peer;
 mod plants;

@@ -19,15 +19,13 @@ use super::mapping::{Collision, Mapping};
 use super::steering::Budget;
 use crate::connector::Kinds;
 use crate::directory::Directory;
-use crate::naming;
-use crate::observation::{Address, Refusal, is_same_name, listed, quoted};
+use crate::naming::{self, moves};
+use crate::observation::{Refusal, is_same_name, listed, quoted};
 
 /// The pause between two listings is this many times the last one's duration, within the two bounds.
 const LISTING_PAUSES: u32 = 20;
 const LISTING_PAUSE_SHORT: Duration = Duration::from_secs(2);
 const LISTING_PAUSE_LONG: Duration = Duration::from_secs(10);
-/// The part of a route that has the `--district` of its connector.
-pub(super) const DISTRICT_PART: &str = "connector_district";
 const DAY_S: i64 = 86_400;
 
 pub(super) struct Listing {
@@ -124,31 +122,20 @@ async fn list(
     known: &BTreeSet<DeviceName>,
 ) -> Result<Vec<(DeviceName, ListedTwin)>, ApiError> {
     let keep = |twin: &Twin| {
-        if let Some(home) = home_district(twin)
-            && district.is_some_and(|district| district != home)
-        {
-            let name = twin.names().last()?.short();
-            let notice = format!("{name} has moved, and stays with the connector of {home}, or one without --district");
-            directory.health.keep_notice("moved devices", &notice);
+        // Two connectors must not write to one plant.
+        if let Some(refusal) = moves::objection(&moves::name_for(twin, district)?, twin) {
+            directory.health.keep_notice("moved devices", &refusal);
             return None;
         }
         ListedTwin::of(twin)
     };
     let mut twins = naming::list(directory.client, district, filter, keep).await?;
     // Their plants would be handed back.
-    let missed = naming::missed_by(directory.client, &twins, known.clone()).await?;
+    let missed = naming::missed_by(directory.client, &twins, known.iter()).await?;
     for (name, twin) in missed {
         twins.extend(keep(&twin).map(|listed| (name, listed)));
     }
     Ok(twins)
-}
-
-/// The district whose connector has steered a moved device. It keeps the device, since two must not write to one plant.
-fn home_district(twin: &Twin) -> Option<String> {
-    let first: DeviceName = twin.former_names.first()?.name.parse().ok()?;
-    let address: Address = serde_json::from_str(&twin.device.as_ref()?.route.as_ref()?.address).ok()?;
-    let stated = address.parts.into_iter().find(|(part, _)| part == DISTRICT_PART);
-    Some(stated.map_or_else(|| first.district().to_owned(), |(_, district)| district))
 }
 
 impl ListedTwin {

@@ -8,7 +8,6 @@ use kvarter_trace::Span;
 use tokio::sync::mpsc;
 
 use super::condition::{LineCondition, ModbusStatus};
-use super::roster::DISTRICT_PART;
 use crate::directory::Directory;
 use crate::intake::Intake;
 use crate::lease::Lease;
@@ -21,7 +20,6 @@ type CommandResult = (DeviceCommand, Result<(), Refusal>);
 
 pub(super) struct Uplink<'a> {
     pub(super) directory: &'a Directory<'a>,
-    pub(super) district: Option<&'a str>,
     pub(super) intake: Intake,
     pub(super) lease: &'a Lease,
     pub(super) results: mpsc::Sender<CommandResult>,
@@ -44,10 +42,7 @@ impl Uplink<'_> {
         }
         let bytes = observation.fields.len() * FIELD_BYTES;
         let by_name = || Address { id: last_part(name.as_str()).to_owned(), parts: Vec::new() };
-        let mut address = self.directory.contact(name).map_or_else(by_name, |contact| contact.address);
-        if let Some(district) = self.district {
-            address.parts = vec![(DISTRICT_PART.to_owned(), district.to_owned())];
-        }
+        let address = self.directory.contact(name).map_or_else(by_name, |contact| contact.address);
         let district = Some(name.district().to_owned());
         let observation = Observation { address, district, ..observation };
         let is_taken = self.intake.offer(Message { origin: name.short(), bytes, observations: vec![Ok(observation)] });

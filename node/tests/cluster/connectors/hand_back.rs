@@ -337,6 +337,6 @@ fn has_route(twin: Twin) -> bool {
 }
 
 /// Repeats a command until it succeeds, since one of many may time out on a busy machine.
-async fn run(fleet: &Fleet, command: &str) -> String {
+pub(super) async fn run(fleet: &Fleet, command: &str) -> String {
     fleet.succeed(&Vec::from_iter(command.split(' '))).await
 }

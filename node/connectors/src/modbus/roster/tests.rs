@@ -64,18 +64,3 @@ fn an_index_tells_sunspec_devices_apart_and_is_refused_for_others() {
     assert_eq!(found[..2], ["sunspec", "sunspec"]);
     assert!(found[2].contains("only for SunSpec"), "{found:?}");
 }
-
-#[test]
-fn a_moved_device_stays_with_the_connector_that_has_steered_it() {
-    let mut twin = Twin::default();
-    let route = |twin: &mut Twin, parts: &str| {
-        twin.device.get_or_insert_default().route.get_or_insert_default().address =
-            format!(r#"{{"id":"pump","parts":[{parts}]}}"#);
-        home_district(twin)
-    };
-    assert_eq!(route(&mut twin, ""), None);
-    twin.former_names
-        .push(kvarter_api::v1::FormerName { name: DeviceName::in_full("north/pump"), ..Default::default() });
-    assert_eq!(route(&mut twin, "").unwrap(), "north");
-    assert_eq!(route(&mut twin, r#"["connector_district","quay"]"#).unwrap(), "quay");
-}

@@ -1,0 +1,150 @@
+//! A moved twin has several names, and only one of them leads a sender to it. Start at [`known_as`].
+//!
+//! Otherwise senders with the same id in two districts would share a twin after a merge, and both get its orders.
+
+use std::collections::BTreeSet;
+
+use kvarter_api::v1::{Twin, TwinFilter, Value};
+use kvarter_api::{Client, DeviceName};
+use kvarter_records::kinds::connector::{self, text};
+
+use super::{Naming, StoredAddress, is_connected, list, originates_in, with_source};
+use crate::health;
+use crate::observation::Refusal;
+
+/// The label with which a person chooses among the names of a moved twin: a short name, or only its district.
+const KNOWN_AS_LABEL: &str = "known_as";
+
+/// The name under which connectors serve the twin. `None`: it has moved before any did, so the first one decides.
+pub(crate) fn known_as(twin: &Twin) -> Option<DeviceName> {
+    let served = served_as(twin);
+    let Some(chosen) = twin.device.as_ref()?.labels.get(KNOWN_AS_LABEL) else { return served };
+    let is_chosen = |name: &DeviceName| name.short() == *chosen || name.district() == chosen;
+    served.clone().into_iter().chain(twin.names()).find(is_chosen).or(served)
+}
+
+/// The name under which it was last attached. A connector stores any but the first in the route before it attaches.
+pub(crate) fn served_as(twin: &Twin) -> Option<DeviceName> {
+    let first = twin.names().next();
+    if twin.former_names.is_empty() {
+        return first;
+    }
+    let route = twin.device.as_ref()?.route.as_ref();
+    let was_attached = twin.connectivity.is_some_and(|connectivity| connectivity.change_time.is_some());
+    if route.is_none() && !was_attached {
+        return None;
+    }
+    let stored = route.and_then(StoredAddress::of).and_then(|stored| stored.later_name);
+    twin.names().find(|name| Some(name.short()) == stored).or(first)
+}
+
+/// The name that the twin has for a connector of `district`, or of the city. It may have an [`objection`].
+pub(crate) fn name_for(twin: &Twin, district: Option<&str>) -> Option<DeviceName> {
+    let is_local = |name: &DeviceName| district.is_none_or(|district| name.district() == district);
+    known_as(twin).filter(is_local).or_else(|| twin.names().filter(is_local).last())
+}
+
+/// Why no connector may attach the twin as `name`.
+pub(crate) fn objection(name: &DeviceName, twin: &Twin) -> Option<Refusal> {
+    let present = twin.names().last()?.short();
+    let known = known_as(twin)?;
+    if known != *name {
+        return Some(text::known_by_other_name(present, known.short(), name.short()));
+    }
+    let served = served_as(twin)?;
+    (served != *name && is_connected(twin)).then(|| text::served_by_other_name(present, served.short()))
+}
+
+impl Naming {
+    /// Fails if the connector seems to have changed its `--district` to that into which its devices have moved. Its
+    /// senders would report for the devices that had their ids there.
+    pub(crate) async fn check_district(&self, client: &Client, source: &str) -> anyhow::Result<()> {
+        let Some(district) = self.only_district() else { return Ok(()) };
+        let local = |twin: &Twin| originates_in(twin, district).then_some(());
+        let has_run_here = !list(client, Some(district), with_source(source), local).await?.is_empty();
+        if has_run_here {
+            return Ok(());
+        }
+        let other_home = |twin: &Twin| Some(known_as(twin)?.district().to_owned()).filter(|home| home != district);
+        let arrivals = list(client, Some(district), TwinFilter::default(), other_home).await?;
+        let homes: BTreeSet<_> = arrivals.into_iter().map(|(_, home)| home).collect();
+        for home in homes {
+            let predecessor = |twin: &Twin| {
+                let is_predecessor = originates_in(twin, &home) && self.replaces(twin, source);
+                if is_predecessor { twin.names().last() } else { None }
+            };
+            if let Some((_, old)) = list(client, Some(&home), TwinFilter::default(), predecessor).await?.pop() {
+                anyhow::bail!(
+                    "devices have moved from {home} to {district}, and this connector has the source or the name of \
+                     theirs, {}. Keep `--district {home}`: a connector follows moved devices. Only if its senders have \
+                     the ids of {district}, retire that twin first",
+                    old.short()
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether `twin` is that of a connector that this one seems to replace.
+    fn replaces(&self, twin: &Twin, source: &str) -> bool {
+        let Some(device) = twin.device.as_ref().filter(|device| device.kind == health::KIND) else { return false };
+        let has_source = twin.value(connector::SOURCE.key.name).and_then(Value::text) == Some(source);
+        if is_connected(twin) {
+            // A rolling update starts the successor first.
+            return has_source && !twin.former_names.is_empty();
+        }
+        has_source || self.is_own(device)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_api::v1::{Connectivity, FormerName};
+
+    use super::*;
+    use crate::naming::tests::{naming, pump};
+    use crate::observation::Address;
+
+    const NAMES: [&str; 3] = ["north/pump", "quay/north-pump", "quay/pump-1"];
+
+    /// `connected` is `None` if no gateway has ever attached it.
+    fn moved(labels: &[(&str, &str)], connected: Option<bool>) -> Twin {
+        let former = |name: &str| FormerName { name: DeviceName::in_full(name), ..FormerName::default() };
+        let change_time = Some(std::time::UNIX_EPOCH.into());
+        Twin {
+            device: Some(pump(labels)),
+            former_names: vec![former(NAMES[0]), former(NAMES[1])],
+            connectivity: connected.map(|connected| Connectivity { connected, change_time, ..Connectivity::default() }),
+            ..Twin::default()
+        }
+    }
+
+    fn admitted(twin: &Twin) -> Vec<String> {
+        twin.names().filter(|name| objection(name, twin).is_none()).map(|name| name.short()).collect()
+    }
+
+    #[test]
+    fn a_served_twin_keeps_its_first_name_also_while_its_connector_is_down() {
+        assert_eq!(admitted(&moved(&[], Some(true))), ["north/pump"]);
+        assert_eq!(admitted(&moved(&[], Some(false))), ["north/pump"]);
+    }
+
+    #[test]
+    fn the_first_route_decides_for_a_twin_that_was_never_served() {
+        let twin = moved(&[], None);
+        assert_eq!(admitted(&twin), NAMES);
+        for name in twin.names() {
+            let device = naming("pumps", None).with_route(&name, &twin, &Address::default());
+            assert_eq!(admitted(&Twin { device, ..twin.clone() }), [name.short()]);
+        }
+    }
+
+    #[test]
+    fn a_label_chooses_another_name_once_the_old_connector_has_detached_the_twin() {
+        let admitted = |label, connected| admitted(&moved(&[(KNOWN_AS_LABEL, label)], Some(connected)));
+        assert!(admitted("quay/pump-1", true).is_empty());
+        assert_eq!(admitted("quay/pump-1", false), ["quay/pump-1"]);
+        assert_eq!(admitted("quay", false), ["quay/north-pump"]);
+        assert_eq!(admitted("park", false), ["north/pump"]);
+    }
+}

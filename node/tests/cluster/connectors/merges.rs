@@ -1,0 +1,113 @@
+//! After a merge of two districts whose connectors have the same name, each order still reaches one device.
+use std::path::{Path, PathBuf};
+
+use kvarter_local::start_logged;
+use tokio::process::{Child, Command};
+
+use super::hand_back::run;
+use super::mosquitto::Mosquitto;
+use super::peer::{CONNECTOR_LOG, Peer as _, read_log};
+use super::plants::Plants as _;
+use crate::fleet::{Fleet, terminate};
+
+/// A district's broker and connector.
+struct Source<'a> {
+    district: &'static str,
+    broker: Mosquitto,
+    log: PathBuf,
+    connector: Option<Child>,
+    fleet: &'a Fleet,
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_moved_device_has_one_sender_until_a_label_chooses_another() {
+    let fleet = Fleet::single().await;
+    let dir = tempfile::tempdir().unwrap();
+    let mut north = Source::new("north", dir.path(), &fleet).await;
+    let mut quay = Source::new("quay", dir.path(), &fleet).await;
+    north.serves("both", "north/both", 10.0).await;
+    north.serves("only", "north/only", 10.0).await;
+    quay.serves("both", "quay/both", 11.0).await;
+    run(&fleet, "twin register north/spare --kind pump").await;
+    run(&fleet, "twin move --district north --to quay --prefix north- --with-holds --yes").await;
+
+    quay.refuses("only", "known as north/only").await;
+    quay.serves("spare", "quay/spare", 20.0).await;
+    north.refuses("spare", "known as quay/spare").await;
+
+    north.stop().await;
+    let changed = north.command("quay").output().await.unwrap();
+    assert!(String::from_utf8_lossy(&changed.stderr).contains("Keep `--district north`"), "{changed:?}");
+    quay.restart().await;
+    quay.refuses("north-both", "known as north/both").await;
+    north.start().await;
+    north.steers("only", "quay/only", 30.0).await;
+    north.steers("both", "quay/north-both", 31.0).await;
+    quay.steers("spare", "quay/spare", 32.0).await;
+    assert_eq!(quay.broker.order("both").await, Some(11.0));
+    assert_eq!(quay.broker.messages("only").await, 0);
+    assert_eq!(north.broker.messages("spare").await, 0);
+
+    run(&fleet, "twin set quay/only --label known_as=quay").await;
+    quay.refuses("only", "still connected as north/only").await;
+    north.restart().await;
+    quay.restart().await;
+    quay.steers("only", "quay/only", 40.0).await;
+    north.refuses("only", "known as quay/only").await;
+    assert_eq!(north.broker.order("only").await, Some(30.0));
+}
+
+impl<'a> Source<'a> {
+    async fn new(district: &'static str, dir: &Path, fleet: &'a Fleet) -> Self {
+        let dir = dir.join(district);
+        let broker = Mosquitto::plain_pumps(&dir).await;
+        let mut source = Self { district, broker, log: dir.join(CONNECTOR_LOG), connector: None, fleet };
+        source.start().await;
+        source
+    }
+
+    fn command(&self, district: &str) -> Command {
+        let mut command = self.fleet.program(&["connect"]);
+        command.args(self.broker.arguments()).args(["--district", district]);
+        command
+    }
+
+    async fn start(&mut self) {
+        let connections = || self.broker.logged("Sending CONNACK to connector");
+        let before = connections();
+        let connector = start_logged(&mut self.command(self.district), &self.log).unwrap();
+        self.eventually("it is ready", async || connections() > before && self.broker.is_ready()).await;
+        self.connector = Some(connector);
+    }
+
+    async fn stop(&mut self) {
+        assert!(terminate(self.connector.take().unwrap()).await.success());
+    }
+
+    async fn restart(&mut self) {
+        self.stop().await;
+        self.start().await;
+    }
+
+    async fn serves(&self, id: &str, twin: &str, speed: f64) {
+        self.broker.add(id).await;
+        let has_reported = async || self.fleet.read(twin).await.is_some_and(|twin| twin.value("flow").is_some());
+        self.eventually("the device reports", has_reported).await;
+        self.steers(id, twin, speed).await;
+    }
+
+    async fn steers(&self, id: &str, twin: &str, speed: f64) {
+        run(self.fleet, &format!("twin set {twin} speed={speed}")).await;
+        self.eventually(&format!("{id} gets {speed}"), async || self.broker.order(id).await == Some(speed)).await;
+    }
+
+    async fn refuses(&self, id: &str, reason: &str) {
+        self.broker.add(id).await;
+        self.eventually(reason, async || read_log(&self.log).contains(reason)).await;
+    }
+
+    async fn eventually(&self, what: &str, holds: impl AsyncFn() -> bool) {
+        let what = std::fmt::from_fn(|f| write!(f, "{}: {what}\n{}", self.district, read_log(&self.log)));
+        kvarter_testing::eventually(what, async || holds().await.then_some(())).await;
+    }
+}
