@@ -109,7 +109,7 @@ impl<'a> Directory<'a> {
         self.adopt(naming.own_devices(self.client, skips_connected).await?, naming).await
     }
 
-    /// Attaches registered devices.
+    /// Attaches registered devices. Their orders may go to a stored address as soon as the caller awaits anything else.
     async fn adopt(&self, mut candidates: BTreeMap<DeviceName, Candidate>, naming: &Naming) -> Result<(), ApiError> {
         self.claim(&mut candidates).await?;
         let names: Vec<_> = candidates.keys().cloned().collect();
@@ -124,24 +124,15 @@ impl<'a> Directory<'a> {
 
     /// Stores the claims of `candidates`, and removes those for which that fails.
     async fn claim(&self, candidates: &mut BTreeMap<DeviceName, Candidate>) -> Result<(), ApiError> {
-        let claims: Vec<_> = candidates.values().filter_map(|candidate| candidate.claim.as_deref().cloned()).collect();
-        if claims.is_empty() {
+        let claims = candidates.iter_mut().filter_map(|(name, it)| Some((name.clone(), *it.claim.take()?)));
+        let (names, devices): (Vec<_>, Vec<_>) = claims.unzip();
+        if names.is_empty() {
             return Ok(());
         }
-        let outcomes = through_outages(|| self.client.register(claims.clone())).await?;
-        let errors: HashMap<_, _> = outcomes.into_iter().map(|outcome| (outcome.name, outcome.error)).collect();
-        // Another sender may have claimed a twin at the same time.
-        let names: Vec<_> =
-            candidates.iter().filter(|(_, it)| it.claim.is_some()).map(|(name, _)| name.clone()).collect();
-        for (name, twin) in through_outages(|| self.client.twins_following_all(&names)).await? {
-            if moves::served_as(&twin).as_ref() == Some(&name) {
-                continue;
-            }
-            let claim = candidates.remove(&name).and_then(|candidate| candidate.claim);
-            let error = claim.and_then(|claim| errors.get(&claim.name)).map_or("", String::as_str);
-            let refusal =
-                moves::objection(&name, &twin).unwrap_or_else(|| format!("its route cannot be stored: {error}"));
-            self.entries().refuse(name, refusal);
+        let outcomes = through_outages(|| self.client.register(devices.clone())).await?;
+        for (name, outcome) in names.into_iter().zip(outcomes).filter(|(_, outcome)| !outcome.error.is_empty()) {
+            candidates.remove(&name);
+            self.entries().refuse(name, format!("its route cannot be stored: {}", outcome.error));
         }
         Ok(())
     }
@@ -167,10 +158,10 @@ impl<'a> Directory<'a> {
                 found.insert(name, candidate);
             }
         }
-        self.adopt(found, naming).await?;
         let new_devices = self.entries().note_missing(unknown);
         let registered = self.register(new_devices).await?;
-        self.attach(&registered, naming).await?;
+        found.extend(registered.iter().map(|name| (name.clone(), Candidate::default())));
+        self.adopt(found, naming).await?;
         for name in &registered {
             if let Some(member) = self.entries().members.get_mut(name) {
                 member.is_new = true;
@@ -190,6 +181,14 @@ impl<'a> Directory<'a> {
         for names in names.chunks(DEVICES_PER_CALL) {
             let kept = through_outages(|| self.client.twins_following(names)).await?;
             names.iter().filter(|name| !kept.contains_key(*name)).for_each(|name| self.forget(name));
+            // The backup may be older than a claim.
+            for (name, twin) in kept {
+                if moves::served_as(&twin).as_ref() != Some(&name)
+                    && let Some(contact) = self.contact(&name)
+                {
+                    self.entries().unrouted.insert(name, contact.address);
+                }
+            }
         }
         self.entries().cluster = cluster;
         Ok(())

@@ -35,6 +35,7 @@ pub(crate) struct Template {
 }
 
 /// A registered device that the connector is about to attach.
+#[derive(Default)]
 pub(crate) struct Candidate {
     pub(crate) readings: LastReadings,
     /// The registration that must come first, if the twin has moved and was not yet served under this name.
@@ -215,8 +216,10 @@ impl Naming {
         }
         let address = self.stored_address(&name, device);
         let candidate = self.candidate(&name, twin, &address);
-        // The id that it had under another name may be that of another sender here.
-        (candidate.claim.is_none() || self.leads_to(&address.id, &name)).then_some(candidate)
+        // The address that it had under another name may be that of another sender here. Its next message has the new one.
+        let is_outdated = device.route.is_some() && self.routed_address(&name, device).is_none();
+        let has_address = !is_outdated && self.leads_to(&address.id, &name);
+        (candidate.claim.is_none() || has_address).then_some(candidate)
     }
 
     pub(crate) fn candidate(&self, name: &DeviceName, twin: &Twin, address: &Address) -> Candidate {

@@ -131,7 +131,7 @@ impl<C: Connector> ConnectorPart<C> {
         let Self { connector, common, server, .. } = self;
         let description = connector.describe();
         if description.served_kinds.is_empty() {
-            Box::pin(naming.check_district(client, &description.source)).await?;
+            Box::pin(naming.check_district(client, &twin, &description.source)).await?;
         }
         let hand_back = connector.hand_back();
         town::adopt(client).await?;

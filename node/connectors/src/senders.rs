@@ -22,14 +22,16 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 /// Checks overlap, since an entry's time is before its commit.
 const CHECK_OVERLAP: Duration = Duration::from_secs(15);
 
-#[derive(Debug, PartialEq)]
+#[derive(Debug, Default, PartialEq)]
 struct SensorIds {
     present: String,
     /// Empty unless its sensor was exchanged.
     former: Vec<String>,
-    /// Those of the names under which it may be served.
-    districts: Vec<String>,
+    /// That of the name under which connectors serve it.
+    district: String,
     has_moved: bool,
+    /// It has moved before any gateway attached it.
+    is_unused: bool,
 }
 
 #[derive(Default)]
@@ -103,17 +105,22 @@ impl Senders {
     fn ids_of(&self, twin: &Twin) -> Option<SensorIds> {
         let device = twin.device.as_ref()?;
         let labelled = label_of(device, self.label.as_deref().unwrap_or(DEV_EUI_LABEL));
-        let names = moves::known_as(twin).map_or_else(|| twin.names().collect(), |name| vec![name]);
-        let has_moved = !twin.former_names.is_empty();
-        let districts = names.iter().map(|name| name.district().to_owned()).collect();
-        let Some(sensor) = twin.sensor.as_ref().filter(|sensor| !sensor.id.is_empty()) else {
-            return Some(SensorIds { present: labelled?.to_owned(), former: Vec::new(), districts, has_moved });
-        };
-        let mut former = sensor.former_ids.clone();
-        // The old sensor may have been found by either.
-        former.extend(labelled.map(str::to_owned));
-        former.extend(names.iter().map(|name| last_part(name.as_str()).to_owned()));
-        Some(SensorIds { present: sensor.id.clone(), former, districts, has_moved })
+        let name = moves::known_as(twin)?;
+        let exchanged = twin.sensor.as_ref().filter(|sensor| !sensor.id.is_empty());
+        let mut former = Vec::new();
+        if let Some(sensor) = exchanged {
+            former.clone_from(&sensor.former_ids);
+            // The old sensor may have been found by either.
+            former.extend(labelled.map(str::to_owned));
+            former.push(last_part(name.as_str()).to_owned());
+        }
+        Some(SensorIds {
+            present: exchanged.map(|sensor| sensor.id.as_str()).or(labelled)?.to_owned(),
+            former,
+            district: name.district().to_owned(),
+            has_moved: !twin.former_names.is_empty(),
+            is_unused: moves::served_as(twin).is_none(),
+        })
     }
 
     fn replace(&mut self, devices: Vec<(DeviceName, SensorIds)>) {
@@ -138,15 +145,14 @@ impl Senders {
         let is_unique = |name: &DeviceName| {
             self.label.is_some() || (eui(id).is_some() && (has_moved(name) || self.exchanged_id(name).is_some()))
         };
-        let is_local = |name: &DeviceName| {
-            district.is_none_or(|district| self.devices[name].districts.iter().any(|it| it == district))
-        };
+        let is_local = |name: &DeviceName| district.is_none_or(|district| self.devices[name].district == district);
         let named = self.by_key.get(&self.key(id)).into_iter().flatten();
         let near = named.filter(|name| is_unique(name) || is_local(name));
         let (mut present, former): (Vec<_>, Vec<_>) = near.partition(|name| self.is_sensor_of(name, id));
         // Merged districts may have used the same serial number.
-        if present.iter().any(|name| is_local(name)) {
-            present.retain(|name| is_local(name) || !has_moved(name));
+        let is_served_here = |name: &DeviceName| is_local(name) && !self.devices[name].is_unused;
+        if present.iter().any(|name| is_served_here(name)) {
+            present.retain(|name| is_served_here(name) || !has_moved(name));
         }
         match (present.as_slice(), former.first()) {
             ([name], _) => Ok(Some(*name)),
@@ -211,15 +217,19 @@ mod tests {
 
     #[test]
     fn the_ids_of_a_merged_district_do_not_hide_those_of_the_destination() {
-        let device = |name: &str, district: &str, former: Vec<String>| {
-            let districts = vec![district.to_owned()];
-            let ids = SensorIds { present: "7".to_owned(), former, districts, has_moved: district != "quay" };
-            (DeviceName::from_short(name).unwrap(), ids)
+        let ids = |district: &str| SensorIds {
+            present: "7".to_owned(),
+            district: district.to_owned(),
+            ..SensorIds::default()
         };
         let find = |label: Option<&str>, id| {
+            let devices = [
+                ("quay/pump", ids("quay")),
+                ("quay/north-bin", SensorIds { former: vec!["bin".to_owned()], has_moved: true, ..ids("north") }),
+                ("quay/spare", SensorIds { has_moved: true, is_unused: true, ..ids("quay") }),
+            ];
             let mut senders = Senders::new(label.map(str::to_owned));
-            let moved = device("quay/north-bin", "north", vec!["bin".to_owned()]);
-            senders.replace(vec![moved, device("quay/pump", "quay", Vec::new())]);
+            senders.replace(devices.map(|(name, ids)| (DeviceName::from_short(name).unwrap(), ids)).into());
             senders.find(id, Some("quay")).map(|name| name.map(DeviceName::short))
         };
         assert_eq!(find(Some("serial"), "7"), Ok(Some("quay/pump".to_owned())));
@@ -232,7 +242,7 @@ mod tests {
             let former = former.iter().map(|id| (*id).to_owned()).collect();
             (
                 DeviceName::from_short(name).unwrap(),
-                SensorIds { present: present.to_owned(), former, districts: vec!["a".to_owned()], has_moved: false },
+                SensorIds { present: present.to_owned(), former, district: "a".to_owned(), ..SensorIds::default() },
             )
         };
         let mut senders = Senders::new(None);

@@ -6,24 +6,26 @@ use std::collections::BTreeSet;
 
 use kvarter_api::v1::{Twin, TwinFilter, Value};
 use kvarter_api::{Client, DeviceName};
+use kvarter_kit::through_outages;
 use kvarter_records::kinds::connector::{self, text};
 
-use super::{Naming, StoredAddress, is_connected, list, originates_in, with_source};
+use super::{Naming, StoredAddress, is_connected, list, originates_in};
 use crate::health;
 use crate::observation::Refusal;
 
 /// The label with which a person chooses among the names of a moved twin: a short name, or only its district.
 const KNOWN_AS_LABEL: &str = "known_as";
 
-/// The name under which connectors serve the twin. `None`: it has moved before any did, so the first one decides.
+/// The name under which connectors serve the twin. That is its present one if it has moved before any did.
 pub(crate) fn known_as(twin: &Twin) -> Option<DeviceName> {
-    let served = served_as(twin);
-    let Some(chosen) = twin.device.as_ref()?.labels.get(KNOWN_AS_LABEL) else { return served };
+    let default = served_as(twin).or_else(|| twin.names().last())?;
+    let Some(chosen) = twin.device.as_ref()?.labels.get(KNOWN_AS_LABEL) else { return Some(default) };
     let is_chosen = |name: &DeviceName| name.short() == *chosen || name.district() == chosen;
-    served.clone().into_iter().chain(twin.names()).find(is_chosen).or(served)
+    if is_chosen(&default) { Some(default) } else { twin.names().find(is_chosen).or(Some(default)) }
 }
 
 /// The name under which it was last attached. A connector stores any but the first in the route before it attaches.
+/// `None`: it has moved, and was never attached.
 pub(crate) fn served_as(twin: &Twin) -> Option<DeviceName> {
     let first = twin.names().next();
     if twin.former_names.is_empty() {
@@ -58,11 +60,16 @@ pub(crate) fn objection(name: &DeviceName, twin: &Twin) -> Option<Refusal> {
 impl Naming {
     /// Fails if the connector seems to have changed its `--district` to that into which its devices have moved. Its
     /// senders would report for the devices that had their ids there.
-    pub(crate) async fn check_district(&self, client: &Client, source: &str) -> anyhow::Result<()> {
+    pub(crate) async fn check_district(
+        &self,
+        client: &Client,
+        own_twin: &DeviceName,
+        source: &str,
+    ) -> anyhow::Result<()> {
         let Some(district) = self.only_district() else { return Ok(()) };
-        let local = |twin: &Twin| originates_in(twin, district).then_some(());
-        let has_run_here = !list(client, Some(district), with_source(source), local).await?.is_empty();
-        if has_run_here {
+        let own = through_outages(|| client.twins_following(std::slice::from_ref(own_twin))).await?;
+        let own = own.get(own_twin).filter(|twin| originates_in(twin, district));
+        if own.is_some_and(|twin| has_source(twin, source)) {
             return Ok(());
         }
         let other_home = |twin: &Twin| Some(known_as(twin)?.district().to_owned()).filter(|home| home != district);
@@ -70,14 +77,14 @@ impl Naming {
         let homes: BTreeSet<_> = arrivals.into_iter().map(|(_, home)| home).collect();
         for home in homes {
             let predecessor = |twin: &Twin| {
-                let is_predecessor = originates_in(twin, &home) && self.replaces(twin, source);
+                let is_predecessor = originates_in(twin, &home) && self.replaces(twin, source, own.is_none());
                 if is_predecessor { twin.names().last() } else { None }
             };
             if let Some((_, old)) = list(client, Some(&home), TwinFilter::default(), predecessor).await?.pop() {
                 anyhow::bail!(
                     "devices have moved from {home} to {district}, and this connector has the source or the name of \
-                     theirs, {}. Keep `--district {home}`: a connector follows moved devices. Only if its senders have \
-                     the ids of {district}, retire that twin first",
+                     theirs, {}. If it has the same senders, keep `--district {home}`: a connector follows moved \
+                     devices. Otherwise give it another --name and let the old one run, or retire the old one's twin",
                     old.short()
                 );
             }
@@ -85,16 +92,20 @@ impl Naming {
         Ok(())
     }
 
-    /// Whether `twin` is that of a connector that this one seems to replace.
-    fn replaces(&self, twin: &Twin, source: &str) -> bool {
+    /// Whether `twin` is that of a connector that this one seems to replace. `is_new`: this one has no twin yet.
+    fn replaces(&self, twin: &Twin, source: &str, is_new: bool) -> bool {
         let Some(device) = twin.device.as_ref().filter(|device| device.kind == health::KIND) else { return false };
-        let has_source = twin.value(connector::SOURCE.key.name).and_then(Value::text) == Some(source);
+        let has_name = self.is_own(device);
         if is_connected(twin) {
             // A rolling update starts the successor first.
-            return has_source && !twin.former_names.is_empty();
+            return has_name && has_source(twin, source);
         }
-        has_source || self.is_own(device)
+        has_source(twin, source) || (has_name && is_new)
     }
+}
+
+fn has_source(twin: &Twin, source: &str) -> bool {
+    twin.value(connector::SOURCE.key.name).and_then(Value::text) == Some(source)
 }
 
 #[cfg(test)]
@@ -105,15 +116,13 @@ mod tests {
     use crate::naming::tests::{naming, pump};
     use crate::observation::Address;
 
-    const NAMES: [&str; 3] = ["north/pump", "quay/north-pump", "quay/pump-1"];
-
     /// `connected` is `None` if no gateway has ever attached it.
     fn moved(labels: &[(&str, &str)], connected: Option<bool>) -> Twin {
         let former = |name: &str| FormerName { name: DeviceName::in_full(name), ..FormerName::default() };
         let change_time = Some(std::time::UNIX_EPOCH.into());
         Twin {
             device: Some(pump(labels)),
-            former_names: vec![former(NAMES[0]), former(NAMES[1])],
+            former_names: vec![former("north/pump"), former("quay/north-pump")],
             connectivity: connected.map(|connected| Connectivity { connected, change_time, ..Connectivity::default() }),
             ..Twin::default()
         }
@@ -130,9 +139,9 @@ mod tests {
     }
 
     #[test]
-    fn the_first_route_decides_for_a_twin_that_was_never_served() {
+    fn a_twin_that_was_never_served_has_its_present_name_and_then_that_of_its_route() {
         let twin = moved(&[], None);
-        assert_eq!(admitted(&twin), NAMES);
+        assert_eq!(admitted(&twin), ["quay/pump-1"]);
         for name in twin.names() {
             let device = naming("pumps", None).with_route(&name, &twin, &Address::default());
             assert_eq!(admitted(&Twin { device, ..twin.clone() }), [name.short()]);

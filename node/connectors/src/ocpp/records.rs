@@ -19,6 +19,7 @@ use tokio::time::{Instant, sleep};
 use super::session::{ChargingSession, Stage, Transaction, record_name};
 use crate::connector::CITY;
 use crate::health::Health;
+use crate::naming::moves;
 
 /// A token that was blocked or removed is still accepted for this long.
 const TOKENS_KEPT: Duration = Duration::from_secs(10);
@@ -118,10 +119,10 @@ impl Records {
     }
 
     /// The twin that an outlet with this id has by its name, which a person may have registered. It has that name
-    /// here also after a move.
+    /// here also after a move. `None` also if the twin has moved here from another station.
     pub(super) async fn charger(&self, id: &str) -> anyhow::Result<Option<Twin>> {
         let Ok(name) = DeviceName::new(&self.district, &name_part(id)) else { return Ok(None) };
-        let mut twin = self.twin(&name).await?;
+        let mut twin = self.twin(&name).await?.filter(|twin| moves::objection(&name, twin).is_none());
         if let Some(device) = twin.as_mut().and_then(|twin| twin.device.as_mut()) {
             device.name = name.to_string();
         }

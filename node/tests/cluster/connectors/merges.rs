@@ -37,7 +37,7 @@ async fn a_moved_device_has_one_sender_until_a_label_chooses_another() {
 
     north.stop().await;
     let changed = north.command("quay").output().await.unwrap();
-    assert!(String::from_utf8_lossy(&changed.stderr).contains("Keep `--district north`"), "{changed:?}");
+    assert!(String::from_utf8_lossy(&changed.stderr).contains("keep `--district north`"), "{changed:?}");
     quay.restart().await;
     quay.refuses("north-both", "known as north/both").await;
     north.start().await;
