@@ -4,6 +4,8 @@ use std::time::Duration;
 
 /// The label that keeps the original id of a device whose name differs from it.
 pub const ID_LABEL: &str = "id";
+/// The label that chooses the name under which connectors serve a moved device: a short name, or only its district.
+pub const KNOWN_AS_LABEL: &str = "known_as";
 
 /// The label with the DevEUI of a device that is named otherwise.
 pub const DEV_EUI_LABEL: &str = "dev_eui";

@@ -2,7 +2,7 @@
 
 use kvarter_access::{ORDER_KIND, Rights};
 use kvarter_control::Time;
-use kvarter_conventions::DeviceName;
+use kvarter_conventions::{DeviceName, KNOWN_AS_LABEL, district_of_short};
 use kvarter_model::interval::check_interval;
 
 use crate::decide::record_change::RecordChange;
@@ -12,7 +12,7 @@ use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::operations::RecordWrite;
 use crate::state::CommandState;
 use crate::version::{ACCESS_VERSION, LIST_UNDO_VERSION, RECORDS_VERSION, SESSIONS_VERSION};
-use crate::{DeviceNumber, setting};
+use crate::{DeviceNumber, TwinRef, setting};
 
 /// Devices in one request.
 const DEVICES_MAX: usize = 1_000;
@@ -111,6 +111,9 @@ impl Decider<'_> {
         description.check()?;
         description.sensor = known.and_then(|known| known.description().sensor);
         sensors::check_label(&description)?;
+        if let (Some(known), Some(label)) = (known, device.labels.get(KNOWN_AS_LABEL)) {
+            check_known_as(known, label)?;
+        }
         let title = description.title.or_else(|| known?.description().title);
         description.title = title.filter(|title| !title.is_empty());
         let route = description.route.or_else(|| known?.description().route);
@@ -258,4 +261,16 @@ impl Decider<'_> {
         let never_had = self.scratch.header().is_none_or(|header| header.kind_index(kind).is_none());
         Ok(Reply::DevicesCounted(message::DevicesCounted { devices, never_had }))
     }
+}
+
+/// Connectors would ignore a label that chooses none of a moved twin's names. Before a move, the label has no meaning.
+fn check_known_as(twin: TwinRef<'_>, label: &str) -> Result<(), String> {
+    if twin.former_names().is_empty() || twin.labels().get(KNOWN_AS_LABEL).is_some_and(|present| present == label) {
+        return Ok(());
+    }
+    let names: Vec<_> = twin.former_names().iter().map(|former| former.name.as_str()).chain([twin.name()]).collect();
+    if names.iter().any(|name| *name == label || district_of_short(name) == label) {
+        return Ok(());
+    }
+    Err(format!("the label `{KNOWN_AS_LABEL}` must be one of its names, or the district of one: {}", names.join(", ")))
 }

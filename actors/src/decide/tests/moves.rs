@@ -232,6 +232,19 @@ fn a_pending_copy_is_corrected_with_the_time_of_its_shard() {
 }
 
 #[test]
+fn the_label_known_as_must_choose_a_name_of_a_moved_device() {
+    let mut destination = Shard::new();
+    relocate(&mut shard(HandBack::Confirmed), PUMP, &mut destination, NEW);
+    for (label, is_taken) in [(PUMP, true), (NEW, true), ("a", true), ("qauy", false), ("a/other", false)] {
+        let pump = message::DeviceRegistration {
+            labels: [("known_as".to_owned(), label.to_owned())].into(),
+            ..device(NEW, "pump")
+        };
+        assert_eq!(destination.register([pump]).outcomes[0].error.is_empty(), is_taken, "{label}");
+    }
+}
+
+#[test]
 fn the_last_name_of_a_retired_device_must_be_freed_for_another_device() {
     let mut source = shard(HandBack::Confirmed);
     let mut destination = Shard::new();
