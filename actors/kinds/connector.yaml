@@ -110,9 +110,9 @@ texts:
   former_sensor:
     en: '`{id:word}` is a former sensor of {device:name}'
   known_by_other_name:
-    en: '{device:name} has moved, and its sender is known as {known:name}. Give any other sender another id. Only if this is that device, give it the label `known_as={name:word}`'
+    en: '{device:name} has moved, and connectors serve it only as {known:name}. Give any other sender another id. Only if this is that device, give it the label `known_as={name:word}`'
   served_by_other_name:
-    en: '{device:name} is still connected as {served:name}: restart the connector that has it'
+    en: '{device:name} is still connected as {served:name}: restart the connector that serves that name'
   shared_sensor:
     en: '`{id:word}` is the sensor of both {one:name} and {other:name}'
   not_labelled:

@@ -11,10 +11,10 @@ use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::{
     DRILL_LABEL, ID_LABEL, NAME_PART_BYTES_MAX, is_in_drill_district, last_part, name_part, short,
 };
-use kvarter_kit::{or_empty, printable, through_outages};
+use kvarter_kit::{log, or_empty, printable, through_outages};
 use kvarter_records::kinds::connector::{self, text};
 
-use crate::connector::{Kinds, kind_named};
+use crate::connector::{CITY, Kinds, kind_named};
 use crate::health;
 use crate::last_readings::LastReadings;
 use crate::observation::{Address, Observation, Refusal, quoted, shortened};
@@ -205,7 +205,27 @@ impl Naming {
         for filter in [labelled, routed] {
             devices.extend(list(client, self.only_district(), filter, own).await?);
         }
+        for namesake in self.running_namesakes(client).await? {
+            log(format_args!(
+                "warning: {} has this connector's name, so the devices of its district are left to it until they \
+                 report here. Give one of them another --name",
+                namesake.short()
+            ));
+            devices.retain(|name, _| name.district() != namesake.district());
+        }
         Ok(devices)
+    }
+
+    /// The connectors of other districts whose devices one of all districts cannot tell from its own.
+    async fn running_namesakes(&self, client: &Client) -> Result<Vec<DeviceName>, ApiError> {
+        if self.only_district().is_some() {
+            return Ok(Vec::new());
+        }
+        let home = self.district.as_deref().unwrap_or(CITY);
+        let selection = TwinSelection { kind: Some(health::KIND.to_owned()), ..TwinSelection::default() };
+        let mut twins = or_empty(through_outages(|| client.twins(selection.clone()).collect()).await)?;
+        twins.retain(|twin| is_connected(twin) && twin.device.as_ref().is_some_and(|device| self.is_own(device)));
+        Ok(twins.iter().filter_map(|twin| twin.names().next()).filter(|name| name.district() != home).collect())
     }
 
     fn own_device(&self, twin: &Twin) -> Option<Candidate> {
@@ -215,11 +235,16 @@ impl Naming {
             return None;
         }
         let address = self.stored_address(&name, device);
-        let candidate = self.candidate(&name, twin, &address);
-        // The address that it had under another name may be that of another sender here. Its next message has the new one.
-        let is_outdated = device.route.is_some() && self.routed_address(&name, device).is_none();
-        let has_address = !is_outdated && self.leads_to(&address.id, &name);
-        (candidate.claim.is_none() || has_address).then_some(candidate)
+        let has_address = match moves::served_as(twin) {
+            // The address that it had under another name may be that of another sender here.
+            Some(served) => served == name,
+            None => {
+                let district = Some(name.district().to_owned());
+                let message = Observation { address: address.clone(), district, ..Observation::default() };
+                self.name(&message).as_ref() == Ok(&name)
+            }
+        };
+        has_address.then(|| self.candidate(&name, twin, &address))
     }
 
     pub(crate) fn candidate(&self, name: &DeviceName, twin: &Twin, address: &Address) -> Candidate {

@@ -4,17 +4,16 @@
 
 use std::collections::BTreeSet;
 
+use anyhow::{bail, ensure};
 use kvarter_api::v1::{Twin, TwinFilter, Value};
 use kvarter_api::{Client, DeviceName};
+use kvarter_conventions::KNOWN_AS_LABEL;
 use kvarter_kit::through_outages;
 use kvarter_records::kinds::connector::{self, text};
 
 use super::{Naming, StoredAddress, is_connected, list, originates_in};
 use crate::health;
 use crate::observation::Refusal;
-
-/// The label with which a person chooses among the names of a moved twin: a short name, or only its district.
-const KNOWN_AS_LABEL: &str = "known_as";
 
 /// The name under which connectors serve the twin. That is its present one if it has moved before any did.
 pub(crate) fn known_as(twin: &Twin) -> Option<DeviceName> {
@@ -72,23 +71,33 @@ impl Naming {
         if own.is_some_and(|twin| has_source(twin, source)) {
             return Ok(());
         }
-        let other_home = |twin: &Twin| Some(known_as(twin)?.district().to_owned()).filter(|home| home != district);
+        let other_home = |twin: &Twin| {
+            let home = known_as(twin)?.district().to_owned();
+            (home != district && twin.names().last()?.district() == district).then_some(home)
+        };
         let arrivals = list(client, Some(district), TwinFilter::default(), other_home).await?;
         let homes: BTreeSet<_> = arrivals.into_iter().map(|(_, home)| home).collect();
-        for home in homes {
+        for home in &homes {
             let predecessor = |twin: &Twin| {
-                let is_predecessor = originates_in(twin, &home) && self.replaces(twin, source, own.is_none());
+                let is_predecessor = originates_in(twin, home) && self.replaces(twin, source, own.is_none());
                 if is_predecessor { twin.names().last() } else { None }
             };
-            if let Some((_, old)) = list(client, Some(&home), TwinFilter::default(), predecessor).await?.pop() {
-                anyhow::bail!(
+            if let Some((_, old)) = list(client, Some(home), TwinFilter::default(), predecessor).await?.pop() {
+                bail!(
                     "devices have moved from {home} to {district}, and this connector has the source or the name of \
                      theirs, {}. If it has the same senders, keep `--district {home}`: a connector follows moved \
-                     devices. Otherwise give it another --name and let the old one run, or retire the old one's twin",
+                     devices. If its senders have the ids of {district}, it needs a --name of its own, and the old \
+                     connector must be running or retired",
                     old.short()
                 );
             }
         }
+        ensure!(
+            homes.is_empty() || !own.is_some_and(is_connected),
+            "{} runs with another source, and both would send the orders of its devices. Stop it first, or give this \
+             connector another --district or --name",
+            own_twin.short()
+        );
         Ok(())
     }
 

@@ -3,16 +3,18 @@ use std::path::{Path, PathBuf};
 
 use kvarter_local::start_logged;
 use tokio::process::{Child, Command};
+use tokio::time::timeout;
 
 use super::hand_back::run;
 use super::mosquitto::Mosquitto;
 use super::peer::{CONNECTOR_LOG, Peer as _, read_log};
 use super::plants::Plants as _;
-use crate::fleet::{Fleet, terminate};
+use crate::fleet::{Fleet, PATIENCE, terminate};
 
 /// A district's broker and connector.
 struct Source<'a> {
     district: &'static str,
+    options: &'static [&'static str],
     broker: Mosquitto,
     log: PathBuf,
     connector: Option<Child>,
@@ -31,15 +33,14 @@ async fn a_moved_device_has_one_sender_until_a_label_chooses_another() {
     run(&fleet, "twin register north/spare --kind pump").await;
     run(&fleet, "twin move --district north --to quay --prefix north- --with-holds --yes").await;
 
-    quay.refuses("only", "known as north/only").await;
+    quay.refuses("only", "only as north/only").await;
     quay.serves("spare", "quay/spare", 20.0).await;
-    north.refuses("spare", "known as quay/spare").await;
+    north.refuses("spare", "only as quay/spare").await;
 
     north.stop().await;
-    let changed = north.command("quay").output().await.unwrap();
-    assert!(String::from_utf8_lossy(&changed.stderr).contains("keep `--district north`"), "{changed:?}");
+    north.fails_in("quay", "keep `--district north`").await;
     quay.restart().await;
-    quay.refuses("north-both", "known as north/both").await;
+    quay.refuses("north-both", "only as north/both").await;
     north.start().await;
     north.steers("only", "quay/only", 30.0).await;
     north.steers("both", "quay/north-both", 31.0).await;
@@ -52,23 +53,41 @@ async fn a_moved_device_has_one_sender_until_a_label_chooses_another() {
     quay.refuses("only", "still connected as north/only").await;
     north.restart().await;
     quay.restart().await;
-    quay.steers("only", "quay/only", 40.0).await;
-    north.refuses("only", "known as quay/only").await;
+    quay.serves("only", "quay/only", 40.0).await;
+    north.refuses("only", "only as quay/only").await;
     assert_eq!(north.broker.order("only").await, Some(30.0));
+
+    north.stop().await;
+    run(&fleet, "twin retire quay/north-mqtt-json-pump --yes").await;
+    north.fails_in("quay", "runs with another source").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_connector_of_all_districts_leaves_a_running_namesake_its_devices() {
+    let fleet = Fleet::single().await;
+    let dir = tempfile::tempdir().unwrap();
+    let quay = Source::new("quay", dir.path(), &fleet).await;
+    quay.serves("pump", "quay/pump", 10.0).await;
+    let mut city = Source::new("centre", dir.path(), &fleet).await;
+    city.options = &["--topic", "town/{district}/{device}"];
+    city.restart().await;
+    assert!(read_log(&city.log).contains("has this connector's name"));
+    run(&fleet, "command send quay/pump set_speed speed=20").await;
+    quay.eventually("it gets the command", async || quay.broker.order("pump").await == Some(20.0)).await;
 }
 
 impl<'a> Source<'a> {
     async fn new(district: &'static str, dir: &Path, fleet: &'a Fleet) -> Self {
         let dir = dir.join(district);
         let broker = Mosquitto::plain_pumps(&dir).await;
-        let mut source = Self { district, broker, log: dir.join(CONNECTOR_LOG), connector: None, fleet };
+        let mut source = Self { district, options: &[], broker, log: dir.join(CONNECTOR_LOG), connector: None, fleet };
         source.start().await;
         source
     }
 
     fn command(&self, district: &str) -> Command {
         let mut command = self.fleet.program(&["connect"]);
-        command.args(self.broker.arguments()).args(["--district", district]);
+        command.args(self.broker.arguments()).args(["--district", district]).args(self.options);
         command
     }
 
@@ -78,6 +97,11 @@ impl<'a> Source<'a> {
         let connector = start_logged(&mut self.command(self.district), &self.log).unwrap();
         self.eventually("it is ready", async || connections() > before && self.broker.is_ready()).await;
         self.connector = Some(connector);
+    }
+
+    async fn fails_in(&self, district: &str, reason: &str) {
+        let output = timeout(PATIENCE, self.command(district).output()).await.expect("it ends").unwrap();
+        assert!(String::from_utf8_lossy(&output.stderr).contains(reason), "{output:?}");
     }
 
     async fn stop(&mut self) {
