@@ -190,6 +190,7 @@ class Connector(OnCluster, unittest.IsolatedAsyncioTestCase):
     async def check_a_move_keeps_the_hold(self) -> None:
         earlier = len(self.orders())
         await self.kvarter("twin move quay/pump --to works/lift --with-holds --yes")
+        await self.kvarter("twin set works/lift --label known_as=works")
         # Meanwhile the connector lists its devices again.
         feeds = self.feeds()
         await self.until(lambda: self.feeds() > feeds + 5)

@@ -121,21 +121,30 @@ async fn list(
     filter: TwinFilter,
     known: &BTreeSet<DeviceName>,
 ) -> Result<Vec<(DeviceName, ListedTwin)>, ApiError> {
-    let keep = |twin: &Twin| {
-        // Two connectors must not write to one plant.
-        if let Some(refusal) = moves::objection(&moves::name_for(twin, district)?, twin) {
-            directory.health.keep_notice("moved devices", &refusal);
-            return None;
-        }
-        ListedTwin::of(twin)
-    };
-    let mut twins = naming::list(directory.client, district, filter, keep).await?;
+    let keep = |twin: &Twin| Some((served_name(twin, district, directory)?, ListedTwin::of(twin)?));
+    let listed = naming::list(directory.client, district, filter, keep).await?;
+    let mut twins: Vec<_> = listed.into_iter().map(|(_, kept)| kept).collect();
     // Their plants would be handed back.
     let missed = naming::missed_by(directory.client, &twins, known.iter()).await?;
-    for (name, twin) in missed {
-        twins.extend(keep(&twin).map(|listed| (name, listed)));
-    }
+    twins.extend(missed.values().filter_map(keep));
     Ok(twins)
+}
+
+/// `None`: it has moved, and another connector has it. Two must not write to one plant.
+fn served_name(twin: &Twin, district: Option<&str>, directory: &Directory<'_>) -> Option<DeviceName> {
+    // No other connector takes an attached device, so dropping it would leave its holds unserved.
+    if let Some(name) = moves::served_as(twin).filter(|name| directory.is_member(name)) {
+        return Some(name);
+    }
+    let name = moves::name_for(twin, district)?;
+    if moves::objection(&name, twin).is_none() {
+        return Some(name);
+    }
+    let present = twin.names().last()?.short();
+    let home = moves::known_as(twin).filter(|known| *known != name).or_else(|| moves::served_as(twin))?;
+    let notice = format!("{present} has moved, and is left to the connector of {}", home.district());
+    directory.health.keep_notice("moved devices", &notice);
+    None
 }
 
 impl ListedTwin {
