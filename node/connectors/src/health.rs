@@ -10,7 +10,7 @@ use anyhow::{Context as _, bail, ensure};
 use jiff::Timestamp;
 use kvarter_api::v1::{Device, ReadingRejectionReason, Value};
 use kvarter_api::{AddError, Client, ClusterClock, DeviceName, Gateway};
-use kvarter_conventions::NAME_PART_BYTES_MAX;
+use kvarter_conventions::{NAME_PART_BYTES_MAX, short};
 use kvarter_kit::part::WorkStatus;
 use kvarter_kit::{log, printable, through_outages};
 use kvarter_records::kinds::connector::{self, Status};
@@ -116,8 +116,16 @@ impl Health {
             }
             None => {
                 let twin = self.state().twin.clone();
-                let registered = through_outages(|| client.register_all(vec![twin.clone()])).await?;
-                registered.map_err(|refused| anyhow::anyhow!("{}. {NEEDED_ROLE}", refused.reason))?;
+                for outcome in through_outages(|| client.register(vec![twin.clone()])).await? {
+                    ensure!(
+                        outcome.moved_to.is_empty(),
+                        "it has moved to {}. Grant the connector its role there or, if that twin is retired, run \
+                         `kvarter twin retire {} --free-name`",
+                        short(&outcome.moved_to),
+                        self.name.short()
+                    );
+                    ensure!(outcome.error.is_empty(), "{}. {NEEDED_ROLE}", outcome.error);
+                }
             }
         }
         match gateway.add_one(&self.name).await {

@@ -94,8 +94,8 @@ impl Naming {
         }
         ensure!(
             homes.is_empty() || !own.is_some_and(is_connected),
-            "{} runs with another source, and both would send the orders of its devices. Stop it first, or give this \
-             connector another --district or --name",
+            "{} runs with another source. If this source has the devices that moved to {district}, keep their old \
+             --district, or they get the orders of other devices. A further connector needs a --name of its own",
             own_twin.short()
         );
         Ok(())

@@ -60,6 +60,10 @@ async fn a_moved_device_has_one_sender_until_a_label_chooses_another() {
     north.stop().await;
     run(&fleet, "twin retire quay/north-mqtt-json-pump --yes").await;
     north.fails_in("quay", "runs with another source").await;
+    north.fails_in("north", "twin retire north/mqtt-json-pump --free-name").await;
+    run(&fleet, "twin retire north/mqtt-json-pump --free-name").await;
+    north.start().await;
+    north.steers("both", "quay/north-both", 50.0).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
