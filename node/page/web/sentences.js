@@ -70,7 +70,7 @@ export function reasonOf(twin) {
   return twin && reasonText(twin.device.kind, twin.reported?.find((one) => one.attribute === "reason" && one.sentences) ?? { sentences: twin.scheduleSentences });
 }
 
-/** @param {string} id @param {Context} context @param {string} otherwise */
+/** @param {string} id @param {Context} context @param {unknown} otherwise */
 function link(id, context, otherwise) {
   const { name, device } = context.twin(id);
   return device ? html`<a class="in-text" href=${`/device/${name}`}>${twinTitle(device)}</a>` : otherwise;
@@ -78,7 +78,12 @@ function link(id, context, otherwise) {
 
 /** @param {import("./sentences/recognised.js").TextArgument} list @param {Context} context */
 function links({ names = [], omittedCount = 0 }, context) {
-  const titled = names.map((id, index) => [index > 0 && "; ", link(id, context, titleOfName(id, context.twin(id).device))]);
+  const unlinked = (/** @type {string} */ id) => {
+    const { device } = context.twin(id);
+    // A former name may differ from the present one only in its district.
+    return device === null && id.includes("/") ? html`<code>${id}</code>` : titleOfName(id, device);
+  };
+  const titled = names.map((id, index) => [index > 0 && "; ", link(id, context, unlinked(id))]);
   return [titled, omittedCount > 0 && ` ${t("services-and-more", { count: omittedCount })}`];
 }
 

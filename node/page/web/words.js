@@ -151,6 +151,12 @@ function numberIn(id) {
   return /\d/.test(afterWords) ? afterWords.toUpperCase() : "";
 }
 
+/** "North" of `north-lamp-`, which tells merged devices apart. The last word and those of the kind say only what it is. @param {string} beforeNumber @param {string} kind */
+function prefixIn(beforeNumber, kind) {
+  const words = beforeNumber.split("-").slice(0, -2);
+  return asWords(words.filter((word) => !kind.split("_").includes(word)).join("-"));
+}
+
 /** What people call a twin: its own title, or else such as "Street lamp 12, Algade". @param {Device} device */
 export function twinTitle({ name, kind, title, labels }) {
   if (title) return title;
@@ -162,7 +168,9 @@ export function twinTitle({ name, kind, title, labels }) {
   // A name without a number, such as `north-gate`, was chosen by a person. Those of records are generated.
   const isChosen = !ordinal && !isRecord(kind) && asWords(id) !== asWords(kind);
   const where = [isChosen && asWords(id), labels?.street].filter(Boolean).join(", ") || districtTitle(district);
-  return `${kindName(kind)}${ordinal ? ` ${ordinal}` : ""}, ${where}`;
+  if (!ordinal) return `${kindName(kind)}, ${where}`;
+  const prefix = !isRecord(kind) && prefixIn(id.slice(0, -ordinal.length), kind);
+  return [`${kindName(kind)} ${ordinal}`, prefix, where].filter(Boolean).join(", ");
 }
 
 /** The title of a twin that may not exist. @param {string} name `{district}/{device}` @param {Device | null} [device] as `useDevices` has it */

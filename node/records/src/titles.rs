@@ -54,7 +54,10 @@ impl<'a> Titles<'a> {
             _ => number_of_device(id),
         };
         if let Some(number) = number {
-            return Some(at(&text!(self.language, "title-numbered", kind = title, number = number), &place));
+            let prefix = prefix_of_device(&id[..id.len() - number.len()], kind);
+            let numbered = text!(self.language, "title-numbered", kind = title, number = number);
+            let title = if prefix.is_empty() { numbered } else { at(&numbered, &prefix) };
+            return Some(at(&title, &place));
         }
         if kind.class() == KindClass::Record || in_words(id) == in_words(&kind.name) {
             return Some(at(&title, &place));
@@ -126,6 +129,17 @@ fn number_of_device(id: &str) -> Option<String> {
     let parts: Vec<&str> = id.split('-').collect();
     let number = parts.rsplit(is_word).next()?.join("-");
     number.contains(|sign: char| sign.is_ascii_digit()).then(|| number.to_uppercase())
+}
+
+/// `North` of `north-lamp-`, which tells merged devices apart. The last word and those of the kind say only what it is.
+fn prefix_of_device(before_number: &str, kind: &Kind) -> String {
+    if kind.class() == KindClass::Record {
+        return String::new();
+    }
+    let mut words: Vec<&str> = before_number.split_terminator('-').collect();
+    words.pop();
+    words.retain(|word| !kind.name.split('_').any(|own| own == *word));
+    in_words(&words.join("-"))
 }
 
 fn number_of_record(id: &str) -> Option<String> {
