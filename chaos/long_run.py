@@ -133,6 +133,8 @@ class Cluster:
             "NO_FAKE_STAT": "1",
             # glibc otherwise keeps large freed buffers in each of its arenas, which would hide a leak.
             "MALLOC_MMAP_THRESHOLD_": "131072",
+            # As for jemalloc in the packages, since an arena cannot reuse the free memory of another.
+            "MALLOC_ARENA_MAX": "2",
             "KVARTER_BACKUP_KEY": os.urandom(32).hex(),
             "KVARTER_NODE__DISK__BALLAST_BYTES": "0",
             # Idle nodes then use less CPU time, and a busy machine causes no elections.
