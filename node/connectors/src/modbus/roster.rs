@@ -142,8 +142,10 @@ fn served_name(twin: &Twin, district: Option<&str>, directory: &Directory<'_>) -
     }
     let present = twin.names().last()?.short();
     let home = moves::known_as(twin).filter(|known| *known != name).or_else(|| moves::served_as(twin))?;
-    let notice = format!("{present} has moved, and is left to the connector of {}", home.district());
-    directory.health.keep_notice("moved devices", &notice);
+    directory.health.warn_once(
+        "moved devices",
+        format_args!("{present} has moved, and is left to the connector of {}", home.district()),
+    );
     None
 }
 
