@@ -73,18 +73,20 @@ impl Naming {
         }
         let other_home = |twin: &Twin| {
             let home = known_as(twin)?.district().to_owned();
-            (home != district && twin.names().last()?.district() == district).then_some(home)
+            let has_arrived = home != district && twin.names().last()?.district() == district;
+            let awaits_namesake = !is_connected(twin) && self.is_own(twin.device.as_ref()?);
+            has_arrived.then_some((home, awaits_namesake))
         };
         let arrivals = list(client, Some(district), TwinFilter::default(), other_home).await?;
-        let homes: BTreeSet<_> = arrivals.into_iter().map(|(_, home)| home).collect();
-        for home in &homes {
+        let homes: BTreeSet<_> = arrivals.iter().map(|(_, (home, _))| home.as_str()).collect();
+        for &home in &homes {
             let predecessor = |twin: &Twin| {
-                let is_predecessor = originates_in(twin, home) && self.replaces(twin, source, own.is_none());
+                let is_predecessor = originates_in(twin, home) && self.replaces(twin, source);
                 if is_predecessor { twin.names().last() } else { None }
             };
             if let Some((_, old)) = list(client, Some(home), TwinFilter::default(), predecessor).await?.pop() {
                 bail!(
-                    "devices have moved from {home} to {district}, and this connector has the source or the name of \
+                    "devices have moved from {home} to {district}, and this connector has the source of \
                      theirs, {}. If it has the same senders, keep `--district {home}`: a connector follows moved \
                      devices. If its senders have the ids of {district}, it needs a --name of its own, and the old \
                      connector must be running or retired",
@@ -98,18 +100,22 @@ impl Naming {
              --district, or they get the orders of other devices. A further connector needs a --name of its own",
             own_twin.short()
         );
+        // The old connector's twin may be retired.
+        if let Some((device, (home, _))) = arrivals.iter().find(|(_, (_, awaits_namesake))| *awaits_namesake) {
+            bail!(
+                "{} has moved from {home}, and waits for a connector with this name. If this source has that device, \
+                 keep `--district {home}`. Otherwise first start its connector, or retire the device",
+                device.short()
+            );
+        }
         Ok(())
     }
 
-    /// Whether `twin` is that of a connector that this one seems to replace. `is_new`: this one has no twin yet.
-    fn replaces(&self, twin: &Twin, source: &str, is_new: bool) -> bool {
+    /// Whether `twin` is that of a connector that this one seems to replace.
+    fn replaces(&self, twin: &Twin, source: &str) -> bool {
         let Some(device) = twin.device.as_ref().filter(|device| device.kind == health::KIND) else { return false };
-        let has_name = self.is_own(device);
-        if is_connected(twin) {
-            // A rolling update starts the successor first.
-            return has_name && has_source(twin, source);
-        }
-        has_source(twin, source) || (has_name && is_new)
+        // A rolling update starts the successor first.
+        has_source(twin, source) && (!is_connected(twin) || self.is_own(device))
     }
 }
 

@@ -60,6 +60,9 @@ async fn a_moved_device_has_one_sender_until_a_label_chooses_another() {
     north.stop().await;
     run(&fleet, "twin retire quay/north-mqtt-json-pump --yes").await;
     north.fails_in("quay", "runs with another source").await;
+    quay.stop().await;
+    north.fails_in("quay", "waits for a connector with this name").await;
+    quay.start().await;
     north.fails_in("north", "twin retire north/mqtt-json-pump --free-name").await;
     run(&fleet, "twin retire north/mqtt-json-pump --free-name").await;
     north.start().await;
