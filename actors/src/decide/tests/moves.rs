@@ -236,10 +236,7 @@ fn the_label_known_as_must_choose_a_name_of_a_moved_device() {
     let mut destination = Shard::new();
     relocate(&mut shard(HandBack::Confirmed), PUMP, &mut destination, NEW);
     for (label, is_taken) in [(PUMP, true), (NEW, true), ("a", true), ("qauy", false), ("a/other", false)] {
-        let pump = message::DeviceRegistration {
-            labels: [("known_as".to_owned(), label.to_owned())].into(),
-            ..device(NEW, "pump")
-        };
+        let pump = labelled(NEW, "pump", "known_as", label);
         assert_eq!(destination.register([pump]).outcomes[0].error.is_empty(), is_taken, "{label}");
     }
 }
