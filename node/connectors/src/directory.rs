@@ -111,7 +111,7 @@ impl<'a> Directory<'a> {
 
     /// Attaches registered devices. Their orders may go to a stored address as soon as the caller awaits anything else.
     async fn adopt(&self, mut candidates: BTreeMap<DeviceName, Candidate>, naming: &Naming) -> Result<(), ApiError> {
-        self.claim(&mut candidates).await?;
+        self.claim(&mut candidates, naming).await?;
         let names: Vec<_> = candidates.keys().cloned().collect();
         for names in names.chunks(DEVICES_PER_CALL) {
             self.attach(names, naming).await?;
@@ -123,18 +123,39 @@ impl<'a> Directory<'a> {
     }
 
     /// Stores the claims of `candidates`, and removes those for which that fails.
-    async fn claim(&self, candidates: &mut BTreeMap<DeviceName, Candidate>) -> Result<(), ApiError> {
-        let claims = candidates.iter_mut().filter_map(|(name, it)| Some((name.clone(), *it.claim.take()?)));
-        let (names, devices): (Vec<_>, Vec<_>) = claims.unzip();
-        if names.is_empty() {
-            return Ok(());
-        }
-        let outcomes = through_outages(|| self.client.register(devices.clone())).await?;
-        for (name, outcome) in names.into_iter().zip(outcomes).filter(|(_, outcome)| !outcome.error.is_empty()) {
-            candidates.remove(&name);
-            self.entries().refuse(name, format!("its route cannot be stored: {}", outcome.error));
+    async fn claim(&self, candidates: &mut BTreeMap<DeviceName, Candidate>, naming: &Naming) -> Result<(), ApiError> {
+        let claims = candidates.iter().filter(|(_, candidate)| candidate.claim.is_some());
+        let names: Vec<_> = claims.map(|(name, _)| name.clone()).collect();
+        let routed = |name: &DeviceName, twin: &Twin| {
+            let address = candidates.get(name)?.claim.as_ref()?;
+            naming.with_route(name, twin, address).filter(|_| moves::objection(name, twin).is_none())
+        };
+        let errors = through_outages(|| self.rewrite(&names, routed)).await?;
+        for name in names {
+            let error = errors.get(&name).map_or("the twin has changed meanwhile", String::as_str);
+            if !error.is_empty() {
+                candidates.remove(&name);
+                self.entries().refuse(name, format!("its route cannot be stored: {error}"));
+            }
         }
         Ok(())
+    }
+
+    /// Reads these twins and registers what `edit` makes of them. Returns each registration's error, empty on success.
+    /// After an outage the twins must be read again, since a late registration would undo what people have changed.
+    async fn rewrite(
+        &self,
+        names: &[DeviceName],
+        edit: impl Fn(&DeviceName, &Twin) -> Option<Device>,
+    ) -> Result<BTreeMap<DeviceName, String>, ApiError> {
+        if names.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+        let twins = through_outages(|| self.client.twins_following(names)).await?;
+        let edited = twins.iter().filter_map(|(name, twin)| Some((name.clone(), edit(name, twin)?)));
+        let (names, devices): (Vec<_>, Vec<_>) = edited.unzip();
+        let errors = self.client.register(devices).await?.into_iter().map(|outcome| outcome.error);
+        Ok(names.into_iter().zip(errors).collect())
     }
 
     /// Attaches the devices of these observations that are not attached yet. A new one is registered if its
@@ -154,8 +175,9 @@ impl<'a> Directory<'a> {
             if let Some(refusal) = naming.objection(&name, &twin) {
                 self.entries().refuse(name, refusal);
             } else if let Some(address) = addresses.get(&name) {
-                let candidate = naming.candidate(&name, &twin, address);
-                found.insert(name, candidate);
+                let is_claimed = moves::served_as(&twin).as_ref() == Some(&name);
+                let claim = (!is_claimed).then(|| Address::clone(address));
+                found.insert(name, Candidate { readings: LastReadings::of(&twin), claim });
             }
         }
         let new_devices = self.entries().note_missing(unknown);
@@ -232,7 +254,7 @@ impl<'a> Directory<'a> {
                     let address = naming.stored_address(&name, &added.device);
                     entries.absent.remove(&name);
                     let readings = LastReadings::default();
-                    let has_route = is_own && added.device.route.is_some();
+                    let has_route = naming.heard_address(&added.device).is_some();
                     let member =
                         Member { kind: added.kind, address, owns_id, is_own, has_route, is_new: false, readings };
                     entries.members.insert(name, member);
@@ -290,41 +312,31 @@ impl<'a> Directory<'a> {
     }
 
     /// Stores the routes that [`Directory::admit`] found missing.
-    pub(crate) async fn store_routes(&self, naming: &Naming) -> Result<(), ApiError> {
+    pub(crate) async fn store_routes(&self, naming: &Naming) {
         let unrouted = std::mem::take(&mut self.entries().unrouted);
-        if unrouted.is_empty() {
-            return Ok(());
-        }
         let names: Vec<_> = unrouted.keys().cloned().collect();
-        let twins = through_outages(|| self.client.twins_following(&names)).await?;
-        let routed = |(device, twin): (DeviceName, Twin)| {
+        let routed = |name: &DeviceName, twin: &Twin| {
             let is_held = !twin.desired.is_empty() || !twin.releases.is_empty();
-            let address = unrouted.get(&device)?;
-            self.readdress(&device, address, is_held)?;
-            naming.with_route(&device, &twin, address)
+            let address = unrouted.get(name)?;
+            self.readdress(name, address, is_held)?;
+            naming.with_route(name, twin, address)
         };
-        let devices: Vec<_> = twins.into_iter().filter_map(routed).collect();
-        if devices.is_empty() {
-            return Ok(());
-        }
-        let refusals: Vec<_> = match self.client.register(devices.clone()).await {
-            Ok(outcomes) => outcomes.into_iter().map(|outcome| (outcome.name, outcome.error)).collect(),
-            // The next round reads the twins again, since a late registration would undo what people have changed.
+        let errors = match self.rewrite(&names, routed).await {
+            Ok(errors) => errors,
             Err(ApiError::NotApplied { .. } | ApiError::Unknown { .. }) => {
                 self.entries().unrouted.extend(unrouted);
-                return Ok(());
+                return;
             }
             // A cluster that is being upgraded stores no routes yet, and takes the readings all the same.
-            Err(error) => devices.into_iter().map(|device| (device.name, error.to_string())).collect(),
+            Err(error) => names.into_iter().map(|name| (name, error.to_string())).collect(),
         };
-        for (name, error) in refusals.into_iter().filter(|(_, error)| !error.is_empty()) {
+        for (name, error) in errors.into_iter().filter(|(_, error)| !error.is_empty()) {
             let notice = format!(
                 "after a restart of the connector, {} gets no release before its next message: {error}",
-                short(&name)
+                name.short()
             );
             self.health.keep_notice("routes", &notice);
         }
-        Ok(())
     }
 
     /// `None`: the device keeps its address, since a release must go where the order went.

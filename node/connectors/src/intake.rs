@@ -179,7 +179,7 @@ async fn report_all(
             // The receiver ends only with this function.
             drop(reported.send(message).await);
         }
-        directory.store_routes(&naming).await?;
+        directory.store_routes(&naming).await;
     }
     Ok(())
 }

@@ -38,13 +38,14 @@ pub(crate) struct Template {
 #[derive(Default)]
 pub(crate) struct Candidate {
     pub(crate) readings: LastReadings,
-    /// The registration that must come first, if the twin has moved and was not yet served under this name.
-    pub(crate) claim: Option<Box<Device>>,
+    /// The address to store first, if the twin has moved and was not yet served under this name.
+    pub(crate) claim: Option<Address>,
 }
 
 /// The address of a route.
 #[derive(serde::Serialize, serde::Deserialize)]
 struct StoredAddress {
+    /// Empty if the route was stored only for its name, before the device had reported.
     #[serde(flatten)]
     address: Address,
     /// The short name under which the connector serves a moved twin, unless that is its first.
@@ -234,23 +235,14 @@ impl Naming {
         if device.kind == health::KIND || !self.is_own(device) || moves::objection(&name, twin).is_some() {
             return None;
         }
-        let address = self.stored_address(&name, device);
-        let has_address = match moves::served_as(twin) {
+        let readings = LastReadings::of(twin);
+        if let Some(served) = moves::served_as(twin) {
             // The address that it had under another name may be that of another sender here.
-            Some(served) => served == name,
-            None => {
-                let district = Some(name.district().to_owned());
-                let message = Observation { address: address.clone(), district, ..Observation::default() };
-                self.name(&message).as_ref() == Ok(&name)
-            }
-        };
-        has_address.then(|| self.candidate(&name, twin, &address))
-    }
-
-    pub(crate) fn candidate(&self, name: &DeviceName, twin: &Twin, address: &Address) -> Candidate {
-        let is_claimed = moves::served_as(twin).as_ref() == Some(name);
-        let claim = if is_claimed { None } else { self.with_route(name, twin, address).map(Box::new) };
-        Candidate { readings: LastReadings::of(twin), claim }
+            return (served == name).then_some(Candidate { readings, claim: None });
+        }
+        let address = self.stored_address(&name, device);
+        let message = Observation { address, district: Some(name.district().to_owned()), ..Observation::default() };
+        (self.name(&message) == Ok(name)).then_some(Candidate { readings, claim: Some(Address::default()) })
     }
 
     /// The other connectors of this source that do not run. This one may be meant to replace them.
@@ -292,10 +284,15 @@ impl Naming {
         self.senders.exchanged_id(name).or_else(|| label_of(device, self.senders.label.as_ref()?))
     }
 
+    /// The address that this connector has stored from a message of the device.
+    pub(crate) fn heard_address(&self, device: &Device) -> Option<Address> {
+        let route = device.route.as_ref().filter(|route| route.gateway == self.connector())?;
+        Some(StoredAddress::of(route)?.address).filter(|address| !address.id.is_empty())
+    }
+
     /// `None` also if the route's id is the name of another twin.
     fn routed_address(&self, name: &DeviceName, device: &Device) -> Option<Address> {
-        let route = device.route.as_ref().filter(|route| route.gateway == self.connector())?;
-        let address = StoredAddress::of(route)?.address;
+        let address = self.heard_address(device)?;
         match self.only_id(name, device) {
             Some(id) if self.senders.key(id) == self.senders.key(&address.id) => Some(address),
             // New hardware is expected in the same application.
@@ -316,8 +313,11 @@ pub(crate) fn is_for_sources(kind: &Kind) -> bool {
 
 /// Whether a connector has registered the device under the name by which it is served.
 pub(crate) fn is_named_by_source(device: &Device) -> bool {
-    let later_name = device.route.as_ref().and_then(StoredAddress::of).and_then(|stored| stored.later_name);
-    device.labels.contains_key(CONNECTOR_LABEL) && later_name.is_none()
+    device.labels.contains_key(CONNECTOR_LABEL) && later_name(device).is_none()
+}
+
+fn later_name(device: &Device) -> Option<String> {
+    StoredAddress::of(device.route.as_ref()?)?.later_name
 }
 
 fn originates_in(twin: &Twin, district: &str) -> bool {

@@ -236,6 +236,20 @@ impl Fleet {
         self.formed().await;
     }
 
+    /// Replaces the cluster by a restored one at the same addresses, so that running programs find it.
+    pub(crate) async fn restore_in_place(&mut self, backup: &str) {
+        let nodes: Vec<_> = self.processes.keys().copied().collect();
+        self.kill_each(&nodes).await;
+        for &node in &nodes {
+            std::fs::remove_dir_all(self.data_dir(node)).unwrap();
+            let file = self.home.fleet().node_settings(node);
+            let mut settings: toml::Table = std::fs::read_to_string(&file).unwrap().parse().unwrap();
+            set(&mut settings, "cluster", "restore_from", backup);
+            std::fs::write(file, toml::to_string(&settings).unwrap()).unwrap();
+        }
+        self.bring_back(&nodes).await;
+    }
+
     /// Waits until all running nodes reach each other, and know a leader of every shard.
     pub(crate) async fn formed(&self) {
         let running: Vec<String> = self.processes.keys().map(|node| self.address(*node)).collect();

@@ -133,8 +133,11 @@ async fn list(
 /// `None`: it has moved, and another connector has it. Two must not write to one plant.
 fn served_name(twin: &Twin, district: Option<&str>, directory: &Directory<'_>) -> Option<DeviceName> {
     // No other connector takes an attached device, so dropping it would leave its holds unserved.
-    if let Some(name) = moves::served_as(twin).filter(|name| directory.is_member(name)) {
-        return Some(name);
+    let attached = twin.names().find(|name| directory.is_member(name));
+    // A restore may have lost its route, and another connector may have stored one while this one was cut off.
+    let is_taken = twin.device.as_ref()?.route.is_some() && moves::served_as(twin) != attached;
+    if attached.is_some() && !is_taken {
+        return attached;
     }
     let name = moves::name_for(twin, district)?;
     if moves::objection(&name, twin).is_none() {

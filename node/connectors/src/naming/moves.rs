@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 
 use anyhow::{bail, ensure};
 use kvarter_api::v1::{Twin, TwinFilter, Value};
-use kvarter_api::{Client, DeviceName};
+use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_conventions::KNOWN_AS_LABEL;
 use kvarter_kit::through_outages;
 use kvarter_records::kinds::connector::{self, text};
 
-use super::{Naming, StoredAddress, is_connected, list, originates_in};
+use super::{Naming, is_connected, later_name, list, originates_in, with_source};
 use crate::health;
 use crate::observation::Refusal;
 
@@ -30,12 +30,12 @@ pub(crate) fn served_as(twin: &Twin) -> Option<DeviceName> {
     if twin.former_names.is_empty() {
         return first;
     }
-    let route = twin.device.as_ref()?.route.as_ref();
+    let device = twin.device.as_ref()?;
     let was_attached = twin.connectivity.is_some_and(|connectivity| connectivity.change_time.is_some());
-    if route.is_none() && !was_attached {
+    if device.route.is_none() && !was_attached {
         return None;
     }
-    let stored = route.and_then(StoredAddress::of).and_then(|stored| stored.later_name);
+    let stored = later_name(device);
     twin.names().find(|name| Some(name.short()) == stored).or(first)
 }
 
@@ -56,6 +56,13 @@ pub(crate) fn objection(name: &DeviceName, twin: &Twin) -> Option<Refusal> {
     (served != *name && is_connected(twin)).then(|| text::served_by_other_name(present, served.short()))
 }
 
+/// A device that has moved into the connector's district, and is served under a name in `home`.
+struct Arrival {
+    home: String,
+    /// It is not connected, and its connector has the name of this one.
+    awaits_namesake: bool,
+}
+
 impl Naming {
     /// Fails if the connector seems to have changed its `--district` to that into which its devices have moved. Its
     /// senders would report for the devices that had their ids there.
@@ -71,20 +78,10 @@ impl Naming {
         if own.is_some_and(|twin| has_source(twin, source)) {
             return Ok(());
         }
-        let other_home = |twin: &Twin| {
-            let home = known_as(twin)?.district().to_owned();
-            let has_arrived = home != district && twin.names().last()?.district() == district;
-            let awaits_namesake = !is_connected(twin) && self.is_own(twin.device.as_ref()?);
-            has_arrived.then_some((home, awaits_namesake))
-        };
-        let arrivals = list(client, Some(district), TwinFilter::default(), other_home).await?;
-        let homes: BTreeSet<_> = arrivals.iter().map(|(_, (home, _))| home.as_str()).collect();
+        let arrivals = list(client, Some(district), TwinFilter::default(), |twin| self.arrival(twin, district)).await?;
+        let homes: BTreeSet<_> = arrivals.iter().map(|(_, arrival)| arrival.home.as_str()).collect();
         for &home in &homes {
-            let predecessor = |twin: &Twin| {
-                let is_predecessor = originates_in(twin, home) && self.replaces(twin, source);
-                if is_predecessor { twin.names().last() } else { None }
-            };
-            if let Some((_, old)) = list(client, Some(home), TwinFilter::default(), predecessor).await?.pop() {
+            if let Some(old) = self.predecessor(client, home, source).await? {
                 bail!(
                     "devices have moved from {home} to {district}, and this connector has the source of \
                      theirs, {}. If it has the same senders, keep `--district {home}`: a connector follows moved \
@@ -101,21 +98,34 @@ impl Naming {
             own_twin.short()
         );
         // The old connector's twin may be retired.
-        if let Some((device, (home, _))) = arrivals.iter().find(|(_, (_, awaits_namesake))| *awaits_namesake) {
+        if let Some((device, Arrival { home, .. })) = arrivals.iter().find(|(_, arrival)| arrival.awaits_namesake) {
             bail!(
                 "{} has moved from {home}, and waits for a connector with this name. If this source has that device, \
-                 keep `--district {home}`. Otherwise first start its connector, or retire the device",
+                 keep `--district {home}`. Otherwise first start its connector with the source that it had, or \
+                 retire the device",
                 device.short()
             );
         }
         Ok(())
     }
 
-    /// Whether `twin` is that of a connector that this one seems to replace.
-    fn replaces(&self, twin: &Twin, source: &str) -> bool {
-        let Some(device) = twin.device.as_ref().filter(|device| device.kind == health::KIND) else { return false };
-        // A rolling update starts the successor first.
-        has_source(twin, source) && (!is_connected(twin) || self.is_own(device))
+    fn arrival(&self, twin: &Twin, district: &str) -> Option<Arrival> {
+        let home = known_as(twin)?.district().to_owned();
+        let has_arrived = home != district && twin.names().last()?.district() == district;
+        let awaits_namesake = !is_connected(twin) && self.is_own(twin.device.as_ref()?);
+        has_arrived.then_some(Arrival { home, awaits_namesake })
+    }
+
+    /// The present name of a connector of `home` that this one seems to replace.
+    async fn predecessor(&self, client: &Client, home: &str, source: &str) -> Result<Option<DeviceName>, ApiError> {
+        let replaced = |twin: &Twin| {
+            let device = twin.device.as_ref().filter(|device| device.kind == health::KIND)?;
+            // A rolling update starts the successor first.
+            let is_replaced = !is_connected(twin) || self.is_own(device);
+            if is_replaced && originates_in(twin, home) { twin.names().last() } else { None }
+        };
+        let mut connectors = list(client, Some(home), with_source(source), replaced).await?;
+        Ok(connectors.pop().map(|(_, name)| name))
     }
 }
 

@@ -5,10 +5,12 @@ use kvarter_local::start_logged;
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
+use super::case::DISTRICT;
 use super::hand_back::run;
 use super::mosquitto::Mosquitto;
 use super::peer::{CONNECTOR_LOG, Peer as _, read_log};
 use super::plants::Plants as _;
+use super::pumps::Pumps;
 use crate::fleet::{Fleet, PATIENCE, terminate};
 
 /// A district's broker and connector.
@@ -81,6 +83,42 @@ async fn a_connector_of_all_districts_leaves_a_running_namesake_its_devices() {
     assert!(read_log(&city.log).contains("has this connector's name"));
     run(&fleet, "command send quay/pump set_speed speed=20").await;
     quay.eventually("it gets the command", async || quay.broker.order("pump").await == Some(20.0)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_hold_reaches_a_moved_device_that_first_reports_under_another_spelling() {
+    let fleet = Fleet::single().await;
+    let dir = tempfile::tempdir().unwrap();
+    run(&fleet, "twin register north/pump --kind pump --label connector=mqtt-json-pump").await;
+    run(&fleet, "twin move north/pump --to quay --yes").await;
+    run(&fleet, "twin set quay/pump speed=10").await;
+    let mut quay = Source::new("quay", dir.path(), &fleet).await;
+    quay.restart().await;
+    quay.serves("Pump", "quay/pump", 20.0).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_moved_plant_keeps_its_connector_when_a_restore_loses_its_route() {
+    let mut fleet = Fleet::single().await;
+    let dir = tempfile::tempdir().unwrap();
+    let backup = dir.path().join("backup").display().to_string();
+    let pumps = Pumps::new(&dir.path().join("pumps"));
+    pumps.set_up(&fleet).await;
+    pumps.add("pump").await;
+    run(&fleet, &format!("twin move {DISTRICT}/pump --to north/pump --yes")).await;
+    run(&fleet, &format!("backup {backup}")).await;
+    let mut command = fleet.program(&["connect"]);
+    command.args(pumps.arguments()).args(["--district", "north"]);
+    let _connector = start_logged(&mut command, &dir.path().join(CONNECTOR_LOG)).unwrap();
+    let steers = async |fleet: &Fleet, speed: f64| {
+        fleet.eventually("its route is stored", async || fleet.read("north/pump").await?.device?.route).await;
+        run(fleet, &format!("twin set north/pump speed={speed}")).await;
+        fleet.eventually("it obeys", async || (pumps.order("pump").await == Some(speed)).then_some(())).await;
+    };
+    steers(&fleet, 40.0).await;
+
+    fleet.restore_in_place(&backup).await;
+    steers(&fleet, 80.0).await;
 }
 
 impl<'a> Source<'a> {
