@@ -34,6 +34,8 @@ test("a LoRaWAN bin gets a sensor that its connector has seen, and the old one i
   await page.getByRole("button", { name: "Exchange sensor" }).click();
   await dialog.getByLabel("unknown sender").selectOption(fresh);
   assert.equal(await dialog.getByLabel("ID of the new sensor").inputValue(), fresh);
+  await dialog.getByLabel("ID of the new sensor").fill(fresh.slice(1));
+  await dialog.getByText("This is not one of the recent").waitFor();
   await dialog.getByLabel("ID of the new sensor").fill("24 E1 24 00 00 00 00 02");
   await dialog.getByRole("button", { name: "Exchange sensor" }).click();
   await dialog.getByLabel("That device is a duplicate").check();

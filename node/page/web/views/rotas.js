@@ -50,7 +50,7 @@ function RotaSection({ rota, shifts = [], receivers, onChange }) {
       ${mayChangeRotas() && html`<button type="button" class="main" aria-expanded=${form === "swap"} onClick=${() => setForm("swap")}>${t("rotas-swap")}</button>
         <button type="button" aria-expanded=${form === "weeks"} onClick=${() => setForm("weeks")}>${t("add-edit")}</button>
         <${Confirmed} action=${t("remove")} question=${t("rotas-remove-question", { title })} consequence=${t("rotas-remove-consequence")} work=${remove} />`}
-      <a class="button" href=${`/device/city/rota-${rota.name}`}>${t("device-history")}</a>
+      <a class="button" href=${`/device/city/rota-${rota.name}`}>${t("device-technical")}</a>
     </div>
     ${rota.receivers.map((name) => html`<${Skipped} name=${name} receivers=${receivers} />`)}
     ${form === "swap" && html`<${Card}><${SwapForm} rota=${rota} backup=${shifts[0]?.callOrder?.[1]} close=${close} /><//>`}

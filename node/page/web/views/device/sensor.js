@@ -64,6 +64,7 @@ function ExchangeDialog({ shown: { twin, kind, again }, close }) {
   const senders = useSenders();
   const [id, setId] = useState("");
   const [duplicate, setDuplicate] = useState(/** @type {Device | null} */ (null));
+  const isRecent = [...senders.keys()].map(plainId).includes(plainId(id));
   const counters = (kind.attributes ?? []).filter((one) => one.summary === "counter" && !one.derived && !one.property);
   useEffect(() => dialog.current?.showModal(), []);
   useEffect(() => setDuplicate(null), [id]);
@@ -71,7 +72,6 @@ function ExchangeDialog({ shown: { twin, kind, again }, close }) {
     const request = { name: twin.device.name, sensorId: id, oldCounts: countsOf(form, counters, "old"), newCounts: countsOf(form, counters, "new") };
     const { otherDevice } = await change(EXCHANGE, { ...request, dryRun: true });
     const [other] = otherDevice ? await getTwins([otherDevice]) : [];
-    const isRecent = [...senders.keys()].map(plainId).includes(plainId(id));
     const mayRetire = other && isRecent && other.device.kind === kind.name && isUntouched(other) && may("configure", other.device);
     if (other && !mayRetire) throw new InputError(t("sensor-in-use", { device: twinTitle(other.device) }));
     if (other && form.get("retire") !== otherDevice) return setDuplicate(other.device);
@@ -87,6 +87,7 @@ function ExchangeDialog({ shown: { twin, kind, again }, close }) {
       <label class="field">${t("sensor-new-id")}
         <input value=${id} required=${counters.length === 0} autocomplete="off" spellcheck=${false} onInput=${(/** @type {any} */ event) => setId(event.target.value)} />
       </label>
+      ${id && !isRecent && html`<p class="small" data-tone="warning">${t("sensor-not-heard")}</p>`}
       <${SenderPicker} senders=${senders} id=${id} pick=${setId} />
       ${counters.length > 0 && html`<p class="small quiet">${t("sensor-counts-hint")}</p>`}
       ${counters.map((counter) => html`<${Counts} key=${counter.name} counter=${counter} />`)}
