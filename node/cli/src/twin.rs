@@ -19,7 +19,7 @@ use std::io::{self, Write as _};
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use kvarter_api::v1::{Bound, DesiredValue, Device, Kind, Priority, ServiceActivity, Twin};
+use kvarter_api::v1::{Bound, DesiredValue, Device, Kind, KindClass, Priority, ServiceActivity, Twin};
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::short;
 pub(super) use kvarter_export::history::read_time;
@@ -321,11 +321,20 @@ fn list_row(twin: &Twin, kinds: &[Kind], zone: &TimeZone, table: &mut Table) {
     };
     let name = short(&device.name);
     let place = device.location.as_ref().map(value::place).unwrap_or_default();
-    let attributes = kinds.iter().filter(|kind| kind.name == device.kind).flat_map(|kind| &kind.attributes);
+    let kind = kinds.iter().find(|kind| kind.name == device.kind);
+    let is_device = kind.is_some_and(|kind| kind.class() == KindClass::Device);
+    let is_only_desired = |attribute: &str| {
+        is_device
+            && !device.properties.contains_key(attribute)
+            && twin.reported.iter().all(|it| it.attribute != attribute)
+    };
+    let attributes = kind.into_iter().flat_map(|kind| &kind.attributes);
     let values = attributes
         .filter(|attribute| attribute.name != kvarter_control::REASON || !attribute.derived)
         .filter_map(|attribute| {
-            Some(format!("{}={}", attribute.name, show::brief(attribute, twin.value(&attribute.name)?, zone)))
+            let value = show::brief(attribute, twin.value(&attribute.name)?, zone);
+            let mark = if is_only_desired(&attribute.name) { " (desired)" } else { "" };
+            Some(format!("{}={value}{mark}", attribute.name))
         });
     let remarks = availability::remarks(twin, zone).into_iter().map(|remark| format!("({remark})"));
     let values = remarks.chain(values).collect::<Vec<_>>().join(" ");

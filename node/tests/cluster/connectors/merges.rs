@@ -92,6 +92,7 @@ async fn a_hold_reaches_a_moved_device_that_first_reports_under_another_spelling
     run(&fleet, "twin register north/pump --kind pump --label connector=mqtt-json-pump").await;
     run(&fleet, "twin move north/pump --to quay --yes").await;
     run(&fleet, "twin set quay/pump speed=10").await;
+    assert!(run(&fleet, "twin list quay --kind pump").await.contains("speed=10 (desired)"));
     let mut quay = Source::new("quay", dir.path(), &fleet).await;
     quay.restart().await;
     quay.serves("Pump", "quay/pump", 20.0).await;
