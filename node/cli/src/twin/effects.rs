@@ -86,6 +86,10 @@ fn sentence(effect: &Effect) -> String {
                  other programs need the new names"
             )
         }
+        EffectType::NeverConnected => format!(
+            "{devices} never connected, so connectors will accept only the new name. \
+             The label known_as={subject} keeps the old connector and id"
+        ),
         EffectType::Alarm => format!("the active alarm `{subject}` of {devices} will be raised anew"),
         EffectType::Playbook => {
             format!("playbook {subject} no longer steers {devices} in incidents of the present district")

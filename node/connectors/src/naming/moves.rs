@@ -50,7 +50,8 @@ pub(crate) fn objection(name: &DeviceName, twin: &Twin) -> Option<Refusal> {
     let present = twin.names().last()?.short();
     let known = known_as(twin)?;
     if known != *name {
-        return Some(text::known_by_other_name(present, known.short(), name.short()));
+        let moved = if known.short() == present { name.short() } else { present };
+        return Some(text::known_by_other_name(moved, known.short(), name.short()));
     }
     let served = served_as(twin)?;
     (served != *name && is_connected(twin)).then(|| text::served_by_other_name(present, served.short()))

@@ -49,6 +49,7 @@ function sentence({ type, subject = "", detail = "", devices: names, deviceCount
     case "EFFECT_TYPE_SCHEDULE_REMOVED": return t("move-schedule-removed", { subject });
     case "EFFECT_TYPE_STATION_CHANGES": return t("move-station-changes", { subject });
     case "EFFECT_TYPE_GATEWAY": return t("move-gateway", { devices });
+    case "EFFECT_TYPE_NEVER_CONNECTED": return t("move-never-connected", { devices, subject });
     case "EFFECT_TYPE_ALARM": return t("move-alarm", { rule: ruleTitle({ rule: subject }, detail), devices });
     default: return `${subject}: ${devices}`;
   }

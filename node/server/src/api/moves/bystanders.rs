@@ -7,7 +7,7 @@ use kvarter_actors::{CITY, Class, Definition, Kind, Mode, STATION_DISTANCE_MAX_M
 use kvarter_api::v1::EffectType;
 use kvarter_control::playbook::{Playbook, Setting};
 use kvarter_control::{Kind as _, Reach, kinds};
-use kvarter_conventions::{Point, district_of_short};
+use kvarter_conventions::{KNOWN_AS_LABEL, Point, district_of_short};
 use kvarter_records::rows::{self, alarm::Members};
 use kvarter_trial::TrialPlan;
 
@@ -65,9 +65,14 @@ fn add_alarms(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects) {
 }
 
 fn add_gateways(movers: &[Mover<'_>], effects: &mut Effects) {
-    for mover in movers.iter().filter(|mover| mover.to.is_some() && mover.twin.connectivity_us != 0) {
-        let gateway = mover.twin.route.as_ref().map_or("", |route| &route.gateway);
-        effects.add(EffectType::Gateway, gateway, "", mover.from);
+    for mover in movers.iter().filter(|mover| mover.to.is_some() && mover.twin.kind != kinds::Connector::NAME) {
+        if mover.twin.connectivity_us != 0 || mover.twin.route.is_some() {
+            let gateway = mover.twin.route.as_ref().map_or("", |route| &route.gateway);
+            effects.add(EffectType::Gateway, gateway, "", mover.from);
+        } else if !mover.twin.labels.contains_key(KNOWN_AS_LABEL) {
+            let known_as = if mover.leaves_district() { district_of_short(mover.from) } else { mover.from };
+            effects.add(EffectType::NeverConnected, known_as, "", mover.from);
+        }
     }
 }
 

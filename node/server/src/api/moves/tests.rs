@@ -164,6 +164,16 @@ fn an_engineer_cannot_copy_a_schedule() {
 }
 
 #[test]
+fn a_device_that_was_never_connected_is_named_with_the_label_that_keeps_its_sender() {
+    let mut town = Town::with_lamps(&["a/new", "a/served", "a/labelled"]);
+    town.0.twins.get_mut("a/served").unwrap().connectivity_us = 1;
+    town.0.twins.get_mut("a/labelled").unwrap().labels.insert("known_as".into(), "a".into());
+    assert_eq!(subjects(town.plan("a/new>b/new"), EffectType::NeverConnected), ["a"]);
+    assert_eq!(subjects(town.plan("a/new>a/z"), EffectType::NeverConnected), ["a/new"]);
+    assert!(subjects(town.plan("a/new a/served>b/x a/labelled>b/y"), EffectType::NeverConnected).is_empty());
+}
+
+#[test]
 fn roles_connectors_services_playbooks_and_trials_are_named() {
     let mut town = Town::with_lamps(&["a/x"]);
     town.add("a/lighting", "lighting", &[]);
