@@ -120,13 +120,17 @@ fn client_config(tls: &TlsIdentity) -> io::Result<ClientConfig> {
 
 /// A connection for calls, established on first use.
 pub(super) fn channel(address: &str, tls: &TlsIdentity) -> Result<Channel, tonic::transport::Error> {
+    Ok(endpoint(address, tls)?.connect_lazy())
+}
+
+pub(super) fn endpoint(address: &str, tls: &TlsIdentity) -> Result<Endpoint, tonic::transport::Error> {
     let mut config =
         ClientTlsConfig::new().ca_certificate(Certificate::from_pem(&tls.ca_pem)).domain_name(tls.name_at(address));
     if !tls.key_pem.is_empty() {
         config = config.identity(Identity::from_pem(&tls.certificate_pem, &tls.key_pem));
     }
     let endpoint = Endpoint::from_shared(format!("https://{address}"))?.tls_config(config)?;
-    Ok(endpoint.connect_timeout(ANSWER_MAX).connect_lazy())
+    Ok(endpoint.connect_timeout(ANSWER_MAX))
 }
 
 /// Calls `path` (`/package.Service/Method`) with `messages`, and returns the stream of answers.

@@ -21,7 +21,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
-use tonic::transport::Channel;
+use tonic::transport::{Channel, Endpoint};
 use tonic::{Status, Streaming};
 
 use super::{Aftermath, Context, load_plan};
@@ -60,7 +60,7 @@ async fn misbehave(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
     let api = channels(ctx).await?;
     // One after the other, since their memory use on a node could not be distinguished otherwise.
     let crowd = crowd::gather(ctx, &api).await?;
-    let idlers = idlers::idle(ctx, &api).await?;
+    let idlers = idlers::idle(ctx, &endpoints(ctx).await?).await?;
     for part in [crowd, idlers] {
         aftermath.acts += part.acts;
         aftermath.figures.extend(part.figures);
@@ -70,9 +70,13 @@ async fn misbehave(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
 }
 
 async fn channels(ctx: Context<'_>) -> anyhow::Result<Vec<Channel>> {
+    Ok(endpoints(ctx).await?.iter().map(Endpoint::connect_lazy).collect())
+}
+
+async fn endpoints(ctx: Context<'_>) -> anyhow::Result<Vec<Endpoint>> {
     let tls = &ctx.client.config().tls;
     let nodes = ctx.client.cluster_status().await?.nodes;
-    nodes.iter().map(|node| Ok(wire::channel(&node.api_address, tls)?)).collect()
+    nodes.iter().map(|node| Ok(wire::endpoint(&node.api_address, tls)?)).collect()
 }
 
 /// Gateways send over connections that are all cut at once, and resume on other nodes with everything unacknowledged.

@@ -8,7 +8,7 @@ use kvarter_bench::LoadPlan;
 use kvarter_simulator::register;
 use prost::Message;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
-use tonic::transport::Channel;
+use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
 
 use super::{batch, open_stream};
@@ -23,19 +23,29 @@ const SENDING: Duration = Duration::from_secs(8);
 /// A frame that is not accepted within this time is blocked.
 const STUCK: Duration = Duration::from_secs(2);
 const BATCH_READINGS: u32 = 4_096;
+/// HTTP/2's default. With hyper's 2 MiB, the client would buffer the acknowledgements of a million readings before
+/// the node could notice that they are not read.
+const WINDOW_BYTES: u32 = 65_535;
+/// The node has 65,536 readings in flight and as many unread acknowledgements. The rest allows for HTTP/2's buffers.
+const SENT_READINGS_MAX: u64 = 500_000;
 /// Maximum memory that one such stream may use.
 const GROWTH_BYTES_MAX: u64 = 256 << 20;
 /// A subscriber that leaves messages unread for 10 s is disconnected.
 const SLEEP: Duration = Duration::from_secs(25);
 const READING_MAX: Duration = Duration::from_secs(30);
 
-pub(super) async fn idle(ctx: Context<'_>, api: &[Channel]) -> anyhow::Result<Aftermath> {
+pub(super) async fn idle(ctx: Context<'_>, api: &[Endpoint]) -> anyhow::Result<Aftermath> {
     let mut aftermath = Aftermath::default();
     let (Some(first), Some(last)) = (api.first(), api.last()) else { return Ok(aftermath) };
-    let (sent, slow) = tokio::join!(send_without_reading(ctx, first), read_too_slowly(last));
+    let [first, last] = [first, last].map(|node| node.clone().initial_stream_window_size(WINDOW_BYTES).connect_lazy());
+    let (sent, slow) = tokio::join!(send_without_reading(ctx, &first), read_too_slowly(&last));
     let (sent, growth_bytes) = sent?;
     aftermath.acts += sent + 1;
     aftermath.figures.insert("readings taken of an idle gateway", sent as f64);
+    aftermath.figures.insert("MiB for an idle gateway", (growth_bytes >> 20) as f64);
+    if sent > SENT_READINGS_MAX {
+        aftermath.violations.broken(format!("a gateway that does not read could send {sent} readings"));
+    }
     if growth_bytes > GROWTH_BYTES_MAX {
         aftermath
             .violations
