@@ -14,7 +14,7 @@ use kvarter_conventions::{district_of_short, last_part};
 pub use self::holding::{Holding, Origin};
 use crate::decide::SERVICE_GONE_US;
 use crate::kind::{Class, Kind, Mode};
-use crate::state::wishes::{Bound, Wish};
+use crate::state::desired_values::{Bound, Wish};
 use crate::{Catalog, Priority, ShardState, TwinRef, message, setting};
 
 /// What a node knows about the town, some seconds old.

@@ -40,7 +40,7 @@ use jiff::tz::TimeZone;
 use kvarter_control::{Forecast, Quality, Role, Time};
 
 use crate::shard::ShardContext;
-use crate::state::wishes::Wish;
+use crate::state::desired_values::Wish;
 use crate::version::SERVICE_TIMES_VERSION;
 use crate::{Attribute, Catalog, Priority, ShardState};
 

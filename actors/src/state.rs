@@ -31,7 +31,7 @@ pub(crate) mod services;
 pub(crate) mod streams;
 mod twin_ref;
 pub(crate) mod twins;
-pub(crate) mod wishes;
+pub(crate) mod desired_values;
 
 pub use commands::CommandState;
 pub use header::ShardCounters;
@@ -39,7 +39,7 @@ pub use reported::{ReportedValue, TwinValue};
 pub use services::{SERVICE_STATE_BYTES_MAX, ServiceRecord};
 pub use streams::Stream;
 pub use twin_ref::TwinRef;
-pub use wishes::Wish;
+pub use desired_values::Wish;
 
 use header::{Header, KindIndex};
 

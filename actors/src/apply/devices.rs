@@ -8,7 +8,7 @@ use crate::state::commands::{self, Moment};
 use crate::state::identity::Identity;
 use crate::state::releases::Releases;
 use crate::state::twins::{self, Twin};
-use crate::state::wishes::{Place, Wish, Wishes};
+use crate::state::desired_values::{Place, Wish, Wishes};
 use crate::state::{items, names, page, recent};
 use crate::{AttributeNumber, Description, DeviceNumber, Priority, ShardState, message};
 

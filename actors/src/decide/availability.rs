@@ -13,7 +13,7 @@ use crate::conditions::KindRules;
 use crate::decide::Decider;
 use crate::message::{self, Availability, Failure, FailureReason, HoldChoice, fact, shard_reply::Reply};
 use crate::state::CommandState;
-use crate::state::wishes::{Bound, Place, SAFE_STATE, Wish};
+use crate::state::desired_values::{Bound, Place, SAFE_STATE, Wish};
 use crate::{Class, DeviceNumber, Kind, Priority, TwinRef, station};
 
 /// Twins are stored in pages of bounded size.

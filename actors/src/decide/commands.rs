@@ -13,7 +13,7 @@ use crate::kind::{Attribute, CommandKind, Interlock, Kind};
 use crate::message::{self, Failure, FailureReason, HandBack, fact, shard_reply::Reply};
 use crate::state::CommandState;
 use crate::state::commands::{EMERGENCY_COMMANDS_MAX, OPEN_COMMANDS_MAX, RECEIPTS_MAX};
-use crate::state::wishes::Wish;
+use crate::state::desired_values::Wish;
 use crate::version::HOLD_TIMES_VERSION;
 use crate::{AttributeNumber, DeviceNumber, Priority, TwinRef};
 use kvarter_control::Value;

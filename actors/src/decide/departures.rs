@@ -9,7 +9,7 @@ use crate::decide::Decider;
 use crate::message::{self, Arrival, Departure, DeviceMove, Failure, FailureReason, MoveOutcome};
 use crate::message::{fact::Fact, shard_reply::Reply};
 use crate::state::CommandState;
-use crate::state::wishes::SAFE_STATE;
+use crate::state::desired_values::SAFE_STATE;
 use crate::{DeviceNumber, Priority, StreamId, TwinRef, Wish};
 
 impl Decider<'_> {

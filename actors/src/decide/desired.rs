@@ -6,7 +6,7 @@ use crate::decide::{Decider, Effect, links};
 use crate::kind::{Attribute, Class, Kind, Mode, ValueType};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::operations::RecordWrite;
-use crate::state::wishes::{Bound, Place, Wish};
+use crate::state::desired_values::{Bound, Place, Wish};
 use crate::version::HAND_BACK_VERSION;
 use crate::{DeviceNumber, Priority, TwinRef, setting};
 use kvarter_control::{Time, Value, playbook};

@@ -12,7 +12,7 @@ use ring::digest::{SHA256, digest};
 use super::personal::personal_values;
 use crate::decide::Decider;
 use crate::message::{self, PastErasure, shard_reply::Reply};
-use crate::state::wishes::Wish;
+use crate::state::desired_values::Wish;
 use crate::{Catalog, DeviceNumber, Kind, ShardState, TwinRef};
 
 /// Values that one request erases. Keeps its entry and its answer short.

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use crate::decide::Decider;
 use crate::kind::{Attribute, Interlock, Kind};
-use crate::state::wishes::{Bound, Place, Wish, Wishes};
+use crate::state::desired_values::{Bound, Place, Wish, Wishes};
 use crate::version::LIMITS_VERSION;
 use crate::{AttributeNumber, DeviceNumber, Priority, TwinRef};
 use kvarter_control::{Value, ValueRef};

@@ -11,7 +11,7 @@ use crate::decide::Decider;
 use crate::decide::commands::{holder_of, sets};
 use crate::kind::Kind;
 use crate::message::{self, Failure, shard_reply::Reply};
-use crate::state::wishes::Wish;
+use crate::state::desired_values::Wish;
 use crate::{DeviceNumber, Priority};
 use kvarter_control::Value;
 

@@ -10,7 +10,7 @@ use crate::Priority;
 use crate::decide::Decider;
 use crate::decide::record_change::RecordChange;
 use crate::message;
-use crate::state::wishes::Wish;
+use crate::state::desired_values::Wish;
 
 /// Every write of a lease sets one of these, in all releases.
 const OF_LEASES: [AttributeKey; 2] = [receiver::DELIVERED.key, part::LEASE_HOLDER.key];

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 
 use crate::decide::Decider;
 use crate::message;
-use crate::state::wishes::Wish;
+use crate::state::desired_values::Wish;
 use crate::{Catalog, Class, DeviceNumber, Kind, ShardState, TwinRef};
 
 impl Decider<'_> {

@@ -10,7 +10,7 @@ use crate::decide::{Decider, accept_wish};
 use crate::kind::{Attribute, Kind};
 use crate::message::{self, Failure, FailureReason, ServiceProgram, fact};
 use crate::state::ServiceRecord;
-use crate::state::wishes::Place;
+use crate::state::desired_values::Place;
 use crate::version::PROGRAMS_VERSION;
 use crate::{AttributeNumber, DeviceNumber, Priority, ShardState};
 

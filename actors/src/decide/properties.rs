@@ -3,7 +3,7 @@
 use crate::decide::Decider;
 use crate::kind::{Attribute, Class, Kind};
 use crate::message;
-use crate::state::wishes::{Place, Wish};
+use crate::state::desired_values::{Place, Wish};
 use crate::version::PROPERTIES_VERSION;
 use crate::{Priority, TwinRef};
 use kvarter_control::Value;

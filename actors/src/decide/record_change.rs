@@ -4,7 +4,7 @@
 
 use kvarter_control::AttributeKey;
 
-use crate::state::wishes::{Place, Wish};
+use crate::state::desired_values::{Place, Wish};
 use crate::{Attribute, Kind, TwinRef, TwinValue};
 
 pub(super) struct RecordChange<'a> {

@@ -15,7 +15,7 @@ use crate::kind::Class;
 use crate::message::{self, Failure, FailureReason};
 use crate::state::ServiceRecord;
 use crate::state::changes::devices_on;
-use crate::state::wishes::{Bound, Place, SAFE_STATE, Wish};
+use crate::state::desired_values::{Bound, Place, SAFE_STATE, Wish};
 use crate::{CITY, DeviceNumber, Priority, TwinRef};
 
 /// Desired values that end with the retirement of their service. Bounds the entry.

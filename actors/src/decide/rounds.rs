@@ -11,7 +11,7 @@ use crate::authorization::forbidden;
 use crate::decide::Decider;
 use crate::decide::record_change::{RecordChange, stored};
 use crate::message::{self, Failure};
-use crate::state::wishes::{Bound, Place, Wish};
+use crate::state::desired_values::{Bound, Place, Wish};
 use crate::version::HAND_BACK_VERSION;
 use crate::{Kind, Priority, TwinRef, TwinValue};
 

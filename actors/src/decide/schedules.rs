@@ -5,7 +5,7 @@
 use crate::decide::Decider;
 use crate::decide::services::values_of;
 use crate::message::{self, shard_reply::Reply};
-use crate::state::wishes::{Place, Wish};
+use crate::state::desired_values::{Place, Wish};
 use crate::{AttributeNumber, Class, DeviceNumber, Priority, TwinRef};
 
 impl Decider<'_> {

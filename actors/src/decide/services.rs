@@ -14,7 +14,7 @@ use crate::kind::{ADVICE_NUMBER, Attribute, Class, Kind, Mode};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::state::items::SERVICE_ITEM_BYTES_MAX;
 use crate::state::services::OLD_MODE_ACTIVE;
-use crate::state::wishes::Wish;
+use crate::state::desired_values::Wish;
 use crate::state::{SERVICE_STATE_BYTES_MAX, ServiceRecord};
 use crate::version::{GUARDS_VERSION, PROBLEMS_VERSION, PROGRAMS_VERSION, SERVICE_TIMES_VERSION};
 use crate::{AttributeNumber, DeviceNumber, Priority, setting};

@@ -5,7 +5,7 @@ use kvarter_cluster::Timestamp;
 use crate::decide::Decider;
 use crate::message::{self, ExpiredHold, fact};
 use crate::state::twins::Twin;
-use crate::state::wishes::{Place, Wish};
+use crate::state::desired_values::{Place, Wish};
 use crate::version::TURN_BACK_VERSION;
 use crate::{Class, DeviceNumber};
 

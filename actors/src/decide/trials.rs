@@ -7,7 +7,7 @@ use crate::authorization::forbidden;
 use crate::decide::Decider;
 use crate::decide::services::{Said, values_of};
 use crate::message::{self, Failure};
-use crate::state::wishes::Wish;
+use crate::state::desired_values::Wish;
 use crate::{Class, Kind, Priority, TwinRef, trials};
 
 /// The derived values that a step gives the record of a trial. One that was stopped meanwhile gets none, and so no result.

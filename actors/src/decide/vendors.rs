@@ -14,7 +14,7 @@ use crate::decide::{Decider, check_hold};
 use crate::kind::{Attribute, Kind};
 use crate::message::{self, Failure, FailureReason, shard_request::Request};
 use crate::state::CommandState;
-use crate::state::wishes::{Place, SAFE_STATE, Wish};
+use crate::state::desired_values::{Place, SAFE_STATE, Wish};
 use crate::version::VENDORS_VERSION;
 use crate::{DeviceNumber, Priority, TwinRef};
 

@@ -4,7 +4,7 @@ use crate::decide::{bounded, sets};
 use crate::device::Session;
 use crate::kind::Kind;
 use crate::message::{self, DeliveredValue};
-use crate::state::wishes::Place;
+use crate::state::desired_values::Place;
 use crate::{Priority, TwinRef, Wish};
 
 /// The pending deliveries of a device according to its twin.

@@ -6,7 +6,7 @@ use kvarter_schedule::schedule_name;
 
 use crate::Priority;
 use crate::kind::Attribute;
-use crate::state::wishes::{SAFE_STATE, Wish};
+use crate::state::desired_values::{SAFE_STATE, Wish};
 
 pub struct Holding<'a> {
     pub attribute: &'a Attribute,

@@ -34,7 +34,7 @@ use crate::service::problems::{failure_cause, failure_report, is_lasting, panic_
 use crate::service::warnings::{Topic, Warnings};
 use crate::service::{ListedTwins, SendBatch, settings_hash, step};
 use crate::shard::ShardContext;
-use crate::state::wishes::Wish;
+use crate::state::desired_values::Wish;
 use crate::version::{DELIVERIES_VERSION, PROBLEMS_VERSION, RECORDS_VERSION};
 use crate::{CITY, Catalog};
 

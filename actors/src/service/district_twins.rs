@@ -6,7 +6,7 @@ use kvarter_control::{Desired, Exclusion, Identity, Reported, Role, Time, TwinId
 use kvarter_conventions::district_of_short;
 
 use crate::service::{quality, role};
-use crate::state::wishes::{Bound, SAFE_STATE, Wish};
+use crate::state::desired_values::{Bound, SAFE_STATE, Wish};
 use crate::{Attribute, Catalog, DeviceNumber, Priority, ShardState, TwinRef, setting};
 
 /// The devices of a district by kind. Some may be retired by now.

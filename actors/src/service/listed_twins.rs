@@ -6,7 +6,7 @@ use fnv::FnvHashMap;
 use kvarter_control::{Desired, Exclusion, Identity, Quality, Reported, Role, Time, TwinId, Twins, Value, ValueRef};
 
 use crate::service::{quality, role};
-use crate::state::wishes::Bound;
+use crate::state::desired_values::Bound;
 use crate::{Attribute, Catalog, DeviceNumber, Kind, Priority, TwinRef, message};
 
 #[derive(Clone, Copy)]

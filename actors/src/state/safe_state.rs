@@ -3,7 +3,7 @@
 use crate::Priority;
 use crate::decide::SERVICE_GONE_US;
 use crate::kind::{Class, Kind};
-use crate::state::wishes::{SAFE_STATE, Wish};
+use crate::state::desired_values::{SAFE_STATE, Wish};
 
 /// How long a service's value without an end outlasts its service, where the kind has no `safe_after_s`.
 const ABANDONED_AFTER_S: u32 = 600;

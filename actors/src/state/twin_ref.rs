@@ -6,7 +6,7 @@ use kvarter_access::Target;
 use kvarter_conventions::{DEV_EUI_LABEL, Point, last_part};
 
 use crate::message::HandBack;
-use crate::state::wishes::Wish;
+use crate::state::desired_values::Wish;
 use crate::state::{ShardState, Stream, TwinValue, commands, page, recent, twins};
 use crate::{Attribute, AttributeNumber, Class, Description, DeviceNumber, Kind, ReportedValue, StreamId, message};
 use kvarter_control::{Identity, Time, Value, resolve};

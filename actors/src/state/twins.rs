@@ -12,7 +12,7 @@ use crate::state::header::KindIndex;
 use crate::state::identity::{Identity, PackedName};
 use crate::state::page;
 use crate::state::releases::{ExpiredHolds, Releases};
-use crate::state::wishes::{Wish, Wishes};
+use crate::state::desired_values::{Wish, Wishes};
 use crate::{Description, StreamId, message};
 
 pub(crate) const PER_PAGE: u32 = 64;

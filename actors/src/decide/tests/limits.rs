@@ -1,7 +1,7 @@
 //! Limits of the kind for changes of desired values.
 
 use super::*;
-use crate::state::wishes::Bound;
+use crate::state::desired_values::Bound;
 
 /// A pump whose speed may change by 40 % in a minute, and a signal whose phase stays for 10 s.
 fn shard() -> Shard {

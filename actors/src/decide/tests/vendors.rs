@@ -5,7 +5,7 @@ use kvarter_access::{Binding, Rights};
 use super::authorization::binding;
 use super::*;
 use crate::Priority::{Emergency, Operator};
-use crate::state::wishes::Bound;
+use crate::state::desired_values::Bound;
 
 const LAMP: &str = "a/lamp-0";
 const VENDOR: &str = "client:lumen";
