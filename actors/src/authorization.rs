@@ -212,7 +212,7 @@ impl<'a> Authorization<'a> {
                 self.check_registration(record, known)?;
             }
         }
-        let names = step.wishes.iter().map(|wishes| &wishes.name);
+        let names = step.wishes.iter().map(|patch| &patch.name);
         let names = names.chain(step.commands.iter().map(|command| &command.name));
         let names = names.chain(step.derived.iter().map(|derived| &derived.name));
         let names = names.chain(step.records.iter().map(|record| &record.name));

@@ -4,7 +4,7 @@ use kvarter_control::Exclusion;
 use kvarter_conventions::{REPAIR_HOLDER, last_part};
 
 use crate::message::{Availability, Failure, FailureCause, FailureReason, OutOfService, RepeatRepair};
-use crate::{Priority, TwinRef, Wish};
+use crate::{Priority, TwinRef, DesiredValue};
 
 impl Availability {
     /// `service` is the name of its twin or of its kind.
@@ -45,7 +45,7 @@ impl<'a> TwinRef<'a> {
             kind: self.kind().to_owned(),
             out_of_service: Some(out.clone()),
             former_names: self.former_names().iter().map(|former| former.name.clone()).collect(),
-            kept: self.wishes().iter().filter(|wish| wish.is_kept()).map(Wish::to_message).collect(),
+            kept: self.desired_values().iter().filter(|desired| desired.is_kept()).map(DesiredValue::to_message).collect(),
         })
     }
 
@@ -70,7 +70,7 @@ impl<'a> TwinRef<'a> {
     }
 }
 
-impl Wish {
+impl DesiredValue {
     pub(crate) fn is_kept(&self) -> bool {
         self.priority == Priority::Emergency && *self.holder == *REPAIR_HOLDER
     }

@@ -63,7 +63,7 @@ mod vendors;
 
 pub(crate) use commands::sets;
 pub use commands::{COMMAND_TIMEOUT_DEFAULT, COMMAND_TIMEOUT_MAX, COMMAND_TIMEOUT_MIN, check_command, check_hold};
-pub(crate) use desired::accept_wish;
+pub(crate) use desired::accept_desired;
 pub use guard::is_panic_told;
 pub(crate) use guard::{PanicIsolation, guarded, panic_text};
 pub use imports::KEPT_NAMED_MAX;

@@ -14,7 +14,7 @@ use kvarter_conventions::{district_of_short, last_part};
 pub use self::holding::{Holding, Origin};
 use crate::decide::SERVICE_GONE_US;
 use crate::kind::{Class, Kind, Mode};
-use crate::state::desired_values::{Bound, Wish};
+use crate::state::desired_values::{Bound, DesiredValue};
 use crate::{Catalog, Priority, ShardState, TwinRef, message, setting};
 
 /// What a node knows about the town, some seconds old.
@@ -93,7 +93,7 @@ impl Explainer {
     /// The values in force that schedules have set. They explain a twin that has no reason.
     pub fn scheduled<'a>(twin: &message::Twin, kind: &'a Kind, catalog: &Catalog) -> Vec<Holding<'a>> {
         // Most twins of a list have none.
-        if twin.desired.iter().all(|wish| wish.priority != Priority::Schedule.to_message()) {
+        if twin.desired.iter().all(|desired| desired.priority != Priority::Schedule.to_message()) {
             return Vec::new();
         }
         let mut holdings = holdings(twin, kind, "", catalog);
@@ -104,16 +104,16 @@ impl Explainer {
 
 /// The desired values in force that steer a twin, in the order of their attributes.
 fn holdings<'a>(twin: &message::Twin, kind: &'a Kind, service: &str, catalog: &Catalog) -> Vec<Holding<'a>> {
-    let is_own = |wish: &Wish| {
-        let holder = last_part(&wish.holder).replace('-', "_");
+    let is_own = |desired: &DesiredValue| {
+        let holder = last_part(&desired.holder).replace('-', "_");
         // The twin of a town's own service may have any name.
         let may_be_renamed = !catalog.runs_inside(service) && !catalog.runs_inside(&holder);
-        wish.priority == Priority::Service && (holder == service || may_be_renamed)
+        desired.priority == Priority::Service && (holder == service || may_be_renamed)
     };
-    let wishes = twin.desired.iter().filter_map(Wish::from_message).filter(|wish| wish.bound == Bound::Exact);
-    let wishes: Vec<Wish> = wishes.collect();
+    let desired_values = twin.desired.iter().filter_map(DesiredValue::from_message).filter(|desired| desired.bound == Bound::Exact);
+    let desired_values: Vec<DesiredValue> = desired_values.collect();
     let mut holdings = Vec::new();
-    for array in wishes.chunk_by(|one, other| one.attribute == other.attribute) {
+    for array in desired_values.chunk_by(|one, other| one.attribute == other.attribute) {
         let Some(attribute) = kind.attribute(array[0].attribute).filter(|it| !it.property) else { continue };
         let is_wanted = array.iter().any(is_own);
         // The settings of a service and the content of a record steer nothing.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::Wish;
+use crate::DesiredValue;
 use crate::message::{self, FailureCause, FailureReason};
 
 impl message::Failure {
@@ -48,10 +48,10 @@ impl message::Failure {
     }
 
     /// `wish` is in force for an attribute of a device, and the caller's priority is lower.
-    pub(crate) fn held(device: &str, attribute: &str, wish: &Wish) -> Self {
-        let holder = if wish.holder.is_empty() { "an unknown holder" } else { &wish.holder };
-        let text = format!("`{attribute}` of device `{device}` is held by {holder}, with priority {:?}", wish.priority);
-        Self { held: Some(Box::new(wish.to_message())), ..Self::new(FailureReason::Held, text) }
+    pub(crate) fn held(device: &str, attribute: &str, desired: &DesiredValue) -> Self {
+        let holder = if desired.holder.is_empty() { "an unknown holder" } else { &desired.holder };
+        let text = format!("`{attribute}` of device `{device}` is held by {holder}, with priority {:?}", desired.priority);
+        Self { held: Some(Box::new(desired.to_message())), ..Self::new(FailureReason::Held, text) }
     }
 
     pub(crate) fn with_totals(self, totals: message::StreamTotals) -> Self {

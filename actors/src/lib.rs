@@ -76,7 +76,7 @@ pub use service::{failed_step, replay};
 pub use shard::{CommandEnd, ProposalEnd, ProposalOutcome};
 pub use state::{
     CommandState, ReportedValue, SERVICE_STATE_BYTES_MAX, ServiceRecord, ShardCounters, ShardState, Stream, TwinRef,
-    TwinValue, Wish,
+    TwinValue, DesiredValue,
 };
 pub use station::STATION_DISTANCE_MAX_M;
 pub use supervision::{ActorState, ActorStatus};

@@ -18,7 +18,7 @@ use crate::authorization::Authorization;
 use crate::conditions::Scan;
 use crate::decide::SERVICE_GONE_US;
 use crate::message::{self, Failure, shard_reply::Reply, shard_request::Request};
-use crate::state::{ShardState, TwinRef, Wish};
+use crate::state::{ShardState, TwinRef, DesiredValue};
 use crate::{AttributeNumber, Catalog, Class, DeviceNumber, StreamId, external_inputs, scheduler};
 
 /// Twins on a page of a list.
@@ -98,7 +98,7 @@ impl Reader<'_> {
         if twin.twin.identity.class != Class::Record {
             return true;
         }
-        let is_over = twin.twin.wishes.of(attribute).iter().any(|wish| wish.is_over(self.now.0));
+        let is_over = twin.twin.desired_values.of(attribute).iter().any(|desired| desired.is_over(self.now.0));
         self.rights.is_unrestricted && !is_over
             || self.catalog.kind(twin.kind()).is_some_and(|kind| !kind.is_personal(attribute.to_message()))
             || self.rights.allows(Permission::ReadPersonal, twin.access_target()) && !is_over
@@ -111,7 +111,7 @@ impl Reader<'_> {
         // In automatic mode this was always stored.
         let stepped_us = service.and_then(|name| self.state.service(name)).map(|it| it.stepped_us.max(it.steered_us));
         let stepped_us = stepped_us.unwrap_or_default();
-        let desired = twin.wishes().iter().filter(|wish| self.may_see(twin, wish.attribute));
+        let desired = twin.desired_values().iter().filter(|value| self.may_see(twin, value.attribute));
         let expectation = self.expectation(twin);
         message::Twin {
             device: twin.number().0,
@@ -119,7 +119,7 @@ impl Reader<'_> {
             kind: twin.kind().to_owned(),
             reported: self.reported(twin, expectation),
             reporting: expectation.map(reporting),
-            desired: desired.map(Wish::to_message).collect(),
+            desired: desired.map(DesiredValue::to_message).collect(),
             releases: twin.releases().to_vec(),
             hand_back: twin.hand_back().into(),
             connected,

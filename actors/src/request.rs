@@ -14,7 +14,7 @@ use crate::version::{
     ACCESS_VERSION, ALARMS_VERSION, AVAILABILITY_VERSION, DELIVERIES_VERSION, DEVICE_MOVES_VERSION, GUARDS_VERSION,
     HAND_BACK_VERSION, HOLD_TIMES_VERSION, IMPORT_UNDO_VERSION, IMPORTS_VERSION, INTERVALS_VERSION, LIMITS_VERSION,
     MAP_VERSION, ORDERS_VERSION, PROPERTIES_VERSION, RECORDS_VERSION, RETIREMENT_VERSION, SCHEDULES_VERSION,
-    SENSORS_VERSION, WISHES_VERSION,
+    SENSORS_VERSION, PRIORITY_ARRAYS_VERSION,
 };
 use crate::{Criticality, DeviceNumber, Priority, StreamId};
 
@@ -106,7 +106,7 @@ impl Request {
                 kind.of(criticality).since(match (has_bounds, is_plain) {
                     (true, _) => LIMITS_VERSION,
                     (false, true) => 1,
-                    (false, false) => WISHES_VERSION,
+                    (false, false) => PRIORITY_ARRAYS_VERSION,
                 })
             }
             Self::OpenStream(_) | Self::AttachDevices(_) => RequestKind::Intake.of(High),
@@ -130,7 +130,7 @@ impl Request {
             Self::AcknowledgeCommands(_) => RequestKind::Change.of(Vital),
             Self::StepService(step) if step.is_delivery => RequestKind::Intake.of(High).since(DELIVERIES_VERSION),
             Self::StepService(step) => RequestKind::Intake.of(High).since(if step.records.is_empty() {
-                WISHES_VERSION
+                PRIORITY_ARRAYS_VERSION
             } else {
                 RECORDS_VERSION
             }),
@@ -144,7 +144,7 @@ impl Request {
             Self::ReadTwins(read) => RequestKind::Read.of(Low).stale(read.consistency).since(2),
             Self::ListTwins(list) => RequestKind::Read.of(Low).stale(list.consistency).since(list_version(list)),
             Self::ReadCommand(_) | Self::ReadStream(_) => RequestKind::Read.of(High),
-            Self::ReadService(_) => RequestKind::Read.of(High).since(WISHES_VERSION),
+            Self::ReadService(_) => RequestKind::Read.of(High).since(PRIORITY_ARRAYS_VERSION),
             Self::ReadTrustedInputs(_) => RequestKind::Read.of(Normal).since(GUARDS_VERSION),
             Self::ReadConditions(_) => RequestKind::Read.of(Low).since(ALARMS_VERSION),
             Self::ReadMap(read) => RequestKind::Read.of(Low).stale(read.consistency).since(MAP_VERSION),
@@ -205,7 +205,7 @@ fn list_version(list: &message::ListTwins) -> u32 {
         Some(filter) if filter.out_of_service || filter.outranked_schedule => AVAILABILITY_VERSION,
         Some(filter) if !filter.search.is_empty() || !filter.refers_to.is_empty() => PROPERTIES_VERSION,
         Some(filter) if filter.held.is_some() || !filter.labels.is_empty() => HOLD_TIMES_VERSION,
-        _ if list.class != 0 => WISHES_VERSION,
+        _ if list.class != 0 => PRIORITY_ARRAYS_VERSION,
         Some(_) => 2,
         None => 1,
     }

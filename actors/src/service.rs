@@ -40,7 +40,7 @@ use jiff::tz::TimeZone;
 use kvarter_control::{Forecast, Quality, Role, Time};
 
 use crate::shard::ShardContext;
-use crate::state::desired_values::Wish;
+use crate::state::desired_values::DesiredValue;
 use crate::version::SERVICE_TIMES_VERSION;
 use crate::{Attribute, Catalog, Priority, ShardState};
 
@@ -91,9 +91,9 @@ fn with_context<T>(shard: &ShardContext, work: impl FnOnce(ServiceContext<'_>) -
 }
 
 /// Changes when people change a service's settings. What other services set for it waits for its next period.
-fn settings_hash<'a>(wishes: impl Iterator<Item = &'a Wish>) -> u64 {
-    let of_people = wishes.filter(|wish| !matches!(wish.priority, Priority::Service | Priority::Limit));
-    let words = of_people.flat_map(|wish| [wish.attribute.0.into(), wish.value.as_ref().fingerprint()]);
+fn settings_hash<'a>(desired_values: impl Iterator<Item = &'a DesiredValue>) -> u64 {
+    let of_people = desired_values.filter(|desired| !matches!(desired.priority, Priority::Service | Priority::Limit));
+    let words = of_people.flat_map(|desired| [desired.attribute.0.into(), desired.value.as_ref().fingerprint()]);
     xxhash_rust::xxh3::xxh3_64(&words.flat_map(u64::to_le_bytes).collect::<Vec<u8>>())
 }
 

@@ -39,7 +39,7 @@ pub use reported::{ReportedValue, TwinValue};
 pub use services::{SERVICE_STATE_BYTES_MAX, ServiceRecord};
 pub use streams::Stream;
 pub use twin_ref::TwinRef;
-pub use desired_values::Wish;
+pub use desired_values::DesiredValue;
 
 use header::{Header, KindIndex};
 
@@ -262,10 +262,10 @@ impl ShardState {
     }
 
     /// Desired values past their end, by device.
-    pub(crate) fn wishes_due(&self, now: Timestamp) -> impl Iterator<Item = (DeviceNumber, &Wish)> {
+    pub(crate) fn desired_values_due(&self, now: Timestamp) -> impl Iterator<Item = (DeviceNumber, &DesiredValue)> {
         self.twins_due(now).flat_map(move |(device, twin)| {
-            let due = twin.wishes.all().iter().filter(move |wish| wish.is_over(now.0));
-            due.map(move |wish| (device, wish))
+            let due = twin.desired_values.all().iter().filter(move |desired| desired.is_over(now.0));
+            due.map(move |desired| (device, desired))
         })
     }
 

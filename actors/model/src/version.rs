@@ -20,7 +20,7 @@ macro_rules! versions {
 versions! {
     CONNECTIONS_VERSION = 3: "numbered connections",
     RETIREMENT_VERSION = 4: "removing and correcting kinds",
-    WISHES_VERSION = 5: "priority arrays",
+    PRIORITY_ARRAYS_VERSION = 5: "priority arrays",
     RECORDS_VERSION = 6: "records",
     ALARMS_VERSION = 8: "alarms",
     MAP_VERSION = 8: "the map",

@@ -8,7 +8,7 @@ use crate::state::commands::{self, Moment};
 use crate::state::identity::Identity;
 use crate::state::releases::Releases;
 use crate::state::twins::{self, Twin};
-use crate::state::desired_values::{Place, Wish, Wishes};
+use crate::state::desired_values::{Place, DesiredValue, DesiredValues};
 use crate::state::{items, names, page, recent};
 use crate::{AttributeNumber, Description, DeviceNumber, Priority, ShardState, message};
 
@@ -69,7 +69,7 @@ impl ShardState {
         twins.set_sessions(slot, Vec::new(), 0);
         twins.change_ends(slot, |twin| {
             twin.identity.is_retired = true;
-            twin.wishes = Wishes::default();
+            twin.desired_values = DesiredValues::default();
             twin.releases = Releases::default();
             twin.until_us = (fact.until_us != 0).then_some(fact.until_us);
         });
@@ -114,18 +114,18 @@ impl ShardState {
         }
         let (number_of_page, slot) = page::place(number.0, twins::PER_PAGE);
         let twins = self.twins.page_mut(number_of_page, moment.index);
-        twins.change_ends(slot, |Twin { wishes, releases, expired_holds, .. }| {
+        twins.change_ends(slot, |Twin { desired_values, releases, expired_holds, .. }| {
             let cleared = fact.clear.iter().filter_map(|attribute| AttributeNumber::from_message(*attribute));
-            cleared.for_each(|attribute| wishes.end(&Place::exact(attribute, Priority::Default)));
-            fact.ended.iter().filter_map(Place::from_message).for_each(|place| wishes.end(&place));
+            cleared.for_each(|attribute| desired_values.end(&Place::exact(attribute, Priority::Default)));
+            fact.ended.iter().filter_map(Place::from_message).for_each(|place| desired_values.end(&place));
             fact.expired.iter().for_each(|hold| expired_holds.put(hold));
-            for wish in fact.set.iter().filter_map(Wish::from_message) {
-                if wish.is_order() {
-                    expired_holds.remove(wish.attribute.to_message());
+            for desired in fact.set.iter().filter_map(DesiredValue::from_message) {
+                if desired.is_order() {
+                    expired_holds.remove(desired.attribute.to_message());
                 }
-                wishes.put(wish);
+                desired_values.put(desired);
             }
-            let steered = wishes.in_force().filter(|wish| !wish.is_property).map(|wish| wish.attribute.to_message());
+            let steered = desired_values.in_force().filter(|desired| !desired.is_property).map(|desired| desired.attribute.to_message());
             steered.chain(fact.confirmed.iter().copied()).for_each(|attribute| releases.remove(attribute));
             fact.released.iter().for_each(|release| releases.put(release));
         });

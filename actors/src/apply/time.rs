@@ -11,7 +11,7 @@ use crate::reading::Reading;
 use crate::state::commands::Moment;
 use crate::state::twins::{self, Twin};
 use crate::state::{page, recent};
-use crate::{Class, DeviceNumber, ShardState, Wish};
+use crate::{Class, DeviceNumber, ShardState, DesiredValue};
 
 #[derive(Clone, Copy)]
 struct Correction {
@@ -99,17 +99,17 @@ impl Correction {
         }
         if twin.identity.class == Class::Record {
             // Other ends are those of personal values, which the sweep limits to their lifetime.
-            let holds = twin.wishes.all().iter().filter(|wish| wish.set_us != 0);
-            holds.for_each(|wish| corrected.wishes.put(self.of_wish(wish.clone())));
+            let holds = twin.desired_values.all().iter().filter(|desired| desired.set_us != 0);
+            holds.for_each(|desired| corrected.desired_values.put(self.of_desired(desired.clone())));
             return corrected;
         }
         let of_release = |release: &Release| Release { end_us: self.past(release.end_us), ..release.clone() };
         corrected.releases = twin.releases.all().iter().map(of_release).collect();
-        for wish in twin.wishes.all().iter().filter(|wish| wish.until_us.is_some() || wish.earlier.is_some()) {
-            if let Some(unswept) = wish.expired(self.wrong_us) {
+        for desired in twin.desired_values.all().iter().filter(|desired| desired.until_us.is_some() || desired.earlier.is_some()) {
+            if let Some(unswept) = desired.expired(self.wrong_us) {
                 corrected.expired_holds.put(&unswept);
             }
-            corrected.wishes.put(self.of_wish(wish.clone()));
+            corrected.desired_values.put(self.of_desired(desired.clone()));
         }
         corrected.expired_holds =
             corrected.expired_holds.all().iter().filter_map(|hold| self.if_early(*hold)).collect();
@@ -117,18 +117,18 @@ impl Correction {
     }
 
     /// A hold from before the wrong time that is still in force keeps its end. Other values keep their remaining time.
-    fn of_wish(self, mut wish: Wish) -> Wish {
-        if !(1..=self.now_us).contains(&wish.set_us) || wish.is_over(self.wrong_us) {
-            wish.until_us = wish.until_us.map(|until_us| self.moved(until_us));
-            wish.set_us = self.past(wish.set_us);
+    fn of_desired(self, mut desired: DesiredValue) -> DesiredValue {
+        if !(1..=self.now_us).contains(&desired.set_us) || desired.is_over(self.wrong_us) {
+            desired.until_us = desired.until_us.map(|until_us| self.moved(until_us));
+            desired.set_us = self.past(desired.set_us);
         }
         // An undo must not bring back a value that has expired.
-        let replaced = wish.earlier.as_mut().and_then(|earlier| Arc::make_mut(earlier).replaced.as_mut());
+        let replaced = desired.earlier.as_mut().and_then(|earlier| Arc::make_mut(earlier).replaced.as_mut());
         if let Some(replaced) = replaced.filter(|replaced| replaced.until_us != 0) {
             replaced.until_us = self.moved(replaced.until_us);
             replaced.set_us = self.past(replaced.set_us);
         }
-        wish
+        desired
     }
 
     /// A hold has ended early if it was set by the right time, and the wrong one ended it before its end.

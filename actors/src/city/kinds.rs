@@ -18,7 +18,7 @@ use crate::catalog::Renewal;
 use crate::city::{CallContext, FeedEntry, Inner};
 use crate::kind_changes::KindChanges;
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
-use crate::version::{ACCESS_VERSION, GUARDS_VERSION, RETIREMENT_VERSION, WISHES_VERSION};
+use crate::version::{ACCESS_VERSION, GUARDS_VERSION, RETIREMENT_VERSION, PRIORITY_ARRAYS_VERSION};
 use crate::{Catalog, DocumentError, Kind, KindError, SUMMARY_POLICY, recovery};
 
 const RETRY_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(5) };
@@ -85,7 +85,7 @@ fn tell(refused: &[DocumentError]) {
 pub(crate) fn compile(meta: &MetaView, before: &Catalog) -> Option<Arc<Catalog>> {
     match before.updated(&meta.documents) {
         Ok(catalog) => {
-            let mut catalog = if meta.version() < WISHES_VERSION { catalog.without_holds() } else { catalog };
+            let mut catalog = if meta.version() < PRIORITY_ARRAYS_VERSION { catalog.without_holds() } else { catalog };
             catalog.holds_orders = meta.documents.contains_key(recovery::ORDERS_HELD)
                 || meta.documents.contains_key(recovery::PENDING_REPAIRS)
                 || recovery::has_pending_moves(meta);

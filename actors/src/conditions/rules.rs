@@ -153,7 +153,7 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
             Some(_) | None => Verdict::NotMet,
         },
         Trigger::Ignored { attribute } => {
-            if !twin.diverging().any(|wish| wish.attribute == *attribute) {
+            if !twin.diverging().any(|desired| desired.attribute == *attribute) {
                 return Verdict::NotMet;
             }
             let (is_connected, _) = twin.connectivity();

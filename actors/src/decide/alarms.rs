@@ -33,7 +33,7 @@ impl Decider<'_> {
             let alarms = twins.filter(|twin| district_of_short(twin.name()) == district);
             let alarms: Vec<_> = alarms.collect();
             let excess = (alarms.len() + step.records.len()).saturating_sub(share);
-            let changed: BTreeSet<&str> = step.wishes.iter().map(|wish| wish.name.as_str()).collect();
+            let changed: BTreeSet<&str> = step.wishes.iter().map(|patch| patch.name.as_str()).collect();
             let unchanged = alarms.into_iter().filter(|alarm| !changed.contains(alarm.name()));
             let mut cleared: Vec<_> =
                 unchanged.filter_map(|alarm| Some((alarm.twin.until_us?, alarm.number()))).collect();

@@ -9,7 +9,7 @@ use crate::decide::properties::Changes;
 use crate::decide::{Decider, Effect};
 use crate::message::{self, Arrival, Departure, Failure, FailureReason, MoveOutcome, fact::Fact, shard_reply::Reply};
 use crate::state::recent::RecentPage;
-use crate::{AttributeNumber, DeviceNumber, Kind, StreamId, Wish};
+use crate::{AttributeNumber, DeviceNumber, Kind, StreamId, DesiredValue};
 
 /// A device that may arrive.
 pub(super) struct AdmittedDevice<'a> {
@@ -128,7 +128,7 @@ impl<'a> Decider<'a> {
         if let Ok(changes) = self.new_properties(departure, kind)
             && !changes.is_empty()
         {
-            self.change_wishes(device, &changes.set, &changes.ended);
+            self.change_desired(device, &changes.set, &changes.ended);
         }
         self.attach_returned(device, streams);
     }
@@ -140,8 +140,8 @@ impl<'a> Decider<'a> {
         }
         let copied = message::DesiredChanged { device: device.0, set: values.to_vec(), ..Default::default() };
         self.push(Fact::DesiredChanged(copied));
-        for wish in values.iter().filter_map(Wish::from_message).filter(Wish::is_of_service) {
-            self.release_now(device, &wish);
+        for desired in values.iter().filter_map(DesiredValue::from_message).filter(DesiredValue::is_of_service) {
+            self.release_now(device, &desired);
         }
     }
 

@@ -13,7 +13,7 @@ use crate::conditions::KindRules;
 use crate::decide::Decider;
 use crate::message::{self, Availability, Failure, FailureReason, HoldChoice, fact, shard_reply::Reply};
 use crate::state::CommandState;
-use crate::state::desired_values::{Bound, Place, SAFE_STATE, Wish};
+use crate::state::desired_values::{Bound, Place, SAFE_STATE, DesiredValue};
 use crate::{Class, DeviceNumber, Kind, Priority, TwinRef, station};
 
 /// Twins are stored in pages of bounded size.
@@ -26,16 +26,16 @@ const STATION_MEMBERS_MAX: usize = 1_000;
 /// What the choices of a request do to the desired values of one device.
 #[derive(Default)]
 struct HoldChanges {
-    set: Vec<Wish>,
+    set: Vec<DesiredValue>,
     ended: Vec<Place>,
 }
 
 impl HoldChanges {
-    fn hand_back(&mut self, twin: TwinRef<'_>, kind: &Kind, held: &Wish) {
-        let exact = twin.twin.wishes.of(held.attribute).iter().filter(|wish| wish.bound == Bound::Exact);
-        let (staying, ending): (Vec<&Wish>, Vec<&Wish>) =
-            exact.partition(|wish| wish.is_property || *wish.holder == *SAFE_STATE);
-        self.ended.extend(ending.into_iter().map(Wish::place));
+    fn hand_back(&mut self, twin: TwinRef<'_>, kind: &Kind, held: &DesiredValue) {
+        let exact = twin.twin.desired_values.of(held.attribute).iter().filter(|desired| desired.bound == Bound::Exact);
+        let (staying, ending): (Vec<&DesiredValue>, Vec<&DesiredValue>) =
+            exact.partition(|desired| desired.is_property || *desired.holder == *SAFE_STATE);
+        self.ended.extend(ending.into_iter().map(DesiredValue::place));
         if staying.is_empty() {
             self.set.extend(held.safe_value(kind));
         }
@@ -90,7 +90,7 @@ impl Decider<'_> {
         self.change_availability(device, |availability| availability.out_of_service = Some(out));
         self.cancel_open(device, "the device was taken out of service", |_| true);
         if !changes.set.is_empty() || !changes.ended.is_empty() {
-            self.write_wishes(device, &changes.set, &changes.ended);
+            self.write_desired(device, &changes.set, &changes.ended);
         }
     }
 
@@ -105,14 +105,14 @@ impl Decider<'_> {
         if request.dry_run {
             return Ok(reply);
         }
-        let devices: Vec<_> = twins.iter().map(|twin| (twin.number(), twin.wishes().to_vec())).collect();
-        for (device, mut wishes) in devices {
+        let devices: Vec<_> = twins.iter().map(|twin| (twin.number(), twin.desired_values().to_vec())).collect();
+        for (device, mut desired_values) in devices {
             self.change_availability(device, |availability| availability.out_of_service = None);
-            wishes.iter().filter(|wish| wish.is_kept()).for_each(|kept| self.end_kept(device, kept));
+            desired_values.iter().filter(|desired| desired.is_kept()).for_each(|kept| self.end_kept(device, kept));
             // Bounds had no effect on attributes that were handed back.
-            wishes.retain(|wish| wish.bound != Bound::Exact);
-            if !wishes.is_empty() {
-                self.change_wishes(device, &wishes, &[]);
+            desired_values.retain(|desired| desired.bound != Bound::Exact);
+            if !desired_values.is_empty() {
+                self.change_desired(device, &desired_values, &[]);
             }
         }
         Ok(reply)
@@ -135,10 +135,10 @@ impl Decider<'_> {
             let text = format!("a device can be exempt from at most {EXEMPTIONS_MAX} services");
             return Err(Failure::new(FailureReason::Limit, text));
         }
-        let held: Vec<Wish> = twin
-            .wishes()
+        let held: Vec<DesiredValue> = twin
+            .desired_values()
             .iter()
-            .filter(|wish| wish.priority >= Priority::Service && last_part(&wish.holder) == service)
+            .filter(|desired| desired.priority >= Priority::Service && last_part(&desired.holder) == service)
             .cloned()
             .collect();
         self.change_availability(device, |availability| availability.exempt_from = services);
@@ -147,7 +147,7 @@ impl Decider<'_> {
                 command.state == CommandState::Accepted.to_message() && last_part(&command.service) == service
             });
             self.reset_safe_states(device, &service);
-            held.iter().for_each(|wish| self.release_now(device, wish));
+            held.iter().for_each(|desired| self.release_now(device, desired));
         }
         Ok(Reply::Done(message::Done { position: None }))
     }
@@ -157,11 +157,11 @@ impl Decider<'_> {
         let Some(service) = self.catalog.kind(&service.replace('-', "_")) else { return };
         let Some((twin, kind)) = self.device_with_kind(device) else { return };
         let is_set =
-            |wish: &Wish| kind.attribute(wish.attribute).is_some_and(|it| service.sets_attribute(&kind.name, &it.name));
-        let stored = twin.wishes().iter().filter(|wish| *wish.holder == *SAFE_STATE && is_set(wish));
-        let of_kind: Vec<Wish> = stored.filter_map(|wish| wish.safe_value(kind).filter(|safe| safe != wish)).collect();
+            |desired: &DesiredValue| kind.attribute(desired.attribute).is_some_and(|it| service.sets_attribute(&kind.name, &it.name));
+        let stored = twin.desired_values().iter().filter(|desired| *desired.holder == *SAFE_STATE && is_set(desired));
+        let of_kind: Vec<DesiredValue> = stored.filter_map(|desired| desired.safe_value(kind).filter(|safe| safe != desired)).collect();
         if !of_kind.is_empty() {
-            self.change_wishes(device, &of_kind, &[]);
+            self.change_desired(device, &of_kind, &[]);
         }
     }
 
@@ -205,7 +205,7 @@ impl Decider<'_> {
                 name: twin.name().to_owned(),
                 kind: kind.name.clone(),
                 title: twin.title().unwrap_or_default().to_owned(),
-                holds: holds(*twin).map(Wish::to_message).collect(),
+                holds: holds(*twin).map(DesiredValue::to_message).collect(),
                 alarm_rules: rules.names_for(*twin),
             });
         }
@@ -223,7 +223,7 @@ impl Decider<'_> {
             if choices[..index].iter().any(|other| other.device == *device && other.attribute == *attribute) {
                 return Err(invalid("is named twice"));
             }
-            let held = holds(twin).find(|wish| wish.attribute == number).map(|wish| wish.value.to_message());
+            let held = holds(twin).find(|desired| desired.attribute == number).map(|desired| desired.value.to_message());
             if kept.is_some() && *kept != held {
                 let text = format!("`{attribute}` of `{device}` is not held at that value now: choose again");
                 return Err(Failure::new(FailureReason::Conflict, text));
@@ -292,9 +292,9 @@ impl Decider<'_> {
     }
 
     /// An emergency's hold that had the same place returns, unless its time is over.
-    fn end_kept(&mut self, device: DeviceNumber, kept: &Wish) {
+    fn end_kept(&mut self, device: DeviceNumber, kept: &DesiredValue) {
         if let Some(replaced) = kept.replaced_by_kept().filter(|replaced| !replaced.is_over(self.now.0)) {
-            self.change_wishes(device, &[replaced], &[]);
+            self.change_desired(device, &[replaced], &[]);
         } else {
             self.release_now(device, kept);
         }
@@ -302,8 +302,8 @@ impl Decider<'_> {
 }
 
 /// The values in force, except safe states.
-fn holds(twin: TwinRef<'_>) -> impl Iterator<Item = &Wish> {
-    twin.desired().filter(|wish| *wish.holder != *SAFE_STATE)
+fn holds(twin: TwinRef<'_>) -> impl Iterator<Item = &DesiredValue> {
+    twin.desired().filter(|desired| *desired.holder != *SAFE_STATE)
 }
 
 fn check_note_and_end(request: &message::TakeOutOfService) -> Result<(), Failure> {
@@ -336,10 +336,10 @@ fn hold_changes(twin: TwinRef<'_>, kind: &Kind, choices: &[HoldChoice]) -> Resul
     let mut changes = HoldChanges::default();
     for held in holds(twin) {
         let name = kind.attribute(held.attribute).map_or("", |attribute| &attribute.name);
-        let array = twin.twin.wishes.of(held.attribute);
+        let array = twin.twin.desired_values.of(held.attribute);
         match choices.iter().find(|choice| choice.device == twin.name() && choice.attribute == name) {
             Some(HoldChoice { kept: None, .. }) => changes.hand_back(twin, kind, held),
-            _ if array.iter().any(Wish::is_kept) => {}
+            _ if array.iter().any(DesiredValue::is_kept) => {}
             Some(_) => changes.set.push(kept(twin, held)),
             None => {
                 let text = format!("`{name}` of `{}` is held: choose to keep it or to hand it back", twin.name());
@@ -351,9 +351,9 @@ fn hold_changes(twin: TwinRef<'_>, kind: &Kind, choices: &[HoldChoice]) -> Resul
 }
 
 fn restored_holds(twin: TwinRef<'_>, kind: &Kind, kept: &[message::DesiredAttribute]) -> HoldChanges {
-    let kept = kept.iter().filter_map(Wish::from_message);
+    let kept = kept.iter().filter_map(DesiredValue::from_message);
     // The kind has gone back in time too.
-    let set = kept.filter(|wish| kind.attribute(wish.attribute).is_some()).collect();
+    let set = kept.filter(|desired| kind.attribute(desired.attribute).is_some()).collect();
     let mut changes = HoldChanges { set, ended: Vec::new() };
     for held in holds(twin) {
         if changes.set.iter().all(|kept| kept.attribute != held.attribute) {
@@ -363,13 +363,13 @@ fn restored_holds(twin: TwinRef<'_>, kind: &Kind, kept: &[message::DesiredAttrib
     changes
 }
 
-fn kept(twin: TwinRef<'_>, held: &Wish) -> Wish {
-    let replaced = twin.twin.wishes.at(&Place::exact(held.attribute, Priority::Emergency));
-    let earlier = replaced.map(|wish| message::Earlier { replaced: Some(Box::new(wish.to_message())), reported: None });
-    Wish {
+fn kept(twin: TwinRef<'_>, held: &DesiredValue) -> DesiredValue {
+    let replaced = twin.twin.desired_values.at(&Place::exact(held.attribute, Priority::Emergency));
+    let earlier = replaced.map(|desired| message::Earlier { replaced: Some(Box::new(desired.to_message())), reported: None });
+    DesiredValue {
         holder: REPAIR_HOLDER.into(),
         tolerance: held.tolerance,
         earlier: earlier.map(Arc::new),
-        ..Wish::new(held.attribute, Priority::Emergency, held.value.clone())
+        ..DesiredValue::new(held.attribute, Priority::Emergency, held.value.clone())
     }
 }

@@ -13,7 +13,7 @@ use crate::kind::{Attribute, CommandKind, Interlock, Kind};
 use crate::message::{self, Failure, FailureReason, HandBack, fact, shard_reply::Reply};
 use crate::state::CommandState;
 use crate::state::commands::{EMERGENCY_COMMANDS_MAX, OPEN_COMMANDS_MAX, RECEIPTS_MAX};
-use crate::state::desired_values::Wish;
+use crate::state::desired_values::DesiredValue;
 use crate::version::HOLD_TIMES_VERSION;
 use crate::{AttributeNumber, DeviceNumber, Priority, TwinRef};
 use kvarter_control::Value;
@@ -207,18 +207,18 @@ impl Decider<'_> {
         let caller: Option<Arc<str>> = (!command.caller.is_empty()).then(|| command.caller.as_str().into());
         let hold_us = i64::try_from(command.hold_ms.saturating_mul(1_000)).unwrap_or(i64::MAX);
         let until_us = (hold_us > 0).then(|| self.now.0.saturating_add(hold_us));
-        let wishes = sets(kind, &command.action).filter_map(|(argument, attribute)| {
+        let desired_values = sets(kind, &command.action).filter_map(|(argument, attribute)| {
             let (holder, caller) = (holder.as_str().into(), caller.clone());
-            let wish = Wish { holder, caller, until_us, ..commanded(command, argument, attribute, priority)? };
-            let earlier = command.undoable.as_ref().map(|undoable| Arc::new(self.earlier(number, &wish, undoable)));
-            Some(Wish { earlier, ..wish })
+            let desired = DesiredValue { holder, caller, until_us, ..commanded(command, argument, attribute, priority)? };
+            let earlier = command.undoable.as_ref().map(|undoable| Arc::new(self.earlier(number, &desired, undoable)));
+            Some(DesiredValue { earlier, ..desired })
         });
-        let wishes: Vec<_> = wishes.filter(|wish| self.may_hold(number, command, wish)).collect();
-        if !wishes.is_empty() {
-            self.change_wishes(number, &wishes, &[]);
+        let desired_values: Vec<_> = desired_values.filter(|desired| self.may_hold(number, command, desired)).collect();
+        if !desired_values.is_empty() {
+            self.change_desired(number, &desired_values, &[]);
             // Those of equal priority may be newer.
-            for wish in wishes {
-                self.overrule(number, kind, wish.attribute, |other| other > priority);
+            for desired in desired_values {
+                self.overrule(number, kind, desired.attribute, |other| other > priority);
             }
         }
     }
@@ -230,12 +230,12 @@ impl Decider<'_> {
         let Some((twin, kind)) = device else { return };
         let is_free = |attribute: &Attribute| twin.in_force(attribute.number).is_none();
         let free = sets(kind, &command.action).filter(|(_, attribute)| is_free(attribute));
-        let wishes =
+        let desired_values =
             free.filter_map(|(argument, attribute)| commanded(command, argument, attribute, Priority::Default));
-        let wishes: Vec<Wish> = wishes.collect();
-        if !wishes.is_empty() {
-            self.change_wishes(number, &wishes, &[]);
-            wishes.iter().for_each(|wish| self.release_now(number, wish));
+        let desired_values: Vec<DesiredValue> = desired_values.collect();
+        if !desired_values.is_empty() {
+            self.change_desired(number, &desired_values, &[]);
+            desired_values.iter().for_each(|desired| self.release_now(number, desired));
         }
     }
 
@@ -293,10 +293,10 @@ fn commanded(
     argument: &str,
     attribute: &Attribute,
     priority: Priority,
-) -> Option<Wish> {
+) -> Option<DesiredValue> {
     let given = command.arguments.iter().find(|given| given.name == argument)?;
     let value = Value::from_message(given.value.as_ref()?)?;
-    Some(Wish { tolerance: attribute.tolerance, ..Wish::new(attribute.number, priority, value) })
+    Some(DesiredValue { tolerance: attribute.tolerance, ..DesiredValue::new(attribute.number, priority, value) })
 }
 
 pub(super) fn priority_of(priority: u32) -> Result<Priority, Failure> {
@@ -318,12 +318,12 @@ pub(crate) fn sets<'k>(kind: &'k Kind, action: &str) -> impl Iterator<Item = (&'
 /// `HELD`: an attribute that the order sets has a desired value with a higher priority, or a schedule's with the same.
 fn check_held(kind: &Kind, device: TwinRef<'_>, action: &str, priority: Priority) -> Result<(), Failure> {
     let held = sets(kind, action).find_map(|(_, attribute)| {
-        let wish = device.desired().find(|wish| wish.attribute == attribute.number)?;
-        let wish = if wish.is_interlock() { device.wanted(wish)? } else { wish };
-        let is_held = wish.priority < priority || wish.priority == priority && wish.is_of_schedule();
-        is_held.then_some((attribute, wish))
+        let desired = device.desired().find(|desired| desired.attribute == attribute.number)?;
+        let desired = if desired.is_interlock() { device.wanted(desired)? } else { desired };
+        let is_held = desired.priority < priority || desired.priority == priority && desired.is_of_schedule();
+        is_held.then_some((attribute, desired))
     });
-    held.map_or(Ok(()), |(attribute, wish)| Err(Failure::held(device.name(), &attribute.name, wish)))
+    held.map_or(Ok(()), |(attribute, desired)| Err(Failure::held(device.name(), &attribute.name, desired)))
 }
 
 /// `INVALID`: the order changes an attribute by more than its kind allows at once, or against an interlock.

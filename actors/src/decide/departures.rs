@@ -10,7 +10,7 @@ use crate::message::{self, Arrival, Departure, DeviceMove, Failure, FailureReaso
 use crate::message::{fact::Fact, shard_reply::Reply};
 use crate::state::CommandState;
 use crate::state::desired_values::SAFE_STATE;
-use crate::{DeviceNumber, Priority, StreamId, TwinRef, Wish};
+use crate::{DeviceNumber, Priority, StreamId, TwinRef, DesiredValue};
 
 impl Decider<'_> {
     pub(super) fn depart_devices(&mut self, request: &message::DepartDevices, rights: &Rights) -> Reply {
@@ -42,17 +42,17 @@ impl Decider<'_> {
             self.check_holds_are_confirmed(twin, asked)?;
         }
         Ok(MoveOutcome {
-            holds: holds(twin).map(Wish::to_message).collect(),
-            handed_back: twin.wishes().iter().filter(|wish| wish.is_of_service()).map(Wish::to_message).collect(),
+            holds: holds(twin).map(DesiredValue::to_message).collect(),
+            handed_back: twin.desired_values().iter().filter(|desired| desired.is_of_service()).map(DesiredValue::to_message).collect(),
             departure: Some(self.departure_of(twin, asked)),
             ..MoveOutcome::default()
         })
     }
 
     fn check_holds_are_confirmed(&self, twin: TwinRef<'_>, asked: &DeviceMove) -> Result<(), Failure> {
-        let confirmed: Vec<Wish> = asked.confirmed_holds.iter().filter_map(Wish::from_message).collect();
+        let confirmed: Vec<DesiredValue> = asked.confirmed_holds.iter().filter_map(DesiredValue::from_message).collect();
         let is_confirmed =
-            |hold: &Wish| confirmed.iter().any(|it| it.place() == hold.place() && it.value == hold.value);
+            |hold: &DesiredValue| confirmed.iter().any(|it| it.place() == hold.place() && it.value == hold.value);
         let Some(hold) = holds(twin).find(|hold| !is_confirmed(hold)) else { return Ok(()) };
         let attribute = self.kind_of(twin)?.attribute(hold.attribute).map_or("", |attribute| &attribute.name);
         let text =
@@ -148,10 +148,10 @@ impl MoveOutcome {
 }
 
 /// The desired values that people and their programs have set, in force or not.
-fn holds(twin: TwinRef<'_>) -> impl Iterator<Item = &Wish> {
-    twin.wishes().iter().filter(|wish| {
-        let is_of_shard = wish.priority == Priority::Limit || *wish.holder == *SAFE_STATE;
-        !(is_of_shard || wish.is_property || wish.is_of_service() || wish.is_of_schedule())
+fn holds(twin: TwinRef<'_>) -> impl Iterator<Item = &DesiredValue> {
+    twin.desired_values().iter().filter(|desired| {
+        let is_of_shard = desired.priority == Priority::Limit || *desired.holder == *SAFE_STATE;
+        !(is_of_shard || desired.is_property || desired.is_of_service() || desired.is_of_schedule())
     })
 }
 

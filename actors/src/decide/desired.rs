@@ -6,7 +6,7 @@ use crate::decide::{Decider, Effect, links};
 use crate::kind::{Attribute, Class, Kind, Mode, ValueType};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::operations::RecordWrite;
-use crate::state::desired_values::{Bound, Place, Wish};
+use crate::state::desired_values::{Bound, Place, DesiredValue};
 use crate::version::HAND_BACK_VERSION;
 use crate::{DeviceNumber, Priority, TwinRef, setting};
 use kvarter_control::{Time, Value, playbook};
@@ -41,26 +41,26 @@ impl Decider<'_> {
             if let Some(attribute) = self.plain_property(kind, &named.name, priority) {
                 let property =
                     accept_property(attribute, named, request).map_err(|text| Failure::invalid("set", text))?;
-                if device.twin.wishes.at(&property.place()) != Some(&property) {
+                if device.twin.desired_values.at(&property.place()) != Some(&property) {
                     set.push(property);
                 }
                 continue;
             }
             let (attribute, value) =
-                accept_wish(kind, named, &request.name).map_err(|text| Failure::invalid("set", text))?;
+                accept_desired(kind, named, &request.name).map_err(|text| Failure::invalid("set", text))?;
             device.check_available_to(&request.holder)?;
             let bound = Bound::from_message(named.bound);
-            let wish = Wish {
+            let desired = DesiredValue {
                 bound: bound.ok_or_else(|| Failure::invalid("set", format!("bound {} is not known", named.bound)))?,
                 holder: request.holder.as_str().into(),
                 until_us,
                 tolerance: attribute.tolerance,
-                ..Wish::new(attribute.number, priority, value)
+                ..DesiredValue::new(attribute.number, priority, value)
             };
-            let above = device.desired().find(|other| other.attribute == wish.attribute && other.priority < priority);
+            let above = device.desired().find(|other| other.attribute == desired.attribute && other.priority < priority);
             outranked_by.extend(above.cloned());
-            let replaced = device.twin.wishes.at(&wish.place());
-            if let Some(held) = replaced.filter(|held| stands_against(held, &wish, kind)) {
+            let replaced = device.twin.desired_values.at(&desired.place());
+            if let Some(held) = replaced.filter(|held| stands_against(held, &desired, kind)) {
                 outranked_by.push(held.clone());
                 continue;
             }
@@ -68,8 +68,8 @@ impl Decider<'_> {
                 let text = format!("`{}` would lose its property: hold the value with a higher priority", named.name);
                 return Err(Failure::invalid("set", text));
             }
-            if replaced.is_none_or(|replaced| *replaced != wish && *self.without_lifetime(kind, replaced) != wish) {
-                set.push(wish);
+            if replaced.is_none_or(|replaced| *replaced != desired && *self.without_lifetime(kind, replaced) != desired) {
+                set.push(desired);
             }
         }
         let mut ended = Vec::new();
@@ -79,27 +79,27 @@ impl Decider<'_> {
             }
             if let Some(attribute) = self.plain_property(kind, name, priority) {
                 ended
-                    .extend(device.twin.wishes.at(&Place::exact(attribute.number, Priority::Default)).map(Wish::place));
+                    .extend(device.twin.desired_values.at(&Place::exact(attribute.number, Priority::Default)).map(DesiredValue::place));
                 continue;
             }
             let attribute = writable(kind, name).map_err(|text| Failure::invalid("clear", text))?;
             device.check_in_service()?;
-            let is_own = |wish: &&Wish| {
-                wish.bound != Bound::Exact
-                    && (wish.attribute, wish.priority, &*wish.holder) == (attribute.number, priority, &request.holder)
+            let is_own = |desired: &&DesiredValue| {
+                desired.bound != Bound::Exact
+                    && (desired.attribute, desired.priority, &*desired.holder) == (attribute.number, priority, &request.holder)
             };
-            let bounds: Vec<Place> = device.wishes().iter().filter(is_own).map(Wish::place).collect();
-            let exact = device.twin.wishes.at(&Place::exact(attribute.number, priority));
+            let bounds: Vec<Place> = device.desired_values().iter().filter(is_own).map(DesiredValue::place).collect();
+            let exact = device.twin.desired_values.at(&Place::exact(attribute.number, priority));
             // The holder of a bound releases it, and not the value of another holder.
-            let exact = exact.filter(|wish| bounds.is_empty() || *wish.holder == *request.holder);
+            let exact = exact.filter(|desired| bounds.is_empty() || *desired.holder == *request.holder);
             ended.extend(bounds);
-            if let Some(wish) = exact {
-                check_is_not_scheduled(&request.name, name, wish)?;
-                ended.push(wish.place());
+            if let Some(desired) = exact {
+                check_is_not_scheduled(&request.name, name, desired)?;
+                ended.push(desired.place());
                 // Clearing the default priority leaves no desired value, except after a vendor's hold, which may have
                 // replaced the safe state.
-                let has_heir = priority != Priority::Default || wish.until_us.is_some() && !wish.holder.is_empty();
-                set.extend(has_heir.then(|| self.heir(number, kind, wish)).flatten());
+                let has_heir = priority != Priority::Default || desired.until_us.is_some() && !desired.holder.is_empty();
+                set.extend(has_heir.then(|| self.heir(number, kind, desired)).flatten());
             }
         }
         ended.extend(self.check_record(kind, request, &set, &ended)?);
@@ -110,7 +110,7 @@ impl Decider<'_> {
         }
         let mut position = None;
         if !set.is_empty() || !ended.is_empty() {
-            position = Some(self.change_wishes(number, &set, &ended));
+            position = Some(self.change_desired(number, &set, &ended));
         }
         // The change may have ended or renewed what outranked it, such as a limit on the rate of change.
         let outranked_by = self.current_values(number, &outranked_by);
@@ -122,10 +122,10 @@ impl Decider<'_> {
     }
 
     /// The values that the device now has in the places of `earlier` ones.
-    fn current_values(&self, device: DeviceNumber, earlier: &[Wish]) -> Vec<message::DesiredAttribute> {
-        let remaining = self.scratch.device(device).map(TwinRef::wishes).unwrap_or_default();
+    fn current_values(&self, device: DeviceNumber, earlier: &[DesiredValue]) -> Vec<message::DesiredAttribute> {
+        let remaining = self.scratch.device(device).map(TwinRef::desired_values).unwrap_or_default();
         let current =
-            |earlier: &Wish| Some(remaining.iter().find(|wish| wish.place() == earlier.place())?.to_message());
+            |earlier: &DesiredValue| Some(remaining.iter().find(|desired| desired.place() == earlier.place())?.to_message());
         earlier.iter().filter_map(current).collect()
     }
 
@@ -134,7 +134,7 @@ impl Decider<'_> {
         &self,
         kind: &Kind,
         request: &message::PatchDesired,
-        set: &[Wish],
+        set: &[DesiredValue],
         ended: &[Place],
     ) -> Result<Vec<Place>, Failure> {
         if kind.class != Class::Record {
@@ -155,43 +155,43 @@ impl Decider<'_> {
     }
 
     /// Ends a desired value whose time is over.
-    pub(super) fn end_wish(&mut self, device: DeviceNumber, wish: &Wish) {
-        let heir = self.device_with_kind(device).and_then(|(_, kind)| self.heir(device, kind, wish));
-        self.change_wishes(device, heir.as_slice(), &[wish.place()]);
+    pub(super) fn end_desired(&mut self, device: DeviceNumber, desired: &DesiredValue) {
+        let heir = self.device_with_kind(device).and_then(|(_, kind)| self.heir(device, kind, desired));
+        self.change_desired(device, heir.as_slice(), &[desired.place()]);
     }
 
     /// What replaces `ended` now, if it is the last desired value for its attribute.
-    pub(super) fn heir(&self, device: DeviceNumber, kind: &Kind, ended: &Wish) -> Option<Wish> {
+    pub(super) fn heir(&self, device: DeviceNumber, kind: &Kind, ended: &DesiredValue) -> Option<DesiredValue> {
         self.is_last(device, ended).then(|| ended.heir(kind, self.now.0)).flatten()
     }
 
     /// Whether `wish` is an exact value, and its attribute has no other one and no property. Limits do not count.
-    pub(super) fn is_last(&self, device: DeviceNumber, wish: &Wish) -> bool {
-        let wishes = self.scratch.device(device).map_or(&[][..], |twin| twin.wishes());
-        let mut exact = wishes.iter().filter(|it| it.attribute == wish.attribute && it.bound == Bound::Exact);
-        wish.bound == Bound::Exact && exact.all(|it| it.priority == Priority::Limit || it.place() == wish.place())
+    pub(super) fn is_last(&self, device: DeviceNumber, desired: &DesiredValue) -> bool {
+        let desired_values = self.scratch.device(device).map_or(&[][..], |twin| twin.desired_values());
+        let mut exact = desired_values.iter().filter(|it| it.attribute == desired.attribute && it.bound == Bound::Exact);
+        desired.bound == Bound::Exact && exact.all(|it| it.priority == Priority::Limit || it.place() == desired.place())
     }
 
     /// Ends desired values, and sets others. An attribute that is left without any is released. A device that is out of
     /// service gets no new value, whatever its source.
-    pub(super) fn change_wishes(
+    pub(super) fn change_desired(
         &mut self,
         device: DeviceNumber,
-        set: &[Wish],
+        set: &[DesiredValue],
         ended: &[Place],
     ) -> message::LogPosition {
         if self.scratch.device(device).is_some_and(TwinRef::is_out_of_service) {
-            let properties: Vec<Wish> = set.iter().filter(|wish| wish.is_property).cloned().collect();
-            return self.write_wishes(device, &properties, ended);
+            let properties: Vec<DesiredValue> = set.iter().filter(|desired| desired.is_property).cloned().collect();
+            return self.write_desired(device, &properties, ended);
         }
-        self.write_wishes(device, set, ended)
+        self.write_desired(device, set, ended)
     }
 
     /// The same, also for a device that is out of service.
-    pub(super) fn write_wishes(&mut self, device: DeviceNumber, set: &[Wish], ended: &[Place]) -> message::LogPosition {
+    pub(super) fn write_desired(&mut self, device: DeviceNumber, set: &[DesiredValue], ended: &[Place]) -> message::LogPosition {
         let was_automatic = self.is_automatic(device);
         let (limits, over) = self.limits_of(device, set, ended);
-        let set: Vec<&Wish> = set.iter().chain(&limits).collect();
+        let set: Vec<&DesiredValue> = set.iter().chain(&limits).collect();
         let ended: Vec<&Place> = ended.iter().chain(&over).collect();
         let mut released = self.releases_of(device, &set, &ended);
         if !self.catalog.knows(HAND_BACK_VERSION) {
@@ -200,7 +200,7 @@ impl Decider<'_> {
         let (clear, ended): (Vec<&Place>, Vec<&Place>) = ended.into_iter().partition(|place| place.is_default());
         let changed = message::DesiredChanged {
             device: device.0,
-            set: set.into_iter().map(|wish| self.stored_value(device, wish)).collect(),
+            set: set.into_iter().map(|desired| self.stored_value(device, desired)).collect(),
             clear: clear.iter().map(|place| place.attribute.to_message()).collect(),
             expired: self.expired_holds(device, &ended),
             ended: ended.into_iter().map(Place::to_message).collect(),
@@ -231,9 +231,9 @@ impl Decider<'_> {
     pub(super) fn activate_departed(&mut self, readings: &message::Readings, request: usize) {
         let has_departed = |device: DeviceNumber, attribute: u32| {
             let twin = self.scratch.device(device)?;
-            let wish = twin.desired().find(|wish| wish.attribute.to_message() == attribute)?;
-            let latest = self.touched.get(&device)?.latest(wish.attribute)?;
-            Some(latest.has_left(wish, request))
+            let desired = twin.desired().find(|desired| desired.attribute.to_message() == attribute)?;
+            let latest = self.touched.get(&device)?.latest(desired.attribute)?;
+            Some(latest.has_left(desired, request))
         };
         let rows = readings.device.iter().copied().map(DeviceNumber).zip(&readings.attribute);
         let departed = rows.filter(|(device, attribute)| has_departed(*device, **attribute) == Some(true));
@@ -247,14 +247,14 @@ impl Decider<'_> {
         let Some(twin) = self.scratch.device(number) else { return false };
         // Such a gateway has to know a service's value, to end it in an outage. A new leader need not repeat it.
         if twin.sessions_keeping_holds().next().is_some()
-            && twin.desired().any(|wish| wish.priority == Priority::Service)
+            && twin.desired().any(|desired| desired.priority == Priority::Service)
         {
             return true;
         }
         let touched = self.touched.get(&number);
-        twin.has_work_if(|wish| match touched.and_then(|touched| touched.latest(wish.attribute)) {
-            Some(latest) => latest.meets(wish),
-            None => twin.reports(wish),
+        twin.has_work_if(|desired| match touched.and_then(|touched| touched.latest(desired.attribute)) {
+            Some(latest) => latest.meets(desired),
+            None => twin.reports(desired),
         })
     }
 
@@ -267,48 +267,48 @@ impl Decider<'_> {
 impl message::DesiredChanged {
     /// Whether the device may have to learn of it. It does not learn of its properties.
     pub(crate) fn steers(&self) -> bool {
-        self.set.iter().any(|wish| !wish.is_property) || !self.clear.is_empty() || !self.ended.is_empty()
+        self.set.iter().any(|desired| !desired.is_property) || !self.clear.is_empty() || !self.ended.is_empty()
     }
 }
 
 /// `HELD`: the scheduler would set this value again at once.
-fn check_is_not_scheduled(device: &str, attribute: &str, wish: &Wish) -> Result<(), Failure> {
-    if !wish.is_of_schedule() {
+fn check_is_not_scheduled(device: &str, attribute: &str, desired: &DesiredValue) -> Result<(), Failure> {
+    if !desired.is_of_schedule() {
         return Ok(());
     }
-    let held = Failure::held(device, attribute, wish);
+    let held = Failure::held(device, attribute, desired);
     Err(Failure { message: format!("{}: pause or change that schedule", held.message), ..held })
 }
 
 /// Whether `held` stays in its place, where `wish` would replace any other value.
-fn stands_against(held: &Wish, wish: &Wish, kind: &Kind) -> bool {
+fn stands_against(held: &DesiredValue, desired: &DesiredValue, kind: &Kind) -> bool {
     // Other services would replace the value of a playbook in their next step.
-    let is_of_playbook = *held.holder == *playbook::SERVICE && held.holder != wish.holder;
+    let is_of_playbook = *held.holder == *playbook::SERVICE && held.holder != desired.holder;
     held.is_of_schedule() || is_of_playbook && kind.class == Class::Device
 }
 
 /// The attribute to set, and the desired value converted to its type.
-pub(crate) fn accept_wish<'k>(
+pub(crate) fn accept_desired<'k>(
     kind: &'k Kind,
-    wish: &message::NamedValue,
+    named: &message::NamedValue,
     twin: &str,
 ) -> Result<(&'k Attribute, Value), String> {
-    let attribute = writable(kind, &wish.name)?;
-    if wish.bound > 0 && !matches!(attribute.value_type, ValueType::Number | ValueType::Integer) {
-        return Err(format!("`{}` is not a number, so it cannot have bounds", wish.name));
+    let attribute = writable(kind, &named.name)?;
+    if named.bound > 0 && !matches!(attribute.value_type, ValueType::Number | ValueType::Integer) {
+        return Err(format!("`{}` is not a number, so it cannot have bounds", named.name));
     }
-    Ok((attribute, attribute.accept_for(wish.value.as_ref(), twin)?))
+    Ok((attribute, attribute.accept_for(named.value.as_ref(), twin)?))
 }
 
 fn accept_property(
     attribute: &Attribute,
     named: &message::NamedValue,
     request: &message::PatchDesired,
-) -> Result<Wish, String> {
+) -> Result<DesiredValue, String> {
     if named.bound > 0 || request.for_ms > 0 {
         return Err(format!("`{}` is a property: it has no bounds and no hold time", named.name));
     }
-    Ok(Wish::property(attribute, attribute.accept_for(named.value.as_ref(), &request.name)?))
+    Ok(DesiredValue::property(attribute, attribute.accept_for(named.value.as_ref(), &request.name)?))
 }
 
 fn writable<'k>(kind: &'k Kind, name: &str) -> Result<&'k Attribute, String> {

@@ -163,7 +163,7 @@ impl Decider<'_> {
             self.detach_from_foreign_streams(DeviceNumber(number));
         }
         if !changes.is_empty() {
-            self.change_wishes(DeviceNumber(number), &changes.set, &changes.ended);
+            self.change_desired(DeviceNumber(number), &changes.set, &changes.ended);
         }
         Ok(REGISTERED)
     }
@@ -186,7 +186,7 @@ impl Decider<'_> {
         self.check_voting_retirement(twin)?;
         self.check_is_no_trial(twin)?;
         // Its connector would hand it back.
-        if twin.wishes().iter().any(crate::Wish::is_kept) {
+        if twin.desired_values().iter().any(crate::DesiredValue::is_kept) {
             twin.check_in_service()?;
         }
         let number = twin.number();

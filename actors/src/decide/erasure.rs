@@ -12,7 +12,7 @@ use ring::digest::{SHA256, digest};
 use super::personal::personal_values;
 use crate::decide::Decider;
 use crate::message::{self, PastErasure, shard_reply::Reply};
-use crate::state::desired_values::Wish;
+use crate::state::desired_values::DesiredValue;
 use crate::{Catalog, DeviceNumber, Kind, ShardState, TwinRef};
 
 /// Values that one request erases. Keeps its entry and its answer short.
@@ -111,10 +111,10 @@ impl Decider<'_> {
             mentions: mentions.iter().take(ERASED_MAX).map(named).collect(),
             mention_count: mentions.len() as u64,
         };
-        let places: Vec<_> = taken.iter().map(|value| (value.twin.number(), value.wish.place())).collect();
+        let places: Vec<_> = taken.iter().map(|value| (value.twin.number(), value.desired.place())).collect();
         if !request.dry_run {
             for (device, place) in places {
-                self.change_wishes(device, &[], &[place]);
+                self.change_desired(device, &[], &[place]);
             }
         }
         Reply::ValuesErased(erased)
@@ -126,20 +126,20 @@ impl Decider<'_> {
 struct Stored<'a> {
     twin: TwinRef<'a>,
     kind: &'a Kind,
-    wish: &'a Wish,
+    desired: &'a DesiredValue,
 }
 
 impl<'a> Stored<'a> {
     fn key(&self) -> (DeviceNumber, u32, u32) {
-        (self.twin.number(), self.wish.attribute.to_message(), self.wish.priority.to_message())
+        (self.twin.number(), self.desired.attribute.to_message(), self.desired.priority.to_message())
     }
 
     fn attribute(&self) -> &'a str {
-        self.kind.attribute(self.wish.attribute).map_or("", |attribute| &attribute.name)
+        self.kind.attribute(self.desired.attribute).map_or("", |attribute| &attribute.name)
     }
 
     fn text(&self) -> &'a str {
-        self.wish.value.text().unwrap_or_default()
+        self.desired.value.text().unwrap_or_default()
     }
 
     fn is_written(&self) -> bool {
@@ -148,7 +148,7 @@ impl<'a> Stored<'a> {
 
     /// Only the end of a personal value says when it was set. For others, the age of their record counts.
     fn existed_at(&self, time_us: i64) -> bool {
-        let ends = self.wish.until_us.zip(self.kind.personal_until_us(self.wish.attribute, time_us));
+        let ends = self.desired.until_us.zip(self.kind.personal_until_us(self.desired.attribute, time_us));
         self.twin.registered_us() <= time_us && ends.is_none_or(|(until_us, latest_us)| until_us <= latest_us)
     }
 }
@@ -267,7 +267,7 @@ impl<'a> Search<'a> {
     }
 
     fn personal(&self) -> impl Iterator<Item = Stored<'a>> + use<'a> {
-        personal_values(self.state, self.catalog).map(|(twin, kind, wish)| Stored { twin, kind, wish })
+        personal_values(self.state, self.catalog).map(|(twin, kind, desired)| Stored { twin, kind, desired })
     }
 
     fn values(&self, twin: TwinRef<'a>, attributes: &[&str]) -> Vec<Stored<'a>> {
@@ -280,7 +280,7 @@ impl<'a> Search<'a> {
 
     fn values_where(&self, twin: TwinRef<'a>, is_wanted: impl Fn(&Stored<'a>) -> bool) -> Vec<Stored<'a>> {
         let Some(kind) = self.catalog.kind(twin.kind()) else { return Vec::new() };
-        twin.wishes().iter().map(|wish| Stored { twin, kind, wish }).filter(is_wanted).collect()
+        twin.desired_values().iter().map(|desired| Stored { twin, kind, desired }).filter(is_wanted).collect()
     }
 
     fn linked(&self, twin: TwinRef<'a>, reference: &str) -> Option<TwinRef<'a>> {

@@ -9,10 +9,10 @@ use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, Value};
 use kvarter_conventions::counter::RESTART_SHARE;
 
 use crate::decide::services::{Figures, figure};
-use crate::decide::{Decider, accept_wish};
+use crate::decide::{Decider, accept_desired};
 use crate::kind::{Attribute, Kind, Mode, ValueType};
 use crate::message::{PatchDesired, RefusedPart, ServiceProgram, StepService};
-use crate::{TwinRef, Wish};
+use crate::{TwinRef, DesiredValue};
 
 /// By the names in [`GAIN_METRICS`].
 type Amounts = BTreeMap<String, f64>;
@@ -34,8 +34,8 @@ impl Effect<'_> {
 
 impl Decider<'_> {
     pub(super) fn effect_of<'s>(&self, step: &'s StepService, refused: &[RefusedPart]) -> Effect<'s> {
-        let wishes = step.wishes.iter().map(|patch| patch.name.as_str());
-        let devices: Vec<&str> = wishes.chain(step.commands.iter().map(|command| command.name.as_str())).collect();
+        let patched = step.wishes.iter().map(|patch| patch.name.as_str());
+        let devices: Vec<&str> = patched.chain(step.commands.iter().map(|command| command.name.as_str())).collect();
         let overridden = step.wishes.iter().filter(|patch| self.is_overridden(patch));
         let mut unsteered: BTreeSet<&str> = overridden.map(|patch| patch.name.as_str()).collect();
         let mut has_mistake = false;
@@ -51,9 +51,9 @@ impl Decider<'_> {
     fn is_overridden(&self, patch: &PatchDesired) -> bool {
         let Some(twin) = self.scratch.device_named(&patch.name) else { return false };
         let Some(kind) = self.catalog.kind(twin.kind()) else { return false };
-        let accepted = patch.set.iter().filter_map(|named| accept_wish(kind, named, &patch.name).ok());
-        let mut held = accepted.flat_map(|(attribute, _)| twin.twin.wishes.wanted(attribute.number));
-        held.any(Wish::is_order)
+        let accepted = patch.set.iter().filter_map(|named| accept_desired(kind, named, &patch.name).ok());
+        let mut held = accepted.flat_map(|(attribute, _)| twin.twin.desired_values.wanted(attribute.number));
+        held.any(DesiredValue::is_order)
     }
 
     /// Puts the new totals into `figures`.

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use crate::decide::Decider;
 use crate::kind::{Attribute, Interlock, Kind};
-use crate::state::desired_values::{Bound, Place, Wish, Wishes};
+use crate::state::desired_values::{Bound, Place, DesiredValue, DesiredValues};
 use crate::version::LIMITS_VERSION;
 use crate::{AttributeNumber, DeviceNumber, Priority, TwinRef};
 use kvarter_control::{Value, ValueRef};
@@ -26,18 +26,18 @@ const PRESENT_US: i64 = 24 * 3_600 * 1_000_000;
 
 impl Decider<'_> {
     /// The limits that begin when `set` and `ended` change a device's desired values, and the places of those that end.
-    pub(super) fn limits_of(&self, number: DeviceNumber, set: &[Wish], ended: &[Place]) -> (Vec<Wish>, Vec<Place>) {
+    pub(super) fn limits_of(&self, number: DeviceNumber, set: &[DesiredValue], ended: &[Place]) -> (Vec<DesiredValue>, Vec<Place>) {
         let device = self.device_with_kind(number).filter(|_| self.catalog.knows(LIMITS_VERSION));
         let Some((twin, kind)) = device else { return (Vec::new(), Vec::new()) };
-        let is_plain = |wish: &Wish| wish.bound == Bound::Exact && wish.priority != Priority::Limit;
+        let is_plain = |desired: &DesiredValue| desired.bound == Bound::Exact && desired.priority != Priority::Limit;
         let is_limited = !kind.interlocks.is_empty() || kind.attributes.iter().any(Attribute::is_limited);
-        if !is_limited && twin.wishes().iter().chain(set).all(is_plain) {
+        if !is_limited && twin.desired_values().iter().chain(set).all(is_plain) {
             return (Vec::new(), Vec::new());
         }
-        let mut after = twin.twin.wishes.clone();
+        let mut after = twin.twin.desired_values.clone();
         ended.iter().for_each(|place| after.end(place));
-        set.iter().for_each(|wish| after.put(wish.clone()));
-        let changed = set.iter().map(|wish| wish.attribute).chain(ended.iter().map(|place| place.attribute));
+        set.iter().for_each(|desired| after.put(desired.clone()));
+        let changed = set.iter().map(|desired| desired.attribute).chain(ended.iter().map(|place| place.attribute));
         let changed: BTreeSet<_> = changed.chain(kind.parsed_interlocks().map(|it| it.bound.attribute)).collect();
         let tripped = self.tripped(kind, number);
         let now_us = self.time_of(twin);
@@ -50,7 +50,7 @@ impl Decider<'_> {
             let known = after.at(&place).cloned();
             let is_paused = known.as_ref().and_then(|known| known.until_us).is_some_and(|until_us| until_us > now_us);
             let is_released =
-                twin.twin.wishes.wanted(attribute).next().is_some() && after.wanted(attribute).next().is_none();
+                twin.twin.desired_values.wanted(attribute).next().is_some() && after.wanted(attribute).next().is_none();
             // The last change is too recent for another. That does not delay the return to local control.
             if is_paused && !is_released {
                 continue;
@@ -69,7 +69,7 @@ impl Decider<'_> {
     pub(super) fn keep_interlocks(&mut self, number: DeviceNumber) {
         let (begun, over) = self.limits_of(number, &[], &[]);
         if !begun.is_empty() || !over.is_empty() {
-            self.change_wishes(number, &[], &[]);
+            self.change_desired(number, &[], &[]);
         }
     }
 
@@ -94,19 +94,19 @@ fn limit(
     kind: &Kind,
     twin: TwinRef<'_>,
     number: AttributeNumber,
-    (wishes, tripped): (&Wishes, &[Interlock<'_>]),
+    (desired_values, tripped): (&DesiredValues, &[Interlock<'_>]),
     now_us: i64,
-) -> Option<Wish> {
+) -> Option<DesiredValue> {
     let attribute = kind.attribute(number)?;
     let reported = twin.reported_attribute(number).map(|reported| reported.value.to_value());
-    let before = twin.desired().find(|wish| wish.attribute == number).map(|wish| &wish.value).or(reported.as_ref());
-    let wanted = wishes.in_force().find(|wish| wish.attribute == number);
+    let before = twin.desired().find(|desired| desired.attribute == number).map(|desired| &desired.value).or(reported.as_ref());
+    let wanted = desired_values.in_force().find(|desired| desired.attribute == number);
     // Without a wanted value the device follows its own plan, and only a bound that it violates matters.
-    let goal = wanted.map(|wish| &wish.value).or(reported.as_ref())?;
-    let priority = wanted.map_or(Priority::Default, |wish| wish.priority);
-    let mut bounded = bounded(attribute, goal, wishes, priority);
+    let goal = wanted.map(|desired| &desired.value).or(reported.as_ref())?;
+    let priority = wanted.map_or(Priority::Default, |desired| desired.priority);
+    let mut bounded = bounded(attribute, goal, desired_values, priority);
     for Interlock { bound, .. } in tripped.iter().filter(|it| it.bound.attribute == number) {
-        let sent = bounded.as_ref().map(|(value, _)| value).or(wanted.map(|wish| &wish.value));
+        let sent = bounded.as_ref().map(|(value, _)| value).or(wanted.map(|desired| &desired.value));
         if sent.and_then(|value| value.as_ref().number()).is_some_and(|number| !bound.is_met_by(number)) {
             bounded = Some((Value::Number(bound.limit), INTERLOCK.into()));
         }
@@ -118,15 +118,15 @@ fn limit(
         Some((value, pause_us)) => (value, Some(now_us.saturating_add(pause_us))),
         None => (goal.clone(), None),
     };
-    (until_us.is_some() || holder.is_some()).then(|| Wish {
+    (until_us.is_some() || holder.is_some()).then(|| DesiredValue {
         holder: holder.unwrap_or_else(|| HOLDER.into()),
         until_us,
         tolerance: attribute.tolerance,
-        ..Wish::new(number, Priority::Limit, value)
+        ..DesiredValue::new(number, Priority::Limit, value)
     })
 }
 
-impl Wish {
+impl DesiredValue {
     /// Whether only an interlock has put it in force, so that another value may follow at once.
     pub(super) fn is_interlock(&self) -> bool {
         self.priority == Priority::Limit && *self.holder == *INTERLOCK && self.until_us.is_none()
@@ -137,13 +137,13 @@ impl Wish {
 pub(crate) fn bounded(
     attribute: &Attribute,
     value: &Value,
-    wishes: &Wishes,
+    desired_values: &DesiredValues,
     priority: Priority,
 ) -> Option<(Value, Arc<str>)> {
-    let is_bound = |wish: &&Wish| wish.attribute == attribute.number && wish.bound != Bound::Exact;
-    let mut bounds: Vec<_> = wishes.all().iter().filter(is_bound).filter(|wish| wish.priority <= priority).collect();
+    let is_bound = |desired: &&DesiredValue| desired.attribute == attribute.number && desired.bound != Bound::Exact;
+    let mut bounds: Vec<_> = desired_values.all().iter().filter(is_bound).filter(|desired| desired.priority <= priority).collect();
     // The most important one comes last, so it decides where they contradict each other.
-    bounds.sort_by_key(|wish| (Reverse(wish.priority), Reverse(wish.bound)));
+    bounds.sort_by_key(|desired| (Reverse(desired.priority), Reverse(desired.bound)));
     let (mut number, mut holder) = (value.as_ref().number()?, None);
     for bound in bounds {
         let limit = bound.value.as_ref().number()?;

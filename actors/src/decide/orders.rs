@@ -11,7 +11,7 @@ use crate::decide::Decider;
 use crate::decide::commands::{holder_of, sets};
 use crate::kind::Kind;
 use crate::message::{self, Failure, shard_reply::Reply};
-use crate::state::desired_values::Wish;
+use crate::state::desired_values::DesiredValue;
 use crate::{DeviceNumber, Priority};
 use kvarter_control::Value;
 
@@ -41,11 +41,11 @@ impl Decider<'_> {
     }
 
     /// What `wish` is about to replace.
-    pub(super) fn earlier(&self, number: DeviceNumber, wish: &Wish, undoable: &message::Undoable) -> message::Earlier {
-        let replaced = self.scratch.device(number).and_then(|twin| twin.twin.wishes.at(&wish.place()));
+    pub(super) fn earlier(&self, number: DeviceNumber, desired: &DesiredValue, undoable: &message::Undoable) -> message::Earlier {
+        let replaced = self.scratch.device(number).and_then(|twin| twin.twin.desired_values.at(&desired.place()));
         let mut earlier = message::Earlier {
             replaced: replaced.map(|replaced| Box::new(replaced.to_message())),
-            reported: undoable.reported.get(&wish.attribute.to_message()).cloned(),
+            reported: undoable.reported.get(&desired.attribute.to_message()).cloned(),
         };
         forget_beyond(&mut earlier, UNDO_DEPTH_MAX);
         earlier
@@ -56,42 +56,42 @@ impl Decider<'_> {
         let twin = self.scratch.required(&request.name)?;
         let number = twin.number();
         let holder = holder_of(&request.id);
-        let held: Vec<Wish> = twin.wishes().iter().filter(|wish| *wish.holder == *holder).cloned().collect();
-        let mut replaced = twin.wishes().iter().filter_map(Wish::replaced_by_kept);
-        if !held.is_empty() || replaced.any(|wish| *wish.holder == *holder) {
+        let held: Vec<DesiredValue> = twin.desired_values().iter().filter(|desired| *desired.holder == *holder).cloned().collect();
+        let mut replaced = twin.desired_values().iter().filter_map(DesiredValue::replaced_by_kept);
+        if !held.is_empty() || replaced.any(|desired| *desired.holder == *holder) {
             twin.check_in_service()?;
         }
         let kind = self.kind_of(twin)?;
         let mut position = None;
-        for wish in held {
-            let restored = self.restored(number, kind, &wish);
+        for desired in held {
+            let restored = self.restored(number, kind, &desired);
             position = Some(match restored {
-                Some(same) if same.place() == wish.place() => self.change_wishes(number, &[same], &[]),
-                other => self.change_wishes(number, other.as_slice(), &[wish.place()]),
+                Some(same) if same.place() == desired.place() => self.change_desired(number, &[same], &[]),
+                other => self.change_desired(number, other.as_slice(), &[desired.place()]),
             });
         }
         Ok(Reply::Done(message::Done { position }))
     }
 
     /// What follows the undone `wish`. `None`: the other values of its attribute decide.
-    fn restored(&self, number: DeviceNumber, kind: &Kind, wish: &Wish) -> Option<Wish> {
-        let earlier = wish.earlier.as_ref().map(Arc::as_ref);
-        let replaced = earlier.and_then(|earlier| earlier.replaced.as_deref()).and_then(Wish::from_message);
+    fn restored(&self, number: DeviceNumber, kind: &Kind, desired: &DesiredValue) -> Option<DesiredValue> {
+        let earlier = desired.earlier.as_ref().map(Arc::as_ref);
+        let replaced = earlier.and_then(|earlier| earlier.replaced.as_deref()).and_then(DesiredValue::from_message);
         if replaced.as_ref().is_some_and(|replaced| replaced.until_us.is_none_or(|until_us| until_us > self.now.0)) {
             return replaced;
         }
-        if !self.is_last(number, wish) {
+        if !self.is_last(number, desired) {
             return None;
         }
         let Some(reported) = earlier.and_then(|earlier| earlier.reported.as_ref()).and_then(Value::from_message) else {
-            return self.heir(number, kind, wish);
+            return self.heir(number, kind, desired);
         };
-        let has_safe_state = wish.safe_value(kind).is_some();
+        let has_safe_state = desired.safe_value(kind).is_some();
         let for_us = if has_safe_state { i64::from(kind.safe_after_s) * 1_000_000 } else { RETURN_US };
-        Some(Wish {
+        Some(DesiredValue {
             until_us: Some(self.now.0.saturating_add(for_us)),
-            tolerance: wish.tolerance,
-            ..Wish::new(wish.attribute, Priority::Default, reported)
+            tolerance: desired.tolerance,
+            ..DesiredValue::new(desired.attribute, Priority::Default, reported)
         })
     }
 }

@@ -10,7 +10,7 @@ use crate::Priority;
 use crate::decide::Decider;
 use crate::decide::record_change::RecordChange;
 use crate::message;
-use crate::state::desired_values::Wish;
+use crate::state::desired_values::DesiredValue;
 
 /// Every write of a lease sets one of these, in all releases.
 const OF_LEASES: [AttributeKey; 2] = [receiver::DELIVERED.key, part::LEASE_HOLDER.key];
@@ -48,13 +48,13 @@ impl Decider<'_> {
 
     fn check_owner(&self, change: &RecordChange<'_>) -> Result<(), String> {
         // The holder of a step's value is the service's twin.
-        let is_of_service = |wish: &Wish| wish.priority == Priority::Service && *wish.holder != *self.caller;
-        let has_service = change.known.is_some_and(|known| known.wishes().iter().any(is_of_service));
+        let is_of_service = |desired: &DesiredValue| desired.priority == Priority::Service && *desired.holder != *self.caller;
+        let has_service = change.known.is_some_and(|known| known.desired_values().iter().any(is_of_service));
         if self.caller.is_empty() || HAND_MADE.contains(&change.kind.name.as_str()) && !has_service {
             return Ok(());
         }
-        let edits = change.new_values().filter(|wish| !is_of_service(wish));
-        for attribute in edits.filter_map(|wish| change.kind.attribute(wish.attribute)) {
+        let edits = change.new_values().filter(|desired| !is_of_service(desired));
+        for attribute in edits.filter_map(|desired| change.kind.attribute(desired.attribute)) {
             if let Some(owner) = change.kind.owner_of(attribute) {
                 return Err(format!(
                     "only {} writes `{}` of `{}`, and your value would have no effect: {}",

@@ -6,41 +6,41 @@ use std::borrow::Cow;
 
 use crate::decide::Decider;
 use crate::message;
-use crate::state::desired_values::Wish;
+use crate::state::desired_values::DesiredValue;
 use crate::{Catalog, Class, DeviceNumber, Kind, ShardState, TwinRef};
 
 impl Decider<'_> {
     /// Gives an end to values that were set before their attribute became personal, or got a shorter lifetime.
     pub(crate) fn limit_personal(&mut self, facts_max: usize) {
         let unlimited = unlimited(&self.scratch, self.catalog, self.now.0).take(facts_max);
-        let unlimited: Vec<_> = unlimited.map(|(device, wish)| (device, wish.clone())).collect();
-        for (device, wish) in unlimited {
-            self.change_wishes(device, &[wish], &[]);
+        let unlimited: Vec<_> = unlimited.map(|(device, desired)| (device, desired.clone())).collect();
+        for (device, desired) in unlimited {
+            self.change_desired(device, &[desired], &[]);
         }
     }
 
     /// The value as it is stored: a personal one ends after its lifetime at the latest.
-    pub(super) fn stored_value(&self, device: DeviceNumber, wish: &Wish) -> message::DesiredAttribute {
+    pub(super) fn stored_value(&self, device: DeviceNumber, desired: &DesiredValue) -> message::DesiredAttribute {
         let kind = self.scratch.device(device).and_then(|twin| record_kind(twin, self.catalog));
-        let latest_us = kind.and_then(|kind| kind.personal_until_us(wish.attribute, self.now.0));
-        let until_us = wish.until_us.into_iter().chain(latest_us).min().unwrap_or_default();
-        message::DesiredAttribute { until_us, set_us: self.set_us(device, wish), ..wish.to_message() }
+        let latest_us = kind.and_then(|kind| kind.personal_until_us(desired.attribute, self.now.0));
+        let until_us = desired.until_us.into_iter().chain(latest_us).min().unwrap_or_default();
+        message::DesiredAttribute { until_us, set_us: self.set_us(device, desired), ..desired.to_message() }
     }
 
     /// A stored value without the end that its lifetime gave it, to compare it with one that is set. An end in the first
     /// half of a lifetime from now stays: it may be that of a hold, which a value without an end must replace.
-    pub(super) fn without_lifetime<'w>(&self, kind: &Kind, wish: &'w Wish) -> Cow<'w, Wish> {
-        match (wish.until_us, kind.personal_until_us(wish.attribute, self.now.0)) {
+    pub(super) fn without_lifetime<'w>(&self, kind: &Kind, desired: &'w DesiredValue) -> Cow<'w, DesiredValue> {
+        match (desired.until_us, kind.personal_until_us(desired.attribute, self.now.0)) {
             (Some(until_us), Some(latest_us)) if until_us > self.now.0.midpoint(latest_us) => {
-                Cow::Owned(Wish { until_us: None, ..wish.clone() })
+                Cow::Owned(DesiredValue { until_us: None, ..desired.clone() })
             }
-            _ => Cow::Borrowed(wish),
+            _ => Cow::Borrowed(desired),
         }
     }
 
-    pub(super) fn is_personal(&self, device: DeviceNumber, wish: &Wish) -> bool {
+    pub(super) fn is_personal(&self, device: DeviceNumber, desired: &DesiredValue) -> bool {
         let kind = self.scratch.device(device).and_then(|twin| record_kind(twin, self.catalog));
-        kind.is_some_and(|kind| kind.is_personal(wish.attribute.to_message()))
+        kind.is_some_and(|kind| kind.is_personal(desired.attribute.to_message()))
     }
 
     pub(super) fn has_personal(&self, twin: TwinRef<'_>) -> bool {
@@ -69,23 +69,23 @@ fn unlimited<'a>(
     state: &'a ShardState,
     catalog: &'a Catalog,
     now_us: i64,
-) -> impl Iterator<Item = (DeviceNumber, &'a Wish)> {
-    let too_long = personal_values(state, catalog).filter(move |(_, kind, wish)| {
-        wish.until_us.is_none() || wish.until_us > kind.personal_until_us(wish.attribute, now_us)
+) -> impl Iterator<Item = (DeviceNumber, &'a DesiredValue)> {
+    let too_long = personal_values(state, catalog).filter(move |(_, kind, desired)| {
+        desired.until_us.is_none() || desired.until_us > kind.personal_until_us(desired.attribute, now_us)
     });
-    too_long.map(|(twin, _, wish)| (twin.number(), wish))
+    too_long.map(|(twin, _, desired)| (twin.number(), desired))
 }
 
 /// The values of all priorities.
 pub(super) fn personal_values<'a>(
     state: &'a ShardState,
     catalog: &'a Catalog,
-) -> impl Iterator<Item = (TwinRef<'a>, &'a Kind, &'a Wish)> {
+) -> impl Iterator<Item = (TwinRef<'a>, &'a Kind, &'a DesiredValue)> {
     let kinds = catalog.kinds().filter(|kind| kind.has_personal());
     kinds.flat_map(move |kind| {
         state.records_of_kind(&kind.name).flat_map(move |twin| {
-            let personal = twin.wishes().iter().filter(move |wish| kind.is_personal(wish.attribute.to_message()));
-            personal.map(move |wish| (twin, &**kind, wish))
+            let personal = twin.desired_values().iter().filter(move |desired| kind.is_personal(desired.attribute.to_message()));
+            personal.map(move |desired| (twin, &**kind, desired))
         })
     })
 }

@@ -6,7 +6,7 @@ use kvarter_control::{REASON, StoredReason, reason_as_advice};
 
 use crate::decide::releases::held_by;
 use crate::decide::services::{Figures, Said, figure};
-use crate::decide::{Decider, accept_wish};
+use crate::decide::{Decider, accept_desired};
 use crate::kind::{Attribute, Kind};
 use crate::message::{self, Failure, FailureReason, ServiceProgram, fact};
 use crate::state::ServiceRecord;
@@ -52,8 +52,8 @@ impl Decider<'_> {
         let until_us = self.now.0.saturating_add(hold_us);
         let close_us = until_us - hold_us / RENEWALS_PER_HOLD_MAX..=until_us;
         let is_held = |named: &message::NamedValue| {
-            let Ok((attribute, value)) = accept_wish(kind, named, &patch.name) else { return false };
-            twin.twin.wishes.at(&Place::exact(attribute.number, Priority::Service)).is_some_and(|held| {
+            let Ok((attribute, value)) = accept_desired(kind, named, &patch.name) else { return false };
+            twin.twin.desired_values.at(&Place::exact(attribute.number, Priority::Service)).is_some_and(|held| {
                 *held.holder == *service
                     && held.value == value
                     && held.until_us.is_some_and(|it| close_us.contains(&it))
@@ -118,8 +118,8 @@ impl Decider<'_> {
         for record in failed {
             self.cancel_orders_of(&record.name);
             let held = held_by(self.scratch.devices(DeviceNumber(0)), &record.name);
-            let held: Vec<_> = held.take(values_max).map(|(twin, wish)| (twin.number(), wish.clone())).collect();
-            held.iter().for_each(|(device, wish)| self.release_now(*device, wish));
+            let held: Vec<_> = held.take(values_max).map(|(twin, desired)| (twin.number(), desired.clone())).collect();
+            held.iter().for_each(|(device, desired)| self.release_now(*device, desired));
             values_max -= held.len();
             if values_max == 0 {
                 return;

@@ -3,7 +3,7 @@
 use crate::decide::Decider;
 use crate::kind::{Attribute, Class, Kind};
 use crate::message;
-use crate::state::desired_values::{Place, Wish};
+use crate::state::desired_values::{Place, DesiredValue};
 use crate::version::PROPERTIES_VERSION;
 use crate::{Priority, TwinRef};
 use kvarter_control::Value;
@@ -11,7 +11,7 @@ use kvarter_control::Value;
 /// What a registration changes among a twin's desired values and properties.
 #[derive(Default)]
 pub(super) struct Changes {
-    pub(super) set: Vec<Wish>,
+    pub(super) set: Vec<DesiredValue>,
     pub(super) ended: Vec<Place>,
 }
 
@@ -21,7 +21,7 @@ impl Changes {
     }
 }
 
-impl Wish {
+impl DesiredValue {
     pub(super) fn property(attribute: &Attribute, value: Value) -> Self {
         Self { is_property: true, ..Self::new(attribute.number, Priority::Default, value) }
     }
@@ -46,25 +46,25 @@ impl Decider<'_> {
         let mut changes = Changes::default();
         for (name, given) in &device.properties {
             let (attribute, value) = kind.accept_registered(name, given, &device.name)?;
-            let at = |priority| known?.twin.wishes.at(&Place::exact(attribute.number, priority));
+            let at = |priority| known?.twin.desired_values.at(&Place::exact(attribute.number, priority));
             // An earlier value of an operator would hide the new one. One that ends by itself stays until then,
             // unless it is personal: all of those do.
-            let by_operator = at(Priority::Operator).filter(|wish| wish.until_us.is_none() || attribute.is_personal());
+            let by_operator = at(Priority::Operator).filter(|desired| desired.until_us.is_none() || attribute.is_personal());
             let stated = by_operator.into_iter().chain(at(Priority::Default));
             let Some(value) = value else {
-                changes.ended.extend(stated.map(Wish::place));
+                changes.ended.extend(stated.map(DesiredValue::place));
                 continue;
             };
-            let shown = stated.clone().next().filter(|wish| self.without_lifetime(kind, wish).is_stated());
-            if shown.is_some_and(|wish| wish.value == value) {
+            let shown = stated.clone().next().filter(|desired| self.without_lifetime(kind, desired).is_stated());
+            if shown.is_some_and(|desired| desired.value == value) {
                 continue;
             }
             if kind.class == Class::Record {
                 let holder = self.caller.as_str().into();
-                changes.set.push(Wish { holder, ..Wish::new(attribute.number, Priority::Operator, value) });
+                changes.set.push(DesiredValue { holder, ..DesiredValue::new(attribute.number, Priority::Operator, value) });
             } else {
-                changes.ended.extend(by_operator.map(Wish::place));
-                changes.set.push(Wish::property(attribute, value));
+                changes.ended.extend(by_operator.map(DesiredValue::place));
+                changes.set.push(DesiredValue::property(attribute, value));
             }
         }
         Ok(changes)

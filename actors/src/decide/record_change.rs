@@ -4,7 +4,7 @@
 
 use kvarter_control::AttributeKey;
 
-use crate::state::desired_values::{Place, Wish};
+use crate::state::desired_values::{Place, DesiredValue};
 use crate::{Attribute, Kind, TwinRef, TwinValue};
 
 pub(super) struct RecordChange<'a> {
@@ -13,7 +13,7 @@ pub(super) struct RecordChange<'a> {
     pub(super) name: &'a str,
     /// `None` for a new record.
     pub(super) known: Option<TwinRef<'a>>,
-    pub(super) set: &'a [Wish],
+    pub(super) set: &'a [DesiredValue],
     pub(super) ended: &'a [Place],
     /// Its title, place or labels change.
     pub(super) is_redescribed: bool,
@@ -22,14 +22,14 @@ pub(super) struct RecordChange<'a> {
 
 impl<'a> RecordChange<'a> {
     /// The values that differ from those in their places. Another holder is no difference.
-    pub(super) fn new_values(&self) -> impl Iterator<Item = &'a Wish> {
-        let replaced = |wish: &Wish| Some(&self.known?.twin.wishes.at(&wish.place())?.value);
-        self.set.iter().filter(move |wish| replaced(wish) != Some(&wish.value))
+    pub(super) fn new_values(&self) -> impl Iterator<Item = &'a DesiredValue> {
+        let replaced = |desired: &DesiredValue| Some(&self.known?.twin.desired_values.at(&desired.place())?.value);
+        self.set.iter().filter(move |desired| replaced(desired) != Some(&desired.value))
     }
 
     /// The attributes that get a new value or lose one, at any priority.
     pub(super) fn attributes(&self) -> impl Iterator<Item = &'a Attribute> {
-        let set = self.new_values().map(|wish| wish.attribute);
+        let set = self.new_values().map(|desired| desired.attribute);
         set.chain(self.ended.iter().map(|place| place.attribute)).filter_map(|number| self.kind.attribute(number))
     }
 
@@ -40,9 +40,9 @@ impl<'a> RecordChange<'a> {
     }
 
     /// The new value that makes the attribute `text`, whether or not it comes into force.
-    pub(super) fn setting(&self, key: AttributeKey, text: &str) -> Option<&'a Wish> {
+    pub(super) fn setting(&self, key: AttributeKey, text: &str) -> Option<&'a DesiredValue> {
         let number = self.kind.attribute_named(key.name)?.number;
-        self.new_values().find(|wish| wish.attribute == number && wish.value.text() == Some(text))
+        self.new_values().find(|desired| desired.attribute == number && desired.value.text() == Some(text))
     }
 
     pub(super) fn before(&self, key: AttributeKey) -> Option<TwinValue<'a>> {
@@ -56,12 +56,12 @@ impl<'a> RecordChange<'a> {
 
     /// The text in force after the change; empty if there is none.
     pub(super) fn text_after(&self, key: AttributeKey) -> String {
-        let mut wishes = self.known.map(|known| known.twin.wishes.clone()).unwrap_or_default();
-        self.ended.iter().for_each(|place| wishes.end(place));
-        self.set.iter().for_each(|wish| wishes.put(wish.clone()));
+        let mut desired_values = self.known.map(|known| known.twin.desired_values.clone()).unwrap_or_default();
+        self.ended.iter().for_each(|place| desired_values.end(place));
+        self.set.iter().for_each(|desired| desired_values.put(desired.clone()));
         let number = self.kind.attribute_named(key.name).map(|attribute| attribute.number);
-        let in_force = wishes.in_force().find(|wish| Some(wish.attribute) == number);
-        in_force.and_then(|wish| wish.value.text()).unwrap_or_default().to_owned()
+        let in_force = desired_values.in_force().find(|desired| Some(desired.attribute) == number);
+        in_force.and_then(|desired| desired.value.text()).unwrap_or_default().to_owned()
     }
 }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use kvarter_cluster::LogIndex;
 use kvarter_conventions::district_of_short;
 
-use crate::decide::desired::accept_wish;
+use crate::decide::desired::accept_desired;
 use crate::decide::programs::failed_programs;
 use crate::decide::services::SERVICE_GONE_US;
 use crate::decide::{Decider, Effect};
@@ -15,7 +15,7 @@ use crate::kind::Class;
 use crate::message::{self, Failure, FailureReason};
 use crate::state::ServiceRecord;
 use crate::state::changes::devices_on;
-use crate::state::desired_values::{Bound, Place, SAFE_STATE, Wish};
+use crate::state::desired_values::{Bound, Place, SAFE_STATE, DesiredValue};
 use crate::{CITY, DeviceNumber, Priority, TwinRef};
 
 /// Desired values that end with the retirement of their service. Bounds the entry.
@@ -23,21 +23,21 @@ const RELEASED_MAX: usize = 100_000;
 
 impl Decider<'_> {
     /// A release for each attribute whose last value is among `ended`. A device that never had a gateway got no value.
-    pub(super) fn releases_of(&self, device: DeviceNumber, set: &[&Wish], ended: &[&Place]) -> Vec<message::Release> {
+    pub(super) fn releases_of(&self, device: DeviceNumber, set: &[&DesiredValue], ended: &[&Place]) -> Vec<message::Release> {
         let is_reached = |twin: &TwinRef<'_>| twin.twin.identity.class == Class::Device && twin.twin.session_us != 0;
         let Some(twin) = self.scratch.device(device).filter(is_reached) else { return Vec::new() };
         if ended.is_empty() {
             return Vec::new();
         }
-        let kept = twin.wishes().iter().filter(|wish| !ended.contains(&&wish.place()));
-        let after = kept.chain(set.iter().copied()).filter(|wish| wish.bound == Bound::Exact && !wish.is_property);
-        let steered: Vec<_> = after.map(|wish| wish.attribute).collect();
-        let release = |wish: &Wish| message::Release {
-            attribute: wish.attribute.to_message(),
-            value: Some(wish.value.to_message()),
+        let kept = twin.desired_values().iter().filter(|desired| !ended.contains(&&desired.place()));
+        let after = kept.chain(set.iter().copied()).filter(|desired| desired.bound == Bound::Exact && !desired.is_property);
+        let steered: Vec<_> = after.map(|desired| desired.attribute).collect();
+        let release = |desired: &DesiredValue| message::Release {
+            attribute: desired.attribute.to_message(),
+            value: Some(desired.value.to_message()),
             end_us: self.now.0,
         };
-        twin.desired().filter(|wish| !steered.contains(&wish.attribute)).map(release).collect()
+        twin.desired().filter(|desired| !steered.contains(&desired.attribute)).map(release).collect()
     }
 
     /// Forgets a release that the device was told of. A later one of the same attribute stays.
@@ -55,16 +55,16 @@ impl Decider<'_> {
     pub(super) fn stop_steering(&mut self, service: DeviceNumber) {
         let Some(service) = self.scratch.device(service).map(|twin| twin.name().to_owned()) else { return };
         self.cancel_orders_of(&service);
-        let has_local_control = |(twin, wish): &(TwinRef<'_>, &Wish)| {
+        let has_local_control = |(twin, desired): &(TwinRef<'_>, &DesiredValue)| {
             let kind = self.catalog.kind(twin.kind());
-            kind.is_some_and(|kind| kind.class == Class::Device && wish.safe_value(kind).is_none())
+            kind.is_some_and(|kind| kind.class == Class::Device && desired.safe_value(kind).is_none())
         };
         let twins = within_reach(&self.scratch, self.catalog, &service);
         // More would exceed one entry; the rest ends as abandoned.
         let held = held_by(twins, &service).filter(has_local_control).take(RELEASED_MAX);
-        let held: Vec<_> = held.map(|(twin, wish)| (twin.number(), wish.clone())).collect();
-        for (device, wish) in held {
-            self.release_now(device, &wish);
+        let held: Vec<_> = held.map(|(twin, desired)| (twin.number(), desired.clone())).collect();
+        for (device, desired) in held {
+            self.release_now(device, &desired);
         }
     }
 
@@ -73,57 +73,57 @@ impl Decider<'_> {
         let Some(twin) = self.scratch.device_named(&patch.name) else { return };
         let Some(kind) = self.catalog.kind(twin.kind()) else { return };
         let attributes = patch.clear.iter().filter_map(|name| kind.attribute_named(name));
-        let wishes = attributes.filter_map(|it| twin.twin.wishes.at(&Place::exact(it.number, Priority::Service)));
-        let own: Vec<Wish> = wishes.filter(|wish| *wish.holder == *service).cloned().collect();
+        let desired_values = attributes.filter_map(|it| twin.twin.desired_values.at(&Place::exact(it.number, Priority::Service)));
+        let own: Vec<DesiredValue> = desired_values.filter(|desired| *desired.holder == *service).cloned().collect();
         let device = twin.number();
-        for wish in own {
-            self.release_now(device, &wish);
+        for desired in own {
+            self.release_now(device, &desired);
         }
     }
 
     /// Ends a desired value. Without another one, the safe state applies at once.
-    pub(super) fn release_now(&mut self, device: DeviceNumber, wish: &Wish) {
-        let safe = self.device_with_kind(device).and_then(|(_, kind)| wish.safe_value(kind));
-        let heir = safe.filter(|_| self.is_last(device, wish));
-        self.change_wishes(device, heir.as_slice(), &[wish.place()]);
+    pub(super) fn release_now(&mut self, device: DeviceNumber, desired: &DesiredValue) {
+        let safe = self.device_with_kind(device).and_then(|(_, kind)| desired.safe_value(kind));
+        let heir = safe.filter(|_| self.is_last(device, desired));
+        self.change_desired(device, heir.as_slice(), &[desired.place()]);
     }
 
     /// Makes the values in `patch.set` the device's safe state. A person's value of the default priority stays.
     pub(super) fn set_safe_states(&mut self, patch: &message::PatchDesired) {
         let Some(twin) = self.scratch.device_named(&patch.name) else { return };
         let Some(kind) = self.catalog.kind(twin.kind()) else { return };
-        let mut wishes = Vec::new();
-        for (attribute, value) in patch.set.iter().filter_map(|named| accept_wish(kind, named, &patch.name).ok()) {
-            let wish = Wish {
+        let mut desired_values = Vec::new();
+        for (attribute, value) in patch.set.iter().filter_map(|named| accept_desired(kind, named, &patch.name).ok()) {
+            let desired = DesiredValue {
                 holder: SAFE_STATE.into(),
                 tolerance: attribute.tolerance,
-                ..Wish::new(attribute.number, Priority::Default, value)
+                ..DesiredValue::new(attribute.number, Priority::Default, value)
             };
-            if twin.twin.wishes.at(&wish.place()).is_none_or(|known| !known.is_stated() && *known != wish) {
-                wishes.push(wish);
+            if twin.twin.desired_values.at(&desired.place()).is_none_or(|known| !known.is_stated() && *known != desired) {
+                desired_values.push(desired);
             }
         }
-        if !wishes.is_empty() {
-            self.change_wishes(twin.number(), &wishes, &[]);
+        if !desired_values.is_empty() {
+            self.change_desired(twin.number(), &desired_values, &[]);
         }
     }
 
     /// Ends all desired values and open commands of a service that is being retired, since nothing else would. Its
     /// changes of records stay.
     pub(super) fn release_service(&mut self, service: &str) -> Result<(), Failure> {
-        let wished = held_by(self.scratch.devices(DeviceNumber(0)), service);
-        let wished: Vec<_> = wished.map(|(twin, wish)| (twin.number(), wish.clone())).collect();
-        if wished.len() > RELEASED_MAX {
+        let held = held_by(self.scratch.devices(DeviceNumber(0)), service);
+        let held: Vec<_> = held.map(|(twin, desired)| (twin.number(), desired.clone())).collect();
+        if held.len() > RELEASED_MAX {
             let text = format!(
                 "service `{service}` holds {} desired values, and at most {RELEASED_MAX} can end at once: \
                  set it to `off` and release some first",
-                wished.len()
+                held.len()
             );
             return Err(Failure::new(FailureReason::Limit, text));
         }
         self.cancel_orders_of(service);
-        for (device, wish) in wished {
-            self.end_wish(device, &wish);
+        for (device, desired) in held {
+            self.end_desired(device, &desired);
         }
         Ok(())
     }
@@ -139,9 +139,9 @@ impl Decider<'_> {
         }
         self.hand_back_failed(since_us, facts_max);
         let abandoned = abandoned(&self.scratch, self.catalog, self.now.0, since_us);
-        let ended: Vec<_> = abandoned.take(facts_max).map(|(device, wish)| (device, wish.clone())).collect();
-        for (device, wish) in ended {
-            self.release_now(device, &wish);
+        let ended: Vec<_> = abandoned.take(facts_max).map(|(device, desired)| (device, desired.clone())).collect();
+        for (device, desired) in ended {
+            self.release_now(device, &desired);
         }
         std::mem::take(&mut self.effects)
     }
@@ -184,8 +184,8 @@ impl Holders {
         let changes = state.changes_after(self.seen);
         let pages = state.twin_pages().filter(|page| changes.as_ref().is_none_or(|it| it.has_changed_twins(*page)));
         let twins = pages.flat_map(devices_on).filter_map(|device| state.device(device));
-        for (wish, allowed_s) in twins.flat_map(|twin| abandonable(twin, catalog)) {
-            let least_s = self.allowed_s.entry(Arc::clone(&wish.holder)).or_insert(allowed_s);
+        for (desired, allowed_s) in twins.flat_map(|twin| abandonable(twin, catalog)) {
+            let least_s = self.allowed_s.entry(Arc::clone(&desired.holder)).or_insert(allowed_s);
             *least_s = allowed_s.min(*least_s);
         }
         self.seen = state.last_applied();
@@ -196,10 +196,10 @@ impl Holders {
 pub(super) fn held_by<'a>(
     twins: impl Iterator<Item = TwinRef<'a>>,
     service: &'a str,
-) -> impl Iterator<Item = (TwinRef<'a>, &'a Wish)> {
+) -> impl Iterator<Item = (TwinRef<'a>, &'a DesiredValue)> {
     let twins = twins.filter(|twin| twin.twin.identity.class != Class::Record);
-    let wishes = twins.flat_map(|twin| twin.wishes().iter().map(move |wish| (twin, wish)));
-    wishes.filter(move |(_, wish)| *wish.holder == *service)
+    let desired_values = twins.flat_map(|twin| twin.desired_values().iter().map(move |desired| (twin, desired)));
+    desired_values.filter(move |(_, desired)| *desired.holder == *service)
 }
 
 /// The twins that a service may steer. A built-in service of a district sees no other district. People set its mode in
@@ -227,22 +227,22 @@ fn abandoned<'a>(
     catalog: &'a crate::Catalog,
     now_us: i64,
     since_us: i64,
-) -> impl Iterator<Item = (DeviceNumber, &'a Wish)> {
+) -> impl Iterator<Item = (DeviceNumber, &'a DesiredValue)> {
     let silent_us = move |service: &ServiceRecord| now_us.saturating_sub(service.steered_us.max(since_us));
     let is_any_gone = state.services().any(|service| !service.is_fence() && silent_us(service) >= SERVICE_GONE_US);
     let devices = state.devices(DeviceNumber(0)).take_while(move |_| is_any_gone);
     devices.flat_map(move |twin: TwinRef<'a>| {
         let values = abandonable(twin, catalog);
         let left =
-            values.filter(move |(wish, allowed_s)| is_inactive(state, &wish.holder, *allowed_s, now_us, since_us));
-        left.map(move |(wish, _)| (twin.number(), wish))
+            values.filter(move |(desired, allowed_s)| is_inactive(state, &desired.holder, *allowed_s, now_us, since_us));
+        left.map(move |(desired, _)| (twin.number(), desired))
     })
 }
 
 /// The desired values of a twin that end when their service is inactive, each with the seconds that it allows.
-fn abandonable<'a>(twin: TwinRef<'a>, catalog: &'a crate::Catalog) -> impl Iterator<Item = (&'a Wish, u32)> {
-    let wishes = twin.wishes().iter().filter(|wish| wish.priority >= Priority::Service && !wish.holder.is_empty());
-    wishes.filter_map(move |wish| Some((wish, wish.abandoned_after_s(catalog.kind(twin.kind())?)?)))
+fn abandonable<'a>(twin: TwinRef<'a>, catalog: &'a crate::Catalog) -> impl Iterator<Item = (&'a DesiredValue, u32)> {
+    let desired_values = twin.desired_values().iter().filter(|desired| desired.priority >= Priority::Service && !desired.holder.is_empty());
+    desired_values.filter_map(move |desired| Some((desired, desired.abandoned_after_s(catalog.kind(twin.kind())?)?)))
 }
 
 /// Whether `holder` is a service that has not steered for `allowed_s`, counted from `since_us` at the earliest.

@@ -11,7 +11,7 @@ use crate::authorization::forbidden;
 use crate::decide::Decider;
 use crate::decide::record_change::{RecordChange, stored};
 use crate::message::{self, Failure};
-use crate::state::desired_values::{Bound, Place, Wish};
+use crate::state::desired_values::{Bound, Place, DesiredValue};
 use crate::version::HAND_BACK_VERSION;
 use crate::{Kind, Priority, TwinRef, TwinValue};
 
@@ -110,8 +110,8 @@ impl Decider<'_> {
             _ if before == after => return Ok(Vec::new()),
             ("cancelled", "closed") if self.can_be_counted(name) => {
                 let cancelled_at = change.kind.attribute_named(CANCELLED_AT.name).map(|attribute| attribute.number);
-                let wishes = change.known.map(TwinRef::wishes).unwrap_or_default().iter();
-                return Ok(wishes.filter(|wish| Some(wish.attribute) == cancelled_at).map(Wish::place).collect());
+                let desired_values = change.known.map(TwinRef::desired_values).unwrap_or_default().iter();
+                return Ok(desired_values.filter(|desired| Some(desired.attribute) == cancelled_at).map(DesiredValue::place).collect());
             }
             ("cancelled", "closed") => "was cancelled more than 30 days ago, and cannot be counted".to_owned(),
             ("cancelled", _) => "is cancelled: set `status=closed` to count its ballots, or create another".to_owned(),
@@ -144,8 +144,8 @@ impl Decider<'_> {
     /// An early time would shorten the 30 days for which the ballots are kept.
     fn check_cancellation_time(&self, change: &RecordChange<'_>) -> Result<(), Failure> {
         let number = change.kind.attribute_named(CANCELLED_AT.name).map(|attribute| attribute.number);
-        let written = change.new_values().find(|wish| Some(wish.attribute) == number);
-        let at_s = written.and_then(|wish| wish.value.as_ref().number());
+        let written = change.new_values().find(|desired| Some(desired.attribute) == number);
+        let at_s = written.and_then(|desired| desired.value.as_ref().number());
         if at_s.is_some_and(|at_s| (at_s - self.due_until_s() as f64).abs() > CANCELLATION_TOLERANCE_S) {
             return Err(forbidden(format!(
                 "`cancelledAt` of `{}` is not the cluster's confirmed time: check the portal's clock",
@@ -208,10 +208,10 @@ impl Decider<'_> {
 
 /// A value with an end would change the record later, unchecked. One of a higher priority would outrank the portal's.
 fn check_is_plain(change: &RecordChange<'_>) -> Result<(), Failure> {
-    let is_plain = |wish: &Wish| {
-        matches!(wish.priority, Priority::Operator | Priority::Default)
-            && wish.until_us.is_none()
-            && wish.bound == Bound::Exact
+    let is_plain = |desired: &DesiredValue| {
+        matches!(desired.priority, Priority::Operator | Priority::Default)
+            && desired.until_us.is_none()
+            && desired.bound == Bound::Exact
     };
     if change.set.iter().all(is_plain) {
         return Ok(());

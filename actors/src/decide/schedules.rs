@@ -5,7 +5,7 @@
 use crate::decide::Decider;
 use crate::decide::services::values_of;
 use crate::message::{self, shard_reply::Reply};
-use crate::state::desired_values::{Place, Wish};
+use crate::state::desired_values::{Place, DesiredValue};
 use crate::{AttributeNumber, Class, DeviceNumber, Priority, TwinRef};
 
 impl Decider<'_> {
@@ -29,13 +29,13 @@ impl Decider<'_> {
     fn set_scheduled(&mut self, change: &message::ScheduledChange) {
         let number = DeviceNumber(change.device);
         let Some((twin, kind)) = self.device_with_kind(number) else { return };
-        let is_new = |wish: &Wish| twin.twin.wishes.at(&wish.place()) != Some(wish);
-        let set: Vec<Wish> = change.set.iter().filter_map(Wish::from_message).filter(is_new).collect();
-        for wish in &set {
-            self.overrule(number, kind, wish.attribute, |other| other >= Priority::Schedule);
+        let is_new = |desired: &DesiredValue| twin.twin.desired_values.at(&desired.place()) != Some(desired);
+        let set: Vec<DesiredValue> = change.set.iter().filter_map(DesiredValue::from_message).filter(is_new).collect();
+        for desired in &set {
+            self.overrule(number, kind, desired.attribute, |other| other >= Priority::Schedule);
         }
         if !set.is_empty() {
-            self.change_wishes(number, &set, &[]);
+            self.change_desired(number, &set, &[]);
         }
     }
 
@@ -43,9 +43,9 @@ impl Decider<'_> {
         let number = DeviceNumber(change.device);
         for attribute in change.released.iter().copied().filter_map(AttributeNumber::from_message) {
             let place = Place::exact(attribute, Priority::Schedule);
-            let held = self.scratch.device(number).and_then(|twin| twin.twin.wishes.at(&place));
-            if let Some(wish) = held.filter(|wish| wish.is_of_schedule()).cloned() {
-                self.release_now(number, &wish);
+            let held = self.scratch.device(number).and_then(|twin| twin.twin.desired_values.at(&place));
+            if let Some(desired) = held.filter(|desired| desired.is_of_schedule()).cloned() {
+                self.release_now(number, &desired);
             }
         }
     }

@@ -7,14 +7,14 @@ use kvarter_conventions::{DeviceName, district_of_short, last_part};
 
 use crate::catalog::is_built_in_service;
 use crate::decide::commands::Issuer;
-use crate::decide::desired::accept_wish;
+use crate::decide::desired::accept_desired;
 use crate::decide::{Decider, links, programs, trials};
 use crate::external_inputs::Guard;
 use crate::kind::{ADVICE_NUMBER, Attribute, Class, Kind, Mode};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::state::items::SERVICE_ITEM_BYTES_MAX;
 use crate::state::services::OLD_MODE_ACTIVE;
-use crate::state::desired_values::Wish;
+use crate::state::desired_values::DesiredValue;
 use crate::state::{SERVICE_STATE_BYTES_MAX, ServiceRecord};
 use crate::version::{GUARDS_VERSION, PROBLEMS_VERSION, PROGRAMS_VERSION, SERVICE_TIMES_VERSION};
 use crate::{AttributeNumber, DeviceNumber, Priority, setting};
@@ -191,8 +191,8 @@ impl Decider<'_> {
         if refused.is_empty() {
             return listed(step.refused_elsewhere.iter().cloned(), step.refused_elsewhere.len());
         }
-        let wishes = step.wishes.iter().map(|wishes| &wishes.name);
-        let names = wishes.chain(step.commands.iter().map(|command| &command.name));
+        let patched = step.wishes.iter().map(|patch| &patch.name);
+        let names = patched.chain(step.commands.iter().map(|command| &command.name));
         let names = names.chain(step.records.iter().map(|record| &record.name));
         let names: Vec<&str> = names.chain(step.derived.iter().map(|about| &about.name)).map(String::as_str).collect();
         let retired = LazyCell::new(|| self.retired_lately());
@@ -244,8 +244,8 @@ impl Decider<'_> {
             ..Default::default()
         }));
         if let Some(mode) = kind.attribute_named(Mode::ATTRIBUTE).filter(|_| was_active) {
-            let wish = Wish::new(mode.number, Priority::Default, Mode::Automatic.name().into());
-            self.change_wishes(number, &[wish], &[]);
+            let desired = DesiredValue::new(mode.number, Priority::Default, Mode::Automatic.name().into());
+            self.change_desired(number, &[desired], &[]);
         }
         Ok(number)
     }
@@ -263,13 +263,13 @@ impl Decider<'_> {
         step.releases.iter().for_each(|patch| self.release_values(&step.name, patch));
         guard.releases().for_each(|patch| self.release_values(&step.name, &patch));
         let is_external = !step.is_delivery && !self.catalog.runs_inside(&step.kind);
-        for (place, wishes) in step.wishes.iter().enumerate() {
-            if is_external && self.is_early_renewal(&step.name, wishes) {
+        for (place, requested) in step.wishes.iter().enumerate() {
+            if is_external && self.is_early_renewal(&step.name, requested) {
                 continue;
             }
             let (priority, holder) = (Priority::Service.to_message(), step.name.clone());
             let patch =
-                message::PatchDesired { priority, holder, if_version: 0, is_of_portal: false, ..wishes.clone() };
+                message::PatchDesired { priority, holder, if_version: 0, is_of_portal: false, ..requested.clone() };
             if let Err(failure) = guard.check(&patch.name).and_then(|()| self.patch_desired(&patch)) {
                 let wrong = self.wrong_values(&patch);
                 refused.extend(
@@ -289,11 +289,11 @@ impl Decider<'_> {
     }
 
     /// Every desired value that a device cannot have, and why.
-    fn wrong_values(&self, wishes: &message::PatchDesired) -> Vec<(String, String)> {
-        let kind = self.scratch.device_named(&wishes.name).and_then(|device| self.catalog.kind(device.kind()));
+    fn wrong_values(&self, patch: &message::PatchDesired) -> Vec<(String, String)> {
+        let kind = self.scratch.device_named(&patch.name).and_then(|device| self.catalog.kind(device.kind()));
         let Some(kind) = kind else { return Vec::new() };
         let wrong =
-            wishes.set.iter().filter_map(|set| Some((set.name.clone(), accept_wish(kind, set, &wishes.name).err()?)));
+            patch.set.iter().filter_map(|set| Some((set.name.clone(), accept_desired(kind, set, &patch.name).err()?)));
         wrong.collect()
     }
 
@@ -372,13 +372,13 @@ fn advice(step: &message::StepService, is_personal: impl Fn(&str, &str) -> bool)
         let value = if is_hidden { "(personal)".to_owned() } else { shown(set.value.as_ref()) };
         format!("{} {}={value}", last_part(twin), set.name)
     };
-    let here = step.wishes.iter().flat_map(|wishes| wishes.set.iter().map(|set| (&*wishes.name, set)));
+    let here = step.wishes.iter().flat_map(|patch| patch.set.iter().map(|set| (&*patch.name, set)));
     let here = here.map(|(twin, set)| change(twin, set, is_personal(twin, &set.name)));
     // Only built-in services have these, and they know no people.
     let elsewhere =
-        step.elsewhere.iter().flat_map(|wishes| wishes.set.iter().map(|set| change(&wishes.name, set, false)));
-    let wishes = here.chain(elsewhere);
+        step.elsewhere.iter().flat_map(|patch| patch.set.iter().map(|set| change(&patch.name, set, false)));
+    let values = here.chain(elsewhere);
     let commands = step.commands.iter().map(|command| format!("{} {}", command.name, command.action));
-    let count = step.wishes.iter().chain(&step.elsewhere).map(|wishes| wishes.set.len()).sum::<usize>();
-    listed(wishes.chain(commands), count + step.commands.len())
+    let count = step.wishes.iter().chain(&step.elsewhere).map(|patch| patch.set.len()).sum::<usize>();
+    listed(values.chain(commands), count + step.commands.len())
 }

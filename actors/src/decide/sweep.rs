@@ -26,11 +26,11 @@ impl Decider<'_> {
                 self.forget_command(device, id);
             }
         }
-        let due = self.scratch.wishes_due(self.now);
-        let ended = due.filter(|(device, wish)| wish.is_over(self.confirmed.0) || !self.is_personal(*device, wish));
-        let ended: Vec<_> = ended.take(facts_max).map(|(device, wish)| (device, wish.clone())).collect();
-        for (device, wish) in ended {
-            self.end_wish(device, &wish);
+        let due = self.scratch.desired_values_due(self.now);
+        let ended = due.filter(|(device, desired)| desired.is_over(self.confirmed.0) || !self.is_personal(*device, desired));
+        let ended: Vec<_> = ended.take(facts_max).map(|(device, desired)| (device, desired.clone())).collect();
+        for (device, desired) in ended {
+            self.end_desired(device, &desired);
         }
         let over: Vec<_> = self.scratch.twins_over(self.confirmed).take(facts_max).map(|(device, _)| device).collect();
         over.iter().for_each(|device| self.end_twin(*device));

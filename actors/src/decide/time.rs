@@ -5,7 +5,7 @@ use kvarter_cluster::Timestamp;
 use crate::decide::Decider;
 use crate::message::{self, ExpiredHold, fact};
 use crate::state::twins::Twin;
-use crate::state::desired_values::{Place, Wish};
+use crate::state::desired_values::{Place, DesiredValue};
 use crate::version::TURN_BACK_VERSION;
 use crate::{Class, DeviceNumber};
 
@@ -24,16 +24,16 @@ impl Decider<'_> {
         self.append(message::Fact { fact: Some(fact::Fact::TimeTurnedBack(turned)), ..Default::default() });
     }
 
-    /// [`Wish::set_us`] for a value that is set now. One that an undo brings back keeps its own.
-    pub(super) fn set_us(&self, device: DeviceNumber, wish: &Wish) -> i64 {
-        let is_hold = wish.is_order() && wish.until_us.is_some() && !self.is_personal(device, wish);
-        if is_hold && wish.set_us == 0 && self.catalog.knows(TURN_BACK_VERSION) { self.now.0 } else { wish.set_us }
+    /// [`DesiredValue::set_us`] for a value that is set now. One that an undo brings back keeps its own.
+    pub(super) fn set_us(&self, device: DeviceNumber, desired: &DesiredValue) -> i64 {
+        let is_hold = desired.is_order() && desired.until_us.is_some() && !self.is_personal(device, desired);
+        if is_hold && desired.set_us == 0 && self.catalog.knows(TURN_BACK_VERSION) { self.now.0 } else { desired.set_us }
     }
 
     /// The holds of people among the `ended` values whose time is over. None replaces one that has ended early.
     pub(super) fn expired_holds(&self, device: DeviceNumber, ended: &[&Place]) -> Vec<ExpiredHold> {
         let Some(twin) = self.with_noted_holds(device) else { return Vec::new() };
-        let expired = ended.iter().filter_map(|place| twin.wishes.at(place)?.expired(self.now.0));
+        let expired = ended.iter().filter_map(|place| twin.desired_values.at(place)?.expired(self.now.0));
         let new = expired.filter(|hold| twin.expired_holds.early().all(|early| early.attribute != hold.attribute));
         let found_early_us = |hold: &ExpiredHold| if self.has_skipped(hold.until_us) { self.now.0 } else { 0 };
         new.map(|hold| ExpiredHold { found_early_us: found_early_us(&hold), ..hold }).collect()

@@ -7,7 +7,7 @@ use crate::decide::plausibility::Checked;
 use crate::message::ReadingOutcome as Outcome;
 use crate::reading::Reading;
 use crate::state::recent::{Observation, RecentPage, Ring};
-use crate::{AttributeNumber, DeviceNumber, Wish};
+use crate::{AttributeNumber, DeviceNumber, DesiredValue};
 
 /// The devices that a batch has readings of.
 #[derive(Default)]
@@ -59,14 +59,14 @@ pub(super) struct Latest {
 }
 
 impl Latest {
-    pub(super) fn meets(&self, wish: &Wish) -> bool {
-        wish.is_met_by(self.observation.fingerprint)
+    pub(super) fn meets(&self, desired: &DesiredValue) -> bool {
+        desired.is_met_by(self.observation.fingerprint)
     }
 
     /// Whether the attribute had its desired value before the request that began after so many facts, and no longer
     /// has.
-    pub(super) fn has_left(&self, wish: &Wish, request: usize) -> bool {
-        self.request == request && self.before.is_some_and(|before| wish.is_met_by(before)) && !self.meets(wish)
+    pub(super) fn has_left(&self, desired: &DesiredValue, request: usize) -> bool {
+        self.request == request && self.before.is_some_and(|before| desired.is_met_by(before)) && !self.meets(desired)
     }
 }
 

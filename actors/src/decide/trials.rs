@@ -7,7 +7,7 @@ use crate::authorization::forbidden;
 use crate::decide::Decider;
 use crate::decide::services::{Said, values_of};
 use crate::message::{self, Failure};
-use crate::state::desired_values::Wish;
+use crate::state::desired_values::DesiredValue;
 use crate::{Class, Kind, Priority, TwinRef, trials};
 
 /// The derived values that a step gives the record of a trial. One that was stopped meanwhile gets none, and so no result.
@@ -35,8 +35,8 @@ impl Decider<'_> {
             if kind.is_trial()
                 && let Some(status) = kind.attribute_named(STATUS.key.name)
             {
-                let finished = Wish::new(status.number, Priority::Operator, Value::from(Status::Finished.name()));
-                self.change_wishes(*number, &[finished], &[]);
+                let finished = DesiredValue::new(status.number, Priority::Operator, Value::from(Status::Finished.name()));
+                self.change_desired(*number, &[finished], &[]);
             }
         }
     }

@@ -14,7 +14,7 @@ use crate::decide::{Decider, check_hold};
 use crate::kind::{Attribute, Kind};
 use crate::message::{self, Failure, FailureReason, shard_request::Request};
 use crate::state::CommandState;
-use crate::state::desired_values::{Place, SAFE_STATE, Wish};
+use crate::state::desired_values::{Place, SAFE_STATE, DesiredValue};
 use crate::version::VENDORS_VERSION;
 use crate::{DeviceNumber, Priority, TwinRef};
 
@@ -64,8 +64,8 @@ impl Decider<'_> {
 
     /// Whether a command that has succeeded may hold `wish`. A schedule, or for a vendor anybody, may have set a value since
     /// it was issued.
-    pub(super) fn may_hold(&self, number: DeviceNumber, command: &message::CommandRecord, wish: &Wish) -> bool {
-        let replaced = self.scratch.device(number).and_then(|twin| twin.twin.wishes.at(&wish.place()));
+    pub(super) fn may_hold(&self, number: DeviceNumber, command: &message::CommandRecord, desired: &DesiredValue) -> bool {
+        let replaced = self.scratch.device(number).and_then(|twin| twin.twin.desired_values.at(&desired.place()));
         let Some(replaced) = replaced else { return true };
         !replaced.is_of_schedule() && (!command.is_of_vendor || may_replace(&command.caller, replaced))
     }
@@ -121,12 +121,12 @@ impl Steering<'_> {
 
     fn check_undo(&self, id: &str) -> Result<(), Failure> {
         let holder = holder_of(id);
-        let foreign = self.twin.wishes().iter().find(|wish| *wish.holder == *holder && !is_own(self.caller, wish));
+        let foreign = self.twin.desired_values().iter().find(|desired| *desired.holder == *holder && !is_own(self.caller, desired));
         self.refuse_if_any(foreign)
     }
 
     fn check_replacement(&self, attribute: &Attribute, priority: Priority) -> Result<(), Failure> {
-        let replaced = self.twin.twin.wishes.at(&Place::exact(attribute.number, priority));
+        let replaced = self.twin.twin.desired_values.at(&Place::exact(attribute.number, priority));
         self.refuse_if_any(replaced.filter(|replaced| !may_replace(self.caller, replaced)))
     }
 
@@ -142,14 +142,14 @@ impl Steering<'_> {
     }
 
     fn check_release(&self, attribute: &Attribute, priority: Priority) -> Result<(), Failure> {
-        let released = self.twin.twin.wishes.at(&Place::exact(attribute.number, priority));
+        let released = self.twin.twin.desired_values.at(&Place::exact(attribute.number, priority));
         self.refuse_if_any(released.filter(|released| !is_own(self.caller, released)))
     }
 
-    fn refuse_if_any(&self, foreign: Option<&Wish>) -> Result<(), Failure> {
-        let Some(wish) = foreign else { return Ok(()) };
-        let attribute = self.kind.attribute(wish.attribute).map_or("", |attribute| &attribute.name);
-        let held = Failure::held(self.twin.name(), attribute, wish);
+    fn refuse_if_any(&self, foreign: Option<&DesiredValue>) -> Result<(), Failure> {
+        let Some(desired) = foreign else { return Ok(()) };
+        let attribute = self.kind.attribute(desired.attribute).map_or("", |attribute| &attribute.name);
+        let held = Failure::held(self.twin.name(), attribute, desired);
         Err(Failure { message: format!("{ONLY_OWN}: {}", held.message), ..held })
     }
 
@@ -182,12 +182,12 @@ fn check_hold_time(hold_ms: u64, hold_max: Duration) -> Result<(), Failure> {
     Err(forbidden(text))
 }
 
-fn is_own(caller: &str, wish: &Wish) -> bool {
-    !caller.is_empty() && (*wish.holder == *caller || wish.caller.as_deref() == Some(caller))
+fn is_own(caller: &str, desired: &DesiredValue) -> bool {
+    !caller.is_empty() && (*desired.holder == *caller || desired.caller.as_deref() == Some(caller))
 }
 
 /// Nobody has set the safe state, or the last value that precedes it. Both return when the vendor's value ends.
-fn may_replace(caller: &str, wish: &Wish) -> bool {
-    let precedes_safe_state = wish.priority == Priority::Default && wish.holder.is_empty() && wish.until_us.is_some();
-    is_own(caller, wish) || *wish.holder == *SAFE_STATE || precedes_safe_state
+fn may_replace(caller: &str, desired: &DesiredValue) -> bool {
+    let precedes_safe_state = desired.priority == Priority::Default && desired.holder.is_empty() && desired.until_us.is_some();
+    is_own(caller, desired) || *desired.holder == *SAFE_STATE || precedes_safe_state
 }

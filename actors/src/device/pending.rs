@@ -5,7 +5,7 @@ use crate::device::Session;
 use crate::kind::Kind;
 use crate::message::{self, DeliveredValue};
 use crate::state::desired_values::Place;
-use crate::{Priority, TwinRef, Wish};
+use crate::{Priority, TwinRef, DesiredValue};
 
 /// The pending deliveries of a device according to its twin.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -34,8 +34,8 @@ impl PendingDeliveries {
         // The old value of such an attribute would undo the command.
         let commanded = kind.into_iter().flat_map(|kind| open.iter().flat_map(move |it| sets(kind, &it.action)));
         let commanded: Vec<u32> = commanded.map(|(_, attribute)| attribute.number.to_message()).collect();
-        let is_due = |wish: &&Wish| !commanded.contains(&wish.attribute.to_message()) || !twin.reports(wish);
-        let values = twin.desired().filter(is_due).map(|wish| delivered(twin, kind, wish));
+        let is_due = |desired: &&DesiredValue| !commanded.contains(&desired.attribute.to_message()) || !twin.reports(desired);
+        let values = twin.desired().filter(is_due).map(|desired| delivered(twin, kind, desired));
         let releases = twin.releases().iter().filter(|release| !commanded.contains(&release.attribute));
         Self {
             sessions: sessions.collect(),
@@ -57,28 +57,28 @@ fn command_delivery(command: &message::CommandRecord) -> message::CommandDeliver
 }
 
 /// A value in force, with what its gateway needs to go on without the cluster.
-fn delivered(twin: TwinRef<'_>, kind: Option<&Kind>, in_force: &Wish) -> DeliveredValue {
+fn delivered(twin: TwinRef<'_>, kind: Option<&Kind>, in_force: &DesiredValue) -> DeliveredValue {
     let value = Some(in_force.value.to_message());
     let Some((kind, wanted)) = kind.zip(twin.wanted(in_force)) else {
         let attribute = in_force.attribute.to_message();
         return DeliveredValue { attribute, value, priority: in_force.priority.to_message(), ..Default::default() };
     };
-    let following = following(twin, kind, wanted).iter().map(|wish| held(twin, kind, wish)).collect();
+    let following = following(twin, kind, wanted).iter().map(|desired| held(twin, kind, desired)).collect();
     DeliveredValue { value, following, ..held(twin, kind, wanted) }
 }
 
 /// The values that the shard would put in force after `wanted`, if nobody set or renewed any.
-fn following(twin: TwinRef<'_>, kind: &Kind, wanted: &Wish) -> Vec<Wish> {
+fn following(twin: TwinRef<'_>, kind: &Kind, wanted: &DesiredValue) -> Vec<DesiredValue> {
     if wanted.is_kept() {
         return wanted.safe_value(kind).into_iter().collect();
     }
-    let all = || twin.twin.wishes.wanted(wanted.attribute);
-    let mut following: Vec<Wish> = all().skip(1).cloned().collect();
-    let default = twin.twin.wishes.at(&Place::exact(wanted.attribute, Priority::Default));
+    let all = || twin.twin.desired_values.wanted(wanted.attribute);
+    let mut following: Vec<DesiredValue> = all().skip(1).cloned().collect();
+    let default = twin.twin.desired_values.at(&Place::exact(wanted.attribute, Priority::Default));
     if default.is_some_and(|default| default.until_us.is_none()) {
         return following;
     }
-    let last = all().max_by_key(|wish| wish.until_us.unwrap_or(i64::MAX));
+    let last = all().max_by_key(|desired| desired.until_us.unwrap_or(i64::MAX));
     let heir = last.and_then(|last| last.heir(kind, last.until_us?));
     following.extend(heir.filter(|heir| heir.until_us.is_some()));
     following.extend(wanted.safe_value(kind));
@@ -86,16 +86,16 @@ fn following(twin: TwinRef<'_>, kind: &Kind, wanted: &Wish) -> Vec<Wish> {
 }
 
 /// A value of the priority array, within the bounds that apply to it.
-fn held(twin: TwinRef<'_>, kind: &Kind, wish: &Wish) -> DeliveredValue {
-    let attribute = kind.attribute(wish.attribute);
-    let bounded = attribute.and_then(|attribute| bounded(attribute, &wish.value, &twin.twin.wishes, wish.priority));
-    let is_endless_of_service = wish.until_us.is_none() && twin.state.service(&wish.holder).is_some();
-    let outage_max_s = if is_endless_of_service { wish.abandoned_after_s(kind) } else { None };
+fn held(twin: TwinRef<'_>, kind: &Kind, desired: &DesiredValue) -> DeliveredValue {
+    let attribute = kind.attribute(desired.attribute);
+    let bounded = attribute.and_then(|attribute| bounded(attribute, &desired.value, &twin.twin.desired_values, desired.priority));
+    let is_endless_of_service = desired.until_us.is_none() && twin.state.service(&desired.holder).is_some();
+    let outage_max_s = if is_endless_of_service { desired.abandoned_after_s(kind) } else { None };
     DeliveredValue {
-        attribute: wish.attribute.to_message(),
-        value: Some(bounded.as_ref().map_or(&wish.value, |(value, _)| value).to_message()),
-        priority: wish.priority.to_message(),
-        until_us: wish.until_us.unwrap_or_default(),
+        attribute: desired.attribute.to_message(),
+        value: Some(bounded.as_ref().map_or(&desired.value, |(value, _)| value).to_message()),
+        priority: desired.priority.to_message(),
+        until_us: desired.until_us.unwrap_or_default(),
         outage_max_s: outage_max_s.unwrap_or_default(),
         ..Default::default()
     }

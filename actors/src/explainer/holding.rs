@@ -6,7 +6,7 @@ use kvarter_schedule::schedule_name;
 
 use crate::Priority;
 use crate::kind::Attribute;
-use crate::state::desired_values::{SAFE_STATE, Wish};
+use crate::state::desired_values::{SAFE_STATE, DesiredValue};
 
 pub struct Holding<'a> {
     pub attribute: &'a Attribute,
@@ -46,24 +46,24 @@ pub enum Origin {
 
 impl Origin {
     /// For a value that is not the service's own.
-    pub(super) fn of(wish: &Wish) -> Self {
-        let holder = &*wish.holder;
-        match wish.priority {
+    pub(super) fn of(desired: &DesiredValue) -> Self {
+        let holder = &*desired.holder;
+        match desired.priority {
             Priority::Limit if holder == "interlock" => Self::Interlock,
             Priority::Limit if holder == "limit" => Self::Pace,
             Priority::Limit => Self::Bound,
-            Priority::Emergency if wish.is_kept() => Self::Operator,
+            Priority::Emergency if desired.is_kept() => Self::Operator,
             Priority::Emergency => Self::Emergency,
             Priority::Operator => Self::Operator,
             Priority::Schedule => match schedule_name(holder) {
-                Some(name) if wish.is_of_schedule() => Self::NamedSchedule(name),
+                Some(name) if desired.is_of_schedule() => Self::NamedSchedule(name),
                 _ => Self::Schedule,
             },
             Priority::Service if holder.contains('/') && !holder.contains([':', ' ']) => {
                 Self::Service(last_part(holder).replace('-', "_"))
             }
             Priority::Default if holder == SAFE_STATE => Self::SafeState,
-            Priority::Default if holder.is_empty() && wish.until_us.is_some() => Self::Leftover,
+            Priority::Default if holder.is_empty() && desired.until_us.is_some() => Self::Leftover,
             Priority::Service | Priority::Default => Self::Client,
         }
     }

@@ -6,7 +6,7 @@ use kvarter_conventions::{Point, district_of_short};
 
 use super::search::Search;
 use crate::message::{self, twin_filter::Area};
-use crate::state::Wish;
+use crate::state::DesiredValue;
 use crate::{AttributeNumber, Catalog, Kind, TwinRef};
 use kvarter_control::ValueRef;
 
@@ -54,14 +54,14 @@ impl<'f> Filter<'f> {
             && labels.iter().all(|(name, value)| twin.labels().get(name) == Some(value))
             && held
                 .as_ref()
-                .is_none_or(|held| twin.wishes().iter().any(|wish| is_so(wish, held) && is_visible(wish.attribute)))
+                .is_none_or(|held| twin.desired_values().iter().any(|desired| is_so(desired, held) && is_visible(desired.attribute)))
             && r#where.iter().all(meets)
             && (former_district.is_empty() || twin.former_names().iter().any(was_there))
             && (refers_to.is_empty() || kind.is_some_and(refers))
             && (route_gateway.is_empty() || route.is_some_and(|route| route.gateway == *route_gateway))
             && (sensor_key.is_empty() || kvarter_conventions::sensor_key(twin.sensor_id()) == *sensor_key)
             && (!out_of_service || twin.is_out_of_service())
-            && (!outranked_schedule || Wish::outranked_schedules(twin.wishes()).next().is_some())
+            && (!outranked_schedule || DesiredValue::outranked_schedules(twin.desired_values()).next().is_some())
             && self.search.finds(twin, kind)
     }
 }
@@ -71,11 +71,11 @@ fn has_sensor_id_within(twin: TwinRef<'_>, seconds: u32) -> bool {
     twin.state.time().0 - stated_us <= i64::from(seconds) * 1_000_000 && twin.stated_sensor_id().is_some()
 }
 
-fn is_so(wish: &Wish, held: &message::HoldFilter) -> bool {
+fn is_so(desired: &DesiredValue, held: &message::HoldFilter) -> bool {
     let is_rest_of_holder = |rest: &str| held.holder.is_empty() || rest.is_empty() || rest.starts_with(' ');
-    !wish.is_property
-        && (held.priorities.is_empty() || held.priorities.contains(&wish.priority.to_message()))
-        && wish.holder.strip_prefix(&*held.holder).is_some_and(is_rest_of_holder)
+    !desired.is_property
+        && (held.priorities.is_empty() || held.priorities.contains(&desired.priority.to_message()))
+        && desired.holder.strip_prefix(&*held.holder).is_some_and(is_rest_of_holder)
 }
 
 /// An unknown comparison never holds.

@@ -17,7 +17,7 @@ use super::copies::Copies;
 use super::records::{KIND, has_schedules, stored};
 use super::selection::{Selection, SelectorIndex};
 use super::tracker::{Directive, Tracker};
-use crate::{CITY, DeviceNumber, Kind, Priority, TwinRef, Wish, message};
+use crate::{CITY, DeviceNumber, Kind, Priority, TwinRef, DesiredValue, message};
 
 /// Devices and reports in one step, and its approximate size in bytes. Other requests wait while it is decided.
 const STEP_PARTS_MAX: usize = 2_000;
@@ -179,7 +179,7 @@ impl Planner {
                     Some(record) => self.note(stored(record), true, ctx),
                     None => self.forget(name),
                 }
-            } else if !self.trackers.is_empty() || twin.wishes.all().iter().any(Wish::is_of_schedule) {
+            } else if !self.trackers.is_empty() || twin.desired_values.all().iter().any(DesiredValue::is_of_schedule) {
                 self.unexamined.push(number);
             }
         }
@@ -248,8 +248,8 @@ impl Planner {
         self.reports.extend(self.selection.assign(number, schedules));
         let Some(device) = device else { return };
         let (set, released) = self.difference(device, ctx);
-        let can_wait = |wish: &Wish| {
-            let held = device.twin.wishes.at(&wish.place()).filter(|held| held.value == wish.value);
+        let can_wait = |desired: &DesiredValue| {
+            let held = device.twin.desired_values.at(&desired.place()).filter(|held| held.value == desired.value);
             held.and_then(|held| held.until_us).is_some_and(|until_us| until_us > ctx.now.0 + RENEWAL_SLACK_US)
         };
         if !released.is_empty() || !set.iter().all(can_wait) {
@@ -267,13 +267,13 @@ impl Planner {
     }
 
     /// The values that the device has to get, and the numbers of the attributes that have to be released.
-    fn difference(&self, device: TwinRef<'_>, ctx: &PlanContext<'_>) -> (Vec<Wish>, Vec<u32>) {
+    fn difference(&self, device: TwinRef<'_>, ctx: &PlanContext<'_>) -> (Vec<DesiredValue>, Vec<u32>) {
         let mut set = self.ordered(device, ctx);
         let mut released = Vec::new();
-        for held in device.wishes().iter().filter(|wish| wish.is_of_schedule()) {
+        for held in device.desired_values().iter().filter(|desired| desired.is_of_schedule()) {
             if self.is_undecided(&held.holder, device, ctx) || set.contains(held) {
-                set.retain(|wish| wish.attribute != held.attribute);
-            } else if set.iter().all(|wish| wish.attribute != held.attribute) {
+                set.retain(|desired| desired.attribute != held.attribute);
+            } else if set.iter().all(|desired| desired.attribute != held.attribute) {
                 released.push(held.attribute.to_message());
             }
         }
@@ -281,7 +281,7 @@ impl Planner {
     }
 
     /// For each attribute, the value of the schedule with the best rank.
-    fn ordered(&self, device: TwinRef<'_>, ctx: &PlanContext<'_>) -> Vec<Wish> {
+    fn ordered(&self, device: TwinRef<'_>, ctx: &PlanContext<'_>) -> Vec<DesiredValue> {
         if device.is_out_of_service() {
             return Vec::new();
         }
@@ -295,21 +295,21 @@ impl Planner {
             }
         }
         holds.sort_by_key(|(rank, ..)| *rank);
-        let mut wishes: Vec<Wish> = Vec::new();
+        let mut desired_values: Vec<DesiredValue> = Vec::new();
         for (_, name, values, until) in holds {
             for (attribute, value) in values {
                 let Some(attribute) = kind.attribute_named(attribute) else { continue };
-                if wishes.iter().all(|wish| wish.attribute != attribute.number) {
-                    wishes.push(Wish {
+                if desired_values.iter().all(|desired| desired.attribute != attribute.number) {
+                    desired_values.push(DesiredValue {
                         holder: Arc::clone(name),
                         until_us: Some(until.0),
                         tolerance: attribute.tolerance,
-                        ..Wish::new(attribute.number, Priority::Schedule, value.clone())
+                        ..DesiredValue::new(attribute.number, Priority::Schedule, value.clone())
                     });
                 }
             }
         }
-        wishes
+        desired_values
     }
 
     /// Whether it is not known what the schedule `holder` orders for the device.
@@ -362,6 +362,6 @@ impl Planner {
         if set.is_empty() && released.is_empty() {
             return None;
         }
-        Some(message::ScheduledChange { device: number.0, set: set.iter().map(Wish::to_message).collect(), released })
+        Some(message::ScheduledChange { device: number.0, set: set.iter().map(DesiredValue::to_message).collect(), released })
     }
 }

@@ -259,7 +259,7 @@ fn steps_are_bounded_and_a_switching_does_not_wait_for_renewals() {
     town.settle();
     assert_eq!(town.value("quay/p-2-699"), Some(80.0));
 
-    let until_us = town.twin("quay/p-0-0").wishes()[0].until_us.unwrap();
+    let until_us = town.twin("quay/p-0-0").desired_values()[0].until_us.unwrap();
     town.now.0 = until_us - 3_600_000_000;
     town.write("quay/schedule-b", "active", r#"{"kind":"luminaire","devices":["last"],"set":{"dimmingLevel":5}}"#);
     let step = town.plan(QUAY).unwrap();

@@ -34,7 +34,7 @@ use crate::service::problems::{failure_cause, failure_report, is_lasting, panic_
 use crate::service::warnings::{Topic, Warnings};
 use crate::service::{ListedTwins, SendBatch, settings_hash, step};
 use crate::shard::ShardContext;
-use crate::state::desired_values::Wish;
+use crate::state::desired_values::DesiredValue;
 use crate::version::{DELIVERIES_VERSION, PROBLEMS_VERSION, RECORDS_VERSION};
 use crate::{CITY, Catalog};
 
@@ -196,8 +196,8 @@ impl Running {
     /// `twins` must include its own.
     fn hash_settings(&self, twins: &[message::Twin]) -> u64 {
         let own = twins.iter().rfind(|twin| twin.name == self.name);
-        let wishes: Vec<Wish> = own.iter().flat_map(|own| &own.desired).filter_map(Wish::from_message).collect();
-        settings_hash(wishes.iter())
+        let desired_values: Vec<DesiredValue> = own.iter().flat_map(|own| &own.desired).filter_map(DesiredValue::from_message).collect();
+        settings_hash(desired_values.iter())
     }
 
     /// Logs why the service cannot run, and writes that to its twin. A service without a twin gets one only for a

@@ -6,7 +6,7 @@ use kvarter_control::{Desired, Exclusion, Identity, Reported, Role, Time, TwinId
 use kvarter_conventions::district_of_short;
 
 use crate::service::{quality, role};
-use crate::state::desired_values::{Bound, SAFE_STATE, Wish};
+use crate::state::desired_values::{Bound, SAFE_STATE, DesiredValue};
 use crate::{Attribute, Catalog, DeviceNumber, Priority, ShardState, TwinRef, setting};
 
 /// The devices of a district by kind. Some may be retired by now.
@@ -30,8 +30,8 @@ impl<'a> DistrictTwins<'a> {
         self.catalog.kind(kind)?.attribute_named(name)
     }
 
-    fn is_own(&self, wish: &Wish) -> bool {
-        wish.priority == Priority::Service && wish.bound == Bound::Exact && *wish.holder == *self.service
+    fn is_own(&self, desired: &DesiredValue) -> bool {
+        desired.priority == Priority::Service && desired.bound == Bound::Exact && *desired.holder == *self.service
     }
 }
 
@@ -78,20 +78,20 @@ impl Twins for DistrictTwins<'_> {
         let twin = self.twin(id);
         let mut desired = Desired::default();
         let Some(attribute) = self.attribute(twin.kind(), attribute) else { return desired };
-        let wishes = twin.wishes().iter().filter(|it| it.attribute == attribute.number && it.bound == Bound::Exact);
+        let desired_values = twin.desired_values().iter().filter(|it| it.attribute == attribute.number && it.bound == Bound::Exact);
         // The highest priority is first.
-        for wish in wishes {
+        for exact in desired_values {
             if desired.in_force.is_none() {
                 let reported = twin.reported_attribute(attribute.number);
-                desired.in_force = Some(wish.value.as_ref());
-                desired.is_met = reported.is_some_and(|reported| wish.is_met_by(reported.value.as_ref().fingerprint()));
+                desired.in_force = Some(exact.value.as_ref());
+                desired.is_met = reported.is_some_and(|reported| exact.is_met_by(reported.value.as_ref().fingerprint()));
             }
-            desired.is_overridden |= matches!(wish.priority, Priority::Emergency | Priority::Operator);
-            if self.is_own(wish) {
-                desired.own = Some(wish.value.as_ref());
-                desired.own_until = wish.until_us.map(Time);
-            } else if *wish.holder == *SAFE_STATE {
-                desired.own_safe_state = Some(wish.value.as_ref());
+            desired.is_overridden |= matches!(exact.priority, Priority::Emergency | Priority::Operator);
+            if self.is_own(exact) {
+                desired.own = Some(exact.value.as_ref());
+                desired.own_until = exact.until_us.map(Time);
+            } else if *exact.holder == *SAFE_STATE {
+                desired.own_safe_state = Some(exact.value.as_ref());
             }
         }
         desired
@@ -100,8 +100,8 @@ impl Twins for DistrictTwins<'_> {
     fn steered_attributes(&self, id: TwinId) -> Vec<&str> {
         let twin = self.twin(id);
         let Some(kind) = self.catalog.kind(twin.kind()) else { return Vec::new() };
-        let own = twin.wishes().iter().filter(|wish| self.is_own(wish));
-        own.filter_map(|wish| Some(kind.attribute(wish.attribute)?.name.as_str())).collect()
+        let own = twin.desired_values().iter().filter(|desired| self.is_own(desired));
+        own.filter_map(|desired| Some(kind.attribute(desired.attribute)?.name.as_str())).collect()
     }
 
     fn role(&self, kind: &str, attribute: &str) -> Option<Role> {

@@ -279,7 +279,7 @@ impl Instance {
     }
 
     fn hash_settings(&self, ctx: ServiceContext<'_>) -> u64 {
-        settings_hash(ctx.state.device_named(&self.name).into_iter().flat_map(|twin| twin.wishes()))
+        settings_hash(ctx.state.device_named(&self.name).into_iter().flat_map(|twin| twin.desired_values()))
     }
 
     fn add_decisions(&mut self, decisions: Decisions) {

@@ -97,22 +97,22 @@ impl<'a> ListedTwin<'a> {
     fn exact_values(self, attribute: &Attribute) -> impl Iterator<Item = ExactValue<'a>> + use<'a> {
         let number = attribute.number;
         let (in_place, copied) = match self {
-            Self::InPlace(twin) => (twin.wishes(), &[][..]),
+            Self::InPlace(twin) => (twin.desired_values(), &[][..]),
             Self::Copied(twin) => (&[][..], &twin.desired[..]),
         };
-        let in_place = in_place.iter().filter(move |wish| wish.attribute == number && wish.bound == Bound::Exact);
-        let in_place = in_place.map(|wish| ExactValue {
-            value: Some(wish.value.as_ref()),
-            priority: Some(wish.priority),
-            holder: &wish.holder,
-            until: wish.until_us.map(Time),
+        let in_place = in_place.iter().filter(move |desired| desired.attribute == number && desired.bound == Bound::Exact);
+        let in_place = in_place.map(|desired| ExactValue {
+            value: Some(desired.value.as_ref()),
+            priority: Some(desired.priority),
+            holder: &desired.holder,
+            until: desired.until_us.map(Time),
         });
-        let copied = copied.iter().filter(move |wish| wish.attribute == number.to_message() && wish.bound == 0);
-        in_place.chain(copied.map(|wish| ExactValue {
-            value: wish.value.as_ref().and_then(ValueRef::from_message),
-            priority: Priority::from_message(wish.priority),
-            holder: &wish.holder,
-            until: (wish.until_us != 0).then_some(Time(wish.until_us)),
+        let copied = copied.iter().filter(move |desired| desired.attribute == number.to_message() && desired.bound == 0);
+        in_place.chain(copied.map(|desired| ExactValue {
+            value: desired.value.as_ref().and_then(ValueRef::from_message),
+            priority: Priority::from_message(desired.priority),
+            holder: &desired.holder,
+            until: (desired.until_us != 0).then_some(Time(desired.until_us)),
         }))
     }
 }

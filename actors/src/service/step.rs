@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use kvarter_control::{BASELINE, Change, Decisions, DesiredChange, NewRecord, Twins, Value};
 use kvarter_trace::{Span, SpanKind};
 
-use crate::decide::accept_wish;
+use crate::decide::accept_desired;
 use crate::message::{self, PatchDesired};
 use crate::version::BASELINE_VERSION;
 use crate::{Catalog, Kind};
@@ -34,7 +34,7 @@ pub(super) fn remove_invalid(changes: &mut Vec<DesiredChange>, twins: &dyn Twins
     let refusal = |one: &DesiredChange| {
         let Change::Set { value, .. } = &one.change else { return None };
         let kind = catalog.kind(twins.identity(twins.find(&one.twin)?).kind)?;
-        let reason = accept_wish(kind, &named(&one.attribute, value), &one.twin).err()?;
+        let reason = accept_desired(kind, &named(&one.attribute, value), &one.twin).err()?;
         Some(format!("{}: {reason}", one.twin))
     };
     let mut refusals = Vec::new();

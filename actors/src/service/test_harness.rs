@@ -191,14 +191,14 @@ impl TestShard {
     pub(super) fn ordered(&self, name: &str, attribute: &str) -> Option<f64> {
         let twin = self.state.device_named(&format!("a/{name}"))?;
         let number = self.catalog.kind(twin.kind())?.attribute_named(attribute)?.number;
-        let wish = twin.wishes().iter().find(|wish| wish.attribute == number && *wish.holder == *SERVICE)?;
-        wish.value.as_ref().number()
+        let desired = twin.desired_values().iter().find(|desired| desired.attribute == number && *desired.holder == *SERVICE)?;
+        desired.value.as_ref().number()
     }
 
     /// A device's first desired number in force, and its holder.
     pub(super) fn in_force(&self, name: &str) -> Option<(f64, &str)> {
-        let wish = self.state.device_named(&format!("a/{name}"))?.desired().next()?;
-        Some((wish.value.as_ref().number()?, &wish.holder))
+        let desired = self.state.device_named(&format!("a/{name}"))?.desired().next()?;
+        Some((desired.value.as_ref().number()?, &desired.holder))
     }
 
     /// What the service reports about itself.

@@ -147,10 +147,10 @@ fn marks(period: DecidedPeriod<'_>, previous_begin: Time, ctx: ServiceContext<'_
             marks.add(Mark::OtherDevices);
         }
         let devices = twins.filter(|twin| twin.twin.identity.class == Class::Device);
-        for wish in devices.filter(|twin| twin.exclusion(period.service).is_none()).flat_map(TwinRef::desired) {
-            if wish.priority == Priority::Emergency || *wish.holder == *playbook::SERVICE {
+        for desired in devices.filter(|twin| twin.exclusion(period.service).is_none()).flat_map(TwinRef::desired) {
+            if desired.priority == Priority::Emergency || *desired.holder == *playbook::SERVICE {
                 marks.add(Mark::Incident);
-            } else if wish.priority == Priority::Operator {
+            } else if desired.priority == Priority::Operator {
                 marks.add(Mark::Operator);
             }
         }

@@ -15,7 +15,7 @@ use crate::service::program_statuses;
 use crate::service::{CityActor, CityReader, FIRST_SHARD, ReaderActor, ReaderMessage, SendBatch, shard_of_service};
 use crate::shard::{ShardContext, ShardMessage};
 use crate::supervision::{ActorStatus, Restarts};
-use crate::version::WISHES_VERSION;
+use crate::version::PRIORITY_ARRAYS_VERSION;
 
 /// Tells the services of the city where their reader is.
 type ReaderAddress = watch::Sender<Option<ActorRef<SendBatch>>>;
@@ -55,7 +55,7 @@ impl Services {
     pub(crate) fn tick(&mut self) {
         let meta = self.ctx.city.cluster.meta();
         // Older programs do not support the facts of a service's step.
-        if meta.version() < WISHES_VERSION {
+        if meta.version() < PRIORITY_ARRAYS_VERSION {
             return;
         }
         let now = self.ctx.now();

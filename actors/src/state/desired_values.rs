@@ -31,7 +31,7 @@ impl Bound {
 
 /// A desired value of an attribute.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Wish {
+pub struct DesiredValue {
     pub bound: Bound,
     pub attribute: AttributeNumber,
     pub priority: Priority,
@@ -52,7 +52,7 @@ pub struct Wish {
     pub(crate) earlier: Option<Arc<message::Earlier>>,
 }
 
-impl Wish {
+impl DesiredValue {
     /// An exact value without holder or end.
     pub(crate) fn new(attribute: AttributeNumber, priority: Priority, value: Value) -> Self {
         Self {
@@ -71,19 +71,19 @@ impl Wish {
     }
 
     /// `None`: it has no value, or its attribute or priority is invalid.
-    pub fn from_message(wish: &message::DesiredAttribute) -> Option<Self> {
+    pub fn from_message(desired: &message::DesiredAttribute) -> Option<Self> {
         Some(Self {
-            bound: Bound::from_message(wish.bound)?,
-            attribute: AttributeNumber::from_message(wish.attribute)?,
-            priority: Priority::from_message(wish.priority)?,
-            value: Value::from_message(wish.value.as_ref()?)?,
-            holder: wish.holder.as_str().into(),
-            caller: Some(wish.caller.as_str()).filter(|caller| !caller.is_empty()).map(Into::into),
-            until_us: (wish.until_us != 0).then_some(wish.until_us),
-            set_us: wish.set_us,
-            tolerance: wish.tolerance,
-            is_property: wish.is_property,
-            earlier: wish.earlier.clone().map(Arc::from),
+            bound: Bound::from_message(desired.bound)?,
+            attribute: AttributeNumber::from_message(desired.attribute)?,
+            priority: Priority::from_message(desired.priority)?,
+            value: Value::from_message(desired.value.as_ref()?)?,
+            holder: desired.holder.as_str().into(),
+            caller: Some(desired.caller.as_str()).filter(|caller| !caller.is_empty()).map(Into::into),
+            until_us: (desired.until_us != 0).then_some(desired.until_us),
+            set_us: desired.set_us,
+            tolerance: desired.tolerance,
+            is_property: desired.is_property,
+            earlier: desired.earlier.clone().map(Arc::from),
         })
     }
 
@@ -141,7 +141,7 @@ impl Wish {
 
     /// Among all values of a twin: each of a schedule that is overridden, with the one that overrides it.
     pub fn outranked_schedules(all: &[Self]) -> impl Iterator<Item = (&Self, &Self)> {
-        all.iter().filter(|wish| wish.is_of_schedule()).filter_map(move |scheduled| {
+        all.iter().filter(|desired| desired.is_of_schedule()).filter_map(move |scheduled| {
             let mut exact = all.iter().filter(|it| it.attribute == scheduled.attribute && it.bound == Bound::Exact);
             Some((scheduled, exact.find(|it| it.is_order() || it.priority == Priority::Service)?))
         })
@@ -163,8 +163,8 @@ impl Wish {
     /// Whether a device that reports a value with this [`ValueRef::fingerprint`] has the desired value.
     pub(crate) fn is_met_by(&self, fingerprint: u64) -> bool {
         match self.value.as_ref() {
-            ValueRef::Number(wished) => (wished - f64::from_bits(fingerprint)).abs() <= self.tolerance,
-            wished => wished.fingerprint() == fingerprint,
+            ValueRef::Number(number) => (number - f64::from_bits(fingerprint)).abs() <= self.tolerance,
+            value => value.fingerprint() == fingerprint,
         }
     }
 }
@@ -214,61 +214,61 @@ impl Place {
 
 /// A device's desired values in the order of their places. Cheap to clone, and one pointer in each twin.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Wishes(Option<Arc<Vec<Wish>>>);
+pub(crate) struct DesiredValues(Option<Arc<Vec<DesiredValue>>>);
 
-impl Wishes {
-    pub(crate) fn all(&self) -> &[Wish] {
-        self.0.as_ref().map_or(&[], |wishes| wishes)
+impl DesiredValues {
+    pub(crate) fn all(&self) -> &[DesiredValue] {
+        self.0.as_ref().map_or(&[], |desired_values| desired_values)
     }
 
-    pub(crate) fn at(&self, place: &Place) -> Option<&Wish> {
+    pub(crate) fn at(&self, place: &Place) -> Option<&DesiredValue> {
         self.find(place).ok().map(|found| &self.all()[found])
     }
 
     /// Those of one attribute.
-    pub(crate) fn of(&self, attribute: AttributeNumber) -> &[Wish] {
+    pub(crate) fn of(&self, attribute: AttributeNumber) -> &[DesiredValue] {
         let all = self.all();
         &all[all.partition_point(|it| it.attribute < attribute)..all.partition_point(|it| it.attribute <= attribute)]
     }
 
     /// The highest for each attribute.
-    pub(crate) fn in_force(&self) -> impl Iterator<Item = &Wish> {
+    pub(crate) fn in_force(&self) -> impl Iterator<Item = &DesiredValue> {
         let mut last = None;
-        let exact = self.all().iter().filter(|wish| wish.bound == Bound::Exact);
-        exact.filter(move |wish| last.replace(wish.attribute) != Some(wish.attribute))
+        let exact = self.all().iter().filter(|desired| desired.bound == Bound::Exact);
+        exact.filter(move |desired| last.replace(desired.attribute) != Some(desired.attribute))
     }
 
     /// The exact values of an attribute, the highest first. Limits and properties are none.
-    pub(crate) fn wanted(&self, attribute: AttributeNumber) -> impl Iterator<Item = &Wish> {
-        let exact = self.all().iter().filter(move |wish| wish.attribute == attribute && wish.bound == Bound::Exact);
-        exact.filter(|wish| wish.priority != Priority::Limit && !wish.is_property)
+    pub(crate) fn wanted(&self, attribute: AttributeNumber) -> impl Iterator<Item = &DesiredValue> {
+        let exact = self.all().iter().filter(move |desired| desired.attribute == attribute && desired.bound == Bound::Exact);
+        exact.filter(|desired| desired.priority != Priority::Limit && !desired.is_property)
     }
 
     /// Whether there are properties, and nothing else.
     pub(super) fn has_only_properties(&self) -> bool {
-        self.0.is_some() && self.all().iter().all(|wish| wish.is_property)
+        self.0.is_some() && self.all().iter().all(|desired| desired.is_property)
     }
 
     /// Whether both are encoded alike. Equality is not enough, since 0 equals −0.
     pub(super) fn is_identical(&self, other: &Self) -> bool {
-        let bytes = |wish: &Wish| wish.to_message().encode_to_vec();
+        let bytes = |desired: &DesiredValue| desired.to_message().encode_to_vec();
         self == other && self.all().iter().map(bytes).eq(other.all().iter().map(bytes))
     }
 
     /// Earliest end of any, microseconds since 1970.
     pub(crate) fn due_us(&self) -> Option<i64> {
-        self.all().iter().filter_map(|wish| wish.until_us).min()
+        self.all().iter().filter_map(|desired| desired.until_us).min()
     }
 
     /// Adds a desired value, or replaces the one in its place.
-    pub(crate) fn put(&mut self, wish: Wish) {
-        let found = self.find(&wish.place());
-        let wishes = Arc::make_mut(self.0.get_or_insert_default());
+    pub(crate) fn put(&mut self, desired: DesiredValue) {
+        let found = self.find(&desired.place());
+        let desired_values = Arc::make_mut(self.0.get_or_insert_default());
         match found {
-            Ok(index) => wishes[index] = wish,
+            Ok(index) => desired_values[index] = desired,
             Err(index) => {
-                wishes.reserve_exact(1);
-                wishes.insert(index, wish);
+                desired_values.reserve_exact(1);
+                desired_values.insert(index, desired);
             }
         }
     }
@@ -280,6 +280,6 @@ impl Wishes {
     }
 
     fn find(&self, place: &Place) -> Result<usize, usize> {
-        self.all().binary_search_by(|wish| wish.place().cmp(place))
+        self.all().binary_search_by(|desired| desired.place().cmp(place))
     }
 }

@@ -3,7 +3,7 @@
 use crate::Priority;
 use crate::decide::SERVICE_GONE_US;
 use crate::kind::{Class, Kind};
-use crate::state::desired_values::{SAFE_STATE, Wish};
+use crate::state::desired_values::{SAFE_STATE, DesiredValue};
 
 /// How long a service's value without an end outlasts its service, where the kind has no `safe_after_s`.
 const ABANDONED_AFTER_S: u32 = 600;
@@ -11,14 +11,14 @@ const ABANDONED_AFTER_S: u32 = 600;
 #[expect(clippy::cast_possible_truncation, reason = "a minute")]
 const SERVICE_GONE_S: u32 = (SERVICE_GONE_US / 1_000_000) as u32;
 
-impl Wish {
+impl DesiredValue {
     /// The safe state in place of this value. `None`: the device returns to its local control.
-    pub(crate) fn safe_value(&self, kind: &Kind) -> Option<Wish> {
+    pub(crate) fn safe_value(&self, kind: &Kind) -> Option<DesiredValue> {
         if kind.safe_after_s == 0 {
             return None;
         }
         let value = kind.safe_state.get(&kind.attribute(self.attribute)?.name)?.clone();
-        Some(Wish {
+        Some(DesiredValue {
             value,
             priority: Priority::Default,
             holder: SAFE_STATE.into(),
@@ -32,13 +32,13 @@ impl Wish {
 
     /// What replaces the last value of an attribute when it ends at `end_us`: the same value, for as long as a device
     /// may continue without a controller; then the safe state.
-    pub(crate) fn heir(&self, kind: &Kind, end_us: i64) -> Option<Wish> {
+    pub(crate) fn heir(&self, kind: &Kind, end_us: i64) -> Option<DesiredValue> {
         let safe = self.safe_value(kind)?;
         if self.priority == Priority::Default {
             return Some(safe);
         }
         let until_us = Some(end_us.saturating_add(i64::from(kind.safe_after_s) * 1_000_000));
-        Some(Wish { value: self.value.clone(), holder: "".into(), until_us, ..safe })
+        Some(DesiredValue { value: self.value.clone(), holder: "".into(), until_us, ..safe })
     }
 
     /// For how many seconds a service's value stays after the service's last step. `None`: until its own end, if any.

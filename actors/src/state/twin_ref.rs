@@ -6,7 +6,7 @@ use kvarter_access::Target;
 use kvarter_conventions::{DEV_EUI_LABEL, Point, last_part};
 
 use crate::message::HandBack;
-use crate::state::desired_values::Wish;
+use crate::state::desired_values::DesiredValue;
 use crate::state::{ShardState, Stream, TwinValue, commands, page, recent, twins};
 use crate::{Attribute, AttributeNumber, Class, Description, DeviceNumber, Kind, ReportedValue, StreamId, message};
 use kvarter_control::{Identity, Time, Value, resolve};
@@ -161,7 +161,7 @@ impl<'a> TwinRef<'a> {
 
     /// The desired value in force, or else the property.
     pub(crate) fn in_force(self, attribute: AttributeNumber) -> Option<&'a Value> {
-        Some(&self.twin.wishes.in_force().find(|wish| wish.attribute == attribute)?.value)
+        Some(&self.twin.desired_values.in_force().find(|desired| desired.attribute == attribute)?.value)
     }
 
     fn stated_or_label(self, attribute: Option<&Attribute>, name: &str) -> Option<&'a str> {
@@ -187,23 +187,23 @@ impl<'a> TwinRef<'a> {
     }
 
     /// All desired values and properties by attribute, each with the one in force first.
-    pub fn wishes(self) -> &'a [Wish] {
-        self.twin.wishes.all()
+    pub fn desired_values(self) -> &'a [DesiredValue] {
+        self.twin.desired_values.all()
     }
 
     /// The desired value in force for each attribute, which the device should report.
-    pub fn desired(self) -> impl Iterator<Item = &'a Wish> {
-        self.twin.wishes.in_force().filter(|wish| !wish.is_property)
+    pub fn desired(self) -> impl Iterator<Item = &'a DesiredValue> {
+        self.twin.desired_values.in_force().filter(|desired| !desired.is_property)
     }
 
     /// Desired values in force that the device does not report.
-    pub fn diverging(self) -> impl Iterator<Item = &'a Wish> {
-        self.desired().filter(move |wish| !self.reports(wish))
+    pub fn diverging(self) -> impl Iterator<Item = &'a DesiredValue> {
+        self.desired().filter(move |desired| !self.reports(desired))
     }
 
     /// A value in force, or the one that it limits. The end of a limit only says when the next change may come.
-    pub(crate) fn wanted(self, in_force: &Wish) -> Option<&'a Wish> {
-        self.twin.wishes.wanted(in_force.attribute).next()
+    pub(crate) fn wanted(self, in_force: &DesiredValue) -> Option<&'a DesiredValue> {
+        self.twin.desired_values.wanted(in_force.attribute).next()
     }
 
     /// Releases that the device's gateway has not confirmed.
@@ -234,9 +234,9 @@ impl<'a> TwinRef<'a> {
         self.awaits_confirmation() || self.diverging().next().is_some()
     }
 
-    pub(crate) fn reports(self, wish: &Wish) -> bool {
-        let reported = self.reported_attribute(wish.attribute);
-        reported.is_some_and(|reported| wish.is_met_by(reported.value.as_ref().fingerprint()))
+    pub(crate) fn reports(self, desired: &DesiredValue) -> bool {
+        let reported = self.reported_attribute(desired.attribute);
+        reported.is_some_and(|reported| desired.is_met_by(reported.value.as_ref().fingerprint()))
     }
 
     /// Commands and receipts in the order in which they were issued.
@@ -256,13 +256,13 @@ impl<'a> TwinRef<'a> {
 
     /// Whether a new connection or a new leader has to deliver something to the device.
     pub fn has_work(self) -> bool {
-        self.has_work_if(|wish| self.reports(wish))
+        self.has_work_if(|desired| self.reports(desired))
     }
 
     /// The same, if `is_met` says which values the device reports.
-    pub(crate) fn has_work_if(self, is_met: impl Fn(&Wish) -> bool) -> bool {
+    pub(crate) fn has_work_if(self, is_met: impl Fn(&DesiredValue) -> bool) -> bool {
         self.open_commands().next().is_some()
             || self.awaits_confirmation()
-            || self.desired().any(|wish| self.wanted(wish).is_some_and(Wish::must_be_known) || !is_met(wish))
+            || self.desired().any(|desired| self.wanted(desired).is_some_and(DesiredValue::must_be_known) || !is_met(desired))
     }
 }

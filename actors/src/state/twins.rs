@@ -12,7 +12,7 @@ use crate::state::header::KindIndex;
 use crate::state::identity::{Identity, PackedName};
 use crate::state::page;
 use crate::state::releases::{ExpiredHolds, Releases};
-use crate::state::desired_values::{Wish, Wishes};
+use crate::state::desired_values::{DesiredValue, DesiredValues};
 use crate::{Description, StreamId, message};
 
 pub(crate) const PER_PAGE: u32 = 64;
@@ -20,7 +20,7 @@ pub(crate) const PER_PAGE: u32 = 64;
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Twin {
     pub(crate) identity: Identity,
-    pub(crate) wishes: Wishes,
+    pub(crate) desired_values: DesiredValues,
     pub(crate) releases: Releases,
     pub(crate) expired_holds: ExpiredHolds,
     /// As in [`Twin::sessions`]; `None` if there is none.
@@ -35,7 +35,7 @@ impl Twin {
     fn new(identity: Identity) -> Self {
         Self {
             identity,
-            wishes: Wishes::default(),
+            desired_values: DesiredValues::default(),
             releases: Releases::default(),
             expired_holds: ExpiredHolds::default(),
             streams: None,
@@ -56,7 +56,7 @@ impl Twin {
 
     /// When the sweep next has to end something, microseconds since 1970.
     fn due_us(&self) -> Option<i64> {
-        self.wishes.due_us().into_iter().chain(self.until_us).min()
+        self.desired_values.due_us().into_iter().chain(self.until_us).min()
     }
 }
 
@@ -176,11 +176,11 @@ impl TwinsPage {
     pub(crate) fn share_properties(&mut self, slot: usize) {
         let Ok(position) = self.find(slot) else { return };
         let (before, rest) = self.twins.split_at_mut(position);
-        let wishes = &mut rest[0].wishes;
-        if wishes.has_only_properties()
-            && let Some(neighbour) = before.iter().rev().find(|twin| twin.wishes.is_identical(wishes))
+        let desired_values = &mut rest[0].desired_values;
+        if desired_values.has_only_properties()
+            && let Some(neighbour) = before.iter().rev().find(|twin| twin.desired_values.is_identical(desired_values))
         {
-            *wishes = neighbour.wishes.clone();
+            *desired_values = neighbour.desired_values.clone();
         }
     }
 
@@ -240,7 +240,7 @@ pub(crate) fn to_record(slot: u32, twin: &Twin) -> message::TwinRecord {
         kind: u32::from(twin.identity.kind.0),
         registered_us: twin.identity.registered_us,
         retired: twin.identity.is_retired,
-        desired: twin.wishes.all().iter().map(Wish::to_message).collect(),
+        desired: twin.desired_values.all().iter().map(DesiredValue::to_message).collect(),
         releases: twin.releases.all().to_vec(),
         expired_holds: twin.expired_holds.all().to_vec(),
         session: twin.last_session().map(StreamId::to_message).unwrap_or_default(),
@@ -256,15 +256,15 @@ pub(crate) fn to_record(slot: u32, twin: &Twin) -> message::TwinRecord {
 fn from_record(record: message::TwinRecord) -> Result<Twin, DamagedBytes> {
     let kind = u16::try_from(record.kind).map_err(|error| page::damaged(format!("kind index: {error}")))?;
     let class = Class::from_message(record.class).ok_or_else(|| page::damaged(format!("class {}", record.class)))?;
-    let mut wishes = Wishes::default();
+    let mut desired_values = DesiredValues::default();
     for desired in &record.desired {
-        let wish = Wish::from_message(desired);
-        wishes.put(wish.ok_or_else(|| page::damaged(format!("desired attribute of `{}`", record.name)))?);
+        let value = DesiredValue::from_message(desired);
+        desired_values.put(value.ok_or_else(|| page::damaged(format!("desired attribute of `{}`", record.name)))?);
     }
     let mut identity = Identity::new(record.name, KindIndex(kind), class, record.registered_us);
     identity.is_retired = record.retired;
     Ok(Twin {
-        wishes,
+        desired_values,
         releases: record.releases.into_iter().collect(),
         expired_holds: record.expired_holds.into_iter().collect(),
         until_us: (record.until_us != 0).then_some(record.until_us),

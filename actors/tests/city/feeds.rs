@@ -62,7 +62,7 @@ async fn a_replica_that_came_by_snapshot_leads_with_services_and_readers_attache
     let mut gateway = Gateway::open(&city, shard, 6, &[LAMP, SENSOR]).await;
     let_loose(&city, shard).await;
     gateway.submit_columns(flow_of(gateway.devices[1], 0, 100)).await;
-    let (lamp, level) = gateway.wish().await;
+    let (lamp, level) = gateway.next_desired().await;
     gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US, level)]).await;
     drop((gateway, city));
 
@@ -88,7 +88,7 @@ async fn a_replica_that_came_by_snapshot_leads_with_services_and_readers_attache
     })
     .await;
     gateway.submit_columns(flow_of(gateway.devices[1], 60, 0)).await;
-    assert_eq!(gateway.wish().await, (lamp, 30.0), "the service goes on where it was");
+    assert_eq!(gateway.next_desired().await, (lamp, 30.0), "the service goes on where it was");
     let applied = city.view(shard).unwrap().applied;
     let mut indexes = Vec::new();
     while feed.position() < applied {

@@ -237,7 +237,7 @@ fn counted_connections_and_the_pages_after_them_have_the_bytes_that_they_always_
 #[test]
 fn held_devices_and_their_services_have_the_bytes_that_they_always_had() {
     let service = || "old-town/lighting".to_owned();
-    let wish = |attribute, priority, level| message::DesiredAttribute {
+    let attribute_of = |attribute, priority, level| message::DesiredAttribute {
         until_us: TIME_US + 60_000_000,
         tolerance: 1.5,
         ..desired(attribute, priority, level, "client:anna")
@@ -248,7 +248,7 @@ fn held_devices_and_their_services_have_the_bytes_that_they_always_had() {
         registered_as(1, &service(), "lighting", 1),
         Fact::DesiredChanged(message::DesiredChanged {
             device: 0,
-            set: vec![wish(1, 2, 93.0), wish(1, 3, 50.0), wish(6, 3, 20.0)],
+            set: vec![attribute_of(1, 2, 93.0), attribute_of(1, 3, 50.0), attribute_of(6, 3, 20.0)],
             ..Default::default()
         }),
         Fact::DesiredChanged(message::DesiredChanged { device: 0, ended: vec![ended], ..Default::default() }),
@@ -264,7 +264,7 @@ fn held_devices_and_their_services_have_the_bytes_that_they_always_had() {
     ];
     let state = check_entry(&entry(facts), "holds");
     let lamp = state.device_named("old-town/lamp-1").unwrap();
-    let levels: Vec<_> = lamp.wishes().iter().map(|wish| (wish.attribute.0, wish.value.as_ref().number())).collect();
+    let levels: Vec<_> = lamp.desired_values().iter().map(|desired| (desired.attribute.0, desired.value.as_ref().number())).collect();
     assert_eq!(levels, [(1, Some(93.0)), (1, Some(50.0))]);
 }
 
@@ -356,20 +356,20 @@ fn timed_steps_of_services_have_the_bytes_that_they_always_had() {
 /// Bounds and limits of desired values, and the client whose command set one, since cluster version 8.
 #[test]
 fn bounds_and_limits_have_the_bytes_that_they_always_had() {
-    let wish =
+    let attribute_of =
         |priority, level, holder, bound| message::DesiredAttribute { bound, ..desired(1, priority, level, holder) };
-    let of_command = message::DesiredAttribute { caller: "client:anna".into(), ..wish(2, 93.0, "command c-1", 0) };
-    let set = vec![of_command, wish(3, 60.0, "old-town/grid", 1), wish(3, 20.0, "old-town/light", 2)];
-    let limited = vec![wish(6, 60.0, "old-town/grid", 0)];
+    let of_command = message::DesiredAttribute { caller: "client:anna".into(), ..attribute_of(2, 93.0, "command c-1", 0) };
+    let set = vec![of_command, attribute_of(3, 60.0, "old-town/grid", 1), attribute_of(3, 20.0, "old-town/light", 2)];
+    let limited = vec![attribute_of(6, 60.0, "old-town/grid", 0)];
     let changed = |set, ended| Fact::DesiredChanged(message::DesiredChanged { set, ended, ..Default::default() });
     let facts = [
         registered(0, "old-town/lamp-1"),
         changed(set, Vec::new()),
-        changed(limited, vec![wish(3, 0.0, "old-town/light", 2)]),
+        changed(limited, vec![attribute_of(3, 0.0, "old-town/light", 2)]),
     ];
     let state = check_entry(&entry(facts), "bounds");
-    let wishes = state.device_named("old-town/lamp-1").unwrap().wishes().to_vec();
-    let holders: Vec<_> = wishes.iter().map(|wish| (&*wish.holder, wish.caller.as_deref())).collect();
+    let desired_values = state.device_named("old-town/lamp-1").unwrap().desired_values().to_vec();
+    let holders: Vec<_> = desired_values.iter().map(|desired| (&*desired.holder, desired.caller.as_deref())).collect();
     assert_eq!(holders, [("old-town/grid", None), ("command c-1", Some("client:anna")), ("old-town/grid", None)]);
 }
 

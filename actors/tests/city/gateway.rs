@@ -87,7 +87,7 @@ impl Gateway {
     }
 
     /// The next desired number for an attribute of a device.
-    pub(crate) async fn wish(&mut self) -> (DeviceNumber, f64) {
+    pub(crate) async fn next_desired(&mut self) -> (DeviceNumber, f64) {
         loop {
             let delivery = self.delivery().await.delivery;
             if let Some(message::delivery::Delivery::Desired(desired)) = delivery.delivery

@@ -261,7 +261,7 @@ async fn lighting_dims_a_lamp_and_its_figures_survive_a_restart() {
     let_loose(&city, shard).await;
     for (minutes, flow, expected) in [(0, 100, 100.0), (60, 0, 30.0)] {
         gateway.submit_columns(flow_of(sensor, minutes, flow)).await;
-        let (device, level) = gateway.wish().await;
+        let (device, level) = gateway.next_desired().await;
         assert_eq!((device, level), (lamp, expected));
         let observed_us = MIDNIGHT_US + minutes * MINUTE_US;
         gateway.submit(&[(lamp, LEVEL, observed_us, level), (lamp, POWER_RATING, observed_us, 80.0)]).await;

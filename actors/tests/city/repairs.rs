@@ -32,7 +32,7 @@ async fn a_new_leader_delivers_the_kept_hold_and_refuses_another() {
     let survivor = fleet.city(leader % 3 + 1);
     assert_eq!(call_until_known(survivor, shard, hold(80.0)).await.unwrap_err().reason(), FailureReason::Held);
     eventually("the end of the operator's hold", async || twin(survivor, shard, PUMP).await.desired.len() == 1).await;
-    let (_, speed) = Gateway::connect(survivor, shard, 1, &[PUMP]).await.wish().await;
+    let (_, speed) = Gateway::connect(survivor, shard, 1, &[PUMP]).await.next_desired().await;
     assert_eq!(speed, 0.0);
     fleet.stop_all().await;
 }

@@ -29,10 +29,10 @@ async fn a_service_of_the_city_steers_services_of_its_districts() {
     eventually("each district has its half", async || {
         let mut halves = 0;
         for (shard, service) in &services {
-            let wishes = twin(&city, *shard, service).await.desired;
+            let desired_values = twin(&city, *shard, service).await.desired;
             let half = Some(Value::Number(25.0).to_message());
-            let is_half = |wish: &message::DesiredAttribute| wish.attribute == u32::from(BUDGET) && wish.value == half;
-            halves += usize::from(wishes.iter().any(is_half));
+            let is_half = |desired: &message::DesiredAttribute| desired.attribute == u32::from(BUDGET) && desired.value == half;
+            halves += usize::from(desired_values.iter().any(is_half));
         }
         halves == 2
     })
@@ -173,7 +173,7 @@ async fn active_alarm(city: &City, rule: &str, source: &str) -> Option<String> {
     let kind = city.catalog().borrow().kind("alarm")?.clone();
     let text = |alarm: &message::Twin, name: &str| {
         let number = u32::from(kind.attribute_named(name)?.number.0);
-        let value = alarm.desired.iter().find(|wish| wish.attribute == number)?.value.as_ref()?;
+        let value = alarm.desired.iter().find(|desired| desired.attribute == number)?.value.as_ref()?;
         Value::from_message(value)?.text().map(str::to_owned)
     };
     let wanted = [("status", "active"), ("rule", rule), ("alertSource", source)];

@@ -34,7 +34,7 @@ const EXPIRY_SLACK: Duration = Duration::from_secs(5);
 pub(super) struct Manner {
     /// Devices of each district that receive commands, and below, desired values.
     ordered: usize,
-    wished: usize,
+    patched: usize,
     /// Time-outs of the commands, used in turn.
     timeouts: &'static [Duration],
     /// Between the end of one command and the next.
@@ -47,7 +47,7 @@ impl Manner {
     /// As varied as possible. The shortest time-out ends during most faults.
     pub(super) const VARIED: Self = Self {
         ordered: 2,
-        wished: 1,
+        patched: 1,
         timeouts: &[Duration::from_secs(1), Duration::from_secs(5), Duration::from_secs(20)],
         pause: Duration::from_millis(150),
         is_prompt: false,
@@ -55,7 +55,7 @@ impl Manner {
     /// For measuring waits.
     pub(super) const PROMPT: Self = Self {
         ordered: 4,
-        wished: 0,
+        patched: 0,
         timeouts: &[Duration::from_secs(20)],
         pause: Duration::from_millis(20),
         is_prompt: true,
@@ -121,8 +121,8 @@ impl Steering {
             let names = districts.iter().flat_map(|district| (0..count).map(move |number| (district, number)));
             names.map(|(district, number)| Ok(format!("{district}/devices/{role}-{number}").parse()?)).collect()
         };
-        let (ordered, wished) = (names("ordered", manner.ordered)?, names("wished", manner.wished)?);
-        let all: Vec<String> = ordered.iter().chain(&wished).map(DeviceName::to_string).collect();
+        let (ordered, patched) = (names("ordered", manner.ordered)?, names("wished", manner.patched)?);
+        let all: Vec<String> = ordered.iter().chain(&patched).map(DeviceName::to_string).collect();
         register(client, all.iter().map(|name| device(name, KIND)).collect()).await?;
         let (stop_operators, stop_devices) = (CancellationToken::new(), CancellationToken::new());
         let mut devices = JoinSet::new();
@@ -136,7 +136,7 @@ impl Steering {
         }
         let begin = Instant::now();
         let mut registers = JoinSet::new();
-        for device in wished {
+        for device in patched {
             let register = Register { client: client.clone(), nodes: nodes.to_vec(), device, begin };
             registers.spawn(register.exercise(stop_operators.clone()));
         }

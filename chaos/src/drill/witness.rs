@@ -103,7 +103,7 @@ async fn call(client: &Client, devices: &[DeviceName], end: &CancellationToken) 
         let outcome = loop {
             let outcome = match number.is_multiple_of(2) {
                 true => client.twin(device, Duration::ZERO).await.map(drop),
-                false => wish(client, device, number).await,
+                false => patch_setpoint(client, device, number).await,
             };
             match outcome {
                 Err(ApiError::NotApplied { .. } | ApiError::Unknown { .. }) if begin.elapsed() < CALL_MAX => {
@@ -124,7 +124,7 @@ async fn call(client: &Client, devices: &[DeviceName], end: &CancellationToken) 
     calls
 }
 
-async fn wish(client: &Client, device: &DeviceName, number: usize) -> Result<(), ApiError> {
+async fn patch_setpoint(client: &Client, device: &DeviceName, number: usize) -> Result<(), ApiError> {
     let degrees = 10.0 + f64::from(u8::try_from(number % 100).unwrap_or(0)) / 10.0;
     client.patch_desired(setting(device.as_str(), [(ATTRIBUTE, degrees.into())])).await.map(drop)
 }

@@ -113,8 +113,8 @@ impl Call for ConfigCommand {
 }
 
 /// Whether an operator has set it without an end.
-fn is_setting(wish: &&DesiredValue) -> bool {
-    wish.priority() == Priority::Operator && wish.until_time.is_none()
+fn is_setting(desired: &&DesiredValue) -> bool {
+    desired.priority() == Priority::Operator && desired.until_time.is_none()
 }
 
 fn of_services(services: &[Twin]) -> BTreeMap<String, BTreeMap<String, Json>> {
@@ -237,7 +237,7 @@ async fn set_services(
         };
         let kind = twin.device.as_ref().and_then(|device| kinds.iter().find(|kind| kind.name == device.kind));
         let attributes = kind.map_or(&[][..], |kind| &kind.attributes);
-        let wish = |(attribute, value): (&String, &Json)| {
+        let to_desired = |(attribute, value): (&String, &Json)| {
             let is_text = written::takes_text(attributes, attribute);
             let value = if is_text { &written["services"][name][attribute] } else { value };
             let typed = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
@@ -246,8 +246,8 @@ async fn set_services(
             Ok(DesiredValue { attribute: attribute.clone(), value, ..DesiredValue::default() })
         };
         let known: Vec<_> = twin.desired.iter().filter(is_setting).map(|set| (&set.attribute, &set.value)).collect();
-        let mut set = settings.iter().map(wish).collect::<anyhow::Result<Vec<_>>>()?;
-        set.retain(|wish| !known.contains(&(&wish.attribute, &wish.value)));
+        let mut set = settings.iter().map(to_desired).collect::<anyhow::Result<Vec<_>>>()?;
+        set.retain(|desired| !known.contains(&(&desired.attribute, &desired.value)));
         if set.is_empty() {
             continue;
         }

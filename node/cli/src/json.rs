@@ -88,7 +88,7 @@ pub(super) fn twin(twin: &Twin) -> Json {
         "device": twin.device.as_ref().map(device),
         "reported": reported.collect::<Map<_, _>>(),
         "desired": desired(&twin.desired),
-        "wishes": twin.desired.iter().chain(&twin.outranked).map(wish).collect::<Vec<_>>(),
+        "wishes": twin.desired.iter().chain(&twin.outranked).map(desired_value).collect::<Vec<_>>(),
         "releases": twin.releases.iter().map(release).collect::<Vec<_>>(),
         "hand_back": connectivity.map(|it| without(it.hand_back().as_str_name(), "HAND_BACK_")),
         "connected": connectivity.is_some_and(|connectivity| connectivity.connected),
@@ -119,7 +119,7 @@ pub(super) fn desired(values: &[DesiredValue]) -> Json {
 }
 
 /// An entry of a priority array, with its holder and end.
-pub(super) fn wish(one: &DesiredValue) -> Json {
+pub(super) fn desired_value(one: &DesiredValue) -> Json {
     fields!(one: attribute, holder, caller, property;
         "value": value(one.value.as_ref()),
         "priority": priority(one.priority()),

@@ -243,15 +243,15 @@ async fn is_hidden(service: &str, client: &Client) -> anyhow::Result<bool> {
 async fn set(service: &str, settings: &[(String, String)], client: &Client, output: Output) -> anyhow::Result<()> {
     let (names, kind) = find_started(service, client).await?;
     let zone = time::zone_for(&kind.attributes, client).await?;
-    let wish = |(attribute, typed): &(String, String)| {
+    let to_desired = |(attribute, typed): &(String, String)| {
         let value = Some(value::parse_as(&kind.attributes, attribute, typed, &zone)?);
         Ok(DesiredValue { attribute: attribute.clone(), value, ..DesiredValue::default() })
     };
-    let wishes = settings.iter().map(wish).collect::<anyhow::Result<Vec<_>>>()?;
+    let desired_values = settings.iter().map(to_desired).collect::<anyhow::Result<Vec<_>>>()?;
     let changes: Vec<_> = settings.iter().map(|(name, value)| format!("{name}={value}")).collect();
     let changes = changes.join(", ");
     let patch = |name: &String| {
-        let (set, priority) = (wishes.clone(), Priority::Operator.into());
+        let (set, priority) = (desired_values.clone(), Priority::Operator.into());
         client.patch_desired(PatchDesiredRequest { name: name.clone(), set, priority, ..Default::default() })
     };
     for names in names.chunks(CONCURRENT_PATCHES) {

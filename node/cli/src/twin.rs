@@ -245,9 +245,9 @@ impl Call for TwinCommand {
 }
 
 /// `command 5f3a of client:anna`
-pub(super) fn holder(wish: &DesiredValue) -> String {
-    let holder = if wish.holder.is_empty() { "a former holder" } else { &wish.holder };
-    if wish.caller.is_empty() { holder.to_owned() } else { format!("{holder} of {}", wish.caller) }
+pub(super) fn holder(desired: &DesiredValue) -> String {
+    let holder = if desired.holder.is_empty() { "a former holder" } else { &desired.holder };
+    if desired.caller.is_empty() { holder.to_owned() } else { format!("{holder} of {}", desired.caller) }
 }
 
 /// The fields of desired values that can name a person.
@@ -258,15 +258,15 @@ pub(super) fn authors<'a>(
 }
 
 /// `at 93 by client:anna (operator) until 2026-12-17 20:00:00+01:00`, where `value` is the 93.
-fn wished(wish: &DesiredValue, value: &str, zone: &TimeZone) -> String {
-    let priority = json::priority(wish.priority()).to_lowercase();
-    let value = match wish.bound() {
+fn hold_text(desired: &DesiredValue, value: &str, zone: &TimeZone) -> String {
+    let priority = json::priority(desired.priority()).to_lowercase();
+    let value = match desired.bound() {
         Bound::Unspecified => format!("at {value}"),
         Bound::AtMost => format!("at most {value}"),
         Bound::AtLeast => format!("at least {value}"),
     };
-    let holder = holder(wish);
-    let until = wish.until_time.map(|until| format!(" until {}", time::show_message(until, zone))).unwrap_or_default();
+    let holder = holder(desired);
+    let until = desired.until_time.map(|until| format!(" until {}", time::show_message(until, zone))).unwrap_or_default();
     format!("{value} by {holder} ({priority}){until}")
 }
 

@@ -21,7 +21,7 @@ async fn a_connection_bears_as_many_calls_at_once_as_it_may_have() {
     let client = Client::connect(ClientConfig { keep_alive_deadline: PATIENCE, ..once }).await.unwrap();
 
     for _ in 0..ROUNDS {
-        let answers = join_all((0..CALLS).map(|number| wish(&client, &device, number))).await;
+        let answers = join_all((0..CALLS).map(|number| patch_setpoint(&client, &device, number))).await;
         for answer in answers {
             let is_told =
                 matches!(answer, Ok(()) | Err(ApiError::NotApplied { reason: Some(ErrorReason::Overloaded), .. }));
@@ -31,7 +31,7 @@ async fn a_connection_bears_as_many_calls_at_once_as_it_may_have() {
     assert!(client.twin(&device, Duration::ZERO).await.unwrap().twin.is_some());
 }
 
-async fn wish(client: &Client, device: &DeviceName, number: u32) -> Result<(), ApiError> {
+async fn patch_setpoint(client: &Client, device: &DeviceName, number: u32) -> Result<(), ApiError> {
     let degrees = 5.0 + f64::from(number % 250) / 10.0;
     client.patch_desired(setting(device.as_str(), [("temperatureSetpoint", degrees.into())])).await.map(drop)
 }

@@ -32,7 +32,7 @@ use crate::causes::Sky;
 use crate::device::DeviceIndex;
 use crate::draw::{Draw, Subject};
 use crate::measure::Site;
-use crate::order::{Order, OrderRefused, Wish};
+use crate::order::{Order, OrderRefused, Instruction};
 use crate::replay::bins::RecordedBins;
 use crate::signal::{Signal, SimulatedKind, TimedReading, Value};
 use beat::{Beat, beats};
@@ -211,15 +211,15 @@ impl SimulatedCity {
         at: Timestamp,
         readings: &mut Vec<TimedReading>,
     ) -> Result<Obedience, OrderRefused> {
-        let wish = order.understood_by(self.plan.role(device).0)?;
-        Ok(self.obey(device, wish, at, readings))
+        let instruction = order.understood_by(self.plan.role(device).0)?;
+        Ok(self.obey(device, instruction, at, readings))
     }
 
     /// Applies a requested action, unless the device ignores it.
     pub(crate) fn obey(
         &mut self,
         device: DeviceIndex,
-        wish: Wish,
+        instruction: Instruction,
         at: Timestamp,
         readings: &mut Vec<TimedReading>,
     ) -> Obedience {
@@ -234,9 +234,9 @@ impl SimulatedCity {
         self.registers.extend(at, &self.course);
         self.settle(device, at);
         let charger = self.chargers.get_mut(ordinal as usize).filter(|_| kind == SimulatedKind::EvCharger);
-        let signal = match wish {
-            Wish::Set(signal, _) if self.faults.ignores_orders(device, signal) => signal,
-            Wish::Set(signal, value) => {
+        let signal = match instruction {
+            Instruction::Set(signal, _) if self.faults.ignores_orders(device, signal) => signal,
+            Instruction::Set(signal, value) => {
                 if let (Signal::EvChargerChargingLimit, Value::Number(limit_w), Some(charger)) =
                     (signal, &value, charger)
                 {
@@ -256,14 +256,14 @@ impl SimulatedCity {
                 self.setpoints.want(device, signal, value);
                 signal
             }
-            Wish::SwitchFeeder { feeder, is_closed } => {
+            Instruction::SwitchFeeder { feeder, is_closed } => {
                 for lamp in self.plan.partners(kind, ordinal, SimulatedKind::Luminaire) {
                     self.settle(self.plan.device(SimulatedKind::Luminaire, lamp), at);
                 }
                 self.setpoints.switch_feeder(ordinal, feeder, is_closed);
                 Signal::CabinetTotalActivePower
             }
-            Wish::Unlock => {
+            Instruction::Unlock => {
                 if let Some(charger) = charger {
                     charger.unlock();
                 }

@@ -42,7 +42,7 @@ pub enum OrderRefused {
 
 /// What a device should do.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Wish {
+pub(crate) enum Instruction {
     /// Set this signal to this value.
     Set(Signal, Value),
     /// `feeder` is below 32.
@@ -68,10 +68,10 @@ const SETTERS: [(&str, &str, Signal); 11] = [
 
 impl Order {
     /// The action that the order means for a device of this kind.
-    pub(crate) fn understood_by(&self, kind: SimulatedKind) -> Result<Wish, OrderRefused> {
+    pub(crate) fn understood_by(&self, kind: SimulatedKind) -> Result<Instruction, OrderRefused> {
         let argument = |name: &str| self.arguments.get(name);
         match (kind, self.action.as_str()) {
-            (SimulatedKind::EvCharger, "unlock_connector") => Ok(Wish::Unlock),
+            (SimulatedKind::EvCharger, "unlock_connector") => Ok(Instruction::Unlock),
             (SimulatedKind::Cabinet, "switch_feeder") => {
                 let feeder = within("feeder", argument("feeder"), (1.0, FEEDERS_MAX))?;
                 let Some(Argument::Boolean(is_closed)) = argument("closed") else {
@@ -79,7 +79,7 @@ impl Order {
                 };
                 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "1 to 32")]
                 let feeder = feeder as u32 - 1;
-                Ok(Wish::SwitchFeeder { feeder, is_closed: *is_closed })
+                Ok(Instruction::SwitchFeeder { feeder, is_closed: *is_closed })
             }
             (_, action) => {
                 let setter = SETTERS.iter().find(|(name, _, signal)| *name == action && signal.kind() == kind);
@@ -92,7 +92,7 @@ impl Order {
 }
 
 /// The action that sets `signal` to `argument`.
-pub(crate) fn wish(signal: Signal, argument: &Argument) -> Result<Wish, OrderRefused> {
+pub(crate) fn set_desired(signal: Signal, argument: &Argument) -> Result<Instruction, OrderRefused> {
     let attribute = signal.attribute();
     if signal.is_writable() {
         set(signal, attribute, Some(argument))
@@ -102,7 +102,7 @@ pub(crate) fn wish(signal: Signal, argument: &Argument) -> Result<Wish, OrderRef
 }
 
 /// Sets `signal` to the value of the argument `name`, if that has the right type.
-fn set(signal: Signal, name: &'static str, argument: Option<&Argument>) -> Result<Wish, OrderRefused> {
+fn set(signal: Signal, name: &'static str, argument: Option<&Argument>) -> Result<Instruction, OrderRefused> {
     let value = match (argument, signal.shape()) {
         (_, Shape::Number { minimum, maximum } | Shape::Integer { minimum, maximum }) => {
             Some(Value::Number(within(name, argument, (minimum, maximum))?))
@@ -112,7 +112,7 @@ fn set(signal: Signal, name: &'static str, argument: Option<&Argument>) -> Resul
         (Some(Argument::Text(text)), Shape::Text | Shape::List) => Some(Value::Text(text.as_str().into())),
         _ => None,
     };
-    value.map(|value| Wish::Set(signal, value)).ok_or(OrderRefused::ArgumentMissing { argument: name })
+    value.map(|value| Instruction::Set(signal, value)).ok_or(OrderRefused::ArgumentMissing { argument: name })
 }
 
 /// The argument `name`, if within the range.
@@ -142,15 +142,15 @@ pub(crate) mod tests {
     #[test]
     fn kinds_understand_their_own_commands() {
         let level = order(SET_LEVEL, &[(LEVEL_ARGUMENT, Argument::Number(40.0))]);
-        let set = Wish::Set(Signal::LuminaireDimmingLevel, Value::Number(40.0));
+        let set = Instruction::Set(Signal::LuminaireDimmingLevel, Value::Number(40.0));
         assert_eq!(level.understood_by(SimulatedKind::Luminaire), Ok(set));
         let unknown = OrderRefused::UnknownAction { action: SET_LEVEL.to_owned() };
         assert_eq!(level.understood_by(SimulatedKind::Bus), Err(unknown));
         let feeder = [("feeder", Argument::Number(32.0)), ("closed", Argument::Boolean(false))];
-        let switched = Wish::SwitchFeeder { feeder: 31, is_closed: false };
+        let switched = Instruction::SwitchFeeder { feeder: 31, is_closed: false };
         assert_eq!(order("switch_feeder", &feeder).understood_by(SimulatedKind::Cabinet), Ok(switched));
         let sign = order("set_sign", &[("status", Argument::Text("closed".to_owned()))]);
-        let closed = Wish::Set(Signal::GarageStatus, Value::Choice(1));
+        let closed = Instruction::Set(Signal::GarageStatus, Value::Choice(1));
         assert_eq!(sign.understood_by(SimulatedKind::Garage), Ok(closed));
     }
 
@@ -165,11 +165,11 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn only_what_is_writable_can_be_wished_for() {
+    fn only_writable_attributes_accept_desired_values() {
         let number = Argument::Number(25.0);
-        assert!(wish(Signal::WasteContainerBinFullnessThreshold, &number).is_ok());
+        assert!(set_desired(Signal::WasteContainerBinFullnessThreshold, &number).is_ok());
         let refused = OrderRefused::NotWritable { attribute: "fillingLevel" };
-        assert_eq!(wish(Signal::WasteContainerFillingLevel, &number), Err(refused));
-        assert!(wish(Signal::WaterMeterValveOpen, &number).is_err());
+        assert_eq!(set_desired(Signal::WasteContainerFillingLevel, &number), Err(refused));
+        assert!(set_desired(Signal::WaterMeterValveOpen, &number).is_err());
     }
 }

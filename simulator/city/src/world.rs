@@ -243,12 +243,12 @@ impl World {
         at: Timestamp,
         readings: &mut Vec<TimedReading>,
     ) -> Result<Obedience, OrderRefused> {
-        let wish = order::wish(signal, wanted)?;
+        let instruction = order::set_desired(signal, wanted)?;
         if self.is_recorded(device) {
             return Err(OrderRefused::NotWritable { attribute: signal.attribute() });
         }
         let own = self.in_city(device);
-        Ok(self.with_city(readings, |city, readings| city.obey(own, wish, at, readings)))
+        Ok(self.with_city(readings, |city, readings| city.obey(own, instruction, at, readings)))
     }
 
     /// Ends a desired value: the device returns to its local control.

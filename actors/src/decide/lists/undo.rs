@@ -9,7 +9,7 @@ use super::fields::{Fields, restoring};
 use crate::decide::Decider;
 use crate::message::{self, Failure, FieldChange, KeptReason, KeptTwin, ListChange, RebasedField, fact};
 use crate::state::imports::ImportPage;
-use crate::{Class, DeviceNumber, Kind, Priority, TwinRef, Wish};
+use crate::{Class, DeviceNumber, Kind, Priority, TwinRef, DesiredValue};
 
 /// One request ends after this many changes or bytes, so that a long list does not hold up its shard.
 const PART_CHANGES: usize = 500;
@@ -236,15 +236,15 @@ impl Decider<'_> {
 
     /// The values of services and schedules do not count, since they come to any new device.
     fn is_in_use(&self, twin: TwinRef<'_>, kind: &Kind) -> bool {
-        let is_hold = |wish: &Wish| {
-            !wish.is_property && (matches!(wish.priority, Priority::Emergency | Priority::Operator) || wish.is_stated())
+        let is_hold = |desired: &DesiredValue| {
+            !desired.is_property && (matches!(desired.priority, Priority::Emergency | Priority::Operator) || desired.is_stated())
         };
         let imports = self.scratch.imports.iter().map(|(_, page)| page);
         let mut old_readings = imports.filter(|page| !page.import.is_list() && !page.import.is_undone());
         twin.last_sign_of_life_us(kind).is_some()
             || twin.sensor().is_some()
             || twin.session().is_some()
-            || twin.wishes().iter().any(is_hold)
+            || twin.desired_values().iter().any(is_hold)
             || twin.twin.identity.availability().is_some()
             || old_readings.any(|page| page.devices.contains(&twin.number().0))
     }

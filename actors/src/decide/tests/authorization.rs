@@ -62,11 +62,11 @@ fn a_step_that_names_a_foreign_device_changes_nothing() {
     let mut shard = Shard::with("battery", &["school/battery"]);
     let inputs = crate::external_inputs::kinds_seen_by(shard.catalog.kind("lighting").unwrap());
     let service: Vec<_> = inputs.chain(["lighting"]).map(|kind| binding("service", Some(kind), None)).collect();
-    let step = |wishes| {
+    let step = |patches| {
         let step = message::StepService {
             name: "school/lighting".into(),
             kind: "lighting".into(),
-            wishes,
+            wishes: patches,
             ..Default::default()
         };
         Request::StepService(Box::new(step))

@@ -4,7 +4,7 @@ use kvarter_control::{Inspection, Time, TwinId, Twins as _};
 
 use super::hand_back::{LAMP, PUMP, connect, hold, release, sent, service_holds, shard, wait};
 use super::*;
-use crate::Wish;
+use crate::DesiredValue;
 use crate::conditions::Scan;
 use crate::message::{HandBack, HoldChoice, TakeOutOfService};
 use crate::service::DistrictTwins;
@@ -40,12 +40,12 @@ fn pump_alarms(shard: &Shard) -> Vec<String> {
 }
 
 fn schedule(shard: &mut Shard, device: u32) {
-    let wish = Wish {
+    let desired = DesiredValue {
         holder: "a/schedule-night".into(),
         until_us: Some(shard.now.0 + HOUR_US),
-        ..Wish::new(AttributeNumber(1), Priority::Schedule, Value::Number(70.0))
+        ..DesiredValue::new(AttributeNumber(1), Priority::Schedule, Value::Number(70.0))
     };
-    let changes = vec![message::ScheduledChange { device, set: vec![wish.to_message()], released: Vec::new() }];
+    let changes = vec![message::ScheduledChange { device, set: vec![desired.to_message()], released: Vec::new() }];
     shard.ask(Request::StepSchedules(message::StepSchedules { changes, ..Default::default() }));
 }
 
@@ -224,7 +224,7 @@ fn only_an_exemption_from_the_service_that_sets_its_limit_restores_the_safe_stat
     for (service, limit_w) in [("grid", 0.0), ("charging", 4_140.0)] {
         let exemption = message::SetExemption { name: CHARGER.into(), service: service.into(), exempt: true };
         shard.ask(Request::SetExemption(exemption));
-        assert_eq!(shard.state.device_named(CHARGER).unwrap().wishes()[0].value.as_ref().number(), Some(limit_w));
+        assert_eq!(shard.state.device_named(CHARGER).unwrap().desired_values()[0].value.as_ref().number(), Some(limit_w));
     }
 }
 

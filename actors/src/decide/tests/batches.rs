@@ -256,11 +256,11 @@ fn one_batch_equals_batches_of_one(groups: &[Group]) {
 /// The property below found both cases.
 #[test]
 fn a_device_is_as_desired_or_not_within_a_batch_as_between_batches() {
-    let wish = || Op::Patch { name: "a/lamp-1".into(), level: 0, if_version: None, priority: 0, for_ms: 0 };
+    let patch = || Op::Patch { name: "a/lamp-1".into(), level: 0, if_version: None, priority: 0, for_ms: 0 };
     let report = |level| Op::Submit { stream: 1, slip: 0, rows: vec![(1, 1, 0, ValueRef::Number(level))] };
     let attachment = Op::Act(ask(attach(1, &["a/lamp-1"])));
-    one_batch_equals_batches_of_one(&[(vec![wish(), report(0.0), attachment], 0, false)]);
-    one_batch_equals_batches_of_one(&[(vec![wish()], 0, false), (vec![report(0.0), report(1.0)], 0, false)]);
+    one_batch_equals_batches_of_one(&[(vec![patch(), report(0.0), attachment], 0, false)]);
+    one_batch_equals_batches_of_one(&[(vec![patch()], 0, false), (vec![report(0.0), report(1.0)], 0, false)]);
 }
 
 proptest! {

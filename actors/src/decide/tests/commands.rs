@@ -192,8 +192,8 @@ fn what_a_service_has_ordered_and_wished_ends_with_it() {
     taken(&mut shard, step(0, 6, 0));
     set_mode(&mut shard, "automatic");
     let set = vec![named_value("dimmingLevel", ValueRef::Number(40.0))];
-    let wish = message::PatchDesired { name: "a/lamp-1".into(), set, ..Default::default() };
-    taken(&mut shard, message::StepService { wishes: vec![wish], ..step(6, 7, 0) });
+    let patch = message::PatchDesired { name: "a/lamp-1".into(), set, ..Default::default() };
+    taken(&mut shard, message::StepService { wishes: vec![patch], ..step(6, 7, 0) });
     let state = |shard: &Shard, id| command(shard, id).unwrap().state;
     assert_eq!(state(&shard, "lighting-7"), CommandState::Accepted.to_message());
     set_mode(&mut shard, "off");
@@ -203,7 +203,7 @@ fn what_a_service_has_ordered_and_wished_ends_with_it() {
     shard.ask(retire("a/lighting"));
     assert_eq!(state(&shard, "lighting-8"), CommandState::Cancelled.to_message());
     let lamp = shard.state.device_named("a/lamp-1").unwrap();
-    assert!(lamp.wishes().iter().all(|wish| &*wish.holder != "a/lighting"), "{:?}", lamp.wishes());
+    assert!(lamp.desired_values().iter().all(|desired| &*desired.holder != "a/lighting"), "{:?}", lamp.desired_values());
 }
 
 #[test]
@@ -275,6 +275,6 @@ fn facts_and_commands_name_the_client_that_caused_them() {
     });
     assert_eq!((shard.facts.facts.len(), shard.facts.facts[0].caller.as_str()), (1, ""));
     shard.ask(acknowledge(0, "c1", 1));
-    let held = shard.state.device(DeviceNumber(0)).unwrap().wishes()[0].to_message();
+    let held = shard.state.device(DeviceNumber(0)).unwrap().desired_values()[0].to_message();
     assert_eq!((held.holder.as_str(), held.caller.as_str()), ("command c1", "client:anna"));
 }

@@ -37,14 +37,14 @@ fn report(shard: &mut Shard, device: u32, number: f64) {
 
 /// Takes a step that sets the pump's speed. Returns whether each refusal is transient.
 fn take_step(shard: &mut Shard, rest: message::StepService) -> Vec<bool> {
-    let Request::PatchDesired(wish) = patch("a/pump", "speed", ValueRef::Number(80.0), 0) else { panic!("no patch") };
+    let Request::PatchDesired(speed_patch) = patch("a/pump", "speed", ValueRef::Number(80.0), 0) else { panic!("no patch") };
     let (name, kind) = ("a/draining".to_owned(), "draining".to_owned());
-    let step = message::StepService { name, kind, wishes: vec![wish], observed_us: shard.now.0, ..rest };
+    let step = message::StepService { name, kind, wishes: vec![speed_patch], observed_us: shard.now.0, ..rest };
     taken(shard, step).refused.iter().map(|part| part.transient).collect()
 }
 
 fn is_steered(shard: &Shard) -> bool {
-    shard.state.device_named("a/pump").unwrap().wishes().iter().any(|wish| *wish.holder == *"a/draining")
+    shard.state.device_named("a/pump").unwrap().desired_values().iter().any(|desired| *desired.holder == *"a/draining")
 }
 
 fn text<'a>(shard: &'a Shard, attribute: &str) -> &'a str {

@@ -28,8 +28,8 @@ pub(super) fn connect(shard: &mut Shard, stream: u128, hand_back: HandBack) -> V
 /// The next step of the service, with the values and releases of `parts`.
 fn steer(shard: &mut Shard, parts: message::StepService) {
     let cursor = shard.state.service("a/lighting").map_or(0, |service| service.cursor.index);
-    let message::StepService { wishes, releases, .. } = parts;
-    taken(shard, message::StepService { commands: Vec::new(), wishes, releases, ..step(cursor, cursor + 1, 0) });
+    let message::StepService { wishes: patches, releases, .. } = parts;
+    taken(shard, message::StepService { commands: Vec::new(), wishes: patches, releases, ..step(cursor, cursor + 1, 0) });
 }
 
 fn attribute_of(name: &str) -> &'static str {
@@ -45,8 +45,8 @@ pub(super) fn release(name: &str, priority: Priority) -> PatchDesired {
 }
 
 pub(super) fn service_holds(shard: &mut Shard, name: &str, value: f64, for_s: u64) {
-    let wishes = vec![hold(name, value, Priority::Service, for_s)];
-    steer(shard, message::StepService { wishes, ..Default::default() });
+    let patches = vec![hold(name, value, Priority::Service, for_s)];
+    steer(shard, message::StepService { wishes: patches, ..Default::default() });
 }
 
 pub(super) fn wait(shard: &mut Shard, seconds: i64) {

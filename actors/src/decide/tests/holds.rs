@@ -5,7 +5,7 @@ use crate::state::CommandState;
 
 const LEVEL: AttributeNumber = AttributeNumber(1);
 
-fn wish(priority: Priority, level: f64, hold_for: Duration) -> message::PatchDesired {
+fn level_patch(priority: Priority, level: f64, hold_for: Duration) -> message::PatchDesired {
     message::PatchDesired {
         holder: format!("{priority:?}"),
         for_ms: u64::try_from(hold_for.as_millis()).unwrap(),
@@ -27,8 +27,8 @@ fn order(id: &str, level: f64, priority: Priority) -> Request {
 /// The lamp's level in force, and its holder.
 fn in_force(shard: &Shard) -> Option<(Value, String)> {
     let twin = shard.state.device_named("a/lamp-0").unwrap();
-    let wish = twin.desired().find(|wish| wish.attribute == LEVEL)?;
-    Some((wish.value.clone(), wish.holder.to_string()))
+    let desired = twin.desired().find(|desired| desired.attribute == LEVEL)?;
+    Some((desired.value.clone(), desired.holder.to_string()))
 }
 
 fn level(level: f64, holder: &str) -> Option<(Value, String)> {
@@ -38,10 +38,10 @@ fn level(level: f64, holder: &str) -> Option<(Value, String)> {
 #[test]
 fn the_highest_wish_is_in_force_and_the_next_takes_over_when_it_ends() {
     let mut shard = Shard::with_lamps(1);
-    shard.patch(wish(Priority::Service, 50.0, Duration::ZERO));
-    assert_eq!(shard.patch(wish(Priority::Operator, 93.0, Duration::from_secs(60))).outranked_by, []);
+    shard.patch(level_patch(Priority::Service, 50.0, Duration::ZERO));
+    assert_eq!(shard.patch(level_patch(Priority::Operator, 93.0, Duration::from_secs(60))).outranked_by, []);
     assert_eq!(in_force(&shard), level(93.0, "Operator"));
-    let outranked = shard.patch(wish(Priority::Service, 20.0, Duration::ZERO));
+    let outranked = shard.patch(level_patch(Priority::Service, 20.0, Duration::ZERO));
     let [held] = &outranked.outranked_by[..] else { panic!("not told who holds it") };
     assert_eq!((held.holder.as_str(), held.until_us), ("Operator", NOW_US + 60 * SECOND_US));
     assert_eq!(in_force(&shard), level(93.0, "Operator"));
@@ -55,8 +55,8 @@ fn the_highest_wish_is_in_force_and_the_next_takes_over_when_it_ends() {
 #[test]
 fn whoever_ends_a_wish_ends_it_alone() {
     let mut shard = Shard::with_lamps(1);
-    shard.patch(wish(Priority::Operator, 93.0, Duration::ZERO));
-    shard.patch(wish(Priority::Emergency, 100.0, Duration::ZERO));
+    shard.patch(level_patch(Priority::Operator, 93.0, Duration::ZERO));
+    shard.patch(level_patch(Priority::Emergency, 100.0, Duration::ZERO));
     shard.ask(Request::PatchDesired(release(Priority::Service)));
     assert!(shard.facts.facts.is_empty());
     shard.patch(release(Priority::Emergency));
@@ -66,7 +66,7 @@ fn whoever_ends_a_wish_ends_it_alone() {
 #[test]
 fn a_lamp_that_nobody_steers_any_more_comes_to_its_safe_state_after_the_time_of_its_kind() {
     let mut shard = Shard::with_lamps(1);
-    shard.patch(wish(Priority::Operator, 20.0, Duration::ZERO));
+    shard.patch(level_patch(Priority::Operator, 20.0, Duration::ZERO));
     shard.patch(release(Priority::Operator));
     assert_eq!(in_force(&shard), level(20.0, ""));
     shard.sweep_after(Duration::from_secs(899));
@@ -80,7 +80,7 @@ fn a_lamp_that_nobody_steers_any_more_comes_to_its_safe_state_after_the_time_of_
 #[test]
 fn a_device_that_rounds_has_obeyed() {
     let mut shard = Shard::with_lamps(1);
-    shard.patch(wish(Priority::Service, 50.0, Duration::ZERO));
+    shard.patch(level_patch(Priority::Service, 50.0, Duration::ZERO));
     let has_work = |shard: &Shard| shard.state.device_named("a/lamp-0").unwrap().has_work();
     shard.submit(&[(0, 1, 0, ValueRef::Number(48.9))]);
     assert!(has_work(&shard));
@@ -91,7 +91,7 @@ fn a_device_that_rounds_has_obeyed() {
 #[test]
 fn a_command_that_was_carried_out_holds_what_it_set() {
     let mut shard = Shard::with_lamps(1);
-    shard.patch(wish(Priority::Service, 50.0, Duration::ZERO));
+    shard.patch(level_patch(Priority::Service, 50.0, Duration::ZERO));
     let refused = shard.refusal(order("c1", 93.0, Priority::Schedule));
     assert_eq!((refused.reason(), refused.held.unwrap().holder), (FailureReason::Held, "Service".to_owned()));
     shard.ask(order("c2", 93.0, Priority::Operator));
@@ -156,7 +156,7 @@ fn a_command_that_nobody_has_taken_gives_way_to_what_is_wished_since() {
         shard.ask(order(&id.replace(' ', "-"), 30.0, priority));
     }
     shard.ask(order("above", 30.0, Priority::Emergency));
-    shard.patch(wish(Priority::Operator, 93.0, Duration::ZERO));
+    shard.patch(level_patch(Priority::Operator, 93.0, Duration::ZERO));
     let states = ["taken", "older", "of-a-service", "above"].map(|id| state(&shard, id));
     assert_eq!(states, [delivered, cancelled, cancelled, accepted]);
     // The success of a command only cancels waiting commands with a lower priority.

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::conditions::{Notes, Scan};
 use crate::message::{MapMemo, MapRead, ReadMap};
-use crate::state::Wish;
+use crate::state::DesiredValue;
 
 /// Device `n` has the kind `n % 6`.
 const KINDS: [&str; 6] = ["luminaire", "cabinet", "luminaire", "flood_level", "fleet_vehicle", "receiver"];
@@ -191,10 +191,10 @@ impl Watched {
         let stepped = message::ServiceStepped { service: SERVICE.into(), steers: true, ..Default::default() };
         self.push(fact::Fact::ServiceStepped(stepped));
         let Some(device) = device else { return };
-        let wish =
-            Wish { holder: SERVICE.into(), ..Wish::new(AttributeNumber(1), Priority::Service, Value::Number(1.0)) };
+        let desired =
+            DesiredValue { holder: SERVICE.into(), ..DesiredValue::new(AttributeNumber(1), Priority::Service, Value::Number(1.0)) };
         let changed =
-            message::DesiredChanged { device: self.number(device), set: vec![wish.to_message()], ..Default::default() };
+            message::DesiredChanged { device: self.number(device), set: vec![desired.to_message()], ..Default::default() };
         self.push(fact::Fact::DesiredChanged(changed));
     }
 

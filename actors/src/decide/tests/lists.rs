@@ -45,7 +45,7 @@ fn described(number: u32, value: u32) -> message::DeviceRegistration {
 
 fn content(shard: &Shard, number: u32) -> (crate::Description, Vec<message::Value>) {
     let twin = shard.state.device_named(&format!("a/lamp-{number}")).unwrap();
-    (twin.description(), twin.wishes().iter().map(|wish| wish.value.to_message()).collect())
+    (twin.description(), twin.desired_values().iter().map(|desired| desired.value.to_message()).collect())
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use kvarter_access::ORDER_KIND;
 
 use super::*;
-use crate::Wish;
+use crate::DesiredValue;
 
 const LAMP: &str = "a/lamp-0";
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -32,12 +32,12 @@ impl Shard {
         assert!(matches!(reply, Reply::Done(_)), "{reply:?}");
     }
 
-    fn values(&self) -> Vec<Wish> {
-        self.state.device_named(LAMP).unwrap().wishes().to_vec()
+    fn values(&self) -> Vec<DesiredValue> {
+        self.state.device_named(LAMP).unwrap().desired_values().to_vec()
     }
 
     fn level(&self) -> Option<Value> {
-        self.values().first().map(|wish| wish.value.clone())
+        self.values().first().map(|desired| desired.value.clone())
     }
 }
 

@@ -95,9 +95,9 @@ fn a_writer_without_the_permission_learns_nothing_and_a_gateway_cannot_attach() 
 #[test]
 fn the_advice_of_a_service_has_no_personal_value() {
     let mut shard = Shard::with("work_order", &[ORDER]);
-    let wishes = [ORDER, "a/unknown"].map(|twin| assigning(twin, Priority::Service, ANNA)).to_vec();
+    let patches = [ORDER, "a/unknown"].map(|twin| assigning(twin, Priority::Service, ANNA)).to_vec();
     let (name, kind) = ("a/maintenance".to_owned(), "maintenance".to_owned());
-    let step = message::StepService { name, kind, wishes, observed_us: NOW_US, ..Default::default() };
+    let step = message::StepService { name, kind, wishes: patches, observed_us: NOW_US, ..Default::default() };
     shard.ask(Request::StepService(step.into()));
     assert!(has(&shard, "order assignedTo=(personal)"));
     assert!(!contains(&shard.facts.encode_to_vec(), ANNA));

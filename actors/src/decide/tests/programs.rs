@@ -47,7 +47,7 @@ fn is_taken(shard: &mut Shard, step: StepService) -> bool {
     }
 }
 
-fn wish(device: &str, attribute: &str, for_ms: u64) -> message::PatchDesired {
+fn patch_of(device: &str, attribute: &str, for_ms: u64) -> message::PatchDesired {
     let set = vec![named_value(attribute, ValueRef::Number(80.0))];
     message::PatchDesired { name: device.to_owned(), set, for_ms, ..Default::default() }
 }
@@ -55,7 +55,7 @@ fn wish(device: &str, attribute: &str, for_ms: u64) -> message::PatchDesired {
 /// The values that the service holds after a sweep under a leader that began at `led_since_us`.
 fn held_after_sweep(shard: &mut Shard, led_since_us: i64) -> usize {
     shard.commit(|decider| decider.end_abandoned(led_since_us, 100));
-    shard.state.devices(DeviceNumber(0)).flat_map(TwinRef::wishes).filter(|wish| *wish.holder == *NAME).count()
+    shard.state.devices(DeviceNumber(0)).flat_map(TwinRef::desired_values).filter(|desired| *desired.holder == *NAME).count()
 }
 
 fn alarm(shard: &Shard) -> Option<(String, String)> {
@@ -113,8 +113,8 @@ fn no_lease_is_kept_while_an_older_program_may_lead() {
 fn a_silent_program_raises_an_alarm_and_loses_all_its_devices_unless_it_is_of_a_released_client() {
     for (holder, held) in [("copy", 0), ("", 2)] {
         let mut shard = shard_in("automatic");
-        let wishes = vec![wish("a/pump", "speed", 3_600_000), wish("a/lamp", "dimmingLevel", 0)];
-        taken(&mut shard, StepService { wishes, ..step_of(holder, 1) });
+        let patches = vec![patch_of("a/pump", "speed", 3_600_000), patch_of("a/lamp", "dimmingLevel", 0)];
+        taken(&mut shard, StepService { wishes: patches, ..step_of(holder, 1) });
         shard.now.0 += 89 * SECOND_US;
         assert_eq!((held_after_sweep(&mut shard, 0), alarm(&shard)), (2, None));
         shard.now.0 += SECOND_US;
@@ -137,9 +137,9 @@ fn a_hold_is_renewed_only_after_a_tenth_of_its_time_unless_it_gets_shorter() {
         step += 1;
         taken(
             &mut shard,
-            StepService { wishes: vec![wish("a/pump", "speed", hold_s * 1_000)], ..step_of("copy", step) },
+            StepService { wishes: vec![patch_of("a/pump", "speed", hold_s * 1_000)], ..step_of("copy", step) },
         );
-        (shard.state.device_named("a/pump").unwrap().wishes()[0].until_us.unwrap() - NOW_US) / SECOND_US
+        (shard.state.device_named("a/pump").unwrap().desired_values()[0].until_us.unwrap() - NOW_US) / SECOND_US
     };
     assert_eq!([end_after(0, 100), end_after(9, 100), end_after(2, 100), end_after(0, 95)], [100, 100, 111, 106]);
 }
@@ -147,7 +147,7 @@ fn a_hold_is_renewed_only_after_a_tenth_of_its_time_unless_it_gets_shorter() {
 #[test]
 fn a_reported_failure_is_no_step_and_lasts_until_the_next_one() {
     let mut shard = shard_in("automatic");
-    taken(&mut shard, StepService { wishes: vec![wish("a/pump", "speed", 0)], ..step_of("copy", 1) });
+    taken(&mut shard, StepService { wishes: vec![patch_of("a/pump", "speed", 0)], ..step_of("copy", 1) });
     let failed = |holder: &str| StepService {
         holder: holder.to_owned(),
         expected_step: 2,
@@ -215,9 +215,9 @@ fn a_step_with_an_invalid_change_raises_an_alarm_and_gains_nothing_then_or_later
     let mut step = 0;
     let mut report = |attributes: &[&str], total: f64| {
         step += 1;
-        let wishes = attributes.iter().map(|attribute| wish("a/pump", attribute, 0)).collect();
+        let patches = attributes.iter().map(|attribute| patch_of("a/pump", attribute, 0)).collect();
         let figures = vec![named_value("gain", ValueRef::Number(total))];
-        taken(&mut shard, StepService { wishes, figures, ..step_of("copy", step) });
+        taken(&mut shard, StepService { wishes: patches, figures, ..step_of("copy", step) });
         let twin = shard.state.device_named(NAME).unwrap();
         let mut found = conditions(shard.catalog.kind("watering").unwrap(), twin, shard.now);
         (totals(&shard).map(Option::unwrap_or_default), found.any(|condition| condition.rule == "service_refused"))
@@ -243,11 +243,11 @@ fn the_failure_of_a_built_in_service_is_known_in_any_wording_until_its_next_step
 fn a_device_whose_value_is_refused_or_overridden_gains_nothing() {
     let mut shard = shard_in("automatic");
     let step = |shard: &mut Shard, attribute: &str| {
-        let wishes = vec![wish("a/pump", attribute, 0), wish("a/lamp", "dimmingLevel", 0)];
+        let patches = vec![patch_of("a/pump", attribute, 0), patch_of("a/lamp", "dimmingLevel", 0)];
         let gains = vec![gain_of("a/pump", 10.0), gain_of("a/lamp", 1.0)];
         let figures = vec![named_value("reason", ValueRef::Text(attribute))];
         let derived = vec![message::DeviceFigures { name: "a/pump".to_owned(), figures }];
-        taken(shard, StepService { wishes, gains, derived, ..step_of("", 0) });
+        taken(shard, StepService { wishes: patches, gains, derived, ..step_of("", 0) });
         totals(shard)[0].unwrap()
     };
     assert_eq!([step(&mut shard, "speed"), step(&mut shard, "sped")], [11.0, 12.0]);
@@ -256,6 +256,6 @@ fn a_device_whose_value_is_refused_or_overridden_gains_nothing() {
     assert_eq!(pump.reported_attribute(reason).unwrap().value.text(), Some("speed"));
 
     let priority = crate::Priority::Operator.to_message();
-    shard.ask(Request::PatchDesired(message::PatchDesired { priority, ..wish("a/pump", "speed", 60_000) }));
+    shard.ask(Request::PatchDesired(message::PatchDesired { priority, ..patch_of("a/pump", "speed", 60_000) }));
     assert_eq!(step(&mut shard, "speed"), 13.0);
 }

@@ -123,12 +123,12 @@ fn neither_a_hold_nor_a_priority_nor_a_service_nor_a_command_gets_around_the_rul
         assert!(shard.error(Request::PatchDesired(patch)).contains("no end"));
     }
     assert!(shard.refusal(Request::StepService(Box::new(deriving("lighting", 1)))).message.contains("`ideas`"));
-    let wishes = vec![
+    let patches = vec![
         PatchDesired { is_of_portal: true, ..setting(ROUND, "winners=b") },
         setting("city/idea-1", "status=funded"),
     ];
     let records = vec![record(ROUND, "idea_round", "winners=b"), device("city/idea-1", "idea")];
-    let step = message::StepService { wishes, records, derived: Vec::new(), ..deriving("lighting", 1) };
+    let step = message::StepService { wishes: patches, records, derived: Vec::new(), ..deriving("lighting", 1) };
     assert_eq!(taken(&mut shard, step).refused.len(), 3);
     for kind in ["idea_round", "ballot_box"] {
         assert!(shard.catalog.kind(kind).unwrap().commands.is_empty(), "an order could change a {kind}");

@@ -5,7 +5,7 @@ use super::*;
 use crate::Mode;
 use crate::message::PatchDesired;
 
-fn wish(device: &str, values: &[(&str, ValueRef<'_>)]) -> PatchDesired {
+fn patch_of(device: &str, values: &[(&str, ValueRef<'_>)]) -> PatchDesired {
     let set = values.iter().map(|(name, value)| named_value(name, *value)).collect();
     PatchDesired { name: device.to_owned(), set, ..Default::default() }
 }
@@ -38,9 +38,9 @@ fn what_a_service_can_not_have_is_told_in_every_mode() {
         let about = message::DeviceFigures { name: "a/phantom".into(), figures: Vec::new() };
         let asked = message::StepService {
             wishes: vec![
-                wish("a/lamp-0", &[("dimmingLevel", ValueRef::Number(40.0))]),
-                wish("a/ghost", &[("dimmingLevel", ValueRef::Number(40.0))]),
-                wish(
+                patch_of("a/lamp-0", &[("dimmingLevel", ValueRef::Number(40.0))]),
+                patch_of("a/ghost", &[("dimmingLevel", ValueRef::Number(40.0))]),
+                patch_of(
                     "a/lamp-1",
                     &[
                         ("charm", ValueRef::Number(1.0)),
@@ -62,8 +62,8 @@ fn what_a_service_can_not_have_is_told_in_every_mode() {
         assert_eq!(parts, [(1, ""), (2, "charm"), (2, "dimmingLevel"), (3, ""), (4, ""), (5, "")], "{mode:?}");
         let told = refused(&shard).unwrap();
         assert!(told.contains("ghost") && told.ends_with(" more"), "{told}");
-        let is_wished = |lamp| !shard.state.device_named(lamp).unwrap().wishes().is_empty();
-        assert_eq!((is_wished("a/lamp-0"), is_wished("a/lamp-1")), (steered, false));
+        let has_desired_values = |lamp| !shard.state.device_named(lamp).unwrap().desired_values().is_empty();
+        assert_eq!((has_desired_values("a/lamp-0"), has_desired_values("a/lamp-1")), (steered, false));
 
         taken(&mut shard, message::StepService { only_stores: true, ..quiet(3) });
         assert_eq!(refused(&shard).unwrap(), told, "it was not asked again");
@@ -81,7 +81,7 @@ fn that_a_device_has_just_gone_or_is_held_is_no_mistake_of_a_service() {
     shard.ask(retire("a/lamp-2"));
     let ask = |shard: &mut Shard, cursor| {
         let asked = message::StepService {
-            wishes: ["a/lamp-1", "a/lamp-2"].map(|lamp| wish(lamp, &[("dimmingLevel", ValueRef::Number(9.0))])).into(),
+            wishes: ["a/lamp-1", "a/lamp-2"].map(|lamp| patch_of(lamp, &[("dimmingLevel", ValueRef::Number(9.0))])).into(),
             ..step(cursor - 1, cursor, 1)
         };
         let parts = taken(shard, asked).refused;
@@ -127,7 +127,7 @@ attributes: [{number: 4, name: lamps, type: integer}]
 ";
     let mut shard = Shard::with_lamps(1);
     shard.catalog = Catalog::built_in().kinds().map(|kind| Kind::clone(kind)).chain(Kind::from_yaml(text)).collect();
-    let asked = message::StepService { wishes: vec![wish("a/ghost", &[])], ..quiet(1) };
+    let asked = message::StepService { wishes: vec![patch_of("a/ghost", &[])], ..quiet(1) };
     assert_eq!(taken(&mut shard, asked).refused.len(), 1);
     assert!(shard.state.device_named("a/lighting").unwrap().reported_attribute(AttributeNumber(4)).is_none());
 }

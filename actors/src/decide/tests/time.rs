@@ -30,7 +30,7 @@ impl Shard {
     }
 
     fn hours_held(&self, lamp: u32) -> Option<i64> {
-        let hold = self.state.device(DeviceNumber(lamp))?.wishes().iter().find(|wish| wish.is_order())?;
+        let hold = self.state.device(DeviceNumber(lamp))?.desired_values().iter().find(|desired| desired.is_order())?;
         Some((hold.until_us? - self.now.0) / HOUR_US)
     }
 

@@ -53,7 +53,7 @@ impl Shard {
     }
 
     fn lamp_level(&self) -> Option<Value> {
-        self.state.device_named(LAMP).unwrap().desired().next().map(|wish| wish.value.clone())
+        self.state.device_named(LAMP).unwrap().desired().next().map(|desired| desired.value.clone())
     }
 }
 

@@ -74,10 +74,10 @@ fn what_does_not_reach_one_gateway_goes_by_the_next() {
 #[test]
 fn a_changed_wish_does_not_wait_for_the_answer_to_the_old_one() {
     let mut device = DeviceState::default();
-    let wish = |level| desired(ValueRef::Number(level), 0, true);
-    assert_eq!(device.step(wish(10.0), at(0)).deliveries.len(), 1);
-    assert!(device.step(wish(10.0), at(1)).deliveries.is_empty());
-    assert_eq!(device.step(wish(20.0), at(2)).deliveries.len(), 1);
+    let level_of = |level| desired(ValueRef::Number(level), 0, true);
+    assert_eq!(device.step(level_of(10.0), at(0)).deliveries.len(), 1);
+    assert!(device.step(level_of(10.0), at(1)).deliveries.is_empty());
+    assert_eq!(device.step(level_of(20.0), at(2)).deliveries.len(), 1);
 }
 
 #[test]

@@ -85,12 +85,12 @@ impl ExternalService {
         let read = message::ReadTrustedInputs { name: name.to_owned(), kind: self.kind.clone(), replay_us: None };
         let inputs = external_inputs::read(state, catalog, Timestamp(now.0), &read)?;
         let step = self.program.step(Turn { name, kind: &self.kind, now, entries, inputs, state, catalog })?;
-        let wishes = step.wishes.clone();
+        let patches = step.wishes.clone();
         let Reply::ServiceStepTaken(taken) = shard.ask(Request::StepService(Box::new(step)))? else { return Ok(()) };
         if let Some(mistake) = taken.refused.iter().find(|part| !part.transient) {
             return Err(mistake.failure.clone().unwrap_or_default());
         }
-        for (place, patch) in (0..).zip(wishes) {
+        for (place, patch) in (0..).zip(patches) {
             if taken.refused.iter().all(|part| part.place != place) {
                 self.note(&patch, shard, advice);
             }

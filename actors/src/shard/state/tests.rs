@@ -348,13 +348,13 @@ fn a_sweep_expires_what_is_due() {
 fn a_full_sweep_of_abandoned_values_is_followed_by_the_next_at_once() {
     let lamps: Vec<_> = (0..=SWEEP_FACTS_MAX as u64).map(lamp).collect();
     let hold = |name: &String| samples::desiring(name, "dimmingLevel", ValueRef::Number(30.0), Priority::Service);
-    let step = |expected: u64, wishes: Vec<message::PatchDesired>| {
+    let step = |expected: u64, patches: Vec<message::PatchDesired>| {
         Request::StepService(Box::new(message::StepService {
             name: "a/lighting".into(),
             kind: "lighting".into(),
             expected: Some(message::LogPosition { index: expected, ordinal: 0 }),
             cursor: Some(message::LogPosition { index: expected + 1, ordinal: 0 }),
-            wishes,
+            wishes: patches,
             ..Default::default()
         }))
     };
@@ -372,7 +372,7 @@ fn a_full_sweep_of_abandoned_values_is_followed_by_the_next_at_once() {
     }
     let held = |shard: &Shard| {
         let twins = lamps.iter().map(|name| shard.state.device_named(name).unwrap());
-        twins.filter(|twin| twin.wishes().iter().any(|wish| wish.priority == Priority::Service)).count()
+        twins.filter(|twin| twin.desired_values().iter().any(|desired| desired.priority == Priority::Service)).count()
     };
     assert_eq!(held(&shard), lamps.len());
 

@@ -152,14 +152,14 @@ impl Devices {
             return Ok(());
         }
         let observed_us = wall_clock().as_microsecond();
-        let report = |wish: kvarter_api::v1::DesiredAttribute| match wish.value?.kind? {
+        let report = |attribute: kvarter_api::v1::DesiredAttribute| match attribute.value?.kind? {
             value::Kind::Number(number) => {
                 let value = Some(reading::Value::Number(number));
-                Some(Reading { alias, attribute: wish.attribute, observed_us, value })
+                Some(Reading { alias, attribute: attribute.attribute, observed_us, value })
             }
             _ => None,
         };
-        let readings: Vec<Reading> = attributes.into_iter().filter(|wish| !wish.released).filter_map(report).collect();
+        let readings: Vec<Reading> = attributes.into_iter().filter(|attribute| !attribute.released).filter_map(report).collect();
         if readings.is_empty() { Ok(()) } else { self.stream.send(readings).await.map(drop) }
     }
 }

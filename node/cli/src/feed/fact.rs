@@ -54,8 +54,8 @@ fn what(fact: &Fact) -> String {
     }
 }
 
-fn by(wish: &DesiredValue) -> String {
-    if wish.holder.is_empty() { String::new() } else { format!(" (by {})", wish.holder) }
+fn by(desired: &DesiredValue) -> String {
+    if desired.holder.is_empty() { String::new() } else { format!(" (by {})", desired.holder) }
 }
 
 /// The common fields, and the fact's own fields under its name.
@@ -74,10 +74,10 @@ pub(super) fn json(fact: &Fact) -> Json {
         }
         Some(fact::Fact::DeviceRetired(_)) => ("device_retired", json!({})),
         Some(fact::Fact::DesiredChanged(changed)) => {
-            let wishes = |wishes: &[DesiredValue]| wishes.iter().map(json::wish).collect::<Vec<_>>();
-            let (set, ended) = (json::desired(&changed.set), wishes(&changed.ended));
-            let wishes = wishes(&changed.set);
-            ("desired_changed", json!({ "set": set, "wishes": wishes, "clear": changed.clear, "ended": ended }))
+            let to_json = |desired_values: &[DesiredValue]| desired_values.iter().map(json::desired_value).collect::<Vec<_>>();
+            let (set, ended) = (json::desired(&changed.set), to_json(&changed.ended));
+            let desired_values = to_json(&changed.set);
+            ("desired_changed", json!({ "set": set, "wishes": desired_values, "clear": changed.clear, "ended": ended }))
         }
         Some(fact::Fact::CommandChanged(changed)) => (
             "command_changed",

@@ -128,7 +128,7 @@ impl Decision<'_> {
         json!({
             "device": name_of(self.twin),
             "reason": twin["reported"][REASON],
-            "desired": self.twin.desired.iter().map(json::wish).collect::<Vec<_>>(),
+            "desired": self.twin.desired.iter().map(json::desired_value).collect::<Vec<_>>(),
             "plan": rows_json(self.twin, self.kind)[self.plan_list().map_or(PLAN, |list| list.name.as_str())],
             "schedules": self.schedules(),
             "services": self.services.iter().map(service).collect::<Vec<_>>(),

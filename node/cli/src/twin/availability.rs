@@ -221,7 +221,7 @@ fn table(
 
 fn to_json(devices: &[AffectedDevice], is_dry_run: bool) -> Json {
     let devices = devices.iter().map(|device| {
-        let holds: Vec<_> = device.holds.iter().map(json::wish).collect();
+        let holds: Vec<_> = device.holds.iter().map(json::desired_value).collect();
         json!({ "device": name_of(device), "holds": holds, "alarm_rules": device.alarm_rules })
     });
     json!({ "devices": devices.collect::<Vec<_>>(), "dry_run": is_dry_run })

@@ -15,7 +15,7 @@ use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use serde_json::json;
 
-use super::{authors, kind_of, references, release, show, wished};
+use super::{authors, kind_of, references, release, show, hold_text};
 use crate::command::priority;
 use crate::duration::{self, HoldTime};
 use crate::query::label;
@@ -114,8 +114,8 @@ impl Change {
         let set = self.set.iter().map(|(name, typed)| desired(&kind, name, typed, &zone));
         let set = set.collect::<anyhow::Result<Vec<_>>>()?;
         let is_property =
-            |wish: &DesiredValue| kind.attributes.iter().any(|it| it.name == wish.attribute && it.property);
-        let values = set.iter().filter_map(|wish| Some((wish.attribute.as_str(), wish.value.as_ref()?)));
+            |it: &DesiredValue| kind.attributes.iter().any(|it| it.name == it.attribute && it.property);
+        let values = set.iter().filter_map(|it| Some((it.attribute.as_str(), it.value.as_ref()?)));
         let done = match self.hold_time {
             _ if set.is_empty() && description.is_empty() => "released".to_owned(),
             HoldTime::Forever if set.iter().all(is_property) => {
@@ -148,16 +148,16 @@ impl Change {
         if !output.is_json() && !answer.outranked_by.is_empty() {
             let zone = time::shown_zone(client, output).await;
             subjects::name_people(authors(&mut answer.outranked_by), client).await;
-            for wish in &answer.outranked_by {
-                let wished = wished(wish, &value::display(wish.value.as_ref()), &zone);
-                text += &format!("\nit does not apply yet: {} is held {wished}", wish.attribute);
+            for held in &answer.outranked_by {
+                let hold_text = hold_text(held, &value::display(held.value.as_ref()), &zone);
+                text += &format!("\nit does not apply yet: {} is held {hold_text}", held.attribute);
             }
         }
         text.extend(warnings.iter().map(|warning| format!("\nwarning: {warning}")));
         let json = json!({
             "version": answer.version,
             "position": json::position(answer.position.as_ref()),
-            "outranked_by": answer.outranked_by.iter().map(json::wish).collect::<Vec<_>>(),
+            "outranked_by": answer.outranked_by.iter().map(json::desired_value).collect::<Vec<_>>(),
             "warnings": warnings,
         });
         Ok(output.say(&json, text)?)

@@ -44,7 +44,7 @@ pub(super) fn to_json(effects: &[Effect]) -> Json {
             "devices": effect.devices,
             "device_count": effect.device_count,
             "blocking": effect.blocking,
-            "hold": effect.hold.as_ref().map(json::wish),
+            "hold": effect.hold.as_ref().map(json::desired_value),
         })
     };
     effects.iter().map(one).collect()

@@ -99,8 +99,8 @@ impl Holds {
                     Ok(twin) => {
                         for hold in self.of(&twin, &[priority]) {
                             released += 1;
-                            let wished = super::wished(hold, &value::display(hold.value.as_ref()), &zone);
-                            let text = format!("  {}  {} {wished}", short(&device), hold.attribute);
+                            let hold_text = super::hold_text(hold, &value::display(hold.value.as_ref()), &zone);
+                            let text = format!("  {}  {} {hold_text}", short(&device), hold.attribute);
                             output.say(&to_json(&twin, hold), text)?;
                         }
                         if super::release::is_impossible(&twin) {
@@ -209,7 +209,7 @@ fn name(twin: &Twin) -> &str {
 }
 
 fn to_json(twin: &Twin, hold: &DesiredValue) -> Json {
-    let mut shown = json::wish(hold);
+    let mut shown = json::desired_value(hold);
     shown["device"] = name(twin).into();
     shown
 }

@@ -11,7 +11,7 @@ use kvarter_kit::time;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::{authors, is_connected, show, wished};
+use super::{authors, is_connected, show, hold_text};
 use crate::kind::after_hold;
 use crate::{json, subjects};
 
@@ -59,8 +59,8 @@ pub(super) async fn run(
     let json = json!({
         "version": answer.version,
         "position": json::position(answer.position.as_ref()),
-        "outranked_by": answer.outranked_by.iter().map(json::wish).collect::<Vec<_>>(),
-        "still_held": twin.desired.iter().chain(&twin.outranked).map(json::wish).collect::<Vec<_>>(),
+        "outranked_by": answer.outranked_by.iter().map(json::desired_value).collect::<Vec<_>>(),
+        "still_held": twin.desired.iter().chain(&twin.outranked).map(json::desired_value).collect::<Vec<_>>(),
         "warnings": warnings,
     });
     let lines: Vec<_> = lines.iter().map(|line| line.replace(char::is_control, " ")).collect();
@@ -98,10 +98,10 @@ fn still_held(held: &DesiredValue, kind: &Kind, zone: &TimeZone) -> String {
         (Priority::Emergency, _) => {
             format!(
                 "{name} is still held {}; an operator releases that with --priority emergency",
-                wished(held, &value, zone)
+                hold_text(held, &value, zone)
             )
         }
-        _ => format!("{name} is still held {}", wished(held, &value, zone)),
+        _ => format!("{name} is still held {}", hold_text(held, &value, zone)),
     }
 }
 

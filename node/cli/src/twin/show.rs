@@ -14,7 +14,7 @@ use kvarter_kit::time;
 use kvarter_records::modbus;
 use serde_json::{Map, Value as Json};
 
-use super::{authors, availability, holder, is_connected, labels, references, release, running, wished};
+use super::{authors, availability, holder, is_connected, labels, references, release, running, hold_text};
 use crate::table::Table;
 use crate::{json, subjects};
 
@@ -301,19 +301,19 @@ impl Shown<'_> {
 
     /// Who holds which value, the pending releases, and the open commands.
     fn notes(&self) -> Vec<String> {
-        let wished = |wish: &DesiredValue| wished(wish, &self.value(&wish.attribute, wish.value.as_ref()), self.zone);
-        let is_in_table = |wish: &DesiredValue| {
-            wish.until_time.is_none()
-                && (self.kind.class() == KindClass::Record || self.stated(&wish.attribute) == wish.value.as_ref())
+        let hold_text = |desired: &DesiredValue| hold_text(desired, &self.value(&desired.attribute, desired.value.as_ref()), self.zone);
+        let is_in_table = |desired: &DesiredValue| {
+            desired.until_time.is_none()
+                && (self.kind.class() == KindClass::Record || self.stated(&desired.attribute) == desired.value.as_ref())
         };
-        let held = self.twin.desired.iter().filter(|wish| !is_in_table(wish));
-        let held = held.map(|wish| match (self.attribute(&wish.attribute), wish.until_time) {
+        let held = self.twin.desired.iter().filter(|desired| !is_in_table(desired));
+        let held = held.map(|desired| match (self.attribute(&desired.attribute), desired.until_time) {
             (Some(attribute), Some(until)) if attribute.personal_days > 0 => {
-                format!("{} is personal data, kept until {}", wish.attribute, time::show_message(until, self.zone))
+                format!("{} is personal data, kept until {}", desired.attribute, time::show_message(until, self.zone))
             }
-            _ => format!("{} is held {}", wish.attribute, wished(wish)),
+            _ => format!("{} is held {}", desired.attribute, hold_text(desired)),
         });
-        let outranked = self.twin.outranked.iter().map(|wish| format!("  then {} {}", wish.attribute, wished(wish)));
+        let outranked = self.twin.outranked.iter().map(|desired| format!("  then {} {}", desired.attribute, hold_text(desired)));
         let commands = self.twin.open_commands.iter().map(|command| format!("open command: {}", short(command)));
         let releases = self
             .twin

@@ -91,7 +91,7 @@ fn answer(caller: &Caller, changed: message::AvailabilityChanged, is_dry_run: bo
         let kind = catalog.kind(&affected.kind).map(AsRef::as_ref);
         let title = Some(affected.title).filter(|title| !title.is_empty());
         v1::AffectedDevice {
-            holds: affected.holds.into_iter().map(|wish| twin::desired_to_public(wish, kind)).collect(),
+            holds: affected.holds.into_iter().map(|desired| twin::desired_to_public(desired, kind)).collect(),
             device: Some(v1::Device {
                 name: DeviceName::in_full(&affected.name),
                 kind: affected.kind,

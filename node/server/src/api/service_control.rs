@@ -73,8 +73,8 @@ async fn service(caller: &Caller, twin: Twin) -> Result<Service, Status> {
         Kind::Integer(integer) => Some((figure.to_owned(), *integer as f64)),
         _ => None,
     };
-    let wish = twin.desired.iter().find(|wish| wish.attribute == MODE);
-    let mode = wish.and_then(|wish| wish.value.as_ref()?.kind.as_ref()).or_else(|| reported(MODE));
+    let desired = twin.desired.iter().find(|desired| desired.attribute == MODE);
+    let mode = desired.and_then(|desired| desired.value.as_ref()?.kind.as_ref()).or_else(|| reported(MODE));
     let is_active = matches!(mode, Some(Kind::Text(mode)) if mode == "automatic");
     let observed = twin.reported.iter().filter_map(|one| one.observe_time);
     Ok(Service {

@@ -137,7 +137,7 @@ pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Resu
     let position = answer.position.map(|at| conversion::position(shard, at));
     let catalog = caller.catalog();
     let kind = catalog.kind(&answer.kind).map(AsRef::as_ref);
-    let outranked_by = answer.outranked_by.into_iter().map(|wish| twin::desired_to_public(wish, kind));
+    let outranked_by = answer.outranked_by.into_iter().map(|desired| twin::desired_to_public(desired, kind));
     Ok(PatchDesiredResponse { version: answer.version, position, outranked_by: outranked_by.collect() })
 }
 

@@ -37,12 +37,12 @@ pub(crate) fn add(draft: &mut Draft, facts: &message::Facts, state: &ShardState,
             Some(Logged::DesiredChanged(changed)) => {
                 // The draft may have the series from before its attribute became personal.
                 let kind = state.identity(DeviceNumber(changed.device)).and_then(|(_, kind)| catalog.kind(kind));
-                let set = changed.set.iter().filter(|wish| !kind.is_some_and(|kind| kind.is_personal(wish.attribute)));
-                let set = set.map(|wish| (Event::Desired, wish));
-                for (event, wish) in set.chain(changed.ended.iter().map(|wish| (Event::Released, wish))) {
-                    let value = wish.value.as_ref().and_then(ValueRef::from_message).map_or(Value::None, value_of);
-                    let who = [&wish.caller, &wish.holder, caller].into_iter().find(|who| !who.is_empty());
-                    if let Some(series) = series(draft, changed.device, wish.attribute, state, catalog) {
+                let set = changed.set.iter().filter(|desired| !kind.is_some_and(|kind| kind.is_personal(desired.attribute)));
+                let set = set.map(|desired| (Event::Desired, desired));
+                for (event, desired) in set.chain(changed.ended.iter().map(|desired| (Event::Released, desired))) {
+                    let value = desired.value.as_ref().and_then(ValueRef::from_message).map_or(Value::None, value_of);
+                    let who = [&desired.caller, &desired.holder, caller].into_iter().find(|who| !who.is_empty());
+                    if let Some(series) = series(draft, changed.device, desired.attribute, state, catalog) {
                         draft.push(series, event, facts.time_us, &value, who.map_or("", String::as_str));
                     }
                 }

@@ -23,7 +23,7 @@ fn sentences(wording: &Wording, reason: &str) -> Title {
 }
 
 fn lamp(reason: &str, levels: &[(Priority, &str, f64)]) -> message::Twin {
-    let wish = |&(priority, holder, level): &(Priority, &str, f64)| message::DesiredAttribute {
+    let to_desired = |&(priority, holder, level): &(Priority, &str, f64)| message::DesiredAttribute {
         attribute: 1,
         value: Some(Value::Number(level).to_message()),
         priority: priority.to_message(),
@@ -34,7 +34,7 @@ fn lamp(reason: &str, levels: &[(Priority, &str, f64)]) -> message::Twin {
     message::Twin {
         kind: "luminaire".into(),
         reported: vec![message::ReportedAttribute { attribute: 200, value, ..Default::default() }],
-        desired: levels.iter().map(wish).collect(),
+        desired: levels.iter().map(to_desired).collect(),
         ..Default::default()
     }
 }

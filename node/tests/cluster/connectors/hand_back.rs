@@ -270,8 +270,8 @@ impl<'a> Plant<'a> {
     async fn step(&self, fleet: &Fleet) {
         let Steering { kind, attribute, values: [value, _], .. } = self.steering;
         let values = [(attribute.to_owned(), value.into())].into();
-        let wishes = vec![DeviceValues { device: self.name.to_string(), values, hold_time: None }];
-        let step = StepServiceRequest { wishes, ..StepServiceRequest::default() };
+        let devices = vec![DeviceValues { device: self.name.to_string(), values, hold_time: None }];
+        let step = StepServiceRequest { wishes: devices, ..StepServiceRequest::default() };
         take_step(fleet, self.service().as_str(), &format!("steers_{kind}"), step).await;
     }
 

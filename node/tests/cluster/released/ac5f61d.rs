@@ -11,7 +11,7 @@ async fn twin(city: &Reopened, name: &str) -> Value {
 
 /// The value that an operator holds.
 fn held<'a>(twin: &'a Value, attribute: &str) -> &'a Value {
-    let is_held = |wish: &&Value| wish["attribute"] == attribute && wish["priority"] == "OPERATOR";
+    let is_held = |desired: &&Value| desired["attribute"] == attribute && desired["priority"] == "OPERATOR";
     &twin["wishes"].as_array().unwrap().iter().find(is_held).expect(attribute)["value"]
 }
 

@@ -120,15 +120,15 @@ impl Charger {
 
     /// The session that begins on a local day.
     fn session_of(&self, day: i64) -> Option<Session> {
-        let mut session = self.wished_on(day)?;
-        if let Some(next) = self.wished_on(day + 1) {
+        let mut session = self.planned_on(day)?;
+        if let Some(next) = self.planned_on(day + 1) {
             session.leaves = session.leaves.min(next.arrives);
         }
         Some(session)
     }
 
     /// Like `session_of`, but ignoring the next car.
-    fn wished_on(&self, day: i64) -> Option<Session> {
+    fn planned_on(&self, day: i64) -> Option<Session> {
         if let Some(hour) = self.taxi_hour {
             let arrives = moment_of(day, hour.into());
             return Some(Session { day, arrives, leaves: arrives + TAXI_BREAK, energy_kwh: TAXI_KWH, power_w: TAXI_W });

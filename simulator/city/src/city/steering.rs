@@ -78,7 +78,7 @@ impl SimulatedCity {
         let number = number as usize;
         let junction = &mut self.traffic.junctions[ordinal as usize];
         match signal {
-            Signal::TrafficSignalCyclePhase => junction.wish(number),
+            Signal::TrafficSignalCyclePhase => junction.request_phase(number),
             Signal::TrafficSignalCurrentTimePlan => junction.want_plan(number),
             Signal::TrafficSignalEmergencyRoute => junction.want_route(number),
             _ => {}

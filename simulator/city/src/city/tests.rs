@@ -134,16 +134,16 @@ fn a_garage_that_lets_no_car_in_empties() {
 }
 
 #[test]
-fn a_signal_shows_the_wished_phase_until_the_wish_ends() {
+fn a_signal_shows_the_desired_phase_until_it_is_released() {
     let mut city = village(None);
     let signal = city.plan.device(SimulatedKind::TrafficSignal, 0);
-    let wish = crate::order::wish(Signal::TrafficSignalCyclePhase, &Argument::Number(2.0)).unwrap();
+    let instruction = crate::order::set_desired(Signal::TrafficSignalCyclePhase, &Argument::Number(2.0)).unwrap();
     let shown = |city: &mut SimulatedCity, minutes| {
         city.drive(after(minutes));
         (number(city, Signal::TrafficSignalCyclePhase, after(minutes)), city.traffic.plan(0))
     };
     assert_eq!(shown(&mut city, 60).1, 1);
-    city.obey(signal, wish, after(60), &mut Vec::new());
+    city.obey(signal, instruction, after(60), &mut Vec::new());
     assert_eq!((shown(&mut city, 61), shown(&mut city, 62)), ((2.0, 0), (2.0, 0)));
     city.release(signal, Signal::TrafficSignalCyclePhase, after(62));
     // Not at the same moment of every cycle.
@@ -195,13 +195,13 @@ fn bins_with_a_lower_threshold_are_emptied_sooner() {
         (0..10).map(of_bin).sum::<f64>() / 10.0
     };
     let before = fullest(&mut city);
-    let wish = crate::order::wish(Signal::WasteContainerBinFullnessThreshold, &Argument::Number(30.0)).unwrap();
+    let instruction = crate::order::set_desired(Signal::WasteContainerBinFullnessThreshold, &Argument::Number(30.0)).unwrap();
     for bin in 0..10 {
         let device = city.plan.device(SimulatedKind::WasteContainer, bin);
-        assert_eq!(city.obey(device, wish.clone(), after(0), &mut Vec::new()), Obedience::Prompt);
+        assert_eq!(city.obey(device, instruction.clone(), after(0), &mut Vec::new()), Obedience::Prompt);
     }
-    let with_wish = fullest(&mut city);
-    assert!(with_wish < 0.9 * before, "{with_wish} {before}");
+    let with_threshold = fullest(&mut city);
+    assert!(with_threshold < 0.9 * before, "{with_threshold} {before}");
 }
 
 #[test]

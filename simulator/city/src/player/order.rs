@@ -19,12 +19,12 @@ pub(super) struct Desired {
 
 /// The desired values for a device of this kind, without unknown attributes and types.
 pub(super) fn from_desired(desired: &v1::DesiredState, kind: SimulatedKind, catalog: &SignalCatalog) -> Vec<Desired> {
-    let wish = |attribute: &v1::DesiredAttribute| {
+    let to_desired = |attribute: &v1::DesiredAttribute| {
         let signal = catalog.signal(kind, attribute.attribute)?;
         let value = argument_of(attribute.value.as_ref()?)?;
         Some(Desired { signal, value: (!attribute.released).then_some(value) })
     };
-    desired.attributes.iter().filter_map(wish).collect()
+    desired.attributes.iter().filter_map(to_desired).collect()
 }
 
 fn argument_of(value: &v1::Value) -> Option<Argument> {
@@ -67,16 +67,16 @@ mod tests {
     }
 
     #[test]
-    fn a_wish_is_for_an_attribute_of_the_device_s_kind() {
+    fn a_desired_value_is_for_an_attribute_of_the_device_s_kind() {
         let catalog = SignalCatalog::resolve(&kinds()).unwrap();
-        let wish = |attribute| v1::DesiredState {
+        let desired_state = |attribute| v1::DesiredState {
             attributes: vec![v1::DesiredAttribute { attribute, value: number(25.0), ..Default::default() }],
             ..Default::default()
         };
-        let level = wish(catalog.number(Signal::LuminaireDimmingLevel));
+        let level = desired_state(catalog.number(Signal::LuminaireDimmingLevel));
         let lamp = from_desired(&level, SimulatedKind::Luminaire, &catalog);
         let (signal, value) = (Signal::LuminaireDimmingLevel, Argument::Number(25.0));
         assert_eq!(lamp, [Desired { signal, value: Some(value) }]);
-        assert_eq!(from_desired(&wish(4_000), SimulatedKind::Luminaire, &catalog), []);
+        assert_eq!(from_desired(&desired_state(4_000), SimulatedKind::Luminaire, &catalog), []);
     }
 }

@@ -326,8 +326,8 @@ impl Stage {
 
     fn obey_desired(&mut self, gateway: usize, desired: &v1::DesiredState) {
         let Some(device) = self.device(gateway, desired.alias) else { return };
-        let wishes = order::from_desired(desired, self.world.kind(device), &self.catalog);
-        if wishes.is_empty() {
+        let values = order::from_desired(desired, self.world.kind(device), &self.catalog);
+        if values.is_empty() {
             return;
         }
         self.ordered_at = Instant::now();
@@ -337,7 +337,7 @@ impl Stage {
             return;
         }
         let at = self.position;
-        for Desired { signal, value } in wishes {
+        for Desired { signal, value } in values {
             let Some(value) = value else {
                 self.world.release(device, signal, at);
                 continue;

@@ -39,7 +39,7 @@ const CLIENTS: u32 = 16;
 const QUEUE_MAX: u32 = 8_192;
 /// Additional memory that a node may need under overload: the queues of 16 shards, 32 MiB each, as if it led them all.
 const GROWTH_BYTES_MAX: u64 = 512 << 20;
-const WISHED: &str = "districts/drill-0/devices/besieged";
+const PATCHED: &str = "districts/drill-0/devices/besieged";
 
 /// The multiple of the successful rate.
 fn factor_of_round(round: u32) -> u32 {
@@ -71,7 +71,7 @@ impl Fault for Overload {
 
 async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<Aftermath> {
     let leaders = ctx.health.leaderships().await?;
-    register(ctx.client, vec![device(WISHED, "building")]).await?;
+    register(ctx.client, vec![device(PATCHED, "building")]).await?;
     let capacity = find_capacity(ctx, factor).await?;
     ensure!(capacity > 0.0, "no reading got through the flood of calls; this fault needs optimised programs");
     // At this point the node holds all that it keeps of its log in memory, even if it was started just before.
@@ -172,7 +172,7 @@ async fn call_in_flood(config: &ClientConfig, factor: u32, stop: &CancellationTo
 async fn call_again_and_again(client: Client, number: u32, stop: CancellationToken) -> Told {
     let mut told = Told::default();
     let setpoint = 5.0 + f64::from(number % 250) / 10.0;
-    let request = setting(WISHED, [("temperatureSetpoint", setpoint.into())]);
+    let request = setting(PATCHED, [("temperatureSetpoint", setpoint.into())]);
     while !stop.is_cancelled() {
         let pause = match client.patch_desired(request.clone()).await {
             Ok(_) => {

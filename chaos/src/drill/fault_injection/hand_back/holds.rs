@@ -199,7 +199,7 @@ async fn step_at(node: &Channel, hold: &Hold, speed: Option<f64>) -> anyhow::Res
     let mut steps = ServiceStepsClient::new(node.clone());
     let name = hold.service.to_string();
     let cursor = steps.get_service_state(GetServiceStateRequest { name: name.clone() }).await?.into_inner().cursor;
-    let wish = |speed: f64| DeviceValues {
+    let values_of = |speed: f64| DeviceValues {
         device: hold.pump.to_string(),
         values: [(SPEED.to_owned(), speed.into())].into(),
         hold_time: None,
@@ -209,7 +209,7 @@ async fn step_at(node: &Channel, hold: &Hold, speed: Option<f64>) -> anyhow::Res
         kind: SERVICE_KIND.to_owned(),
         expected: cursor,
         cursor,
-        wishes: speed.map(wish).into_iter().collect(),
+        wishes: speed.map(values_of).into_iter().collect(),
         ..StepServiceRequest::default()
     };
     Ok(steps.step_service(request).await?.into_inner())

@@ -92,7 +92,7 @@ pub fn step_from_public(
         expected: Some(position(request.expected, shard, "expected")?),
         cursor: Some(position(request.cursor, shard, "cursor")?),
         state: request.state,
-        wishes: wishes(request.wishes, service)?,
+        wishes: patches(request.wishes, service)?,
         releases: releases(request.releases, service)?,
         commands: orders(request.commands, service)?,
         figures: values(request.figures, "figures")?,
@@ -152,7 +152,7 @@ fn gain(gain: &StepGain, service: &DeviceName, kind: &str, catalog: &Catalog) ->
     Ok(message::StepGain { device, amounts })
 }
 
-fn wishes(devices: Vec<DeviceValues>, service: &DeviceName) -> Result<Vec<message::PatchDesired>, Status> {
+fn patches(devices: Vec<DeviceValues>, service: &DeviceName) -> Result<Vec<message::PatchDesired>, Status> {
     let patch = |(index, device): (usize, DeviceValues)| {
         let field = format!("wishes[{index}]");
         let for_ms = twin::hold_time_from_public(device.hold_time, &format!("{field}.hold_time"))?;
@@ -255,11 +255,11 @@ mod tests {
         assert!(
             refusal(|step| step.cursor = Some(Position { shard: 2, index: 9, ordinal: 0 })).starts_with("cursor: ")
         );
-        let wish = |step: &mut StepServiceRequest| {
+        let patch = |step: &mut StepServiceRequest| {
             let device = "districts/harbour/devices/lamp".to_owned();
             step.wishes = vec![DeviceValues { device, ..Default::default() }];
         };
-        assert!(refusal(wish).starts_with("wishes[0].device: "));
+        assert!(refusal(patch).starts_with("wishes[0].device: "));
         assert!(refusal(|step| step.gains = vec![StepGain::default()]).starts_with("gains: "));
         assert!(refusal(|step| step.reasons = vec![DeviceReason::default()]).starts_with("reasons[0]: "));
         assert!(refusal(|step| step.failure = "an error".to_owned()).starts_with("failure: "));

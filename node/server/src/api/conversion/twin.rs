@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kvarter_actors::{Attribute, AttributeNumber, Catalog, Description, Kind, Priority, Wish, message};
+use kvarter_actors::{Attribute, AttributeNumber, Catalog, Description, Kind, Priority, DesiredValue, message};
 use kvarter_api::v1;
 use kvarter_conventions::DeviceName;
 use kvarter_records::conversion::Registration;
@@ -54,9 +54,9 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
     let (desired, outranked): (Vec<_>, Vec<_>) = twin
         .desired
         .into_iter()
-        .filter(|wish| !wish.is_property)
-        .partition(|wish| wish.bound == 0 && last.replace(wish.attribute) != Some(wish.attribute));
-    let wishes = |wishes: Vec<_>| wishes.into_iter().map(|wish| desired_to_public(wish, kind)).collect();
+        .filter(|it| !it.is_property)
+        .partition(|it| it.bound == 0 && last.replace(it.attribute) != Some(it.attribute));
+    let to_public = |desired_values: Vec<_>| desired_values.into_iter().map(|it| desired_to_public(it, kind)).collect();
     let former_name = |former: &message::FormerName| v1::FormerName {
         name: DeviceName::in_full(&former.name),
         begin_time: timestamp_if_any(former.since_us),
@@ -74,8 +74,8 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
         exempt_from: availability.exempt_from,
         releases: twin.releases.into_iter().map(release).collect(),
         reported: twin.reported.into_iter().map(reported).collect(),
-        desired: wishes(desired),
-        outranked: wishes(outranked),
+        desired: to_public(desired),
+        outranked: to_public(outranked),
         connectivity: Some(v1::Connectivity {
             connected: twin.connected,
             change_time: timestamp_if_any(twin.connectivity_us),
@@ -131,9 +131,9 @@ fn out_of_service_to_public(out: message::OutOfService) -> v1::OutOfService {
 fn properties(twin: &message::Twin, kind: &Kind) -> BTreeMap<String, v1::Value> {
     let properties = kind.attributes.iter().filter(|attribute| attribute.property);
     let stated = properties.filter_map(|attribute| {
-        let wishes = twin.desired.iter().filter(|wish| wish.attribute == attribute.number.to_message());
-        let wish = wishes.filter_map(Wish::from_message).find(Wish::is_stated)?;
-        Some((attribute.name.clone(), value::to_public(wish.value.to_message())))
+        let desired_values = twin.desired.iter().filter(|desired| desired.attribute == attribute.number.to_message());
+        let desired = desired_values.filter_map(DesiredValue::from_message).find(DesiredValue::is_stated)?;
+        Some((attribute.name.clone(), value::to_public(desired.value.to_message())))
     });
     stated.collect()
 }

@@ -1,7 +1,7 @@
 //! Keeps references pointing at the same devices when either end moves. Pure.
 
 use kvarter_access::Permission;
-use kvarter_actors::{Attribute, Class, Kind, Priority, ValueRef, Wish, message};
+use kvarter_actors::{Attribute, Class, Kind, Priority, ValueRef, DesiredValue, message};
 use kvarter_api::v1::EffectType;
 use kvarter_control::{Kind as _, kinds, resolve};
 use kvarter_conventions::district_of_short;
@@ -138,8 +138,8 @@ impl<'a> Reference<'a> {
         if self.kind.class == Class::Device {
             return self.attribute.property.then_some(Priority::Default);
         }
-        let in_force = self.twin.desired.iter().find(|wish| wish.attribute == self.attribute.number.to_message())?;
-        Wish::from_message(in_force).filter(Wish::is_stated).map(|wish| wish.priority)
+        let in_force = self.twin.desired.iter().find(|desired| desired.attribute == self.attribute.number.to_message())?;
+        DesiredValue::from_message(in_force).filter(DesiredValue::is_stated).map(|desired| desired.priority)
     }
 
     /// Its text with the names that `rename` returns. `None`: it has returned none.

@@ -190,7 +190,7 @@ fn note_outcome(one: &DeviceMove, outcome: &MoveOutcome, survey: &Survey, plan: 
     if let Some(kind) = survey.twins.get(&one.from).and_then(|twin| survey.kind_of(twin)) {
         outcome.holds.iter().for_each(|hold| effects.add_hold(&one.from, kind, hold));
     }
-    for service in outcome.handed_back.iter().map(|wish| &wish.holder).collect::<BTreeSet<_>>() {
+    for service in outcome.handed_back.iter().map(|desired| &desired.holder).collect::<BTreeSet<_>>() {
         effects.add(EffectType::HandedBack, service, "", &one.from);
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_actors::version::AVAILABILITY_VERSION;
-use kvarter_actors::{CITY, Wish, message};
+use kvarter_actors::{CITY, DesiredValue, message};
 use kvarter_api::v1::{StoredSchedule, TwinFilter};
 use kvarter_conventions::{DeviceName, district_of_short};
 
@@ -54,8 +54,8 @@ fn searches(schedules: &[StoredSchedule]) -> BTreeMap<String, String> {
 fn overrides(twins: &[message::Twin]) -> BTreeMap<String, Overrides<'_>> {
     let mut by_record = BTreeMap::<String, Overrides<'_>>::new();
     for twin in twins {
-        let wishes: Vec<Wish> = twin.desired.iter().filter_map(Wish::from_message).collect();
-        for (scheduled, above) in Wish::outranked_schedules(&wishes) {
+        let desired_values: Vec<DesiredValue> = twin.desired.iter().filter_map(DesiredValue::from_message).collect();
+        for (scheduled, above) in DesiredValue::outranked_schedules(&desired_values) {
             let overrides = by_record.entry(DeviceName::in_full(&scheduled.holder)).or_default();
             overrides.devices.insert(&twin.name);
             overrides.holders.insert(above.caller.as_ref().unwrap_or(&above.holder).to_string());

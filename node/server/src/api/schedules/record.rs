@@ -74,7 +74,7 @@ impl ScheduleRecord {
 
 /// The desired value in force of an attribute, or else the reported one.
 pub(crate) fn value(twin: &message::Twin, number: u32) -> Option<ValueRef<'_>> {
-    let desired = twin.desired.iter().find(|wish| wish.attribute == number).map(|wish| &wish.value);
+    let desired = twin.desired.iter().find(|it| it.attribute == number).map(|it| &it.value);
     let reported = twin.reported.iter().find(|reported| reported.attribute == number).map(|reported| &reported.value);
     ValueRef::from_message(desired.or(reported)?.as_ref()?)
 }

@@ -96,9 +96,9 @@ async fn others(
     let mut records = within_reach(caller, schedule, &record::kind(caller)?, &record::in_use(), OTHERS_MAX + 1).await?;
     let is_complete = records.len() <= OTHERS_MAX;
     if !is_complete {
-        let wishes = devices.iter().flat_map(|device| &device.desired);
-        let scheduled = wishes.filter(|wish| wish.priority == Priority::Schedule.to_message());
-        let holders: BTreeSet<_> = scheduled.map(|wish| &wish.holder).collect();
+        let desired_values = devices.iter().flat_map(|device| &device.desired);
+        let scheduled = desired_values.filter(|desired| desired.priority == Priority::Schedule.to_message());
+        let holders: BTreeSet<_> = scheduled.map(|desired| &desired.holder).collect();
         let holders: Vec<_> = holders.into_iter().take(OTHERS_MAX).cloned().collect();
         records.retain(|record| !holders.contains(&record.name));
         records.extend(devices::read(caller, &holders).await?.into_values());
@@ -150,8 +150,8 @@ async fn services(
         );
         finding(Code::ServiceOutranks, &field, service, &message)
     };
-    if let Some(wish) = devices.iter().find_map(|device| hold(device, attribute, &[Priority::Service])) {
-        return Ok(vec![outranks(&wish.holder)]);
+    if let Some(desired) = devices.iter().find_map(|device| hold(device, attribute, &[Priority::Service])) {
+        return Ok(vec![outranks(&desired.holder)]);
     }
     let districts: BTreeSet<_> = devices.iter().map(|device| district_of_short(&device.name)).chain([CITY]).collect();
     let catalog = caller.catalog();
@@ -197,8 +197,8 @@ fn hold<'a>(
     attribute: &Attribute,
     priorities: &[Priority],
 ) -> Option<&'a message::DesiredAttribute> {
-    let mut wishes = device.desired.iter().filter(|wish| wish.attribute == attribute.number.to_message());
-    wishes.find(|wish| wish.bound == 0 && priorities.iter().any(|priority| priority.to_message() == wish.priority))
+    let mut desired_values = device.desired.iter().filter(|desired| desired.attribute == attribute.number.to_message());
+    desired_values.find(|desired| desired.bound == 0 && priorities.iter().any(|priority| priority.to_message() == desired.priority))
 }
 
 fn held(attribute: &Attribute, devices: &[message::Twin]) -> Option<ScheduleFinding> {

@@ -103,22 +103,22 @@ pub(super) struct Control {
     /// The end of a change, and the phase after it.
     change: Option<(i64, usize)>,
     /// The phase that somebody wishes; `None` while the fixed plan runs.
-    wished: Option<usize>,
+    requested: Option<usize>,
 }
 
 impl Control {
     /// A wish for a phase. It is followed until it is given up.
-    pub(super) fn wish(&mut self, phase: usize) {
-        self.wished = Some(phase);
+    pub(super) fn request_phase(&mut self, phase: usize) {
+        self.requested = Some(phase);
     }
 
     pub(super) fn follow_plan(&mut self) {
-        self.wished = None;
+        self.requested = None;
     }
 
     /// Whether a service steers it, not the fixed plan.
     pub(super) fn is_steered(&self) -> bool {
-        self.wished.is_some()
+        self.requested.is_some()
     }
 
     /// The phase with green; `None` during a change.
@@ -135,10 +135,10 @@ impl Control {
             (self.phase, self.since_s, self.change) = (next, end_s, None);
         }
         let green_s = second - self.since_s;
-        if self.wished == Some(self.phase) && green_s >= STUCK_S && others_wait() {
+        if self.requested == Some(self.phase) && green_s >= STUCK_S && others_wait() {
             self.follow_plan();
         }
-        let target = self.wished.unwrap_or_else(|| plan.phase_at(second));
+        let target = self.requested.unwrap_or_else(|| plan.phase_at(second));
         let least_s = plan.greens_min_s.get(self.phase).copied().unwrap_or(GREEN_MIN_S);
         if target != self.phase && green_s >= least_s {
             self.change = Some((second + CHANGE_S, target));
@@ -174,9 +174,9 @@ mod tests {
     }
 
     #[test]
-    fn a_wish_waits_for_the_least_green_and_the_change() {
+    fn a_requested_phase_waits_for_the_least_green_and_the_change() {
         let (mut control, plan) = (Control::default(), own_plan(&[100.0, 100.0]));
-        control.wish(1);
+        control.request_phase(1);
         let shown = shown(&mut control, 0..13, &plan);
         assert_eq!(shown[..6], [Some(0); 6]);
         assert_eq!(shown[6..11], [None; 5]);
@@ -190,7 +190,7 @@ mod tests {
         let greens = shown.chunk_by(|one, next| one == next).filter(|greens| greens[0] == Some(1));
         assert!(greens.map(<[_]>::len).all(|green_s| green_s == 9), "{shown:?}");
         let mut control = Control { phase: 1, ..Control::default() };
-        control.wish(0);
+        control.request_phase(0);
         assert_eq!(
             (0..20).position(|second| {
                 control.step(second, &plan, || true);
@@ -201,9 +201,9 @@ mod tests {
     }
 
     #[test]
-    fn a_phase_that_stays_while_others_wait_ends_the_wish() {
+    fn a_phase_that_stays_while_others_wait_ends_the_request() {
         let (mut control, plan) = (Control::default(), own_plan(&[100.0, 100.0]));
-        control.wish(0);
+        control.request_phase(0);
         assert!(shown(&mut control, 0..150, &plan).iter().all(|green| *green == Some(0)));
         assert!(control.is_steered());
         shown(&mut control, 150..151, &plan);

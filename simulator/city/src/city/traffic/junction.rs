@@ -103,9 +103,9 @@ impl Junction {
     }
 
     /// Gives green to a phase, from 1, as soon as the rules allow it. A wanted plan ignores this.
-    pub(crate) fn wish(&mut self, phase: usize) {
+    pub(crate) fn request_phase(&mut self, phase: usize) {
         if self.plan == 0 && (1..=self.layout.phases.len()).contains(&phase) {
-            self.control.wish(phase - 1);
+            self.control.request_phase(phase - 1);
         }
     }
 
@@ -185,7 +185,7 @@ impl Junction {
         }
         let mut control = std::mem::take(&mut self.control);
         if self.route > 0 && !self.layout.phases.is_empty() {
-            control.wish((self.route - 1) % self.layout.phases.len());
+            control.request_phase((self.route - 1) % self.layout.phases.len());
         }
         let green = control.green().map_or(0, |phase| self.layout.phases.get(phase).copied().unwrap_or(0));
         control.step(second, self.timetable(), || {

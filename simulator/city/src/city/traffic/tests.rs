@@ -45,7 +45,7 @@ fn longest_queue(traffic: &mut Traffic) {
         if let Some(green) = junction.control.green()
             && queues[best] > 2 * queues[green]
         {
-            traffic.junctions[signal].wish(best + 1);
+            traffic.junctions[signal].request_phase(best + 1);
         }
     }
 }
