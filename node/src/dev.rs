@@ -5,7 +5,7 @@
 //! other code in this crate uses the simulator. What other programs share to find and stop such a cluster is in
 //! `kvarter-local`.
 mod console;
-mod figures;
+mod metrics;
 mod home;
 mod ideas;
 mod interrupt;

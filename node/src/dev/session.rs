@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep};
 
 use super::console::Console;
-use super::figures::{ClusterFigures, LOOK_INTERVAL, Observer};
+use super::metrics::{ClusterFigures, LOOK_INTERVAL, Observer};
 use super::home::Home;
 use super::ideas::Citizens;
 use super::interrupt::Interrupts;

@@ -6,7 +6,7 @@ use kvarter_cluster::NodeId;
 
 use kvarter_simulator::PlayStatus;
 
-use super::figures::ClusterFigures;
+use super::metrics::ClusterFigures;
 
 /// Those whose headlines are shown. The page and `kvarter service list` have all.
 const SERVICES: [&str; 2] = ["lighting", "alarms"];

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use kvarter_simulator::{FileTally, PlayReport};
 use serde::Serialize;
 
-use super::figures::ClusterFigures;
+use super::metrics::ClusterFigures;
 
 /// `readings_*`, `ack_*` and `errors` cover this run; `devices`, `commands_*` and `services` the cluster since it was
 /// formed.

@@ -1,9 +1,9 @@
 //! Compares the simulated city with measured data: the same statistics of both, and their distance as a number.
 //!
 //! Start at [`all_fits`]. `measured` reads the files, `simulated` runs a city with the same devices at the same
-//! season and without faults, `figures` computes the statistics of both, `page` draws them. Curves that were derived
+//! season and without faults, `statistics` computes the statistics of both, `page` draws them. Curves that were derived
 //! from a file match it by design. The comparison shows that the devices' reports still match.
-mod figures;
+mod statistics;
 mod measured;
 mod page;
 mod simulated;
@@ -128,7 +128,7 @@ fn compare(file: &'static str, figure: Figure, simulated: Content) -> Fit {
         }
         (Content::HourShares(own), Content::HourShares(theirs)) => (Measure::Shares, own.shares(), theirs.shares()),
         (Content::Hours(own), Content::Hours(theirs)) => (Measure::Profile, own.means(), theirs.means()),
-        _ => unreachable!("one function of `figures` computes both sides"),
+        _ => unreachable!("one function of `statistics` computes both sides"),
     };
     let differences: f64 = measured.iter().zip(&simulated).map(|(one, other)| (one - other).abs()).sum();
     let distance = match measure {

@@ -6,7 +6,7 @@ mod blocks;
 mod class;
 mod districts;
 mod draft;
-mod figures;
+mod metrics;
 mod frame;
 mod generated;
 mod geojson;
@@ -20,7 +20,7 @@ mod warp;
 use std::collections::BTreeMap;
 
 pub use class::RoadClass;
-pub use figures::StreetFigures;
+pub use metrics::StreetFigures;
 pub(crate) use lines::{BusLine, bus_lines};
 pub use map::{LoadedStreets, StreetMap, StreetMapError};
 use names::{Names, Situation};

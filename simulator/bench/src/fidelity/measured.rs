@@ -8,7 +8,7 @@ use kvarter_simulator::{LocalTime, ReplayError, parse_time};
 use serde::Deserialize;
 
 use super::Figure;
-use super::figures::{self, Session};
+use super::statistics::{self, Session};
 
 pub(super) const BINS: &str = "uk_bin_collections.csv";
 pub(super) const SESSIONS: &str = "no_ev_sessions.csv";
@@ -49,7 +49,7 @@ struct WaterRow {
 
 pub(super) fn traffic(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
     let rows = read::<TrafficRow>(dir, TRAFFIC)?;
-    Ok(figures::traffic(&rows.iter().map(|row| (row.report_id, row.ts_utc, row.vehicle_count)).collect::<Vec<_>>()))
+    Ok(statistics::traffic(&rows.iter().map(|row| (row.report_id, row.ts_utc, row.vehicle_count)).collect::<Vec<_>>()))
 }
 
 /// The file's time has no zone, and is used as local time.
@@ -59,7 +59,7 @@ pub(super) fn garages(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
         let hour = row.update_time.as_second().rem_euclid(86_400) as f64 / 3_600.0;
         (LocalTime::of(row.update_time).day_type, hour, row.vehicle_count / row.total_spaces.max(1.0))
     };
-    Ok(figures::garages(read(dir, GARAGES)?.into_iter().map(share)))
+    Ok(statistics::garages(read(dir, GARAGES)?.into_iter().map(share)))
 }
 
 pub(super) fn bins(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
@@ -69,7 +69,7 @@ pub(super) fn bins(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
         let day = row.collected_local.duration_since(DateTime::ZERO).as_secs_f64() / 86_400.0;
         (row.site_id, day, row.fill_before_pct.map(|percent| percent / 100.0 * FULL_SHARE))
     };
-    Ok(figures::bins(rows.into_iter().map(emptying)))
+    Ok(statistics::bins(rows.into_iter().map(emptying)))
 }
 
 pub(super) fn sessions(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
@@ -77,12 +77,12 @@ pub(super) fn sessions(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
         let SessionRow { plug_in_local, energy_kwh, duration_h } = row;
         Session { arrival_hour: plug_in_local.hour().into(), energy_kwh, duration_h }
     };
-    Ok(figures::sessions(&read(dir, SESSIONS)?.into_iter().map(session).collect::<Vec<_>>()))
+    Ok(statistics::sessions(&read(dir, SESSIONS)?.into_iter().map(session).collect::<Vec<_>>()))
 }
 
 pub(super) fn prices(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
     let rows = read::<PriceRow>(dir, PRICES)?.into_iter().filter(|row| row.area == "DK1");
-    Ok(figures::prices(rows.map(|row| (row.ts_utc, row.price_eur_mwh))))
+    Ok(statistics::prices(rows.map(|row| (row.ts_utc, row.price_eur_mwh))))
 }
 
 pub(super) fn water(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
@@ -91,5 +91,5 @@ pub(super) fn water(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
         let local: DateTime = row.ts.get(..19)?.parse().ok()?;
         Some((local.hour().into(), row.flow_l_s))
     };
-    Ok(figures::water(read(dir, WATER)?.into_iter().filter_map(flow)))
+    Ok(statistics::water(read(dir, WATER)?.into_iter().filter_map(flow)))
 }

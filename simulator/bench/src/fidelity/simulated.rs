@@ -5,7 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_simulator::{DeviceIndex, LocalTime, Signal, SimulatedKind, TimedReading, World, electricity_price};
 
 use super::Figure;
-use super::figures::{self, Session};
+use super::statistics::{self, Session};
 
 /// Number of devices by kind; enough that random variation is small.
 const SENSORS: u32 = 60;
@@ -20,14 +20,14 @@ const FULL_SHARE: f64 = 0.8;
 pub(super) fn traffic(seed: u64, days: u32) -> Vec<Figure> {
     let sensors = (SimulatedKind::TrafficFlowSensor, SENSORS);
     let counts = numbers(seed, sensors, ("2025-09-01T00:00:00Z", days), &[Signal::TrafficFlowSensorIntensity]);
-    figures::traffic(&counts.map(|(of, count)| (of.device.0.into(), of.observed, count)).collect::<Vec<_>>())
+    statistics::traffic(&counts.map(|(of, count)| (of.device.0.into(), of.observed, count)).collect::<Vec<_>>())
 }
 
 pub(super) fn garages(seed: u64, days: u32) -> Vec<Figure> {
     let mut spots: BTreeMap<DeviceIndex, f64> = BTreeMap::new();
     let signals = [Signal::GarageOccupiedSpotNumber, Signal::GarageTotalSpotNumber];
     let counts = numbers(seed, (SimulatedKind::Garage, GARAGES), ("2025-05-22T00:00:00Z", days), &signals);
-    figures::garages(counts.filter_map(|(of, count)| {
+    statistics::garages(counts.filter_map(|(of, count)| {
         if of.signal == Signal::GarageTotalSpotNumber {
             spots.insert(of.device, count);
             return None;
@@ -41,7 +41,7 @@ pub(super) fn bins(seed: u64, days: u32) -> Vec<Figure> {
     let mut last: BTreeMap<DeviceIndex, f64> = BTreeMap::new();
     let bins = (SimulatedKind::WasteContainer, BINS);
     let fillings = numbers(seed, bins, ("2025-06-03T00:00:00Z", days), &[Signal::WasteContainerFillingLevel]);
-    figures::bins(fillings.filter_map(|(of, filling)| {
+    statistics::bins(fillings.filter_map(|(of, filling)| {
         let before = last.insert(of.device, filling)?;
         let day = of.observed.as_second() as f64 / 86_400.0;
         (filling < before - EMPTIED_FALL).then_some((of.device, day, Some(before.min(FULL_SHARE))))
@@ -81,14 +81,14 @@ pub(super) fn sessions(seed: u64, days: u32) -> Vec<Figure> {
         }
         seen.was_idle = is_idle;
     }
-    figures::sessions(&sessions)
+    statistics::sessions(&sessions)
 }
 
 /// Prices of a whole year.
 pub(super) fn prices(seed: u64) -> Vec<Figure> {
     let first = moment("2025-08-01T00:00:00Z");
     let hours = (0..365 * 24).map(|hour| first + SignedDuration::from_hours(hour));
-    figures::prices(hours.map(|hour| (hour, electricity_price(seed, hour))))
+    statistics::prices(hours.map(|hour| (hour, electricity_price(seed, hour))))
 }
 
 pub(super) fn water(seed: u64, days: u32) -> Vec<Figure> {
@@ -96,7 +96,7 @@ pub(super) fn water(seed: u64, days: u32) -> Vec<Figure> {
     // The first meter measures a main.
     let main = (SimulatedKind::WaterMeter, 1);
     let volumes = numbers(seed, main, ("2025-03-20T00:00:00Z", days), &[Signal::WaterMeterWaterConsumption]);
-    figures::water(volumes.filter_map(|(of, volume)| {
+    statistics::water(volumes.filter_map(|(of, volume)| {
         let before = last.replace(volume)?;
         // The volume of the previous hour.
         Some((LocalTime::of(of.observed - SignedDuration::from_mins(30)).hour, volume - before))
