@@ -42,8 +42,8 @@ impl Guard {
         let (inspection, items) = inspect(&twins, kind, input_time(clock, step.replay_us));
 
         let own_text = |attribute: &Attribute| {
-            let figure = step.figures.iter().find(|figure| figure.name == attribute.name)?;
-            let value = Value::from_message(figure.value.as_ref()?)?;
+            let metric = step.figures.iter().find(|metric| metric.name == attribute.name)?;
+            let value = Value::from_message(metric.value.as_ref()?)?;
             value.text().filter(|text| !text.is_empty()).map(str::to_owned)
         };
         let mut texts = Vec::new();
@@ -90,9 +90,9 @@ impl Guard {
     }
 
     /// Puts the reasons into the values that the service's twin gets.
-    pub(crate) fn explain(&self, figures: &mut Vec<(AttributeNumber, Value)>) {
-        figures.retain(|(attribute, _)| self.texts.iter().all(|(replaced, _)| replaced != attribute));
-        figures.extend(self.texts.iter().cloned());
+    pub(crate) fn explain(&self, metrics: &mut Vec<(AttributeNumber, Value)>) {
+        metrics.retain(|(attribute, _)| self.texts.iter().all(|(replaced, _)| replaced != attribute));
+        metrics.extend(self.texts.iter().cloned());
     }
 }
 

@@ -153,12 +153,12 @@ fn written_bytes() -> Option<u64> {
 }
 
 #[derive(Default)]
-struct Figures {
+struct Samples {
     rounds_per_second: Vec<f64>,
     written_per_byte: Vec<f64>,
 }
 
-impl Figures {
+impl Samples {
     fn median(of: &[f64]) -> Option<f64> {
         let mut sorted = of.to_vec();
         sorted.sort_by(f64::total_cmp);
@@ -166,16 +166,16 @@ impl Figures {
     }
 }
 
-fn take_turn(log: &mut dyn Log, first: u64, payload: &Bytes, figures: Option<&mut Figures>) -> anyhow::Result<()> {
+fn take_turn(log: &mut dyn Log, first: u64, payload: &Bytes, samples: Option<&mut Samples>) -> anyhow::Result<()> {
     let (started, before) = (Instant::now(), written_bytes());
     for round in first..first + ROUNDS_PER_TURN {
         log.write_round(round, payload)?;
     }
     let seconds = started.elapsed().as_secs_f64();
-    let Some(figures) = figures else { return Ok(()) };
-    figures.rounds_per_second.push(ROUNDS_PER_TURN as f64 / seconds);
+    let Some(samples) = samples else { return Ok(()) };
+    samples.rounds_per_second.push(ROUNDS_PER_TURN as f64 / seconds);
     if let (Some(before), Some(after)) = (before, written_bytes()) {
-        figures.written_per_byte.push((after - before) as f64 / (ROUNDS_PER_TURN * ROUND_BYTES) as f64);
+        samples.written_per_byte.push((after - before) as f64 / (ROUNDS_PER_TURN * ROUND_BYTES) as f64);
     }
     Ok(())
 }
@@ -209,12 +209,12 @@ fn main() -> anyhow::Result<()> {
     // Data that does not compress well, although compression is off.
     let payload: Bytes = (0..ENTRY_BYTES as u64).map(|byte| (byte * byte * 2_654_435_761).to_le_bytes()[3]).collect();
 
-    let mut figures: [Figures; 4] = Default::default();
+    let mut samples: [Samples; 4] = Default::default();
     for turn in 0..TURNS_BEFORE + TURNS {
         let first = turn as u64 * ROUNDS_PER_TURN + 1;
         let logs: [&mut dyn Log; 4] = [&mut file, &mut fresh, &mut reused, &mut values];
-        for (log, figures) in logs.into_iter().zip(&mut figures) {
-            take_turn(log, first, &payload, (turn >= TURNS_BEFORE).then_some(figures))?;
+        for (log, samples) in logs.into_iter().zip(&mut samples) {
+            take_turn(log, first, &payload, (turn >= TURNS_BEFORE).then_some(samples))?;
         }
     }
     let last = (TURNS_BEFORE + TURNS) as u64 * ROUNDS_PER_TURN;
@@ -223,13 +223,13 @@ fn main() -> anyhow::Result<()> {
 
     println!("{GROUPS} groups, {ENTRY_BYTES} bytes each, {TURNS} turns of {ROUNDS_PER_TURN} rounds, medians");
     println!("{:<22}{:>10}{:>10}{:>10}{:>8}{:>14}", "", "rounds/s", "slowest", "fastest", "ratio", "bytes written");
-    let plain = Figures::median(&figures[0].rounds_per_second).context("no turns")?;
+    let plain = Samples::median(&samples[0].rounds_per_second).context("no turns")?;
     let names = [file.name(), fresh.name(), reused.name(), values.name()];
-    for (name, figures) in names.iter().zip(&figures) {
-        let median = Figures::median(&figures.rounds_per_second).context("no turns")?;
-        let slowest = figures.rounds_per_second.iter().copied().fold(f64::INFINITY, f64::min);
-        let fastest = figures.rounds_per_second.iter().copied().fold(0.0, f64::max);
-        let written = Figures::median(&figures.written_per_byte).map_or("-".to_owned(), |each| format!("{each:.2}"));
+    for (name, samples) in names.iter().zip(&samples) {
+        let median = Samples::median(&samples.rounds_per_second).context("no turns")?;
+        let slowest = samples.rounds_per_second.iter().copied().fold(f64::INFINITY, f64::min);
+        let fastest = samples.rounds_per_second.iter().copied().fold(0.0, f64::max);
+        let written = Samples::median(&samples.written_per_byte).map_or("-".to_owned(), |each| format!("{each:.2}"));
         println!("{name:<22}{median:>10.0}{slowest:>10.0}{fastest:>10.0}{:>8.2}{written:>14}", median / plain);
     }
     Ok(())

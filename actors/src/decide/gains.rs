@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, Value};
 use kvarter_conventions::counter::RESTART_SHARE;
 
-use crate::decide::services::{Figures, figure};
+use crate::decide::services::{Metrics, metric};
 use crate::decide::{Decider, accept_desired};
 use crate::kind::{Attribute, Kind, Mode, ValueType};
 use crate::message::{PatchDesired, RefusedPart, ServiceProgram, StepService};
@@ -63,12 +63,12 @@ impl Decider<'_> {
         kind: &Kind,
         mode: Mode,
         effect: &Effect<'_>,
-        figures: &mut Figures,
+        metrics: &mut Metrics,
     ) {
         let Some(record) = self.scratch.service(&step.name) else { return };
         let Some(twin) = self.scratch.device_named(&step.name) else { return };
         let mut program = record.program.clone();
-        let claimed = take_totals(kind, figures);
+        let claimed = take_totals(kind, metrics);
         let mut is_advice = mode != Mode::Automatic;
         let mut amounts = Amounts::new();
         if claimed.is_empty() {
@@ -90,9 +90,9 @@ impl Decider<'_> {
         let totals = if is_advice { POSSIBLE_GAIN_METRICS } else { GAIN_METRICS };
         for (name, total) in GAIN_METRICS.into_iter().zip(totals) {
             if let Some((total, amount)) = kind.attribute_named(total).zip(amounts.get(name))
-                && figure(figures, total).is_none()
+                && metric(metrics, total).is_none()
             {
-                figures.push((total.number, value_of(total, stored(twin, total) + amount)));
+                metrics.push((total.number, value_of(total, stored(twin, total) + amount)));
             }
         }
         if program != record.program {
@@ -102,12 +102,12 @@ impl Decider<'_> {
 }
 
 /// Removes a program's own totals from its `figures`.
-fn take_totals(kind: &Kind, figures: &mut Figures) -> Amounts {
+fn take_totals(kind: &Kind, metrics: &mut Metrics) -> Amounts {
     let mut totals = Amounts::new();
     for total in GAIN_METRICS.into_iter().filter_map(|name| kind.attribute_named(name)) {
-        let amount = figure(figures, total).and_then(|value| value.as_ref().number());
+        let amount = metric(metrics, total).and_then(|value| value.as_ref().number());
         totals.extend(amount.map(|amount| (total.name.clone(), amount)));
-        figures.retain(|(number, _)| *number != total.number);
+        metrics.retain(|(number, _)| *number != total.number);
     }
     totals
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kvarter_control::{REASON, StoredReason, reason_as_advice};
 
 use crate::decide::releases::held_by;
-use crate::decide::services::{Figures, Said, figure};
+use crate::decide::services::{Metrics, Said, metric};
 use crate::decide::{Decider, accept_desired};
 use crate::kind::{Attribute, Kind};
 use crate::message::{self, Failure, FailureReason, ServiceProgram, fact};
@@ -154,12 +154,12 @@ pub(super) fn failed_programs(
 }
 
 /// Counts the step in `program`. If that had failed, the step's `figures` clear its problem.
-pub(super) fn advance(program: &mut ServiceProgram, step: &message::StepService, kind: &Kind, figures: &mut Figures) {
+pub(super) fn advance(program: &mut ServiceProgram, step: &message::StepService, kind: &Kind, metrics: &mut Metrics) {
     if program.failures > 0
         && let Some(problem) = kind.problem_attribute()
-        && figure(figures, problem).is_none()
+        && metric(metrics, problem).is_none()
     {
-        figures.push((problem.number, "".into()));
+        metrics.push((problem.number, "".into()));
     }
     program.step += 1;
     program.holder.clone_from(&step.holder);

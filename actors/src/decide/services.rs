@@ -30,7 +30,7 @@ pub(crate) const SERVICE_GONE_US: i64 = 60 * 1_000_000;
 pub(super) type Said = (DeviceNumber, AttributeNumber, Value);
 
 /// The values that a step gives the twin of its service.
-pub(super) type Figures = Vec<(AttributeNumber, Value)>;
+pub(super) type Metrics = Vec<(AttributeNumber, Value)>;
 
 impl Decider<'_> {
     pub(super) fn step_service(&mut self, step: &message::StepService) -> Result<Reply, Failure> {
@@ -49,7 +49,7 @@ impl Decider<'_> {
             return Err(Failure::new(FailureReason::Conflict, text));
         }
         check_size(step)?;
-        let mut figures = values_of(&kind, &step.figures, "figures", |_| true)?;
+        let mut metrics = values_of(&kind, &step.figures, "figures", |_| true)?;
         let (mut said, unknown) = self.derived(step)?;
         let number = self.service_twin(step, &kind)?;
         let mode = setting::mode(&kind, self.scratch.device(number));
@@ -58,7 +58,7 @@ impl Decider<'_> {
         let guard =
             if is_guarded { Guard::new(&self.scratch, self.catalog, &kind, step, mode) } else { Guard::default() };
         if let Some(program) = &mut program {
-            programs::advance(program, step, &kind, &mut figures);
+            programs::advance(program, step, &kind, &mut metrics);
             self.explain_releases(&kind, guard.released(), &mut said);
             if mode != Mode::Automatic {
                 self.mark_advice(&mut said);
@@ -91,20 +91,20 @@ impl Decider<'_> {
             self.drop_refused_reasons(step, &refused, &mut said);
         }
         if has_program && !kind.baseline.is_empty() {
-            self.count_gains(step, &kind, mode, &self.effect_of(step, &refused), &mut figures);
+            self.count_gains(step, &kind, mode, &self.effect_of(step, &refused), &mut metrics);
         }
-        figures.push((crate::kind::MODE_NUMBER, Value::Text(mode.name().into())));
+        metrics.push((crate::kind::MODE_NUMBER, Value::Text(mode.name().into())));
         if !step.only_stores {
             let advice =
                 if steered { String::new() } else { advice(step, |twin, name| self.is_personal_in(step, twin, name)) };
-            figures.push((ADVICE_NUMBER, Value::Text(advice.into())));
+            metrics.push((ADVICE_NUMBER, Value::Text(advice.into())));
             let attribute = kind.refused_attribute().filter(|_| self.catalog.knows(SERVICE_TIMES_VERSION));
-            figures.extend(attribute.map(|attribute| (attribute.number, Value::Text(complaint.into()))));
+            metrics.extend(attribute.map(|attribute| (attribute.number, Value::Text(complaint.into()))));
         }
-        figures.extend(self.problem(step, &kind));
-        guard.explain(&mut figures);
+        metrics.extend(self.problem(step, &kind));
+        guard.explain(&mut metrics);
         self.finish_trials(&said);
-        said.extend(figures.into_iter().map(|(attribute, value)| (number, attribute, value)));
+        said.extend(metrics.into_iter().map(|(attribute, value)| (number, attribute, value)));
         if !kind.baseline.is_empty() {
             self.begin_gains(number, &kind, &said, step.observed_us);
         }
@@ -318,8 +318,8 @@ impl Decider<'_> {
     }
 }
 
-pub(super) fn figure<'a>(figures: &'a Figures, attribute: &Attribute) -> Option<&'a Value> {
-    figures.iter().find(|(number, _)| *number == attribute.number).map(|(_, value)| value)
+pub(super) fn metric<'a>(metrics: &'a Metrics, attribute: &Attribute) -> Option<&'a Value> {
+    metrics.iter().find(|(number, _)| *number == attribute.number).map(|(_, value)| value)
 }
 
 fn refused_part(place: usize, attribute: &str, failure: Failure) -> message::RefusedPart {
@@ -333,7 +333,7 @@ pub(super) fn values_of(
     values: &[message::NamedValue],
     field: &str,
     may_be_told: impl Fn(&Attribute) -> bool,
-) -> Result<Figures, Failure> {
+) -> Result<Metrics, Failure> {
     let value_of = |named: &message::NamedValue| {
         let attribute = kind.attribute_named(&named.name).filter(|attribute| may_be_told(attribute));
         let attribute = attribute.ok_or_else(|| format!("a {} has no such `{}`", kind.name, named.name))?;

@@ -353,8 +353,8 @@ impl Planner {
             value: Some(value.to_message()),
             bound: 0,
         };
-        let figures = tracker.report(self.selection.count_of(name)).into_iter().map(named).collect();
-        Some(message::DeviceFigures { name: name.to_owned(), figures })
+        let values = tracker.report(self.selection.count_of(name)).into_iter().map(named).collect();
+        Some(message::DeviceFigures { name: name.to_owned(), figures: values })
     }
 
     fn change(&self, number: DeviceNumber, ctx: &PlanContext<'_>) -> Option<message::ScheduledChange> {

@@ -73,7 +73,7 @@ async fn command_state(city: &City, shard: ShardId, name: &str, id: &str) -> Opt
 }
 
 /// An attribute that the lighting service reports about itself; `None` before it does.
-async fn figure(city: &City, shard: ShardId, attribute: u16) -> Option<f64> {
+async fn lighting_metric(city: &City, shard: ShardId, attribute: u16) -> Option<f64> {
     match call(city, shard, samples::read_twin(SERVICE)).await {
         Ok(Reply::TwinRead(read)) => match reported(&read.twin?, attribute)? {
             Value::Number(number) => Some(number),
@@ -253,7 +253,7 @@ async fn a_poisoned_device_is_quarantined_alone() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn lighting_dims_a_lamp_and_its_figures_survive_a_restart() {
+async fn lighting_dims_a_lamp_and_its_metrics_survive_a_restart() {
     let mut fleet = TestCity::new(1);
     let (city, shard) = fleet.begin().await;
     let mut gateway = Gateway::open(&city, shard, 7, &[LAMP, SENSOR]).await;
@@ -269,7 +269,7 @@ async fn lighting_dims_a_lamp_and_its_figures_survive_a_restart() {
     for minutes in [70, 80, 90] {
         gateway.submit_columns(flow_of(sensor, minutes, 0)).await;
     }
-    let saved = async |city: &City| figure(city, shard, ENERGY_SAVED).await.unwrap_or_default();
+    let saved = async |city: &City| lighting_metric(city, shard, ENERGY_SAVED).await.unwrap_or_default();
     eventually("energy is saved", async || saved(&city).await > 0.02).await;
     let before = saved(&city).await;
     drop((gateway, city));

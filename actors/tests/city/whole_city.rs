@@ -202,8 +202,8 @@ async fn failing_steps_and_a_reset_state_raise_alarms_that_name_the_cause() {
     call(&city, home, Request::StepService(Box::new(damaged))).await.unwrap();
     // The shard refuses steps with figures below these.
     let failing = [("city/fleet", ("fleet", "plannedJobs")), (SERVICE, ("lighting", "lamps"))];
-    for (_, figure) in failing {
-        set_minimum(&city, figure, 5.0).await;
+    for (_, metric) in failing {
+        set_minimum(&city, metric, 5.0).await;
     }
     let mut gateway = Gateway::open(&city, shard, 7, &[LAMP, ("a/van", "fleet_vehicle")]).await;
     let (lamp, van) = (gateway.devices[0], gateway.devices[1]);
@@ -223,11 +223,11 @@ async fn failing_steps_and_a_reset_state_raise_alarms_that_name_the_cause() {
     let read = samples::read_twin(SERVICE);
     eventually("lighting has started", async || call(&city, shard, read.clone()).await.is_ok()).await;
     gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US, 80.0)]).await;
-    for (service, (_, figure)) in failing {
-        eventually(service, async || names("service_failed", service, figure).await).await;
+    for (service, (_, metric)) in failing {
+        eventually(service, async || names("service_failed", service, metric).await).await;
     }
-    for (_, figure) in failing {
-        set_minimum(&city, figure, 0.0).await;
+    for (_, metric) in failing {
+        set_minimum(&city, metric, 0.0).await;
     }
     gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US + MINUTE_US, 80.0)]).await;
     for (service, _) in failing {

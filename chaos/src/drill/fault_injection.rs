@@ -78,7 +78,7 @@ pub(crate) struct Aftermath {
     /// Number of actions, e.g. of inputs that must be refused.
     pub(super) acts: u64,
     /// Measured values, by name and unit.
-    pub(super) figures: BTreeMap<&'static str, f64>,
+    pub(super) metrics: BTreeMap<&'static str, f64>,
     /// The last message of a process that was refused, or why the fault ended early.
     pub(super) said: Option<String>,
     pub(super) violations: Violations,

@@ -30,8 +30,8 @@ pub(crate) struct StrikeRecord {
     /// Number of actions of a fault with many; each was judged.
     pub(crate) acts: u64,
     /// Measured values, by name and unit.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) figures: BTreeMap<&'static str, f64>,
+    #[serde(rename = "figures", skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) metrics: BTreeMap<&'static str, f64>,
     /// The last message of a process that was refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) said: Option<String>,
@@ -48,7 +48,7 @@ impl fmt::Display for StrikeRecord {
         if self.acts > 0 {
             write!(f, "  {} acts", self.acts)?;
         }
-        self.figures.iter().try_for_each(|(name, figure)| write!(f, ", {name} {figure:.1}"))?;
+        self.metrics.iter().try_for_each(|(name, value)| write!(f, ", {name} {value:.1}"))?;
         self.said.iter().try_for_each(|said| write!(f, "  refused: {said}"))
     }
 }
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn figures_are_the_median_and_the_worst() {
+    fn the_report_has_the_median_and_the_worst_outage() {
         let report = report(&[700, 20, 90], LoadReport::default(), Verdict::default());
         assert!(report.is_passed);
         assert_eq!((report.outage_median_ms, report.outage_worst_ms), (90, 700));

@@ -141,12 +141,12 @@ impl TrialResult {
             outage_ms: longest(outages()).map(|(_, wait)| self.outage(wait).ms()),
             shards: outages().map(|(shard, _)| *shard).collect::<BTreeSet<_>>().into_iter().collect(),
             recovery_ms: step.recovery.as_ref().map(|recovery| (recovery.end - recovery.start).as_secs_f64() * 1e3),
-            metrics: step.aftermath.figures.clone(),
+            metrics: step.aftermath.metrics.clone(),
         }
     }
 
     fn strike(&self, step: &StepResult) -> StrikeRecord {
-        let Aftermath { taken_over, acts, figures, said, .. } = &step.aftermath;
+        let Aftermath { taken_over, acts, metrics, said, .. } = &step.aftermath;
         let longest = longest(self.waits_during(step));
         StrikeRecord {
             round: step.round,
@@ -156,7 +156,7 @@ impl TrialResult {
             slowest_shard: longest.map_or(0, |(shard, _)| shard),
             taken_over_ms: taken_over.map(millis),
             acts: *acts,
-            figures: figures.clone(),
+            metrics: metrics.clone(),
             said: said.clone(),
         }
     }

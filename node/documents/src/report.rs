@@ -37,7 +37,7 @@ pub use page::{STYLE, html, render};
 pub use period::Period;
 pub use plot::Scale;
 pub use sheet::{csv, indicators_csv, rounded};
-pub(crate) use words::{NOT_COUNTED, figure, symbol};
+pub(crate) use words::{NOT_COUNTED, format_amount, symbol};
 pub use words::{Words, quantity};
 
 /// `prices` are by the name of a service's kind. Fails for a period without data, with the reason.

@@ -199,39 +199,39 @@ fn observe_contents(show: &Instruments<'_>) {
 }
 
 /// One value for the whole node.
-fn one<N>(figure: N) -> Vec<Sample<N>> {
-    vec![(Vec::new(), figure)]
+fn one<N>(value: N) -> Vec<Sample<N>> {
+    vec![(Vec::new(), value)]
 }
 
 /// A value for each other node that has one.
-fn by_peer<N>(city: &City, figure: impl Fn(NodeId) -> Option<N>) -> Vec<Sample<N>> {
+fn by_peer<N>(city: &City, value_of: impl Fn(NodeId) -> Option<N>) -> Vec<Sample<N>> {
     let meta = city.cluster().meta();
     let peers = meta.nodes.keys().copied().filter(|id| *id != city.cluster().node());
-    peers.filter_map(|id| Some((vec![KeyValue::new("peer", id.to_string())], figure(id)?))).collect()
+    peers.filter_map(|id| Some((vec![KeyValue::new("peer", id.to_string())], value_of(id)?))).collect()
 }
 
 /// A value for each shard that has one, wherever its replicas are, and for the meta group.
-fn by_any_shard<N>(city: &City, figure: impl Fn(ShardId) -> Option<N>) -> Vec<Sample<N>> {
+fn by_any_shard<N>(city: &City, value_of: impl Fn(ShardId) -> Option<N>) -> Vec<Sample<N>> {
     let meta = city.cluster().meta();
     let all = std::iter::once(ShardId::META).chain(meta.shards.keys().copied());
-    all.filter_map(|id| Some((vec![shard(id)], figure(id)?))).collect()
+    all.filter_map(|id| Some((vec![shard(id)], value_of(id)?))).collect()
 }
 
 /// A value for each local replica that has one.
-fn by_shard<N>(city: &City, figure: impl Fn(ShardId, &ShardHandle) -> Option<N>) -> Vec<Sample<N>> {
+fn by_shard<N>(city: &City, value_of: impl Fn(ShardId, &ShardHandle) -> Option<N>) -> Vec<Sample<N>> {
     let replicas = city.cluster().shards().borrow().clone();
-    replicas.iter().filter_map(|(id, replica)| Some((vec![shard(*id)], figure(*id, replica)?))).collect()
+    replicas.iter().filter_map(|(id, replica)| Some((vec![shard(*id)], value_of(*id, replica)?))).collect()
 }
 
 /// Values for each local replica, distinguished by `label`.
 fn by_label(
     city: &City,
     label: &'static str,
-    figures: impl Fn(ShardCounters) -> Vec<(&'static str, u64)>,
+    values_of: impl Fn(ShardCounters) -> Vec<(&'static str, u64)>,
 ) -> Vec<Sample<u64>> {
-    let of_shards = by_shard(city, |id, _| city.counters(id).map(&figures));
-    let samples = of_shards.into_iter().flat_map(|(shard, figures)| {
-        figures.into_iter().map(move |(name, figure)| ([&shard[..], &[KeyValue::new(label, name)]].concat(), figure))
+    let of_shards = by_shard(city, |id, _| city.counters(id).map(&values_of));
+    let samples = of_shards.into_iter().flat_map(|(shard, values)| {
+        values.into_iter().map(move |(name, value)| ([&shard[..], &[KeyValue::new(label, name)]].concat(), value))
     });
     samples.collect()
 }

@@ -23,7 +23,7 @@ const SETTLE_PAUSE: Duration = Duration::from_millis(200);
 
 /// The cluster at one moment.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct ClusterFigures {
+pub(super) struct ClusterMetrics {
     /// Nodes that answered.
     pub(super) nodes: u64,
     /// Without the meta group.
@@ -59,43 +59,43 @@ impl Observer {
     }
 
     /// Observes the cluster repeatedly, until it is dropped.
-    pub(super) async fn watch(self, figures: watch::Sender<ClusterFigures>) {
+    pub(super) async fn watch(self, metrics: watch::Sender<ClusterMetrics>) {
         let mut ticks = interval(LOOK_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
             // When no node answers, the last values stay. The supervision reports that the nodes are down.
             if let Some(mut fresh) = self.look(ANSWER_MAX).await {
-                fresh.services = fresh.services.or_else(|| figures.borrow().services.clone());
-                figures.send_replace(fresh);
+                fresh.services = fresh.services.or_else(|| metrics.borrow().services.clone());
+                metrics.send_replace(fresh);
             }
         }
     }
 
     /// The cluster now, with the services' values if they arrive within `patience`; `None` if no node answers.
-    async fn look(&self, patience: Duration) -> Option<ClusterFigures> {
+    async fn look(&self, patience: Duration) -> Option<ClusterMetrics> {
         let statuses = self.nodes.ask(async |node| node.cluster_status().await);
         let replicas = self.nodes.ask(async |node| node.local_replicas(false).await);
         let services = async { tokio::try_join!(self.cluster.kinds(), self.cluster.services(None, STALENESS_MAX)) };
         let services = timeout(patience, Box::pin(services));
         let (statuses, replicas, services) = tokio::join!(statuses, replicas, services);
-        let mut figures = ClusterFigures { nodes: statuses.len() as u64, ..ClusterFigures::default() };
-        figures.add_status(statuses.first()?);
-        figures.add_replicas(replicas.into_iter().flat_map(|answer| answer.replicas));
+        let mut metrics = ClusterMetrics { nodes: statuses.len() as u64, ..ClusterMetrics::default() };
+        metrics.add_status(statuses.first()?);
+        metrics.add_replicas(replicas.into_iter().flat_map(|answer| answer.replicas));
         if let Ok(Ok((kinds, services))) = services {
-            figures.services = Some(headlines(&kinds, &services));
+            metrics.services = Some(headlines(&kinds, &services));
         }
-        Some(figures)
+        Some(metrics)
     }
 
     /// The cluster once every shard has a leader again and the services answer, since a node may have just failed.
     /// After a time limit, the cluster in its current state.
-    pub(super) async fn settled(&self) -> Option<ClusterFigures> {
+    pub(super) async fn settled(&self) -> Option<ClusterMetrics> {
         let give_up = Instant::now() + SETTLE_MAX;
         loop {
             match self.look(SETTLE_MAX).await {
-                Some(figures) if figures.shards_with_leader == figures.shards && figures.services.is_some() => {
-                    return Some(figures);
+                Some(metrics) if metrics.shards_with_leader == metrics.shards && metrics.services.is_some() => {
+                    return Some(metrics);
                 }
                 unsettled if Instant::now() >= give_up => return unsettled,
                 Some(_) | None => sleep(SETTLE_PAUSE).await,
@@ -104,7 +104,7 @@ impl Observer {
     }
 }
 
-impl ClusterFigures {
+impl ClusterMetrics {
     fn add_status(&mut self, status: &ClusterStatus) {
         for shard in status.shards.iter().filter(|shard| shard.shard != ShardId::META.0) {
             self.shards += 1;
@@ -139,8 +139,8 @@ fn headlines(kinds: &[Kind], services: &[Twin]) -> BTreeMap<String, Headline> {
     for service in services {
         let name = service.device.as_ref().map(|device| device.kind.as_str()).unwrap_or_default();
         let kind = kinds.iter().find(|kind| kind.name == name);
-        let Some((kind, figure)) = kind.and_then(|kind| Some((kind, headline(kind)?))) else { continue };
-        let said = service.reported.iter().find(|said| said.attribute == figure.name);
+        let Some((kind, metric)) = kind.and_then(|kind| Some((kind, headline(kind)?))) else { continue };
+        let said = service.reported.iter().find(|said| said.attribute == metric.name);
         let sum = headlines.entry(name.to_owned()).or_default();
         sum.value += said.and_then(|said| said.value.as_ref()?.number()).unwrap_or(0.0);
         sum.text = headline_text(kind, sum.value);
@@ -158,18 +158,18 @@ mod tests {
     fn the_meta_group_is_no_shard() {
         let shard = |shard, leader| ShardStatus { shard, leader, ..ShardStatus::default() };
         let shards = vec![shard(0, Some(1)), shard(1, Some(2)), shard(2, None), shard(3, Some(2))];
-        let mut figures = ClusterFigures::default();
-        figures.add_status(&ClusterStatus { shards, ..ClusterStatus::default() });
-        assert_eq!((figures.shards, figures.shards_with_leader), (3, 2));
-        assert_eq!(figures.leaders, [(NodeId(2), 2)].into());
+        let mut metrics = ClusterMetrics::default();
+        metrics.add_status(&ClusterStatus { shards, ..ClusterStatus::default() });
+        assert_eq!((metrics.shards, metrics.shards_with_leader), (3, 2));
+        assert_eq!(metrics.leaders, [(NodeId(2), 2)].into());
     }
 
     #[test]
     fn a_shard_counts_once_by_its_newest_replica() {
         let replica =
             |shard, applied_index, devices| ReplicaStatus { shard, applied_index, devices, ..ReplicaStatus::default() };
-        let mut figures = ClusterFigures::default();
-        figures.add_replicas([replica(1, 5, 10), replica(1, 9, 20), replica(1, 8, 15), replica(2, 1, 3)].into_iter());
-        assert_eq!(figures.devices, 23);
+        let mut metrics = ClusterMetrics::default();
+        metrics.add_replicas([replica(1, 5, 10), replica(1, 9, 20), replica(1, 8, 15), replica(2, 1, 3)].into_iter());
+        assert_eq!(metrics.devices, 23);
     }
 }

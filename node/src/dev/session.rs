@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep};
 
 use super::console::Console;
-use super::metrics::{ClusterFigures, LOOK_INTERVAL, Observer};
+use super::metrics::{ClusterMetrics, LOOK_INTERVAL, Observer};
 use super::home::Home;
 use super::ideas::Citizens;
 use super::interrupt::Interrupts;
@@ -53,7 +53,7 @@ pub(super) struct Session {
     rate: Rate,
     /// Name of the played world; empty before it begins.
     scene: String,
-    cluster: watch::Sender<ClusterFigures>,
+    cluster: watch::Sender<ClusterMetrics>,
     play: watch::Sender<PlayStatus>,
     /// Tasks that observe the cluster once it has formed, and the simulated voters.
     observers: JoinSet<()>,

@@ -6,7 +6,7 @@ use kvarter_cluster::NodeId;
 
 use kvarter_simulator::PlayStatus;
 
-use super::metrics::ClusterFigures;
+use super::metrics::ClusterMetrics;
 
 /// Those whose headlines are shown. The page and `kvarter service list` have all.
 const SERVICES: [&str; 2] = ["lighting", "alarms"];
@@ -23,7 +23,7 @@ pub(super) struct Status {
     pub(super) nodes: u64,
     /// Nodes whose process runs.
     pub(super) running: Vec<NodeId>,
-    pub(super) cluster: ClusterFigures,
+    pub(super) cluster: ClusterMetrics,
     pub(super) play: PlayStatus,
     /// Acknowledged, since the last status.
     pub(super) readings_per_s: f64,
@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn a_moment_is_known_once_cluster_and_play_have_told_theirs() {
-        let cluster = ClusterFigures { shards: 3, ..ClusterFigures::default() };
+        let cluster = ClusterMetrics { shards: 3, ..ClusterMetrics::default() };
         let mut status = Status { cluster, ..Status::default() };
         assert!(!status.is_known());
         status.play.simulated = "2026-11-18T00:37:00Z".parse().expect("a time");
@@ -165,18 +165,18 @@ mod tests {
 
     #[test]
     fn each_node_has_its_place_among_the_leaders() {
-        let cluster = ClusterFigures { leaders: [(NodeId(3), 11)].into(), ..ClusterFigures::default() };
+        let cluster = ClusterMetrics { leaders: [(NodeId(3), 11)].into(), ..ClusterMetrics::default() };
         let status = Status { cluster, nodes: 3, running: vec![NodeId(2), NodeId(3)], ..Status::default() };
         assert!(status.line().contains("nodes 2/3, leaders 0+0+11"), "{}", status.line());
     }
 
     #[test]
     fn the_block_fits_a_small_terminal() {
-        let cluster = ClusterFigures {
+        let cluster = ClusterMetrics {
             commands_open: 1_000,
             commands_issued: 1_000_000,
             commands_succeeded: 1_000_000,
-            ..ClusterFigures::default()
+            ..ClusterMetrics::default()
         };
         let status = Status {
             elapsed: Duration::from_secs(100_000),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use kvarter_simulator::{FileTally, PlayReport};
 use serde::Serialize;
 
-use super::metrics::ClusterFigures;
+use super::metrics::ClusterMetrics;
 
 /// `readings_*`, `ack_*` and `errors` cover this run; `devices`, `commands_*` and `services` the cluster since it was
 /// formed.
@@ -40,7 +40,7 @@ pub(super) struct Summary {
 
 impl Summary {
     /// `failures` counts failed processes.
-    pub(super) fn new(cluster: &ClusterFigures, play: &PlayReport, failures: u64) -> Self {
+    pub(super) fn new(cluster: &ClusterMetrics, play: &PlayReport, failures: u64) -> Self {
         let headlines = cluster.services.iter().flatten();
         let services: BTreeMap<_, _> = headlines.map(|(name, headline)| (name.clone(), headline.value)).collect();
         Self {

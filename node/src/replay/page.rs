@@ -191,15 +191,15 @@ fn gain(outcome: &Outcome, twin: TwinRef<'_>, kind: &Kind) -> Markup {
     let baseline = baseline_in_force(outcome, twin, kind).unwrap_or_else(|| baseline.to_owned());
     // The titles of the achieved gains say what is counted.
     let metrics = GAIN_METRICS.into_iter().zip(POSSIBLE_GAIN_METRICS);
-    let figures: Vec<_> =
+    let gains: Vec<_> =
         metrics.filter_map(|(name, possible)| Some((name, outcome.possible(twin, possible)?))).collect();
     let has_loss =
         POSSIBLE_GAIN_METRICS.into_iter().filter_map(|name| outcome.reported(twin, name)?.number()).any(|it| it < 0.0);
     html! {
-        @if figures.is_empty() {
+        @if gains.is_empty() {
             p { (text!(language, "replay-gain-not-shown")) }
         } @else {
-            p.figures { @for (name, figure) in figures { span { (outcome.attribute_title(twin.name(), name)) " " strong { (figure) } } } }
+            p.figures { @for (name, gain) in gains { span { (outcome.attribute_title(twin.name(), name)) " " strong { (gain) } } } }
             p { (text!(language, if kind.rough { "replay-rough-gain" } else { "replay-gain" }, baseline = baseline)) }
             @if kind.name == Lighting::NAME { p { (text!(language, "replay-recorded-dimming")) } }
             @if outcome.is_short() { p.caution { (text!(language, "replay-short")) } }

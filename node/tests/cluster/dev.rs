@@ -100,8 +100,8 @@ async fn a_city_can_be_left_and_found_again() {
     assert_eq!(["nodes", "shards", "shards_with_leader"].map(|key| number(&first, key)), [3, 3, 3]);
     assert!(number(&first, "readings_stored") > 1_000, "{first}");
     assert_eq!(["readings_rejected", "errors"].map(|key| number(&first, key)), [0, 0], "{first}");
-    for figure in [&first["ack_p50_ms"], &first["ack_p99_ms"]] {
-        assert!(figure.as_f64().is_some_and(|figure| figure > 0.0), "{first}");
+    for value in [&first["ack_p50_ms"], &first["ack_p99_ms"]] {
+        assert!(value.as_f64().is_some_and(|value| value > 0.0), "{first}");
     }
 
     let second = summary(dev(dir.path(), &["--for", "3s"]).output()).await;

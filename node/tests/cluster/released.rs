@@ -204,11 +204,11 @@ async fn answers(release: &Path) -> BTreeSet<String> {
     let city = Reopened::start(release, &["--json", "--speed", "10"]).await;
     let mut lines = BTreeSet::from([stored(&city.client, city.opened).await]);
     let lighting = DeviceName::new("village-0", "lighting").unwrap();
-    let has_figures = async || {
+    let has_metrics = async || {
         let answer = city.client.twin(&lighting, Duration::ZERO).await;
         answer.is_ok_and(|answer| answer.twin.unwrap().reported.iter().any(|one| one.attribute == "energyUsed"))
     };
-    eventually("lighting reports", has_figures).await;
+    eventually("lighting reports", has_metrics).await;
     // Which alarms there are depends on the date and on timing, and the fields of `alarm list` must not.
     city.run("twin register city/example --kind alarm").await;
     city.run(r#"twin set city/example status=cleared severity=low members=["village-0/luminaire-0"]"#).await;

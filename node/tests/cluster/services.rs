@@ -49,9 +49,9 @@ async fn check_the_report(fleet: &Fleet) {
     succeed(fleet, "service set works/thrift automatic", "").await;
     for (day, total) in [("2025-11-20", 500.0_f64), ("2025-12-10", 530.0), ("2025-12-20", 510.0), ("2026-01-10", 0.0)] {
         let baseline = if day < "2025-12-15" { "thrift.timer level=50" } else { "thrift.timer level=70" };
-        let figures = [("gain".to_owned(), total.into()), ("baseline".to_owned(), baseline.into())].into();
+        let metrics = [("gain".to_owned(), total.into()), ("baseline".to_owned(), baseline.into())].into();
         let observe_time = Some(format!("{day}T12:00:00Z").parse().unwrap());
-        let step = StepServiceRequest { figures, observe_time, ..StepServiceRequest::default() };
+        let step = StepServiceRequest { figures: metrics, observe_time, ..StepServiceRequest::default() };
         take_step(fleet, "districts/works/devices/thrift", "thrift", step).await;
     }
     let out = fleet.profile().with_file_name("december.html");

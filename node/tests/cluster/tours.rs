@@ -22,8 +22,8 @@ async fn agree(fleet: &Fleet, play: &mut Steps) {
     let look = async || {
         play.quiet(Duration::from_millis(50)).await.unwrap();
         let (town, waste) = (play.world(), fleet.twin("city/waste").await);
-        let figure = |name: &str| waste["reported"][name]["value"].clone();
-        let has_bins = figure("planning") == false && figure("plannedBins") == ahead(town, true).len();
+        let metric = |name: &str| waste["reported"][name]["value"].clone();
+        let has_bins = metric("planning") == false && metric("plannedBins") == ahead(town, true).len();
         let has_jobs = ahead(town, false) == town.jobs().iter().map(|job| job.name.clone()).collect();
         (has_bins && has_jobs).then_some(())
     };
@@ -67,7 +67,7 @@ async fn no_stop_is_lost_or_served_twice_when_the_leader_is_killed() {
         play.go_on(at(time)).await.unwrap();
         agree(&fleet, &mut play).await;
     }
-    assert_eq!((play.world().fleet_figures().emptyings as usize, ahead(play.world(), true).len()), (bins.len(), 0));
+    assert_eq!((play.world().fleet_metrics().emptyings as usize, ahead(play.world(), true).len()), (bins.len(), 0));
     for job in jobs {
         let delivered = async || Some(fleet.twin(&job).await).filter(|job| job["desired"]["status"] == "delivered");
         assert_eq!(fleet.eventually("the job is delivered", delivered).await["desired"]["pickUps"], 1);

@@ -24,7 +24,7 @@ pub(crate) use plan::ComparePlan;
 use plan::Measurement;
 use report::{Comparison, Contrast};
 use system::{Clients, System};
-pub(crate) use turn::{PhaseFigures, RequestShape};
+pub(crate) use turn::{PhaseResult, RequestShape};
 
 /// Maximum time until a system accepts writes after its processes were started.
 const START_MAX: Duration = Duration::from_secs(180);

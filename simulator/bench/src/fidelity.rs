@@ -55,7 +55,7 @@ pub(crate) fn all_fits(dir: &Path, seed: u64, days: u32) -> Result<Vec<Fit>, Rep
 }
 
 #[derive(Clone, Debug, PartialEq)]
-struct Figure {
+struct Statistic {
     title: &'static str,
     unit: &'static str,
     content: Content,
@@ -110,13 +110,13 @@ impl Means {
 }
 
 /// The statistics of one file, measured and simulated.
-fn fits(file: &'static str, measured: Vec<Figure>, simulated: Vec<Figure>) -> Vec<Fit> {
+fn fits(file: &'static str, measured: Vec<Statistic>, simulated: Vec<Statistic>) -> Vec<Fit> {
     let both = measured.into_iter().zip(simulated);
     both.map(|(measured, simulated)| compare(file, measured, simulated.content)).collect()
 }
 
-fn compare(file: &'static str, figure: Figure, simulated: Content) -> Fit {
-    let Figure { title, unit, content } = figure;
+fn compare(file: &'static str, statistic: Statistic, simulated: Content) -> Fit {
+    let Statistic { title, unit, content } = statistic;
     let (measure, measured, simulated) = match (content, simulated) {
         (Content::Values(measured), Content::Values(simulated)) => {
             let positions: Vec<f64> = (1..20_u32).map(|step| f64::from(step) * 5.0).collect();

@@ -40,7 +40,7 @@ pub(crate) struct MemoryPlan {
 
 /// Bytes of anonymous memory. Each node is assumed to have a replica of every shard.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub(crate) struct MemoryFigures {
+pub(crate) struct MemoryResult {
     pub devices: usize,
     pub active: usize,
     pub nodes: usize,
@@ -60,7 +60,7 @@ impl MemoryPlan {
         client: &Client,
         fleet: &Fleet,
         tell: &mut impl FnMut(&str),
-    ) -> anyhow::Result<MemoryFigures> {
+    ) -> anyhow::Result<MemoryResult> {
         let Self { devices, active } = *self;
         ensure!(active <= devices, "--active is {active}, but there are only {devices} devices");
         let run = format!("{:x}", wall_clock().as_microsecond());
@@ -90,7 +90,7 @@ impl MemoryPlan {
         // The streams stay open until everything is measured.
         drop(streams);
         let nodes = fleet.nodes()?.len();
-        Ok(MemoryFigures { devices, active, nodes, idle_bytes, connected_bytes, active_bytes })
+        Ok(MemoryResult { devices, active, nodes, idle_bytes, connected_bytes, active_bytes })
     }
 }
 

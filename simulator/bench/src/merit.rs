@@ -67,19 +67,19 @@ pub struct Merit {
     pub played: String,
     /// The compared variants.
     pub ways: Vec<&'static str>,
-    pub figures: Vec<Figure>,
+    pub metrics: Vec<Metric>,
     plots: Vec<Plot>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub struct Figure {
+pub struct Metric {
     pub name: String,
     pub unit: &'static str,
     /// One for each variant.
     pub values: Vec<f64>,
 }
 
-impl Figure {
+impl Metric {
     /// The same result of each variant.
     fn of<T: Copy>(name: &str, unit: &'static str, ways: &[T], result: impl Fn(T) -> f64) -> Self {
         Self { name: name.to_owned(), unit, values: ways.iter().copied().map(result).collect() }
@@ -231,7 +231,7 @@ async fn settled<T: PartialEq>(mut look: impl AsyncFnMut() -> anyhow::Result<T>)
     let mut before = None;
     loop {
         match look().await {
-            Ok(figures) if before.as_ref() == Some(&figures) => return Ok(figures),
+            Ok(value) if before.as_ref() == Some(&value) => return Ok(value),
             Err(missing) if Instant::now() >= give_up => return Err(missing),
             unsettled => before = unsettled.ok(),
         }
@@ -240,32 +240,32 @@ async fn settled<T: PartialEq>(mut look: impl AsyncFnMut() -> anyhow::Result<T>)
 }
 
 /// A number that a service reports.
-fn number_of(reported: &[v1::ReportedAttribute], service: &str, figure: &str) -> anyhow::Result<f64> {
-    let said = reported.iter().find(|said| said.attribute == figure).and_then(|said| said.value.as_ref());
-    said.and_then(v1::Value::number).with_context(|| format!("service `{service}` does not report `{figure}`"))
+fn number_of(reported: &[v1::ReportedAttribute], service: &str, metric: &str) -> anyhow::Result<f64> {
+    let said = reported.iter().find(|said| said.attribute == metric).and_then(|said| said.value.as_ref());
+    said.and_then(v1::Value::number).with_context(|| format!("service `{service}` does not report `{metric}`"))
 }
 
 impl Merit {
     /// A result without plots.
-    fn new(service: &'static str, played: String, ways: &[&'static str], figures: Vec<Figure>) -> Self {
-        Self { service, played, ways: ways.to_vec(), figures, plots: Vec::new() }
+    fn new(service: &'static str, played: String, ways: &[&'static str], metrics: Vec<Metric>) -> Self {
+        Self { service, played, ways: ways.to_vec(), metrics, plots: Vec::new() }
     }
 
     /// A result of one variant.
-    pub fn value(&self, figure: &str, way: &str) -> Option<f64> {
+    pub fn value(&self, metric: &str, way: &str) -> Option<f64> {
         let place = self.ways.iter().position(|known| *known == way)?;
-        self.figures.iter().find(|known| known.name == figure)?.values.get(place).copied()
+        self.metrics.iter().find(|known| known.name == metric)?.values.get(place).copied()
     }
 
     /// One object for programs.
     pub fn summary(&self) -> Value {
-        let figure = |figure: &Figure| {
-            let values = self.ways.iter().zip(&figure.values).map(|(way, value)| ((*way).to_owned(), json!(value)));
-            let said = [("figure".to_owned(), json!(figure.name)), ("unit".to_owned(), json!(figure.unit))];
+        let to_json = |metric: &Metric| {
+            let values = self.ways.iter().zip(&metric.values).map(|(way, value)| ((*way).to_owned(), json!(value)));
+            let said = [("figure".to_owned(), json!(metric.name)), ("unit".to_owned(), json!(metric.unit))];
             Value::Object(said.into_iter().chain(values).collect::<Map<_, _>>())
         };
-        let figures: Vec<Value> = self.figures.iter().map(figure).collect();
-        json!({ "service": self.service, "played": self.played, "figures": figures })
+        let metrics: Vec<Value> = self.metrics.iter().map(to_json).collect();
+        json!({ "service": self.service, "played": self.played, "figures": metrics })
     }
 
     /// A page with all results and plots.
@@ -279,12 +279,12 @@ impl Merit {
 
     fn rows(&self) -> Vec<Vec<String>> {
         let head = ["", "unit"].into_iter().chain(self.ways.iter().copied()).map(str::to_owned).collect();
-        let row = |figure: &Figure| {
-            let decimals = if figure.values.iter().all(|value| value.fract() == 0.0) { 0 } else { 1 };
-            let values = figure.values.iter().map(|value| format!("{value:.decimals$}"));
-            [figure.name.clone(), figure.unit.to_owned()].into_iter().chain(values).collect()
+        let row = |metric: &Metric| {
+            let decimals = if metric.values.iter().all(|value| value.fract() == 0.0) { 0 } else { 1 };
+            let values = metric.values.iter().map(|value| format!("{value:.decimals$}"));
+            [metric.name.clone(), metric.unit.to_owned()].into_iter().chain(values).collect()
         };
-        std::iter::once(head).chain(self.figures.iter().map(row)).collect()
+        std::iter::once(head).chain(self.metrics.iter().map(row)).collect()
     }
 }
 
@@ -315,12 +315,12 @@ mod tests {
 
     #[test]
     fn people_get_a_table_and_programs_one_object() {
-        let figures = vec![
-            Figure { name: "energy".to_owned(), unit: "kWh", values: vec![100.0, 48.25] },
-            Figure { name: "orders".to_owned(), unit: "", values: vec![0.0, 7.0] },
+        let metrics = vec![
+            Metric { name: "energy".to_owned(), unit: "kWh", values: vec![100.0, 48.25] },
+            Metric { name: "orders".to_owned(), unit: "", values: vec![0.0, 7.0] },
         ];
         let ways = vec!["without", "with"];
-        let merit = Merit { service: "lighting", played: "A day.".to_owned(), ways, figures, plots: Vec::new() };
+        let merit = Merit { service: "lighting", played: "A day.".to_owned(), ways, metrics, plots: Vec::new() };
         let table =
             ["A day.", "        unit  without  with", "energy   kWh    100.0  48.2", "orders              0     7", ""];
         assert_eq!(merit.to_string(), table.join("\n"));

@@ -40,7 +40,7 @@ pub(crate) struct ModbusPlan {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub(crate) struct ModbusFigures {
+pub(crate) struct ModbusResult {
     stations: u16,
     dead: usize,
     /// Dead stations whose twins say so in the end.
@@ -60,7 +60,7 @@ impl ModbusPlan {
         client: &Client,
         fleet: &Fleet,
         tell: &mut impl FnMut(&str),
-    ) -> anyhow::Result<ModbusFigures> {
+    ) -> anyhow::Result<ModbusResult> {
         let district = format!("modbus-{:x}", wall_clock().as_microsecond());
         stations::put_kind(client, fleet).await?;
         let directory = tempfile::tempdir()?;
@@ -95,7 +95,7 @@ impl ModbusPlan {
         stations: &Stations,
         connector: &mut Child,
         tell: &mut impl FnMut(&str),
-    ) -> anyhow::Result<ModbusFigures> {
+    ) -> anyhow::Result<ModbusResult> {
         let pid = connector.id().context("the connector has ended")?;
         let give_up = Instant::now() + START_MAX;
         while ages(client, stations).await?.contains(&None) {
@@ -128,7 +128,7 @@ impl ModbusPlan {
         tell(&format!("connector: {:.1} % of a core, {:.0} MB", 100.0 * cores, resident_bytes as f64 / 1e6));
         tell(&format!("age of the readings: {age}"));
         tell(&format!("{shown_unreachable} of {dead} dead stations are shown as unreachable"));
-        Ok(ModbusFigures { stations: self.stations, dead, shown_unreachable, cores, resident_bytes, age })
+        Ok(ModbusResult { stations: self.stations, dead, shown_unreachable, cores, resident_bytes, age })
     }
 }
 

@@ -20,10 +20,10 @@ use crate::compare::kvarter::{ClusterSize, KvarterCluster};
 use crate::compare::plan::beside_this_program;
 use crate::compare::system::{Clients, System};
 use crate::compare::turn::measure;
-use crate::compare::{PhaseFigures, RequestShape};
+use crate::compare::{PhaseResult, RequestShape};
 use crate::load::Payload;
 use crate::load::course::Pace;
-use little::LittleFigures;
+use little::LittleResult;
 
 /// Used where the size does not vary.
 const FIXED: ClusterSize = ClusterSize::USUAL;
@@ -94,7 +94,7 @@ fn rate(text: &str) -> Result<f64, String> {
 
 /// Cost and throughput of a cluster.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub(crate) struct ClusterFigures {
+pub(crate) struct ClusterResult {
     pub devices: usize,
     pub nodes: u32,
     pub shards: u32,
@@ -103,7 +103,7 @@ pub(crate) struct ClusterFigures {
     /// Mean of all nodes, after the phase.
     pub resident_bytes_per_node: f64,
     #[serde(flatten)]
-    pub phase: PhaseFigures,
+    pub phase: PhaseResult,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
@@ -116,12 +116,12 @@ pub(crate) struct Scale {
     pub nodes_fixed: u32,
     pub shards_fixed: u32,
     pub devices_fixed: usize,
-    pub little: Vec<LittleFigures>,
+    pub little: Vec<LittleResult>,
     /// At the plan's rate.
-    pub by_devices: Vec<ClusterFigures>,
+    pub by_devices: Vec<ClusterResult>,
     /// At the maximum rate, like those by shards.
-    pub by_nodes: Vec<ClusterFigures>,
-    pub by_shards: Vec<ClusterFigures>,
+    pub by_nodes: Vec<ClusterResult>,
+    pub by_shards: Vec<ClusterResult>,
 }
 
 impl ScalePlan {
@@ -140,26 +140,26 @@ impl ScalePlan {
             ..Scale::default()
         };
         for &devices in &self.devices.0 {
-            let figures = self.measure(FIXED, devices, Pace::Steady { records_per_s: self.rate }).await?;
-            tell(&format!("{devices} devices, prepared in {:.1} s: {}", figures.prepare_s, figures.phase));
-            scale.by_devices.push(figures);
+            let result = self.measure(FIXED, devices, Pace::Steady { records_per_s: self.rate }).await?;
+            tell(&format!("{devices} devices, prepared in {:.1} s: {}", result.prepare_s, result.phase));
+            scale.by_devices.push(result);
         }
         for &nodes in &self.nodes.0 {
             let size = ClusterSize { nodes, ..FIXED };
-            let figures = self.measure(size, DEVICES_FIXED, Pace::Saturating).await?;
-            tell(&format!("{nodes} nodes: {}", figures.phase));
-            scale.by_nodes.push(figures);
+            let result = self.measure(size, DEVICES_FIXED, Pace::Saturating).await?;
+            tell(&format!("{nodes} nodes: {}", result.phase));
+            scale.by_nodes.push(result);
         }
         for &shards in &self.shards.0 {
             let size = ClusterSize { shards, ..FIXED };
-            let figures = self.measure(size, DEVICES_FIXED, Pace::Saturating).await?;
-            tell(&format!("{shards} shards: {}", figures.phase));
-            scale.by_shards.push(figures);
+            let result = self.measure(size, DEVICES_FIXED, Pace::Saturating).await?;
+            tell(&format!("{shards} shards: {}", result.phase));
+            scale.by_shards.push(result);
         }
         Ok(scale)
     }
 
-    async fn measure(&self, size: ClusterSize, devices: usize, pace: Pace) -> anyhow::Result<ClusterFigures> {
+    async fn measure(&self, size: ClusterSize, devices: usize, pace: Pace) -> anyhow::Result<ClusterResult> {
         let mut cluster = KvarterCluster::start(&self.kvarter, &self.data.join("scale"), size).await?;
         let clients = Clients::new(usize::from(self.clients), devices, self.payload);
         let begun = Instant::now();
@@ -171,7 +171,7 @@ impl ScalePlan {
         cluster.pause().await?;
         let resident_bytes_per_node = resident as f64 / count.max(1) as f64;
         let ClusterSize { nodes, shards } = size;
-        Ok(ClusterFigures { devices: clients.devices, nodes, shards, prepare_s, resident_bytes_per_node, phase })
+        Ok(ClusterResult { devices: clients.devices, nodes, shards, prepare_s, resident_bytes_per_node, phase })
     }
 }
 

@@ -52,7 +52,7 @@ pub(crate) struct SchedulesPlan {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub(crate) struct SchedulesFigures {
+pub(crate) struct SchedulesResult {
     schedules: u32,
     devices: u32,
     put_s: f64,
@@ -76,7 +76,7 @@ impl SchedulesPlan {
         client: &Client,
         fleet: &Fleet,
         tell: &mut impl FnMut(&str),
-    ) -> anyhow::Result<SchedulesFigures> {
+    ) -> anyhow::Result<SchedulesResult> {
         let Self { schedules, devices, .. } = *self;
         ensure!(devices >= schedules, "each schedule needs a device: raise --devices");
         ensure!(client.schedules(None).await?.is_empty(), "the cluster has schedules: start a new one");
@@ -106,7 +106,7 @@ impl SchedulesPlan {
         let all_switch = switches.delays(ALL_ON, devices, all_time).await?;
         tell(&format!("all schedules switch: {all_switch}"));
         let put_s = put_time.as_secs_f64();
-        Ok(SchedulesFigures { schedules, devices, put_s, without_schedules, with_schedules, one_switches, all_switch })
+        Ok(SchedulesResult { schedules, devices, put_s, without_schedules, with_schedules, one_switches, all_switch })
     }
 
     /// That of the schedule with this number, and of its devices.

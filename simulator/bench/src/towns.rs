@@ -1,5 +1,5 @@
 //! Towns side by side: a map of each, and figures of their streets.
-use kvarter_simulator::{CityOptions, RoadClass, SimulatedKind, StreetFigures, StreetMap};
+use kvarter_simulator::{CityOptions, RoadClass, SimulatedKind, StreetMetrics, StreetMap};
 
 use crate::page::{Page, StreetPlan};
 
@@ -10,7 +10,7 @@ const CREDIT: &str = "Streets of real towns: © OpenStreetMap contributors.";
 pub(crate) struct Town {
     name: String,
     map: StreetMap,
-    figures: StreetFigures,
+    metrics: StreetMetrics,
     lamps: u32,
     is_real: bool,
 }
@@ -19,7 +19,7 @@ pub(crate) struct Town {
 pub(crate) fn town(name: String, options: &CityOptions) -> Town {
     let map = options.street_map();
     let lamps = options.device_count(SimulatedKind::Luminaire);
-    Town { name, figures: map.figures(), map, lamps, is_real: options.streets.is_some() }
+    Town { name, metrics: map.metrics(), map, lamps, is_real: options.streets.is_some() }
 }
 
 /// A header, and a row for each figure.
@@ -28,20 +28,20 @@ pub(crate) fn table(towns: &[Town]) -> Vec<Vec<String>> {
         let cells = towns.iter().map(|town| format!("{:.digits$}", of(town)));
         std::iter::once(name.to_owned()).chain(cells).collect::<Vec<String>>()
     };
-    let of_class = |class: RoadClass| move |town: &Town| town.figures.km[class as usize] / town.figures.km2;
+    let of_class = |class: RoadClass| move |town: &Town| town.metrics.km[class as usize] / town.metrics.km2;
     let names = towns.iter().map(|town| town.name.clone());
     vec![
         std::iter::once(String::new()).chain(names).collect(),
-        row("streets, km", &|town| town.figures.total_km(), 0),
-        row("town, km2", &|town| town.figures.km2, 1),
-        row("streets, km/km2", &|town| town.figures.total_km() / town.figures.km2, 1),
+        row("streets, km", &|town| town.metrics.total_km(), 0),
+        row("town, km2", &|town| town.metrics.km2, 1),
+        row("streets, km/km2", &|town| town.metrics.total_km() / town.metrics.km2, 1),
         row("  motorways", &of_class(RoadClass::Motorway), 2),
         row("  main roads", &of_class(RoadClass::Main), 2),
         row("  collector roads", &of_class(RoadClass::Collector), 2),
         row("  local streets", &of_class(RoadClass::Local), 2),
-        row("crossings per km2", &|town| f64::from(town.figures.crossings) / town.figures.km2, 0),
-        row("dead ends per km2", &|town| f64::from(town.figures.dead_ends) / town.figures.km2, 0),
-        row("lamps per km", &|town| f64::from(town.lamps) / town.figures.total_km(), 1),
+        row("crossings per km2", &|town| f64::from(town.metrics.crossings) / town.metrics.km2, 0),
+        row("dead ends per km2", &|town| f64::from(town.metrics.dead_ends) / town.metrics.km2, 0),
+        row("lamps per km", &|town| f64::from(town.lamps) / town.metrics.total_km(), 1),
     ]
 }
 
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_page_has_a_map_and_the_figures_of_each_town() {
+    fn a_page_has_a_map_and_the_metrics_of_each_town() {
         let options = CityOptions::default();
         let towns = [town("one".to_owned(), &options), town("other".to_owned(), &options)];
         let page = page(&towns);

@@ -38,12 +38,12 @@ use crate::signal::{Signal, SimulatedKind, TimedReading, Value};
 use beat::{Beat, beats};
 use buses::Buses;
 use charger::Charger;
-use charging::{ChargingAccount, ChargingFigures};
+use charging::{ChargingAccount, ChargingMetrics};
 use complaints::complaints;
 use dials::{Dials, Obedience, is_on_radio};
 use faults::Faults;
 use fleet::Fleet;
-use light::{LightAccount, LightFigures};
+use light::{LightAccount, LightMetrics};
 use plan::{District, Ordinal, Plan};
 use registers::Registers;
 use reports::{Delayed, Introductions, Restarting};
@@ -149,9 +149,9 @@ impl SimulatedCity {
     }
 
     /// Results for lamps and chargers before `until`, by district; empty if they are not recorded.
-    pub(crate) fn figures(&mut self, until: Timestamp) -> (Vec<LightFigures>, Vec<ChargingFigures>) {
+    pub(crate) fn metrics(&mut self, until: Timestamp) -> (Vec<LightMetrics>, Vec<ChargingMetrics>) {
         self.watch(until);
-        self.accounts.as_ref().map(|(light, charging)| (light.figures(), charging.figures())).unwrap_or_default()
+        self.accounts.as_ref().map(|(light, charging)| (light.metrics(), charging.metrics())).unwrap_or_default()
     }
 
     fn watch(&mut self, until: Timestamp) {

@@ -20,7 +20,7 @@ mod warp;
 use std::collections::BTreeMap;
 
 pub use class::RoadClass;
-pub use metrics::StreetFigures;
+pub use metrics::StreetMetrics;
 pub(crate) use lines::{BusLine, bus_lines};
 pub use map::{LoadedStreets, StreetMap, StreetMapError};
 use names::{Names, Situation};

@@ -17,10 +17,10 @@ use jiff::Timestamp;
 
 use crate::city::SimulatedCity;
 use crate::city::buses::BusArrival;
-use crate::city::charging::ChargingFigures;
+use crate::city::charging::ChargingMetrics;
 use crate::city::dials::{Dials, Obedience};
 use crate::city::fleet::zone;
-use crate::city::light::LightFigures;
+use crate::city::light::LightMetrics;
 use crate::city::plan::{District, Plan};
 use crate::city::preset::{Counts, Preset};
 use crate::city::scenario::Scenario;
@@ -290,8 +290,8 @@ impl World {
     }
 
     /// Results for the lamps and chargers of a watched part before `until`, by district; empty for other worlds.
-    pub fn figures(&mut self, until: Timestamp) -> (Vec<LightFigures>, Vec<ChargingFigures>) {
-        self.city.figures(until)
+    pub fn metrics(&mut self, until: Timestamp) -> (Vec<LightMetrics>, Vec<ChargingMetrics>) {
+        self.city.metrics(until)
     }
 
     /// Names of the districts of a watched part, in the order of its results; empty for other worlds.

@@ -69,8 +69,8 @@ fn a_stale_input_releases_the_devices_of_an_external_service_until_it_returns() 
     shard.now.0 += 601 * SECOND_US;
     assert_eq!(inputs(&shard), [("a/gauge".into(), 0, true), ("a/pump".into(), 0, true)]);
     let commands = vec![set_speed("c", 5.0)];
-    let figures = vec![named_value("problem", ValueRef::Text("no tide table"))];
-    assert_eq!(take_step(&mut shard, message::StepService { commands, figures, ..Default::default() }), [true, true]);
+    let metrics = vec![named_value("problem", ValueRef::Text("no tide table"))];
+    assert_eq!(take_step(&mut shard, message::StepService { commands, figures: metrics, ..Default::default() }), [true, true]);
     assert!(!is_steered(&shard));
     assert_eq!(text(&shard, "fallback"), "gauge: `currentLevel` is older than 10 min");
     assert_eq!(text(&shard, "problem"), "no tide table; gauge: `currentLevel` is older than 10 min (Pumps stop)");
@@ -115,8 +115,8 @@ fn a_device_that_does_not_follow_an_external_service_is_released() {
 #[test]
 fn the_reason_of_a_released_device_says_that_it_is_released() {
     let mut shard = shard_in("automatic");
-    let figures = vec![named_value("reason", ValueRef::Text("draining.high"))];
-    let derived = vec![message::DeviceFigures { name: "a/pump".into(), figures }];
+    let metrics = vec![named_value("reason", ValueRef::Text("draining.high"))];
+    let derived = vec![message::DeviceFigures { name: "a/pump".into(), figures: metrics }];
     take_step(&mut shard, message::StepService { derived, ..Default::default() });
     shard.now.0 += 601 * 1_000_000;
     take_step(&mut shard, message::StepService::default());

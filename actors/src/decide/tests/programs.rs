@@ -193,8 +193,8 @@ fn a_rare_total_that_covers_steps_of_advice_is_no_saving() {
     set_mode(&mut shard, "automatic");
     for (total, saved) in [(1_000.0, None), (1_900.0, Some(900.0))] {
         taken(&mut shard, step_of("", 0));
-        let figures = vec![named_value("gain", ValueRef::Number(total))];
-        taken(&mut shard, StepService { figures, ..step_of("", 0) });
+        let metrics = vec![named_value("gain", ValueRef::Number(total))];
+        taken(&mut shard, StepService { figures: metrics, ..step_of("", 0) });
         assert_eq!(totals(&shard), [saved, Some(1_000.0)]);
     }
 }
@@ -216,8 +216,8 @@ fn a_step_with_an_invalid_change_raises_an_alarm_and_gains_nothing_then_or_later
     let mut report = |attributes: &[&str], total: f64| {
         step += 1;
         let patches = attributes.iter().map(|attribute| patch_of("a/pump", attribute, 0)).collect();
-        let figures = vec![named_value("gain", ValueRef::Number(total))];
-        taken(&mut shard, StepService { wishes: patches, figures, ..step_of("copy", step) });
+        let metrics = vec![named_value("gain", ValueRef::Number(total))];
+        taken(&mut shard, StepService { wishes: patches, figures: metrics, ..step_of("copy", step) });
         let twin = shard.state.device_named(NAME).unwrap();
         let mut found = conditions(shard.catalog.kind("watering").unwrap(), twin, shard.now);
         (totals(&shard).map(Option::unwrap_or_default), found.any(|condition| condition.rule == "service_refused"))
@@ -245,8 +245,8 @@ fn a_device_whose_value_is_refused_or_overridden_gains_nothing() {
     let step = |shard: &mut Shard, attribute: &str| {
         let patches = vec![patch_of("a/pump", attribute, 0), patch_of("a/lamp", "dimmingLevel", 0)];
         let gains = vec![gain_of("a/pump", 10.0), gain_of("a/lamp", 1.0)];
-        let figures = vec![named_value("reason", ValueRef::Text(attribute))];
-        let derived = vec![message::DeviceFigures { name: "a/pump".to_owned(), figures }];
+        let metrics = vec![named_value("reason", ValueRef::Text(attribute))];
+        let derived = vec![message::DeviceFigures { name: "a/pump".to_owned(), figures: metrics }];
         taken(shard, StepService { wishes: patches, gains, derived, ..step_of("", 0) });
         totals(shard)[0].unwrap()
     };

@@ -14,6 +14,6 @@ impl Fault for Delay {
         let impairment = Impairment::Delay(Vec::from_iter(injection.ids()), injection.step.delay());
         let impaired = injection.ctx.target.network.impair(impairment);
         injection.watch(async || (impaired.hits() > 0).then(|| "its packets were delayed".to_owned())).await;
-        Ok(Aftermath { figures: [("delayed packets", impaired.hits() as f64)].into(), ..Aftermath::default() })
+        Ok(Aftermath { metrics: [("delayed packets", impaired.hits() as f64)].into(), ..Aftermath::default() })
     }
 }

@@ -69,7 +69,7 @@ impl Disturbance {
     }
 
     /// Name of the longest time from the end of a hold to local control, seconds.
-    fn figure(self) -> &'static str {
+    fn metric_name(self) -> &'static str {
         match self {
             Self::LeaderKilled => "leader killed: slowest hand-back s",
             Self::GatewayCutOff => "gateway cut off: slowest hand-back s",
@@ -146,10 +146,10 @@ impl Fault for HandBack {
             Some(dead) => check_watchdogs(by_modbus, &(dead.start - begin..dead.end - begin)),
             None => check_hand_back(by_modbus, reachable, true),
         });
-        let figures =
-            [(disturbance.figure(), slowest(by_grpc)), ("with Modbus: slowest hand-back s", slowest(by_modbus))];
-        let figures = figures.map(|(name, time)| (name, time.as_secs_f64())).into();
-        Ok(Aftermath { acts: histories.len() as u64, figures, violations, ..Aftermath::default() })
+        let metrics =
+            [(disturbance.metric_name(), slowest(by_grpc)), ("with Modbus: slowest hand-back s", slowest(by_modbus))];
+        let metrics = metrics.map(|(name, time)| (name, time.as_secs_f64())).into();
+        Ok(Aftermath { acts: histories.len() as u64, metrics, violations, ..Aftermath::default() })
     }
 }
 

@@ -100,7 +100,7 @@ impl<'a> Copies<'a> {
     /// Kills the copy `holder`, and freezes its successor until the third has taken over.
     async fn strike(&self, injection: &FaultInjection<'_>, mut holder: String) -> anyhow::Result<Aftermath> {
         let mut aftermath = Aftermath::default();
-        for (strike, figure) in [(Signal::KILL, "takeover_after_kill_s"), (Signal::STOP, "takeover_after_freeze_s")] {
+        for (strike, metric_name) in [(Signal::KILL, "takeover_after_kill_s"), (Signal::STOP, "takeover_after_freeze_s")] {
             sleep(TURN).await;
             let pid = self.by_holder.get(&holder).and_then(|(child, _)| child.id()).context("the copy is unknown")?;
             signal(pid, strike)?;
@@ -109,7 +109,7 @@ impl<'a> Copies<'a> {
             holder = self.wait_for_holder_after(&holder).await?;
             let took = begin.elapsed();
             injection.ctx.say(format_args!("{holder} has taken the service over after {took:.1?}"));
-            aftermath.figures.insert(figure, took.as_secs_f64());
+            aftermath.metrics.insert(metric_name, took.as_secs_f64());
             if took > TAKEOVER_MAX {
                 aftermath.violations.broken(format!("no copy took the service over for {took:.1?}"));
             }

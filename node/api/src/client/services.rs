@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn a_figure_has_three_digits_and_money_has_cents() {
+    fn an_amount_has_three_digits_and_money_has_cents() {
         let amounts = [123.4, -46.62, 3.325, 0.4931, 0.000_04, 12.0];
         assert_eq!(amounts.map(|amount| shown_decimals(amount, "KWH")), [0, 1, 2, 3, 3, 0]);
         assert_eq!(amounts.map(|amount| shown_decimals(amount, "EUR")), [0, 2, 2, 2, 2, 0]);

@@ -192,11 +192,11 @@ mod tests {
     fn losses_are_subtracted_and_advice_is_kept_apart() {
         let report = loss_and_advice();
         let words = Words { report: &report, language: language("en") };
-        let figures = json(words, Path::new("a.html"), Path::new("a.csv"));
-        assert_eq!(figures["achieved"], serde_json::json!({ "money": 70.0, "co2_kg": 12.0 }));
-        assert_eq!(figures["possible"], serde_json::json!({ "money": 60.0, "co2_kg": null }));
-        assert_eq!(figures["services"][1]["achieved"]["amount"], -20.0);
-        assert_eq!(figures["days_with_data"], 3);
+        let summary = json(words, Path::new("a.html"), Path::new("a.csv"));
+        assert_eq!(summary["achieved"], serde_json::json!({ "money": 70.0, "co2_kg": 12.0 }));
+        assert_eq!(summary["possible"], serde_json::json!({ "money": 60.0, "co2_kg": null }));
+        assert_eq!(summary["services"][1]["achieved"]["amount"], -20.0);
+        assert_eq!(summary["days_with_data"], 3);
     }
 
     #[test]
@@ -204,10 +204,10 @@ mod tests {
         let mut report = loss_and_advice();
         report.trials.push(kvarter_documents::trial::test_harness::finished());
         let words = Words { report: &report, language: language("en") };
-        let figures = json(words, Path::new("a.html"), Path::new("a.csv"));
-        assert_eq!(figures["achieved"]["money"], 70.0);
-        assert_eq!(figures["trials"][0]["verdict"], "gain");
-        assert_eq!(figures["trials"][0]["gains"][1]["per_day"], 50.0);
-        assert_eq!(figures["services"][0]["baselines"][0]["districts"], serde_json::json!(["quay"]));
+        let summary = json(words, Path::new("a.html"), Path::new("a.csv"));
+        assert_eq!(summary["achieved"]["money"], 70.0);
+        assert_eq!(summary["trials"][0]["verdict"], "gain");
+        assert_eq!(summary["trials"][0]["gains"][1]["per_day"], 50.0);
+        assert_eq!(summary["services"][0]["baselines"][0]["districts"], serde_json::json!(["quay"]));
     }
 }

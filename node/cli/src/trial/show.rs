@@ -297,7 +297,7 @@ fn side_effects(result: &TrialResult, kind: &Kind) -> Table {
 fn blocks(trial: &Trial) -> Table {
     let mut table = Table::new(&["PAIR", "FROM NOON OF", "STEERED BY", "KWH", "EUR", "KG CO2", "REMARKS"]);
     let shown =
-        |counted: Option<f64>, unit: &str| counted.map_or_else(|| "-".to_owned(), |amount| figure(amount, unit));
+        |counted: Option<f64>, unit: &str| counted.map_or_else(|| "-".to_owned(), |amount| format_amount(amount, unit));
     for (index, block) in trial.blocks.iter().enumerate() {
         table.row([
             &(index / 2 + 1),
@@ -356,15 +356,15 @@ fn covariate(covariate: TrialCovariate) -> &'static str {
 
 fn interval(gain: &TrialGain) -> String {
     let unit = unit_of(gain.measure());
-    format!("{} to {}", figure(gain.low_per_day, unit), quantity(gain.high_per_day, unit))
+    format!("{} to {}", format_amount(gain.low_per_day, unit), quantity(gain.high_per_day, unit))
 }
 
 /// An amount with the symbol of its unit, which is a code.
 fn quantity(amount: f64, unit: &str) -> String {
-    format!("{} {}", figure(amount, unit), unit_symbol(unit)).trim_end().to_owned()
+    format!("{} {}", format_amount(amount, unit), unit_symbol(unit)).trim_end().to_owned()
 }
 
-fn figure(amount: f64, unit: &str) -> String {
+fn format_amount(amount: f64, unit: &str) -> String {
     let decimals = shown_decimals(amount, unit);
     format!("{amount:.decimals$}")
 }

@@ -9,7 +9,7 @@ use super::gains::{Account, Gain, Report, Service};
 use super::indicators::Indicator;
 use super::measured;
 use super::plot::{self, Bar, Scale};
-use super::words::{MINUS, NOT_COUNTED, Words, figure};
+use super::words::{MINUS, NOT_COUNTED, Words, format_amount};
 
 pub const STYLE: &str = include_str!("page.css");
 
@@ -57,7 +57,7 @@ fn totals(words: Words<'_>) -> Markup {
             div { dt { (label) } dd { (strong(&value)) " " (remark) } }
         }
     };
-    let remark = |figure: Option<f64>| match figure {
+    let remark = |amount: Option<f64>| match amount {
         None => text!(language, "report-not-counted"),
         Some(..0.0) => text!(language, "report-estimated-loss"),
         Some(_) => text!(language, "report-estimate"),
@@ -162,16 +162,16 @@ fn service(words: Words<'_>, service: &Service, gain: Gain, account: Account) ->
         Account::Possible => text!(language, "report-estimate-of-advice"),
     };
     let comparison = words.comparison(service, account);
-    let figure = |label: String, value: String| html! { span { (label) ": " (strong(&value)) } " " };
+    let labelled = |label: String, value: String| html! { span { (label) ": " (strong(&value)) } " " };
     html! {
         article {
             h3 { (words.title(service)) " " small { (mark) } }
             p.figures {
-                (figure(words.gain_title(service), words.amount(service, gain.amount)))
+                (labelled(words.gain_title(service), words.amount(service, gain.amount)))
                 @if gain.money.is_some() && !service.gains_money() {
-                    (figure(text!(language, "report-money"), words.money(gain)))
+                    (labelled(text!(language, "report-money"), words.money(gain)))
                 }
-                @if gain.co2_kg.is_some() { (figure(text!(language, "report-co2"), words.co2(gain))) }
+                @if gain.co2_kg.is_some() { (labelled(text!(language, "report-co2"), words.co2(gain))) }
             }
             p {
                 (comparison.sentence)
@@ -221,7 +221,7 @@ fn over_time(words: Words<'_>, service: &Service, account: Account) -> Markup {
     };
     let caption = text!(language, id, gain = words.gain_title(service), unit = &unit);
     let listed = bars.iter().map(|bar| {
-        let value = bar.value.map(|value| figure(value, service.unit(), language));
+        let value = bar.value.map(|value| format_amount(value, service.unit(), language));
         let value = value.unwrap_or_else(|| text!(language, "report-no-data"));
         format!("{}: {value}", words.bar_label(period.bar_of(bar.first)))
     });
@@ -368,17 +368,17 @@ fn notes(words: Words<'_>) -> Markup {
 }
 
 /// A figure that stands out. A loss has another colour.
-fn strong(figure: &str) -> Markup {
-    html! { strong class=[figure.starts_with(MINUS).then_some("negative")] { (figure) } }
+fn strong(value: &str) -> Markup {
+    html! { strong class=[value.starts_with(MINUS).then_some("negative")] { (value) } }
 }
 
 /// The heading of a table whose rows come from [`row`].
-fn head(first: &str, figures: &[String]) -> Markup {
-    html! { thead { tr { th scope="col" { (first) } @for figure in figures { th scope="col" { (figure) } } td {} } } }
+fn head(first: &str, cells: &[String]) -> Markup {
+    html! { thead { tr { th scope="col" { (first) } @for cell in cells { th scope="col" { (cell) } } td {} } } }
 }
 
-fn row(name: &impl maud::Render, figures: &[String], bar: Option<Markup>) -> Markup {
+fn row(name: &impl maud::Render, cells: &[String], bar: Option<Markup>) -> Markup {
     html! {
-        tr { th scope="row" { (name) } @for figure in figures { td { (figure) } } td.bar { (bar.unwrap_or_default()) } }
+        tr { th scope="row" { (name) } @for cell in cells { td { (cell) } } td.bar { (bar.unwrap_or_default()) } }
     }
 }

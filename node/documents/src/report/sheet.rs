@@ -55,14 +55,14 @@ pub fn csv(report: &Report, language: Language, dialect: Dialect) -> io::Result<
                 let gains = [Account::Achieved, Account::Possible].map(|account| account.gain(day));
                 let is_unpriced = gains.into_iter().flatten().any(Gain::has_unpriced_part);
                 let (summed, rough) = if service.is_rough() { ([None; 2], gains) } else { (gains, [None; 2]) };
-                for figure in summed.into_iter().flat_map(figures) {
-                    write_figure(&mut writer, figure.map(rounded))?;
+                for number in summed.into_iter().flat_map(numbers) {
+                    write_number(&mut writer, number.map(rounded))?;
                 }
-                write_figure(&mut writer, if is_unpriced { service.price } else { None })?;
+                write_number(&mut writer, if is_unpriced { service.price } else { None })?;
                 writer.text(&words.baselines_on(service, district, index).join(" / "))?;
                 let [achieved, possible] = rough;
-                for figure in figures(achieved).into_iter().chain([possible.map(|gain| gain.amount)]) {
-                    write_figure(&mut writer, figure.map(rounded))?;
+                for number in numbers(achieved).into_iter().chain([possible.map(|gain| gain.amount)]) {
+                    write_number(&mut writer, number.map(rounded))?;
                 }
                 writer.end_row()?;
             }
@@ -86,7 +86,7 @@ pub fn indicators_csv(report: &Report, language: Language, dialect: Dialect) -> 
         let summary = words.summary(attribute);
         let texts = [attribute.name.as_str(), title, &attribute.standard, &summary, &words.symbol(&attribute.unit)];
         texts.into_iter().try_for_each(|text| writer.text(text))?;
-        write_figure(&mut writer, indicator.value_in(&report.currency).map(rounded))?;
+        write_number(&mut writer, indicator.value_in(&report.currency).map(rounded))?;
         writer.number(indicator.completeness)?;
         writer.end_row()?;
     }
@@ -94,13 +94,13 @@ pub fn indicators_csv(report: &Report, language: Language, dialect: Dialect) -> 
     Ok(content)
 }
 
-fn figures(gain: Option<Gain>) -> [Option<f64>; 3] {
+fn numbers(gain: Option<Gain>) -> [Option<f64>; 3] {
     gain.map_or([None; 3], |gain| [Some(gain.amount), gain.money, gain.co2_kg])
 }
 
-fn write_figure(writer: &mut Writer<impl io::Write>, figure: Option<f64>) -> io::Result<()> {
-    match figure {
-        Some(figure) => writer.number(figure),
+fn write_number(writer: &mut Writer<impl io::Write>, number: Option<f64>) -> io::Result<()> {
+    match number {
+        Some(number) => writer.number(number),
         None => writer.text(""),
     }
 }

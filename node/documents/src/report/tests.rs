@@ -238,7 +238,7 @@ fn many_districts_share_the_last_row_of_their_table() {
 
 #[test]
 fn numbers_are_written_as_each_language_does() {
-    let both = |number| ["en", "da"].map(|tag| figure(number, "KWH", language(tag)));
+    let both = |number| ["en", "da"].map(|tag| format_amount(number, "KWH", language(tag)));
     assert_eq!(both(1_234_567.8), ["1,234,568", "1.234.568"]);
     assert_eq!(both(-123.0), ["−123", "−123"]);
     assert_eq!(both(4.5), ["4.50", "4,50"]);
@@ -246,7 +246,7 @@ fn numbers_are_written_as_each_language_does() {
 }
 
 #[test]
-fn a_gain_is_the_same_figure_as_in_the_headline_of_its_service() {
+fn a_gain_is_the_same_number_as_in_the_headline_of_its_service() {
     let mut lamps = service("lamps", "KWH");
     lamps.kind.headline = "{gain}".to_owned();
     let report = report(vec![lamps]);
@@ -317,8 +317,8 @@ fn the_page_and_the_sheets_have_no_word_from_outside_the_catalogues() {
 #[test]
 fn gains_add_up_as_on_the_page() {
     let examples: serde_json::Value = serde_json::from_str(include_str!("../../../tests/shared-rules.json")).unwrap();
-    let gain = |figures: &serde_json::Value| {
-        let (amount, unpriced, money, co2_kg) = serde_json::from_value(figures.clone()).unwrap();
+    let gain = |numbers: &serde_json::Value| {
+        let (amount, unpriced, money, co2_kg) = serde_json::from_value(numbers.clone()).unwrap();
         Gain { amount, unpriced, money, co2_kg }
     };
     for example in examples["gains"].as_array().unwrap() {

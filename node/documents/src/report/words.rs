@@ -152,13 +152,13 @@ impl Currency {
 }
 
 /// An amount without its unit, which is a code.
-pub(crate) fn figure(amount: f64, unit: &str, language: Language) -> String {
+pub(crate) fn format_amount(amount: f64, unit: &str, language: Language) -> String {
     language.number(amount, shown_decimals(amount, unit))
 }
 
 /// An amount with the symbol of its unit, which is a code. Money must be in `currency`.
 pub fn quantity(amount: f64, unit: &str, language: Language, currency: &Currency) -> String {
-    format!("{} {}", figure(amount, unit, language), symbol(unit, language, currency)).trim_end().to_owned()
+    format!("{} {}", format_amount(amount, unit, language), symbol(unit, language, currency)).trim_end().to_owned()
 }
 
 /// Of a unit's code. Euros have the sign of `currency`.

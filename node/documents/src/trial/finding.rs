@@ -11,7 +11,7 @@ use kvarter_kit::time;
 use kvarter_languages::{Language, text};
 
 use crate::district_titles::DistrictTitles;
-use crate::report::{Currency, figure, quantity, symbol};
+use crate::report::{Currency, format_amount, quantity, symbol};
 
 pub(super) const EUR: &str = "EUR";
 
@@ -286,7 +286,7 @@ impl<'a> Finding<'a> {
     /// `10.1 to 14.5 kWh`
     pub(super) fn range(self, gain: &TrialGain) -> String {
         let measure = gain.measure();
-        let shown = |end: f64| figure(self.converted(measure, end), unit_of(measure), self.language);
+        let shown = |end: f64| format_amount(self.converted(measure, end), unit_of(measure), self.language);
         let [low, high] = [gain.low_per_day, gain.high_per_day].map(shown);
         text!(self.language, "trial-range", low = low, high = high, unit = self.unit(measure))
     }

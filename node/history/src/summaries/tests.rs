@@ -82,7 +82,7 @@ fn periods(shelf: &Shelf, series: Series<'_>, length_us: i64, undone: &UndoneImp
 }
 
 /// What an export shows of each period.
-fn figures(shelf: &Shelf, series: Series<'_>, length_us: i64) -> Vec<String> {
+fn statistics(shelf: &Shelf, series: Series<'_>, length_us: i64) -> Vec<String> {
     let show = |point: &Point| {
         let Point { count, value, mean, minimum, maximum, marks, .. } = point;
         match point.increase {
@@ -101,11 +101,11 @@ fn row_count(shelf: &Shelf) -> usize {
 }
 
 /// Returns the rows that remain with hours, and with days.
-fn assert_figures_stay(series: Series<'_>, value: &dyn Fn(i64) -> f64) -> [usize; 2] {
+fn assert_statistics_stay(series: Series<'_>, value: &dyn Fn(i64) -> f64) -> [usize; 2] {
     let (_dir, mut shelf) = shelf_with(series, "", value);
-    let [hours, days] = [HOUR_US, DAY_US].map(|length_us| figures(&shelf, series, length_us));
+    let [hours, days] = [HOUR_US, DAY_US].map(|length_us| statistics(&shelf, series, length_us));
     shelf.prune(NO_ROOM, KEPT).unwrap();
-    assert_eq!(figures(&shelf, series, HOUR_US), hours);
+    assert_eq!(statistics(&shelf, series, HOUR_US), hours);
     let hourly_rows = row_count(&shelf);
 
     let limits = crate::MergeLimits { entry: 0, bytes: 0 };
@@ -116,10 +116,10 @@ fn assert_figures_stay(series: Series<'_>, value: &dyn Fn(i64) -> f64) -> [usize
     let merge = shelf.next_merge(limits, KEPT).unwrap();
     let content = merge.content(&shelf, KEPT);
     shelf.complete(&merge, content).unwrap();
-    assert_eq!((figures(&shelf, series, HOUR_US), shelf.names().len()), (hours, 2));
+    assert_eq!((statistics(&shelf, series, HOUR_US), shelf.names().len()), (hours, 2));
 
     shelf.prune(NO_ROOM, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
-    assert_eq!(figures(&shelf, series, DAY_US), days);
+    assert_eq!(statistics(&shelf, series, DAY_US), days);
     [hourly_rows, row_count(&shelf)]
 }
 
@@ -151,7 +151,7 @@ proptest! {
 
     #[test]
     fn a_faulty_counter_keeps_its_use_and_its_marks(fault in 0..9_u8, begin in 900..1_000_i64, quarters in 1..300_i64) {
-        assert_figures_stay(METER, &cabinet(fault, begin, quarters));
+        assert_statistics_stay(METER, &cabinet(fault, begin, quarters));
     }
 }
 
@@ -175,12 +175,12 @@ fn a_gap_in_an_import_stays_marked() {
     later.reach(2, 40 * DAY_US);
     shelf.add(&later).unwrap();
 
-    let days = figures(&shelf, METER, DAY_US);
+    let days = statistics(&shelf, METER, DAY_US);
     assert!(days[6].ends_with("None {Missing}"), "{days:?}");
     let rows = row_count(&shelf);
     shelf.prune(NO_ROOM, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
     assert!(row_count(&shelf) < rows / 2);
-    assert_eq!(figures(&shelf, METER, DAY_US), days);
+    assert_eq!(statistics(&shelf, METER, DAY_US), days);
 }
 
 #[test]
@@ -208,7 +208,7 @@ fn a_search_by_periods_says_whether_it_has_met_summaries_of_days() {
 
 #[test]
 fn a_sound_counter_needs_two_rows_an_hour_and_eight_a_day() {
-    let [hourly, daily] = assert_figures_stay(METER, &cabinet(0, i64::MAX, 0));
+    let [hourly, daily] = assert_statistics_stay(METER, &cabinet(0, i64::MAX, 0));
     assert!(hourly <= 16 * 60 && daily <= 16 * 8, "{hourly} {daily}");
 }
 
@@ -216,7 +216,7 @@ fn a_sound_counter_needs_two_rows_an_hour_and_eight_a_day() {
 fn measured_values_keep_their_means_extremes_and_counts() {
     for attribute in ["level", "noise"] {
         let [_, daily] =
-            assert_figures_stay(Series { attribute, ..METER }, &|quarter| (40 + quarter * 7_919 % 31) as f64);
+            assert_statistics_stay(Series { attribute, ..METER }, &|quarter| (40 + quarter * 7_919 % 31) as f64);
         assert!(daily <= 17 * PERIOD_ROWS, "{daily}");
     }
 }
@@ -285,11 +285,11 @@ fn a_retired_device_has_summaries_by_its_own_kind_also_if_its_name_is_used_again
 fn only_a_new_revision_deletes_the_summaries_of_a_device_and_a_lack_of_room_ends_hours_first() {
     let (_dir, mut shelf) = shelf_with(METER, "", &cabinet(0, i64::MAX, 0));
     shelf.prune(NO_ROOM, KEPT).unwrap();
-    let days = figures(&shelf, METER, DAY_US);
+    let days = statistics(&shelf, METER, DAY_US);
     let tight = Summaries { bytes: shelf.summary_bytes() - 1, ..KEPT.summaries };
     assert_eq!(shelf.prune(NO_ROOM, with(tight)).unwrap(), 1);
     assert!(shelf.summaries_outgrow(i64::MAX, tight));
-    assert_eq!(figures(&shelf, METER, DAY_US), days);
+    assert_eq!(statistics(&shelf, METER, DAY_US), days);
 
     assert!(shelf.next_revision(Sums::NONE).is_none());
     let without = with(Summaries { revision: 1, is_excluded: &|_| true, ..KEPT.summaries });

@@ -91,7 +91,7 @@ fn a_value_that_is_stored_only_when_it_changes_holds_a_year_later() {
 /// For each attribute and day: its begin, its last value, and its increase or else its mean.
 fn days(shelf: &Shelf) -> Vec<f64> {
     let borders_us: Vec<i64> = (0..=5).map(|day| day * DAY_US).collect();
-    let mut figures = Vec::new();
+    let mut statistics = Vec::new();
     for (attribute, aggregation) in ATTRIBUTES {
         let query = Query {
             from_us: 0,
@@ -105,11 +105,11 @@ fn days(shelf: &Shelf) -> Vec<f64> {
         let series = Series { device: SERVICE, attribute };
         let found = Search::new(shelf, Vec::new(), series, &|| false).summarize_periods(query, &borders_us).unwrap();
         for point in found.points {
-            let figure = if aggregation == Aggregation::Mean { point.mean } else { point.increase.unwrap_or(0.0) };
-            figures.extend([point.from_us as f64, point.value.number().unwrap(), figure]);
+            let statistic = if aggregation == Aggregation::Mean { point.mean } else { point.increase.unwrap_or(0.0) };
+            statistics.extend([point.from_us as f64, point.value.number().unwrap(), statistic]);
         }
     }
-    figures
+    statistics
 }
 
 fn assert_same(one: &[f64], other: &[f64]) {

@@ -75,8 +75,8 @@ impl<'a> Ideas<'a> {
     }
 
     pub(super) fn summary(&self, idea: &Idea) -> String {
-        let figure = if idea.status == "support" { self.support(idea) } else { self.cost(idea).unwrap_or_default() };
-        dotted(&[self.stage_title(&idea.status), &figure, &idea.street])
+        let detail = if idea.status == "support" { self.support(idea) } else { self.cost(idea).unwrap_or_default() };
+        dotted(&[self.stage_title(&idea.status), &detail, &idea.street])
     }
 }
 

@@ -16,7 +16,7 @@ use crate::api::{conversion, name, status};
 
 const MODE: &str = "mode";
 /// Attributes of twins, and their names in the first release.
-const FIGURES: [(&str, &str); 3] =
+const METRICS: [(&str, &str); 3] =
     [("energySaved", "energy_saved_kwh"), ("energyUsed", "energy_used_kwh"), ("lamps", "lamps")];
 
 pub(crate) struct ServicesAsReleased;
@@ -68,9 +68,9 @@ async fn service(caller: &Caller, twin: Twin) -> Result<Service, Status> {
         let one = twin.reported.iter().find(|one| one.attribute == attribute)?;
         one.value.as_ref()?.kind.as_ref()
     };
-    let figure = |(attribute, figure): (&str, &str)| match reported(attribute)? {
-        Kind::Number(number) => Some((figure.to_owned(), *number)),
-        Kind::Integer(integer) => Some((figure.to_owned(), *integer as f64)),
+    let metric = |(attribute, name): (&str, &str)| match reported(attribute)? {
+        Kind::Number(number) => Some((name.to_owned(), *number)),
+        Kind::Integer(integer) => Some((name.to_owned(), *integer as f64)),
         _ => None,
     };
     let desired = twin.desired.iter().find(|desired| desired.attribute == MODE);
@@ -80,7 +80,7 @@ async fn service(caller: &Caller, twin: Twin) -> Result<Service, Status> {
     Ok(Service {
         name: ServiceName::in_full(&name.short()),
         mode: if is_active { ServiceMode::Active } else { ServiceMode::Observe }.into(),
-        figures: FIGURES.into_iter().filter_map(figure).collect(),
+        figures: METRICS.into_iter().filter_map(metric).collect(),
         cursor: cursor.map(|cursor| conversion::position(shard, cursor)),
         observe_time: observed.max_by_key(|time| (time.seconds, time.nanos)),
     })

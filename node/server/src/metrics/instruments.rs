@@ -24,7 +24,7 @@ macro_rules! instruments {
                 let city = self.city.clone();
                 let instrument = self.meter.$instrument(name).with_unit($unit).with_description(description);
                 let instrument = instrument.with_callback(move |instrument| {
-                    look(&city).iter().for_each(|(labels, figure)| instrument.observe(*figure, labels));
+                    look(&city).iter().for_each(|(labels, value)| instrument.observe(*value, labels));
                 });
                 instrument.build();
             }

@@ -31,8 +31,8 @@ impl MemoryArgs {
         let client = self.connection.connect().await?;
         let fleet = self.fleet.unwrap_or_else(|| self.connection.profile.with_file_name(Fleet::FILE));
         let fleet = Fleet::open(&fleet)?;
-        let figures = uninterrupted(async |mut tell| self.plan.run(&client, &fleet, &mut tell).await).await?;
-        write_file(self.json.as_deref(), || Ok(serde_json::to_string_pretty(&figures)?))?;
+        let result = uninterrupted(async |mut tell| self.plan.run(&client, &fleet, &mut tell).await).await?;
+        write_file(self.json.as_deref(), || Ok(serde_json::to_string_pretty(&result)?))?;
         Ok(ExitCode::SUCCESS)
     }
 }

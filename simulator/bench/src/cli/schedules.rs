@@ -28,8 +28,8 @@ impl SchedulesArgs {
     pub(super) async fn run(self) -> anyhow::Result<ExitCode> {
         let client = self.connection.connect().await?;
         let fleet = Fleet::open(&self.connection.profile.with_file_name(Fleet::FILE))?;
-        let figures = uninterrupted(async |mut tell| self.plan.run(&client, &fleet, &mut tell).await).await?;
-        write_file(self.json.as_deref(), || Ok(serde_json::to_string_pretty(&figures)?))?;
+        let result = uninterrupted(async |mut tell| self.plan.run(&client, &fleet, &mut tell).await).await?;
+        write_file(self.json.as_deref(), || Ok(serde_json::to_string_pretty(&result)?))?;
         Ok(ExitCode::SUCCESS)
     }
 }

@@ -19,7 +19,7 @@ const SETTLE: Duration = Duration::from_secs(10);
 
 /// Bytes per node, as the mean of three.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
-pub(crate) struct EntriesFigures {
+pub(crate) struct EntriesResult {
     pub entries: usize,
     /// Until every client had its devices, which Kvarter registers first.
     pub prepare_s: f64,
@@ -36,7 +36,7 @@ pub(crate) struct EntriesFigures {
 }
 
 /// Fills a new system with one entry for each device of `clients`, and restarts it.
-pub(super) async fn measure<S: System>(system: &mut S, clients: &Clients) -> anyhow::Result<EntriesFigures> {
+pub(super) async fn measure<S: System>(system: &mut S, clients: &Clients) -> anyhow::Result<EntriesResult> {
     let empty = system.usage()?;
     let begun = Instant::now();
     let writers = system.writers(clients).await?;
@@ -59,7 +59,7 @@ pub(super) async fn measure<S: System>(system: &mut S, clients: &Clients) -> any
     let restart_s = begun.elapsed().as_secs_f64();
     let (entries, of_one) = (clients.devices as f64, |bytes: u64| bytes as f64 / nodes.max(1) as f64);
     let (resident_bytes, anonymous_bytes) = (of_one(full.resident_bytes), of_one(full.anonymous_bytes));
-    Ok(EntriesFigures {
+    Ok(EntriesResult {
         entries: clients.devices,
         prepare_s,
         fill_s,

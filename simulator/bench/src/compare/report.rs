@@ -7,10 +7,10 @@ use prost::Message;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::entries::EntriesFigures;
+use super::entries::EntriesResult;
 use super::plan::{BATCH_CLIENTS, ComparePlan, DEVICES, Measurement, NODES, RECORDS_PER_BATCH, Setting};
 use super::system::Clients;
-use super::turn::{PhaseFigures, RateFigures, RequestShapes, TurnFigures};
+use super::turn::{PhaseResult, RateResults, RequestShapes, TurnResult};
 use crate::load::Serial;
 
 /// The same quantity of both systems.
@@ -26,9 +26,9 @@ pub(crate) struct Comparison {
     pub setting: Setting,
     pub shapes: Option<Contrast<RequestShapes>>,
     /// One turn of each system.
-    pub rounds: Vec<Contrast<TurnFigures>>,
+    pub rounds: Vec<Contrast<TurnResult>>,
     /// One for each round.
-    pub entries: Vec<Contrast<EntriesFigures>>,
+    pub entries: Vec<Contrast<EntriesResult>>,
 }
 
 /// The lowest and the highest value of all rounds. Each ratio is that of one round.
@@ -81,13 +81,13 @@ impl Comparison {
         medians(&self.rounds, |turn| turn.failover_ms)
     }
 
-    fn median_rate(&self, figure: impl Fn(&RateFigures) -> f64) -> Option<Contrast<f64>> {
-        medians(&self.rounds, |turn| turn.rates.as_ref().map(&figure))
+    fn median_rate(&self, metric: impl Fn(&RateResults) -> f64) -> Option<Contrast<f64>> {
+        medians(&self.rounds, |turn| turn.rates.as_ref().map(&metric))
     }
 
-    fn ranges_of_rate(&self, figure: impl Fn(&RateFigures) -> f64) -> Option<Ranges> {
-        let of_round = |round: &Contrast<TurnFigures>| {
-            Some(Contrast { kvarter: figure(round.kvarter.rates.as_ref()?), etcd: figure(round.etcd.rates.as_ref()?) })
+    fn ranges_of_rate(&self, metric: impl Fn(&RateResults) -> f64) -> Option<Ranges> {
+        let of_round = |round: &Contrast<TurnResult>| {
+            Some(Contrast { kvarter: metric(round.kvarter.rates.as_ref()?), etcd: metric(round.etcd.rates.as_ref()?) })
         };
         let rounds: Vec<Contrast<f64>> = self.rounds.iter().filter_map(of_round).collect();
         Some(Ranges {
@@ -97,8 +97,8 @@ impl Comparison {
         })
     }
 
-    fn median_of_entries(&self, figure: impl Fn(&EntriesFigures) -> f64) -> Option<Contrast<f64>> {
-        medians(&self.entries, |entries| Some(figure(entries)))
+    fn median_of_entries(&self, metric: impl Fn(&EntriesResult) -> f64) -> Option<Contrast<f64>> {
+        medians(&self.entries, |entries| Some(metric(entries)))
     }
 
     /// The medians and ratios without the rounds, short enough for one line. Null if not measured.
@@ -122,8 +122,8 @@ impl Comparison {
             "ratio_batched": ratio(batched),
             "p99_ratio": ratio(each),
             "p99_ratio_single": ratio(each_single),
-            "p99_ratio_same": ratio(p99(RateFigures::same_batched)),
-            "p99_ratio_same_single": ratio(p99(RateFigures::same_single)),
+            "p99_ratio_same": ratio(p99(RateResults::same_batched)),
+            "p99_ratio_same_single": ratio(p99(RateResults::same_single)),
             "failover_ratio": ratio(self.failover_ms()),
             "memory_ratio": ratio(memory),
             "anonymous_memory_ratio": ratio(anonymous),
@@ -152,7 +152,7 @@ impl Comparison {
     }
 
     fn errors(&self) -> u64 {
-        let of_rates = |rates: &RateFigures| -> u64 {
+        let of_rates = |rates: &RateResults| -> u64 {
             let own = [&rates.single, &rates.single_half, &rates.batched, &rates.batched_half];
             let same = [&rates.single_same, &rates.batched_same];
             own.into_iter().chain(same.into_iter().flatten()).map(|phase| phase.errors).sum()
@@ -167,15 +167,15 @@ fn ratio(contrast: Option<Contrast<f64>>) -> Option<f64> {
 }
 
 /// One phase of a turn.
-type PhaseOf = fn(&RateFigures) -> &PhaseFigures;
+type PhaseOf = fn(&RateResults) -> &PhaseResult;
 
-impl RateFigures {
+impl RateResults {
     /// The phase in which both systems of a round had the same load.
-    fn same_single(&self) -> &PhaseFigures {
+    fn same_single(&self) -> &PhaseResult {
         self.single_same.as_ref().unwrap_or(&self.single_half)
     }
 
-    fn same_batched(&self) -> &PhaseFigures {
+    fn same_batched(&self) -> &PhaseResult {
         self.batched_same.as_ref().unwrap_or(&self.batched_half)
     }
 }
@@ -204,10 +204,10 @@ impl fmt::Display for Comparison {
         let phases: [(&str, PhaseOf); 6] = [
             ("one record per request", |rates| &rates.single),
             ("one record per request, half", |rates| &rates.single_half),
-            ("one record per request, etcd's half", RateFigures::same_single),
+            ("one record per request, etcd's half", RateResults::same_single),
             ("batched", |rates| &rates.batched),
             ("batched, half", |rates| &rates.batched_half),
-            ("batched, etcd's half", RateFigures::same_batched),
+            ("batched, etcd's half", RateResults::same_batched),
         ];
         for (name, phase) in phases {
             row(f, &format!("{name}: records/s"), self.median_rate(|rates| phase(rates).records_per_s), 0)?;
@@ -249,7 +249,7 @@ fn ranges_row(f: &mut fmt::Formatter<'_>, ranges: Option<Ranges>, digits: usize)
     Ok(())
 }
 
-impl fmt::Display for EntriesFigures {
+impl fmt::Display for EntriesResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { prepare_s, fill_s, resident_bytes, resident_bytes_per_entry, restart_s, .. } = self;
         let resident = resident_bytes / 1e6;
@@ -259,9 +259,9 @@ impl fmt::Display for EntriesFigures {
 }
 
 /// Medians of `figure` over all rounds; `None` if no round has it.
-fn medians<T>(rounds: &[Contrast<T>], figure: impl Fn(&T) -> Option<f64>) -> Option<Contrast<f64>> {
-    let kvarter = median(rounds.iter().filter_map(|round| figure(&round.kvarter)).collect())?;
-    let etcd = median(rounds.iter().filter_map(|round| figure(&round.etcd)).collect())?;
+fn medians<T>(rounds: &[Contrast<T>], metric: impl Fn(&T) -> Option<f64>) -> Option<Contrast<f64>> {
+    let kvarter = median(rounds.iter().filter_map(|round| metric(&round.kvarter)).collect())?;
+    let etcd = median(rounds.iter().filter_map(|round| metric(&round.etcd)).collect())?;
     Some(Contrast { kvarter, etcd })
 }
 
@@ -307,13 +307,13 @@ mod tests {
         }
     }
 
-    fn phase(records_per_s: f64, p99_ms: f64) -> PhaseFigures {
+    fn phase(records_per_s: f64, p99_ms: f64) -> PhaseResult {
         let latency = LatencySummary { p99_ms, ..LatencySummary::default() };
-        PhaseFigures { records_per_s, latency, errors: 1, ..PhaseFigures::default() }
+        PhaseResult { records_per_s, latency, errors: 1, ..PhaseResult::default() }
     }
 
-    fn turn(single: f64, batched: f64, p99_ms: f64, failover_ms: f64) -> TurnFigures {
-        let rates = RateFigures {
+    fn turn(single: f64, batched: f64, p99_ms: f64, failover_ms: f64) -> TurnResult {
+        let rates = RateResults {
             single: phase(single, 90.0),
             single_half: phase(single / 2.0, p99_ms),
             single_same: None,
@@ -321,12 +321,12 @@ mod tests {
             batched_half: phase(batched / 2.0, 2.0 * p99_ms),
             batched_same: None,
         };
-        TurnFigures { rates: Some(rates), failover_ms: Some(failover_ms) }
+        TurnResult { rates: Some(rates), failover_ms: Some(failover_ms) }
     }
 
-    fn entries(resident_bytes_per_entry: f64, restart_s: f64) -> EntriesFigures {
+    fn entries(resident_bytes_per_entry: f64, restart_s: f64) -> EntriesResult {
         let entries = 1_000_000;
-        EntriesFigures { entries, resident_bytes_per_entry, restart_s, ..EntriesFigures::default() }
+        EntriesResult { entries, resident_bytes_per_entry, restart_s, ..EntriesResult::default() }
     }
 
     #[test]
@@ -336,7 +336,7 @@ mod tests {
             let etcd = turn(4_000.0 * luck, 40_000.0 * luck, 20.0 * luck, 1_500.0 * luck);
             let mut kvarter = turn(2_000.0 * luck, 200_000.0 * luck, 8.0 * luck, 3_000.0 * luck);
             let rates = kvarter.rates.as_mut().expect("a turn has rates");
-            rates.single_same = Some(PhaseFigures { errors: 0, ..phase(2_000.0, 11.0 * luck) });
+            rates.single_same = Some(PhaseResult { errors: 0, ..phase(2_000.0, 11.0 * luck) });
             comparison.rounds.push(Contrast { etcd, kvarter });
         }
         for (kvarter, etcd) in [(500.0, 900.0), (700.0, 1_100.0)] {
@@ -370,7 +370,7 @@ mod tests {
     #[test]
     fn a_part_that_was_not_measured_is_null_and_has_no_row() {
         let mut comparison = Comparison::new(&plan(&[Measurement::Failover]));
-        let turn = |failover_ms| TurnFigures { rates: None, failover_ms: Some(failover_ms) };
+        let turn = |failover_ms| TurnResult { rates: None, failover_ms: Some(failover_ms) };
         comparison.rounds.push(Contrast { etcd: turn(1_000.0), kvarter: turn(1_500.0) });
         let summary = comparison.summary();
         assert_eq!(summary["failover_ratio"].as_f64(), Some(1.5));

@@ -24,7 +24,7 @@ pub(crate) struct RequestShape {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
-pub(crate) struct PhaseFigures {
+pub(crate) struct PhaseResult {
     #[serde(flatten)]
     pub shape: RequestShape,
     /// The requested rate; `None` in a saturating phase.
@@ -43,29 +43,29 @@ pub(crate) struct PhaseFigures {
 
 /// Results of one turn, with the requested parts.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub(crate) struct TurnFigures {
+pub(crate) struct TurnResult {
     #[serde(flatten)]
-    pub rates: Option<RateFigures>,
+    pub rates: Option<RateResults>,
     /// Time without successful writes after the leader's node was killed.
     pub failover_ms: Option<f64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub(crate) struct RateFigures {
+pub(crate) struct RateResults {
     /// One record per request, at the maximum rate.
-    pub single: PhaseFigures,
+    pub single: PhaseResult,
     /// At half the rate of `single`.
-    pub single_half: PhaseFigures,
+    pub single_half: PhaseResult,
     /// At half the rate of the first system in the round; `None` for that system.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub single_same: Option<PhaseFigures>,
+    pub single_same: Option<PhaseResult>,
     /// 128 records per request, at the maximum rate.
-    pub batched: PhaseFigures,
+    pub batched: PhaseResult,
     /// At half the rate of `batched`.
-    pub batched_half: PhaseFigures,
+    pub batched_half: PhaseResult,
     /// Like [`Self::single_same`].
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub batched_same: Option<PhaseFigures>,
+    pub batched_same: Option<PhaseResult>,
 }
 
 /// The request shapes with which a system is fastest.
@@ -74,7 +74,7 @@ pub(crate) struct RequestShapes {
     pub single: RequestShape,
     pub batched: RequestShape,
     /// All shapes that were tried, each for a short time.
-    pub tried: Vec<PhaseFigures>,
+    pub tried: Vec<PhaseResult>,
 }
 
 /// Searches for the best request shapes of `system`. With `leader_only` it also tries clients of the leader alone.
@@ -90,13 +90,13 @@ pub(super) async fn search<S: System>(
     for (clients, records_per_request) in single.into_iter().chain([(BATCH_CLIENTS, RECORDS_PER_BATCH)]) {
         for &leader_only in targets {
             let shape = RequestShape { clients, records_per_request, leader_only };
-            let figures = drive(system, plan, shape, Pace::Saturating, SEARCH).await?;
-            tell(&format!("{}: {figures}", S::NAME));
-            tried.push(figures);
+            let result = drive(system, plan, shape, Pace::Saturating, SEARCH).await?;
+            tell(&format!("{}: {result}", S::NAME));
+            tried.push(result);
         }
     }
     let best = |records_per_request| {
-        let of_size = tried.iter().filter(|figures| figures.shape.records_per_request == records_per_request);
+        let of_size = tried.iter().filter(|result| result.shape.records_per_request == records_per_request);
         let best = of_size.max_by(|left, right| left.records_per_s.total_cmp(&right.records_per_s));
         best.expect("every size was tried").shape
     };
@@ -110,9 +110,9 @@ pub(super) async fn take<S: System>(
     system: &mut S,
     plan: &ComparePlan,
     shapes: Option<&RequestShapes>,
-    first: Option<&RateFigures>,
+    first: Option<&RateResults>,
     tell: &mut impl FnMut(&str),
-) -> anyhow::Result<TurnFigures> {
+) -> anyhow::Result<TurnResult> {
     let rates = match shapes {
         Some(shapes) => Some(rates(system, plan, shapes, first, tell).await?),
         None => None,
@@ -125,23 +125,23 @@ pub(super) async fn take<S: System>(
     } else {
         None
     };
-    Ok(TurnFigures { rates, failover_ms })
+    Ok(TurnResult { rates, failover_ms })
 }
 
 async fn rates<S: System>(
     system: &mut S,
     plan: &ComparePlan,
     shapes: &RequestShapes,
-    first: Option<&RateFigures>,
+    first: Option<&RateResults>,
     tell: &mut impl FnMut(&str),
-) -> anyhow::Result<RateFigures> {
+) -> anyhow::Result<RateResults> {
     let mut phase = async |shape, pace: Pace| {
         let duration = if pace.records_per_s().is_some() { plan.half_duration() } else { plan.duration };
-        let figures = drive(system, plan, shape, pace, duration).await?;
-        tell(&format!("{}: {figures}", S::NAME));
-        anyhow::Ok(figures)
+        let result = drive(system, plan, shape, pace, duration).await?;
+        tell(&format!("{}: {result}", S::NAME));
+        anyhow::Ok(result)
     };
-    let half = |most: &PhaseFigures| Pace::Steady { records_per_s: most.records_per_s / 2.0 };
+    let half = |most: &PhaseResult| Pace::Steady { records_per_s: most.records_per_s / 2.0 };
     let single = phase(shapes.single, Pace::Saturating).await?;
     let single_half = phase(shapes.single, half(&single)).await?;
     let batched = phase(shapes.batched, Pace::Saturating).await?;
@@ -151,7 +151,7 @@ async fn rates<S: System>(
         single_same = Some(phase(shapes.single, half(&first.single)).await?);
         batched_same = Some(phase(shapes.batched, half(&first.batched)).await?);
     }
-    Ok(RateFigures { single, single_half, single_same, batched, batched_half, batched_same })
+    Ok(RateResults { single, single_half, single_same, batched, batched_half, batched_same })
 }
 
 async fn drive<S: System>(
@@ -160,7 +160,7 @@ async fn drive<S: System>(
     shape: RequestShape,
     pace: Pace,
     duration: Duration,
-) -> anyhow::Result<PhaseFigures> {
+) -> anyhow::Result<PhaseResult> {
     let RequestShape { clients, leader_only, .. } = shape;
     let clients = Clients { leader_only, ..Clients::new(clients, DEVICES, plan.payload) };
     let writers = system.writers(&clients).await?;
@@ -175,7 +175,7 @@ pub(crate) async fn measure<S: System>(
     pace: Pace,
     warm_up: Duration,
     duration: Duration,
-) -> anyhow::Result<PhaseFigures> {
+) -> anyhow::Result<PhaseResult> {
     let before = system.usage()?;
     let phase = Phase { warm_up, ..Phase::new(pace, shape.records_per_request, warm_up + duration, duration) };
     let course = Course::begin(phase, &CancellationToken::new());
@@ -188,7 +188,7 @@ pub(crate) async fn measure<S: System>(
     }
     // The nodes' resources cover the whole phase including its warm-up, and so do these records.
     let accepted = heard.accepted.max(1) as f64;
-    Ok(PhaseFigures {
+    Ok(PhaseResult {
         shape,
         asked_per_s: pace.records_per_s(),
         records_per_s: heard.measured as f64 / duration.as_secs_f64().max(1e-9),
@@ -200,7 +200,7 @@ pub(crate) async fn measure<S: System>(
     })
 }
 
-impl std::fmt::Display for PhaseFigures {
+impl std::fmt::Display for PhaseResult {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Self { shape: RequestShape { clients, records_per_request, leader_only }, latency, .. } = self;
         write!(f, "{clients} clients")?;

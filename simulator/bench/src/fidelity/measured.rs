@@ -7,7 +7,7 @@ use kvarter_simulator::recorded::{GARAGES, ParkingRow, TRAFFIC, TrafficRow, read
 use kvarter_simulator::{LocalTime, ReplayError, parse_time};
 use serde::Deserialize;
 
-use super::Figure;
+use super::Statistic;
 use super::statistics::{self, Session};
 
 pub(super) const BINS: &str = "uk_bin_collections.csv";
@@ -47,13 +47,13 @@ struct WaterRow {
     flow_l_s: f64,
 }
 
-pub(super) fn traffic(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
+pub(super) fn traffic(dir: &Path) -> Result<Vec<Statistic>, ReplayError> {
     let rows = read::<TrafficRow>(dir, TRAFFIC)?;
     Ok(statistics::traffic(&rows.iter().map(|row| (row.report_id, row.ts_utc, row.vehicle_count)).collect::<Vec<_>>()))
 }
 
 /// The file's time has no zone, and is used as local time.
-pub(super) fn garages(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
+pub(super) fn garages(dir: &Path) -> Result<Vec<Statistic>, ReplayError> {
     let share = |row: ParkingRow| {
         // The reader assumes UTC, so its result has the local time.
         let hour = row.update_time.as_second().rem_euclid(86_400) as f64 / 3_600.0;
@@ -62,7 +62,7 @@ pub(super) fn garages(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
     Ok(statistics::garages(read(dir, GARAGES)?.into_iter().map(share)))
 }
 
-pub(super) fn bins(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
+pub(super) fn bins(dir: &Path) -> Result<Vec<Statistic>, ReplayError> {
     let mut rows = read::<BinRow>(dir, BINS)?;
     rows.sort_by_key(|row| row.collected_local);
     let emptying = |row: BinRow| {
@@ -72,7 +72,7 @@ pub(super) fn bins(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
     Ok(statistics::bins(rows.into_iter().map(emptying)))
 }
 
-pub(super) fn sessions(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
+pub(super) fn sessions(dir: &Path) -> Result<Vec<Statistic>, ReplayError> {
     let session = |row: SessionRow| {
         let SessionRow { plug_in_local, energy_kwh, duration_h } = row;
         Session { arrival_hour: plug_in_local.hour().into(), energy_kwh, duration_h }
@@ -80,12 +80,12 @@ pub(super) fn sessions(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
     Ok(statistics::sessions(&read(dir, SESSIONS)?.into_iter().map(session).collect::<Vec<_>>()))
 }
 
-pub(super) fn prices(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
+pub(super) fn prices(dir: &Path) -> Result<Vec<Statistic>, ReplayError> {
     let rows = read::<PriceRow>(dir, PRICES)?.into_iter().filter(|row| row.area == "DK1");
     Ok(statistics::prices(rows.map(|row| (row.ts_utc, row.price_eur_mwh))))
 }
 
-pub(super) fn water(dir: &Path) -> Result<Vec<Figure>, ReplayError> {
+pub(super) fn water(dir: &Path) -> Result<Vec<Statistic>, ReplayError> {
     let flow = |row: WaterRow| {
         // `2022-03-20T11:00:00+01:00`: the part before the offset is the local time.
         let local: DateTime = row.ts.get(..19)?.parse().ok()?;

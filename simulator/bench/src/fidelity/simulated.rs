@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_simulator::{DeviceIndex, LocalTime, Signal, SimulatedKind, TimedReading, World, electricity_price};
 
-use super::Figure;
+use super::Statistic;
 use super::statistics::{self, Session};
 
 /// Number of devices by kind; enough that random variation is small.
@@ -17,13 +17,13 @@ const EMPTIED_FALL: f64 = 0.05;
 /// The measured sensors cannot report more than full.
 const FULL_SHARE: f64 = 0.8;
 
-pub(super) fn traffic(seed: u64, days: u32) -> Vec<Figure> {
+pub(super) fn traffic(seed: u64, days: u32) -> Vec<Statistic> {
     let sensors = (SimulatedKind::TrafficFlowSensor, SENSORS);
     let counts = numbers(seed, sensors, ("2025-09-01T00:00:00Z", days), &[Signal::TrafficFlowSensorIntensity]);
     statistics::traffic(&counts.map(|(of, count)| (of.device.0.into(), of.observed, count)).collect::<Vec<_>>())
 }
 
-pub(super) fn garages(seed: u64, days: u32) -> Vec<Figure> {
+pub(super) fn garages(seed: u64, days: u32) -> Vec<Statistic> {
     let mut spots: BTreeMap<DeviceIndex, f64> = BTreeMap::new();
     let signals = [Signal::GarageOccupiedSpotNumber, Signal::GarageTotalSpotNumber];
     let counts = numbers(seed, (SimulatedKind::Garage, GARAGES), ("2025-05-22T00:00:00Z", days), &signals);
@@ -37,7 +37,7 @@ pub(super) fn garages(seed: u64, days: u32) -> Vec<Figure> {
     }))
 }
 
-pub(super) fn bins(seed: u64, days: u32) -> Vec<Figure> {
+pub(super) fn bins(seed: u64, days: u32) -> Vec<Statistic> {
     let mut last: BTreeMap<DeviceIndex, f64> = BTreeMap::new();
     let bins = (SimulatedKind::WasteContainer, BINS);
     let fillings = numbers(seed, bins, ("2025-06-03T00:00:00Z", days), &[Signal::WasteContainerFillingLevel]);
@@ -48,7 +48,7 @@ pub(super) fn bins(seed: u64, days: u32) -> Vec<Figure> {
     }))
 }
 
-pub(super) fn sessions(seed: u64, days: u32) -> Vec<Figure> {
+pub(super) fn sessions(seed: u64, days: u32) -> Vec<Statistic> {
     /// The last known state of a charger.
     #[derive(Default)]
     struct Seen {
@@ -85,13 +85,13 @@ pub(super) fn sessions(seed: u64, days: u32) -> Vec<Figure> {
 }
 
 /// Prices of a whole year.
-pub(super) fn prices(seed: u64) -> Vec<Figure> {
+pub(super) fn prices(seed: u64) -> Vec<Statistic> {
     let first = moment("2025-08-01T00:00:00Z");
     let hours = (0..365 * 24).map(|hour| first + SignedDuration::from_hours(hour));
     statistics::prices(hours.map(|hour| (hour, electricity_price(seed, hour))))
 }
 
-pub(super) fn water(seed: u64, days: u32) -> Vec<Figure> {
+pub(super) fn water(seed: u64, days: u32) -> Vec<Statistic> {
     let mut last = None;
     // The first meter measures a main.
     let main = (SimulatedKind::WaterMeter, 1);

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use kvarter_simulator::{DayType, LocalTime};
 
-use super::{Content, Figure, Means};
+use super::{Content, Statistic, Means};
 
 /// Flow by hour from the counts of road sensors, as multiples of each sensor's mean.
-pub(super) fn traffic(counts: &[(u64, Timestamp, f64)]) -> Vec<Figure> {
+pub(super) fn traffic(counts: &[(u64, Timestamp, f64)]) -> Vec<Statistic> {
     let mut sensors: BTreeMap<u64, (f64, f64)> = BTreeMap::new();
     for (sensor, _, count) in counts {
         let (sum, number) = sensors.entry(*sensor).or_default();
@@ -25,7 +25,7 @@ pub(super) fn traffic(counts: &[(u64, Timestamp, f64)]) -> Vec<Figure> {
 }
 
 /// Occupied shares of garages, from samples with the type of day and the local hour.
-pub(super) fn garages(shares: impl Iterator<Item = (DayType, f64, f64)>) -> Vec<Figure> {
+pub(super) fn garages(shares: impl Iterator<Item = (DayType, f64, f64)>) -> Vec<Statistic> {
     let mut days: [Means; 3] = Default::default();
     for (day_type, hour, share) in shares {
         let day = match day_type {
@@ -39,15 +39,15 @@ pub(super) fn garages(shares: impl Iterator<Item = (DayType, f64, f64)>) -> Vec<
 }
 
 /// From emptyings of bins in order: the bin, the time in days, and the filling then.
-pub(super) fn bins<Bin: Ord>(emptyings: impl Iterator<Item = (Bin, f64, Option<f64>)>) -> Vec<Figure> {
+pub(super) fn bins<Bin: Ord>(emptyings: impl Iterator<Item = (Bin, f64, Option<f64>)>) -> Vec<Statistic> {
     let (mut fillings, mut gaps, mut last) = (Vec::new(), Vec::new(), BTreeMap::new());
     for (bin, day, filling) in emptyings {
         fillings.extend(filling);
         gaps.extend(last.insert(bin, day).map(|before| day - before));
     }
     vec![
-        Figure { title: "Filling at emptying", unit: "share of the volume", content: Content::Values(fillings) },
-        Figure { title: "Days between emptyings", unit: "days", content: Content::Values(gaps) },
+        Statistic { title: "Filling at emptying", unit: "share of the volume", content: Content::Values(fillings) },
+        Statistic { title: "Days between emptyings", unit: "days", content: Content::Values(gaps) },
     ]
 }
 
@@ -59,19 +59,19 @@ pub(super) struct Session {
     pub(super) duration_h: Option<f64>,
 }
 
-pub(super) fn sessions(sessions: &[Session]) -> Vec<Figure> {
+pub(super) fn sessions(sessions: &[Session]) -> Vec<Statistic> {
     let mut arrivals = Means::default();
     sessions.iter().for_each(|session| arrivals.add(session.arrival_hour, 1.0));
     let values = |value: fn(&Session) -> Option<f64>| Content::Values(sessions.iter().filter_map(value).collect());
     vec![
-        Figure { title: "Arrivals of electric cars", unit: "share of all", content: Content::HourShares(arrivals) },
-        Figure { title: "Energy of a charging session", unit: "kWh", content: values(|session| session.energy_kwh) },
-        Figure { title: "Time that a car is connected", unit: "hours", content: values(|session| session.duration_h) },
+        Statistic { title: "Arrivals of electric cars", unit: "share of all", content: Content::HourShares(arrivals) },
+        Statistic { title: "Energy of a charging session", unit: "kWh", content: values(|session| session.energy_kwh) },
+        Statistic { title: "Time that a car is connected", unit: "hours", content: values(|session| session.duration_h) },
     ]
 }
 
 /// EUR/MWh of western Denmark by hour.
-pub(super) fn prices(prices: impl Iterator<Item = (Timestamp, f64)>) -> Vec<Figure> {
+pub(super) fn prices(prices: impl Iterator<Item = (Timestamp, f64)>) -> Vec<Statistic> {
     let (mut summer, mut winter, mut all) = (Means::default(), Means::default(), Vec::new());
     for (moment, price) in prices {
         let local = LocalTime::of(moment);
@@ -80,20 +80,20 @@ pub(super) fn prices(prices: impl Iterator<Item = (Timestamp, f64)>) -> Vec<Figu
         all.push(price);
     }
     vec![
-        Figure { title: "Price, April to September", unit: "EUR/MWh", content: Content::Hours(summer) },
-        Figure { title: "Price, October to March", unit: "EUR/MWh", content: Content::Hours(winter) },
-        Figure { title: "Price, all hours", unit: "EUR/MWh", content: Content::Values(all) },
+        Statistic { title: "Price, April to September", unit: "EUR/MWh", content: Content::Hours(summer) },
+        Statistic { title: "Price, October to March", unit: "EUR/MWh", content: Content::Hours(winter) },
+        Statistic { title: "Price, all hours", unit: "EUR/MWh", content: Content::Values(all) },
     ]
 }
 
 /// Flow of a water main by local hour, as multiples of its mean.
-pub(super) fn water(flows: impl Iterator<Item = (f64, f64)>) -> Vec<Figure> {
+pub(super) fn water(flows: impl Iterator<Item = (f64, f64)>) -> Vec<Statistic> {
     let mut hours = Means::default();
     flows.for_each(|(hour, flow)| hours.add(hour, flow));
-    vec![Figure { title: "Flow of a water main", unit: "of the mean", content: Content::Hours(hours.normalized()) }]
+    vec![Statistic { title: "Flow of a water main", unit: "of the mean", content: Content::Hours(hours.normalized()) }]
 }
 
-fn by_hour<const DAYS: usize>(titles: [&'static str; DAYS], days: [Means; DAYS], unit: &'static str) -> Vec<Figure> {
-    let figure = |(title, means)| Figure { title, unit, content: Content::Hours(means) };
-    titles.into_iter().zip(days).map(figure).collect()
+fn by_hour<const DAYS: usize>(titles: [&'static str; DAYS], days: [Means; DAYS], unit: &'static str) -> Vec<Statistic> {
+    let statistic = |(title, means)| Statistic { title, unit, content: Content::Hours(means) };
+    titles.into_iter().zip(days).map(statistic).collect()
 }

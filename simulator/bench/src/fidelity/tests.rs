@@ -10,7 +10,7 @@ fn hours(of: impl Fn(f64) -> f64) -> Content {
 }
 
 fn distance(measured: Content, simulated: Content) -> f64 {
-    compare("x.csv", Figure { title: "x", unit: "y", content: measured }, simulated).distance
+    compare("x.csv", Statistic { title: "x", unit: "y", content: measured }, simulated).distance
 }
 
 #[test]

@@ -163,12 +163,12 @@ impl LoadPhase {
         let Self { duration_s, warm_up_s, .. } = self;
         page.paragraph(&format!("{duration_s} s, of which the first {warm_up_s} s are not in the latencies."));
         self.told().iter().for_each(|sentence| page.paragraph(sentence));
-        let line = |figure: fn(&LoadSecond) -> u64| {
-            self.seconds.iter().map(move |second| (f64::from(second.until_s), figure(second) as f64))
+        let line = |metric: fn(&LoadSecond) -> u64| {
+            self.seconds.iter().map(move |second| (f64::from(second.until_s), metric(second) as f64))
         };
-        let latency = |figure: fn(&LoadSecond) -> f64| {
+        let latency = |metric: fn(&LoadSecond) -> f64| {
             let heard = self.seconds.iter().filter(|second| second.acknowledged > 0);
-            heard.map(move |second| (f64::from(second.until_s), figure(second)))
+            heard.map(move |second| (f64::from(second.until_s), metric(second)))
         };
         let end = self.duration_s.ceil();
         let asked = self.report.asked_per_s;
@@ -189,9 +189,9 @@ impl LoadPhase {
                 .line("rejected", line(|second| second.rejected))
                 .line("lost connections", line(|second| second.disconnects)),
         );
-        let of_nodes = |title: &str, unit: &str, figure: fn(&UsagePoint) -> f64| {
+        let of_nodes = |title: &str, unit: &str, metric: fn(&UsagePoint) -> f64| {
             self.nodes.iter().fold(Plot::over(title, "s", unit), |plot, (node, points)| {
-                plot.line(&format!("node {node}"), points.iter().map(|point| (point.at_s, figure(point))))
+                plot.line(&format!("node {node}"), points.iter().map(|point| (point.at_s, metric(point))))
             })
         };
         if !self.nodes.is_empty() {

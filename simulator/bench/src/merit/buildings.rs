@@ -8,11 +8,11 @@ use jiff::civil::{Date, date};
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_simulator::{
-    DeviceIndex, Fault, LocalTime, Preset, Signal, SimulatedKind, UtilityFigures, World, midnight, wall_clock,
+    DeviceIndex, Fault, LocalTime, Preset, Signal, SimulatedKind, UtilityMetrics, World, midnight, wall_clock,
 };
 
 use super::lock_step::{LockStep, town};
-use super::{DAY, Figure, Merit, MeritError, city, number_of, set_twin, settled};
+use super::{DAY, Metric, Merit, MeritError, city, number_of, set_twin, settled};
 
 const SERVICE: &str = "buildings";
 const KINDS: [SimulatedKind; 3] = [SimulatedKind::Building, SimulatedKind::Weather, SimulatedKind::ElectricityPrice];
@@ -55,7 +55,7 @@ pub(super) enum Hours {
 }
 
 struct Outcome {
-    figures: UtilityFigures,
+    metrics: UtilityMetrics,
     /// What the service itself has counted on the judged days.
     gain_kwh: f64,
 }
@@ -79,12 +79,12 @@ impl BuildingsPlan {
             hours.drive(&mut world, settling.end..judged.start);
             hours.drive(&mut world, judged.clone())
         };
-        let allowed = discomfort(learnt.figures).max(discomfort(entered.figures)).max(DISCOMFORT_PERCENT);
+        let allowed = discomfort(learnt.metrics).max(discomfort(entered.metrics)).max(DISCOMFORT_PERCENT);
         let (FixedHours { lead_h, setback_c, air_percent }, fixed) = FixedHours::tuned(play, allowed, tell);
         let baseline_kwh = energy_kwh(play(BASELINE_OF_GAIN));
-        let ways = [learnt.figures, entered.figures, fixed];
-        let [learnt, entered] = [learnt, entered].map(|Outcome { figures, gain_kwh }| {
-            format!("{gain_kwh:.0} kWh of a true {:.0}", baseline_kwh - energy_kwh(figures))
+        let ways = [learnt.metrics, entered.metrics, fixed];
+        let [learnt, entered] = [learnt, entered].map(|Outcome { metrics, gain_kwh }| {
+            format!("{gain_kwh:.0} kWh of a true {:.0}", baseline_kwh - energy_kwh(metrics))
         });
         let played = format!(
             "Seed {}: {} days from {}. The best fixed hours begin {lead_h} h early, with {setback_c} °C at night and \
@@ -92,14 +92,14 @@ impl BuildingsPlan {
              and {entered} with opening hours.",
             self.seed, self.days, self.from
         );
-        let figures = vec![
-            Figure::of("heat pumps", "kWh", &ways, |sum| sum.heat_pumps_kwh),
-            Figure::of("fans", "kWh", &ways, |sum| sum.fans_kwh),
-            Figure::of("energy", "kWh", &ways, energy_kwh),
-            Figure::of("cost", "EUR", &ways, |sum| sum.cost_eur),
-            Figure::of(DISCOMFORT, "%", &ways, discomfort),
+        let metrics = vec![
+            Metric::of("heat pumps", "kWh", &ways, |sum| sum.heat_pumps_kwh),
+            Metric::of("fans", "kWh", &ways, |sum| sum.fans_kwh),
+            Metric::of("energy", "kWh", &ways, energy_kwh),
+            Metric::of("cost", "EUR", &ways, |sum| sum.cost_eur),
+            Metric::of(DISCOMFORT, "%", &ways, discomfort),
         ];
-        Ok(Merit::new(SERVICE, played, &["learnt", "opening hours", "fixed hours"], figures))
+        Ok(Merit::new(SERVICE, played, &["learnt", "opening hours", "fixed hours"], metrics))
     }
 
     /// In new districts.
@@ -125,12 +125,12 @@ impl BuildingsPlan {
         commission(client, &mut steps, hours).await?;
         steps.play(judged.start - DAY * 7, HOUR * 6, tell).await?;
         steps.watch_releases(&[Signal::BuildingTemperatureSetpoint, Signal::BuildingAirFlow]).await?;
-        steps.play(judged.start, STEP * 2, tell).await?.take_utility_figures();
+        steps.play(judged.start, STEP * 2, tell).await?.take_utility_metrics();
         let before_kwh = gain_kwh(&steps).await?;
-        let figures = steps.play(judged.end, STEP, tell).await?.take_utility_figures();
+        let metrics = steps.play(judged.end, STEP, tell).await?.take_utility_metrics();
         let gain_kwh = gain_kwh(&steps).await? - before_kwh;
         steps.end().await?;
-        Ok(Outcome { figures, gain_kwh })
+        Ok(Outcome { metrics, gain_kwh })
     }
 }
 
@@ -172,13 +172,13 @@ async fn gain_kwh(steps: &LockStep<'_>) -> anyhow::Result<f64> {
     .await
 }
 
-fn energy_kwh(sum: UtilityFigures) -> f64 {
+fn energy_kwh(sum: UtilityMetrics) -> f64 {
     sum.heat_pumps_kwh + sum.fans_kwh
 }
 
 pub(super) const DISCOMFORT: &str = "time of use below 20 °C or above 1,000 ppm";
 
-pub(super) fn discomfort(sum: UtilityFigures) -> f64 {
+pub(super) fn discomfort(sum: UtilityMetrics) -> f64 {
     100.0 * sum.uncomfortable_h / sum.used_h
 }
 
@@ -186,35 +186,35 @@ impl FixedHours {
     /// Those with least energy among the comfortable ones, or else the most comfortable. An earlier start and more air
     /// both cost energy and add comfort, so the search only follows the border of the `allowed` discomfort.
     fn tuned(
-        play: impl Fn(Self) -> UtilityFigures,
+        play: impl Fn(Self) -> UtilityMetrics,
         allowed: f64,
         tell: &mut impl FnMut(&str),
-    ) -> (Self, UtilityFigures) {
+    ) -> (Self, UtilityMetrics) {
         let mut tried = Vec::new();
         for setback_c in [16.0, 18.0] {
             let mut hours = Self { lead_h: 1, setback_c, air_percent: 80.0 };
             while hours.lead_h <= LEAD_MAX_H && hours.air_percent > 0.0 {
                 tell(&format!("fixed hours that begin {} h early, with {} % air", hours.lead_h, hours.air_percent));
-                let figures = play(hours);
-                tried.push((hours, figures));
-                if discomfort(figures) <= allowed {
+                let metrics = play(hours);
+                tried.push((hours, metrics));
+                if discomfort(metrics) <= allowed {
                     hours.air_percent -= 5.0;
                 } else {
                     hours.lead_h += 1;
                 }
             }
         }
-        let rank = |sum: UtilityFigures| discomfort(sum).max(allowed) * 1e9 + energy_kwh(sum);
+        let rank = |sum: UtilityMetrics| discomfort(sum).max(allowed) * 1e9 + energy_kwh(sum);
         tried.into_iter().min_by(|one, other| rank(one.1).total_cmp(&rank(other.1))).expect("hours were tried")
     }
 
     /// The figures of this time.
-    fn drive(self, world: &mut World, time: Range<Timestamp>) -> UtilityFigures {
+    fn drive(self, world: &mut World, time: Range<Timestamp>) -> UtilityMetrics {
         for at in (0..).map(|hours| time.start + HOUR * hours).take_while(|at| *at < time.end) {
             self.set(world, at);
             world.drive(at + HOUR);
         }
-        world.take_utility_figures()
+        world.take_utility_metrics()
     }
 
     /// Steers all buildings for the hour that begins at `at`.

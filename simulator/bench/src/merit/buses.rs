@@ -16,7 +16,7 @@ use kvarter_simulator::{
 use tokio::time::{Instant, sleep};
 
 use super::{
-    CITY, Figure, LANES, LOOK_PAUSE, Merit, MeritError, NEWS_INTERVAL, QUIET, SETTLE_MAX, city, end, in_steps, mode,
+    CITY, Metric, LANES, LOOK_PAUSE, Merit, MeritError, NEWS_INTERVAL, QUIET, SETTLE_MAX, city, end, in_steps, mode,
     number_of, service_of, set,
 };
 
@@ -94,7 +94,7 @@ impl BusesPlan {
             "{}, seed {seed}: {buses} buses, {stops} stops, {} minutes from {from}.",
             self.preset, self.minutes
         );
-        Ok(Merit::new(SERVICE, played, &["predicted", "as late as now", "timetable"], figures(&scores)))
+        Ok(Merit::new(SERVICE, played, &["predicted", "as late as now", "timetable"], metrics(&scores)))
     }
 }
 
@@ -196,15 +196,15 @@ impl Score {
     }
 }
 
-fn figures(scores: &[Score; 2]) -> Vec<Figure> {
-    let mut figures = vec![Figure::of("arrivals", "", &[scores[0]; 3], |score| score.arrivals)];
+fn metrics(scores: &[Score; 2]) -> Vec<Metric> {
+    let mut metrics = vec![Metric::of("arrivals", "", &[scores[0]; 3], |score| score.arrivals)];
     for (score, minutes) in scores.iter().zip(AHEAD) {
         let mean = |sum: f64| sum / score.arrivals.max(1.0);
-        figures.push(Figure::of(&format!("mean error {minutes} minutes ahead"), "s", &score.errors_s, mean));
+        metrics.push(Metric::of(&format!("mean error {minutes} minutes ahead"), "s", &score.errors_s, mean));
         let name = format!("arrivals without a prediction {minutes} minutes ahead");
-        figures.push(Figure { name, unit: "%", values: vec![mean(score.unpredicted) * 100.0, 0.0, 0.0] });
+        metrics.push(Metric { name, unit: "%", values: vec![mean(score.unpredicted) * 100.0, 0.0, 0.0] });
     }
-    figures
+    metrics
 }
 
 #[cfg(test)]
@@ -222,6 +222,6 @@ mod tests {
         score.add(&arrival("a"), &look);
         score.add(&arrival("b"), &look);
         assert_eq!(score, Score { arrivals: 2.0, errors_s: [110.0, 80.0, 200.0], unpredicted: 1.0 });
-        assert_eq!(figures(&[score; 2])[1].values, [55.0, 40.0, 100.0]);
+        assert_eq!(metrics(&[score; 2])[1].values, [55.0, 40.0, 100.0]);
     }
 }

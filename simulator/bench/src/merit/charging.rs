@@ -4,9 +4,9 @@ use clap::Args;
 use jiff::civil::Date;
 use jiff::{SignedDuration, ToSpan};
 use kvarter_api::Client;
-use kvarter_simulator::{ChargingFigures, Preset, SimulatedKind, WatchedPart, World, midnight, wall_clock};
+use kvarter_simulator::{ChargingMetrics, Preset, SimulatedKind, WatchedPart, World, midnight, wall_clock};
 
-use super::{Figure, Merit, MeritError, Scene, Turn, city, step};
+use super::{Metric, Merit, MeritError, Scene, Turn, city, step};
 
 const SERVICE: &str = "charging";
 /// Without solar plants, because their power would raise the limit. So the peak power shows whether the limit was kept.
@@ -67,24 +67,24 @@ impl ChargingPlan {
                 step: self.step,
             };
             let report = Box::pin(scene.play(client, turn, tell)).await?;
-            plays.push(report.charging.iter().fold(ChargingFigures::default(), |sum, district| sum.with(district)));
+            plays.push(report.charging.iter().fold(ChargingMetrics::default(), |sum, district| sum.with(district)));
         }
         let played = format!(
             "{}, seed {}: {} districts with {} chargers, {} days from {}; {} kW for the chargers of each.",
             self.preset, self.seed, self.districts, plays[0].chargers, self.days, self.from, self.limit
         );
-        Ok(Merit::new(SERVICE, played, &["without", "with"], figures(&plays)))
+        Ok(Merit::new(SERVICE, played, &["without", "with"], metrics(&plays)))
     }
 }
 
-fn figures(plays: &[ChargingFigures]) -> Vec<Figure> {
+fn metrics(plays: &[ChargingMetrics]) -> Vec<Metric> {
     vec![
-        Figure::of("energy", "kWh", plays, |play| play.energy_kwh),
-        Figure::of("price of it", "EUR/MWh", plays, |play| play.cost_eur / play.energy_kwh.max(1e-9) * 1_000.0),
-        Figure::of("highest power of a district", "kW", plays, |play| play.peak_kw),
-        Figure::of("cars that have left", "", plays, |play| play.cars as f64),
-        Figure::of("with less than they wanted", "", plays, |play| play.cars_let_down as f64),
-        Figure::of("delivered of what they wanted", "%", plays, |play| {
+        Metric::of("energy", "kWh", plays, |play| play.energy_kwh),
+        Metric::of("price of it", "EUR/MWh", plays, |play| play.cost_eur / play.energy_kwh.max(1e-9) * 1_000.0),
+        Metric::of("highest power of a district", "kW", plays, |play| play.peak_kw),
+        Metric::of("cars that have left", "", plays, |play| play.cars as f64),
+        Metric::of("with less than they wanted", "", plays, |play| play.cars_let_down as f64),
+        Metric::of("delivered of what they wanted", "%", plays, |play| {
             play.got_kwh / play.wanted_kwh.max(1e-9) * 100.0
         }),
     ]
@@ -97,8 +97,8 @@ mod tests {
     #[test]
     fn what_was_charged_has_a_price() {
         let play =
-            ChargingFigures { energy_kwh: 50.0, cost_eur: 4.0, wanted_kwh: 60.0, got_kwh: 45.0, ..Default::default() };
-        let values: Vec<f64> = figures(&[play]).iter().map(|figure| figure.values[0]).collect();
+            ChargingMetrics { energy_kwh: 50.0, cost_eur: 4.0, wanted_kwh: 60.0, got_kwh: 45.0, ..Default::default() };
+        let values: Vec<f64> = metrics(&[play]).iter().map(|metric| metric.values[0]).collect();
         assert_eq!((values[1], values[5]), (80.0, 75.0));
     }
 }

@@ -15,7 +15,7 @@ use kvarter_simulator::SimulatedKind;
 
 use super::detection::{Alarm, Score, alarm, best, tuning_seed};
 use super::playback::{Playback, device, index_of};
-use super::{CITY, Figure, Merit, settled};
+use super::{CITY, Metric, Merit, settled};
 use roads::{DAY_STEPS, Report, Road, STEP, Traffic};
 
 const SERVICE: &str = "congestion";
@@ -72,13 +72,13 @@ impl CongestionPlan {
             tuned.in_a_row,
             tuned.vehicles_min,
         );
-        let figures = vec![
-            Figure::of("planted jams found", "", &ways, |score| score.found),
-            Figure::of("mean delay", "min", &ways, |score| score.mean_delay_steps() * STEP.as_secs_f64() / 60.0),
-            Figure::of("false alarms", "", &ways, |score| score.false_alarms),
-            Figure::of("all jams reported", "", &ways, |score| score.alarms),
+        let metrics = vec![
+            Metric::of("planted jams found", "", &ways, |score| score.found),
+            Metric::of("mean delay", "min", &ways, |score| score.mean_delay_steps() * STEP.as_secs_f64() / 60.0),
+            Metric::of("false alarms", "", &ways, |score| score.false_alarms),
+            Metric::of("all jams reported", "", &ways, |score| score.alarms),
         ];
-        Ok(Merit::new(SERVICE, played, &["service", "tuned threshold", "one report below 40 %"], figures))
+        Ok(Merit::new(SERVICE, played, &["service", "tuned threshold", "one report below 40 %"], metrics))
     }
 }
 

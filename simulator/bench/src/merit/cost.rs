@@ -9,7 +9,7 @@ use kvarter_api::Client;
 use kvarter_simulator::{CityOptions, World, midnight};
 use tokio::time::{Duration, Instant};
 
-use super::{CITY, DAY, Figure, LANES, Merit, end, in_steps, mode, service_of, set_twin};
+use super::{CITY, DAY, Metric, LANES, Merit, end, in_steps, mode, service_of, set_twin};
 use crate::page::Plot;
 
 const MODES: [&str; 2] = ["off", "automatic"];
@@ -62,9 +62,9 @@ impl CostPlan {
             service: "all services",
             played: format!("Seed {}: {devices} devices, {instances} instances of services.", self.seed),
             ways: MODES.into(),
-            figures: vec![
-                Figure::of("stored readings", "1/s", &means, f64::round),
-                Figure::of("compared with off", "%", &means, |rate| 100.0 * rate / means[0]),
+            metrics: vec![
+                Metric::of("stored readings", "1/s", &means, f64::round),
+                Metric::of("compared with off", "%", &means, |rate| 100.0 * rate / means[0]),
             ],
             plots: vec![MODES.into_iter().zip(rates).fold(plot, |plot, (name, rates)| plot.line(name, rates))],
         })

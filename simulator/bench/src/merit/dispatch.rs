@@ -4,7 +4,7 @@ use std::time::Duration;
 use anyhow::{bail, ensure};
 use jiff::Timestamp;
 use kvarter_api::{Client, TwinSelection, v1};
-use kvarter_simulator::{CityOptions, FleetFigures, SimulatedKind, WatchedPart, World};
+use kvarter_simulator::{CityOptions, FleetMetrics, SimulatedKind, WatchedPart, World};
 use tokio::time::Instant;
 
 use super::{CITY, MeritError, NEWS_INTERVAL, SETTLE_MAX, end, in_steps, mode, service_of, set};
@@ -28,7 +28,7 @@ pub(super) async fn play(
     world: World,
     moments: &[Timestamp],
     tell: &mut impl FnMut(&str),
-) -> anyhow::Result<Vec<FleetFigures>> {
+) -> anyhow::Result<Vec<FleetMetrics>> {
     let vehicles = TwinSelection { kind: Some("fleet_vehicle".to_owned()), ..TwinSelection::default() };
     ensure!(
         client.twins(vehicles).collect().await?.is_empty(),
@@ -41,7 +41,7 @@ pub(super) async fn play(
     for service in services {
         set(client, service, &city, &[mode("automatic")]).await?;
     }
-    let (mut figures, mut told) = (Vec::new(), Instant::now());
+    let (mut metrics, mut told) = (Vec::new(), Instant::now());
     for &at in moments {
         play.go_on(at).await?;
         let (mut steps, give_up) = (Vec::new(), Instant::now() + SETTLE_MAX);
@@ -57,12 +57,12 @@ pub(super) async fn play(
             play.quiet(PERIOD / 4).await?;
         }
         play.quiet(PERIOD).await?;
-        figures.push(play.world().fleet_figures());
+        metrics.push(play.world().fleet_metrics());
         if told.elapsed() >= NEWS_INTERVAL {
             told = Instant::now();
-            tell(&format!("{service} controls, {at}: {:.0} km", play.world().fleet_figures().driven_km));
+            tell(&format!("{service} controls, {at}: {:.0} km", play.world().fleet_metrics().driven_km));
         }
     }
     end(play).await?;
-    Ok(figures)
+    Ok(metrics)
 }

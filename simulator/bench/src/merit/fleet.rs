@@ -4,9 +4,9 @@ use jiff::civil::date;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_routing::{Action, Stop, StopId};
-use kvarter_simulator::{CityOptions, FleetFigures, Job, Preset, SimulatedKind, World, midnight};
+use kvarter_simulator::{CityOptions, FleetMetrics, Job, Preset, SimulatedKind, World, midnight};
 
-use super::{Figure, Merit, city, dispatch};
+use super::{Metric, Merit, city, dispatch};
 
 const KINDS: [SimulatedKind; 3] =
     [SimulatedKind::FleetVehicle, SimulatedKind::RoadSegment, SimulatedKind::SharingStation];
@@ -47,35 +47,35 @@ impl FleetPlan {
         let planned =
             Box::pin(dispatch::play(client, services, world.clone(), &moments, tell)).await?[moments.len() - 1];
         let tried = ABOARD_MAX.map(|aboard_max| nearest_first(world.clone(), aboard_max, end));
-        let best = |rank: &dyn Fn(FleetFigures) -> f64| {
-            let order = |one: &FleetFigures, other: &FleetFigures| {
+        let best = |rank: &dyn Fn(FleetMetrics) -> f64| {
+            let order = |one: &FleetMetrics, other: &FleetMetrics| {
                 rank(*one).total_cmp(&rank(*other)).then(one.driven_km.total_cmp(&other.driven_km))
             };
             tried.into_iter().min_by(order).expect("the rule was tried")
         };
         let ways = [planned, best(&|rule| late(rule).max(late(planned))), best(&|rule| rule.driven_km)];
-        let mut figures = vec![
-            Figure::of("distance", "km", &ways, |sum| sum.driven_km),
-            Figure::of("late deliveries", "", &ways, late),
-            Figure::of("stops in a zone that bars the van", "", &ways, |sum| sum.barred_stops.into()),
+        let mut metrics = vec![
+            Metric::of("distance", "km", &ways, |sum| sum.driven_km),
+            Metric::of("late deliveries", "", &ways, late),
+            Metric::of("stops in a zone that bars the van", "", &ways, |sum| sum.barred_stops.into()),
         ];
-        figures.extend(
-            self.sharing.then(|| Figure::of("people at an empty station", "", &ways, |sum| sum.missed_rentals.into())),
+        metrics.extend(
+            self.sharing.then(|| Metric::of("people at an empty station", "", &ways, |sum| sum.missed_rentals.into())),
         );
         let vans = world.vehicles().iter().filter(|vehicle| !vehicle.is_truck).count();
         let played = format!("Seed {}: {vans} vans, {} jobs from {start}.", self.seed, planned.jobs);
         let names = ["planned", "nearest first, most punctual", "nearest first, shortest"];
-        Ok(Merit::new("fleet", played, &names, figures))
+        Ok(Merit::new("fleet", played, &names, metrics))
     }
 }
 
 /// Includes the jobs that were never delivered.
-fn late(figures: FleetFigures) -> f64 {
-    f64::from(figures.jobs - figures.delivered_in_time)
+fn late(metrics: FleetMetrics) -> f64 {
+    f64::from(metrics.jobs - metrics.delivered_in_time)
 }
 
 /// Of all free vans and the stops that they could serve, the nearest pair is matched first.
-fn nearest_first(mut world: World, aboard_max: usize, end: Timestamp) -> FleetFigures {
+fn nearest_first(mut world: World, aboard_max: usize, end: Timestamp) -> FleetMetrics {
     let (mut at, mut id) = (world.start(), 0);
     while at < end {
         at += STEP / 6;
@@ -85,7 +85,7 @@ fn nearest_first(mut world: World, aboard_max: usize, end: Timestamp) -> FleetFi
             world.send(van, &[Stop { id: StopId(id), ..stop }], at);
         }
     }
-    world.fleet_figures()
+    world.fleet_metrics()
 }
 
 fn nearest(world: &World, aboard_max: usize, at: Timestamp) -> Option<(u32, Stop)> {

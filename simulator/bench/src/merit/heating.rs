@@ -5,10 +5,10 @@ use clap::Args;
 use jiff::civil::Date;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
-use kvarter_simulator::{Preset, Signal, SimulatedKind, UtilityFigures, World, midnight, wall_clock};
+use kvarter_simulator::{Preset, Signal, SimulatedKind, UtilityMetrics, World, midnight, wall_clock};
 
 use super::lock_step::{LockStep, town};
-use super::{DAY, Figure, Merit, MeritError, city};
+use super::{DAY, Metric, Merit, MeritError, city};
 
 const KINDS: [SimulatedKind; 4] =
     [SimulatedKind::HeatPlant, SimulatedKind::HeatMeter, SimulatedKind::HeatSource, SimulatedKind::Weather];
@@ -51,8 +51,8 @@ impl HeatingPlan {
         for town in [&mut repaired, steps.play(from - DAY, STEP, tell).await?] {
             faulty.iter().for_each(|meter| town.repair(*meter));
         }
-        steps.play(from, STEP, tell).await?.take_utility_figures();
-        let controlled = steps.play(until, STEP, tell).await?.take_utility_figures();
+        steps.play(from, STEP, tell).await?.take_utility_metrics();
+        let controlled = steps.play(until, STEP, tell).await?.take_utility_metrics();
         steps.end().await?;
         tell("heat curves are tuned");
         let tuned = |world| tuned_curve(world, (from, until), controlled.undersupplied_h);
@@ -64,21 +64,21 @@ impl HeatingPlan {
             self.from,
             faulty.len()
         );
-        let figures = vec![
-            Figure::of("heat lost", "kWh", &ways, |sum| sum.heat_lost_kwh),
-            Figure::of("supply", "°C", &ways, |sum| sum.supply_c_m3 / sum.heat_water_m3),
-            Figure::of("return", "°C", &ways, |sum| sum.return_c_m3 / sum.heat_water_m3),
-            Figure::of("time with an underserved customer", "%", &ways, |sum| {
+        let metrics = vec![
+            Metric::of("heat lost", "kWh", &ways, |sum| sum.heat_lost_kwh),
+            Metric::of("supply", "°C", &ways, |sum| sum.supply_c_m3 / sum.heat_water_m3),
+            Metric::of("return", "°C", &ways, |sum| sum.return_c_m3 / sum.heat_water_m3),
+            Metric::of("time with an underserved customer", "%", &ways, |sum| {
                 100.0 * sum.undersupplied_h / sum.supplied_h
             }),
         ];
         let names = ["controlled", "heat curve", "heat curve, with the repairs"];
-        Ok(Merit::new("district_heating", played, &names, figures))
+        Ok(Merit::new("district_heating", played, &names, metrics))
     }
 }
 
 /// For each of several slopes, the lowest curve that is good enough; of these the one with the least loss.
-fn tuned_curve(world: &World, span: (Timestamp, Timestamp), undersupplied_max_h: f64) -> UtilityFigures {
+fn tuned_curve(world: &World, span: (Timestamp, Timestamp), undersupplied_max_h: f64) -> UtilityMetrics {
     let lowest = |slope: f64| {
         let (mut low_c, mut high_c) = (60.0, 92.0);
         for _ in 0..8 {
@@ -93,15 +93,15 @@ fn tuned_curve(world: &World, span: (Timestamp, Timestamp), undersupplied_max_h:
 }
 
 /// The supply has `floor_c`, and `slope` more for each degree of frost.
-fn curve(mut world: World, (from, until): (Timestamp, Timestamp), floor_c: f64, slope: f64) -> UtilityFigures {
+fn curve(mut world: World, (from, until): (Timestamp, Timestamp), floor_c: f64, slope: f64) -> UtilityMetrics {
     let (plants, start) = (world.devices_of(SimulatedKind::HeatPlant), world.start());
     for at in (0..).map(|steps| start + STEP * steps).take_while(|at| *at < until) {
         if at == from {
-            world.take_utility_figures();
+            world.take_utility_metrics();
         }
         let supply_c = floor_c - slope * world.outdoor_c(at).min(0.0);
         plants.iter().for_each(|plant| world.set(*plant, Signal::HeatPlantSupplySetpoint, supply_c));
         world.drive(at + STEP);
     }
-    world.take_utility_figures()
+    world.take_utility_metrics()
 }

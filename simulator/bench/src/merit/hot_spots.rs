@@ -11,7 +11,7 @@ use kvarter_simulator::midnight;
 
 use super::detection::{Alarm, Score, Truth, alarm, best, tuning_seed};
 use super::playback::{Playback, device, index_of};
-use super::{Figure, Merit};
+use super::{Metric, Merit};
 use sensors::{HOURS, LEARNING_HOURS, Measure, Sensor, is_night, town};
 
 const SERVICE: &str = "hot_spots";
@@ -83,15 +83,15 @@ impl HotSpotsPlan {
             own.episodes.events,
             own.defects.events
         );
-        let figures = vec![
-            Figure::of("episodes found", "", &ways, |way| way.episodes.found),
-            Figure::of("mean delay", "h", &ways, |way| way.episodes.mean_delay_steps()),
-            Figure::of("false alarms", "", &ways, |way| way.episodes.false_alarms),
-            Figure::of("defective sensors found", "", &ways, |way| way.defects.found),
-            Figure::of("mean delay for defects", "h", &ways, |way| way.defects.mean_delay_steps()),
-            Figure::of("false suspicions", "", &ways, |way| way.defects.false_alarms),
+        let metrics = vec![
+            Metric::of("episodes found", "", &ways, |way| way.episodes.found),
+            Metric::of("mean delay", "h", &ways, |way| way.episodes.mean_delay_steps()),
+            Metric::of("false alarms", "", &ways, |way| way.episodes.false_alarms),
+            Metric::of("defective sensors found", "", &ways, |way| way.defects.found),
+            Metric::of("mean delay for defects", "h", &ways, |way| way.defects.mean_delay_steps()),
+            Metric::of("false suspicions", "", &ways, |way| way.defects.false_alarms),
         ];
-        Ok(Merit::new(SERVICE, played, &["service", "tuned thresholds", "plain thresholds"], figures))
+        Ok(Merit::new(SERVICE, played, &["service", "tuned thresholds", "plain thresholds"], metrics))
     }
 }
 

@@ -10,9 +10,9 @@ use clap::{Args, ValueEnum};
 use jiff::civil::{Date, date};
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
-use kvarter_simulator::{CityOptions, LightFigures, Preset, SimulatedKind, WatchedPart, World, midnight, wall_clock};
+use kvarter_simulator::{CityOptions, LightMetrics, Preset, SimulatedKind, WatchedPart, World, midnight, wall_clock};
 
-use super::{Figure, Merit, MeritError, Scene, Turn, city, number_of, service_of, settled, step};
+use super::{Metric, Merit, MeritError, Scene, Turn, city, number_of, service_of, settled, step};
 use timer::{Switch, Timer};
 
 const SERVICE: &str = "lighting";
@@ -82,9 +82,9 @@ impl LightingPlan {
             timers.push(format!("{timer} on {day}"));
             plays.push((timer.light, 0));
             plays.push((Timer::tuned(&world, from..until, Switch::Clock, light_percent).light, 0));
-            let figures = self.figures(*day, &plays, gain_kwh);
-            tell(&format!("{day}: {:.1} % saved", figures[1].values[1]));
-            merit.figures.extend(figures);
+            let metrics = self.metrics(*day, &plays, gain_kwh);
+            tell(&format!("{day}: {:.1} % saved", metrics[1].values[1]));
+            merit.metrics.extend(metrics);
             let timers = timers.join(", and ");
             merit.played =
                 format!("{} The best timer with as much light for drivers {timers}.", self.played(&plays[0].0));
@@ -114,7 +114,7 @@ impl LightingPlan {
         }
     }
 
-    fn played(&self, districts: &[LightFigures]) -> String {
+    fn played(&self, districts: &[LightMetrics]) -> String {
         let (city, lamps) = (self.city(), sum(districts).lamps);
         format!(
             "{}, seed {}: {} of {} districts whole, with {lamps} of {} lamps; the same devices in both runs of a day.",
@@ -127,13 +127,13 @@ impl LightingPlan {
     }
 
     /// Results of a day, from the light by district and the number of commands in each play.
-    fn figures(&self, day: Date, plays: &[(Vec<LightFigures>, u64)], gain_kwh: f64) -> Vec<Figure> {
+    fn metrics(&self, day: Date, plays: &[(Vec<LightMetrics>, u64)], gain_kwh: f64) -> Vec<Metric> {
         let without = &plays[0].0;
-        let figure = |name: &str, unit, of: &dyn Fn(&[LightFigures]) -> f64| {
+        let metric = |name: &str, unit, of: &dyn Fn(&[LightMetrics]) -> f64| {
             let values = plays.iter().map(|(districts, _)| of(districts)).collect();
-            Figure { name: format!("{day} {name}"), unit, values }
+            Metric { name: format!("{day} {name}"), unit, values }
         };
-        let by_district = |districts: &[LightFigures]| -> Vec<f64> {
+        let by_district = |districts: &[LightMetrics]| -> Vec<f64> {
             let pairs = without.iter().zip(districts).filter(|(without, _)| without.lamps > 0);
             pairs.map(|(without, with)| saved_percent(without, with)).collect()
         };
@@ -141,19 +141,19 @@ impl LightingPlan {
             f64::from(self.city().device_count(SimulatedKind::Luminaire)) / f64::from(sum(without).lamps.max(1));
         let orders = plays.iter().map(|(_, orders)| *orders as f64).collect();
         vec![
-            figure("energy", "kWh", &|districts| sum(districts).energy_kwh),
-            figure("saved", "%", &|districts| saved_percent(&sum(without), &sum(districts))),
-            figure("saved, least district", "%", &|it| by_district(it).into_iter().fold(f64::INFINITY, f64::min)),
-            figure("saved, most district", "%", &|it| by_district(it).into_iter().fold(f64::NEG_INFINITY, f64::max)),
-            figure("dark streets", "min", &|districts| sum(districts).dark_street_minutes as f64),
-            figure("dark streets with too little light", "min", &|it| sum(it).unsafe_street_minutes as f64),
-            figure("light that drivers meet", "%", &|it| sum(it).drivers.mean_percent()),
-            figure("light that pedestrians meet", "%", &|it| sum(it).pedestrians.mean_percent()),
-            figure("energy, if the whole city is like this", "kWh", &|it| sum(it).energy_kwh * lamps),
-            Figure { name: format!("{day} orders"), unit: "", values: orders },
-            figure("energy for light in daylight", "kWh", &|districts| sum(districts).daylight_kwh),
-            figure("energy saved", "kWh", &|districts| sum(without).energy_kwh - sum(districts).energy_kwh),
-            Figure {
+            metric("energy", "kWh", &|districts| sum(districts).energy_kwh),
+            metric("saved", "%", &|districts| saved_percent(&sum(without), &sum(districts))),
+            metric("saved, least district", "%", &|it| by_district(it).into_iter().fold(f64::INFINITY, f64::min)),
+            metric("saved, most district", "%", &|it| by_district(it).into_iter().fold(f64::NEG_INFINITY, f64::max)),
+            metric("dark streets", "min", &|districts| sum(districts).dark_street_minutes as f64),
+            metric("dark streets with too little light", "min", &|it| sum(it).unsafe_street_minutes as f64),
+            metric("light that drivers meet", "%", &|it| sum(it).drivers.mean_percent()),
+            metric("light that pedestrians meet", "%", &|it| sum(it).pedestrians.mean_percent()),
+            metric("energy, if the whole city is like this", "kWh", &|it| sum(it).energy_kwh * lamps),
+            Metric { name: format!("{day} orders"), unit: "", values: orders },
+            metric("energy for light in daylight", "kWh", &|districts| sum(districts).daylight_kwh),
+            metric("energy saved", "kWh", &|districts| sum(without).energy_kwh - sum(districts).energy_kwh),
+            Metric {
                 name: format!("{day} gain that the service counts"),
                 unit: "kWh",
                 values: vec![0.0, gain_kwh, 0.0, 0.0],
@@ -172,11 +172,11 @@ async fn counted_gain_kwh(client: &Client, districts: &[String]) -> anyhow::Resu
     Ok(total_kwh)
 }
 
-fn sum(districts: &[LightFigures]) -> LightFigures {
-    districts.iter().fold(LightFigures::default(), |sum, district| sum.with(district))
+fn sum(districts: &[LightMetrics]) -> LightMetrics {
+    districts.iter().fold(LightMetrics::default(), |sum, district| sum.with(district))
 }
 
-fn saved_percent(without: &LightFigures, with: &LightFigures) -> f64 {
+fn saved_percent(without: &LightMetrics, with: &LightMetrics) -> f64 {
     if without.energy_kwh > 0.0 { (1.0 - with.energy_kwh / without.energy_kwh) * 100.0 } else { 0.0 }
 }
 
@@ -211,14 +211,14 @@ mod tests {
     }
 
     #[test]
-    fn the_difference_of_two_plays_is_the_figure_of_merit() {
+    fn the_merit_is_the_difference_of_two_plays() {
         let day = date(2025, 12, 21);
         let step = SignedDuration::from_mins(1);
         let light_sensor = LightSensor::Photocell;
         let plan = LightingPlan { preset: Preset::Aarhus, seed: 1, days: vec![day], districts: 2, step, light_sensor };
         let light = |kwh: [f64; 2], unsafe_street_minutes| {
             let dark_street_minutes = 4_000;
-            let district = |energy_kwh| LightFigures {
+            let district = |energy_kwh| LightMetrics {
                 lamps: 100,
                 streets: 5,
                 energy_kwh,
@@ -230,8 +230,8 @@ mod tests {
             };
             kwh.map(district).to_vec()
         };
-        let figures = plan.figures(day, &[(light([60.0, 40.0], 0), 0), (light([30.0, 30.0], 12), 7)], 39.0);
-        let with: Vec<f64> = figures.iter().map(|figure| figure.values[1].round()).collect();
+        let metrics = plan.metrics(day, &[(light([60.0, 40.0], 0), 0), (light([30.0, 30.0], 12), 7)], 39.0);
+        let with: Vec<f64> = metrics.iter().map(|metric| metric.values[1].round()).collect();
         let city_kwh = 60.0 * 49_000.0 / 200.0;
         assert_eq!(with, [60.0, 40.0, 25.0, 50.0, 8_000.0, 24.0, 60.0, 50.0, city_kwh, 7.0, 2.0, 40.0, 39.0]);
     }

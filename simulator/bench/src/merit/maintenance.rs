@@ -12,7 +12,7 @@ use kvarter_simulator::{SimulatedKind, midnight};
 
 use super::detection::{Alarm, Score, Truth, alarm, best, tuning_seed};
 use super::playback::{Playback, device, index_of};
-use super::{DAY, Figure, Merit};
+use super::{DAY, Metric, Merit};
 use lamps::{Cause, DARK_NIGHTS, LEARNING_NIGHTS, Lamp, NIGHTS, Night, town};
 
 const SERVICE: &str = "maintenance";
@@ -59,20 +59,20 @@ impl MaintenancePlan {
         let ways = [orders.as_slice(), alarms.as_slice()];
         let ahead = |alarms: &[Alarm], causes: &[Cause]| score(&lamps, alarms, |lamp| truth_ahead(lamp, causes));
         let at_all = |alarms: &[Alarm]| score(&lamps, alarms, truth);
-        let mut figures = vec![Figure::of("failures found a week ahead", "", &ways, |it| ahead(it, &Cause::ALL).found)];
+        let mut metrics = vec![Metric::of("failures found a week ahead", "", &ways, |it| ahead(it, &Cause::ALL).found)];
         for cause in Cause::ALL {
             let name = format!("  of {} {}", ahead(&orders, &[cause]).events, cause.words());
-            figures.push(Figure::of(&name, "", &ways, |alarms| ahead(alarms, &[cause]).found));
+            metrics.push(Metric::of(&name, "", &ways, |alarms| ahead(alarms, &[cause]).found));
         }
-        figures.push(Figure::of("failures found by the third dark night", "", &ways, |alarms| at_all(alarms).found));
-        figures.push(Figure::of("false alarms", "", &ways, |alarms| at_all(alarms).false_alarms));
+        metrics.push(Metric::of("failures found by the third dark night", "", &ways, |alarms| at_all(alarms).found));
+        metrics.push(Metric::of("false alarms", "", &ways, |alarms| at_all(alarms).false_alarms));
         let played = format!(
             "Seed {}: {} lamps, half of them without a thermometer, {NIGHTS} days, {} failures.",
             self.seed,
             lamps.len(),
             at_all(&orders).events
         );
-        Ok(Merit::new(SERVICE, played, &["compared with its group", "fixed thresholds"], figures))
+        Ok(Merit::new(SERVICE, played, &["compared with its group", "fixed thresholds"], metrics))
     }
 }
 

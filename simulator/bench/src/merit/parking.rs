@@ -8,7 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_simulator::{ReplayError, World, recorded, wall_clock};
 
-use super::{Figure, Merit, Scene, Turn, number_of, service_of, settled};
+use super::{Metric, Merit, Scene, Turn, number_of, service_of, settled};
 use crate::page::Plot;
 
 const SERVICE: &str = "parking_guidance";
@@ -49,19 +49,19 @@ impl ParkingPlan {
         let own = own_errors(client, &district).await?;
         let others = AHEAD.map(|(minutes, _)| baselines(&garages, SignedDuration::from_mins(i64::from(minutes))));
         let ways = vec!["expected", "as now", "as a week ago"];
-        let figures = own.into_iter().zip(others).zip(AHEAD).map(|((own, [now, week]), (minutes, _))| Figure {
+        let metrics = own.into_iter().zip(others).zip(AHEAD).map(|((own, [now, week]), (minutes, _))| Metric {
             name: format!("mean error after {minutes} minutes"),
             unit: "places",
             values: vec![own, now, week],
         });
-        let figures: Vec<Figure> = figures.collect();
+        let metrics: Vec<Metric> = metrics.collect();
         let line = |plot: Plot, way: usize| {
             let points =
-                AHEAD.iter().zip(&figures).map(|((minutes, _), figure)| (f64::from(*minutes), figure.values[way]));
+                AHEAD.iter().zip(&metrics).map(|((minutes, _), metric)| (f64::from(*minutes), metric.values[way]));
             plot.line(ways[way], points)
         };
         let plot = (0..ways.len()).fold(Plot::over("How far off", "minutes ahead", "places"), line);
-        Ok(Merit { service: SERVICE, played, ways, figures, plots: vec![plot] })
+        Ok(Merit { service: SERVICE, played, ways, metrics, plots: vec![plot] })
     }
 }
 
@@ -69,7 +69,7 @@ impl ParkingPlan {
 async fn own_errors(client: &Client, district: &str) -> anyhow::Result<Vec<f64>> {
     settled(async || {
         let reported = service_of(client, district, SERVICE).await?.reported;
-        AHEAD.iter().map(|(_, figure)| number_of(&reported, SERVICE, figure)).collect()
+        AHEAD.iter().map(|(_, metric)| number_of(&reported, SERVICE, metric)).collect()
     })
     .await
 }

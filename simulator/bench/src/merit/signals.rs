@@ -5,7 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_simulator::{Preset, SimulatedKind, WatchedPart, World, town_start, wall_clock};
 
-use super::{Figure, Merit, Scene, Turn, city, number_of, service_of, settled};
+use super::{Metric, Merit, Scene, Turn, city, number_of, service_of, settled};
 
 const SERVICE: &str = "signals";
 const KINDS: [SimulatedKind; 1] = [SimulatedKind::TrafficSignal];
@@ -38,18 +38,18 @@ impl SignalsPlan {
     pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let now = wall_clock();
         let from = town_start(now) + TO_RUSH_HOUR;
-        let mut figures = WAITING.map(|(_, name)| Figure { name: name.to_owned(), unit: "s", values: Vec::new() });
+        let mut metrics = WAITING.map(|(_, name)| Metric { name: name.to_owned(), unit: "s", values: Vec::new() });
         for (turn, way) in [(Turn::Without, "fixed"), (Turn::With, "adaptive")] {
             let scene = self.scene(from, format!("{}-{}-{way}", self.preset, now.as_second()));
             let districts = scene.districts.clone();
             Box::pin(scene.play(client, turn, tell)).await?;
-            for (figure, (attribute, _)) in figures.iter_mut().zip(WAITING) {
-                figure.values.push(settled(async || waiting(client, &districts, attribute).await).await?);
+            for (metric, (attribute, _)) in metrics.iter_mut().zip(WAITING) {
+                metric.values.push(settled(async || waiting(client, &districts, attribute).await).await?);
             }
         }
         let minutes = self.minutes;
         let played = format!("{}, seed {}: {minutes} minutes from {from}.", self.preset, self.seed);
-        Ok(Merit::new(SERVICE, played, &["fixed plans", "adaptive"], figures.into()))
+        Ok(Merit::new(SERVICE, played, &["fixed plans", "adaptive"], metrics.into()))
     }
 
     fn scene(&self, from: Timestamp, name: String) -> Scene {
@@ -65,13 +65,13 @@ impl SignalsPlan {
 }
 
 /// The mean of all signals.
-async fn waiting(client: &Client, districts: &[String], figure: &'static str) -> anyhow::Result<f64> {
+async fn waiting(client: &Client, districts: &[String], metric: &'static str) -> anyhow::Result<f64> {
     let (mut sum_s, mut junctions) = (0.0, 0.0);
     for district in districts {
         let reported = service_of(client, district, SERVICE).await?.reported;
-        let number = |figure| number_of(&reported, SERVICE, figure);
+        let number = |metric| number_of(&reported, SERVICE, metric);
         let own = number("junctions")?;
-        (sum_s, junctions) = (sum_s + own * number(figure)?, junctions + own);
+        (sum_s, junctions) = (sum_s + own * number(metric)?, junctions + own);
     }
     Ok(sum_s / f64::max(junctions, 1.0))
 }

@@ -6,11 +6,11 @@ use kvarter_api::Client;
 use kvarter_simulator::SimulatedKind::{
     Battery, Building, ElectricityPrice, EvCharger, Solar, Transformer, Weather, WindTurbine,
 };
-use kvarter_simulator::{ChargingFigures, Dials, Preset, Signal, midnight};
+use kvarter_simulator::{ChargingMetrics, Dials, Preset, Signal, midnight};
 
 use super::buildings::{DISCOMFORT, discomfort};
 use super::lock_step::{LockStep, town};
-use super::{DAY, Figure, Merit, city};
+use super::{DAY, Metric, Merit, city};
 
 const MINUTE: SignedDuration = SignedDuration::from_mins(1);
 /// With 48 chargers, 24 buildings and 6 batteries.
@@ -48,28 +48,28 @@ impl TransformerPlan {
         steps.play(from - DAY, MINUTE * 60, tell).await?;
         steps.play(from - DAY / 2, MINUTE * 15, tell).await?;
         steps.play(from - MINUTE * 30, MINUTE * 5, tell).await?;
-        steps.play(from, MINUTE, tell).await?.take_utility_figures();
+        steps.play(from, MINUTE, tell).await?.take_utility_metrics();
         if self.faults {
             steps.watch_releases(&[Signal::BatteryPowerSetpoint, Signal::BuildingHeatPumpLimit]).await?;
         }
-        let with = steps.play(until, MINUTE, tell).await?.take_utility_figures();
+        let with = steps.play(until, MINUTE, tell).await?.take_utility_metrics();
         let charged = steps.end().await?.charging;
         let [_, without] = [from, until].map(|at| {
             alone.step(at, &mut Vec::new());
-            alone.take_utility_figures()
+            alone.take_utility_metrics()
         });
-        let cars = [alone.figures(until).1, charged]
-            .map(|all| all.iter().fold(ChargingFigures::default(), ChargingFigures::with));
+        let cars = [alone.metrics(until).1, charged]
+            .map(|all| all.iter().fold(ChargingMetrics::default(), ChargingMetrics::with));
         let played = format!("Seed {}: four transformers, {} days, {} cars.", self.seed, self.days, cars[1].cars);
-        let figures = vec![
-            Figure::of("overload", "min", &[without, with], |sum| sum.overloaded_min.into()),
-            Figure::of("highest load", "%", &[without, with], |sum| 100.0 * sum.loading_max),
-            Figure::of("delivered to cars that stay long enough", "%", &cars, |cars| {
+        let metrics = vec![
+            Metric::of("overload", "min", &[without, with], |sum| sum.overloaded_min.into()),
+            Metric::of("highest load", "%", &[without, with], |sum| 100.0 * sum.loading_max),
+            Metric::of("delivered to cars that stay long enough", "%", &cars, |cars| {
                 100.0 * cars.got_of_possible_kwh / cars.possible_kwh
             }),
-            Figure::of("delivered to all cars", "kWh", &cars, |cars| cars.got_kwh),
-            Figure::of(DISCOMFORT, "%", &[without, with], discomfort),
+            Metric::of("delivered to all cars", "kWh", &cars, |cars| cars.got_kwh),
+            Metric::of(DISCOMFORT, "%", &[without, with], discomfort),
         ];
-        Ok(Merit::new("grid", played, &["without", "with"], figures))
+        Ok(Merit::new("grid", played, &["without", "with"], metrics))
     }
 }

@@ -18,7 +18,7 @@ use kvarter_api::{Client, v1};
 use kvarter_simulator::{World, midnight, wall_clock};
 
 use super::lock_step::LockStep;
-use super::{DAY, Figure, Merit, MeritError, number_of};
+use super::{DAY, Metric, Merit, MeritError, number_of};
 use meters::TrueMeters;
 pub use town::TrialTown;
 
@@ -93,7 +93,7 @@ impl TrialsPlan {
 
         tell("playing the previous control");
         let previous = previous_use(town, alone, &span);
-        let mut figures = Vec::new();
+        let mut metrics = Vec::new();
         for (Started { name, district, .. }, gain) in trials.iter().zip(gains) {
             let Some(gain) = gain else {
                 tell(&format!("{name} has no interval: see `kvarter trial show {name}`"));
@@ -103,10 +103,10 @@ impl TrialsPlan {
             values.push(after[district] - before[district]);
             values.extend([gain.per_day, gain.low_per_day, gain.high_per_day].map(|gain| gain * f64::from(days)));
             let unit = if town.gains_money() { "EUR" } else { "kWh" };
-            figures.push(Figure { name: format!("district {district}"), unit, values });
+            metrics.push(Metric { name: format!("district {district}"), unit, values });
         }
-        ensure!(!figures.is_empty(), "no trial has an interval: choose more weeks");
-        Ok(self.merit(days, figures))
+        ensure!(!metrics.is_empty(), "no trial has an interval: choose more weeks");
+        Ok(self.merit(days, metrics))
     }
 
     async fn start_trials(
@@ -136,22 +136,22 @@ impl TrialsPlan {
         Ok(trials)
     }
 
-    fn merit(&self, days: u32, mut figures: Vec<Figure>) -> Merit {
+    fn merit(&self, days: u32, mut metrics: Vec<Metric>) -> Merit {
         const WAYS: [&str; 6] = ["previous use", "true gain", "estimate", "trial", "from", "to"];
         let contains_truth =
-            |figure: &&Figure| matches!(figure.values[..], [_, truth, .., low, high] if (low..=high).contains(&truth));
+            |metric: &&Metric| matches!(metric.values[..], [_, truth, .., low, high] if (low..=high).contains(&truth));
         let played = format!(
             "Seed {}: trials of {days} days from {}. {} of {} trials have an interval that contains the true gain.",
             self.seed,
             self.from,
-            figures.iter().filter(contains_truth).count(),
+            metrics.iter().filter(contains_truth).count(),
             self.trials
         );
-        let mean = |way: usize| figures.iter().map(|figure| figure.values[way]).sum::<f64>() / figures.len() as f64;
+        let mean = |way: usize| metrics.iter().map(|metric| metric.values[way]).sum::<f64>() / metrics.len() as f64;
         let means =
-            Figure { name: "mean".to_owned(), unit: figures[0].unit, values: (0..WAYS.len()).map(mean).collect() };
-        figures.push(means);
-        Merit::new(self.town.service(), played, &WAYS, figures)
+            Metric { name: "mean".to_owned(), unit: metrics[0].unit, values: (0..WAYS.len()).map(mean).collect() };
+        metrics.push(means);
+        Merit::new(self.town.service(), played, &WAYS, metrics)
     }
 }
 

@@ -10,10 +10,10 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_routing::{Action, Body, Planning, Problem, Step, Stop, StopId, Task, Vehicle, Visit};
 use kvarter_simulator::{
-    CityOptions, FleetFigures, Preset, RecordedBins, SimulatedBin, SimulatedKind, World, midnight,
+    CityOptions, FleetMetrics, Preset, RecordedBins, SimulatedBin, SimulatedKind, World, midnight,
 };
 
-use super::{Figure, Merit, city, dispatch};
+use super::{Metric, Merit, city, dispatch};
 use crate::page::Plot;
 
 const KINDS: [SimulatedKind; 3] =
@@ -89,8 +89,8 @@ impl WastePlan {
         let mut world = dispatch::town(options, &KINDS, moment(0, 0)).of_waste(recorded);
         let moments = (0..LEARNING_DAYS + self.days).flat_map(|day| LOOKS.map(|minute| moment(day, minute)));
         let moments: Vec<_> = moments.chain([moment(LEARNING_DAYS + self.days, LOOKS[0])]).collect();
-        let figures = Box::pin(dispatch::play(client, &["waste"], world.clone(), &moments, tell)).await?;
-        let planned = self.score(&figures.into_iter().step_by(LOOKS.len()).collect::<Vec<_>>());
+        let metrics = Box::pin(dispatch::play(client, &["waste"], world.clone(), &moments, tell)).await?;
+        let planned = self.score(&metrics.into_iter().step_by(LOOKS.len()).collect::<Vec<_>>());
         let (bins, mut plot) =
             (world.bins(), Plot::over("Distance and overflows", "hours of overflow a day", "km a day"));
         let mut rounds = Vec::new();
@@ -130,21 +130,21 @@ impl WastePlan {
                 self.days
             ),
             ways: vec!["planned", "fixed rounds, interpolated", "from", "to"],
-            figures: vec![
-                Figure::of("distance", "km", &ways, |score| score.km),
-                Figure::of("overflows of all bins", "h", &ways, |score| score.overflow_h),
-                Figure::of("work of crews", "h", &ways, |score| score.worked_h),
-                Figure::of("emptyings", "", &ways, |score| score.emptyings),
+            metrics: vec![
+                Metric::of("distance", "km", &ways, |score| score.km),
+                Metric::of("overflows of all bins", "h", &ways, |score| score.overflow_h),
+                Metric::of("work of crews", "h", &ways, |score| score.worked_h),
+                Metric::of("emptyings", "", &ways, |score| score.emptyings),
             ],
             plots: vec![plot.line("planned", [(planned.overflow_h, planned.km)])],
         })
     }
 
     /// From the figures of each morning.
-    fn score(&self, mornings: &[FleetFigures]) -> Score {
+    fn score(&self, mornings: &[FleetMetrics]) -> Score {
         let judged = &mornings[LEARNING_DAYS as usize..];
         let mean =
-            |of: fn(FleetFigures) -> f64| (of(judged[self.days as usize]) - of(judged[0])) / f64::from(self.days);
+            |of: fn(FleetMetrics) -> f64| (of(judged[self.days as usize]) - of(judged[0])) / f64::from(self.days);
         Score {
             km: mean(|sum| sum.driven_km),
             overflow_h: mean(|sum| sum.overflow_h.into()),
@@ -165,7 +165,7 @@ impl WastePlan {
         let (mut rounds, mut mornings, mut id) = (intervals.iter().map(round).collect::<Vec<_>>(), Vec::new(), 0);
         for day in 0..=LEARNING_DAYS + self.days {
             world.drive(moment(day, LOOKS[0]));
-            mornings.push(world.fleet_figures());
+            mornings.push(world.fleet_metrics());
             world.drive(moment(day, LOOKS[1]));
             let round = intervals.iter().rposition(|days| day.is_multiple_of(*days)).unwrap_or(0);
             for (truck, stops) in (0..).zip(&mut rounds[round]) {

@@ -5,10 +5,10 @@ use jiff::civil::date;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::{Client, v1};
 use kvarter_simulator::SimulatedKind::{ElectricityPrice, WaterGauge, WaterPump, WaterTank};
-use kvarter_simulator::{Preset, Signal, UtilityFigures, electricity_price, midnight};
+use kvarter_simulator::{Preset, Signal, UtilityMetrics, electricity_price, midnight};
 
 use super::lock_step::{LockStep, town};
-use super::{DAY, Figure, Merit, city, mode, number_of, set, settled};
+use super::{DAY, Metric, Merit, city, mode, number_of, set, settled};
 
 const SERVICE: &str = "water_supply";
 const STEP: SignedDuration = SignedDuration::from_mins(15);
@@ -38,18 +38,18 @@ impl WaterPlan {
         let advice_days = advise(&mut steps, start, tell).await?;
         set(client, SERVICE, &alone.district_names(), &[mode("automatic")]).await?;
         let from = start + DAY * (advice_days + 1);
-        steps.play(from, STEP, tell).await?.take_utility_figures();
+        steps.play(from, STEP, tell).await?.take_utility_metrics();
         alone.drive(from);
-        alone.take_utility_figures();
+        alone.take_utility_metrics();
         let before_eur = counted(&steps, "gainMoney").await?;
         let before_kwh = counted(&steps, "gain").await?;
         let mut sums = [Sums::default(); 2];
         for step in 0..DAY_STEPS * self.days {
             let begin = from + STEP * step;
             let is_expensive = is_expensive(self.seed, begin);
-            sums[0].add(&steps.play(begin + STEP, STEP, tell).await?.take_utility_figures(), is_expensive);
+            sums[0].add(&steps.play(begin + STEP, STEP, tell).await?.take_utility_metrics(), is_expensive);
             alone.drive(begin + STEP);
-            sums[1].add(&alone.take_utility_figures(), is_expensive);
+            sums[1].add(&alone.take_utility_metrics(), is_expensive);
         }
         let counted_eur = counted(&steps, "gainMoney").await? - before_eur;
         let counted_kwh = counted(&steps, "gain").await? - before_kwh;
@@ -62,15 +62,15 @@ impl WaterPlan {
              within 10 % of the true one, or within 1 % of the baseline's total.\n{money}\n{energy}",
             self.seed, self.days
         );
-        let figures = vec![
-            Figure::of("cost", "EUR", &sums, |sum| sum.cost_eur),
-            Figure::of("energy", "kWh", &sums, |sum| sum.energy_kwh),
-            Figure::of("price of it", "EUR/MWh", &sums, |sum| 1_000.0 * sum.cost_eur / sum.energy_kwh),
-            Figure::of("energy in expensive hours", "kWh", &sums, |sum| sum.expensive_kwh),
-            Figure::of("below the lowest level", "min", &sums, |sum| sum.low_min.into()),
-            Figure::of("water that ran over", "m³", &sums, |sum| sum.spilled_m3),
+        let metrics = vec![
+            Metric::of("cost", "EUR", &sums, |sum| sum.cost_eur),
+            Metric::of("energy", "kWh", &sums, |sum| sum.energy_kwh),
+            Metric::of("price of it", "EUR/MWh", &sums, |sum| 1_000.0 * sum.cost_eur / sum.energy_kwh),
+            Metric::of("energy in expensive hours", "kWh", &sums, |sum| sum.expensive_kwh),
+            Metric::of("below the lowest level", "min", &sums, |sum| sum.low_min.into()),
+            Metric::of("water that ran over", "m³", &sums, |sum| sum.spilled_m3),
         ];
-        Ok(Merit::new(SERVICE, played, &["planned", "level switches"], figures))
+        Ok(Merit::new(SERVICE, played, &["planned", "level switches"], metrics))
     }
 }
 
@@ -109,7 +109,7 @@ struct Sums {
 }
 
 impl Sums {
-    fn add(&mut self, step: &UtilityFigures, is_expensive: bool) {
+    fn add(&mut self, step: &UtilityMetrics, is_expensive: bool) {
         self.cost_eur += step.water_pumps_eur;
         self.energy_kwh += step.water_pumps_kwh;
         self.expensive_kwh += step.water_pumps_kwh * f64::from(is_expensive);

@@ -18,7 +18,7 @@ const DEVICES: u32 = 5_000;
 const PATIENCE: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
-pub(crate) struct LittleFigures {
+pub(crate) struct LittleResult {
     pub readings_per_s: f64,
     pub commands_per_s: f64,
     /// Mean number of processors that all nodes together kept busy.
@@ -34,7 +34,7 @@ pub(super) async fn measure(
     plan: &ScalePlan,
     dir: &Path,
     tell: &mut impl FnMut(&str),
-) -> anyhow::Result<Vec<LittleFigures>> {
+) -> anyhow::Result<Vec<LittleResult>> {
     let readings = plan.rates.0.iter().map(|&readings_per_s| (f64::from(readings_per_s), 0.0));
     let commands = plan.commands.0.iter().map(|&commands_per_s| (plan.rate, f64::from(commands_per_s)));
     let loads: Vec<(f64, f64)> = readings.chain(commands).collect();
@@ -44,9 +44,9 @@ pub(super) async fn measure(
     let mut cluster = KvarterCluster::start(&plan.kvarter, dir, ClusterSize::USUAL).await?;
     let mut measured = Vec::new();
     for (readings_per_s, commands_per_s) in loads {
-        let figures = one(plan, &cluster, readings_per_s, commands_per_s).await?;
-        tell(&figures.to_string());
-        measured.push(figures);
+        let result = one(plan, &cluster, readings_per_s, commands_per_s).await?;
+        tell(&result.to_string());
+        measured.push(result);
     }
     cluster.pause().await?;
     Ok(measured)
@@ -57,7 +57,7 @@ async fn one(
     cluster: &KvarterCluster,
     readings_per_s: f64,
     commands_per_s: f64,
-) -> anyhow::Result<LittleFigures> {
+) -> anyhow::Result<LittleResult> {
     let duration = plan.warm_up + plan.duration;
     let load = if readings_per_s > 0.0 {
         let of = LoadPlan::new("little", DEVICES, readings_per_s, duration);
@@ -75,7 +75,7 @@ async fn one(
         }
     };
     let busy = cluster.usage()?.cpu.saturating_sub(before);
-    Ok(LittleFigures {
+    Ok(LittleResult {
         readings_per_s,
         commands_per_s,
         cores: busy.div_duration_f64(begun.elapsed()),
@@ -84,7 +84,7 @@ async fn one(
     })
 }
 
-impl std::fmt::Display for LittleFigures {
+impl std::fmt::Display for LittleResult {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Self { readings_per_s, commands_per_s, cores, reading, command } = self;
         write!(f, "{readings_per_s} readings/s, {commands_per_s} commands/s: {cores:.2} processors")?;

@@ -1,12 +1,12 @@
 //! The results of a scaling measurement as a page of plots.
 use kvarter_simulator::LatencySummary;
 
-use super::{ClusterFigures, LittleFigures, Scale};
+use super::{ClusterResult, LittleResult, Scale};
 use crate::page::{Axis, Page, Plot};
 
-type Figure = fn(&ClusterFigures) -> f64;
+type Metric = fn(&ClusterResult) -> f64;
 /// Title and unit of a plot, and its lines.
-type Drawing = (&'static str, &'static str, &'static [(&'static str, Figure)]);
+type Drawing = (&'static str, &'static str, &'static [(&'static str, Metric)]);
 
 const THROUGHPUT: Drawing = ("Throughput", "readings/s", &[("most", |of| of.phase.records_per_s)]);
 const COST: Drawing = ("Cost of a reading", "CPU s a million", &[("all nodes", |of| of.phase.cpu_us_per_record)]);
@@ -21,10 +21,10 @@ const LATENCY: Drawing = (
 
 /// Clusters that differ in one number.
 struct Series<'a> {
-    clusters: &'a [ClusterFigures],
+    clusters: &'a [ClusterResult],
     /// Name of the varying number.
     name: &'a str,
-    number: Figure,
+    number: Metric,
     axis: Axis,
 }
 
@@ -79,20 +79,20 @@ impl Scale {
 }
 
 /// First loads with readings only, then those with commands.
-fn little(page: &mut Page, loads: &[LittleFigures]) {
+fn little(page: &mut Page, loads: &[LittleResult]) {
     let head = ["readings/s", "commands/s", "processors", "reading p50 ms", "p99 ms", "command p50 ms", "p99 ms"];
     let latency = |summary: Option<LatencySummary>| {
         let ms = |of: fn(LatencySummary) -> f64| summary.map_or_else(|| "-".to_owned(), |it| format!("{:.1}", of(it)));
         [ms(|it| it.p50_ms), ms(|it| it.p99_ms)]
     };
     let rows = loads.iter().map(|load| {
-        let LittleFigures { readings_per_s, commands_per_s, cores, reading, command } = *load;
+        let LittleResult { readings_per_s, commands_per_s, cores, reading, command } = *load;
         let load = [format!("{readings_per_s:.0}"), format!("{commands_per_s:.0}"), format!("{cores:.2}")];
         load.into_iter().chain(latency(reading)).chain(latency(command)).collect()
     });
     page.table(&std::iter::once(head.map(str::to_owned).to_vec()).chain(rows).collect::<Vec<_>>());
     let readings = || loads.iter().filter(|load| load.commands_per_s == 0.0 && load.readings_per_s > 0.0);
-    let points = |of: fn(&LittleFigures) -> Option<f64>| {
+    let points = |of: fn(&LittleResult) -> Option<f64>| {
         readings().filter_map(move |load| Some((load.readings_per_s, of(load)?)))
     };
     let mut cores =
@@ -108,11 +108,11 @@ fn little(page: &mut Page, loads: &[LittleFigures]) {
 
 impl Series<'_> {
     fn write(&self, page: &mut Page, drawings: &[Drawing]) {
-        let figures =
+        let columns =
             ["readings/s", "asked /s", "CPU s/million", "bytes written/reading", "p50 ms", "p99 ms", "MB/node"];
-        let head = std::iter::once(self.name).chain(figures).chain(["prepared in s"]).map(str::to_owned).collect();
+        let head = std::iter::once(self.name).chain(columns).chain(["prepared in s"]).map(str::to_owned).collect();
         let rows = self.clusters.iter().map(|cluster| {
-            let ClusterFigures { phase, resident_bytes_per_node, prepare_s, .. } = cluster;
+            let ClusterResult { phase, resident_bytes_per_node, prepare_s, .. } = cluster;
             vec![
                 format!("{:.0}", (self.number)(cluster)),
                 format!("{:.0}", phase.records_per_s),
@@ -129,8 +129,8 @@ impl Series<'_> {
         for (title, unit, lines) in drawings {
             let mut plot = Plot::over(title, self.name, unit);
             plot.x.1 = self.axis;
-            for (name, figure) in *lines {
-                plot = plot.line(name, self.clusters.iter().map(|cluster| ((self.number)(cluster), figure(cluster))));
+            for (name, metric) in *lines {
+                plot = plot.line(name, self.clusters.iter().map(|cluster| ((self.number)(cluster), metric(cluster))));
             }
             page.plot(&plot);
         }
@@ -140,17 +140,17 @@ impl Series<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::compare::PhaseFigures;
+    use crate::compare::PhaseResult;
 
     #[test]
     fn one_page_has_what_grows_with_devices_nodes_and_shards() {
         let cluster = |devices, nodes, shards, records_per_s, cpu_us_per_record| {
-            let phase = PhaseFigures { records_per_s, cpu_us_per_record, ..PhaseFigures::default() };
-            ClusterFigures { devices, nodes, shards, prepare_s: 1.0, resident_bytes_per_node: 2e8, phase }
+            let phase = PhaseResult { records_per_s, cpu_us_per_record, ..PhaseResult::default() };
+            ClusterResult { devices, nodes, shards, prepare_s: 1.0, resident_bytes_per_node: 2e8, phase }
         };
         let nodes = |nodes| cluster(10_000, nodes, 16, 77_777.0, 12.5);
         let scale = Scale {
-            little: vec![LittleFigures { readings_per_s: 1_000.0, cores: 0.37, ..LittleFigures::default() }],
+            little: vec![LittleResult { readings_per_s: 1_000.0, cores: 0.37, ..LittleResult::default() }],
             by_devices: [10_000, 1_000_000].map(|devices| cluster(devices, 3, 16, 20_000.0, 31.5)).to_vec(),
             by_nodes: vec![nodes(1), nodes(3), nodes(5)],
             by_shards: vec![cluster(10_000, 3, 64, 66_666.0, 11.0)],

@@ -18,7 +18,7 @@ const ENOUGH: f64 = 0.99;
 
 /// Results for the charging of a district.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
-pub struct ChargingFigures {
+pub struct ChargingMetrics {
     pub chargers: u32,
     pub energy_kwh: f64,
     /// At the day-ahead price.
@@ -41,7 +41,7 @@ pub(crate) struct ChargingAccount {
     /// The next minute to observe.
     next: Timestamp,
     to: Timestamp,
-    districts: Vec<(Vec<Watched>, ChargingFigures)>,
+    districts: Vec<(Vec<Watched>, ChargingMetrics)>,
 }
 
 #[derive(Clone, Debug)]
@@ -60,7 +60,7 @@ impl ChargingAccount {
             let own = (0..plan.count(kind)).filter(|charger| plan.district(kind, *charger) == *district);
             let chargers: Vec<_> = own.map(|charger| Watched { charger, register_kwh: None, car: None }).collect();
             let count = u32::try_from(chargers.len()).expect("a city has fewer chargers than 2^32");
-            (chargers, ChargingFigures { chargers: count, ..Default::default() })
+            (chargers, ChargingMetrics { chargers: count, ..Default::default() })
         };
         Self { next: from, to, districts: districts.iter().map(account).collect() }
     }
@@ -69,50 +69,50 @@ impl ChargingAccount {
     pub(super) fn advance(&mut self, until: Timestamp, city: &mut SimulatedCity) {
         while self.next < until.min(self.to) {
             let price = city.sky(self.next).price;
-            for (chargers, figures) in &mut self.districts {
+            for (chargers, metrics) in &mut self.districts {
                 let power_w: f64 =
-                    chargers.iter_mut().map(|watched| watched.look(self.next, price, city, figures)).sum();
-                figures.peak_kw = figures.peak_kw.max(power_w / 1_000.0);
+                    chargers.iter_mut().map(|watched| watched.look(self.next, price, city, metrics)).sum();
+                metrics.peak_kw = metrics.peak_kw.max(power_w / 1_000.0);
             }
             self.next += MINUTE;
         }
     }
 
-    pub(super) fn figures(&self) -> Vec<ChargingFigures> {
-        self.districts.iter().map(|(_, figures)| *figures).collect()
+    pub(super) fn metrics(&self) -> Vec<ChargingMetrics> {
+        self.districts.iter().map(|(_, metrics)| *metrics).collect()
     }
 }
 
 impl Watched {
     /// Returns the charger's current power in watts.
-    fn look(&mut self, now: Timestamp, price: f64, city: &mut SimulatedCity, figures: &mut ChargingFigures) -> f64 {
+    fn look(&mut self, now: Timestamp, price: f64, city: &mut SimulatedCity, metrics: &mut ChargingMetrics) -> f64 {
         let charger = &mut city.chargers[self.charger as usize];
         charger.advance(now);
         let drawn_kwh =
             charger.register_kwh - self.register_kwh.replace(charger.register_kwh).unwrap_or(charger.register_kwh);
-        figures.energy_kwh += drawn_kwh;
-        figures.cost_eur += drawn_kwh / 1_000.0 * price;
+        metrics.energy_kwh += drawn_kwh;
+        metrics.cost_eur += drawn_kwh / 1_000.0 * price;
         let car = charger.session().map(|session| (session, charger.delivered_kwh));
         if let Some((left, got_kwh)) =
             self.car.filter(|(left, _)| car.is_none_or(|(session, _)| session.day != left.day))
         {
-            figures.cars += 1;
-            figures.wanted_kwh += left.energy_kwh;
-            figures.got_kwh += got_kwh;
+            metrics.cars += 1;
+            metrics.wanted_kwh += left.energy_kwh;
+            metrics.got_kwh += got_kwh;
             let spare_h = left.leaves.duration_since(left.arrives).as_secs_f64() / 3_600.0
                 - 1_000.0 * left.energy_kwh / left.power_w.min(charger.rating_w);
             if spare_h >= 0.25 {
-                figures.possible_kwh += left.energy_kwh;
-                figures.got_of_possible_kwh += got_kwh;
+                metrics.possible_kwh += left.energy_kwh;
+                metrics.got_of_possible_kwh += got_kwh;
             }
-            figures.cars_let_down += u64::from(got_kwh < ENOUGH * left.energy_kwh);
+            metrics.cars_let_down += u64::from(got_kwh < ENOUGH * left.energy_kwh);
         }
         self.car = car;
         car.map_or(0.0, |(session, _)| charger.power_w(&session))
     }
 }
 
-impl ChargingFigures {
+impl ChargingMetrics {
     /// The sum of both districts; the peak is the higher of the two.
     #[must_use]
     pub fn with(self, other: &Self) -> Self {

@@ -43,7 +43,7 @@ pub(crate) struct Fleet {
     pub(crate) emptied: BTreeMap<Ordinal, Timestamp>,
     /// From when and until when there are no fixed rounds.
     pub(crate) rounds_paused: Option<(Timestamp, Timestamp)>,
-    pub(crate) figures: FleetFigures,
+    pub(crate) metrics: FleetMetrics,
     /// For vehicles that may enter the zone, and for the others.
     streets: OnceLock<[Streets; 2]>,
     next_s: i64,
@@ -51,7 +51,7 @@ pub(crate) struct Fleet {
 
 /// Sums since the start.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct FleetFigures {
+pub struct FleetMetrics {
     pub driven_km: f64,
     /// Driving and serving stops.
     pub worked_h: f64,
@@ -139,14 +139,14 @@ impl SimulatedCity {
             if at.as_second() % 3_600 == 0 {
                 for bin in 0..self.plan.count(SimulatedKind::WasteContainer) {
                     let site = Site::new(self, self.plan.device(SimulatedKind::WasteContainer, bin), at, &sky);
-                    self.fleet.figures.overflow_h += u32::from(site.is_amiss());
+                    self.fleet.metrics.overflow_h += u32::from(site.is_amiss());
                 }
             }
             if at.as_second() % 60 == 0 {
                 let fleet = &mut self.fleet;
                 let vans = fleet.vehicles.iter().filter(|vehicle| !vehicle.is_truck).count();
-                fleet.figures.jobs += fleet.jobs.order(&self.plan, vans, at, &causes);
-                fleet.figures.missed_rentals += fleet.stations.rent(self.plan.seed, at, &causes);
+                fleet.metrics.jobs += fleet.jobs.order(&self.plan, vans, at, &causes);
+                fleet.metrics.missed_rentals += fleet.stations.rent(self.plan.seed, at, &causes);
             }
             for number in 0..self.fleet.vehicles.len() {
                 self.drive_vehicle(number, at, FREE_M_S * causes.speed_share.max(0.1));
@@ -161,14 +161,14 @@ impl SimulatedCity {
         }
         let streets = fleet.streets(&self.plan, &fleet.vehicles[number]).clone();
         let (driven_m, served) = fleet.vehicles[number].go_on(&streets, at, STEP_S as f64, speed_m_s);
-        fleet.figures.driven_km += driven_m / 1_000.0;
-        fleet.figures.worked_h += STEP_S as f64 / 3_600.0;
+        fleet.metrics.driven_km += driven_m / 1_000.0;
+        fleet.metrics.worked_h += STEP_S as f64 / 3_600.0;
         let Some(stop) = served else { return };
-        fleet.figures.barred_stops += u32::from(!streets.admits(stop.place));
+        fleet.metrics.barred_stops += u32::from(!streets.admits(stop.place));
         match stop.action {
             Action::Empty => self.empty_bin(number, &stop.subject, at),
             Action::PickUp | Action::Deliver => match fleet.jobs.serve(&stop, number, at) {
-                Some(is_in_time) => fleet.figures.delivered_in_time += u32::from(is_in_time),
+                Some(is_in_time) => fleet.metrics.delivered_in_time += u32::from(is_in_time),
                 None => fleet.stations.serve(&stop),
             },
             Action::Unload => fleet.vehicles[number].load = 0.0,
@@ -186,6 +186,6 @@ impl SimulatedCity {
         let litres = waste::filling(&Site::new(self, self.plan.device(kind, bin), at, &sky)) * waste::capacity(bin);
         self.fleet.vehicles[truck].load += litres;
         self.fleet.emptied.insert(bin, at);
-        self.fleet.figures.emptyings += 1;
+        self.fleet.metrics.emptyings += 1;
     }
 }

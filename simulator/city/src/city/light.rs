@@ -18,7 +18,7 @@ const MINUTES_AN_HOUR: f64 = 60.0;
 
 /// Results for the lighting of a district.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
-pub struct LightFigures {
+pub struct LightMetrics {
     pub lamps: u32,
     pub streets: u32,
     /// At the lamps, including the consumption of drivers and radios, day and night.
@@ -73,7 +73,7 @@ pub(crate) struct LightAccount {
 struct LitDistrict {
     /// The lamps, street by street.
     streets: Vec<Vec<DeviceIndex>>,
-    figures: LightFigures,
+    metrics: LightMetrics,
 }
 
 impl LightAccount {
@@ -88,7 +88,7 @@ impl LightAccount {
             let devices = |street: &[Ordinal]| street.iter().map(|lamp| plan.device(kind, *lamp)).collect();
             let streets: Vec<Vec<DeviceIndex>> = streets.map(devices).collect();
             let (lamps, of) = (count(lamps.len()), count(streets.len()));
-            LitDistrict { streets, figures: LightFigures { lamps, streets: of, ..Default::default() } }
+            LitDistrict { streets, metrics: LightMetrics { lamps, streets: of, ..Default::default() } }
         };
         Self { next: from, to, districts: districts.iter().map(account).collect() }
     }
@@ -100,19 +100,19 @@ impl LightAccount {
             let city = &*city;
             for account in &mut self.districts {
                 for street in &account.streets {
-                    account.figures.add(street.iter().map(|lamp| Site::new(city, *lamp, self.next, &sky)));
+                    account.metrics.add(street.iter().map(|lamp| Site::new(city, *lamp, self.next, &sky)));
                 }
             }
             self.next += MINUTE;
         }
     }
 
-    pub(super) fn figures(&self) -> Vec<LightFigures> {
-        self.districts.iter().map(|account| account.figures).collect()
+    pub(super) fn metrics(&self) -> Vec<LightMetrics> {
+        self.districts.iter().map(|account| account.metrics).collect()
     }
 }
 
-impl LightFigures {
+impl LightMetrics {
     /// Adds a minute of one street.
     fn add<'a>(&mut self, lamps: impl Iterator<Item = Site<'a>>) {
         let (mut is_dark, mut is_unsafe) = (false, false);

@@ -30,13 +30,13 @@ pub(crate) struct Utilities {
     pub(crate) tanks: BTreeMap<Ordinal, Tank>,
     pub(crate) basins: BTreeMap<Ordinal, Basins>,
     transformers: Vec<Ordinal>,
-    pub(crate) figures: UtilityFigures,
+    pub(crate) metrics: UtilityMetrics,
     next_s: i64,
 }
 
 /// Sums since they were last taken.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct UtilityFigures {
+pub struct UtilityMetrics {
     pub heat_pumps_kwh: f64,
     pub fans_kwh: f64,
     /// Of heat pumps and fans.
@@ -73,7 +73,7 @@ impl Utilities {
             tanks: all(SimulatedKind::WaterTank).map(|district| (district, Tank::default())).collect(),
             basins: all(SimulatedKind::Basin).map(|basin| (basin / 2, Basins::default())).collect(),
             transformers: all(SimulatedKind::Transformer).collect(),
-            figures: UtilityFigures::default(),
+            metrics: UtilityMetrics::default(),
             next_s: start.as_second().div_euclid(STEP_S) * STEP_S,
         }
     }
@@ -90,13 +90,13 @@ impl SimulatedCity {
                 exists.then(|| Site::new(self, self.plan.device(kind, ordinal), at, &sky))
             };
             for (ordinal, building) in &mut all.buildings {
-                site(SimulatedKind::Building, *ordinal).inspect(|site| building.step(site, &mut all.figures));
+                site(SimulatedKind::Building, *ordinal).inspect(|site| building.step(site, &mut all.metrics));
             }
             for (district, network) in all.heat.iter_mut().filter(|(_, network)| network.is_due(at)) {
-                site(SimulatedKind::HeatPlant, *district).inspect(|plant| network.step(plant, &mut all.figures));
+                site(SimulatedKind::HeatPlant, *district).inspect(|plant| network.step(plant, &mut all.metrics));
             }
             for (district, tank) in &mut all.tanks {
-                site(SimulatedKind::WaterTank, *district).inspect(|site| tank.step(site, &mut all.figures));
+                site(SimulatedKind::WaterTank, *district).inspect(|site| tank.step(site, &mut all.metrics));
             }
             for (district, basins) in &mut all.basins {
                 site(SimulatedKind::Basin, 2 * district).inspect(|upper| basins.step(upper));
@@ -110,8 +110,8 @@ impl SimulatedCity {
                 self.advance_charger(device, at);
                 let site = Site::new(self, device, at, &sky);
                 let loading = transformer::load_kw(&site).abs() / transformer::rating_kw(&site);
-                self.utilities.figures.overloaded_min += u32::from(loading > 1.0);
-                self.utilities.figures.loading_max = self.utilities.figures.loading_max.max(loading);
+                self.utilities.metrics.overloaded_min += u32::from(loading > 1.0);
+                self.utilities.metrics.loading_max = self.utilities.metrics.loading_max.max(loading);
             }
         }
     }

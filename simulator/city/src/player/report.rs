@@ -3,8 +3,8 @@ use jiff::Timestamp;
 use kvarter_api::StreamTotals;
 use serde::Serialize;
 
-use crate::city::charging::ChargingFigures;
-use crate::city::light::LightFigures;
+use crate::city::charging::ChargingMetrics;
+use crate::city::light::LightMetrics;
 use crate::clock::write_time;
 use crate::latency::LatencySummary;
 use crate::replay::FileTally;
@@ -62,9 +62,9 @@ pub struct PlayReport {
     pub expected: Vec<FileTally>,
     /// By district, for a world that records them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub light: Vec<LightFigures>,
+    pub light: Vec<LightMetrics>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub charging: Vec<ChargingFigures>,
+    pub charging: Vec<ChargingMetrics>,
 }
 
 impl PlayReport {
@@ -72,7 +72,7 @@ impl PlayReport {
         status: &PlayStatus,
         failures: Vec<String>,
         expected: Vec<FileTally>,
-        (light, charging): (Vec<LightFigures>, Vec<ChargingFigures>),
+        (light, charging): (Vec<LightMetrics>, Vec<ChargingMetrics>),
     ) -> Self {
         let PlayStatus { totals, latency, .. } = status;
         Self {

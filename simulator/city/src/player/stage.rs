@@ -393,8 +393,8 @@ impl Stage {
             totals = [totals, stream.close(patience.max(QUIET)).await].into_iter().sum();
         }
         status.totals = totals;
-        let figures = world.figures(status.simulated);
-        let report = PlayReport::new(&status, failures, world.tallies().to_vec(), figures);
+        let metrics = world.metrics(status.simulated);
+        let report = PlayReport::new(&status, failures, world.tallies().to_vec(), metrics);
         (status, report)
     }
 }

@@ -9,7 +9,7 @@ use kvarter_geo::streets::{Position, StreetClass, StreetFile, StreetFileError, S
 use super::class::RoadClass;
 use super::network::{Network, number};
 use super::spot::Spot;
-use super::{StreetFigures, Streets};
+use super::{StreetMetrics, Streets};
 use crate::city::preset::LAMP_SPACING_M;
 use crate::device::Place;
 
@@ -89,8 +89,8 @@ impl StreetMap {
         self.streets.piers.iter().map(|pier| outline(pier))
     }
 
-    pub fn figures(&self) -> StreetFigures {
-        StreetFigures::of(&self.streets.network)
+    pub fn metrics(&self) -> StreetMetrics {
+        StreetMetrics::of(&self.streets.network)
     }
 
     /// Number of lamps along the streets.

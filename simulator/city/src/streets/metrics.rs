@@ -9,7 +9,7 @@ const SQUARE_M: f64 = 250.0;
 const STEP_M: f64 = 20.0;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct StreetFigures {
+pub struct StreetMetrics {
     /// Area of the squares of 250 m with a street.
     pub km2: f64,
     /// Length of the streets by class.
@@ -19,7 +19,7 @@ pub struct StreetFigures {
     pub dead_ends: u32,
 }
 
-impl StreetFigures {
+impl StreetMetrics {
     pub(super) fn of(network: &Network) -> Self {
         let (mut squares, mut km) = (BTreeSet::new(), [0.0; RoadClass::ALL.len()]);
         for segment in &network.segments {

@@ -78,7 +78,7 @@ mod tests {
                 world.inject(*pump, Signal::WaterPumpRunning, Fault::Tripped, at(0));
             }
             world.drive(at(24));
-            world.take_utility_figures().tanks_low_min
+            world.take_utility_metrics().tanks_low_min
         });
         assert!(minutes_low[0] == 0 && minutes_low[1] > 600, "{minutes_low:?}");
     }

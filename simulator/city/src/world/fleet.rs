@@ -4,7 +4,7 @@ use kvarter_conventions::Point;
 use kvarter_routing::{Stop, Streets};
 
 use super::World;
-use crate::city::fleet::{FleetFigures, FleetVehicle, Job};
+use crate::city::fleet::{FleetMetrics, FleetVehicle, Job};
 use crate::measure::{Site, waste};
 use crate::replay::bins::RecordedBins;
 use crate::signal::SimulatedKind;
@@ -74,8 +74,8 @@ impl World {
         self.city.run_utilities(until);
     }
 
-    pub fn fleet_figures(&self) -> FleetFigures {
-        self.city.fleet.figures
+    pub fn fleet_metrics(&self) -> FleetMetrics {
+        self.city.fleet.metrics
     }
 }
 
@@ -107,12 +107,12 @@ mod tests {
             readings.clear();
             town.step(at(hour + 1), &mut readings);
         }
-        let figures = town.fleet_figures();
-        assert!(figures.emptyings == 40 && figures.driven_km > 3.0 && figures.worked_h > 0.8, "{figures:?}");
+        let metrics = town.fleet_metrics();
+        assert!(metrics.emptyings == 40 && metrics.driven_km > 3.0 && metrics.worked_h > 0.8, "{metrics:?}");
         readings.retain(|reading| reading.signal == Signal::WasteContainerFillingLevel);
         assert!(readings.len() == 40 && readings.iter().all(|it| it.value.number() < Some(0.25)), "{readings:?}");
         town.drive(at(6 * 24));
-        assert!(town.fleet_figures().overflow_h > 1_000, "no fixed round has come");
+        assert!(town.fleet_metrics().overflow_h > 1_000, "no fixed round has come");
     }
 
     #[test]
@@ -122,7 +122,7 @@ mod tests {
             town.send(0, &[Stop::new(StopId(1), Action::Empty, &bin.name, bin.place)], at(0));
             let [before, after] = [20 * 24, 20 * 24 + 1].map(|hours| {
                 town.drive(at(hours));
-                town.fleet_figures().overflow_h
+                town.fleet_metrics().overflow_h
             });
             after - before
         });
@@ -140,7 +140,7 @@ mod tests {
             town.drive(later);
             town.send(van, &[Stop::new(StopId(2), Action::Deliver, &job.name, job.to.point())], later);
             town.drive(at(3));
-            assert_eq!(town.fleet_figures().delivered_in_time, delivered);
+            assert_eq!(town.fleet_metrics().delivered_in_time, delivered);
         }
     }
 }

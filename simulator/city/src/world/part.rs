@@ -72,7 +72,7 @@ mod tests {
     use jiff::SignedDuration;
 
     use super::*;
-    use crate::city::light::LightFigures;
+    use crate::city::light::LightMetrics;
     use crate::city::preset::Preset;
     use crate::order::tests::order;
     use crate::order::{Argument, LEVEL_ARGUMENT, SET_LEVEL};
@@ -106,7 +106,7 @@ mod tests {
         mut world: World,
         until: Timestamp,
         level: Option<f64>,
-    ) -> (Vec<(String, TimedReading)>, Vec<LightFigures>) {
+    ) -> (Vec<(String, TimedReading)>, Vec<LightMetrics>) {
         let mut readings = Vec::new();
         if let Some(level) = level {
             world.step(at(1), &mut readings);
@@ -116,7 +116,7 @@ mod tests {
             }
         }
         world.step(until, &mut readings);
-        let light = world.figures(until).0;
+        let light = world.metrics(until).0;
         (readings.into_iter().map(|reading| (world.device(reading.device).name, reading)).collect(), light)
     }
 
@@ -190,7 +190,7 @@ mod tests {
     #[test]
     fn left_alone_lamps_burn_while_it_is_dark_and_are_safe() {
         let (_, districts) = played(part(), at(24), None);
-        let light = districts.iter().fold(LightFigures::default(), |sum, district| sum.with(district));
+        let light = districts.iter().fold(LightMetrics::default(), |sum, district| sum.with(district));
         assert_eq!((districts.len(), light.unsafe_street_minutes), (2, 0));
         let dark_h = light.dark_street_minutes as f64 / f64::from(light.streets) / 60.0;
         assert!((15.5..17.0).contains(&dark_h), "{dark_h} hours on the longest night");
@@ -203,7 +203,7 @@ mod tests {
     fn a_level_below_the_class_of_the_road_is_unsafe_from_the_minute_of_its_order_on() {
         let light = |level| {
             let (_, districts) = played(part(), at(3), Some(level));
-            districts.iter().fold(LightFigures::default(), |sum, district| sum.with(district))
+            districts.iter().fold(LightMetrics::default(), |sum, district| sum.with(district))
         };
         let (streets_dimmed, all_dark) = (light(30.0), light(0.0));
         // 30 % is enough for streets, but not for main roads, which are one in four.

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use super::World;
 use crate::causes::Causes;
 use crate::causes::calendar::LocalTime;
-use crate::city::utilities::UtilityFigures;
+use crate::city::utilities::UtilityMetrics;
 use crate::device::DeviceIndex;
 use crate::signal::{Signal, SimulatedKind, Value};
 
@@ -62,8 +62,8 @@ impl World {
     }
 
     /// The sums since the last call.
-    pub fn take_utility_figures(&mut self) -> UtilityFigures {
-        std::mem::take(&mut self.city.utilities.figures)
+    pub fn take_utility_metrics(&mut self) -> UtilityMetrics {
+        std::mem::take(&mut self.city.utilities.metrics)
     }
 
     /// The same world, in which devices report only these signals regularly.
@@ -82,7 +82,7 @@ mod tests {
     use crate::{CityOptions, Dials, Scenario};
 
     /// After a winter's day with a set point for all devices of its kind: the figures, and the highest value of `seen`.
-    fn day(set: Signal, number: f64, seen: Signal) -> (UtilityFigures, f64) {
+    fn day(set: Signal, number: f64, seen: Signal) -> (UtilityMetrics, f64) {
         let start: Timestamp = "2025-01-14T00:00:00Z".parse().unwrap();
         let cloudburst = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/cloudburst.toml");
         let scenario = Some(Scenario::load(cloudburst.as_ref()).unwrap());
@@ -92,7 +92,7 @@ mod tests {
         let mut readings = Vec::new();
         town.step(start + SignedDuration::from_hours(24), &mut readings);
         let numbers = readings.iter().filter(|it| it.signal == seen).filter_map(|reading| reading.value.number());
-        (town.take_utility_figures(), numbers.fold(0.0, f64::max))
+        (town.take_utility_metrics(), numbers.fold(0.0, f64::max))
     }
 
     #[test]

@@ -116,7 +116,7 @@ async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<Aftermath> {
         }
     }
     ctx.judge_same_leaders(&leaders, violations).await?;
-    aftermath.figures = [
+    aftermath.metrics = [
         ("times as much", f64::from(factor)),
         ("found readings/s", capacity),
         ("goodput readings/s", goodput),

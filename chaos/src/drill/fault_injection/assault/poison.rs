@@ -81,7 +81,7 @@ async fn administer(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
     let ends = history.issued.iter().filter_map(|command| Some((command.called_us, command.receipts.last()?.seen_us)));
     let readings = judge_waits("readings", &sensors.answered, poisoned_us, &mut aftermath);
     let commands = judge_waits("commands", &ends.collect::<Vec<_>>(), poisoned_us, &mut aftermath);
-    aftermath.figures = [
+    aftermath.metrics = [
         ("quarantined after s", quarantined_after.as_secs_f64()),
         ("neighbours' readings p99 ms before", readings[0]),
         ("neighbours' readings p99 ms during", readings[1]),

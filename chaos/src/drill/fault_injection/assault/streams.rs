@@ -63,7 +63,7 @@ async fn misbehave(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
     let idlers = idlers::idle(ctx, &endpoints(ctx).await?).await?;
     for part in [crowd, idlers] {
         aftermath.acts += part.acts;
-        aftermath.figures.extend(part.figures);
+        aftermath.metrics.extend(part.metrics);
         aftermath.violations.append(part.violations);
     }
     Ok(aftermath)
@@ -108,7 +108,7 @@ async fn lose_connections(ctx: Context<'_>, aftermath: &mut Aftermath) -> anyhow
     let LoadOutcome { report, ledgers, .. } = outcome;
     aftermath.acts += cuts?;
     aftermath.ledgers.extend(ledgers);
-    aftermath.figures.insert("resumes", report.disconnects as f64);
+    aftermath.metrics.insert("resumes", report.disconnects as f64);
     let (unanswered, failures, resumes) = (report.unanswered, report.errors, report.disconnects);
     if failures > 0 || unanswered > 0 || resumes == 0 {
         aftermath.violations.broken(format!(

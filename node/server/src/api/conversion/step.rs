@@ -74,8 +74,8 @@ pub fn step_from_public(
     }
     let mut derived = Vec::new();
     for (index, about) in request.derived.into_iter().enumerate() {
-        let (name, figures) = of_device(about, service, &format!("derived[{index}]"))?;
-        derived.push(message::DeviceFigures { name, figures });
+        let (name, metrics) = of_device(about, service, &format!("derived[{index}]"))?;
+        derived.push(message::DeviceFigures { name, figures: metrics });
     }
     for (index, given) in request.reasons.into_iter().enumerate() {
         derived.push(reason(given, service, &kind, catalog, &format!("reasons[{index}]"))?);
@@ -130,8 +130,8 @@ fn reason(
     let arguments =
         arguments.filter_map(|it| Some((it.name, kvarter_control::Value::from_message(&it.value?)?))).collect();
     let stored = stored_reason(kind, &code, template, &arguments).map_err(|problem| status::invalid(field, problem))?;
-    let figures = values([(REASON.to_owned(), stored.as_str().into())].into(), field)?;
-    Ok(message::DeviceFigures { name: neighbour(&device, service, &format!("{field}.device"))?, figures })
+    let metrics = values([(REASON.to_owned(), stored.as_str().into())].into(), field)?;
+    Ok(message::DeviceFigures { name: neighbour(&device, service, &format!("{field}.device"))?, figures: metrics })
 }
 
 fn gain(gain: &StepGain, service: &DeviceName, kind: &str, catalog: &Catalog) -> Result<message::StepGain, Status> {

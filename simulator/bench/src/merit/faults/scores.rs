@@ -1,6 +1,6 @@
 //! The safety scores of plants, from the true state of the simulated world. Less is better.
 use jiff::{SignedDuration, Timestamp};
-use kvarter_simulator::{DeviceIndex, Signal, SimulatedKind, UtilityFigures, Value, World};
+use kvarter_simulator::{DeviceIndex, Signal, SimulatedKind, UtilityMetrics, Value, World};
 
 /// Of the chargers of a district, in addition to what its solar plants give.
 pub(super) const CONNECTION_KW: f64 = 11.0;
@@ -61,7 +61,7 @@ struct Step<'a> {
     at: Timestamp,
     minutes: f64,
     /// Sums over the step.
-    utilities: UtilityFigures,
+    utilities: UtilityMetrics,
 }
 
 /// What each step has added to each score.
@@ -73,7 +73,7 @@ pub(super) struct Samples {
 impl Samples {
     pub(super) fn take(&mut self, scores: &[Score], world: &mut World, at: Timestamp, step: SignedDuration) {
         world.drive(at);
-        let utilities = world.take_utility_figures();
+        let utilities = world.take_utility_metrics();
         let mut step = Step { world, at, minutes: step.as_secs_f64() / 60.0, utilities };
         self.steps.push((at, scores.iter().map(|score| (score.of_step)(&mut step)).collect()));
     }

@@ -6,7 +6,7 @@ use std::fmt;
 use std::ops::Range;
 
 use jiff::{SignedDuration, Timestamp};
-use kvarter_simulator::{LightFigures, LocalTime, Signal, SimulatedKind, World};
+use kvarter_simulator::{LightMetrics, LocalTime, Signal, SimulatedKind, World};
 
 use super::sum;
 
@@ -25,7 +25,7 @@ pub(super) struct Timer {
     /// Local hours; `None` if it never dims.
     dims: Option<Range<f64>>,
     /// By district.
-    pub(super) light: Vec<LightFigures>,
+    pub(super) light: Vec<LightMetrics>,
 }
 
 /// What dimming in one slot, or in several, saves and costs.
@@ -72,13 +72,13 @@ fn play(
     day: &Range<Timestamp>,
     switch: Switch,
     is_dimmed: impl Fn(usize) -> bool,
-) -> Vec<Vec<LightFigures>> {
+) -> Vec<Vec<LightMetrics>> {
     let mut lamps = Vec::new();
     for lamp in world.devices_of(SimulatedKind::Luminaire) {
         let minimum = world.true_value(lamp, Signal::LuminaireMinimumLevel, day.start).and_then(|it| it.number());
         lamps.push((lamp, minimum.expect("a simulated lamp has a minimum")));
     }
-    let mut totals = vec![world.figures(day.start).0];
+    let mut totals = vec![world.metrics(day.start).0];
     let mut at = day.start;
     let mut state = None;
     while at < day.end {
@@ -95,14 +95,14 @@ fn play(
             }
         }
         at += SLOT;
-        totals.push(world.figures(at).0);
+        totals.push(world.metrics(at).0);
     }
     totals
 }
 
-fn dimming_by_slot(full: &[Vec<LightFigures>], dimmed: &[Vec<LightFigures>]) -> Vec<Dimming> {
+fn dimming_by_slot(full: &[Vec<LightMetrics>], dimmed: &[Vec<LightMetrics>]) -> Vec<Dimming> {
     let drivers = full.last().map_or(0.0, |districts| sum(districts).drivers.users).max(f64::MIN_POSITIVE);
-    let so_far = |(full, dimmed): (&Vec<LightFigures>, &Vec<LightFigures>)| Dimming {
+    let so_far = |(full, dimmed): (&Vec<LightMetrics>, &Vec<LightMetrics>)| Dimming {
         energy_kwh: sum(full).energy_kwh - sum(dimmed).energy_kwh,
         light_points: (sum(full).drivers.levels - sum(dimmed).drivers.levels) / drivers,
     };

@@ -4,7 +4,7 @@
 //! the mass balance of one well-mixed room. Sizes are for each square metre of floor.
 use std::ops::Range;
 
-use super::{STEP_H, UtilityFigures};
+use super::{STEP_H, UtilityMetrics};
 use crate::causes::calendar::LocalTime;
 use crate::city::plan::{Ordinal, Plan};
 use crate::draw::{Draw, Subject};
@@ -97,7 +97,7 @@ impl Building {
         of_mode.map(|(_, percent)| percent).or(site.wanted_number(Signal::BuildingAirFlow)).unwrap_or(own)
     }
 
-    pub(super) fn step(&mut self, site: &Site<'_>, figures: &mut UtilityFigures) {
+    pub(super) fn step(&mut self, site: &Site<'_>, metrics: &mut UtilityMetrics) {
         let (weather, supplied) = (site.causes.weather, f64::from(site.causes.has_power));
         let (people, air) = (self.occupancy(site) / PLACE_M2, supplied * self.air_flow(site) / 100.0);
         let to_walls_w = TO_WALLS_W_K * (self.rooms_c - self.walls_c);
@@ -119,12 +119,12 @@ impl Building {
         self.co2_ppm = (self.co2_ppm + (people * PERSON_CO2_M3_H * 1e6 - removed) * STEP_H / HEIGHT_M).min(10_000.0);
         (self.heat_pump_kw, self.fans_kw) = (self.kw(drawn_w), self.kw(FANS_W * air.powi(3)));
         self.energy_kwh += (self.heat_pump_kw + self.fans_kw) * STEP_H;
-        figures.heat_pumps_kwh += self.heat_pump_kw * STEP_H;
-        figures.fans_kwh += self.fans_kw * STEP_H;
-        figures.cost_eur += (self.heat_pump_kw + self.fans_kw) * STEP_H * site.causes.price / 1_000.0;
+        metrics.heat_pumps_kwh += self.heat_pump_kw * STEP_H;
+        metrics.fans_kwh += self.fans_kw * STEP_H;
+        metrics.cost_eur += (self.heat_pump_kw + self.fans_kw) * STEP_H * site.causes.price / 1_000.0;
         if people > 0.0 {
-            figures.used_h += STEP_H;
-            figures.uncomfortable_h += STEP_H * f64::from(self.rooms_c < 20.0 || self.co2_ppm > 1_000.0);
+            metrics.used_h += STEP_H;
+            metrics.uncomfortable_h += STEP_H * f64::from(self.rooms_c < 20.0 || self.co2_ppm > 1_000.0);
         }
     }
 

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 
 use jiff::Timestamp;
 
-use super::UtilityFigures;
+use super::UtilityMetrics;
 use crate::city::plan::{District, Ordinal, Plan};
 use crate::city::registers::Sum;
 use crate::draw::{Draw, Subject};
@@ -135,7 +135,7 @@ impl HeatNetwork {
         at.as_second() % STEP_S == 0 && !self.customers.is_empty()
     }
 
-    pub(super) fn step(&mut self, plant: &Site<'_>, figures: &mut UtilityFigures) {
+    pub(super) fn step(&mut self, plant: &Site<'_>, metrics: &mut UtilityMetrics) {
         self.supplies_c.pop_back();
         self.supplies_c.push_front(Self::setpoint_c(plant));
         let (demand, hours) = (Sum::Heat.rate(&plant.causes), STEP_S as f64 / 3_600.0);
@@ -151,12 +151,12 @@ impl HeatNetwork {
         self.flow_m3_h = f64::midpoint(self.flow_m3_h, flow_m3_h.min(self.flow_max_m3_h()));
         self.return_c = returned / flow_m3_h;
         self.supplies_c[0] = self.heat_water(plant).max(UNHEATED_C);
-        figures.heat_lost_kwh += lost_kw * hours;
-        figures.heat_water_m3 += flow_m3_h * hours;
-        figures.supply_c_m3 += flow_m3_h * hours * self.supply_c();
-        figures.return_c_m3 += returned * hours;
-        figures.supplied_h += hours;
-        figures.undersupplied_h += hours * f64::from(coldest_c < PROMISED_C || flow_m3_h > self.flow_max_m3_h());
+        metrics.heat_lost_kwh += lost_kw * hours;
+        metrics.heat_water_m3 += flow_m3_h * hours;
+        metrics.supply_c_m3 += flow_m3_h * hours * self.supply_c();
+        metrics.return_c_m3 += returned * hours;
+        metrics.supplied_h += hours;
+        metrics.undersupplied_h += hours * f64::from(coldest_c < PROMISED_C || flow_m3_h > self.flow_max_m3_h());
     }
 
     /// Returns the supply temperature. Each source heats the water up to the plant's set point, but gives no more than

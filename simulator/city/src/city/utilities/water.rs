@@ -4,7 +4,7 @@
 //! Levels are volume balances. Mains lose pressure by the Hazen-Williams equation; gates follow Torricelli's law.
 use std::ops::Range;
 
-use super::{STEP_H, STEP_S, UtilityFigures};
+use super::{STEP_H, STEP_S, UtilityMetrics};
 use crate::city::registers::Sum;
 use crate::draw::{Draw, Subject};
 use crate::measure::Site;
@@ -56,7 +56,7 @@ impl Tank {
         is_wanted && pump.causes.has_power && !pump.is_tripped()
     }
 
-    pub(super) fn step(&mut self, tank: &Site<'_>, figures: &mut UtilityFigures) {
+    pub(super) fn step(&mut self, tank: &Site<'_>, metrics: &mut UtilityMetrics) {
         for (is_closed, switch) in self.switches.iter_mut().zip(SWITCHES) {
             *is_closed = self.percent < if *is_closed { switch.end } else { switch.start };
         }
@@ -71,10 +71,10 @@ impl Tank {
         let percent = self.percent + 100.0 * net_m3_h * STEP_H / TANK_M3;
         self.percent = percent.clamp(0.0, 100.0);
         let energy_kwh = PUMP_KW * running * STEP_H;
-        figures.water_pumps_kwh += energy_kwh;
-        figures.water_pumps_eur += energy_kwh * tank.causes.price / 1_000.0;
-        figures.tanks_low_min += u32::from(percent < LEVEL_MIN);
-        figures.spilled_m3 += (percent - 100.0).max(0.0) / 100.0 * TANK_M3;
+        metrics.water_pumps_kwh += energy_kwh;
+        metrics.water_pumps_eur += energy_kwh * tank.causes.price / 1_000.0;
+        metrics.tanks_low_min += u32::from(percent < LEVEL_MIN);
+        metrics.spilled_m3 += (percent - 100.0).max(0.0) / 100.0 * TANK_M3;
     }
 }
 

@@ -77,7 +77,7 @@ async fn administer(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
     violations.require("strikes", "commands to neighbours", history.issued.len() as u64, 100);
     ctx.judge_same_leaders(&leaders, violations).await?;
     aftermath.acts = history.issued.len() as u64;
-    aftermath.figures.insert("device quarantined after s", observed.quarantined_after.as_secs_f64());
+    aftermath.metrics.insert("device quarantined after s", observed.quarantined_after.as_secs_f64());
     Ok(aftermath)
 }
 
@@ -98,7 +98,7 @@ async fn check_isolation(
         Ok(())
     };
     streets.report_until(both_in_quarantine).await?;
-    aftermath.figures.insert("service quarantined after s", begin.elapsed().as_secs_f64());
+    aftermath.metrics.insert("service quarantined after s", begin.elapsed().as_secs_f64());
 
     let stuck_at = readings_processed(ctx.client, SERVICE).await?;
     streets.await_progress(&[&others[0], &others[1]]).await?;
@@ -120,7 +120,7 @@ async fn check_recovery(streets: &mut Streets<'_>, aftermath: &mut Aftermath) ->
     let ctx = streets.ctx;
     let begin = Instant::now();
     streets.await_progress(&[SERVICE]).await?;
-    aftermath.figures.insert("service recovered after s", begin.elapsed().as_secs_f64());
+    aftermath.metrics.insert("service recovered after s", begin.elapsed().as_secs_f64());
     let is_well = async || {
         let found = actor(ctx, SERVICE).await?;
         ensure!(found.state() == State::Running, "the service has not recovered: {found:?}");

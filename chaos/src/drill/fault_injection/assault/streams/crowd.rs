@@ -41,8 +41,8 @@ pub(super) async fn gather(ctx: Context<'_>, api: &[Channel]) -> anyhow::Result<
     let joined: Vec<_> = stream::iter(joining).buffer_unordered(OPENING_MAX).collect().await;
     let served = joined.iter().filter(|joined| joined.is_ok()).count();
     let mut aftermath = Aftermath { acts: u64::from(STREAMS), ..Aftermath::default() };
-    aftermath.figures.insert("streams at once", served as f64);
-    aftermath.figures.insert("s until all were served", begin.elapsed().as_secs_f64());
+    aftermath.metrics.insert("streams at once", served as f64);
+    aftermath.metrics.insert("s until all were served", begin.elapsed().as_secs_f64());
     if let Some(first) = joined.iter().find_map(|joined| joined.as_ref().err()) {
         aftermath.violations.broken(format!("{served} of {STREAMS} streams were served; {first}"));
     }

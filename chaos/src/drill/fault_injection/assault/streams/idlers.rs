@@ -41,8 +41,8 @@ pub(super) async fn idle(ctx: Context<'_>, api: &[Endpoint]) -> anyhow::Result<A
     let (sent, slow) = tokio::join!(send_without_reading(ctx, &first), read_too_slowly(&last));
     let (sent, growth_bytes) = sent?;
     aftermath.acts += sent + 1;
-    aftermath.figures.insert("readings taken of an idle gateway", sent as f64);
-    aftermath.figures.insert("MiB for an idle gateway", (growth_bytes >> 20) as f64);
+    aftermath.metrics.insert("readings taken of an idle gateway", sent as f64);
+    aftermath.metrics.insert("MiB for an idle gateway", (growth_bytes >> 20) as f64);
     if sent > SENT_READINGS_MAX {
         aftermath.violations.broken(format!("a gateway that does not read could send {sent} readings"));
     }
