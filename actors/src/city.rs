@@ -33,7 +33,7 @@ mod call;
 mod feed;
 mod forecast;
 mod forwarding;
-mod keeper;
+mod shard_supervisor;
 mod kinds;
 mod mailbox;
 mod moves;
@@ -47,7 +47,7 @@ pub(crate) use mailbox::{Mailboxes, OLD_EPOCH, PAST_DEADLINE, WRITTEN};
 pub use mailbox::{StreamDelivery, StreamMailbox};
 pub use peer_service::PeerService;
 
-use keeper::LedShards;
+use shard_supervisor::LedShards;
 pub(crate) use kinds::failure_of;
 
 /// Properties of a call.

@@ -25,7 +25,7 @@ mod node;
 mod past;
 mod ports;
 mod process;
-mod shelves;
+mod history_files;
 mod tls;
 
 use std::collections::BTreeMap;

@@ -3,8 +3,8 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 #[expect(dead_code, reason = "the tests in simulated time use the rest")]
-#[path = "replicas/fleet.rs"]
-mod fleet;
+#[path = "replicas/test_harness.rs"]
+mod test_harness;
 #[path = "replicas/outages.rs"]
 mod outages;
 
@@ -18,7 +18,7 @@ use kvarter_cluster::{Cluster, MemoryStorage, NodeId, ShardId, Storage, StorageO
 use kvarter_testing::eventually;
 use parking_lot::{Condvar, Mutex};
 
-use fleet::TestCluster;
+use test_harness::TestCluster;
 use outages::{is_log_sync, must_end, others, settled};
 
 const SHARD: ShardId = ShardId(1);

@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::blocking::blocking;
 use crate::city::Inner;
-use crate::city::keeper::LedShard;
+use crate::city::shard_supervisor::LedShard;
 use crate::conditions::Scan;
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::request::RequestKind;

@@ -5,12 +5,12 @@ use crate::DeviceNumber;
 use crate::decide::poison;
 use crate::message::FailureReason;
 use crate::request::samples;
-use fleet::{TestCity, call};
+use test_harness::{TestCity, call};
 use gateway::{Gateway, set_level};
 
 #[expect(dead_code, reason = "the other tests use the rest")]
-#[path = "../../tests/city/fleet.rs"]
-mod fleet;
+#[path = "../../tests/city/test_harness.rs"]
+mod test_harness;
 #[expect(dead_code, reason = "the other tests use the rest")]
 #[path = "../../tests/city/gateway.rs"]
 mod gateway;

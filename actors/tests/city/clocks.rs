@@ -7,7 +7,7 @@ use kvarter_cluster::{Clock as _, Jump, MetaError, ShardId, Timestamp, VERSION_M
 use kvarter_testing::eventually;
 use tokio::time::{Instant, sleep};
 
-use super::fleet::{TestCity, call_until_known};
+use super::test_harness::{TestCity, call_until_known};
 use super::samples;
 
 const SHARD: ShardId = ShardId(1);

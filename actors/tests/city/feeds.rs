@@ -8,7 +8,7 @@ use kvarter_actors::{City, Value};
 use kvarter_cluster::{LogIndex, ShardId};
 use kvarter_testing::eventually;
 
-use crate::fleet::TestCity;
+use crate::test_harness::TestCity;
 use crate::gateway::Gateway;
 use crate::{LAMP, LEVEL, MIDNIGHT_US, SENSOR, SERVICE, flow_of, let_loose, reported, twin};
 

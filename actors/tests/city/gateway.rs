@@ -4,7 +4,7 @@ use kvarter_actors::message::{self, FailureReason, shard_reply::Reply, shard_req
 use kvarter_actors::{AttributeNumber, City, DeviceNumber, StreamDelivery, StreamId, StreamMailbox, ValueRef};
 use kvarter_cluster::ShardId;
 
-use super::fleet::call_until_known;
+use super::test_harness::call_until_known;
 use super::samples;
 
 pub(crate) struct Gateway {

@@ -8,7 +8,7 @@ use kvarter_actors::{CallContext, City, Kind, ValueRef};
 use kvarter_cluster::ShardId;
 use kvarter_testing::eventually;
 
-use crate::fleet::{TestCity, call};
+use crate::test_harness::{TestCity, call};
 use crate::samples;
 
 #[tokio::test(start_paused = true)]

@@ -3,7 +3,7 @@
 
 mod clocks;
 mod feeds;
-mod fleet;
+mod test_harness;
 mod format;
 mod gateway;
 mod kinds;
@@ -27,7 +27,7 @@ use kvarter_actors::{
 use kvarter_cluster::{LogIndex, NodeId, ShardId};
 use kvarter_testing::eventually;
 
-use fleet::{TestCity, call, call_as, call_until_known, call_within};
+use test_harness::{TestCity, call, call_as, call_until_known, call_within};
 use gateway::{Gateway, set_level};
 
 const LAMP: (&str, &str) = ("a/lamp", "luminaire");

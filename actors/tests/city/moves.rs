@@ -8,7 +8,7 @@ use kvarter_actors::message::{
 use kvarter_actors::{CallContext, recovery};
 use tokio::time::timeout;
 
-use crate::fleet::{TestCity, call};
+use crate::test_harness::{TestCity, call};
 use crate::gateway::Gateway;
 use crate::{HOUSE, samples, twin};
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use kvarter_actors::StreamId;
 use tokio::time::timeout;
 
-use crate::fleet::TestCity;
+use crate::test_harness::TestCity;
 use crate::gateway::Gateway;
 use crate::{HOUSE, LAMP};
 

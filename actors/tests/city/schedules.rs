@@ -9,7 +9,7 @@ use kvarter_schedule::test_harness::ExpectedYear;
 use kvarter_testing::eventually;
 use tokio::time::Instant;
 
-use super::fleet::{TestCity, call, call_until_known};
+use super::test_harness::{TestCity, call, call_until_known};
 use super::samples;
 
 /// The cluster starts this long before each switching.

@@ -8,7 +8,7 @@ use kvarter_conventions::upgrade::HOLD_KIND;
 use kvarter_testing::eventually;
 use tokio::time::{Instant, sleep};
 
-use crate::fleet::TestCity;
+use crate::test_harness::TestCity;
 
 #[tokio::test(start_paused = true)]
 async fn every_node_of_a_new_cluster_starts_with_the_highest_version_and_all_kinds() {

@@ -14,7 +14,7 @@ use rand::RngExt as _;
 use rand::rngs::StdRng;
 
 use super::context::{Context, DISTRICTS, GATEWAYS, Life, Phase, SHARDS, lamp_name};
-use super::{desk, gateway, movers, past, shelves};
+use super::{desk, gateway, movers, past, history_files};
 
 /// Number of concurrent desks at a node.
 const DESKS: u64 = 2;
@@ -153,12 +153,12 @@ async fn read_history(ctx: Arc<Context>, city: City, node: u64, district: &str) 
     let shard = city.shard_of(district).expect("the district has served at this node");
     let last = ctx.history.lock().cursor(shard.0);
     let dir = ctx.history_dir(node, shard);
-    while shelves::complete_until(&dir) < last {
+    while history_files::complete_until(&dir) < last {
         desk::fill_history(&ctx, &city, shard, &lamp_name(district, 0)).await;
         tokio::time::sleep(FILLING_PAUSE).await;
     }
     let catalog = city.catalog().borrow().clone();
-    let read = shelves::read(&dir, ctx.history.lock().sent_to(shard.0), &catalog);
+    let read = history_files::read(&dir, ctx.history.lock().sent_to(shard.0), &catalog);
     let readings = read.unwrap_or_else(|error| {
         ctx.accuse(format!("the history of {shard} at node-{node} cannot be read: {error:#}"));
         Vec::new()

@@ -6,7 +6,7 @@ use kvarter_cluster::{FeedError, LogIndex, Phase, ShardId, backup_file, cut_back
 use kvarter_testing::eventually;
 
 use crate::SHARD;
-use crate::fleet::{Notebook, TestCluster};
+use crate::test_harness::{Notebook, TestCluster};
 
 const SHARDS: u32 = 2;
 

@@ -7,7 +7,7 @@ use kvarter_testing::eventually;
 use tokio::time::sleep;
 
 use crate::SHARD;
-use crate::fleet::TestCluster;
+use crate::test_harness::TestCluster;
 use crate::outages::{others, settled};
 
 #[tokio::test(start_paused = true)]

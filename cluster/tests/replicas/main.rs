@@ -5,7 +5,7 @@
 
 mod backups;
 mod disks;
-mod fleet;
+mod test_harness;
 mod hangs;
 mod members;
 mod names;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use fleet::{Notebook, PANIC, SILENCE, TestCluster};
+use test_harness::{Notebook, PANIC, SILENCE, TestCluster};
 use kvarter_cluster::{CallError, LogIndex, NodeId, ProposeError, ShardId, Term};
 use kvarter_testing::{WAIT_MAX, eventually};
 use tokio::task::JoinSet;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use kvarter_cluster::{LogIndex, MetaError, NodeId, Phase, ShardId, StartError, VERSION_MAX};
 use kvarter_testing::{WAIT_MAX, eventually};
 
-use crate::fleet::{Notebook, TestCluster};
+use crate::test_harness::{Notebook, TestCluster};
 
 pub(crate) const SHARDS: u32 = 4;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kvarter_cluster::{MetaError, NodeId, Phase, StartError};
 use kvarter_testing::{WAIT_MAX, eventually};
 
-use crate::fleet::TestCluster;
+use crate::test_harness::TestCluster;
 use crate::members::{SHARDS, shards, with_notes};
 
 /// Waits until every shard has three replicas, all of them on `nodes`, according to the node `seen_by`.

@@ -7,7 +7,7 @@ use kvarter_cluster::StorageOperation;
 use kvarter_testing::eventually;
 
 use crate::SHARD;
-use crate::fleet::TestCluster;
+use crate::test_harness::TestCluster;
 
 /// Forms `fleet`, commits the note `before`, and returns it with its final leader.
 pub(crate) async fn settled(mut fleet: TestCluster) -> (TestCluster, u64) {

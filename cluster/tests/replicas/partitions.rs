@@ -9,7 +9,7 @@ use kvarter_testing::{WAIT_MAX, eventually};
 use tokio::time::Instant;
 
 use crate::SHARD;
-use crate::fleet::TestCluster;
+use crate::test_harness::TestCluster;
 use crate::outages::{others, settled};
 
 /// Three nodes with one shard, its leader, and the two others.

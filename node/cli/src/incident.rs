@@ -13,7 +13,7 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Device, Point};
 use kvarter_api::{Client, DistrictName, TwinSelection};
-use kvarter_documents::dossier::{self, Dossier};
+use kvarter_documents::incident_report::{self, Dossier};
 use kvarter_import::value;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
@@ -208,7 +208,7 @@ impl Call for WithLanguages<'_, IncidentCommand> {
                 let language = town.language(languages.load(), language.as_deref())?;
                 let dossier = Dossier::read(client, chosen.read(client).await?, language).await?;
                 let file = out.unwrap_or_else(|| format!("{}.html", dossier.incident.local_name()).into());
-                std::fs::write(&file, dossier::html(&dossier))
+                std::fs::write(&file, incident_report::html(&dossier))
                     .with_context(|| format!("cannot write {}", file.display()))?;
                 Ok(output.say(&json!({ "file": file.display().to_string() }), format!("wrote {}", file.display()))?)
             }

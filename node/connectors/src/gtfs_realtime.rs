@@ -26,7 +26,7 @@ use self::fleet::Fleet;
 use self::source::{FeedServer, SourceArguments, decode};
 use self::trips::Trips;
 use crate::arguments::grant;
-use crate::blame::suspect;
+use crate::key_error::suspect;
 use crate::connector::{Connector, Description, Kinds, Kit, kind_named};
 use crate::naming::Naming;
 use crate::observation::Message;

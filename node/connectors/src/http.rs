@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::ngsi::Entities;
 use self::request::Endpoint;
-use crate::blame::require;
+use crate::key_error::require;
 use crate::connector::{Connector, Description, Kinds, Kit};
 use crate::mapping::{Mapping, MappingArguments, Transport};
 use crate::observation::Message;

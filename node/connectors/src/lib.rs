@@ -14,7 +14,7 @@
 //! It knows the cluster by its public API alone. What other clients need, too, is in `node/kit`.
 
 mod arguments;
-mod blame;
+mod key_error;
 mod clock;
 mod connector;
 mod directory;
@@ -48,7 +48,7 @@ use kvarter_kit::ConnectionArguments;
 use kvarter_kit::part::run_alone;
 
 use self::arguments::CommonArguments;
-use self::blame::TableKeys;
+use self::key_error::TableKeys;
 use self::connector::Connector;
 pub use self::mqtt::{MqttClient, MqttMessage};
 use self::part::ConnectorPart;

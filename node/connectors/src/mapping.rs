@@ -34,7 +34,7 @@ use self::time::TimeReader;
 pub(crate) use self::time::read_time;
 use self::topic::TopicPattern;
 pub(crate) use self::up::{Converted, MESSAGE_ELEMENTS_MAX};
-use crate::blame::{blame, require};
+use crate::key_error::{blame, require};
 use crate::connector::Description;
 use crate::observation::Message;
 

@@ -47,7 +47,7 @@ use self::mapping::Mapping;
 use self::stations::Stations;
 use self::uplink::Uplink;
 use crate::arguments::CommonArguments;
-use crate::blame::{blame, require};
+use crate::key_error::{blame, require};
 use crate::connector::{Connector, Description, Kinds, Kit, ORDERS_MAX, kind_named};
 use crate::observation::{Message, is_same_name};
 

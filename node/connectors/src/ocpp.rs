@@ -59,7 +59,7 @@ use self::request::StationRequest;
 use self::sharing::{CLAIMS_QUEUED, Claim};
 use self::station::Stations;
 use crate::arguments::grant;
-use crate::blame::require;
+use crate::key_error::require;
 use crate::connector::{CITY, Connector, Description, Kinds, Kit, Order, kind_named};
 use crate::health::Health;
 use crate::intake::Intake;

@@ -11,7 +11,7 @@ use kvarter_kit::{ConnectionArguments, OUTAGE_MAX, log, town, warn_of_admin};
 use tokio::time::timeout;
 
 use crate::arguments::CommonArguments;
-use crate::blame::TableKeys;
+use crate::key_error::TableKeys;
 use crate::connector::{Connector, Kinds, STOP_TIMEOUT, serve};
 use crate::directory::Directory;
 use crate::dry_run;

@@ -34,7 +34,7 @@ use self::poller::{Outside, Poller};
 pub(crate) use self::prices::PricesArguments;
 use self::series::timestamp;
 pub(crate) use self::weather::WeatherArguments;
-use crate::blame::suspect;
+use crate::key_error::suspect;
 use crate::connector::{Connector, Description, Kinds, Kit, kind_named};
 use crate::observation::{Address, Field, Message, Observation, Refusal};
 

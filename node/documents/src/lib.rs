@@ -4,6 +4,6 @@
 //! Each is read through the public API, and returned as HTML or CSV. Their commands are in `node/cli`.
 
 pub mod district_titles;
-pub mod dossier;
+pub mod incident_report;
 pub mod report;
 pub mod trial;

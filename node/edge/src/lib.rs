@@ -9,7 +9,7 @@ pub mod check;
 pub mod credential;
 pub mod enrol;
 pub mod history;
-mod keeper;
+mod part_supervisor;
 mod lease;
 pub mod notify;
 pub mod plan;

@@ -19,7 +19,7 @@ use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::keeper::{KeeperActor, KeeperMessage, Slot, is_everywhere};
+use crate::part_supervisor::{KeeperActor, KeeperMessage, Slot, is_everywhere};
 use crate::plan::PlannedPart;
 
 /// Before a keeper starts again. It fails only by a defect.

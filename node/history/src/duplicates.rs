@@ -9,7 +9,7 @@ use parquet::errors::ParquetError;
 use crate::draft::{Draft, DraftRow};
 use crate::file::{Group, Reader, Times};
 use crate::row::{Event, Row};
-use crate::shelf::Segment;
+use crate::segment_store::Segment;
 
 /// Returns the rows of `draft` for its file: sorted, and without readings that it or one of the `segments` repeats.
 pub(crate) fn new_rows(draft: &Draft, segments: &[Segment]) -> Vec<DraftRow> {

@@ -17,7 +17,7 @@ use self::loaded::LoadedRows;
 pub use self::many::{ManySeries, Reach};
 use self::stored::StoredRows;
 use crate::row::{Event, Row, Series, UndoneImports};
-use crate::shelf::{HistoryError, Shelf};
+use crate::segment_store::{HistoryError, Shelf};
 use crate::summary::{Aggregation, Found, Periods, Point, Query, Summarizer};
 
 /// How far outside of a span its neighbouring readings are searched. Long enough for a meter that reports monthly.

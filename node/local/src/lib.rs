@@ -3,10 +3,10 @@
 //! `kvarter dev`, drills, measurements and tests use it. Start at [`Fleet`], the processes and the paths of their
 //! files. [`Nodes::formed`] waits until the processes have formed a cluster.
 //! Not here: the nodes' settings and certificates, which `kvarter dev` creates, and anything for integrators.
-mod fleet;
+mod cluster;
 mod formation;
 mod process;
 
-pub use fleet::{Fleet, FleetError, NodeProcess};
+pub use cluster::{Fleet, FleetError, NodeProcess};
 pub use formation::{Missing, Nodes, NotFormed, connected};
 pub use process::{Signal, signal, start_logged};

@@ -11,7 +11,7 @@ mod audit;
 pub mod backup;
 mod complaints;
 pub mod config;
-mod door;
+mod peer_router;
 mod history;
 mod liveness;
 mod map;

@@ -28,7 +28,7 @@ use crate::admin::{self, Readiness};
 use crate::api::{self, Lifetime, Parts, Reporter};
 use crate::audit::{Audit, AuditLog};
 use crate::config::Config;
-use crate::door::Door;
+use crate::peer_router::Door;
 use crate::history::History;
 use crate::liveness::Liveness;
 use crate::page::{PagePort, PageTls};

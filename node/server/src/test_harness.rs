@@ -18,7 +18,7 @@ use crate::access::{Access, Uses};
 use crate::admin::Readiness;
 use crate::api::{self, Lifetime, Parts, Reporter};
 use crate::audit::{Audit, AuditLog};
-use crate::door::Door;
+use crate::peer_router::Door;
 use crate::history::{self, History};
 use crate::metrics::{self, LeaderChanges};
 use crate::telemetry::Telemetry;

@@ -15,7 +15,7 @@ use kvarter_api::v1::{Device, RegistrationOutcome};
 use kvarter_api::{Client, DeviceName, Profile};
 use kvarter_local::connected;
 
-use crate::fleet::{Fleet, PATIENCE, kvarter};
+use crate::test_harness::{Fleet, PATIENCE, kvarter};
 
 /// A client with a token.
 pub(crate) struct Program {

@@ -7,7 +7,7 @@ use tokio::net::TcpListener;
 use tokio::process::ChildStdin;
 use tokio::task::JoinSet;
 
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 use crate::notifications::{answer, notifier};
 
 const BOILER: &str = "name: boiler

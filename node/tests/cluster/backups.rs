@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use tokio::time::timeout;
 
 use crate::access::run;
-use crate::fleet::{Fleet, PATIENCE, kvarter, set};
+use crate::test_harness::{Fleet, PATIENCE, kvarter, set};
 use crate::sensors::Sensors;
 
 /// The readings of the first sensor, and the warnings about gaps.

@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::ChildStdin;
 
-use crate::fleet::{Fleet, set};
+use crate::test_harness::{Fleet, set};
 
 const SERVICE: &str = "city/public-transport";
 const STOPS: [&str; 4] = ["north/stop-1", "north/stop-2", "south/stop-3", "south/stop-4"];

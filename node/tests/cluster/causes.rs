@@ -1,7 +1,7 @@
 //! The causes of errors reach the command line's advice, and programs that call it.
 use serde_json::Value as Json;
 
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_command_names_what_is_missing_by_a_code_and_says_how_to_list_it() {

@@ -5,7 +5,7 @@ use kvarter_api::v1::ListKindsRequest;
 use kvarter_api::v1::kind_service_client::KindServiceClient;
 use tonic::Request;
 
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 use crate::trace::channel;
 
 #[tokio::test(flavor = "multi_thread")]

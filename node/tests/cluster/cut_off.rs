@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::feed::first_error;
-use crate::fleet::{Fleet, NODES, PATIENCE};
+use crate::test_harness::{Fleet, NODES, PATIENCE};
 use crate::lamps::{level, set_level};
 
 const KIND: &str = "luminaire";

@@ -12,7 +12,7 @@ use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
-use crate::fleet::kvarter;
+use crate::test_harness::kvarter;
 
 /// Far longer than a run takes.
 const RUN_MAX: Duration = Duration::from_secs(180);

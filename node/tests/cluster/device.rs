@@ -5,7 +5,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::ChildStdout;
 use tokio::time::timeout;
 
-use crate::fleet::{Fleet, PATIENCE};
+use crate::test_harness::{Fleet, PATIENCE};
 
 const LAMP: &str = "yard/lamp";
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use kvarter_api::v1::ClusterStatus;
 use tokio::time::Instant;
 
-use crate::fleet::{Fleet, NODES};
+use crate::test_harness::{Fleet, NODES};
 use crate::sensors::Sensors;
 
 fn leaders(status: &ClusterStatus) -> BTreeSet<Option<u64>> {

@@ -11,7 +11,7 @@ use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
 use crate::connectors::mosquitto::Mosquitto;
-use crate::fleet::{Fleet, PATIENCE, kvarter};
+use crate::test_harness::{Fleet, PATIENCE, kvarter};
 
 const FILE: &str = "edge.toml";
 

@@ -4,7 +4,7 @@ use kvarter_api::v1::{ErrorReason, Fact, Position, SubscribeRequest, fact};
 use tokio::time::timeout;
 
 use crate::feed;
-use crate::fleet::{Fleet, PATIENCE};
+use crate::test_harness::{Fleet, PATIENCE};
 use crate::members::is_at_rest;
 use crate::sensors::Sensors;
 

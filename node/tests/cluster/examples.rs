@@ -1,5 +1,5 @@
 //! The Rust client's example for integrators, as it is today and as it was released.
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 
 #[expect(dead_code, reason = "`main` is for those who run it by itself")]
 #[path = "../../api/examples/lamp.rs"]

@@ -5,7 +5,7 @@ use kvarter_api::Client;
 use kvarter_api::v1::{Fact, Position, SubscribeRequest, fact};
 use tokio::time::timeout;
 
-use crate::fleet::PATIENCE;
+use crate::test_harness::PATIENCE;
 use crate::sensors::{ALARM_SERVICE, Observation};
 
 /// The current end of every shard's feed.

@@ -5,7 +5,7 @@ use kvarter_simulator::setting;
 use tokio::time::timeout;
 
 use crate::feed::cursors;
-use crate::fleet::{Fleet, NODES, PATIENCE, SHARDS, set};
+use crate::test_harness::{Fleet, NODES, PATIENCE, SHARDS, set};
 
 const ATTRIBUTE: &str = "temperatureSetpoint";
 /// The minimum setting of a node; its shards share it with the meta group.

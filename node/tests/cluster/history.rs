@@ -12,7 +12,7 @@ use prost_types::Timestamp;
 use serde_json::Value;
 use tokio::process::Child;
 
-use crate::fleet::{Fleet, NODES, SHARDS, kvarter, set, terminate};
+use crate::test_harness::{Fleet, NODES, SHARDS, kvarter, set, terminate};
 use crate::sensors::{ALARM_SERVICE, Observation, Sensors};
 
 /// So small that files are sealed continuously.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use kvarter_api::v1::Point;
 use serde_json::{Value as Json, json};
 
-use crate::fleet::{Fleet, set};
+use crate::test_harness::{Fleet, set};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_later_list_does_not_mention_stays_and_a_wrong_list_is_undone() {

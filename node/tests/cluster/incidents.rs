@@ -5,7 +5,7 @@ use std::time::SystemTime;
 use kvarter_api::{DeviceName, Gateway};
 use tokio::task::JoinSet;
 
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 use crate::notifications::{Webhooks, notifier};
 
 const PLAYBOOK: &str = "name: fires

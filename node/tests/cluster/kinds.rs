@@ -2,7 +2,7 @@
 use kvarter_api::v1::{Device, ErrorReason, Kind};
 use kvarter_api::{ApiError, DeviceName};
 
-use crate::fleet::{Fleet, NODES};
+use crate::test_harness::{Fleet, NODES};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_kind_is_removed_once_no_device_is_of_it() {

@@ -2,7 +2,7 @@
 use kvarter_api::v1::ClusterStatus;
 
 use crate::feed;
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 use crate::replicas;
 use crate::sensors::Sensors;
 

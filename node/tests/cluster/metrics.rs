@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::fleet::{Fleet, NODES};
+use crate::test_harness::{Fleet, NODES};
 use crate::sensors::Sensors;
 
 pub(crate) async fn page(address: SocketAddr) -> String {

@@ -1,6 +1,6 @@
 //! A node is killed while devices report.
 use crate::feed;
-use crate::fleet::{Fleet, NODES};
+use crate::test_harness::{Fleet, NODES};
 use crate::replicas;
 use crate::sensors::Sensors;
 

@@ -11,7 +11,7 @@ use tokio::net::TcpListener;
 use tokio::process::Child;
 use tokio::task::JoinSet;
 
-use crate::fleet::{Fleet, NODES, kvarter, terminate};
+use crate::test_harness::{Fleet, NODES, kvarter, terminate};
 
 /// The receivers `room` and `moved`. The second one redirects until it is repaired.
 #[derive(Default)]

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use kvarter_cluster::Ports;
 use serde_json::Value;
 
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 
 /// Returns how many values were new, known, and in conflict with history.
 async fn import(fleet: &Fleet, content: &str, options: &[&str]) -> [u64; 3] {

@@ -8,7 +8,7 @@ use kvarter_api::{Client, TlsIdentity};
 use kvarter_local::connected;
 use ring::digest::{SHA256, digest};
 
-use crate::fleet::{Fleet, NODES, PATIENCE, set};
+use crate::test_harness::{Fleet, NODES, PATIENCE, set};
 
 const ANNA: &str = "anna.holm@example.org";
 const RETENTION_S: i64 = 5;

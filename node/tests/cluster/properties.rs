@@ -1,7 +1,7 @@
 //! Properties, references, titles and forecasts, set and read with the command line.
 use serde_json::json;
 
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn assets_are_described_and_found_without_a_gateway() {

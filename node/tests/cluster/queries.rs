@@ -16,7 +16,7 @@ use kvarter_cluster::Ports;
 use kvarter_simulator::open_attached;
 use tokio::time::timeout;
 
-use crate::fleet::{Fleet, PATIENCE};
+use crate::test_harness::{Fleet, PATIENCE};
 use crate::lamps::{level, set_level};
 
 const LAMPS: u32 = 30;

@@ -28,7 +28,7 @@ use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStderr, Command};
 use tokio::time::timeout;
 
-use crate::fleet::{PATIENCE, kvarter};
+use crate::test_harness::{PATIENCE, kvarter};
 use crate::trace::channel;
 
 /// Commands to run with `--json`.

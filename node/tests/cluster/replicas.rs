@@ -1,7 +1,7 @@
 //! Compares the replicas of each shard.
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::fleet::{Fleet, SHARDS};
+use crate::test_harness::{Fleet, SHARDS};
 
 /// Waits until the replicas of each shard on all `members` were seen at one common index. State hashes must be equal
 /// whenever two replicas were seen at the same index.

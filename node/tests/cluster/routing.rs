@@ -5,7 +5,7 @@ use kvarter_api::v1::Attachment;
 use kvarter_api::{Client, ClientConfig, DeviceName, GatewayEvent, GatewayOptions, GatewayStream};
 use tokio::time::timeout;
 
-use crate::fleet::{Fleet, NODES, PATIENCE, set};
+use crate::test_harness::{Fleet, NODES, PATIENCE, set};
 use crate::metrics::{page, samples};
 
 const CALLS: usize = 20;

@@ -7,7 +7,7 @@ use kvarter_simulator::wall_clock;
 use tokio::time::timeout;
 
 use crate::access::run;
-use crate::fleet::{Fleet, PATIENCE, kvarter};
+use crate::test_harness::{Fleet, PATIENCE, kvarter};
 
 const DRAIN: &str = "gauge.currentLevel > 1.8 hysteresis 1.2";
 

@@ -8,7 +8,7 @@ use kvarter_cluster::Ports;
 use kvarter_simulator::open_attached;
 use tokio::time::timeout;
 
-use crate::fleet::PATIENCE;
+use crate::test_harness::PATIENCE;
 
 const KIND: &str = "probe";
 const ATTRIBUTE: &str = "value";

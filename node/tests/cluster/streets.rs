@@ -2,7 +2,7 @@
 use kvarter_api::TwinSelection;
 use serde_json::{Value as Json, json};
 
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 
 const CORNERS: [[f64; 2]; 4] = [[9.5, 55.5], [9.51, 55.5], [9.51, 55.505], [9.5, 55.505]];
 

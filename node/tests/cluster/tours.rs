@@ -6,7 +6,7 @@ use std::time::Duration;
 use kvarter_conventions::district_of_short;
 use kvarter_simulator::{CityOptions, Dials, PlayOptions, Player, SimulatedKind, Speed, Steps, WatchedPart, World};
 
-use crate::fleet::{Fleet, PATIENCE};
+use crate::test_harness::{Fleet, PATIENCE};
 
 const KINDS: [SimulatedKind; 3] =
     [SimulatedKind::FleetVehicle, SimulatedKind::WasteContainer, SimulatedKind::RoadSegment];

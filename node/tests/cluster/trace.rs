@@ -8,7 +8,7 @@ use kvarter_testing::{Collector, ReceivedSpan};
 use tonic::Request;
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
 
-use crate::fleet::{Fleet, PATIENCE, set};
+use crate::test_harness::{Fleet, PATIENCE, set};
 use crate::lamps::set_level;
 
 const LAMP: &str = "harbour/lamp-1";

@@ -8,7 +8,7 @@ use kvarter_api::v1::{
 use kvarter_api::{Commit, DeviceName, Gateway};
 
 use crate::access::{Program, run, run_failing};
-use crate::fleet::{Fleet, set};
+use crate::test_harness::{Fleet, set};
 
 const SERVICE: &str = "quay/lighting";
 const RECORD: &str = "quay/trial-lighting-1";

@@ -1,7 +1,7 @@
 //! Imports a water network, and then a later version of its model.
 use serde_json::json;
 
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 
 const MODEL: &str = "\
 [JUNCTIONS]

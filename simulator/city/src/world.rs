@@ -18,7 +18,7 @@ use jiff::Timestamp;
 use crate::city::SimulatedCity;
 use crate::city::buses::BusArrival;
 use crate::city::charging::ChargingMetrics;
-use crate::city::dials::{Dials, Obedience};
+use crate::city::fault_profile::{Dials, Obedience};
 use crate::city::fleet::zone;
 use crate::city::light::LightMetrics;
 use crate::city::plan::{District, Plan};

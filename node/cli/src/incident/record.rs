@@ -4,7 +4,7 @@ use anyhow::{Context as _, ensure};
 use kvarter_api::Client;
 use kvarter_api::v1::{DesiredValue, Device, RegistrationOutcome, Value};
 use kvarter_control::Kind;
-pub(super) use kvarter_documents::dossier::record::{Record, action, full_name, list, read, short_name};
+pub(super) use kvarter_documents::incident_report::record::{Record, action, full_name, list, read, short_name};
 use kvarter_kit::value_to_json;
 use kvarter_records::kinds::{incident, incident_step};
 use kvarter_records::{Change, patch};

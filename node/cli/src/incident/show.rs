@@ -3,7 +3,7 @@
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Twin, Value};
 use kvarter_api::{Client, Warning};
-use kvarter_documents::dossier::{Dossier, People};
+use kvarter_documents::incident_report::{Dossier, People};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use kvarter_records::kinds::{self, incident};

@@ -12,7 +12,7 @@ use kvarter_kit::text_file::read_secret;
 use prost::Message as _;
 use url::Url;
 
-use crate::blame::blame;
+use crate::key_error::blame;
 use crate::provider::fetch::{Failure, Fetcher, decompress, is_loopback};
 
 /// Before and after decompression.

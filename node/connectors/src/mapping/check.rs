@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use super::Mapping;
 use super::down::{END_NAMES, names_in};
 use super::rule::Rule;
-use crate::blame::{blame, require};
+use crate::key_error::{blame, require};
 use crate::connector::{Kinds, kind_named};
 use crate::observation::similar;
 use crate::values::from_json;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use kvarter_kit::part::Fault;
 
-use crate::blame::Blamed;
+use crate::key_error::Blamed;
 
 #[derive(Debug, Default)]
 pub(crate) struct Origin {

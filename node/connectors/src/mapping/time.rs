@@ -9,7 +9,7 @@ use jiff::tz::TimeZone;
 use kvarter_kit::whole;
 use serde_json::Value as Json;
 
-use crate::blame::{blame, require};
+use crate::key_error::{blame, require};
 use crate::observation::Refusal;
 use crate::values::{number, shown, text};
 

@@ -29,7 +29,7 @@ pub(super) use self::sharing::Collision;
 pub(super) use self::survey::{Replies, Survey};
 use super::line::{LineSettings, WriteFunction};
 use super::sunspec;
-use crate::blame::{Blamed, blame};
+use crate::key_error::{Blamed, blame};
 use crate::connector::{Kinds, kind_named};
 use crate::mapping::Origin;
 use crate::observation::quoted;

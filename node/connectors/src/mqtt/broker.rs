@@ -18,7 +18,7 @@ use tokio::time::timeout;
 use url::Url;
 
 use super::packet::{self, Connect, FAILURE, Incoming, Outgoing, UNSUPPORTED_VERSION, Version};
-use crate::blame::{Suspicion, blame, suspect};
+use crate::key_error::{Suspicion, blame, suspect};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const KEEP_ALIVE_S: u16 = 30;

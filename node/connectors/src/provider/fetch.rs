@@ -13,7 +13,7 @@ use kvarter_kit::printable;
 use reqwest::redirect::{Attempt, Policy};
 use url::{Host, Url};
 
-use crate::blame::suspect;
+use crate::key_error::suspect;
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// Before and after decompression.

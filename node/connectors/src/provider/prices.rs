@@ -17,7 +17,7 @@ use super::series::{
 };
 use super::tariff::{Tariff, TariffPeriod};
 use super::{Polling, PollingArguments, Provider, energinet, entsoe, tariff};
-use crate::blame::suspect;
+use crate::key_error::suspect;
 use crate::observation::{Field, Refusal};
 
 /// The hour of the market's day from which the next day's prices are published.

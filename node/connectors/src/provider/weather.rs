@@ -12,7 +12,7 @@ use url::Url;
 use super::fetch::Request;
 use super::series::{HOUR_S, MINUTE_S, Series, field_at, floor, rounded, steps, timestamp};
 use super::{Polling, PollingArguments, Provider, dmi, met};
-use crate::blame::suspect;
+use crate::key_error::suspect;
 use crate::observation::{Field, Refusal};
 
 /// The interval of the kind's attributes.

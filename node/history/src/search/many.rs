@@ -15,7 +15,7 @@ use super::loaded::LoadedRows;
 use super::stored::PAGE_BYTES_MAX;
 use super::{NEIGHBOUR_DISTANCE_MAX_US, Rows, Search, SearchError, sort};
 use crate::row::{Row, Series, UndoneImports};
-use crate::shelf::Shelf;
+use crate::segment_store::Shelf;
 use crate::summary::Found;
 
 /// Memory for the rows of a block: about 1,400,000 numbers.

@@ -8,7 +8,7 @@ use std::ops::Range;
 use super::{SearchError, sort};
 use crate::file::{Reader, Times};
 use crate::row::{Row, Series, UndoneImports};
-use crate::shelf::{HistoryError, Shelf};
+use crate::segment_store::{HistoryError, Shelf};
 
 /// Memory for the rows of a batch: about 300,000 numbers.
 const BATCH_BYTES_MAX: usize = if cfg!(test) { 16 << 10 } else { 16 << 20 };

@@ -94,7 +94,7 @@ fn statistics(shelf: &Shelf, series: Series<'_>, length_us: i64) -> Vec<String> 
 }
 
 fn row_count(shelf: &Shelf) -> usize {
-    let groups = |segment: &crate::shelf::Segment| {
+    let groups = |segment: &crate::segment_store::Segment| {
         crate::file::Reader::open(&segment.path).unwrap().groups().iter().map(|group| group.rows).sum::<usize>()
     };
     shelf.segments.iter().map(groups).sum()

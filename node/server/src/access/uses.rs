@@ -23,7 +23,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::ClientClocks;
 use super::expiry::Expiry;
-use crate::door::USES_TAG;
+use crate::peer_router::USES_TAG;
 
 /// Credentials whose last use a node remembers; the one that was unused for the longest time makes room.
 pub(crate) const USES_MAX: usize = 10_000;

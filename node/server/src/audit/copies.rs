@@ -18,7 +18,7 @@ use super::files::{self, FileIndex};
 const PART_BYTES: u64 = 1 << 20;
 const DEADLINE: Duration = Duration::from_secs(2);
 
-/// Begins with [`crate::door::AUDIT_TAG`].
+/// Begins with [`crate::peer_router::AUDIT_TAG`].
 #[derive(Clone, PartialEq, Message)]
 struct Request {
     #[prost(message, required, tag = "9")]

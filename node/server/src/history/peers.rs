@@ -19,7 +19,7 @@ use super::{History, HistoryQuery, run_blocking};
 const PART_BYTES: u64 = 1 << 20;
 const DEADLINE: Duration = Duration::from_secs(10);
 
-/// Begins with [`crate::door::HISTORY_TAG`].
+/// Begins with [`crate::peer_router::HISTORY_TAG`].
 #[derive(Clone, PartialEq, Message)]
 struct Request {
     #[prost(message, required, tag = "4")]

@@ -6,7 +6,7 @@ use kvarter_api::{GatewayOptions, GatewayStream};
 use serde_json::Value;
 
 use super::{Program, device, name, register, run};
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 
 fn described(entry: &AuditEntry) -> String {
     format!("{} {} {}", entry.subject, entry.method, entry.objects.join(" "))

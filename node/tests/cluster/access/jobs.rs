@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout};
 use super::scopes::{attach, report};
 use super::{Program, device, name, register, run, run_failing};
 use crate::feed::first_error;
-use crate::fleet::{Fleet, NODES, PATIENCE, set};
+use crate::test_harness::{Fleet, NODES, PATIENCE, set};
 
 /// Waits until all nodes refuse `client` for `reason`.
 async fn refused_everywhere(fleet: &Fleet, client: &Client, reason: ErrorReason) {

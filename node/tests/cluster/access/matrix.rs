@@ -9,7 +9,7 @@ use tonic::Code;
 
 use super::reflected::Reflected;
 use super::{Program, device, name, register, run};
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 use crate::lamps::set_level;
 
 const OWN: &str = "quay/lamp-1";

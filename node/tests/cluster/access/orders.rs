@@ -13,7 +13,7 @@ use serde_json::Value as Json;
 use tokio::time::timeout;
 
 use super::{Program, device, name, register, run, run_failing};
-use crate::fleet::{Fleet, PATIENCE};
+use crate::test_harness::{Fleet, PATIENCE};
 use crate::lamps::level;
 
 /// The last one has no gateway.

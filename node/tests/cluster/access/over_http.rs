@@ -5,7 +5,7 @@ use reqwest::{Certificate, RequestBuilder};
 use serde_json::{Value as Json, json};
 
 use super::{Program, run};
-use crate::fleet::{Fleet, kvarter, set};
+use crate::test_harness::{Fleet, kvarter, set};
 
 const READINGS: &str = "\
 device,time,availableSpotNumber

@@ -20,7 +20,7 @@ use tonic_reflection::pb::v1::server_reflection_response::MessageResponse;
 use tonic_reflection::pb::v1alpha;
 
 use super::Program;
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 
 /// A connection of a client with a token.
 pub(super) struct Reflected {

@@ -3,7 +3,7 @@ use kvarter_api::Client;
 use kvarter_api::v1::{PreviewScheduleRequest, Schedule, ScheduleFindingCode as Code, Value};
 
 use super::{Program, device, register, run, run_as, run_failing};
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 
 /// A schedule of `quay` that dims these devices at night.
 fn night(devices: &[&str]) -> Schedule {

@@ -7,7 +7,7 @@ use kvarter_cluster::Ports;
 use tokio::time::timeout;
 
 use super::{Program, device, name, register, run};
-use crate::fleet::{Fleet, PATIENCE};
+use crate::test_harness::{Fleet, PATIENCE};
 
 /// Reports a value of the probe with this alias, and returns why it was rejected, if it was.
 pub(super) async fn report(stream: &GatewayStream, events: &mut GatewayEvents, alias: u32) -> ReadingRejectionReason {

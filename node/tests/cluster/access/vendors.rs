@@ -3,7 +3,7 @@ use kvarter_api::Client;
 use kvarter_api::v1::{OrderPlan, Priority, StartOrderRequest};
 
 use super::{Program, device, name, register, run, run_as, run_failing};
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 use crate::lamps::level;
 
 const LAMP: &str = "quay/lamp-0";

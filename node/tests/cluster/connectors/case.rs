@@ -16,7 +16,7 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::timeout;
 
 use super::peer::{CONNECTOR_LOG, Flaw, Peer, read_log};
-use crate::fleet::{Fleet, PATIENCE, kvarter};
+use crate::test_harness::{Fleet, PATIENCE, kvarter};
 
 /// Of all cases, so that one node leads them all.
 pub(super) const DISTRICT: &str = "street";

@@ -4,7 +4,7 @@ use kvarter_api::v1::CommandState;
 
 use super::case::{Case, DISTRICT};
 use super::peer::{Dimming, lamp};
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 
 /// The level of the commands that expire.
 const EXPIRED: f64 = 13.0;

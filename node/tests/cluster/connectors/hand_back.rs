@@ -16,7 +16,7 @@ use super::plants::{Plants, Steering};
 use super::pumps::{self, Pumps};
 use super::stations::Stations;
 use super::{OCPP, each};
-use crate::fleet::{Fleet, NODES};
+use crate::test_harness::{Fleet, NODES};
 use crate::services::take_step;
 
 /// Long enough for a busy machine to deliver the hold, and to kill two nodes.

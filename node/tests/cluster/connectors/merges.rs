@@ -11,7 +11,7 @@ use super::mosquitto::Mosquitto;
 use super::peer::{CONNECTOR_LOG, Peer as _, read_log};
 use super::plants::Plants as _;
 use super::pumps::Pumps;
-use crate::fleet::{Fleet, PATIENCE, terminate};
+use crate::test_harness::{Fleet, PATIENCE, terminate};
 
 /// A district's broker and connector.
 struct Source<'a> {

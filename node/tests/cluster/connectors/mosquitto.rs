@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 use super::peer::{Flaw, Peer, Traffic, Uplink, read_log};
 use super::plants::{Plants, Steering};
-use crate::fleet::{PATIENCE, terminate};
+use crate::test_harness::{PATIENCE, terminate};
 
 const BROKER: &str = "/usr/sbin/mosquitto";
 const MISSING: &str = "Mosquitto is missing; `.ci/tools` installs it";

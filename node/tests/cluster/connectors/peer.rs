@@ -7,7 +7,7 @@ use prost_types::Timestamp;
 use serde_json::{Value as Json, json};
 
 use super::plants::Plants;
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 
 /// So many that a flow has 3 messages of each. Nodes recognise a repeat among the last 8 readings of a device.
 const LAMPS: u32 = 20;

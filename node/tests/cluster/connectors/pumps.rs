@@ -14,7 +14,7 @@ use kvarter_testing::eventually;
 use super::case::DISTRICT;
 use super::peer::{Dimming, Flaw, Peer, lamp};
 use super::plants::{Plants, Steering};
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 
 pub(super) const NAME: &str = "modbus";
 

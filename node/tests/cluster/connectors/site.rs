@@ -7,7 +7,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::fleet::PATIENCE;
+use crate::test_harness::PATIENCE;
 
 pub(super) struct Site {
     pub(super) address: SocketAddr,

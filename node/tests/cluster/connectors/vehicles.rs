@@ -12,7 +12,7 @@ use prost::encoding::{bytes, double, float, int64};
 use super::case::DISTRICT;
 use super::peer::{Flaw, Peer};
 use super::site::Site;
-use crate::fleet::Fleet;
+use crate::test_harness::Fleet;
 
 pub(super) const NAME: &str = "gtfs-rt";
 const BUSES: u32 = 8;

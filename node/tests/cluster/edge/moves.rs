@@ -8,7 +8,7 @@ use serde_json::json;
 use tokio::time::{Instant, timeout_at};
 
 use super::Town;
-use crate::fleet::PATIENCE;
+use crate::test_harness::PATIENCE;
 
 const SOURCE: &str = "probes";
 /// So many that each has fewer messages than the eight among which a node recognises a repeat.

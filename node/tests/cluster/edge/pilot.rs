@@ -10,7 +10,7 @@ use tokio::time::timeout;
 
 use super::{FILE, Server, Town};
 use crate::connectors::provider::Provider;
-use crate::fleet::PATIENCE;
+use crate::test_harness::PATIENCE;
 use crate::notifications::Webhooks;
 
 /// By name, each with the role that it needs beside `part`.

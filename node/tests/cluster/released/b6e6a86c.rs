@@ -4,7 +4,7 @@
 use serde_json::json;
 
 use super::{Reopened, releases, unpack};
-use crate::fleet::kvarter;
+use crate::test_harness::kvarter;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn released_roles_properties_and_imports_are_kept_and_a_held_pump_can_be_handed_back() {

@@ -6,7 +6,7 @@ use kvarter_actors::Kind;
 use kvarter_cluster::{MetaBackup, VERSION_MAX};
 
 use super::{Reopened, releases, unpack};
-use crate::fleet::kvarter;
+use crate::test_harness::kvarter;
 
 const FINISH: &str = "kvarter cluster upgrade finish";
 const NEED_VERSION_10: [&str; 2] = [

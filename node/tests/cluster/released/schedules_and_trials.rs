@@ -4,7 +4,7 @@
 use serde_json::json;
 
 use super::{Reopened, releases, unpack};
-use crate::fleet::kvarter;
+use crate::test_harness::kvarter;
 
 async fn check(city: Reopened) {
     assert_eq!(city.run("twin get village-0/luminaire-1").await[0]["desired"]["dimmingLevel"], 93.0);

@@ -4,7 +4,7 @@
 //! (Sørensen and others, Data in Brief 2021, CC BY 4.0). Assumed: a charger has a car on three days of four.
 use jiff::{SignedDuration, Timestamp};
 
-use super::dials::milliseconds;
+use super::fault_profile::milliseconds;
 use super::plan::Ordinal;
 use super::registers::fitted;
 use crate::causes::calendar::{LocalTime, moment_of};

@@ -51,7 +51,7 @@ impl Restarting {
 
     pub(super) fn due(&self) -> Option<Timestamp> {
         let share = f64::from(self.next) / f64::from(self.devices);
-        let after = crate::city::dials::milliseconds(self.restart.spread.as_secs_f64() * share);
+        let after = crate::city::fault_profile::milliseconds(self.restart.spread.as_secs_f64() * share);
         (self.next < self.devices).then(|| self.restart.at + after)
     }
 

@@ -9,7 +9,7 @@ use jiff::civil::Time;
 use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
 
-use super::dials::{Dials, milliseconds};
+use super::fault_profile::{Dials, milliseconds};
 use crate::causes::calendar::LocalTime;
 use crate::clock::parse_time;
 

@@ -15,7 +15,7 @@ use super::publisher::RecordPublisher;
 use super::report::{PlayReport, PlayStatus};
 use super::townspeople::Townspeople;
 use super::{PlayEnded, PlayError, PlayOptions, Seating, order, register_world};
-use crate::city::dials::Obedience;
+use crate::city::fault_profile::Obedience;
 use crate::clock::wall_clock;
 use crate::device::DeviceIndex;
 use crate::latency::Latencies;

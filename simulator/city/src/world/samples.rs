@@ -6,7 +6,7 @@ use kvarter_api::v1;
 
 use super::CityOptions;
 use crate::city::SimulatedCity;
-use crate::city::dials::Dials;
+use crate::city::fault_profile::Dials;
 use crate::device::DeviceIndex;
 use crate::signal::{Signal, SimulatedKind, TimedReading};
 

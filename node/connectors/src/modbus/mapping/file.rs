@@ -14,7 +14,7 @@ use serde_json::Value as Json;
 use super::address::AddressBase;
 use super::direction::SignedPart;
 use super::slot::{Type, WordOrder};
-use crate::blame::blame;
+use crate::key_error::blame;
 use crate::modbus::line::Framing;
 use crate::modbus::register::Table;
 

@@ -5,7 +5,7 @@ use std::ops::Range;
 use crate::file::{Group, Names, Reader, StoredRow};
 use crate::row::{Row, Series, Value};
 use crate::search::SearchError;
-use crate::shelf::{HistoryError, Shelf};
+use crate::segment_store::{HistoryError, Shelf};
 
 pub(super) struct Block<'a> {
     /// Sorted. The last ones are given up when the rows need too much memory.

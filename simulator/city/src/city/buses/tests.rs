@@ -4,7 +4,7 @@ use jiff::SignedDuration;
 
 use super::*;
 use crate::city::SimulatedCity;
-use crate::city::dials::Dials;
+use crate::city::fault_profile::Dials;
 use crate::city::preset::Preset;
 
 /// A workday in a town with some lines.
