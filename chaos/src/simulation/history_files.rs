@@ -8,7 +8,7 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use kvarter_actors::{AttributeNumber, Catalog};
-use kvarter_history::{Search, Series, Shelf, Value, range};
+use kvarter_history::{Search, Series, SegmentStore, Value, range};
 
 use super::gateway::KIND;
 use super::history::{FoundReading, Observation, SentReading};
@@ -27,14 +27,14 @@ pub(super) fn read<'a>(
     sent: impl Iterator<Item = &'a SentReading>,
     catalog: &Catalog,
 ) -> anyhow::Result<Vec<FoundReading>> {
-    let shelf = Shelf::open(dir)?;
+    let store = SegmentStore::open(dir)?;
     let kind = catalog.kind(KIND).context("the catalog lacks the lamps' kind")?;
     let all_series: BTreeSet<_> = sent.map(|sent| (&sent.observation.device, sent.observation.attribute)).collect();
     let mut readings = Vec::new();
     for (device, attribute) in all_series {
         let declared = AttributeNumber::from_message(attribute).and_then(|number| kind.attribute(number));
         let series = Series { device, attribute: &declared.context("a lamp has an unknown attribute")?.name };
-        let found = Search::new(&shelf, Vec::new(), series, &|| false).page(0..i64::MAX)?;
+        let found = Search::new(&store, Vec::new(), series, &|| false).page(0..i64::MAX)?;
         for point in found.points {
             let observation = Observation { device: device.clone(), attribute, observed_us: point.time_us };
             let value = if let Value::Number(number) = point.value { Some(number) } else { None };

@@ -13,7 +13,7 @@ use anyhow::Context as _;
 use bytes::Bytes;
 use futures::TryStreamExt as _;
 use kvarter_cluster::{Cluster, LEFT_OUT, NodeId, ShardId, Storage as _, backup_file};
-use kvarter_history::{Shelf, file_name, range};
+use kvarter_history::{SegmentStore, file_name, range};
 use kvarter_server::test_harness::TestNode;
 use rand::RngExt as _;
 use rand::rngs::StdRng;
@@ -144,7 +144,7 @@ async fn back_up(ctx: &Context, server: &TestNode, node: u64) -> anyhow::Result<
         let mut files = Vec::from_iter(server.unwritten_history(shard).await?);
         let dir = ctx.history_dir(node, shard);
         if shard != ShardId::META {
-            for name in Shelf::open(&dir)?.names() {
+            for name in SegmentStore::open(&dir)?.names() {
                 files.push((name.clone(), fs::read(dir.join(name))?));
             }
         }

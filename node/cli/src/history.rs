@@ -54,7 +54,7 @@ impl HistoryArguments {
 
 /// The intact content of one shard's files.
 #[derive(Default)]
-struct Shelf {
+struct ShardSummary {
     files: u64,
     facts: u64,
     gaps: u64,
@@ -64,7 +64,7 @@ struct Shelf {
     damage: Option<HistoryError>,
 }
 
-impl Shelf {
+impl ShardSummary {
     fn add(&mut self, file: &HistoryFile) {
         self.files += 1;
         match read::<HistoryError>(file, self.next, |_| Ok(())) {
@@ -99,19 +99,19 @@ impl Shelf {
 }
 
 fn verify(dir: &Path, output: Output) -> anyhow::Result<()> {
-    let mut shelves: BTreeMap<u32, Shelf> = BTreeMap::new();
+    let mut summaries: BTreeMap<u32, ShardSummary> = BTreeMap::new();
     for file in files(dir)? {
-        let shelf = shelves.entry(file.shard).or_default();
+        let summary = summaries.entry(file.shard).or_default();
         // After the first damage, the other files cannot be checked.
-        if shelf.damage.is_none() {
-            shelf.add(&file);
+        if summary.damage.is_none() {
+            summary.add(&file);
         }
     }
-    let shards: Vec<_> = shelves.iter().map(|(shard, shelf)| shelf.json(*shard)).collect();
+    let shards: Vec<_> = summaries.iter().map(|(shard, summary)| summary.json(*shard)).collect();
     let mut table = Table::new(&["SHARD", "FILES", "FACTS", "GAPS", "AFTER", "UP TO", "STATE"]);
-    shelves.iter().for_each(|(shard, shelf)| shelf.show(*shard, &mut table));
+    summaries.iter().for_each(|(shard, summary)| summary.show(*shard, &mut table));
     output.say(&json!({ "shards": shards }), table)?;
-    let is_whole = !shelves.is_empty() && shelves.values().all(|shelf| shelf.damage.is_none());
+    let is_whole = !summaries.is_empty() && summaries.values().all(|summary| summary.damage.is_none());
     succeed_if(is_whole)
 }
 

@@ -6,7 +6,7 @@
 
 use std::time::{Duration, Instant};
 
-use kvarter_history::{Aggregation, Draft, Query, Search, Series, Shelf, Value};
+use kvarter_history::{Aggregation, Draft, Query, Search, Series, SegmentStore, Value};
 
 const MINUTE_US: i64 = 60_000_000;
 const MINUTES: i64 = 7 * 24 * 60;
@@ -16,7 +16,7 @@ const SEARCHES: u32 = 20;
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let devices: u32 = std::env::args().nth(1).map_or(Ok(1_000), |text| text.parse())?;
     let dir = std::env::temp_dir().join(format!("kvarter-week-{}", std::process::id()));
-    let mut shelf = Shelf::open(&dir)?;
+    let mut store = SegmentStore::open(&dir)?;
     let (mut draft, mut writing) = (Draft::after(0), Duration::ZERO);
     let names: Vec<_> = (0..devices).map(|device| format!("district-{}/lamp-{device}", device % 20)).collect();
     for minute in 0..MINUTES {
@@ -24,7 +24,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         // A file for each half a million rows, not for each hour.
         if draft.is_full(0, ROWS_MAX) || minute == MINUTES - 1 {
             let began = Instant::now();
-            shelf.add(&draft)?;
+            store.add(&draft)?;
             (writing, draft) = (writing + began.elapsed(), Draft::after(draft.last()));
         }
         for (device, name) in (0..devices).zip(&names) {
@@ -37,8 +37,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         draft.reach(draft.last() + 1, 0);
     }
     let millions = f64::from(devices) * MINUTES as f64 / 1e6;
-    println!("{millions:.1} million readings in {} files", shelf.names().len());
-    println!("{:.2} MB for a million readings", shelf.bytes() as f64 / millions / 1e6);
+    println!("{millions:.1} million readings in {} files", store.names().len());
+    println!("{:.2} MB for a million readings", store.bytes() as f64 / millions / 1e6);
     println!("{:.2} µs to write a reading", writing.as_secs_f64() / millions);
     let mut times: Vec<Duration> = Vec::new();
     for search in 0..SEARCHES {
@@ -54,7 +54,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             maximum: None,
         };
         let began = Instant::now();
-        let found = Search::new(&shelf, draft.find(series), series, &|| false).summarize(query)?;
+        let found = Search::new(&store, draft.find(series), series, &|| false).summarize(query)?;
         times.push(began.elapsed());
         assert_eq!(found.points.len(), 500);
     }

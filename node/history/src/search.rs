@@ -17,7 +17,7 @@ use self::loaded::LoadedRows;
 pub use self::many::{ManySeries, Reach};
 use self::stored::StoredRows;
 use crate::row::{Event, Row, Series, UndoneImports};
-use crate::segment_store::{HistoryError, Shelf};
+use crate::segment_store::{HistoryError, SegmentStore};
 use crate::summary::{Aggregation, Found, Periods, Point, Query, Summarizer};
 
 /// How far outside of a span its neighbouring readings are searched. Long enough for a meter that reports monthly.
@@ -51,8 +51,8 @@ enum Rows<'a> {
 
 impl<'a> Search<'a> {
     /// `recent` are the rows from [`Draft::find`](crate::Draft::find). `is_cancelled` is called before each file.
-    pub fn new(shelf: &'a Shelf, recent: Vec<Row>, series: Series<'a>, is_cancelled: &'a dyn Fn() -> bool) -> Self {
-        Self::of(Rows::Stored(StoredRows { shelf, recent, series, undone_imports: UndoneImports::NONE, is_cancelled }))
+    pub fn new(store: &'a SegmentStore, recent: Vec<Row>, series: Series<'a>, is_cancelled: &'a dyn Fn() -> bool) -> Self {
+        Self::of(Rows::Stored(StoredRows { store, recent, series, undone_imports: UndoneImports::NONE, is_cancelled }))
     }
 
     fn of(rows: Rows<'a>) -> Self {

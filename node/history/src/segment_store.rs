@@ -97,7 +97,7 @@ pub(crate) struct Segment {
 /// The history of a shard on this node. Clones are cheap and never change, so that a search does not stop the writer.
 /// Only one clone at a time may change the directory.
 #[derive(Clone, Debug)]
-pub struct Shelf {
+pub struct SegmentStore {
     dir: Arc<Path>,
     /// In the order of the log.
     pub(crate) segments: Arc<Vec<Segment>>,
@@ -106,7 +106,7 @@ pub struct Shelf {
     is_incomplete: bool,
 }
 
-impl Shelf {
+impl SegmentStore {
     /// Opens a directory, and creates it if missing. What was not finished before a crash is deleted, and a file with a
     /// damaged footer is set aside.
     pub fn open(dir: &Path) -> Result<Self, HistoryError> {
@@ -114,23 +114,23 @@ impl Shelf {
         let paths = std::fs::read_dir(dir).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
         let paths: Vec<PathBuf> = paths.map_err(HistoryError::at(dir))?;
         let is_incomplete = dir.join(INCOMPLETE).exists();
-        let mut shelf = Self { dir: dir.into(), segments: Arc::default(), damaged: Vec::new(), is_incomplete };
+        let mut store = Self { dir: dir.into(), segments: Arc::default(), damaged: Vec::new(), is_incomplete };
         for path in paths {
             if path.extension().is_some_and(|suffix| suffix == UNFINISHED) {
                 remove(&path)?;
             } else if path.extension().is_some_and(|suffix| suffix == DAMAGED) {
-                shelf.damaged.extend(range(&path.with_extension("")));
+                store.damaged.extend(range(&path.with_extension("")));
             } else if let Some(entries) = range(&path) {
                 match Segment::read(&path, entries) {
-                    Ok(segment) => shelf.insert(segment),
-                    Err(error) if error.is_damage() => shelf.set_aside(&path, entries)?,
-                    Err(_unreadable) => shelf.insert(Segment::unreadable(&path, entries)?),
+                    Ok(segment) => store.insert(segment),
+                    Err(error) if error.is_damage() => store.set_aside(&path, entries)?,
+                    Err(_unreadable) => store.insert(Segment::unreadable(&path, entries)?),
                 }
             }
         }
-        shelf.delete_merged()?;
-        shelf.delete_replaced()?;
-        Ok(shelf)
+        store.delete_merged()?;
+        store.delete_replaced()?;
+        Ok(store)
     }
 
     /// Stores whether other replicas may have history from before the first file.
@@ -203,7 +203,7 @@ impl Shelf {
     }
 
     /// Which of another replica's files fill gaps before the entry `draft_first`. Each set is for one call of
-    /// [`Shelf::install`].
+    /// [`SegmentStore::install`].
     pub fn lacks(&self, others: &[String], draft_first: u64) -> Vec<Vec<String>> {
         let mut others: Vec<_> = others.iter().filter_map(|name| range(Path::new(name))).collect();
         others.sort_unstable();
@@ -211,7 +211,7 @@ impl Shelf {
         sets.into_iter().map(|set| set.into_iter().map(name).collect()).collect()
     }
 
-    /// Writes a file under a temporary name, for [`Shelf::install`].
+    /// Writes a file under a temporary name, for [`SegmentStore::install`].
     pub fn stage(&self, name: &str, content: &[u8]) -> Result<(), HistoryError> {
         let path = self.staged_path(name);
         let written = File::create(&path).and_then(|mut file| file.write_all(content).and_then(|()| file.sync_all()));

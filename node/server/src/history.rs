@@ -29,7 +29,7 @@ use std::time::Duration;
 pub(crate) use answer::with_summary;
 use kvarter_actors::City;
 use kvarter_cluster::ShardId;
-use kvarter_history::Shelf;
+use kvarter_history::SegmentStore;
 use kvarter_languages::Languages;
 pub(crate) use moved::Tenure;
 use parking_lot::Mutex;
@@ -133,20 +133,20 @@ impl History {
 
     /// Whether a shard's files are deleted for lack of room before `history.days`, or soon will be.
     pub(crate) fn lacks_room(&self) -> bool {
-        self.replicas().iter().any(|replica| replica.shelf().outgrows(self.bounds(replica)))
+        self.replicas().iter().any(|replica| replica.store().outgrows(self.bounds(replica)))
     }
 
     /// Whether a shard's hours are reduced to days for lack of room.
     pub(crate) fn summaries_lack_room(&self) -> bool {
         self.replicas().iter().any(|replica| {
             let confirmed_us = replica.city.cluster().confirmed_time().0;
-            self.with_sums(replica, |sums| replica.shelf().summaries_outgrow(confirmed_us, sums.summaries))
+            self.with_sums(replica, |sums| replica.store().summaries_outgrow(confirmed_us, sums.summaries))
                 == Some(true)
         })
     }
 
     pub(crate) fn summary_bytes(&self) -> u64 {
-        self.replicas().iter().map(|replica| replica.shelf().summary_bytes()).sum()
+        self.replicas().iter().map(|replica| replica.store().summary_bytes()).sum()
     }
 
     pub(crate) fn settings(&self) -> &Settings {
@@ -155,12 +155,12 @@ impl History {
 
     async fn open(&self, city: &City, shard: ShardId) -> Option<Arc<Replica>> {
         let dir = self.0.dir.join(folder(shard));
-        let opened = run_blocking(city, move || Shelf::open(&dir)).await?;
-        let shelf = opened.inspect_err(|error| tracing::error!(%shard, %error, "no history is kept")).ok()?;
-        for path in shelf.gaps(u64::MAX).into_iter().filter_map(|gap| gap.damaged) {
+        let opened = run_blocking(city, move || SegmentStore::open(&dir)).await?;
+        let store = opened.inspect_err(|error| tracing::error!(%shard, %error, "no history is kept")).ok()?;
+        for path in store.gaps(u64::MAX).into_iter().filter_map(|gap| gap.damaged) {
             tracing::error!(%shard, path = %path.display(), "a file of history is damaged");
         }
-        Some(Arc::new(Replica::new(city.clone(), shard, shelf)))
+        Some(Arc::new(Replica::new(city.clone(), shard, store)))
     }
 
     /// Ends when the shard has no replica here any more.

@@ -101,7 +101,7 @@ mod tests {
     use proptest::test_runner::RngSeed;
 
     use super::*;
-    use crate::{Point, Series, Shelf, Value};
+    use crate::{Point, Series, SegmentStore, Value};
 
     const HOUR_US: i64 = 3_600_000_000;
     const HOURS: i64 = 20 * 24;
@@ -151,10 +151,10 @@ mod tests {
     #[test]
     fn a_past_period_in_which_the_readings_begin_or_end_is_marked() {
         let dir = tempfile::tempdir().unwrap();
-        let shelf = Shelf::open(dir.path()).unwrap();
+        let store = SegmentStore::open(dir.path()).unwrap();
         let series = Series { device: "a/cabinet", attribute: "energyConsumed" };
         let rows = cabinet(0, HOURS, 0)[5..60].to_vec();
-        let search = Search::new(&shelf, rows, series, &|| false).counted_by(Source::meter("KWH"));
+        let search = Search::new(&store, rows, series, &|| false).counted_by(Source::meter("KWH"));
         let borders_us = [0, 24, 48, 72].map(|hour| hour * HOUR_US);
         for (now_hour, expected) in [(72, [true, false, true]), (60, [true, false, false])] {
             let query = Query { now_us: now_hour * HOUR_US, ..query(0, borders_us[3], 1) };
@@ -201,10 +201,10 @@ mod tests {
             points_max in 1..100_usize,
         ) {
             let dir = tempfile::tempdir().unwrap();
-            let shelf = Shelf::open(dir.path()).unwrap();
+            let store = SegmentStore::open(dir.path()).unwrap();
             let series = Series { device: "a/cabinet", attribute: "energyConsumed" };
             let rows = cabinet(fault, begin, hours);
-            let search = Search::new(&shelf, rows, series, &|| false).counted_by(Source::meter("KWH"));
+            let search = Search::new(&store, rows, series, &|| false).counted_by(Source::meter("KWH"));
             let borders_us = [0, begin + offset, begin + hours + offset, HOURS].map(|hour| hour * HOUR_US);
             let all = search.summarize_periods(query(0, HOURS * HOUR_US, 1), &borders_us).unwrap().points;
             for (point, span) in all.iter().zip(borders_us.windows(2)) {

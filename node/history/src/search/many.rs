@@ -15,7 +15,7 @@ use super::loaded::LoadedRows;
 use super::stored::PAGE_BYTES_MAX;
 use super::{NEIGHBOUR_DISTANCE_MAX_US, Rows, Search, SearchError, sort};
 use crate::row::{Row, Series, UndoneImports};
-use crate::segment_store::Shelf;
+use crate::segment_store::SegmentStore;
 use crate::summary::Found;
 
 /// Memory for the rows of a block: about 1,400,000 numbers.
@@ -38,7 +38,7 @@ pub enum Reach {
 }
 
 pub struct ManySeries<'a> {
-    pub shelf: &'a Shelf,
+    pub store: &'a SegmentStore,
     /// In the order of their names.
     pub series: &'a [Series<'a>],
     /// For each series, its rows from [`Draft::find_many`](crate::Draft::find_many).
@@ -88,7 +88,7 @@ impl ManySeries<'_> {
             Reach::Neighbours(span) => around(span, MARGIN_US, 0),
             Reach::Counters(span) => around(span, MARGIN_US + MEMORY_US, MARGIN_US),
         };
-        let others = || self.shelf.segments.iter().filter(|segment| !segment.times.overlaps(&narrow));
+        let others = || self.store.segments.iter().filter(|segment| !segment.times.overlaps(&narrow));
         let needs_file = |margin: Range<i64>| others().any(|segment| segment.times.overlaps(&margin));
         let start = [i64::MIN, wide.start].into_iter().find(|start| !needs_file(*start..narrow.start));
         let end = Some(wide.end).filter(|end| !needs_file(narrow.end..*end));
@@ -107,7 +107,7 @@ impl ManySeries<'_> {
         find: Find<'_>,
     ) -> Result<Vec<Option<Found>>, SearchError> {
         let mut block = Block::new(indexes.iter().map(|index| self.series[*index]).collect(), span.clone(), bytes_max);
-        block.read_files(self.shelf, self.is_cancelled)?;
+        block.read_files(self.store, self.is_cancelled)?;
         block.add_recent(indexes.iter().map(|index| &self.recent[*index][..]));
         if block.is_empty() {
             return indexes.iter().take(1).map(|index| self.search_alone(*index, find).map(Some)).collect();
@@ -129,7 +129,7 @@ impl ManySeries<'_> {
 
     /// What `find` returns for one series, with its events too.
     pub fn search_alone(&self, index: usize, find: Find<'_>) -> Result<Found, SearchError> {
-        let search = Search::new(self.shelf, self.recent[index].clone(), self.series[index], self.is_cancelled);
+        let search = Search::new(self.store, self.recent[index].clone(), self.series[index], self.is_cancelled);
         find(index, search.without_imports(self.undone_imports))
     }
 }

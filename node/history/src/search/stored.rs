@@ -8,7 +8,7 @@ use std::ops::Range;
 use super::{SearchError, sort};
 use crate::file::{Reader, Times};
 use crate::row::{Row, Series, UndoneImports};
-use crate::segment_store::{HistoryError, Shelf};
+use crate::segment_store::{HistoryError, SegmentStore};
 
 /// Memory for the rows of a batch: about 300,000 numbers.
 const BATCH_BYTES_MAX: usize = if cfg!(test) { 16 << 10 } else { 16 << 20 };
@@ -16,7 +16,7 @@ const BATCH_BYTES_MAX: usize = if cfg!(test) { 16 << 10 } else { 16 << 20 };
 pub(super) const PAGE_BYTES_MAX: usize = BATCH_BYTES_MAX / 8;
 
 pub(super) struct StoredRows<'a> {
-    pub(super) shelf: &'a Shelf,
+    pub(super) store: &'a SegmentStore,
     /// The rows of the series that are in no file yet.
     pub(super) recent: Vec<Row>,
     pub(super) series: Series<'a>,
@@ -110,7 +110,7 @@ impl StoredRows<'_> {
 
     /// The indexes of the files, and one more for the recent rows.
     fn sources(&self) -> Range<usize> {
-        0..self.shelf.segments.len() + 1
+        0..self.store.segments.len() + 1
     }
 
     fn all_times(&self) -> Vec<Times> {
@@ -118,7 +118,7 @@ impl StoredRows<'_> {
     }
 
     fn times(&self, source: usize) -> Times {
-        match self.shelf.segments.get(source) {
+        match self.store.segments.get(source) {
             Some(segment) => segment.times,
             None => self.recent.iter().map(|row| Times::at(row.time_us)).fold(Times::NONE, Times::union),
         }
@@ -127,7 +127,7 @@ impl StoredRows<'_> {
     fn read(&self, source: usize, span: &Range<i64>, mut visit: impl FnMut(Row)) -> Result<(), SearchError> {
         let is_undone = self.undone_imports.of(self.series.device);
         let is_wanted = |row: &Row| span.contains(&row.time_us) && !is_undone(row);
-        let Some(segment) = self.shelf.segments.get(source) else {
+        let Some(segment) = self.store.segments.get(source) else {
             self.recent.iter().filter(|row| is_wanted(row)).cloned().for_each(visit);
             return Ok(());
         };

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use super::{Bounds, HistoryError, Merge, Segment, Shelf};
+use super::{Bounds, HistoryError, Merge, Segment, SegmentStore};
 use crate::file::{Detail, Footer};
 use crate::summaries::Summaries;
 use crate::sums::{SUMS_DAYS, Sums};
@@ -15,7 +15,7 @@ const SUMS_FILE_BYTES: u64 = 1 << 20;
 /// Or until it covers this time, since a file is deleted as a whole.
 const SUMS_FILE_SPAN: Duration = Duration::from_secs(366 * DAY_S);
 
-impl Shelf {
+impl SegmentStore {
     /// Whether the files fill most of their room, and at their rate so far will be deleted before their age.
     pub fn outgrows(&self, bounds: Bounds) -> bool {
         let first = self.oldest(Detail::Readings).unwrap_or(self.segments.len());
@@ -46,9 +46,9 @@ impl Shelf {
             (Detail::Days, Detail::Sums, days_age),
         ] {
             let oldest_us = self.oldest_kept_us(bounds.confirmed_us, age);
-            let lacks_room = |shelf: &Self| match from {
-                Detail::Readings => shelf.bytes() > bounds.bytes,
-                _ => shelf.summary_bytes() > bytes,
+            let lacks_room = |store: &Self| match from {
+                Detail::Readings => store.bytes() > bounds.bytes,
+                _ => store.summary_bytes() > bytes,
             };
             // The newest file stays: it says where to continue.
             while let Some(index) = self.oldest(from).filter(|index| index + 1 < self.segments.len())
@@ -71,7 +71,7 @@ impl Shelf {
     }
 
     /// Deletes the oldest files beyond the bounds without keeping their sums, as programs before cluster version 10 do.
-    /// Returns the same as [`Shelf::prune`]. The shelf must have no sums.
+    /// Returns the same as [`SegmentStore::prune`]. The shelf must have no sums.
     pub fn prune_without_sums(&mut self, bounds: Bounds) -> Result<usize, HistoryError> {
         let oldest_us = self.oldest_kept_us(bounds.confirmed_us, bounds.age);
         let mut ended_early = 0;

@@ -1,6 +1,6 @@
 //! Replaces neighbouring files with one that covers their entries: the readings of a day, or the summaries of a month.
 //!
-//! The new file is synced and renamed before the old ones are deleted. After a crash, [`Shelf::open`] deletes a file whose
+//! The new file is synced and renamed before the old ones are deleted. After a crash, [`SegmentStore::open`] deletes a file whose
 //! entries lie within such a one.
 
 use std::collections::BTreeMap;
@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use parquet::errors::ParquetError;
 
-use super::{HistoryError, Segment, Shelf};
+use super::{HistoryError, Segment, SegmentStore};
 use crate::file::{self, Detail, Footer, Names, Reader};
 use crate::in_order::each_series;
 use crate::ranges::{Entries, name};
@@ -47,7 +47,7 @@ pub struct Merge {
     pub(super) footer: Footer,
 }
 
-impl Shelf {
+impl SegmentStore {
     /// The oldest file with summaries that may no longer be wanted, as a merge of only that file.
     pub fn next_revision(&self, sums: Sums<'_>) -> Option<Merge> {
         let revision = sums.summaries.revision;
@@ -136,10 +136,10 @@ impl Shelf {
 
 impl Merge {
     /// Reads the old files. It changes nothing, so `shelf` may be a clone.
-    pub fn content(&self, shelf: &Shelf, sums: Sums<'_>) -> Result<Vec<u8>, HistoryError> {
+    pub fn content(&self, store: &SegmentStore, sums: Sums<'_>) -> Result<Vec<u8>, HistoryError> {
         let last_kind = |device: &str| match (sums.summaries.registration)(device) {
             Some((kind, registered_us)) if registered_us <= self.footer.committed_us => Some(kind),
-            registered => shelf.retired_kind(device, self.entries().1).or(registered.map(|(kind, _)| kind)),
+            registered => store.retired_kind(device, self.entries().1).or(registered.map(|(kind, _)| kind)),
         };
         let mut reduction = Reduction::new(sums, self.footer.detail, &last_kind);
         let content = file::write(self.footer, |writer| {
@@ -155,7 +155,7 @@ impl Merge {
                 writer.push(series, &rows)
             })
         });
-        content.map_err(HistoryError::at(&shelf.dir.join(name(self.entries()))))
+        content.map_err(HistoryError::at(&store.dir.join(name(self.entries()))))
     }
 
     fn entries(&self) -> Entries {

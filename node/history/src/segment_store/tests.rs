@@ -39,11 +39,11 @@ fn upload(last: u64, readings: &[(i64, f64)], is_late: bool) -> Draft {
     draft
 }
 
-fn shelf_with(hours: Range<i64>, devices: u32) -> (TempDir, Shelf) {
+fn store_with(hours: Range<i64>, devices: u32) -> (TempDir, SegmentStore) {
     let dir = tempfile::tempdir().unwrap();
-    let mut shelf = Shelf::open(dir.path()).unwrap();
-    hours.for_each(|number| shelf.add(&hour(number, devices)).unwrap());
-    (dir, shelf)
+    let mut store = SegmentStore::open(dir.path()).unwrap();
+    hours.for_each(|number| store.add(&hour(number, devices)).unwrap());
+    (dir, store)
 }
 
 fn query(hours: Range<i64>, points_max: usize) -> Query {
@@ -59,18 +59,18 @@ fn query(hours: Range<i64>, points_max: usize) -> Query {
     }
 }
 
-fn find(shelf: &Shelf, draft: &Draft, query: Query) -> Result<Found, SearchError> {
-    Search::new(shelf, draft.find(LAMP), LAMP, &|| false).summarize(query)
+fn find(store: &SegmentStore, draft: &Draft, query: Query) -> Result<Found, SearchError> {
+    Search::new(store, draft.find(LAMP), LAMP, &|| false).summarize(query)
 }
 
-fn count(shelf: &Shelf) -> usize {
-    find(shelf, &Draft::default(), query(0..100, 10_000)).unwrap().points.len()
+fn count(store: &SegmentStore) -> usize {
+    find(store, &Draft::default(), query(0..100, 10_000)).unwrap().points.len()
 }
 
 /// The rows in all files, as other programs see them.
-fn stored_rows(shelf: &Shelf) -> usize {
+fn stored_rows(store: &SegmentStore) -> usize {
     let mut rows = 0;
-    for segment in shelf.segments.iter() {
+    for segment in store.segments.iter() {
         let reader = Reader::open(&segment.path).unwrap();
         reader.groups().iter().for_each(|group| reader.read(group, None, |_, _, _| rows += 1).unwrap());
     }
@@ -84,39 +84,39 @@ fn flip(path: &Path, offset: impl Fn(usize) -> usize) {
     std::fs::write(path, content).unwrap();
 }
 
-fn copy_lacking(shelf: &mut Shelf, other: &Shelf, draft_first: u64) {
-    for names in shelf.lacks(&other.names(), draft_first) {
+fn copy_lacking(store: &mut SegmentStore, other: &SegmentStore, draft_first: u64) {
+    for names in store.lacks(&other.names(), draft_first) {
         for name in &names {
-            shelf.stage(name, &std::fs::read(other.path(name).unwrap()).unwrap()).unwrap();
+            store.stage(name, &std::fs::read(other.path(name).unwrap()).unwrap()).unwrap();
         }
-        shelf.install(&names).unwrap();
+        store.install(&names).unwrap();
     }
 }
 
 #[test]
 fn files_and_draft_together_have_each_row_once() {
-    let (dir, _) = shelf_with(0..3, 1_000);
+    let (dir, _) = store_with(0..3, 1_000);
     std::fs::write(dir.path().join("1-2.new"), "half of a file").unwrap();
-    let shelf = Shelf::open(dir.path()).unwrap();
-    assert_eq!((shelf.last(), shelf.gaps(181)), (180, Vec::new()));
+    let store = SegmentStore::open(dir.path()).unwrap();
+    assert_eq!((store.last(), store.gaps(181)), (180, Vec::new()));
     let mut draft = hour(3, 10);
     let series = draft.series(7, 1, || None).unwrap();
     draft.push(series, Event::Desired, 3 * HOUR_US + 5, &Value::Number(40.0), "client:anna");
-    let found = find(&shelf, &draft, query(0..4, 1_000)).unwrap();
+    let found = find(&store, &draft, query(0..4, 1_000)).unwrap();
     assert_eq!(found.points.len(), 240);
     assert_eq!((found.events.len(), &*found.events[0].who), (1, "client:anna"));
-    let found = find(&shelf, &draft, query(0..4, 4)).unwrap();
+    let found = find(&store, &draft, query(0..4, 4)).unwrap();
     let points: Vec<_> = found.points.iter().map(|point| (point.minimum, point.mean, point.maximum)).collect();
     assert_eq!(points, [(0.0, 29.5, 59.0); 4]);
-    let later = find(&shelf, &Draft::default(), query(5..6, 4)).unwrap();
+    let later = find(&store, &Draft::default(), query(5..6, 4)).unwrap();
     assert_eq!((later.points.len(), later.initial.unwrap().time_us), (0, 3 * HOUR_US - MINUTE_US));
 }
 
 #[test]
 fn pages_have_each_reading_once_in_the_order_of_time() {
-    let (_dir, shelf) = shelf_with(1..3, 10);
+    let (_dir, store) = store_with(1..3, 10);
     let late = upload(180, &[(200, 1.0), (5, 2.0), (60, 0.0), (60, 7.0)], true);
-    let search = Search::new(&shelf, late.find(LAMP), LAMP, &|| false);
+    let search = Search::new(&store, late.find(LAMP), LAMP, &|| false);
     let (mut minutes, mut pages, mut next_us) = (Vec::new(), 0, Some(0));
     while let Some(from_us) = next_us {
         let page = search.page(from_us..9 * HOUR_US).unwrap();
@@ -129,15 +129,15 @@ fn pages_have_each_reading_once_in_the_order_of_time() {
 
 #[test]
 fn a_value_out_of_range_does_not_hold_into_a_span() {
-    let (_dir, shelf) = shelf_with(0..0, 0);
+    let (_dir, store) = store_with(0..0, 0);
     let draft = upload(0, &[(10, 20.0), (50, 999.0), (90, 40.0)], false);
-    let found = find(&shelf, &draft, Query { maximum: Some(100.0), ..query(1..2, 1) }).unwrap();
+    let found = find(&store, &draft, Query { maximum: Some(100.0), ..query(1..2, 1) }).unwrap();
     assert_eq!(found.points[0].mean, 30.0);
 }
 
 #[test]
 fn an_undone_import_takes_no_equal_reading_of_a_gateway_or_of_another_import_with_it() {
-    let (_dir, mut shelf) = shelf_with(0..0, 0);
+    let (_dir, mut store) = store_with(0..0, 0);
     // Each has its own minute, and shares minute 0 with the others. A file ends after the second.
     let mut draft = Draft::after(0);
     for (own_minute, import) in [(1, "first"), (2, "second"), (3, ""), (4, "third")] {
@@ -150,14 +150,14 @@ fn an_undone_import_takes_no_equal_reading_of_a_gateway_or_of_another_import_wit
         }
         draft.reach(draft.last() + 1, 0);
         if own_minute % 2 == 0 {
-            shelf.add(&draft).unwrap();
+            store.add(&draft).unwrap();
             draft = Draft::after(draft.last());
         }
     }
     let without = |undone: &[&str]| {
         let ids = undone.iter().map(|id| (*id).to_owned()).collect();
         let undone = UndoneImports([("a".to_owned(), ids)].into());
-        let search = Search::new(&shelf, Vec::new(), LAMP, &|| false).without_imports(&undone);
+        let search = Search::new(&store, Vec::new(), LAMP, &|| false).without_imports(&undone);
         let points = search.page(0..HOUR_US).unwrap().points.into_iter();
         let shown = points.map(|point| format!("{}{}", point.time_us / MINUTE_US, point.import.unwrap_or_default()));
         shown.collect::<Vec<_>>().join(" ")
@@ -169,11 +169,11 @@ fn an_undone_import_takes_no_equal_reading_of_a_gateway_or_of_another_import_wit
 
 #[test]
 fn an_uncertain_value_comes_back_marked_and_counts_in_no_summary() {
-    let (_dir, mut shelf) = shelf_with(0..0, 0);
+    let (_dir, mut store) = store_with(0..0, 0);
     let mut draft = upload(0, &[(10, 20.0), (50, 90.0)], false);
     draft.doubt_last_reading();
-    shelf.add(&draft).unwrap();
-    let found = |hours, points_max| find(&shelf, &Draft::after(1), query(hours, points_max)).unwrap();
+    store.add(&draft).unwrap();
+    let found = |hours, points_max| find(&store, &Draft::after(1), query(hours, points_max)).unwrap();
     let marks: Vec<_> = found(0..1, 9).points.iter().map(|point| point.is_uncertain).collect();
     assert_eq!(marks, [false, true]);
     let summary = found(0..1, 1);
@@ -183,7 +183,7 @@ fn an_uncertain_value_comes_back_marked_and_counts_in_no_summary() {
 
 #[test]
 fn texts_commands_and_retirements_come_back() {
-    let (_dir, mut shelf) = shelf_with(0..0, 0);
+    let (_dir, mut store) = store_with(0..0, 0);
     let mut draft = Draft::after(0);
     let series = draft.series(7, 2, || Some(("a/lamp-7", "dimmingLevel"))).unwrap();
     let text = "på vej, 🚲";
@@ -193,8 +193,8 @@ fn texts_commands_and_retirements_come_back() {
     let device = draft.named_series("a/lamp-7", "");
     draft.push(device, Event::Retired, 3, &Value::Text("luminaire".into()), "client:anna");
     draft.reach(1, 3);
-    shelf.add(&draft).unwrap();
-    let search = Search::new(&shelf, Vec::new(), LAMP, &|| false);
+    store.add(&draft).unwrap();
+    let search = Search::new(&store, Vec::new(), LAMP, &|| false);
     let found = search.summarize(query(0..1, 10)).unwrap();
     let events: Vec<_> = found.events.iter().map(|row| row.event).collect();
     assert_eq!((&found.points[0].value, events), (&Value::Text(text.into()), vec![Event::Command, Event::Retired]));
@@ -207,15 +207,15 @@ fn texts_commands_and_retirements_come_back() {
 
 #[test]
 fn readings_that_are_uploaded_again_are_stored_once() {
-    let (dir, mut shelf) = shelf_with(0..0, 0);
+    let (dir, mut store) = store_with(0..0, 0);
     let readings: Vec<_> = (0..50).map(|minute| (minute, 1.0)).collect();
-    shelf.add(&upload(0, &readings.repeat(2), false)).unwrap();
-    assert_eq!(stored_rows(&shelf), 50);
-    let mut shelf = Shelf::open(dir.path()).unwrap();
+    store.add(&upload(0, &readings.repeat(2), false)).unwrap();
+    assert_eq!(stored_rows(&store), 50);
+    let mut store = SegmentStore::open(dir.path()).unwrap();
     let again = upload(1, &[&readings[..], &[(7, 2.0), (70, 1.0)]].concat(), true);
-    assert_eq!(find(&shelf, &again, query(0..2, 100)).unwrap().points.len(), 52);
-    shelf.add(&again).unwrap();
-    assert_eq!((stored_rows(&shelf), count(&shelf)), (52, 52), "another value at the same time is kept");
+    assert_eq!(find(&store, &again, query(0..2, 100)).unwrap().points.len(), 52);
+    store.add(&again).unwrap();
+    assert_eq!((stored_rows(&store), count(&store)), (52, 52), "another value at the same time is kept");
 }
 
 #[test]
@@ -223,10 +223,10 @@ fn a_file_of_the_release_without_checksums_is_read() {
     let dir = tempfile::tempdir().unwrap();
     let content = include_bytes!("../../tests/ac5f61d.parquet");
     std::fs::write(dir.path().join(name((1, 9))), content).unwrap();
-    let mut shelf = Shelf::open(dir.path()).unwrap();
-    shelf.verify(&name((1, 9))).unwrap();
+    let mut store = SegmentStore::open(dir.path()).unwrap();
+    store.verify(&name((1, 9))).unwrap();
     let always = Query { until_us: i64::MAX, ..query(0..1, 100) };
-    let found = find(&shelf, &Draft::default(), always).unwrap();
+    let found = find(&store, &Draft::default(), always).unwrap();
     let values: Vec<_> = found.points.iter().map(|point| point.mean).collect();
     assert_eq!(values, [10.0, 20.0, 30.0]);
     assert!(!is_sound(&Bytes::from_static(&content[..content.len() - 1])));
@@ -248,39 +248,39 @@ fn a_flipped_bit_is_found_in_every_byte() {
 
 #[test]
 fn a_damaged_file_is_an_error_and_then_a_gap_until_it_is_replaced() {
-    let (_other_dir, other) = shelf_with(0..3, 8);
-    let (dir, mut shelf) = shelf_with(0..3, 8);
-    let names = shelf.names();
-    flip(&shelf.path(&names[1]).unwrap(), |_| 200);
-    let Err(SearchError::File(error)) = find(&shelf, &Draft::default(), query(0..3, 9)) else { panic!("no error") };
+    let (_other_dir, other) = store_with(0..3, 8);
+    let (dir, mut store) = store_with(0..3, 8);
+    let names = store.names();
+    flip(&store.path(&names[1]).unwrap(), |_| 200);
+    let Err(SearchError::File(error)) = find(&store, &Draft::default(), query(0..3, 9)) else { panic!("no error") };
     assert_eq!(error.name(), names[1]);
-    assert!(shelf.verify(&names[1]).unwrap_err().to_string().contains("checksum"));
+    assert!(store.verify(&names[1]).unwrap_err().to_string().contains("checksum"));
 
-    flip(&shelf.path(&names[0]).unwrap(), |bytes| bytes - 30);
-    let mut shelf = Shelf::open(dir.path()).unwrap();
-    let gaps = shelf.gaps(181);
+    flip(&store.path(&names[0]).unwrap(), |bytes| bytes - 30);
+    let mut store = SegmentStore::open(dir.path()).unwrap();
+    let gaps = store.gaps(181);
     assert_eq!((gaps.len(), gaps[0].until_us), (1, Some(3 * HOUR_US - MINUTE_US)));
     assert!(gaps[0].damaged.as_ref().unwrap().exists());
 
-    copy_lacking(&mut shelf, &other, 181);
-    assert_eq!((shelf.gaps(181), count(&shelf)), (Vec::new(), 180));
+    copy_lacking(&mut store, &other, 181);
+    assert_eq!((store.gaps(181), count(&store)), (Vec::new(), 180));
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 3);
 }
 
 #[test]
 fn a_deleted_file_is_a_gap() {
-    let (_dir, mut shelf) = shelf_with(0..3, 8);
-    let name = shelf.names().remove(1);
-    std::fs::remove_file(shelf.path(&name).unwrap()).unwrap();
-    shelf.verify(&name).unwrap_err();
+    let (_dir, mut store) = store_with(0..3, 8);
+    let name = store.names().remove(1);
+    std::fs::remove_file(store.path(&name).unwrap()).unwrap();
+    store.verify(&name).unwrap_err();
     let gap = Gap { from_us: Some(HOUR_US - MINUTE_US), until_us: Some(3 * HOUR_US - MINUTE_US), damaged: None };
-    assert_eq!(shelf.gaps(181), [gap]);
+    assert_eq!(store.gaps(181), [gap]);
 }
 
 #[test]
 fn a_replica_that_lacks_files_takes_those_of_another() {
-    let (_whole_dir, whole) = shelf_with(0..4, 8);
-    let (_late_dir, mut late) = shelf_with(0..0, 0);
+    let (_whole_dir, whole) = store_with(0..4, 8);
+    let (_late_dir, mut late) = store_with(0..0, 0);
     late.set_incomplete(true).unwrap();
     // It begins in the middle of an hour.
     let mut part = Draft::after(90);
@@ -296,74 +296,74 @@ fn a_replica_that_lacks_files_takes_those_of_another() {
 fn history_does_not_begin_with_the_rows_of_a_service_that_has_no_time_yet() {
     let first_of_2000 = 946_684_800 / 60;
     let later = first_of_2000 + 13_000_000;
-    let (dir, mut shelf) = shelf_with(0..0, 1);
-    shelf.add(&upload(0, &[(first_of_2000, 0.0)], false)).unwrap();
-    assert_eq!(shelf.begins_us(), None);
-    shelf.add(&upload(1, &[(first_of_2000 + 1, 0.0), (later, 1.0), (later + 1, 2.0)], false)).unwrap();
-    assert_eq!(shelf.begins_us(), Some(later * MINUTE_US));
-    assert_eq!(Shelf::open(dir.path()).unwrap().begins_us(), Some(later * MINUTE_US));
+    let (dir, mut store) = store_with(0..0, 1);
+    store.add(&upload(0, &[(first_of_2000, 0.0)], false)).unwrap();
+    assert_eq!(store.begins_us(), None);
+    store.add(&upload(1, &[(first_of_2000 + 1, 0.0), (later, 1.0), (later + 1, 2.0)], false)).unwrap();
+    assert_eq!(store.begins_us(), Some(later * MINUTE_US));
+    assert_eq!(SegmentStore::open(dir.path()).unwrap().begins_us(), Some(later * MINUTE_US));
 }
 
 #[test]
 fn files_can_expire_without_leaving_sums() {
-    let (dir, mut shelf) = shelf_with(0..5, 1);
+    let (dir, mut store) = store_with(0..5, 1);
     let bounds = Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(2), bytes: u64::MAX };
-    assert_eq!(shelf.prune_without_sums(bounds).unwrap(), 0);
-    assert_eq!((shelf.begins_us(), shelf.expired_us()), (Some(2 * HOUR_US), None));
-    assert_eq!(shelf.prune_without_sums(Bounds { bytes: 1, ..bounds }).unwrap(), 2);
+    assert_eq!(store.prune_without_sums(bounds).unwrap(), 0);
+    assert_eq!((store.begins_us(), store.expired_us()), (Some(2 * HOUR_US), None));
+    assert_eq!(store.prune_without_sums(Bounds { bytes: 1, ..bounds }).unwrap(), 2);
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 1, "the newest stays");
 }
 
 #[test]
 fn a_file_of_the_future_neither_ends_older_files_nor_keeps_later_ones() {
-    let (_dir, mut shelf) = shelf_with(0..2, 1);
+    let (_dir, mut store) = store_with(0..2, 1);
     let mut future = hour(2, 1);
     future.reach(future.last(), 10_000 * HOUR_US);
-    shelf.add(&future).unwrap();
+    store.add(&future).unwrap();
     let bounds = Bounds { confirmed_us: 2 * HOUR_US, age: Duration::from_hours(2), bytes: u64::MAX };
     let sums = Sums::NONE;
-    shelf.prune(bounds, sums).unwrap();
-    assert_eq!(shelf.expired_us(), None);
+    store.prune(bounds, sums).unwrap();
+    assert_eq!(store.expired_us(), None);
 
-    (3..8).for_each(|number| shelf.add(&hour(number, 1)).unwrap());
-    shelf.prune(Bounds { confirmed_us: 8 * HOUR_US, ..bounds }, sums).unwrap();
-    assert_eq!(shelf.begins_us(), Some(5 * HOUR_US));
+    (3..8).for_each(|number| store.add(&hour(number, 1)).unwrap());
+    store.prune(Bounds { confirmed_us: 8 * HOUR_US, ..bounds }, sums).unwrap();
+    assert_eq!(store.begins_us(), Some(5 * HOUR_US));
 }
 
 #[test]
 fn the_oldest_files_are_deleted_beyond_the_bounds() {
-    let (dir, mut shelf) = shelf_with(0..5, 1);
-    let oldest = shelf.names().remove(0);
-    flip(&shelf.path(&oldest).unwrap(), |_| 20);
-    shelf.verify(&oldest).unwrap_err();
+    let (dir, mut store) = store_with(0..5, 1);
+    let oldest = store.names().remove(0);
+    flip(&store.path(&oldest).unwrap(), |_| 20);
+    store.verify(&oldest).unwrap_err();
     let bounds = Bounds { confirmed_us: i64::MAX, age: Duration::from_secs(2 * 3_600), bytes: u64::MAX };
     let sums = Sums::NONE;
-    assert_eq!(shelf.prune(bounds, sums).unwrap(), 0);
-    assert_eq!(shelf.begins_us(), Some(2 * HOUR_US));
-    assert!(shelf.gaps(301)[0].damaged.is_some(), "its sums are still missing");
-    shelf.add(&hour(5, 1)).unwrap();
-    assert_eq!(shelf.prune(Bounds { bytes: 1, ..bounds }, sums).unwrap(), 2, "the third was too old anyway");
-    assert_eq!((shelf.begins_us(), shelf.last()), (Some(5 * HOUR_US), 360));
+    assert_eq!(store.prune(bounds, sums).unwrap(), 0);
+    assert_eq!(store.begins_us(), Some(2 * HOUR_US));
+    assert!(store.gaps(301)[0].damaged.is_some(), "its sums are still missing");
+    store.add(&hour(5, 1)).unwrap();
+    assert_eq!(store.prune(Bounds { bytes: 1, ..bounds }, sums).unwrap(), 2, "the third was too old anyway");
+    assert_eq!((store.begins_us(), store.last()), (Some(5 * HOUR_US), 360));
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 3, "the damaged file, the sums, and the newest");
 }
 
 #[test]
 fn files_outgrow_their_room_only_when_it_is_nearly_full_long_before_their_age() {
-    let (_dir, shelf) = shelf_with(0..5, 1);
+    let (_dir, store) = store_with(0..5, 1);
     let outgrows =
-        |hours, bytes| shelf.outgrows(Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(hours), bytes });
-    assert!(outgrows(24, shelf.bytes()));
-    assert!(!outgrows(4, shelf.bytes()), "it has all that it should");
-    assert!(!outgrows(24, 2 * shelf.bytes()), "the rate may change before the room is needed");
+        |hours, bytes| store.outgrows(Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(hours), bytes });
+    assert!(outgrows(24, store.bytes()));
+    assert!(!outgrows(4, store.bytes()), "it has all that it should");
+    assert!(!outgrows(24, 2 * store.bytes()), "the rate may change before the room is needed");
 }
 
 #[test]
 fn a_search_ends_with_an_error_when_it_is_cancelled_or_cannot_keep_its_bound() {
-    let (_dir, shelf) = shelf_with(0..1, 8);
-    let cancelled = Search::new(&shelf, Vec::new(), LAMP, &|| true).summarize(query(0..1, 9));
+    let (_dir, store) = store_with(0..1, 8);
+    let cancelled = Search::new(&store, Vec::new(), LAMP, &|| true).summarize(query(0..1, 9));
     assert!(matches!(cancelled, Err(SearchError::Cancelled)));
     let stuck_clock: Vec<_> = (0..1_000).map(|value| (5, f64::from(value))).collect();
-    let found = find(&shelf, &upload(60, &stuck_clock, false), query(0..1, 9));
+    let found = find(&store, &upload(60, &stuck_clock, false), query(0..1, 9));
     assert!(matches!(found, Err(SearchError::TooManyAtOnce { time_us }) if time_us == 5 * MINUTE_US));
 }
 
@@ -375,12 +375,12 @@ proptest! {
     fn a_search_returns_each_reading_once_and_in_order_from_any_files(
         uploads in prop::collection::vec(prop::collection::vec(0..2_000_i64, 0..600), 1..5),
     ) {
-        let (_dir, mut shelf) = shelf_with(0..0, 0);
+        let (_dir, mut store) = store_with(0..0, 0);
         let mut drafts = (0..).zip(&uploads).map(|(last, minutes)| {
             upload(last, &minutes.iter().map(|minute| (*minute, 1.0)).collect::<Vec<_>>(), false)
         });
-        drafts.by_ref().take(uploads.len() - 1).for_each(|draft| shelf.add(&draft).unwrap());
-        let found = find(&shelf, &drafts.next().unwrap(), query(0..100, 10_000)).unwrap();
+        drafts.by_ref().take(uploads.len() - 1).for_each(|draft| store.add(&draft).unwrap());
+        let found = find(&store, &drafts.next().unwrap(), query(0..100, 10_000)).unwrap();
         let expected: std::collections::BTreeSet<_> = uploads.concat().into_iter().collect();
         prop_assert!(found.points.iter().map(|point| point.time_us / MINUTE_US).eq(expected));
     }

@@ -7,7 +7,7 @@ use proptest::test_runner::RngSeed;
 use tempfile::TempDir;
 
 use super::*;
-use crate::{Bounds, Draft, Event, Point, Query, Search, Shelf, Sums, UndoneImports};
+use crate::{Bounds, Draft, Event, Point, Query, Search, SegmentStore, Sums, UndoneImports};
 
 const QUARTER_US: i64 = 900_000_000;
 const HOUR_US: i64 = 4 * QUARTER_US;
@@ -48,11 +48,11 @@ fn with(summaries: Summaries<'_>) -> Sums<'_> {
 }
 
 /// A file for each day, with a reading each quarter of an hour, and an empty one at the end.
-fn shelf_with(series: Series<'_>, import: &str, value: &dyn Fn(i64) -> f64) -> (TempDir, Shelf) {
+fn store_with(series: Series<'_>, import: &str, value: &dyn Fn(i64) -> f64) -> (TempDir, SegmentStore) {
     let dir = tempfile::tempdir().unwrap();
-    let mut shelf = Shelf::open(dir.path()).unwrap();
+    let mut store = SegmentStore::open(dir.path()).unwrap();
     for day in 0..=DAYS {
-        let mut draft = Draft::after(shelf.last());
+        let mut draft = Draft::after(store.last());
         let number = draft.named_series(series.device, series.attribute);
         for quarter in (day * 96..(day + 1) * 96).filter(|_| day < DAYS) {
             draft.push_reading(number, quarter * QUARTER_US + 7, &Value::Number(value(quarter)), false);
@@ -61,12 +61,12 @@ fn shelf_with(series: Series<'_>, import: &str, value: &dyn Fn(i64) -> f64) -> (
             }
         }
         draft.reach(draft.last() + 1, (day + 1) * DAY_US - 1);
-        shelf.add(&draft).unwrap();
+        store.add(&draft).unwrap();
     }
-    (dir, shelf)
+    (dir, store)
 }
 
-fn periods(shelf: &Shelf, series: Series<'_>, length_us: i64, undone: &UndoneImports) -> Vec<Point> {
+fn periods(store: &SegmentStore, series: Series<'_>, length_us: i64, undone: &UndoneImports) -> Vec<Point> {
     let borders_us: Vec<i64> = (0..DAYS * DAY_US / length_us).map(|index| index * length_us - OFFSET_US).collect();
     let query = Query {
         from_us: borders_us[0],
@@ -77,12 +77,12 @@ fn periods(shelf: &Shelf, series: Series<'_>, length_us: i64, undone: &UndoneImp
         minimum: Some(0.0),
         maximum: Some(1e9),
     };
-    let search = Search::new(shelf, Vec::new(), series, &|| false).counted_by(Source::meter("KWH"));
+    let search = Search::new(store, Vec::new(), series, &|| false).counted_by(Source::meter("KWH"));
     search.without_imports(undone).summarize_periods(query, &borders_us).unwrap().points
 }
 
 /// What an export shows of each period.
-fn statistics(shelf: &Shelf, series: Series<'_>, length_us: i64) -> Vec<String> {
+fn statistics(store: &SegmentStore, series: Series<'_>, length_us: i64) -> Vec<String> {
     let show = |point: &Point| {
         let Point { count, value, mean, minimum, maximum, marks, .. } = point;
         match point.increase {
@@ -90,37 +90,37 @@ fn statistics(shelf: &Shelf, series: Series<'_>, length_us: i64) -> Vec<String> 
             increase => format!("{count} {value:?} {increase:.6?} {marks:?}"),
         }
     };
-    periods(shelf, series, length_us, UndoneImports::NONE).iter().map(show).collect()
+    periods(store, series, length_us, UndoneImports::NONE).iter().map(show).collect()
 }
 
-fn row_count(shelf: &Shelf) -> usize {
+fn row_count(store: &SegmentStore) -> usize {
     let groups = |segment: &crate::segment_store::Segment| {
         crate::file::Reader::open(&segment.path).unwrap().groups().iter().map(|group| group.rows).sum::<usize>()
     };
-    shelf.segments.iter().map(groups).sum()
+    store.segments.iter().map(groups).sum()
 }
 
 /// Returns the rows that remain with hours, and with days.
 fn assert_statistics_stay(series: Series<'_>, value: &dyn Fn(i64) -> f64) -> [usize; 2] {
-    let (_dir, mut shelf) = shelf_with(series, "", value);
-    let [hours, days] = [HOUR_US, DAY_US].map(|length_us| statistics(&shelf, series, length_us));
-    shelf.prune(NO_ROOM, KEPT).unwrap();
-    assert_eq!(statistics(&shelf, series, HOUR_US), hours);
-    let hourly_rows = row_count(&shelf);
+    let (_dir, mut store) = store_with(series, "", value);
+    let [hours, days] = [HOUR_US, DAY_US].map(|length_us| statistics(&store, series, length_us));
+    store.prune(NO_ROOM, KEPT).unwrap();
+    assert_eq!(statistics(&store, series, HOUR_US), hours);
+    let hourly_rows = row_count(&store);
 
     let limits = crate::MergeLimits { entry: 0, bytes: 0 };
-    let mut month = Draft::after(shelf.last());
-    month.reach(shelf.last() + 1, 40 * DAY_US);
-    shelf.add(&month).unwrap();
-    shelf.prune(NO_ROOM, KEPT).unwrap();
-    let merge = shelf.next_merge(limits, KEPT).unwrap();
-    let content = merge.content(&shelf, KEPT);
-    shelf.complete(&merge, content).unwrap();
-    assert_eq!((statistics(&shelf, series, HOUR_US), shelf.names().len()), (hours, 2));
+    let mut month = Draft::after(store.last());
+    month.reach(store.last() + 1, 40 * DAY_US);
+    store.add(&month).unwrap();
+    store.prune(NO_ROOM, KEPT).unwrap();
+    let merge = store.next_merge(limits, KEPT).unwrap();
+    let content = merge.content(&store, KEPT);
+    store.complete(&merge, content).unwrap();
+    assert_eq!((statistics(&store, series, HOUR_US), store.names().len()), (hours, 2));
 
-    shelf.prune(NO_ROOM, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
-    assert_eq!(statistics(&shelf, series, DAY_US), days);
-    [hourly_rows, row_count(&shelf)]
+    store.prune(NO_ROOM, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
+    assert_eq!(statistics(&store, series, DAY_US), days);
+    [hourly_rows, row_count(&store)]
 }
 
 /// Lamps that use about 30 kWh in each quarter of 14 hours a day, with a fault from the quarter `begin` on.
@@ -158,7 +158,7 @@ proptest! {
 #[test]
 fn a_gap_in_an_import_stays_marked() {
     let dir = tempfile::tempdir().unwrap();
-    let mut shelf = Shelf::open(dir.path()).unwrap();
+    let mut store = SegmentStore::open(dir.path()).unwrap();
     let mut draft = Draft::after(0);
     let number = draft.named_series(METER.device, METER.attribute);
     for (count, hour) in (0..100).chain(200..300).enumerate() {
@@ -170,23 +170,23 @@ fn a_gap_in_an_import_stays_marked() {
         }
     }
     draft.reach(1, DAY_US);
-    shelf.add(&draft).unwrap();
+    store.add(&draft).unwrap();
     let mut later = Draft::after(1);
     later.reach(2, 40 * DAY_US);
-    shelf.add(&later).unwrap();
+    store.add(&later).unwrap();
 
-    let days = statistics(&shelf, METER, DAY_US);
+    let days = statistics(&store, METER, DAY_US);
     assert!(days[6].ends_with("None {Missing}"), "{days:?}");
-    let rows = row_count(&shelf);
-    shelf.prune(NO_ROOM, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
-    assert!(row_count(&shelf) < rows / 2);
-    assert_eq!(statistics(&shelf, METER, DAY_US), days);
+    let rows = row_count(&store);
+    store.prune(NO_ROOM, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
+    assert!(row_count(&store) < rows / 2);
+    assert_eq!(statistics(&store, METER, DAY_US), days);
 }
 
 #[test]
 fn a_search_by_periods_says_whether_it_has_met_summaries_of_days() {
     for series in [METER, Series { attribute: "level", ..METER }] {
-        let (_dir, mut shelf) = shelf_with(series, "", &|quarter| quarter as f64);
+        let (_dir, mut store) = store_with(series, "", &|quarter| quarter as f64);
         let borders_us = [100 * HOUR_US, 101 * HOUR_US];
         let query = Query {
             from_us: borders_us[0],
@@ -198,9 +198,9 @@ fn a_search_by_periods_says_whether_it_has_met_summaries_of_days() {
             maximum: None,
         };
         for (hours_age, has_all_hours) in [(Duration::MAX, true), (Duration::ZERO, false)] {
-            shelf.prune(NO_ROOM, with(Summaries { hours_age, ..KEPT.summaries })).unwrap();
+            store.prune(NO_ROOM, with(Summaries { hours_age, ..KEPT.summaries })).unwrap();
             let found =
-                Search::new(&shelf, Vec::new(), series, &|| false).summarize_periods(query, &borders_us).unwrap();
+                Search::new(&store, Vec::new(), series, &|| false).summarize_periods(query, &borders_us).unwrap();
             assert_eq!(found.has_all_hours, has_all_hours, "{series:?}");
         }
     }
@@ -225,15 +225,15 @@ fn measured_values_keep_their_means_extremes_and_counts() {
 fn an_import_that_is_undone_leaves_no_summary_whenever_that_happens() {
     let level = Series { attribute: "level", ..METER };
     let undone = UndoneImports([("quay".to_owned(), BTreeSet::from(["old".to_owned()]))].into());
-    let (_dir, mut shelf) = shelf_with(level, "old", &|quarter| quarter as f64);
+    let (_dir, mut store) = store_with(level, "old", &|quarter| quarter as f64);
     let only_days = with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries });
-    shelf.prune(NO_ROOM, only_days).unwrap();
-    assert_eq!(periods(&shelf, level, DAY_US, UndoneImports::NONE).len(), 15);
-    assert_eq!(periods(&shelf, level, DAY_US, &undone), []);
+    store.prune(NO_ROOM, only_days).unwrap();
+    assert_eq!(periods(&store, level, DAY_US, UndoneImports::NONE).len(), 15);
+    assert_eq!(periods(&store, level, DAY_US, &undone), []);
 
-    let (_dir, mut shelf) = shelf_with(level, "old", &|quarter| quarter as f64);
-    shelf.prune(NO_ROOM, Sums { undone_imports: &undone, ..KEPT }).unwrap();
-    assert_eq!(row_count(&shelf), 0);
+    let (_dir, mut store) = store_with(level, "old", &|quarter| quarter as f64);
+    store.prune(NO_ROOM, Sums { undone_imports: &undone, ..KEPT }).unwrap();
+    assert_eq!(row_count(&store), 0);
 }
 
 #[test]
@@ -241,7 +241,7 @@ fn a_day_whose_gap_is_filled_keeps_its_mean() {
     let level = Series { attribute: "level", ..METER };
     for (import, files) in [("gap", 1), ("", 2)] {
         let dir = tempfile::tempdir().unwrap();
-        let mut shelf = Shelf::open(dir.path()).unwrap();
+        let mut store = SegmentStore::open(dir.path()).unwrap();
         let mut draft = Draft::after(0);
         for (quarters, value) in [(20..44, 0.0), (92..116, 100.0), (44..92, 10.0)] {
             let number = draft.named_series(level.device, level.attribute);
@@ -253,15 +253,15 @@ fn a_day_whose_gap_is_filled_keeps_its_mean() {
             }
             draft.reach(draft.last() + 1, 2 * DAY_US);
             if quarters.start == 44 || quarters.start == 92 && files == 2 {
-                shelf.add(&draft).unwrap();
+                store.add(&draft).unwrap();
                 draft = Draft::after(draft.last());
             }
         }
         draft.reach(draft.last() + 1, 3 * DAY_US);
-        shelf.add(&draft).unwrap();
-        shelf.prune(NO_ROOM, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
-        assert_eq!(periods(&shelf, level, DAY_US, UndoneImports::NONE)[0].mean, 30.0, "{import}");
-        assert_eq!(row_count(&shelf), 6);
+        store.add(&draft).unwrap();
+        store.prune(NO_ROOM, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
+        assert_eq!(periods(&store, level, DAY_US, UndoneImports::NONE)[0].mean, 30.0, "{import}");
+        assert_eq!(row_count(&store), 6);
     }
 }
 
@@ -269,34 +269,34 @@ fn a_day_whose_gap_is_filled_keeps_its_mean() {
 fn a_retired_device_has_summaries_by_its_own_kind_also_if_its_name_is_used_again() {
     let exchanged = Series { device: "quay/old", ..METER };
     for (kind, rows_min) in [("meter", 1), ("household", 0)] {
-        let (_dir, mut shelf) = shelf_with(exchanged, "", &|quarter| quarter as f64);
-        let mut draft = Draft::after(shelf.last());
+        let (_dir, mut store) = store_with(exchanged, "", &|quarter| quarter as f64);
+        let mut draft = Draft::after(store.last());
         let device = draft.named_series(exchanged.device, "");
         draft.push(device, Event::Retired, 20 * DAY_US, &Value::Text(kind.into()), "person-7");
-        draft.reach(shelf.last() + 1, 20 * DAY_US);
-        shelf.add(&draft).unwrap();
+        draft.reach(store.last() + 1, 20 * DAY_US);
+        store.add(&draft).unwrap();
         let reused = Summaries { registration: &|_| Some(("lamp".to_owned(), 21 * DAY_US)), ..KEPT.summaries };
-        shelf.prune(NO_ROOM, with(reused)).unwrap();
-        assert_eq!(periods(&shelf, exchanged, DAY_US, UndoneImports::NONE).len(), 15 * rows_min, "{kind}");
+        store.prune(NO_ROOM, with(reused)).unwrap();
+        assert_eq!(periods(&store, exchanged, DAY_US, UndoneImports::NONE).len(), 15 * rows_min, "{kind}");
     }
 }
 
 #[test]
 fn only_a_new_revision_deletes_the_summaries_of_a_device_and_a_lack_of_room_ends_hours_first() {
-    let (_dir, mut shelf) = shelf_with(METER, "", &cabinet(0, i64::MAX, 0));
-    shelf.prune(NO_ROOM, KEPT).unwrap();
-    let days = statistics(&shelf, METER, DAY_US);
-    let tight = Summaries { bytes: shelf.summary_bytes() - 1, ..KEPT.summaries };
-    assert_eq!(shelf.prune(NO_ROOM, with(tight)).unwrap(), 1);
-    assert!(shelf.summaries_outgrow(i64::MAX, tight));
-    assert_eq!(statistics(&shelf, METER, DAY_US), days);
+    let (_dir, mut store) = store_with(METER, "", &cabinet(0, i64::MAX, 0));
+    store.prune(NO_ROOM, KEPT).unwrap();
+    let days = statistics(&store, METER, DAY_US);
+    let tight = Summaries { bytes: store.summary_bytes() - 1, ..KEPT.summaries };
+    assert_eq!(store.prune(NO_ROOM, with(tight)).unwrap(), 1);
+    assert!(store.summaries_outgrow(i64::MAX, tight));
+    assert_eq!(statistics(&store, METER, DAY_US), days);
 
-    assert!(shelf.next_revision(Sums::NONE).is_none());
+    assert!(store.next_revision(Sums::NONE).is_none());
     let without = with(Summaries { revision: 1, is_excluded: &|_| true, ..KEPT.summaries });
-    while let Some(merge) = shelf.next_revision(without) {
-        let content = merge.content(&shelf, without);
-        shelf.complete(&merge, content).unwrap();
+    while let Some(merge) = store.next_revision(without) {
+        let content = merge.content(&store, without);
+        store.complete(&merge, content).unwrap();
     }
-    assert_eq!(row_count(&shelf), 0);
-    assert_eq!(shelf.gaps(shelf.last() + 1), []);
+    assert_eq!(row_count(&store), 0);
+    assert_eq!(store.gaps(store.last() + 1), []);
 }

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use super::*;
 use crate::file::Reader;
 use crate::in_order::each_series;
-use crate::{Bounds, Draft, Query, Search, Shelf};
+use crate::{Bounds, Draft, Query, Search, SegmentStore};
 
 const HOUR_US: i64 = 3_600_000_000;
 const DAY_US: i64 = 24 * HOUR_US;
@@ -26,15 +26,15 @@ fn lasting(series: Series<'_>) -> Option<Lasting> {
     (series.device == SERVICE).then_some(Lasting { aggregation, range: 0.0..=100.0 })
 }
 
-fn prune(shelf: &mut Shelf, bounds: Bounds) {
-    shelf
+fn prune(store: &mut SegmentStore, bounds: Bounds) {
+    store
         .prune(bounds, Sums { lasting: &lasting, day_of: &|time_us| time_us.div_euclid(DAY_US), ..Sums::NONE })
         .unwrap();
 }
 
 /// Adds a file with a value an hour for each attribute. `None` retires the service.
-fn add(shelf: &mut Shelf, first_hour: i64, values: &[Option<f64>]) {
-    let mut draft = Draft::after(shelf.last());
+fn add(store: &mut SegmentStore, first_hour: i64, values: &[Option<f64>]) {
+    let mut draft = Draft::after(store.last());
     for (hour, value) in (first_hour..).zip(values) {
         let time_us = hour * HOUR_US + 1;
         if let Some(number) = value {
@@ -50,17 +50,17 @@ fn add(shelf: &mut Shelf, first_hour: i64, values: &[Option<f64>]) {
         }
         draft.reach(draft.last() + 1, time_us);
     }
-    shelf.add(&draft).unwrap();
+    store.add(&draft).unwrap();
 }
 
 /// Has a file for each 7 hours.
-fn shelf_with(values: &[Option<f64>]) -> (TempDir, Shelf) {
+fn store_with(values: &[Option<f64>]) -> (TempDir, SegmentStore) {
     let dir = tempfile::tempdir().unwrap();
-    let mut shelf = Shelf::open(dir.path()).unwrap();
+    let mut store = SegmentStore::open(dir.path()).unwrap();
     for (first_hour, values) in (0..).step_by(7).zip(values.chunks(7)) {
-        add(&mut shelf, first_hour, values);
+        add(&mut store, first_hour, values);
     }
-    (dir, shelf)
+    (dir, store)
 }
 
 fn rising(hours: u32) -> Vec<Option<f64>> {
@@ -69,8 +69,8 @@ fn rising(hours: u32) -> Vec<Option<f64>> {
 
 #[test]
 fn a_value_that_is_stored_only_when_it_changes_holds_a_year_later() {
-    let (_dir, mut shelf) = shelf_with(&rising(20));
-    prune(&mut shelf, NO_ROOM);
+    let (_dir, mut store) = store_with(&rising(20));
+    prune(&mut store, NO_ROOM);
     let query = Query {
         from_us: 365 * DAY_US,
         until_us: 366 * DAY_US,
@@ -82,14 +82,14 @@ fn a_value_that_is_stored_only_when_it_changes_holds_a_year_later() {
     };
     let initial = |has_only_changes: bool| {
         let series = Series { device: SERVICE, attribute: "share" };
-        let found = Search::new(&shelf, Vec::new(), series, &|| false).of_changes(has_only_changes).summarize(query);
+        let found = Search::new(&store, Vec::new(), series, &|| false).of_changes(has_only_changes).summarize(query);
         found.unwrap().initial.and_then(|point| point.value.number())
     };
     assert_eq!([initial(false), initial(true)], [None, Some(19.0)]);
 }
 
 /// For each attribute and day: its begin, its last value, and its increase or else its mean.
-fn days(shelf: &Shelf) -> Vec<f64> {
+fn days(store: &SegmentStore) -> Vec<f64> {
     let borders_us: Vec<i64> = (0..=5).map(|day| day * DAY_US).collect();
     let mut statistics = Vec::new();
     for (attribute, aggregation) in ATTRIBUTES {
@@ -103,7 +103,7 @@ fn days(shelf: &Shelf) -> Vec<f64> {
             maximum: Some(100.0),
         };
         let series = Series { device: SERVICE, attribute };
-        let found = Search::new(shelf, Vec::new(), series, &|| false).summarize_periods(query, &borders_us).unwrap();
+        let found = Search::new(store, Vec::new(), series, &|| false).summarize_periods(query, &borders_us).unwrap();
         for point in found.points {
             let statistic = if aggregation == Aggregation::Mean { point.mean } else { point.increase.unwrap_or(0.0) };
             statistics.extend([point.from_us as f64, point.value.number().unwrap(), statistic]);
@@ -118,9 +118,9 @@ fn assert_same(one: &[f64], other: &[f64]) {
 }
 
 /// Of the first file.
-fn stored(shelf: &Shelf) -> BTreeMap<(String, String), Vec<Row>> {
+fn stored(store: &SegmentStore) -> BTreeMap<(String, String), Vec<Row>> {
     let mut all = BTreeMap::new();
-    let files = [Reader::open(&shelf.path(&shelf.names()[0]).unwrap()).unwrap()];
+    let files = [Reader::open(&store.path(&store.names()[0]).unwrap()).unwrap()];
     let note = |series: Series<'_>, rows: &mut [Vec<Row>]| {
         all.insert((series.device.to_owned(), series.attribute.to_owned()), rows.concat());
         Ok(())
@@ -136,91 +136,91 @@ proptest! {
     fn days_have_the_same_sums_after_their_files_have_expired(
         values in proptest::collection::vec(proptest::option::weighted(0.95, 0.0..110.0_f64), 30..100),
     ) {
-        let (_dir, mut shelf) = shelf_with(&values);
-        let before = days(&shelf);
-        prune(&mut shelf, NO_ROOM);
-        assert_eq!(shelf.names().len(), 2);
-        assert_same(&days(&shelf), &before);
+        let (_dir, mut store) = store_with(&values);
+        let before = days(&store);
+        prune(&mut store, NO_ROOM);
+        assert_eq!(store.names().len(), 2);
+        assert_same(&days(&store), &before);
     }
 }
 
 #[test]
 fn sums_have_few_rows_and_neither_devices_nor_people() {
-    let (_dir, mut shelf) = shelf_with(&[rising(72), vec![None], rising(11)].concat());
-    prune(&mut shelf, Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(1), bytes: u64::MAX });
-    let all = stored(&shelf);
+    let (_dir, mut store) = store_with(&[rising(72), vec![None], rising(11)].concat());
+    prune(&mut store, Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(1), bytes: u64::MAX });
+    let all = stored(&store);
     let counts: Vec<_> = all.iter().map(|((_, attribute), rows)| (attribute.as_str(), rows.len())).collect();
     assert_eq!(counts, [("", 1), ("energy", 8), ("gain", 6), ("share", 8)]);
     assert!(all.keys().all(|(device, _)| device == SERVICE));
     assert!(all.values().flatten().all(|row| ["", MEAN].contains(&&*row.who)));
-    assert_eq!(shelf.sums_times_us(), Some(1..=76 * HOUR_US + 1));
-    assert_eq!(shelf.begins_us(), Some(77 * HOUR_US + 1));
+    assert_eq!(store.sums_times_us(), Some(1..=76 * HOUR_US + 1));
+    assert_eq!(store.begins_us(), Some(77 * HOUR_US + 1));
 }
 
 #[test]
 fn a_crash_before_the_merged_files_are_deleted_leaves_each_row_once() {
-    let (dir, mut shelf) = shelf_with(&rising(50));
-    let before = days(&shelf);
+    let (dir, mut store) = store_with(&rising(50));
+    let before = days(&store);
     let read = |name: String| (std::fs::read(dir.path().join(&name)).unwrap(), name);
-    let files: Vec<_> = shelf.names().into_iter().map(read).collect();
-    prune(&mut shelf, NO_ROOM);
+    let files: Vec<_> = store.names().into_iter().map(read).collect();
+    prune(&mut store, NO_ROOM);
     for (content, name) in files {
         std::fs::write(dir.path().join(name), content).unwrap();
     }
-    let reopened = Shelf::open(dir.path()).unwrap();
-    assert_eq!(reopened.names(), shelf.names());
+    let reopened = SegmentStore::open(dir.path()).unwrap();
+    assert_eq!(reopened.names(), store.names());
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 2);
     assert_same(&days(&reopened), &before);
 }
 
 #[test]
 fn a_gap_stays_between_sums_until_another_replica_fills_it() {
-    let (_other_dir, mut other) = shelf_with(&rising(50));
-    let (dir, shelf) = shelf_with(&rising(50));
-    let before = days(&shelf);
-    std::fs::remove_file(dir.path().join(&shelf.names()[2])).unwrap();
-    let mut shelf = Shelf::open(dir.path()).unwrap();
-    prune(&mut shelf, NO_ROOM);
+    let (_other_dir, mut other) = store_with(&rising(50));
+    let (dir, store) = store_with(&rising(50));
+    let before = days(&store);
+    std::fs::remove_file(dir.path().join(&store.names()[2])).unwrap();
+    let mut store = SegmentStore::open(dir.path()).unwrap();
+    prune(&mut store, NO_ROOM);
     prune(&mut other, NO_ROOM);
-    assert_eq!((shelf.names().len(), shelf.gaps(51).len()), (3, 1));
-    for names in shelf.lacks(&other.names(), 51) {
+    assert_eq!((store.names().len(), store.gaps(51).len()), (3, 1));
+    for names in store.lacks(&other.names(), 51) {
         for name in &names {
-            shelf.stage(name, &std::fs::read(other.path(name).unwrap()).unwrap()).unwrap();
+            store.stage(name, &std::fs::read(other.path(name).unwrap()).unwrap()).unwrap();
         }
-        shelf.install(&names).unwrap();
+        store.install(&names).unwrap();
     }
-    assert_eq!(shelf.names(), other.names());
-    assert_same(&days(&shelf), &before);
+    assert_eq!(store.names(), other.names());
+    assert_same(&days(&store), &before);
 }
 
 #[test]
 fn the_sums_of_a_replayed_past_are_merged_too() {
-    let (_dir, mut shelf) = shelf_with(&[]);
+    let (_dir, mut store) = store_with(&[]);
     for hour in 0..10 {
-        let mut draft = Draft::after(shelf.last());
+        let mut draft = Draft::after(store.last());
         let series = draft.named_series(SERVICE, "gain");
         draft.push_reading(series, hour * HOUR_US, &Value::Number(1.0), false);
         draft.reach(draft.last() + 1, 700 * DAY_US + hour);
-        shelf.add(&draft).unwrap();
+        store.add(&draft).unwrap();
     }
-    prune(&mut shelf, NO_ROOM);
-    assert_eq!(shelf.names().len(), 3, "the first sums, all later ones, and the newest file");
+    prune(&mut store, NO_ROOM);
+    assert_eq!(store.names().len(), 3, "the first sums, all later ones, and the newest file");
 }
 
 #[test]
 fn sums_end_after_ten_years() {
-    let (_dir, mut shelf) = shelf_with(&[]);
+    let (_dir, mut store) = store_with(&[]);
     for year in 0..13 {
-        add(&mut shelf, year * 370 * 24, &rising(2));
-        prune(&mut shelf, NO_ROOM);
+        add(&mut store, year * 370 * 24, &rising(2));
+        prune(&mut store, NO_ROOM);
     }
-    assert_eq!(shelf.sums_times_us().map(|times| times.start() / (370 * DAY_US)), Some(2));
+    assert_eq!(store.sums_times_us().map(|times| times.start() / (370 * DAY_US)), Some(2));
 }
 
 #[test]
 fn a_clock_that_jumps_by_years_ends_no_sums() {
-    let (_dir, mut shelf) = shelf_with(&rising(20));
-    add(&mut shelf, 20 * 366 * 24, &rising(2));
-    prune(&mut shelf, Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(90 * 24), bytes: u64::MAX });
-    assert_eq!(shelf.sums_times_us(), Some(1..=19 * HOUR_US + 1));
+    let (_dir, mut store) = store_with(&rising(20));
+    add(&mut store, 20 * 366 * 24, &rising(2));
+    prune(&mut store, Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(90 * 24), bytes: u64::MAX });
+    assert_eq!(store.sums_times_us(), Some(1..=19 * HOUR_US + 1));
 }

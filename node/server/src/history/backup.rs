@@ -21,13 +21,13 @@ impl History {
         if self.0.settings.days == 0 {
             return Some(Vec::new());
         }
-        Some(self.replica(shard)?.shelf().files())
+        Some(self.replica(shard)?.store().files())
     }
 
     /// The verified content of a file. `None`: it is no longer kept.
     pub(crate) async fn file(&self, shard: ShardId, name: &str) -> anyhow::Result<Option<Vec<u8>>> {
         let replica = self.replica(shard).context("its shard has left this node")?;
-        if replica.shelf().path(name).is_none() {
+        if replica.store().path(name).is_none() {
             return Ok(None);
         }
         let path = replica.verified(name).await.context("it is damaged or unreadable")?;

@@ -7,7 +7,7 @@ use kvarter_api::v1::TwinHistory;
 use kvarter_control::kinds::connector;
 use kvarter_conventions::counter::Source;
 use kvarter_history::{
-    Aggregation, Event, Found, Gap, ManySeries, Query, Reach, Row, SUMS_DAYS, Search, SearchError, Series, Shelf,
+    Aggregation, Event, Found, Gap, ManySeries, Query, Reach, Row, SUMS_DAYS, Search, SearchError, Series, SegmentStore,
     UndoneImports, is_dated,
 };
 use kvarter_languages::Languages;
@@ -39,7 +39,7 @@ pub(super) struct Lookup<'a> {
     series: Vec<Series<'a>>,
     /// For each series, the rows that are in no file.
     recent: Vec<Vec<Row>>,
-    shelf: Shelf,
+    store: SegmentStore,
     gaps: Vec<Gap>,
     catalog: Arc<Catalog>,
     policy: SummaryPolicy,
@@ -76,13 +76,13 @@ impl<'a> Lookup<'a> {
         } else {
             series.iter().map(|series| contents.recent(*series)).collect()
         };
-        let shelf = contents.shelf.clone();
+        let store = contents.store.clone();
         let mut gaps = contents.gaps();
         drop(contents);
         gaps.retain(|gap| gap.until_us.is_none_or(|until_us| query.from_us <= until_us));
         let catalog = replica.city.catalog().borrow().clone();
         let policy = SummaryPolicy::of(&replica.city.cluster().meta());
-        Self { replica, query, languages, is_cancelled, series, recent, shelf, gaps, catalog, policy, undone_imports }
+        Self { replica, query, languages, is_cancelled, series, recent, store, gaps, catalog, policy, undone_imports }
     }
 
     pub(super) fn run(&self) -> Result<Outcome, SearchError> {
@@ -134,7 +134,7 @@ impl<'a> Lookup<'a> {
     }
 
     fn answers(&self, subjects: &[Subject<'_>], found: Vec<Found>) -> Outcome {
-        let extent = Extent::of(&self.shelf);
+        let extent = Extent::of(&self.store);
         let mut answers = Vec::new();
         let mut bytes = 0;
         for ((subject, recent), found) in subjects.iter().zip(&self.recent).zip(found) {
@@ -150,7 +150,7 @@ impl<'a> Lookup<'a> {
 
     fn many<'b>(&'b self, series: &'b [Series<'b>], recent: &'b [Vec<Row>]) -> ManySeries<'b> {
         ManySeries {
-            shelf: &self.shelf,
+            store: &self.store,
             series,
             recent,
             undone_imports: &self.undone_imports,
@@ -346,13 +346,13 @@ struct Extent {
 }
 
 impl Extent {
-    fn of(shelf: &Shelf) -> Self {
+    fn of(store: &SegmentStore) -> Self {
         Self {
-            begins_us: shelf.begins_us(),
-            expired_us: shelf.expired_us(),
-            sums_us: shelf.sums_times_us(),
-            hours_us: shelf.hours_times_us(),
-            days_us: shelf.days_times_us(),
+            begins_us: store.begins_us(),
+            expired_us: store.expired_us(),
+            sums_us: store.sums_times_us(),
+            hours_us: store.hours_times_us(),
+            days_us: store.days_times_us(),
         }
     }
 }

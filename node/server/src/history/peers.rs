@@ -77,9 +77,9 @@ impl History {
         }
         let replica = self.replica(ShardId(shard))?;
         if name.is_empty() {
-            return Some(Reply { names: replica.shelf().names(), ..Reply::default() });
+            return Some(Reply { names: replica.store().names(), ..Reply::default() });
         }
-        let path = if offset == 0 { replica.verified(&name).await? } else { replica.shelf().path(&name)? };
+        let path = if offset == 0 { replica.verified(&name).await? } else { replica.store().path(&name)? };
         let read = move || -> std::io::Result<Vec<u8>> {
             let (mut file, mut content) = (File::open(path)?, Vec::new());
             file.seek(SeekFrom::Start(offset))?;

@@ -121,7 +121,7 @@ impl History {
                 Err(SearchError::File(error)) => {
                     replica.verified(&error.name()).await;
                     // A file that is damaged, merged or deleted has left the shelf now, and the next search knows that.
-                    if replica.shelf().path(&error.name()).is_some() {
+                    if replica.store().path(&error.name()).is_some() {
                         let text = format!("{node} cannot read its history: {error}");
                         return Some(Err(Failure::new(FailureReason::Gone, text)));
                     }

@@ -96,8 +96,8 @@ impl History {
         if !replica.contents.lock().draft.is_empty() {
             self.write_file(replica).await?;
         }
-        if replica.shelf().first().is_none()
-            && let Err(error) = replica.change_shelf(|shelf| shelf.set_incomplete(true)).await?
+        if replica.store().first().is_none()
+            && let Err(error) = replica.change_store(|store| store.set_incomplete(true)).await?
         {
             tracing::error!(shard = %replica.shard, %error, "after a restart, older history will not be copied");
         }
@@ -119,9 +119,9 @@ impl History {
         loop {
             let draft = Arc::clone(&full);
             let (history, own) = (self.clone(), Arc::clone(replica));
-            let written = replica.change_shelf(move |shelf| {
-                let written = shelf.add(&draft);
-                history.prune(&own, shelf);
+            let written = replica.change_store(move |store| {
+                let written = store.add(&draft);
+                history.prune(&own, store);
                 written
             });
             match written.await? {

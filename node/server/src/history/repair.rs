@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use kvarter_cluster::NodeId;
 use kvarter_conventions::Backoff;
-use kvarter_history::{Shelf, range};
+use kvarter_history::{SegmentStore, range};
 use tokio::time::{sleep, timeout};
 
 use super::peers;
@@ -22,7 +22,7 @@ const SCRUB_INTERVAL: Duration = Duration::from_secs(24 * 3_600);
 /// Verifies all files now and then daily, so that damage is found while another replica has a sound copy. Never ends.
 pub(super) async fn scrub(replica: &Arc<Replica>) {
     loop {
-        for name in replica.shelf().names() {
+        for name in replica.store().names() {
             replica.verified(&name).await;
             sleep(SCRUB_PAUSE).await;
         }
@@ -48,7 +48,7 @@ pub(super) async fn fill_gaps(replica: &Arc<Replica>) {
 
 async fn repair(replica: &Arc<Replica>) {
     let Replica { city, shard, .. } = &**replica;
-    replica.change_shelf(Shelf::forget_deleted).await;
+    replica.change_store(SegmentStore::forget_deleted).await;
     let mut may_lack_older = false;
     for node in peers::others(city, *shard) {
         let names = peers::names(city, node, *shard).await.unwrap_or_default();
@@ -56,11 +56,11 @@ async fn repair(replica: &Arc<Replica>) {
             tracing::warn!(%shard, %node, error = format!("{error:#}"), "history could not be copied");
         }
         let others_first = names.first().and_then(|name| range(Path::new(name))).map(|(first, _)| first);
-        may_lack_older |= others_first.zip(replica.shelf().first()).is_none_or(|(others, own)| others < own);
+        may_lack_older |= others_first.zip(replica.store().first()).is_none_or(|(others, own)| others < own);
     }
     if !may_lack_older
-        && replica.shelf().is_incomplete()
-        && let Some(Err(error)) = replica.change_shelf(|shelf| shelf.set_incomplete(false)).await
+        && replica.store().is_incomplete()
+        && let Some(Err(error)) = replica.change_store(|store| store.set_incomplete(false)).await
     {
         tracing::warn!(%shard, %error, "history is complete, but its marker file cannot be removed");
     }
@@ -70,16 +70,16 @@ async fn repair(replica: &Arc<Replica>) {
 async fn copy_lacking(replica: &Arc<Replica>, node: NodeId, names: &[String]) -> anyhow::Result<()> {
     let draft_first = replica.contents.lock().draft_first();
     // Newest first, so that an interrupted copy leaves one gap.
-    for set in replica.shelf().lacks(names, draft_first).into_iter().rev() {
+    for set in replica.store().lacks(names, draft_first).into_iter().rev() {
         for name in set.clone() {
             let content = peers::fetch(&replica.city, node, replica.shard, &name).await;
             let content = content.with_context(|| format!("no intact copy of {name} arrived"))?;
-            replica.change_shelf(move |shelf| shelf.stage(&name, &content)).await.context("the node stops")??;
+            replica.change_store(move |store| store.stage(&name, &content)).await.context("the node stops")??;
         }
         tracing::info!(shard = %replica.shard, %node, files = ?set, "copied history");
         // Own files may have been merged meanwhile, with entries that the set lacks.
-        let install = move |shelf: &mut Shelf| shelf.install(&shelf.lacks(&set, draft_first).concat());
-        replica.change_shelf(install).await.context("the node stops")??;
+        let install = move |store: &mut SegmentStore| store.install(&store.lacks(&set, draft_first).concat());
+        replica.change_store(install).await.context("the node stops")??;
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use kvarter_actors::City;
 use kvarter_cluster::ShardId;
-use kvarter_history::{Draft, Gap, Row, Series, Shelf, UndoneImports};
+use kvarter_history::{Draft, Gap, Row, Series, SegmentStore, UndoneImports};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
@@ -26,7 +26,7 @@ pub(super) struct Replica {
 
 /// Files, a draft that is being written to the next one, and the rows after it.
 pub(super) struct Contents {
-    pub(super) shelf: Shelf,
+    pub(super) store: SegmentStore,
     pub(super) full: Option<Arc<Draft>>,
     pub(super) draft: Draft,
 }
@@ -39,20 +39,20 @@ pub(super) struct Progress {
 }
 
 impl Replica {
-    pub(super) fn new(city: City, shard: ShardId, shelf: Shelf) -> Self {
+    pub(super) fn new(city: City, shard: ShardId, store: SegmentStore) -> Self {
         Self {
             city,
             shard,
-            progress: watch::Sender::new(Progress { index: shelf.last(), time_us: 0 }),
-            contents: Mutex::new(Contents { draft: Draft::after(shelf.last()), shelf, full: None }),
+            progress: watch::Sender::new(Progress { index: store.last(), time_us: 0 }),
+            contents: Mutex::new(Contents { draft: Draft::after(store.last()), store, full: None }),
             directory: Mutex::default(),
             query_waits: Notify::new(),
             files_changed: Notify::new(),
         }
     }
 
-    pub(super) fn shelf(&self) -> Shelf {
-        self.contents.lock().shelf.clone()
+    pub(super) fn store(&self) -> SegmentStore {
+        self.contents.lock().store.clone()
     }
 
     pub(super) fn has_damaged_files(&self) -> bool {
@@ -72,16 +72,16 @@ impl Replica {
     }
 
     /// Changes the files on a thread for blocking work. `None`: `change` panicked, or the node stops.
-    pub(super) async fn change_shelf<T: Send + 'static>(
+    pub(super) async fn change_store<T: Send + 'static>(
         self: &Arc<Self>,
-        change: impl FnOnce(&mut Shelf) -> T + Send + 'static,
+        change: impl FnOnce(&mut SegmentStore) -> T + Send + 'static,
     ) -> Option<T> {
         let replica = Arc::clone(self);
         let changed = run_blocking(&self.city, move || {
             let _exclusive = replica.directory.lock();
-            let mut shelf = replica.shelf();
-            let outcome = change(&mut shelf);
-            replica.contents.lock().shelf = shelf;
+            let mut store = replica.store();
+            let outcome = change(&mut store);
+            replica.contents.lock().store = store;
             outcome
         });
         changed.await
@@ -90,7 +90,7 @@ impl Replica {
     /// Verifies a file and returns its path. `None`: it is damaged, unreadable or gone.
     pub(super) async fn verified(self: &Arc<Self>, name: &str) -> Option<Arc<Path>> {
         let name = name.to_owned();
-        let verified = self.change_shelf(move |shelf| shelf.verify(&name).map(|()| shelf.path(&name))).await?;
+        let verified = self.change_store(move |store| store.verify(&name).map(|()| store.path(&name))).await?;
         verified.unwrap_or_else(|error| {
             tracing::error!(shard = %self.shard, %error, "a file of history is damaged or unreadable");
             self.files_changed.notify_one();
@@ -106,7 +106,7 @@ impl Contents {
     }
 
     pub(super) fn gaps(&self) -> Vec<Gap> {
-        self.shelf.gaps(self.draft_first())
+        self.store.gaps(self.draft_first())
     }
 
     /// The rows of a series that are in no file.
@@ -122,7 +122,7 @@ impl Contents {
     }
 
     fn drafts(&self) -> impl Iterator<Item = &Draft> {
-        let unwritten = self.full.as_deref().filter(|full| full.last() > self.shelf.last());
+        let unwritten = self.full.as_deref().filter(|full| full.last() > self.store.last());
         unwritten.into_iter().chain([&self.draft])
     }
 }

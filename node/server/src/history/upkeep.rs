@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_actors::version::{MERGING_VERSION, SUMS_VERSION};
-use kvarter_history::{Bounds, MergeLimits, Series, Shelf, Summaries, Sums};
+use kvarter_history::{Bounds, MergeLimits, Series, SegmentStore, Summaries, Sums};
 use tokio::time::{sleep, timeout};
 
 use super::policy::SummaryPolicy;
@@ -26,26 +26,26 @@ impl History {
                 sleep(PAUSE).await;
             }
             // The kinds of devices decide which summaries stay.
-            if replica.city.view(replica.shard).is_none_or(|view| view.applied.0 < replica.shelf().last()) {
+            if replica.city.view(replica.shard).is_none_or(|view| view.applied.0 < replica.store().last()) {
                 continue;
             }
             let (history, pruned) = (self.clone(), Arc::clone(replica));
-            replica.change_shelf(move |shelf| history.prune(&pruned, shelf)).await;
+            replica.change_store(move |store| history.prune(&pruned, store)).await;
             let entry = self.last_to_merge(replica).await;
             while self.merge_next(replica, entry).await == Some(true) {}
         }
     }
 
     /// Blocks. `shelf` is that of the replica, while it is being changed.
-    pub(super) fn prune(&self, replica: &Replica, shelf: &mut Shelf) {
+    pub(super) fn prune(&self, replica: &Replica, store: &mut SegmentStore) {
         let bounds = self.bounds(replica);
         let meta = replica.city.cluster().meta();
         // An older program would read sums as readings, and delete them. Sums that exist already are continued.
         let is_held_before_sums = meta.is_version_held() && meta.version() < SUMS_VERSION;
-        let pruned = if is_held_before_sums && shelf.expired_us().is_none() {
-            Some(shelf.prune_without_sums(bounds))
+        let pruned = if is_held_before_sums && store.expired_us().is_none() {
+            Some(store.prune_without_sums(bounds))
         } else {
-            self.with_sums(replica, |sums| shelf.prune(bounds, sums))
+            self.with_sums(replica, |sums| store.prune(bounds, sums))
         };
         let shard = replica.shard;
         match pruned {
@@ -64,13 +64,13 @@ impl History {
         let city = &replica.city;
         let unlimited = MergeLimits { entry: u64::MAX, bytes: self.0.settings.bytes };
         if city.cluster().meta().version() < MERGING_VERSION
-            || replica.shelf().next_merge(unlimited, Sums::NONE).is_none()
+            || replica.store().next_merge(unlimited, Sums::NONE).is_none()
         {
             return 0;
         }
         let Ok(log) = city.feed_bounds(replica.shard, BOUNDS_DEADLINE).await else { return 0 };
         let entry = log.first.0.saturating_sub(1);
-        if replica.shelf().next_merge(MergeLimits { entry, ..unlimited }, Sums::NONE).is_none() {
+        if replica.store().next_merge(MergeLimits { entry, ..unlimited }, Sums::NONE).is_none() {
             return 0;
         }
         self.last_copied(replica).await.map_or(entry, |copied| copied.min(entry))
@@ -80,16 +80,16 @@ impl History {
     async fn merge_next(&self, replica: &Arc<Replica>, entry: u64) -> Option<bool> {
         let (history, own) = (self.clone(), Arc::clone(replica));
         let prepared = in_background(&replica.city, move || {
-            let shelf = own.shelf();
+            let store = own.store();
             let limits = MergeLimits { entry, bytes: history.bounds(&own).bytes };
             history.with_sums(&own, |sums| {
-                let merge = shelf.next_revision(sums).or_else(|| shelf.next_merge(limits, sums))?;
-                let content = merge.content(&shelf, sums);
+                let merge = store.next_revision(sums).or_else(|| store.next_merge(limits, sums))?;
+                let content = merge.content(&store, sums);
                 Some((merge, content))
             })?
         });
         let (merge, content) = prepared.await??;
-        let completed = replica.change_shelf(move |shelf| shelf.complete(&merge, content)).await?;
+        let completed = replica.change_store(move |store| store.complete(&merge, content)).await?;
         if let Err(error) = &completed {
             tracing::error!(shard = %replica.shard, %error, "old history cannot be merged");
             replica.files_changed.notify_one();
@@ -113,7 +113,7 @@ impl History {
             hour_of: &|time_us| sums::hour_of(city.time_zone(), time_us),
             hours_age: Duration::from_secs(settings.hourly_days * DAY_S),
             days_age: Duration::from_secs(settings.daily_days * DAY_S),
-            bytes: self.room(replica, settings.summary_bytes, Shelf::summary_bytes),
+            bytes: self.room(replica, settings.summary_bytes, SegmentStore::summary_bytes),
         };
         let lasting = |series: Series<'_>| sums::lasting(&catalog, series);
         let day_of = |time_us: i64| sums::day_of(city.time_zone(), time_us);
@@ -125,17 +125,17 @@ impl History {
         Bounds {
             age: Duration::from_secs(settings.days * DAY_S),
             confirmed_us: replica.city.cluster().confirmed_time().0,
-            bytes: self.room(replica, settings.bytes, Shelf::bytes),
+            bytes: self.room(replica, settings.bytes, SegmentStore::bytes),
         }
     }
 
     /// The replica's part of `total`. `used` says how much of that a shelf takes.
-    fn room(&self, replica: &Replica, total: u64, used: fn(&Shelf) -> u64) -> u64 {
+    fn room(&self, replica: &Replica, total: u64, used: fn(&SegmentStore) -> u64) -> u64 {
         let others = self.replicas().into_iter().filter(|other| other.shard != replica.shard);
-        let others: Vec<u64> = others.map(|other| used(&other.shelf())).collect();
+        let others: Vec<u64> = others.map(|other| used(&other.store())).collect();
         // The log needs the disk more.
         let disk_share = replica.city.cluster().disk().borrow().free_bytes / 2 / (others.len() as u64 + 1);
-        share(total, others).min(used(&replica.shelf()) + disk_share)
+        share(total, others).min(used(&replica.store()) + disk_share)
     }
 }
 

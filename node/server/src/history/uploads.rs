@@ -147,7 +147,7 @@ impl History {
             let Some(end) = ancestor.ends.get(&shard.0) else { continue };
             let folder = format!("{}/{}", ancestor.cluster, folder(shard));
             let mut stored = store.list(&folder).await?;
-            for (name, copy) in inherited::lacking(replica.shelf().names(), &stored, after, *end) {
+            for (name, copy) in inherited::lacking(replica.store().names(), &stored, after, *end) {
                 let content = self.file(shard, &name).await?.with_context(|| format!("{name} is gone"))?;
                 let copy = format!("{folder}/{copy}");
                 put(store, &copy, content).await?;
@@ -163,8 +163,8 @@ impl History {
     async fn upload_shard(&self, shard: ShardId, store: &Vault, folder: &str, last: &mut u64) -> anyhow::Result<()> {
         let Some(replica) = self.replica(shard) else { return Ok(()) };
         let city = &replica.city;
-        while let Some(shelf) = Some(replica.shelf()).filter(|shelf| shelf.last() > *last) {
-            let mut next = next(shelf.names(), *last).context("a file of history has no range")?;
+        while let Some(store) = Some(replica.store()).filter(|store| store.last() > *last) {
+            let mut next = next(store.names(), *last).context("a file of history has no range")?;
             let mut holder = None;
             if next.distance > 0 {
                 // This replica's files begin elsewhere than the stored ones end. Another replica may have one that fits.

@@ -8,7 +8,7 @@ use axum::Router;
 use futures::future::join_all;
 use kvarter_actors::City;
 use kvarter_cluster::{MemoryNetwork, ShardId, SimulatedClock, SimulatedHost, Timestamp, TlsIdentity, VERSION_MAX};
-use kvarter_history::Shelf;
+use kvarter_history::SegmentStore;
 use kvarter_languages::test_harness::languages;
 use kvarter_testing::{Authority, Identity, eventually};
 use tempfile::TempDir;
@@ -110,7 +110,7 @@ impl SimulatedNode {
         self.node.api_as(client)
     }
 
-    pub(super) fn history_files(&self) -> Shelf {
-        Shelf::open(&TestNode::history_dir(self.machine.dir.path(), ShardId(1))).unwrap()
+    pub(super) fn history_files(&self) -> SegmentStore {
+        SegmentStore::open(&TestNode::history_dir(self.machine.dir.path(), ShardId(1))).unwrap()
     }
 }

@@ -5,7 +5,7 @@ use std::ops::Range;
 use crate::file::{Group, Names, Reader, StoredRow};
 use crate::row::{Row, Series, Value};
 use crate::search::SearchError;
-use crate::segment_store::{HistoryError, Shelf};
+use crate::segment_store::{HistoryError, SegmentStore};
 
 pub(super) struct Block<'a> {
     /// Sorted. The last ones are given up when the rows need too much memory.
@@ -37,8 +37,8 @@ impl<'a> Block<'a> {
         self.series.is_empty()
     }
 
-    pub(super) fn read_files(&mut self, shelf: &Shelf, is_cancelled: &dyn Fn() -> bool) -> Result<(), SearchError> {
-        for segment in shelf.segments.iter() {
+    pub(super) fn read_files(&mut self, store: &SegmentStore, is_cancelled: &dyn Fn() -> bool) -> Result<(), SearchError> {
+        for segment in store.segments.iter() {
             if self.is_empty() || !segment.times.overlaps(&self.span) {
                 continue;
             }

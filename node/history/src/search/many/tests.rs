@@ -26,9 +26,9 @@ fn device(number: i64) -> String {
 }
 
 /// A file for every third day. Devices report at different rates, and some pause for weeks, come late or are retired.
-fn town() -> (TempDir, Shelf, Draft) {
+fn town() -> (TempDir, SegmentStore, Draft) {
     let dir = tempfile::tempdir().unwrap();
-    let mut shelf = Shelf::open(dir.path()).unwrap();
+    let mut store = SegmentStore::open(dir.path()).unwrap();
     let mut draft = Draft::after(0);
     for day in 0..DAYS {
         for number in (0..DEVICES).filter(|number| number % 3 != 1 || !(10..10 + number * 10).contains(&day)) {
@@ -51,15 +51,15 @@ fn town() -> (TempDir, Shelf, Draft) {
         }
         draft.reach(draft.last() + 1, day * DAY_US);
         if day % 3 == 0 {
-            shelf.add(&draft).unwrap();
+            store.add(&draft).unwrap();
             draft = Draft::after(draft.last());
         }
     }
-    (dir, shelf, draft)
+    (dir, store, draft)
 }
 
 fn assert_same(
-    shelf: &Shelf,
+    store: &SegmentStore,
     draft: &Draft,
     reach: &Reach,
     find: &dyn Fn(Aggregation, Search<'_>) -> Result<Found, SearchError>,
@@ -74,9 +74,9 @@ fn assert_same(
     while done < all.len() {
         let mut recent = vec![Vec::new(); all.len() - done];
         draft.find_many(&all[done..], &mut recent);
-        let many = ManySeries { shelf, series: &all[done..], recent: &recent, undone_imports, is_cancelled: &|| false };
+        let many = ManySeries { store, series: &all[done..], recent: &recent, undone_imports, is_cancelled: &|| false };
         for found in many.search(reach, &|index, search| find(done + index, search)).unwrap() {
-            let alone = Search::new(shelf, draft.find(all[done]), all[done], &|| false).without_imports(undone_imports);
+            let alone = Search::new(store, draft.find(all[done]), all[done], &|| false).without_imports(undone_imports);
             let alone = find(done, alone).unwrap();
             // A page from memory may be longer.
             let length = if alone.next_us.is_some() { alone.points.len().min(found.points.len()) } else { usize::MAX };
@@ -87,7 +87,7 @@ fn assert_same(
     }
 }
 
-fn of_days(shelf: &Shelf, draft: &Draft, days: Range<i64>) {
+fn of_days(store: &SegmentStore, draft: &Draft, days: Range<i64>) {
     let borders_us: Vec<i64> = (days.start..=days.end).map(|day| day * DAY_US).collect();
     let span = days.start * DAY_US..days.end * DAY_US;
     let find = |aggregation, search: Search<'_>| {
@@ -95,7 +95,7 @@ fn of_days(shelf: &Shelf, draft: &Draft, days: Range<i64>) {
         let query = Query { from_us, until_us, now_us, points_max: 1, aggregation, minimum: None, maximum: None };
         search.summarize_periods(query, &borders_us)
     };
-    assert_same(shelf, draft, &Reach::Counters(span.clone()), &find);
+    assert_same(store, draft, &Reach::Counters(span.clone()), &find);
 }
 
 proptest! {
@@ -103,16 +103,16 @@ proptest! {
 
     #[test]
     fn periods_and_pages_are_those_of_a_search_for_each(first in 0..DAYS, days in 1..30_i64) {
-        let (_dir, shelf, draft) = town();
-        of_days(&shelf, &draft, first..first + days);
+        let (_dir, store, draft) = town();
+        of_days(&store, &draft, first..first + days);
         let span = first * DAY_US..(first + days) * DAY_US;
-        assert_same(&shelf, &draft, &Reach::Span(span.clone()), &|_, search| search.page(span.clone()));
+        assert_same(&store, &draft, &Reach::Span(span.clone()), &|_, search| search.page(span.clone()));
     }
 }
 
 #[test]
 fn a_pass_opens_each_file_once_for_all_series_and_stops_when_it_is_cancelled() {
-    let (_dir, shelf, _) = town();
+    let (_dir, store, _) = town();
     let devices = [0, 2, 3, 6].map(device);
     let series = devices.each_ref().map(|device| Series { device, attribute: "gain" });
     let span = 31 * DAY_US..60 * DAY_US;
@@ -121,7 +121,7 @@ fn a_pass_opens_each_file_once_for_all_series_and_stops_when_it_is_cancelled() {
         let is_cancelled = &|| opened.replace(opened.get() + 1) >= files_max;
         let recent = &vec![Vec::new(); series.len()];
         let many =
-            ManySeries { shelf: &shelf, series: &series, recent, undone_imports: UndoneImports::NONE, is_cancelled };
+            ManySeries { store: &store, series: &series, recent, undone_imports: UndoneImports::NONE, is_cancelled };
         many.search(&Reach::Span(span.clone()), &|_, search| search.retirements(i64::MAX))
     };
     assert!(matches!(search(3), Err(SearchError::Cancelled)));

@@ -12,9 +12,9 @@ const HOUR_US: i64 = DAY_US / 24;
 const ANY: MergeLimits = MergeLimits { entry: u64::MAX, bytes: u64::MAX };
 
 /// A file of one entry for each hour. Each has a late reading, and a text that only it has.
-fn shelf_with(hours: impl Iterator<Item = i64>) -> (TempDir, Shelf) {
+fn store_with(hours: impl Iterator<Item = i64>) -> (TempDir, SegmentStore) {
     let dir = tempfile::tempdir().unwrap();
-    let mut shelf = Shelf::open(dir.path()).unwrap();
+    let mut store = SegmentStore::open(dir.path()).unwrap();
     for hour in hours {
         let mut draft = Draft::after(hour.unsigned_abs());
         for device in ["a/lamp-1", "a/lamp-2"] {
@@ -25,17 +25,17 @@ fn shelf_with(hours: impl Iterator<Item = i64>) -> (TempDir, Shelf) {
         let series = draft.named_series(&format!("a/sign-{hour}"), "show");
         draft.push(series, Event::Command, hour * HOUR_US, &Value::Text("full".into()), "anna");
         draft.reach(draft.last() + 1, hour * HOUR_US);
-        shelf.add(&draft).unwrap();
+        store.add(&draft).unwrap();
     }
-    (dir, shelf)
+    (dir, store)
 }
 
-fn merge_all(shelf: &mut Shelf, limits: MergeLimits) -> Vec<Entries> {
-    while let Some(merge) = shelf.next_merge(limits, Sums::NONE) {
-        let content = merge.content(shelf, Sums::NONE);
-        shelf.complete(&merge, content).unwrap();
+fn merge_all(store: &mut SegmentStore, limits: MergeLimits) -> Vec<Entries> {
+    while let Some(merge) = store.next_merge(limits, Sums::NONE) {
+        let content = merge.content(store, Sums::NONE);
+        store.complete(&merge, content).unwrap();
     }
-    shelf.entries()
+    store.entries()
 }
 
 /// Of all files in the directory, as other programs see them.
@@ -52,66 +52,66 @@ fn rows(dir: &Path) -> Vec<String> {
 
 #[test]
 fn each_past_day_becomes_one_file_with_the_same_rows() {
-    let (dir, mut shelf) = shelf_with(5..51);
+    let (dir, mut store) = store_with(5..51);
     let before = rows(dir.path());
-    assert_eq!(merge_all(&mut shelf, MergeLimits { entry: 47, ..ANY }).len(), 1 + 24 + 3);
-    assert_eq!(merge_all(&mut shelf, ANY), [(6, 24), (25, 48), (49, 49), (50, 50), (51, 51)]);
+    assert_eq!(merge_all(&mut store, MergeLimits { entry: 47, ..ANY }).len(), 1 + 24 + 3);
+    assert_eq!(merge_all(&mut store, ANY), [(6, 24), (25, 48), (49, 49), (50, 50), (51, 51)]);
     assert_eq!(rows(dir.path()), before);
 }
 
 #[test]
 fn a_gap_stays_visible_and_another_replicas_day_fills_it() {
-    let (dir, mut shelf) = shelf_with((0..25).filter(|hour| *hour != 9));
-    assert_eq!(merge_all(&mut shelf, ANY), [(1, 9), (11, 24), (25, 25)]);
-    let (other_dir, mut other) = shelf_with(0..25);
+    let (dir, mut store) = store_with((0..25).filter(|hour| *hour != 9));
+    assert_eq!(merge_all(&mut store, ANY), [(1, 9), (11, 24), (25, 25)]);
+    let (other_dir, mut other) = store_with(0..25);
     merge_all(&mut other, ANY);
-    for set in shelf.lacks(&other.names(), 26) {
-        set.iter().for_each(|name| shelf.stage(name, &std::fs::read(other.path(name).unwrap()).unwrap()).unwrap());
-        shelf.install(&set).unwrap();
+    for set in store.lacks(&other.names(), 26) {
+        set.iter().for_each(|name| store.stage(name, &std::fs::read(other.path(name).unwrap()).unwrap()).unwrap());
+        store.install(&set).unwrap();
     }
     assert_eq!(rows(dir.path()), rows(other_dir.path()));
 }
 
 #[test]
 fn a_crash_at_any_step_loses_and_doubles_nothing() {
-    let (whole_dir, whole) = shelf_with(20..25);
+    let (whole_dir, whole) = store_with(20..25);
     let merge = whole.next_merge(ANY, Sums::NONE).unwrap();
     let content = merge.content(&whole, Sums::NONE).unwrap();
     let merged = name(merge.entries());
     // `None`: before the rename. The parts may then be deleted in any order, since the directory is not synced.
     for deleted in [None].into_iter().chain((0..16).map(Some)) {
-        let (dir, shelf) = shelf_with(20..25);
-        shelf.stage(&merged, &content).unwrap();
+        let (dir, store) = store_with(20..25);
+        store.stage(&merged, &content).unwrap();
         if let Some(deleted) = deleted {
-            std::fs::rename(shelf.staged_path(&merged), dir.path().join(&merged)).unwrap();
-            let parts = shelf.segments.iter().enumerate().filter(|(index, _)| deleted & (1 << index) != 0);
+            std::fs::rename(store.staged_path(&merged), dir.path().join(&merged)).unwrap();
+            let parts = store.segments.iter().enumerate().filter(|(index, _)| deleted & (1 << index) != 0);
             parts.for_each(|(_, part)| std::fs::remove_file(&part.path).unwrap());
         }
-        assert_eq!(Shelf::open(dir.path()).unwrap().gaps(26), []);
+        assert_eq!(SegmentStore::open(dir.path()).unwrap().gaps(26), []);
         assert_eq!(rows(dir.path()), rows(whole_dir.path()), "{deleted:?}");
     }
 }
 
 #[test]
 fn a_damaged_part_becomes_a_gap_and_a_part_that_has_expired_stops_the_merge() {
-    let (_dir, mut shelf) = shelf_with(20..25);
-    let merge = shelf.next_merge(ANY, Sums::NONE).unwrap();
-    let content = merge.content(&shelf, Sums::NONE);
-    shelf.prune(Bounds { age: Duration::from_hours(3), confirmed_us: i64::MAX, bytes: u64::MAX }, Sums::NONE).unwrap();
-    shelf.complete(&merge, content).unwrap();
-    assert_eq!(shelf.names().len(), 5);
+    let (_dir, mut store) = store_with(20..25);
+    let merge = store.next_merge(ANY, Sums::NONE).unwrap();
+    let content = merge.content(&store, Sums::NONE);
+    store.prune(Bounds { age: Duration::from_hours(3), confirmed_us: i64::MAX, bytes: u64::MAX }, Sums::NONE).unwrap();
+    store.complete(&merge, content).unwrap();
+    assert_eq!(store.names().len(), 5);
 
-    std::fs::write(&shelf.segments[2].path, "damaged").unwrap();
-    let merge = shelf.next_merge(ANY, Sums::NONE).unwrap();
-    let content = merge.content(&shelf, Sums::NONE);
-    assert!(shelf.complete(&merge, content).is_err());
-    assert!(shelf.gaps(26)[0].damaged.is_some());
+    std::fs::write(&store.segments[2].path, "damaged").unwrap();
+    let merge = store.next_merge(ANY, Sums::NONE).unwrap();
+    let content = merge.content(&store, Sums::NONE);
+    assert!(store.complete(&merge, content).is_err());
+    assert!(store.gaps(26)[0].damaged.is_some());
 }
 
 #[test]
 fn merging_keeps_no_reading_for_longer() {
-    let (_dir, mut shelf) = shelf_with(0..50);
-    merge_all(&mut shelf, ANY);
-    shelf.prune(Bounds { age: Duration::from_hours(48), confirmed_us: i64::MAX, bytes: u64::MAX }, Sums::NONE).unwrap();
-    assert_eq!(shelf.expired_us(), Some(23 * HOUR_US));
+    let (_dir, mut store) = store_with(0..50);
+    merge_all(&mut store, ANY);
+    store.prune(Bounds { age: Duration::from_hours(48), confirmed_us: i64::MAX, bytes: u64::MAX }, Sums::NONE).unwrap();
+    assert_eq!(store.expired_us(), Some(23 * HOUR_US));
 }
