@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::Context;
 use kvarter_api::Client;
 use kvarter_simulator::{
-    CityOptions, Dials, LoadedStreets, Past, PlayOptions, PlayReport, PlayStatus, Player, ReplaySpan, Speed, World,
+    CityOptions, FaultProfile, LoadedStreets, Past, PlayOptions, PlayReport, PlayStatus, Player, ReplaySpan, Speed, World,
     WorldClock, town_start, wall_clock,
 };
 use tokio::sync::watch;
@@ -69,7 +69,7 @@ impl Play {
             .with_context(|| format!("{} is not the clock of a town; start with --clean", clock.display()))?;
         let city = CityOptions { seed, streets: streets.map(|streets| streets.map.clone()), ..CityOptions::default() };
         // With the measured outages, dozens of silent devices would hide everything else.
-        let reliable = CityOptions { dials: Dials::default(), ..city.clone() };
+        let reliable = CityOptions { fault_profile: FaultProfile::default(), ..city.clone() };
         let live = PlayOptions { gateways: 1, ..options(Speed::Max) };
         let now = wall_clock();
         let (world, opening, options) = match timing {

@@ -34,7 +34,7 @@ use jiff::civil::Date;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::{Client, DistrictName, v1};
 use kvarter_kit::or_empty;
-use kvarter_simulator::{CityOptions, Dials, PlayOptions, PlayReport, Player, Preset, Speed, Steps, World, setting};
+use kvarter_simulator::{CityOptions, FaultProfile, PlayOptions, PlayReport, Player, Preset, Speed, Steps, World, setting};
 use serde_json::{Map, Value, json};
 use tokio::time::{Instant, sleep};
 
@@ -115,8 +115,8 @@ enum Turn {
 /// A city whose devices fail as measured. But none ignores or delays a command, because the cluster then pauses such a
 /// device for minutes of real time, which are hours here.
 fn city(preset: Preset, seed: u64) -> CityOptions {
-    let dials = Dials { ignored_commands: 0.0, slow_acknowledgements: 0.0, ..Dials::measured() };
-    CityOptions { seed, preset, dials, ..CityOptions::default() }
+    let fault_profile = FaultProfile { ignored_commands: 0.0, slow_acknowledgements: 0.0, ..FaultProfile::measured() };
+    CityOptions { seed, preset, fault_profile, ..CityOptions::default() }
 }
 
 /// What is played for a service.

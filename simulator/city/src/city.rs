@@ -40,7 +40,7 @@ use buses::Buses;
 use charger::Charger;
 use charging::{ChargingAccount, ChargingMetrics};
 use complaints::complaints;
-use fault_profile::{Dials, Obedience, is_on_radio};
+use fault_profile::{FaultProfile, Obedience, is_on_radio};
 use faults::Faults;
 use fleet::Fleet;
 use light::{LightAccount, LightMetrics};
@@ -96,7 +96,7 @@ impl SimulatedCity {
         plan: Plan,
         start: Timestamp,
         signals: &[Signal],
-        usual: Dials,
+        usual: FaultProfile,
         scenario: Option<&Scenario>,
     ) -> Self {
         let course = Course::new(scenario, start, usual);
@@ -225,8 +225,8 @@ impl SimulatedCity {
     ) -> Obedience {
         let (kind, ordinal) = self.plan.role(device);
         self.orders += 1;
-        let dials = self.course.dials(at, self.plan.remoteness(kind, ordinal));
-        let obedience = dials.obedience(self.plan.seed, device, self.orders);
+        let fault_profile = self.course.fault_profile(at, self.plan.remoteness(kind, ordinal));
+        let obedience = fault_profile.obedience(self.plan.seed, device, self.orders);
         if obedience == Obedience::Ignored {
             return obedience;
         }
@@ -322,12 +322,12 @@ impl SimulatedCity {
         if !is_on_radio(kind) && !self.course.effect(due, remoteness).has_power {
             return;
         }
-        let dials = self.course.dials(due, remoteness);
-        if dials.outage_end(self.plan.seed, device, kind, due).is_some() {
+        let fault_profile = self.course.fault_profile(due, remoteness);
+        if fault_profile.outage_end(self.plan.seed, device, kind, due).is_some() {
             return;
         }
-        let buffer = SignedDuration::from_secs_f64(dials.buffer_s);
-        let Some(arrival) = dials.arrival(self.plan.seed, device, signals[0], due, interval) else { return };
+        let buffer = SignedDuration::from_secs_f64(fault_profile.buffer_s);
+        let Some(arrival) = fault_profile.arrival(self.plan.seed, device, signals[0], due, interval) else { return };
         let from = readings.len();
         self.measure(device, signals, (arrival.measured, arrival.observed), readings);
         if arrival.is_doubled {
@@ -382,15 +382,15 @@ impl SimulatedCity {
             self.drive_buses(measured);
         }
         let remoteness = self.plan.remoteness(kind, ordinal);
-        let firmware = self.course.dials(measured, remoteness).firmware(self.plan.seed, device, measured);
+        let firmware = self.course.fault_profile(measured, remoteness).firmware(self.plan.seed, device, measured);
         let shown = firmware.stuck_at.unwrap_or(measured);
         let sky = self.sky(shown);
-        let (site, dials) = (Site::new(self, device, shown, &sky), self.course.dials(measured, remoteness));
+        let (site, fault_profile) = (Site::new(self, device, shown, &sky), self.course.fault_profile(measured, remoteness));
         let mut draw = Draw::new(self.plan.seed, Subject::Transport, device.0, -measured.as_millisecond());
         let observed = self.setpoints.after_orders(device, observed);
         for signal in signals {
             let Some(value) = site.reading(*signal) else { continue };
-            let value = dials.spoil(&firmware, *signal, value, &mut draw);
+            let value = fault_profile.spoil(&firmware, *signal, value, &mut draw);
             readings.push(TimedReading { observed, device, signal: *signal, value });
         }
     }

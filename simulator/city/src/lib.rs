@@ -26,7 +26,7 @@ pub use causes::calendar::{DayType, LocalTime, midnight};
 pub use causes::electricity_price;
 pub use city::buses::BusArrival;
 pub use city::charging::ChargingMetrics;
-pub use city::fault_profile::{Dials, Obedience};
+pub use city::fault_profile::{FaultProfile, Obedience};
 pub use city::faults::Fault;
 pub use city::fleet::{FleetMetrics, FleetVehicle, Job};
 pub use city::light::{LightMetrics, LightMet};

@@ -18,7 +18,7 @@ use jiff::Timestamp;
 use crate::city::SimulatedCity;
 use crate::city::buses::BusArrival;
 use crate::city::charging::ChargingMetrics;
-use crate::city::fault_profile::{Dials, Obedience};
+use crate::city::fault_profile::{FaultProfile, Obedience};
 use crate::city::fleet::zone;
 use crate::city::light::LightMetrics;
 use crate::city::plan::{District, Plan};
@@ -43,7 +43,7 @@ pub struct CityOptions {
     pub preset: Preset,
     /// Total number; by default that of the preset.
     pub devices: Option<u32>,
-    pub dials: Dials,
+    pub fault_profile: FaultProfile,
     pub scenario: Option<Scenario>,
     /// The streets of a real town, instead of those that the seed gives. Unless `devices` is set, their length decides
     /// how many devices there are.
@@ -65,8 +65,8 @@ pub struct World {
 impl Default for CityOptions {
     /// A village with the faults of measured data.
     fn default() -> Self {
-        let (preset, dials) = (Preset::Village, Dials::measured());
-        Self { seed: 1, preset, devices: None, dials, scenario: None, streets: None }
+        let (preset, fault_profile) = (Preset::Village, FaultProfile::measured());
+        Self { seed: 1, preset, devices: None, fault_profile, scenario: None, streets: None }
     }
 }
 
@@ -95,7 +95,7 @@ impl CityOptions {
 
     /// The city from `start` on; `name` is the prefix of its districts' names.
     fn city(&self, name: &str, signals: &[Signal], start: Timestamp) -> SimulatedCity {
-        SimulatedCity::new(self.plan(name), start, signals, self.dials.clone(), self.scenario.as_ref())
+        SimulatedCity::new(self.plan(name), start, signals, self.fault_profile.clone(), self.scenario.as_ref())
     }
 
     fn plan(&self, name: &str) -> Plan {
@@ -121,7 +121,7 @@ impl World {
     /// A number of devices of one kind, which never fail and report `signals`, from `start` on, without end.
     pub fn of_kind(seed: u64, (kind, devices): (SimulatedKind, u32), signals: &[Signal], start: Timestamp) -> Self {
         let plan = Plan::new(kind.name(), seed, Preset::Aarhus.centre(), Counts::only(&[(kind, devices)]));
-        let city = SimulatedCity::new(plan, start, signals, Dials::default(), None);
+        let city = SimulatedCity::new(plan, start, signals, FaultProfile::default(), None);
         Self { start, city: Box::new(city), part: None, replay: None, has_titles: false }
     }
 
@@ -146,7 +146,7 @@ impl World {
         let of_segments = Signal::ALL.into_iter().filter(|signal| signal.kind() == SimulatedKind::RoadSegment);
         let signals: Vec<Signal> = LAMP_SIGNALS.into_iter().chain(of_segments).collect();
         let start = replay.start();
-        let city = SimulatedCity::new(plan, start, &signals, Dials::default(), None);
+        let city = SimulatedCity::new(plan, start, &signals, FaultProfile::default(), None);
         Ok(Self { start, city: Box::new(city), part: None, replay: Some(replay), has_titles: false })
     }
 
@@ -158,7 +158,7 @@ impl World {
     fn recorded(replay: Replay) -> Self {
         let (start, counts) = (replay.start(), Counts::only(&[(SimulatedKind::Luminaire, replay.lamps)]));
         let plan = Plan::new("replay", 0, Preset::Aarhus.centre(), counts);
-        let lights = SimulatedCity::new(plan, start, &LAMP_SIGNALS, Dials::default(), None);
+        let lights = SimulatedCity::new(plan, start, &LAMP_SIGNALS, FaultProfile::default(), None);
         Self { start, city: Box::new(lights), part: None, replay: Some(replay), has_titles: false }
     }
 

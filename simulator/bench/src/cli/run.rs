@@ -8,7 +8,7 @@ use clap::Args;
 use jiff::Timestamp;
 use kvarter_kit::parse_duration;
 use kvarter_simulator::{
-    CityOptions, Dials, PlayOptions, PlayReport, PlayStatus, Player, Preset, Scenario, Speed, World, WorldClock,
+    CityOptions, FaultProfile, PlayOptions, PlayReport, PlayStatus, Player, Preset, Scenario, Speed, World, WorldClock,
     town_start, wall_clock,
 };
 use tokio::sync::watch;
@@ -174,7 +174,7 @@ impl RunArgs {
             seed: self.seed,
             preset: self.preset,
             devices: self.devices,
-            dials: Dials::measured(),
+            fault_profile: FaultProfile::measured(),
             scenario,
             streets,
         };

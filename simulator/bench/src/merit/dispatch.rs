@@ -15,7 +15,7 @@ const STEPS_SEEN: usize = 3;
 
 /// The devices of these kinds in all districts. Vehicles have no outages, since the usual rules have none either.
 pub(super) fn town(mut options: CityOptions, kinds: &'static [SimulatedKind], start: Timestamp) -> World {
-    options.dials.outages = 0.0;
+    options.fault_profile.outages = 0.0;
     let name = options.preset.to_string();
     let part = WatchedPart { name, kinds, districts: u32::MAX, watched_from: start, watched_to: start };
     World::part(&options, &part, start)

@@ -15,7 +15,7 @@ use jiff::civil::DateTime;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::{Client, v1};
 use kvarter_simulator::{
-    CityOptions, Dials, Fault, Preset, Signal, SimulatedKind, WatchedPart, World, midnight, wall_clock,
+    CityOptions, FaultProfile, Fault, Preset, Signal, SimulatedKind, WatchedPart, World, midnight, wall_clock,
 };
 
 use super::lock_step::LockStep;
@@ -114,10 +114,10 @@ impl Plant {
 
     /// Its devices lose reports as measured ones do, and have no other faults.
     fn world(&self, seed: u64, name: String) -> World {
-        let Dials { loss, radio_loss, .. } = Dials::measured();
-        let dials = Dials { loss, radio_loss, ..Dials::default() };
+        let FaultProfile { loss, radio_loss, .. } = FaultProfile::measured();
+        let fault_profile = FaultProfile { loss, radio_loss, ..FaultProfile::default() };
         let devices = Some(self.devices);
-        let options = CityOptions { seed, preset: Preset::Village, devices, dials, ..CityOptions::default() };
+        let options = CityOptions { seed, preset: Preset::Village, devices, fault_profile, ..CityOptions::default() };
         let start = self.automatic_from() - self.learning;
         let part = WatchedPart { name, kinds: self.kinds, districts: 1, watched_from: start, watched_to: start };
         let mut world = World::part(&options, &part, start);

@@ -6,7 +6,7 @@ use kvarter_api::Client;
 use kvarter_simulator::SimulatedKind::{
     Battery, Building, ElectricityPrice, EvCharger, Solar, Transformer, Weather, WindTurbine,
 };
-use kvarter_simulator::{ChargingMetrics, Dials, Preset, Signal, midnight};
+use kvarter_simulator::{ChargingMetrics, FaultProfile, Preset, Signal, midnight};
 
 use super::buildings::{DISCOMFORT, discomfort};
 use super::lock_step::{LockStep, town};
@@ -36,7 +36,7 @@ impl TransformerPlan {
         let (mut options, from) = (city(Preset::Village, self.seed), midnight(date(2025, 2, 3)));
         options.devices = Some(DEVICES);
         if !self.faults {
-            options.dials = Dials::default();
+            options.fault_profile = FaultProfile::default();
         }
         let (kinds, until) = (
             &[Transformer, Battery, Solar, WindTurbine, EvCharger, Building, Weather, ElectricityPrice],

@@ -84,7 +84,7 @@ impl WastePlan {
         let recorded = self.bins.as_deref().map(RecordedBins::load).transpose()?;
         let mut options = CityOptions { devices: Some(self.devices), ..city(Preset::Aarhus, self.seed) };
         if recorded.as_ref().is_some_and(RecordedBins::has_readings) {
-            (options.dials.radio_loss, options.dials.radio_outages) = (0.0, 0.0);
+            (options.fault_profile.radio_loss, options.fault_profile.radio_outages) = (0.0, 0.0);
         }
         let mut world = dispatch::town(options, &KINDS, moment(0, 0)).of_waste(recorded);
         let moments = (0..LEARNING_DAYS + self.days).flat_map(|day| LOOKS.map(|minute| moment(day, minute)));

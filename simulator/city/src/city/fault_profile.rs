@@ -20,7 +20,7 @@ const ERROR_VALUE: f64 = -999.0;
 /// `[change.dials]`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Dials {
+pub struct FaultProfile {
     /// Maximum time from observation to arrival of a report, limited to half an interval. Assumed.
     pub jitter_max_s: f64,
     /// Share of lost reports: from the traffic feed, where one was missing.
@@ -85,7 +85,7 @@ pub(crate) struct Firmware {
     pub(crate) is_poisoned: bool,
 }
 
-impl Dials {
+impl FaultProfile {
     /// The measured and assumed defaults, without poison.
     pub fn measured() -> Self {
         Self {
@@ -271,14 +271,14 @@ mod tests {
 
     #[test]
     fn a_feed_is_as_complete_as_the_measured_one() {
-        let dials = Dials::measured();
+        let fault_profile = FaultProfile::measured();
         let (mut due, mut here) = (0.0, 0.0);
         for device in (0..200).map(DeviceIndex) {
             for moment in moments(288 * 14) {
                 due += 1.0;
                 let kind = SimulatedKind::TrafficFlowSensor;
-                if dials.outage_end(5, device, kind, moment).is_none()
-                    && dials.arrival(5, device, Signal::TrafficFlowSensorIntensity, moment, INTERVAL).is_some()
+                if fault_profile.outage_end(5, device, kind, moment).is_none()
+                    && fault_profile.arrival(5, device, Signal::TrafficFlowSensorIntensity, moment, INTERVAL).is_some()
                 {
                     here += 1.0;
                 }
@@ -290,10 +290,10 @@ mod tests {
 
     #[test]
     fn bins_double_and_lose_as_measured() {
-        let dials = Dials::measured();
+        let fault_profile = FaultProfile::measured();
         let arrivals = |of: fn(&Arrival) -> bool| {
             let all = moments(40_000)
-                .filter_map(|due| dials.arrival(5, DeviceIndex(1), Signal::WasteContainerFillingLevel, due, INTERVAL));
+                .filter_map(|due| fault_profile.arrival(5, DeviceIndex(1), Signal::WasteContainerFillingLevel, due, INTERVAL));
             let arrived: Vec<_> = all.collect();
             (arrived.len() as f64, arrived.iter().filter(|arrival| of(arrival)).count() as f64)
         };
@@ -305,27 +305,27 @@ mod tests {
 
     #[test]
     fn without_faults_everything_arrives_as_it_was_measured() {
-        let dials = Dials::default();
+        let fault_profile = FaultProfile::default();
         for due in moments(500) {
             let arrival = Arrival { measured: due, observed: due, is_doubled: false, delay: None };
-            assert_eq!(dials.arrival(5, DeviceIndex(3), Signal::BusSpeed, due, INTERVAL), Some(arrival));
+            assert_eq!(fault_profile.arrival(5, DeviceIndex(3), Signal::BusSpeed, due, INTERVAL), Some(arrival));
             let healthy = Firmware { stuck_at: None, has_wrong_unit: false, is_poisoned: false };
-            assert_eq!(dials.firmware(5, DeviceIndex(3), due), healthy);
-            assert_eq!(dials.outage_end(5, DeviceIndex(3), SimulatedKind::Bus, due), None);
+            assert_eq!(fault_profile.firmware(5, DeviceIndex(3), due), healthy);
+            assert_eq!(fault_profile.outage_end(5, DeviceIndex(3), SimulatedKind::Bus, due), None);
         }
-        assert_eq!(dials.obedience(5, DeviceIndex(3), 9), Obedience::Prompt);
+        assert_eq!(fault_profile.obedience(5, DeviceIndex(3), 9), Obedience::Prompt);
     }
 
     #[test]
-    fn each_dial_shows() {
-        let whole = Dials {
+    fn each_setting_has_an_effect() {
+        let whole = FaultProfile {
             stuck: 1.0,
             out_of_range: 1.0,
             wrong_unit: 1.0,
             clock_skew: 1.0,
             clock_skew_max_s: 60.0,
             jitter_max_s: 20.0,
-            ..Dials::default()
+            ..FaultProfile::default()
         };
         let (device, due) = (DeviceIndex(3), moments(9).last().unwrap());
         let firmware = whole.firmware(5, device, due);
@@ -337,16 +337,16 @@ mod tests {
         let mut draw = Draw::new(5, Subject::Noise, 3, 0);
         let spoiled = whole.spoil(&firmware, Signal::BusSpeed, Value::Number(36.0), &mut draw);
         assert_eq!(spoiled, Value::Number(ERROR_VALUE));
-        let sane = Dials { out_of_range: 0.0, ..whole.clone() };
+        let sane = FaultProfile { out_of_range: 0.0, ..whole.clone() };
         assert_eq!(sane.spoil(&firmware, Signal::BusSpeed, Value::Number(36.0), &mut draw), Value::Number(10.0));
         let arrival = whole.arrival(5, device, Signal::BusSpeed, due, INTERVAL).unwrap();
         assert!(arrival.measured < due && arrival.observed != arrival.measured);
-        let poisoned = Dials { poison: 1.0, ..Dials::default() };
+        let poisoned = FaultProfile { poison: 1.0, ..FaultProfile::default() };
         let firmware = poisoned.firmware(5, device, due);
         assert_eq!(poisoned.spoil(&firmware, Signal::BusSpeed, Value::Number(1.0), &mut draw), Value::Poison);
-        let deaf = Dials { ignored_commands: 1.0, ..Dials::default() };
+        let deaf = FaultProfile { ignored_commands: 1.0, ..FaultProfile::default() };
         assert_eq!(deaf.obedience(5, device, 1), Obedience::Ignored);
-        let slow = Dials { slow_acknowledgements: 1.0, slow_acknowledgement_max_s: 9.0, ..Dials::default() };
+        let slow = FaultProfile { slow_acknowledgements: 1.0, slow_acknowledgement_max_s: 9.0, ..FaultProfile::default() };
         assert!(matches!(slow.obedience(5, device, 1), Obedience::Slow(_)));
     }
 }

@@ -9,12 +9,12 @@ use jiff::civil::Time;
 use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
 
-use super::fault_profile::{Dials, milliseconds};
+use super::fault_profile::{FaultProfile, milliseconds};
 use crate::causes::calendar::LocalTime;
 use crate::clock::parse_time;
 
 /// A day in seconds. No setting needs a higher value.
-const DIAL_MAX: f64 = 86_400.0;
+const FAULT_SETTING_MAX: f64 = 86_400.0;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ScenarioError {
@@ -73,9 +73,9 @@ struct Change {
     /// Whether the grid supplies the place.
     #[serde(default = "yes")]
     power: bool,
-    /// Changed fault settings, with the names of [`Dials`].
-    #[serde(default)]
-    dials: toml::Table,
+    /// Changed fault settings, with the names of [`FaultProfile`].
+    #[serde(default, rename = "dials")]
+    fault_settings: toml::Table,
 }
 
 /// The effect of a scenario on one place at one moment.
@@ -94,7 +94,7 @@ pub(crate) struct Effect {
 pub(crate) struct Course {
     acts: Vec<Act>,
     /// The fault settings where no change applies.
-    pub(crate) usual: Dials,
+    pub(crate) usual: FaultProfile,
 }
 
 #[derive(Clone, Debug)]
@@ -103,7 +103,7 @@ struct Act {
     from: Timestamp,
     to: Timestamp,
     /// All fault settings while the change applies; `None` if it changes none.
-    dials: Option<Dials>,
+    fault_profile: Option<FaultProfile>,
 }
 
 /// The end of a blackout.
@@ -144,18 +144,18 @@ impl Change {
         }
         let is_sane = |value: &toml::Value| {
             let number = value.as_float().or(value.as_integer().map(|whole| whole as f64));
-            number.is_some_and(|number| (0.0..=DIAL_MAX).contains(&number))
+            number.is_some_and(|number| (0.0..=FAULT_SETTING_MAX).contains(&number))
         };
-        if let Some((name, _)) = self.dials.iter().find(|(_, value)| !is_sane(value)) {
-            return Err(format!("dials: `{name}` must be a number from 0 to {DIAL_MAX}"));
+        if let Some((name, _)) = self.fault_settings.iter().find(|(_, value)| !is_sane(value)) {
+            return Err(format!("dials: `{name}` must be a number from 0 to {FAULT_SETTING_MAX}"));
         }
-        self.dials_over(&Dials::measured()).map(|_| ())
+        self.fault_profile_over(&FaultProfile::measured()).map(|_| ())
     }
 
     /// `usual` with the fault settings of this change.
-    fn dials_over(&self, usual: &Dials) -> Result<Dials, String> {
+    fn fault_profile_over(&self, usual: &FaultProfile) -> Result<FaultProfile, String> {
         let mut table = toml::Table::try_from(usual).map_err(|error| error.to_string())?;
-        for (name, value) in &self.dials {
+        for (name, value) in &self.fault_settings {
             table.insert(name.clone(), value.clone());
         }
         table.try_into().map_err(|error| format!("dials: {}", error.message()))
@@ -184,7 +184,7 @@ impl Effect {
 
 impl Course {
     /// The scenario in a world that begins at `start`.
-    pub(crate) fn new(scenario: Option<&Scenario>, start: Timestamp, usual: Dials) -> Self {
+    pub(crate) fn new(scenario: Option<&Scenario>, start: Timestamp, usual: FaultProfile) -> Self {
         let changes = scenario.map(|scenario| scenario.changes.as_slice()).unwrap_or_default();
         let midnight = start - milliseconds(LocalTime::of(start).hour * 3_600.0);
         let act = |change: &Change| {
@@ -192,8 +192,8 @@ impl Course {
                 + SignedDuration::from_secs(i64::from(change.at.hour()) * 3_600 + i64::from(change.at.minute()) * 60);
             let from = midnight + at;
             // They were checked when the file was read.
-            let dials = change.dials_over(&usual).ok().filter(|_| !change.dials.is_empty());
-            Act { change: change.clone(), from, to: from + change.duration, dials }
+            let fault_profile = change.fault_profile_over(&usual).ok().filter(|_| !change.fault_settings.is_empty());
+            Act { change: change.clone(), from, to: from + change.duration, fault_profile }
         };
         Self { acts: changes.iter().map(act).collect(), usual }
     }
@@ -212,9 +212,9 @@ impl Course {
             rain_mm_h,
             temperature: 0.0,
             power: true,
-            dials: toml::Table::new(),
+            fault_settings: toml::Table::new(),
         };
-        self.acts.push(Act { change, from, to: from + duration, dials: None });
+        self.acts.push(Act { change, from, to: from + duration, fault_profile: None });
     }
 
     /// The effect at `moment` in a district; `remoteness` is the share of all districts nearer to the centre.
@@ -228,16 +228,16 @@ impl Course {
     }
 
     /// The fault settings at a place. Of several changes, the last one in the file applies.
-    pub(crate) fn dials(&self, moment: Timestamp, remoteness: f64) -> &Dials {
-        self.in_force(moment, remoteness).filter_map(|act| act.dials.as_ref()).last().unwrap_or(&self.usual)
+    pub(crate) fn fault_profile(&self, moment: Timestamp, remoteness: f64) -> &FaultProfile {
+        self.in_force(moment, remoteness).filter_map(|act| act.fault_profile.as_ref()).last().unwrap_or(&self.usual)
     }
 
     /// The ends of all blackouts.
     pub(crate) fn restarts(&self) -> Vec<Restart> {
         let blackouts = self.acts.iter().filter(|act| !act.change.power);
         let restart = |act: &Act| {
-            let dials = act.dials.as_ref().unwrap_or(&self.usual);
-            Restart { at: act.to, spread: milliseconds(dials.reconnect_spread_s), part: act.change.part }
+            let fault_profile = act.fault_profile.as_ref().unwrap_or(&self.usual);
+            Restart { at: act.to, spread: milliseconds(fault_profile.reconnect_spread_s), part: act.change.part }
         };
         blackouts.map(restart).collect()
     }

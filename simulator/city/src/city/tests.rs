@@ -17,7 +17,7 @@ fn after(minutes: i64) -> Timestamp {
 
 fn village(scenario: Option<&Scenario>) -> SimulatedCity {
     let plan = Plan::new("village", 7, Preset::Village.centre(), Preset::Village.counts());
-    SimulatedCity::new(plan, start(), &Signal::ALL, Dials::default(), scenario)
+    SimulatedCity::new(plan, start(), &Signal::ALL, FaultProfile::default(), scenario)
 }
 
 /// The readings of all reports that are due before `end`.
@@ -161,7 +161,7 @@ fn a_signal_reports_its_cars_last_and_for_the_same_lanes() {
     let signals: Vec<Signal> =
         Signal::ALL.into_iter().filter(|signal| signal.kind() == SimulatedKind::TrafficSignal).collect();
     let plan = Plan::new("village", 7, Preset::Village.centre(), Preset::Village.counts());
-    let mut city = SimulatedCity::new(plan, after(6 * 60), &signals, Dials::default(), None);
+    let mut city = SimulatedCity::new(plan, after(6 * 60), &signals, FaultProfile::default(), None);
     let readings = reports(&mut city, after(6 * 60 + 10));
     let length = |reading: &TimedReading| {
         let Value::Text(text) = &reading.value else { panic!("{reading:?}") };
@@ -210,7 +210,7 @@ fn the_shipped_scenarios_are_valid_and_change_the_city() {
     let mut names = Vec::new();
     let trace = |scenario: Option<&Scenario>| {
         let plan = Plan::new("village", 7, Preset::Village.centre(), Preset::Village.counts().scaled(100));
-        let mut city = SimulatedCity::new(plan, start(), &Signal::ALL, Dials::default(), scenario);
+        let mut city = SimulatedCity::new(plan, start(), &Signal::ALL, FaultProfile::default(), scenario);
         reports(&mut city, after(23 * 60))
     };
     let usual = trace(None);
@@ -281,7 +281,7 @@ fn reported(days: i64, act: impl FnOnce(&mut SimulatedCity)) -> BTreeMap<String,
     let signals =
         [Signal::CitizenReportsServiceCode, Signal::CitizenReportsLocation, Signal::CitizenReportsServiceRequestId];
     let plan = Plan::new("odense", 7, Preset::Odense.centre(), Preset::Odense.counts());
-    let mut city = SimulatedCity::new(plan, start(), &signals, Dials::default(), None);
+    let mut city = SimulatedCity::new(plan, start(), &signals, FaultProfile::default(), None);
     act(&mut city);
     let readings = reports(&mut city, after(days * 24 * 60));
     let Shape::Enum(services) = Signal::CitizenReportsServiceCode.shape() else { unreachable!("it is an enumeration") };

@@ -123,12 +123,12 @@ impl World {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{CityOptions, Dials};
+    use crate::{CityOptions, FaultProfile};
 
     /// A town in which a lamp has just failed.
     fn town() -> (World, Timestamp) {
         let start = "2026-01-18T01:30:00Z".parse().unwrap();
-        let mut town = World::live(&CityOptions { dials: Dials::default(), ..CityOptions::default() }, start);
+        let mut town = World::live(&CityOptions { fault_profile: FaultProfile::default(), ..CityOptions::default() }, start);
         town.begin_present(start);
         (town, start + SignedDuration::from_mins(2))
     }

@@ -34,7 +34,7 @@ mod tests {
 
     use super::*;
     use crate::SimulatedKind::{HeatMeter, HeatPlant, HeatSource, WaterPipe, WaterPump, WaterTank};
-    use crate::{CityOptions, Dials, SimulatedKind, WatchedPart};
+    use crate::{CityOptions, FaultProfile, SimulatedKind, WatchedPart};
 
     fn at(hour: i64) -> Timestamp {
         "2025-01-14T00:00:00Z".parse::<Timestamp>().unwrap() + SignedDuration::from_hours(hour)
@@ -42,7 +42,7 @@ mod tests {
 
     fn district(kinds: &'static [SimulatedKind]) -> World {
         let part = WatchedPart { name: "a".to_owned(), kinds, districts: 1, watched_from: at(0), watched_to: at(0) };
-        World::part(&CityOptions { dials: Dials::default(), ..CityOptions::default() }, &part, at(0))
+        World::part(&CityOptions { fault_profile: FaultProfile::default(), ..CityOptions::default() }, &part, at(0))
     }
 
     fn reported(mut world: World, signal: Signal, until: Timestamp) -> Vec<f64> {

@@ -85,7 +85,7 @@ mod tests {
     use kvarter_routing::{Action, StopId};
 
     use super::*;
-    use crate::{CityOptions, Dials, Signal, WatchedPart};
+    use crate::{CityOptions, FaultProfile, Signal, WatchedPart};
 
     fn at(hours: i64) -> Timestamp {
         "2025-03-03T06:00:00Z".parse::<Timestamp>().unwrap() + SignedDuration::from_hours(hours)
@@ -94,7 +94,7 @@ mod tests {
     fn town() -> World {
         let kinds = &[SimulatedKind::WasteContainer, SimulatedKind::FleetVehicle];
         let part = WatchedPart { name: "a".to_owned(), kinds, districts: 9, watched_from: at(0), watched_to: at(0) };
-        World::part(&CityOptions { dials: Dials::default(), ..CityOptions::default() }, &part, at(0))
+        World::part(&CityOptions { fault_profile: FaultProfile::default(), ..CityOptions::default() }, &part, at(0))
     }
 
     #[test]

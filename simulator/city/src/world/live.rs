@@ -28,7 +28,7 @@ impl World {
     pub fn live(options: &CityOptions, start: Timestamp) -> Self {
         let mut plan = options.plan(options.preset.name());
         plan.is_live = true;
-        let city = SimulatedCity::new(plan, start, &Signal::ALL, options.dials.clone(), options.scenario.as_ref());
+        let city = SimulatedCity::new(plan, start, &Signal::ALL, options.fault_profile.clone(), options.scenario.as_ref());
         Self { start, city: Box::new(city), part: None, replay: None, has_titles: true }
     }
 
@@ -81,7 +81,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::{Dials, Value};
+    use crate::{FaultProfile, Value};
 
     /// Half past two in the night before a Sunday.
     fn night() -> Timestamp {
@@ -89,7 +89,7 @@ mod tests {
     }
 
     fn town() -> World {
-        World::live(&CityOptions { seed: 7, dials: Dials::default(), ..CityOptions::default() }, night())
+        World::live(&CityOptions { seed: 7, fault_profile: FaultProfile::default(), ..CityOptions::default() }, night())
     }
 
     #[test]

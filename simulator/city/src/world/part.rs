@@ -50,7 +50,7 @@ impl World {
     fn part_of(plan: Plan, options: &CityOptions, part: &WatchedPart, start: Timestamp) -> Self {
         let signals: Vec<Signal> =
             Signal::ALL.into_iter().filter(|signal| part.kinds.contains(&signal.kind())).collect();
-        let city = SimulatedCity::new(plan, start, &signals, options.dials.clone(), options.scenario.as_ref());
+        let city = SimulatedCity::new(plan, start, &signals, options.fault_profile.clone(), options.scenario.as_ref());
         let all = city.plan.districts();
         let count = part.districts.clamp(1, all);
         let nth = |number: u32| u64::from(number) * u64::from(all) / u64::from(count);

@@ -6,7 +6,7 @@ use kvarter_api::v1;
 
 use super::CityOptions;
 use crate::city::SimulatedCity;
-use crate::city::fault_profile::Dials;
+use crate::city::fault_profile::FaultProfile;
 use crate::device::DeviceIndex;
 use crate::signal::{Signal, SimulatedKind, TimedReading};
 
@@ -27,7 +27,7 @@ impl SampleTown {
     pub fn new(seed: u64, signals: &[Signal], start: Timestamp) -> Self {
         // Vehicles move only when a dispatcher sends them.
         let signals: Vec<_> = signals.iter().copied().filter(|it| it.kind() != SimulatedKind::FleetVehicle).collect();
-        let options = CityOptions { seed, dials: Dials::default(), ..CityOptions::default() };
+        let options = CityOptions { seed, fault_profile: FaultProfile::default(), ..CityOptions::default() };
         let mut city = Box::new(options.city(options.preset.name(), &signals, start));
         // Sums up the meters' past now, so that the first value does not take longer than others.
         city.report_all(&[], start, &mut Vec::new());

@@ -14,13 +14,13 @@ fn start() -> Timestamp {
     "2025-03-03T00:00:00Z".parse().unwrap()
 }
 
-fn options(dials: Dials) -> CityOptions {
-    CityOptions { seed: 7, preset: Preset::Village, devices: Some(250), dials, scenario: None, streets: None }
+fn options(fault_profile: FaultProfile) -> CityOptions {
+    CityOptions { seed: 7, preset: Preset::Village, devices: Some(250), fault_profile, scenario: None, streets: None }
 }
 
 /// Fault settings with which every fault occurs within an hour.
-fn wild() -> Dials {
-    Dials {
+fn wild() -> FaultProfile {
+    FaultProfile {
         late: 0.1,
         duplicates: 0.1,
         outages: 2.0,
@@ -28,7 +28,7 @@ fn wild() -> Dials {
         out_of_range: 0.1,
         wrong_unit: 0.1,
         poison: 0.05,
-        ..Dials::measured()
+        ..FaultProfile::measured()
     }
 }
 
@@ -73,7 +73,7 @@ fn one_seed_is_one_city_with_one_trace() {
 fn a_city_goes_on_from_any_moment_as_if_it_had_run_before() {
     let run = |from: Timestamp| {
         let mut readings = Vec::new();
-        World::city(&options(Dials::default()), from).step(start() + SignedDuration::from_hours(9), &mut readings);
+        World::city(&options(FaultProfile::default()), from).step(start() + SignedDuration::from_hours(9), &mut readings);
         readings
     };
     let middle = start() + SignedDuration::from_mins(317);
@@ -106,7 +106,7 @@ fn a_city_goes_on_from_any_moment_as_if_it_had_run_before() {
 
 #[test]
 fn the_first_values_of_a_meter_include_those_that_it_reports_daily() {
-    let mut world = World::city(&options(Dials::default()), start());
+    let mut world = World::city(&options(FaultProfile::default()), start());
     let first = world.first_values(0..world.device_count());
     let mut later = Vec::new();
     world.step(start() + SignedDuration::from_hours(24), &mut later);
@@ -120,7 +120,7 @@ fn the_first_values_of_a_meter_include_those_that_it_reports_daily() {
 
 #[test]
 fn every_kind_reports_every_signal_within_a_day_and_within_its_range() {
-    let mut world = World::city(&options(Dials::default()), start());
+    let mut world = World::city(&options(FaultProfile::default()), start());
     let mut readings = Vec::new();
     world.step(start() + SignedDuration::from_hours(24), &mut readings);
     let seen: BTreeSet<Signal> = readings.iter().map(|reading| reading.signal).collect();
@@ -144,7 +144,7 @@ fn every_kind_reports_every_signal_within_a_day_and_within_its_range() {
 
 #[test]
 fn a_city_of_a_million_devices_begins_at_once() {
-    let million = CityOptions { preset: Preset::Aarhus, devices: Some(1_000_000), ..options(Dials::measured()) };
+    let million = CityOptions { preset: Preset::Aarhus, devices: Some(1_000_000), ..options(FaultProfile::measured()) };
     let mut world = World::city(&million, start());
     let segments = million.device_count(SimulatedKind::RoadSegment);
     let added = [SimulatedKind::BusStop, SimulatedKind::FleetVehicle, SimulatedKind::SharingStation]
@@ -159,11 +159,11 @@ fn a_city_of_a_million_devices_begins_at_once() {
 
 #[test]
 fn each_street_reports_once() {
-    let mut world = World::city(&options(Dials::default()), start());
+    let mut world = World::city(&options(FaultProfile::default()), start());
     let mut readings = Vec::new();
     world.step(start() + SignedDuration::from_hours(30), &mut readings);
     readings.retain(|reading| reading.signal.kind() == SimulatedKind::RoadSegment);
-    let segments = options(Dials::default()).device_count(SimulatedKind::RoadSegment);
+    let segments = options(FaultProfile::default()).device_count(SimulatedKind::RoadSegment);
     assert_eq!(readings.len(), 8 * segments as usize, "eight values of each");
     let line = readings.iter().find(|reading| reading.signal == Signal::RoadSegmentLocation).unwrap();
     let Value::Text(text) = &line.value else { panic!("a geometry is a text") };

@@ -79,14 +79,14 @@ mod tests {
     use jiff::SignedDuration;
 
     use super::*;
-    use crate::{CityOptions, Dials, Scenario};
+    use crate::{CityOptions, FaultProfile, Scenario};
 
     /// After a winter's day with a set point for all devices of its kind: the figures, and the highest value of `seen`.
     fn day(set: Signal, number: f64, seen: Signal) -> (UtilityMetrics, f64) {
         let start: Timestamp = "2025-01-14T00:00:00Z".parse().unwrap();
         let cloudburst = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/cloudburst.toml");
         let scenario = Some(Scenario::load(cloudburst.as_ref()).unwrap());
-        let mut town = World::city(&CityOptions { dials: Dials::default(), scenario, ..CityOptions::default() }, start)
+        let mut town = World::city(&CityOptions { fault_profile: FaultProfile::default(), scenario, ..CityOptions::default() }, start)
             .reporting(&[seen]);
         town.devices_of(set.kind()).into_iter().for_each(|device| town.set(device, set, number));
         let mut readings = Vec::new();

@@ -4,13 +4,13 @@ use jiff::SignedDuration;
 
 use super::*;
 use crate::city::SimulatedCity;
-use crate::city::fault_profile::Dials;
+use crate::city::fault_profile::FaultProfile;
 use crate::city::preset::Preset;
 
 /// A workday in a town with some lines.
 fn town() -> SimulatedCity {
     let plan = Plan::new("town", 5, Preset::Aarhus.centre(), Preset::Aarhus.counts().scaled(30_000)).with_segments();
-    SimulatedCity::new(plan, at(0.0), &[], Dials::default(), None)
+    SimulatedCity::new(plan, at(0.0), &[], FaultProfile::default(), None)
 }
 
 /// An hour of Tuesday, 2026-03-03.
