@@ -1,4 +1,4 @@
-//! The actor of one part: keeps its lease, starts and stops its thread, and restarts it. Start at [`Keeper::step`].
+//! The actor of one part: keeps its lease, starts and stops its thread, and restarts it. Start at [`PartSupervisor::step`].
 //!
 //! It never waits. Calls run in tasks that send it their answers, and it polls the part's thread. So neither a silent
 //! cluster nor a blocked part delays it.
@@ -25,7 +25,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::directories::DirectoryProbe;
 use self::failover::{Failover, HeldBy, PartCourse, PartState};
-use self::metrics::KeeperMetrics;
+use self::metrics::PartMetrics;
 use self::probe::StandbyProbe;
 use self::restarts::Restarts;
 use self::thread::PartThread;
@@ -41,7 +41,7 @@ const STOP_GRACE: Duration = Duration::from_secs(10);
 /// A call that a part began before it was enrolled fails within this time.
 const ENROLMENT_GRACE: Duration = Duration::from_secs(10);
 
-pub(crate) enum KeeperMessage {
+pub(crate) enum PartMessage {
     Tick,
     Answered(Answer),
     /// Restarts the part with other settings, and keeps its lease. It must run everywhere if, and only if, it did so far.
@@ -50,13 +50,13 @@ pub(crate) enum KeeperMessage {
     Leave,
 }
 
-pub(crate) struct KeeperActor {
+pub(crate) struct PartSupervisorActor {
     /// It cancels this when only a new process can run its part.
     pub(crate) restart: CancellationToken,
 }
 
-pub(crate) struct Keeper {
-    myself: ActorRef<KeeperMessage>,
+pub(crate) struct PartSupervisor {
+    myself: ActorRef<PartMessage>,
     part: PlannedPart,
     slot: Slot,
     thread: Option<PartThread>,
@@ -75,7 +75,7 @@ pub(crate) struct Keeper {
     /// Earlier failures are not stored in the twin. `None` before the cluster has accepted a write.
     counted_from: Option<Instant>,
     is_leaving: bool,
-    metrics: KeeperMetrics,
+    metrics: PartMetrics,
     /// The next tick, and the call that has no answer yet.
     tasks: JoinSet<()>,
 }
@@ -93,25 +93,25 @@ pub(crate) fn is_everywhere(part: &PlannedPart) -> bool {
     part.needs.placement == Placement::Everywhere
 }
 
-impl Actor for KeeperActor {
-    type Msg = KeeperMessage;
-    type State = Keeper;
+impl Actor for PartSupervisorActor {
+    type Msg = PartMessage;
+    type State = PartSupervisor;
     /// With the name of this server.
     type Arguments = (PlannedPart, Slot, String);
 
     async fn pre_start(
         &self,
-        myself: ActorRef<KeeperMessage>,
+        myself: ActorRef<PartMessage>,
         (part, slot, server): Self::Arguments,
-    ) -> Result<Keeper, ActorProcessingErr> {
-        myself.send_message(KeeperMessage::Tick)?;
+    ) -> Result<PartSupervisor, ActorProcessingErr> {
+        myself.send_message(PartMessage::Tick)?;
         let mut lease = Lease::new(format!("{:016x}", random()), &server, is_everywhere(&part), Instant::now());
         lease.on_settings(&part.settings_digest);
         lease.on_certificate(part.certificate_end_s);
-        Ok(Keeper {
+        Ok(PartSupervisor {
             lease,
             client: Arc::new(TwinClient::new(&part)),
-            metrics: KeeperMetrics::new(&part.settings.name),
+            metrics: PartMetrics::new(&part.settings.name),
             myself,
             part,
             slot,
@@ -132,50 +132,50 @@ impl Actor for KeeperActor {
 
     async fn handle(
         &self,
-        myself: ActorRef<KeeperMessage>,
-        message: KeeperMessage,
-        keeper: &mut Keeper,
+        myself: ActorRef<PartMessage>,
+        message: PartMessage,
+        supervisor: &mut PartSupervisor,
     ) -> Result<(), ActorProcessingErr> {
-        while let Some(ended) = keeper.tasks.try_join_next() {
+        while let Some(ended) = supervisor.tasks.try_join_next() {
             ended?;
         }
         let now = Instant::now();
         match message {
-            KeeperMessage::Tick => {
-                keeper.check_pulse(now);
-                keeper.send_later(async {
+            PartMessage::Tick => {
+                supervisor.check_pulse(now);
+                supervisor.send_later(async {
                     sleep(TICK).await;
-                    KeeperMessage::Tick
+                    PartMessage::Tick
                 });
             }
-            KeeperMessage::Answered(answer) => keeper.on_answer(answer, now),
-            KeeperMessage::Replace(part) => {
-                keeper.stop_thread(STOP_GRACE, now);
-                keeper.client = Arc::new(TwinClient::new(&part));
-                keeper.restarts = Restarts::default();
-                keeper.failover = Failover::default();
-                keeper.lease.on_settings(&part.settings_digest);
-                keeper.lease.on_certificate(part.certificate_end_s);
-                keeper.part = *part;
+            PartMessage::Answered(answer) => supervisor.on_answer(answer, now),
+            PartMessage::Replace(part) => {
+                supervisor.stop_thread(STOP_GRACE, now);
+                supervisor.client = Arc::new(TwinClient::new(&part));
+                supervisor.restarts = Restarts::default();
+                supervisor.failover = Failover::default();
+                supervisor.lease.on_settings(&part.settings_digest);
+                supervisor.lease.on_certificate(part.certificate_end_s);
+                supervisor.part = *part;
             }
-            KeeperMessage::Leave => {
-                keeper.stop_thread(STOP_GRACE, now);
-                keeper.is_leaving = true;
+            PartMessage::Leave => {
+                supervisor.stop_thread(STOP_GRACE, now);
+                supervisor.is_leaving = true;
             }
         }
-        keeper.step(now);
-        if keeper.needs_new_process(now) && !self.restart.is_cancelled() {
-            keeper.log("still hangs, and no standby has taken it, so the process ends");
+        supervisor.step(now);
+        if supervisor.needs_new_process(now) && !self.restart.is_cancelled() {
+            supervisor.log("still hangs, and no standby has taken it, so the process ends");
             self.restart.cancel();
         }
-        if keeper.has_left() {
+        if supervisor.has_left() {
             myself.stop(None);
         }
         Ok(())
     }
 }
 
-impl Keeper {
+impl PartSupervisor {
     fn step(&mut self, now: Instant) {
         self.log_lapse(now);
         // Before a stop, so that a deposed part can tell it from a planned one.
@@ -195,7 +195,7 @@ impl Keeper {
         let is_failing = is_down || self.failover.keeps_failing(now);
         if let Some(call) = self.lease.next_call(self.intent(now), is_failing, now, self.client.now_s()) {
             let client = Arc::clone(&self.client);
-            self.send_later(async move { KeeperMessage::Answered(client.call(call).await) });
+            self.send_later(async move { PartMessage::Answered(client.call(call).await) });
         }
     }
 
@@ -382,7 +382,7 @@ impl Keeper {
         self.has_lapsed = has_lapsed;
     }
 
-    fn send_later(&mut self, message: impl Future<Output = KeeperMessage> + Send + 'static) {
+    fn send_later(&mut self, message: impl Future<Output = PartMessage> + Send + 'static) {
         let myself = self.myself.clone();
         let message = Box::pin(message);
         // The actor may have ended by then.

@@ -19,11 +19,11 @@ use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::part_supervisor::{KeeperActor, KeeperMessage, Slot, is_everywhere};
+use crate::part_supervisor::{PartSupervisorActor, PartMessage, Slot, is_everywhere};
 use crate::plan::PlannedPart;
 
 /// Before a keeper starts again. It fails only by a defect.
-const KEEPER_PAUSE: Duration = Duration::from_secs(5);
+const RESTART_PAUSE: Duration = Duration::from_secs(5);
 
 /// Runs parts, each where its lease allows it. Its actors run on the caller's runtime, which must not be blocked.
 pub struct Supervisor {
@@ -83,7 +83,7 @@ struct Root {
 
 struct Child {
     part: PlannedPart,
-    keeper: ActorRef<KeeperMessage>,
+    supervisor: ActorRef<PartMessage>,
     task: JoinHandle<()>,
 }
 
@@ -109,14 +109,14 @@ impl Actor for RootActor {
                 // The caller may have given up.
                 done.send(()).unwrap_or_default();
             }
-            RootMessage::Restart(keeper) => {
-                if let Some(index) = root.children.iter().position(|child| child.keeper.get_id() == keeper) {
+            RootMessage::Restart(supervisor) => {
+                if let Some(index) = root.children.iter().position(|child| child.supervisor.get_id() == supervisor) {
                     let failed = root.children.remove(index);
-                    root.start_keeper(failed.part).await?;
+                    root.start_child(failed.part).await?;
                 }
             }
             RootMessage::Stop => {
-                stop_keepers(std::mem::take(&mut root.children)).await;
+                stop_children(std::mem::take(&mut root.children)).await;
                 myself.stop(None);
             }
         }
@@ -129,12 +129,12 @@ impl Actor for RootActor {
         event: SupervisionEvent,
         root: &mut Root,
     ) -> Result<(), ActorProcessingErr> {
-        let SupervisionEvent::ActorFailed(keeper, error) = event else { return Ok(()) };
-        let keeper = keeper.get_id();
-        if let Some(child) = root.children.iter().find(|child| child.keeper.get_id() == keeper) {
+        let SupervisionEvent::ActorFailed(supervisor, error) = event else { return Ok(()) };
+        let supervisor = supervisor.get_id();
+        if let Some(child) = root.children.iter().find(|child| child.supervisor.get_id() == supervisor) {
             log(format_args!("{}: its keeper failed, and starts again; please report this: {error}", child.name()));
             // The timer's task ends with its one message.
-            drop(myself.send_after(jittered(KEEPER_PAUSE, random()), move || RootMessage::Restart(keeper)));
+            drop(myself.send_after(jittered(RESTART_PAUSE, random()), move || RootMessage::Restart(supervisor)));
         }
         Ok(())
     }
@@ -150,24 +150,24 @@ impl Root {
             }
         }
         // First, since a new part may need the port of a removed one.
-        stop_keepers(removed).await;
+        stop_children(removed).await;
         for part in parts {
             match self.children.iter_mut().find(|child| child.can_keep(&part)) {
                 Some(child) if child.part.fingerprint == part.fingerprint => {}
                 Some(child) => child.replace(part),
-                None => self.start_keeper(part).await?,
+                None => self.start_child(part).await?,
             }
         }
         Ok(())
     }
 
-    async fn start_keeper(&mut self, part: PlannedPart) -> Result<(), SpawnErr> {
+    async fn start_child(&mut self, part: PlannedPart) -> Result<(), SpawnErr> {
         let slot = self.slots.entry(part.settings.name.clone()).or_default().clone();
         let arguments = (part.clone(), slot, self.server.clone());
-        let actor = KeeperActor { restart: self.restart.clone() };
-        let spawned = KeeperActor::spawn_linked(None, actor, arguments, self.myself.get_cell());
-        let (keeper, task) = Box::pin(spawned).await?;
-        self.children.push(Child { part, keeper, task });
+        let actor = PartSupervisorActor { restart: self.restart.clone() };
+        let spawned = PartSupervisorActor::spawn_linked(None, actor, arguments, self.myself.get_cell());
+        let (supervisor, task) = Box::pin(spawned).await?;
+        self.children.push(Child { part, supervisor, task });
         Ok(())
     }
 }
@@ -184,15 +184,15 @@ impl Child {
     fn replace(&mut self, part: PlannedPart) {
         log(format_args!("{}: restarts, since its settings or files have changed", self.name()));
         // The successor of a keeper that has failed gets `self.part`.
-        drop(self.keeper.send_message(KeeperMessage::Replace(Box::new(part.clone()))));
+        drop(self.supervisor.send_message(PartMessage::Replace(Box::new(part.clone()))));
         self.part = part;
     }
 }
 
 /// Stops them all at once. A keeper that has failed has nothing left to stop.
-async fn stop_keepers(children: Vec<Child>) {
+async fn stop_children(children: Vec<Child>) {
     for child in &children {
-        drop(child.keeper.send_message(KeeperMessage::Leave));
+        drop(child.supervisor.send_message(PartMessage::Leave));
     }
     for child in children {
         drop(child.task.await);

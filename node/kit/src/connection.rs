@@ -204,9 +204,9 @@ mod tests {
     fn learned_nodes_reach_all_clones_and_change_no_setting() {
         let ca = tempfile::NamedTempFile::new().unwrap();
         let read = || ConnectionArguments::of_token(vec!["a:1".to_owned()], ca.path().into(), None, "t".to_owned());
-        let of_keeper = read();
-        let of_part = of_keeper.clone();
-        of_keeper.members.0.send_replace(vec!["b:1".to_owned(), "a:1".to_owned()]);
+        let of_supervisor = read();
+        let of_part = of_supervisor.clone();
+        of_supervisor.members.0.send_replace(vec!["b:1".to_owned(), "a:1".to_owned()]);
         assert_eq!(of_part.config().unwrap().endpoints, ["a:1", "b:1"]);
         assert_eq!(of_part, read());
     }

@@ -41,7 +41,7 @@ pub(crate) struct CsvFiles {
     /// By [`Requester::key`].
     own_turns: Mutex<BTreeMap<Vec<u8>, Weak<Semaphore>>>,
     /// Each task keeps a file while it is sent.
-    keepers: Mutex<JoinSet<()>>,
+    retention_tasks: Mutex<JoinSet<()>>,
 }
 
 /// The requester's permit, and the node's.
@@ -55,7 +55,7 @@ struct CsvFile {
 impl CsvFiles {
     pub(crate) fn new(write: WriteCsv) -> Self {
         let all_turns = Arc::new(Semaphore::new(FILES_MAX));
-        Self { write, all_turns, own_turns: Mutex::default(), keepers: Mutex::default() }
+        Self { write, all_turns, own_turns: Mutex::default(), retention_tasks: Mutex::default() }
     }
 
     /// Dropping the future ends the work.
@@ -92,9 +92,9 @@ impl CsvFiles {
         let kept = Arc::downgrade(&file);
         let ended = CancellationToken::new();
         let end_when_dropped = ended.clone().drop_guard();
-        let mut keepers = self.keepers.lock();
-        while keepers.try_join_next().is_some() {}
-        keepers.spawn(async move {
+        let mut retention_tasks = self.retention_tasks.lock();
+        while retention_tasks.try_join_next().is_some() {}
+        retention_tasks.spawn(async move {
             let _sent_or_late = timeout(SEND_TIME_MAX, ended.cancelled()).await;
             drop(file);
         });

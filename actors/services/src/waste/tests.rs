@@ -201,7 +201,7 @@ fn a_truck_whose_old_reports_are_played_back_gets_stops() {
 #[test]
 fn a_truck_that_serves_no_stops_loses_them_unless_it_is_parked_without_a_shift() {
     let stalled = "a/truck: no new stop in `servedStops` for 2 h (other vehicles take the stops)";
-    for (status, keeper, problem) in
+    for (status, owner, problem) in
         [(ServiceStatus::OnRoute, "c/spare", stalled), (ServiceStatus::Parked, "a/truck", "")]
     {
         let mut city = city(&[(300.0, 0.9, 0.5)]);
@@ -212,7 +212,7 @@ fn a_truck_that_serves_no_stops_loses_them_unless_it_is_parked_without_a_shift()
         drive(&mut city, "a/truck", 0.0);
         drive(&mut city, "c/spare", -900.0);
         plan(&mut city);
-        assert_eq!(bins(&city, keeper), ["b/0"]);
+        assert_eq!(bins(&city, owner), ["b/0"]);
         assert_eq!(city.problem(), problem);
     }
 }

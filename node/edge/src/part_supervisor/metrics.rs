@@ -3,14 +3,14 @@
 use opentelemetry::metrics::{Counter, Gauge};
 use opentelemetry::{KeyValue, global};
 
-pub(super) struct KeeperMetrics {
+pub(super) struct PartMetrics {
     part: [KeyValue; 1],
     running: Gauge<u64>,
     starts: Counter<u64>,
     failures: Counter<u64>,
 }
 
-impl KeeperMetrics {
+impl PartMetrics {
     pub(super) fn new(part: &str) -> Self {
         let meter = global::meter("kvarter");
         let part = [KeyValue::new("kvarter.part", part.to_owned())];

@@ -255,7 +255,7 @@ mod tests {
     use crate::supervisor::test_harness::{planned, unreachable_cluster};
 
     #[tokio::test(start_paused = true)]
-    async fn without_its_keeper_a_part_loses_its_lease_at_the_end_of_the_term_and_is_then_dropped() {
+    async fn without_its_supervisor_a_part_loses_its_lease_at_the_end_of_the_term_and_is_then_dropped() {
         let term_end = Instant::now() + TERM;
         let limits = Limits::new(Some(term_end));
         let mut lease = limits.lease.subscribe();
