@@ -13,7 +13,7 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Device, Point};
 use kvarter_api::{Client, DistrictName, TwinSelection};
-use kvarter_documents::incident_report::{self, Dossier};
+use kvarter_documents::incident_report::{self, IncidentReport};
 use kvarter_import::value;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
@@ -176,7 +176,7 @@ impl Call for WithLanguages<'_, IncidentCommand> {
             IncidentCommand::List { all } => show::list(client, output, all).await,
             IncidentCommand::Get(chosen) => {
                 let english = languages.load().english();
-                show::one(&Dossier::read(client, chosen.read(client).await?, english).await?, output)
+                show::one(&IncidentReport::read(client, chosen.read(client).await?, english).await?, output)
             }
             IncidentCommand::Open { playbook, district, at } => open(client, output, &playbook, &district, at).await,
             IncidentCommand::Take(chosen) => {
@@ -206,9 +206,9 @@ impl Call for WithLanguages<'_, IncidentCommand> {
             IncidentCommand::Report { chosen, out, language } => {
                 let town = crate::town::Defaults::read(client).await?;
                 let language = town.language(languages.load(), language.as_deref())?;
-                let dossier = Dossier::read(client, chosen.read(client).await?, language).await?;
-                let file = out.unwrap_or_else(|| format!("{}.html", dossier.incident.local_name()).into());
-                std::fs::write(&file, incident_report::html(&dossier))
+                let report = IncidentReport::read(client, chosen.read(client).await?, language).await?;
+                let file = out.unwrap_or_else(|| format!("{}.html", report.incident.local_name()).into());
+                std::fs::write(&file, incident_report::html(&report))
                     .with_context(|| format!("cannot write {}", file.display()))?;
                 Ok(output.say(&json!({ "file": file.display().to_string() }), format!("wrote {}", file.display()))?)
             }

@@ -24,7 +24,7 @@ use kvarter_records::translation;
 pub use self::page::html;
 use self::record::Record;
 
-pub struct Dossier {
+pub struct IncidentReport {
     language: Language,
     pub incident: Record<Incident>,
     pub steps: Vec<(Record<IncidentStep>, Step)>,
@@ -65,7 +65,7 @@ impl Titles {
     }
 }
 
-impl Dossier {
+impl IncidentReport {
     pub async fn read(client: &Client, incident: Record<Incident>, language: Language) -> anyhow::Result<Self> {
         let log = record::list::<IncidentEntry>(client, Some(&incident)).await?;
         let warnings = record::list::<kinds::Warning>(client, Some(&incident)).await?;

@@ -1,4 +1,4 @@
-//! The documents that a town prints or files: the monthly [`report`], the result of a [`trial`], and the [`dossier`] of
+//! The documents that a town prints or files: the monthly [`report`], the result of a [`trial`], and the [`report`] of
 //! an incident.
 //!
 //! Each is read through the public API, and returned as HTML or CSV. Their commands are in `node/cli`.

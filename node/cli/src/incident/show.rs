@@ -3,7 +3,7 @@
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Twin, Value};
 use kvarter_api::{Client, Warning};
-use kvarter_documents::incident_report::{Dossier, People};
+use kvarter_documents::incident_report::{IncidentReport, People};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use kvarter_records::kinds::{self, incident};
@@ -81,19 +81,19 @@ async fn list_warnings(client: &Client, output: Output, zone: &TimeZone) -> anyh
     Ok(())
 }
 
-pub(super) fn one(dossier: &Dossier, output: Output) -> anyhow::Result<()> {
+pub(super) fn one(report: &IncidentReport, output: Output) -> anyhow::Result<()> {
     if output.is_json() {
-        let mut json = record::json(&dossier.incident);
-        json["lead"] = dossier.incident.holder(incident::TAKEN_AT).into();
-        json["steps"] = dossier.steps.iter().map(|(record, _)| record::json(record)).collect();
-        json["warnings"] = dossier.warnings.iter().map(record::json).collect();
-        json["log"] = dossier.log.iter().map(record::json).collect();
+        let mut json = record::json(&report.incident);
+        json["lead"] = report.incident.holder(incident::TAKEN_AT).into();
+        json["steps"] = report.steps.iter().map(|(record, _)| record::json(record)).collect();
+        json["warnings"] = report.warnings.iter().map(record::json).collect();
+        json["log"] = report.log.iter().map(record::json).collect();
         return Ok(output.json(&json)?);
     }
-    let mut facts = Table::new(&[dossier.incident.local_name(), &dossier.cause().replace(char::is_control, " ")]);
-    dossier.facts().iter().for_each(|(label, value)| facts.row([label, value]));
+    let mut facts = Table::new(&[report.incident.local_name(), &report.cause().replace(char::is_control, " ")]);
+    report.facts().iter().for_each(|(label, value)| facts.row([label, value]));
     output.line(facts)?;
-    for section in dossier.sections() {
+    for section in report.sections() {
         let heading: Vec<String> = section.heading.iter().map(|title| title.to_uppercase()).collect();
         let mut table = Table::new(&Vec::from_iter(heading.iter().map(String::as_str)));
         section.rows.iter().for_each(|row| table.row_of(row));

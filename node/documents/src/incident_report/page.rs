@@ -4,7 +4,7 @@ use kvarter_languages::text;
 use kvarter_records::kinds::incident::CLOSED_AT;
 use maud::{DOCTYPE, PreEscaped, html};
 
-use super::Dossier;
+use super::IncidentReport;
 
 /// That of the monthly report, with tables for words instead of numbers.
 const STYLE: &str = concat!(
@@ -14,24 +14,24 @@ const STYLE: &str = concat!(
     "td:first-child, th:first-child { padding-left: 0; white-space: nowrap; }\n",
 );
 
-pub fn html(dossier: &Dossier) -> String {
-    let number = dossier.incident.local_name().trim_start_matches("incident-");
-    let kicker = text!(dossier.language, "incident-title", number = number);
-    let caution = text!(dossier.language, "incident-provisional");
+pub fn html(report: &IncidentReport) -> String {
+    let number = report.incident.local_name().trim_start_matches("incident-");
+    let kicker = text!(report.language, "incident-title", number = number);
+    let caution = text!(report.language, "incident-provisional");
     let page = html! {
         (DOCTYPE)
-        html lang=(dossier.language.code()) {
+        html lang=(report.language.code()) {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
-                title { (kicker) ": " (dossier.cause()) }
+                title { (kicker) ": " (report.cause()) }
                 style { (PreEscaped(STYLE)) }
             }
             body {
-                header { p { (kicker) } h1 { (dossier.cause()) } }
-                @if !dossier.incident.has(CLOSED_AT) { p.caution { (caution) } }
-                table { @for (label, value) in dossier.facts() { tr { th scope="row" { (label) } td { (value) } } } }
-                @for section in dossier.sections() {
+                header { p { (kicker) } h1 { (report.cause()) } }
+                @if !report.incident.has(CLOSED_AT) { p.caution { (caution) } }
+                table { @for (label, value) in report.facts() { tr { th scope="row" { (label) } td { (value) } } } }
+                @for section in report.sections() {
                     h2 { (section.title) }
                     table {
                         thead { tr { @for title in section.heading { th scope="col" { (title) } } } }

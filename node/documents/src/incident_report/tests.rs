@@ -22,7 +22,7 @@ fn the_report_has_no_word_from_outside_the_catalogues() {
         set(warning::EXPIRES_AT, 4e9),
     ];
     let entry = |event, detail| record("1", [set(incident_entry::EVENT, event), set(incident_entry::DETAIL, detail)]);
-    let dossier = Dossier {
+    let report = IncidentReport {
         language: language("en-XA"),
         incident: record("incident-1", [set(incident::STATUS, incident::Status::Open), set(incident::STAGE, 3)]),
         steps: vec![(record("incident-1-step-1", planned), Step::decode(action).unwrap())],
@@ -39,7 +39,7 @@ fn the_report_has_no_word_from_outside_the_catalogues() {
         kinds: translation::test_harness::kinds(),
         zone: TimeZone::UTC,
     };
-    let text = visible_text(&html(&dossier));
+    let text = visible_text(&html(&report));
     assert_eq!(untranslated(&text), ["UTC"], "{text}");
-    assert_eq!(dossier.sections().len(), 3);
+    assert_eq!(report.sections().len(), 3);
 }
