@@ -199,7 +199,7 @@ impl Cluster {
 
     /// The meta group's state with everything that was committed before the call. Fails after five seconds.
     pub fn read_meta(&self) -> BoxFuture<'_, Result<Arc<MetaView>, MetaError>> {
-        Box::pin(self.core.meta_door.read())
+        Box::pin(self.core.meta_client.read())
     }
 
     /// Whether the version is about to rise: it is not held, and all members answer and support a higher one.
@@ -224,7 +224,7 @@ impl Cluster {
                 return Ok(*shard);
             }
             let assigned = wire::DistrictAssigned { district: district.to_owned(), shard: 0 };
-            Ok(ShardId(self.core.meta_door.change(Change::District(assigned)).await?.shard))
+            Ok(ShardId(self.core.meta_client.change(Change::District(assigned)).await?.shard))
         })
     }
 
@@ -238,7 +238,7 @@ impl Cluster {
         Box::pin(async move {
             let documents = documents.into_iter().map(|(key, content)| wire::Document { key, content }).collect();
             let put = wire::DocumentsPut { documents, expected_version };
-            self.core.meta_door.change(Change::Documents(put)).await?.documents_version.ok_or(MetaError::Conflict)
+            self.core.meta_client.change(Change::Documents(put)).await?.documents_version.ok_or(MetaError::Conflict)
         })
     }
 
@@ -249,7 +249,7 @@ impl Cluster {
     pub fn remove_node(&self, node: NodeId) -> BoxFuture<'_, Result<(), MetaError>> {
         Box::pin(async move {
             let leaving = wire::NodeLeaving { node: node.0 };
-            self.core.meta_door.change(Change::Leaving(leaving)).await.map(|_changed| ())
+            self.core.meta_client.change(Change::Leaving(leaving)).await.map(|_changed| ())
         })
     }
 
@@ -266,7 +266,7 @@ impl Cluster {
                 return Err(MetaError::Refused { reason: format!("{node} answers: its disk is not lost") });
             }
             let lost = wire::NodeLost { node: node.0 };
-            self.core.meta_door.change(Change::Lost(lost)).await.map(|_changed| ())
+            self.core.meta_client.change(Change::Lost(lost)).await.map(|_changed| ())
         })
     }
 

@@ -84,9 +84,9 @@ impl TestCity {
         let initial = self.hosts.values().map(SimulatedHost::initial_node).collect();
         let mut config = host.config(initial, self.shards, TlsIdentity { ca_pem, certificate_pem, key_pem });
         config.version_max = self.version_max;
-        let door = PeerService::default();
-        let cluster = Cluster::start::<ShardState>(config, host.ports(), Arc::new(door.clone())).await.unwrap();
-        let city = City::start(cluster, &door, self.config.clone());
+        let peer_service = PeerService::default();
+        let cluster = Cluster::start::<ShardState>(config, host.ports(), Arc::new(peer_service.clone())).await.unwrap();
+        let city = City::start(cluster, &peer_service, self.config.clone());
         city.ready().await;
         (node, city)
     }

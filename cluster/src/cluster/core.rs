@@ -48,7 +48,7 @@ pub(crate) struct Core {
     /// Opens a shard's replica.
     pub(super) open: Open,
     pub(crate) meta: ShardHandle,
-    pub(crate) meta_door: Arc<MetaClient>,
+    pub(crate) meta_client: Arc<MetaClient>,
     pub(crate) meta_view: watch::Sender<Arc<MetaView>>,
     pub(crate) shards: watch::Sender<Shards>,
     pub(super) disk: watch::Sender<DiskState>,
@@ -106,11 +106,11 @@ impl Core {
             ports.transport.listen(config.peer_listen).await.map_err(|error| listen(error.to_string()))?;
         let (raft_config, tick) = (Arc::new(raft_config(&config)?), Tick::every(config.heartbeat));
         let (groups, tasks) = (Groups::default(), TaskTracker::new());
-        let meta_door = Arc::new(MetaClient::new(Arc::clone(&peers)));
+        let meta_client = Arc::new(MetaClient::new(Arc::clone(&peers)));
         let service = PeerService {
             peers: Arc::clone(&peers),
             groups: Arc::clone(&groups),
-            meta: Arc::clone(&meta_door),
+            meta: Arc::clone(&meta_client),
             handler,
             application: application.clone(),
         };
@@ -136,7 +136,7 @@ impl Core {
         }
         opening.complete(&stored, &peers.nodes()).await;
         let meta = opening.start(stored).await?;
-        meta_door.open(meta.clone());
+        meta_client.open(meta.clone());
         checkpoints.set_version(meta.meta().version());
         let core = Arc::new(Self {
             config,
@@ -150,7 +150,7 @@ impl Core {
             open,
             meta_view: watch::Sender::new(meta.meta()),
             meta,
-            meta_door,
+            meta_client,
             shards: watch::Sender::new(BTreeMap::new()),
             disk: watch::Sender::new(disk),
             is_scrub_put_off: AtomicBool::new(false),

@@ -160,7 +160,7 @@ async fn name_cluster(core: &Core, meta: ShardHandle) {
             };
             let formed = formed(&core.config, ClusterId(core.ports.random.next_u128()), nodes, restored);
             tracing::info!(bytes = formed.encoded_len(), "the cluster is formed");
-            if let Err(error) = core.meta_door.change(Change::Formed(formed)).await {
+            if let Err(error) = core.meta_client.change(Change::Formed(formed)).await {
                 tracing::warn!(%error, "the cluster could not be formed; retrying");
             }
         }

@@ -104,7 +104,7 @@ async fn move_shard(core: &Core, handle: &ShardHandle) {
             return;
         }
     }
-    let Ok(view) = core.meta_door.read().await else { return };
+    let Ok(view) = core.meta_client.read().await else { return };
     if handle.read_index().await.is_err() {
         return;
     }
@@ -180,7 +180,7 @@ fn empty_leaver(view: &MetaView, voters: &BTreeSet<NodeId>, seen: &Seen) -> Opti
 }
 
 async fn tell(core: &Core, change: Change) {
-    if let Err(error) = core.meta_door.change(change).await {
+    if let Err(error) = core.meta_client.change(change).await {
         tracing::debug!(%error, "a change of the placement could not be reported yet");
     }
 }

@@ -165,7 +165,7 @@ pub(super) async fn tell_where(core: Arc<Core>) {
         if is_wrong {
             let node = wire::Identity { machine: core.config.machine.clone(), ..core.peers.identity() };
             let described = wire::NodeDescribed { node: Some(node) };
-            match core.meta_door.change(Change::Described(described)).await {
+            match core.meta_client.change(Change::Described(described)).await {
                 Ok(_) => tracing::info!(zone = core.config.zone, "the cluster has this node's location and addresses"),
                 Err(error) => {
                     tracing::debug!(%error, "this node's new addresses could not be reported yet");

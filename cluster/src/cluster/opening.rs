@@ -127,8 +127,8 @@ impl Opening {
         let raft = Opaque::new(raft.await.map_err(|fatal| raft_error(fatal.to_string()))?);
         teller.follow(raft.metrics());
         let stamper = Stamper::new(self.ports.random.next_u64());
-        let door = PeerServer { shard, raft: raft.clone(), replica: Arc::clone(&replica), log: log.clone(), stamper };
-        self.groups.write().insert(shard, Arc::new(door));
+        let server = PeerServer { shard, raft: raft.clone(), replica: Arc::clone(&replica), log: log.clone(), stamper };
+        self.groups.write().insert(shard, Arc::new(server));
         let (published, leadership) = tokio::sync::watch::channel(Leadership::default());
         let (node, peers) = (self.node, Arc::clone(&self.peers));
         let knows_time = move |voters| peers.knows_time(voters);

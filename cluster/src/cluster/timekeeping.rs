@@ -22,7 +22,7 @@ const CONFIRMATION_TOLERANCE: Duration = Duration::from_mins(10);
 /// `stored_time` is the latest time in the shards with which the node has started.
 pub(super) async fn keep_record(core: Arc<Core>, stored_time: Option<Timestamp>) {
     // The local replica may be months old.
-    while core.meta_door.read().await.is_err() {
+    while core.meta_client.read().await.is_err() {
         tokio::time::sleep(INTERVAL).await;
     }
     let calendar = &core.peers.calendar;
@@ -71,7 +71,7 @@ async fn renew(core: &Core, stored: Option<TimeRecord>) -> Result<(), MetaError>
         return Ok(());
     }
     let recorded = TimeRecorded { record: Some(record), replaces: stored, is_confirmation: false };
-    core.meta_door.change(Change::TimeRecorded(recorded)).await.map(drop)
+    core.meta_client.change(Change::TimeRecorded(recorded)).await.map(drop)
 }
 
 pub(super) async fn confirm(core: &Core, time: Timestamp) -> Result<(), MetaError> {
@@ -86,5 +86,5 @@ pub(super) async fn confirm(core: &Core, time: Timestamp) -> Result<(), MetaErro
     }
     let record = TimeRecord::confirmed_at(shown.0);
     let recorded = TimeRecorded { record: Some(record), replaces: None, is_confirmation: true };
-    core.meta_door.change(Change::TimeRecorded(recorded)).await.map(drop)
+    core.meta_client.change(Change::TimeRecorded(recorded)).await.map(drop)
 }

@@ -121,7 +121,7 @@ impl History {
         self.close();
     }
 
-    /// Releases the replicas. They hold the city, whose cluster holds this history through `Door`.
+    /// Releases the replicas. They hold the city, whose cluster holds this history through `PeerRouter`.
     pub(crate) fn close(&self) {
         self.0.replicas.lock().clear();
     }

@@ -28,7 +28,7 @@ use crate::admin::{self, Readiness};
 use crate::api::{self, Lifetime, Parts, Reporter};
 use crate::audit::{Audit, AuditLog};
 use crate::config::Config;
-use crate::peer_router::Door;
+use crate::peer_router::PeerRouter;
 use crate::history::History;
 use crate::liveness::Liveness;
 use crate::page::{PagePort, PageTls};
@@ -124,11 +124,11 @@ impl Node {
         let uses = Uses::open(config.data_dir.join(Uses::FILE));
         let audit = AuditLog::open(config.data_dir.join("audit"), config.audit, Ports::system());
         let audit = Arc::new(audit.map_err(|reason| NodeError::Audit { reason })?);
-        let door = PeerService::default();
+        let peer_service = PeerService::default();
         let settings = config.for_cluster(identity.clone(), restored.clone());
-        let doors =
-            Door { city: door.clone(), history: history.clone(), uses: uses.clone(), audit: Arc::clone(&audit) };
-        let cluster = Cluster::start::<ShardState>(settings, Ports::system(), Arc::new(doors)).await?;
+        let router =
+            PeerRouter { city: peer_service.clone(), history: history.clone(), uses: uses.clone(), audit: Arc::clone(&audit) };
+        let cluster = Cluster::start::<ShardState>(settings, Ports::system(), Arc::new(router)).await?;
         if restored.is_some() {
             backup::staging::finish(&config.data_dir, &cluster).map_err(|reason| NodeError::Restore { reason })?;
         }
@@ -136,7 +136,7 @@ impl Node {
         let node = cluster.node();
         let audit = Audit::new(audit, Arc::clone(&cluster));
         finishing.spawn(audit.clone().keep(stop_finishing.clone()));
-        let city = City::start(Arc::clone(&cluster), &door, config.for_city());
+        let city = City::start(Arc::clone(&cluster), &peer_service, config.for_city());
         let meter = telemetry.meter();
         let (certificate_end, certificate_end_seen) = watch::channel(0);
         metrics::observe(&meter, &city, readiness_seen, certificate_end_seen);

@@ -18,7 +18,7 @@ pub(crate) const HISTORY_TAG: u8 = 4 << 3 | 2;
 pub(crate) const USES_TAG: u8 = 5 << 3 | 2;
 pub(crate) const AUDIT_TAG: u8 = 9 << 3 | 2;
 
-pub(crate) struct Door {
+pub(crate) struct PeerRouter {
     pub(crate) city: PeerService,
     pub(crate) history: History,
     pub(crate) uses: Uses,
@@ -26,7 +26,7 @@ pub(crate) struct Door {
 }
 
 #[tonic::async_trait]
-impl PeerHandler for Door {
+impl PeerHandler for PeerRouter {
     async fn handle(&self, from: NodeId, request: Bytes) -> Bytes {
         match request.first() {
             Some(&HISTORY_TAG) => self.history.answer_peer(request).await,

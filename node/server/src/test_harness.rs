@@ -18,7 +18,7 @@ use crate::access::{Access, Uses};
 use crate::admin::Readiness;
 use crate::api::{self, Lifetime, Parts, Reporter};
 use crate::audit::{Audit, AuditLog};
-use crate::peer_router::Door;
+use crate::peer_router::PeerRouter;
 use crate::history::{self, History};
 use crate::metrics::{self, LeaderChanges};
 use crate::telemetry::Telemetry;
@@ -56,9 +56,9 @@ impl TestNode {
         let audit = AuditLog::open(dir.join("audit"), config.audit, ports.clone());
         let audit = Arc::new(audit.map_err(|reason| NodeError::Audit { reason })?);
         let peers = PeerService::default();
-        let door =
-            Door { city: peers.clone(), history: history.clone(), uses: uses.clone(), audit: Arc::clone(&audit) };
-        let cluster = Cluster::start::<ShardState>(settings, ports, Arc::new(door)).await?;
+        let router =
+            PeerRouter { city: peers.clone(), history: history.clone(), uses: uses.clone(), audit: Arc::clone(&audit) };
+        let cluster = Cluster::start::<ShardState>(settings, ports, Arc::new(router)).await?;
         let city = City::start(cluster.clone(), &peers, config.for_city());
         metrics::observe(&telemetry.meter(), &city, watch::channel(Readiness::Starting).1, watch::channel(0).1);
         city.ready().await;
