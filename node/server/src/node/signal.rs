@@ -11,15 +11,15 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 pub struct StopSignals {
     terminate: Signal,
     interrupt: Signal,
-    leash: Option<pipe::Receiver>,
+    stdin_pipe: Option<pipe::Receiver>,
 }
 
 impl StopSignals {
     /// Needs a tokio runtime. With `stop_with_stdin` the end of standard input, which must be a pipe, is a signal too.
     /// The supervisor's end of the pipe closes when the supervisor ends, for whatever reason.
     pub fn listen(stop_with_stdin: bool) -> io::Result<Self> {
-        let leash = if stop_with_stdin { Some(leash()?) } else { None };
-        Ok(Self { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())?, leash })
+        let stdin_pipe = if stop_with_stdin { Some(open_stdin()?) } else { None };
+        Ok(Self { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())?, stdin_pipe })
     }
 
     /// Waits for the next signal and returns its name. Cancel safe.
@@ -27,22 +27,22 @@ impl StopSignals {
         tokio::select! {
             _ = self.terminate.recv() => "SIGTERM",
             _ = self.interrupt.recv() => "SIGINT",
-            () = end_of(&mut self.leash) => "end of standard input",
+            () = end_of(&mut self.stdin_pipe) => "end of standard input",
         }
     }
 }
 
-fn leash() -> io::Result<pipe::Receiver> {
+fn open_stdin() -> io::Result<pipe::Receiver> {
     pipe::Receiver::from_owned_fd(io::stdin().as_fd().try_clone_to_owned()?)
 }
 
 /// Waits for the end of the supervisor's pipe, once; for ever if there is none.
-async fn end_of(leash: &mut Option<pipe::Receiver>) {
+async fn end_of(stdin_pipe: &mut Option<pipe::Receiver>) {
     let mut ignored = [0; 64];
-    while let Some(pipe) = leash {
+    while let Some(pipe) = stdin_pipe {
         // If the pipe cannot be read, the supervisor is gone too.
         if matches!(pipe.read(&mut ignored).await, Ok(0) | Err(_)) {
-            *leash = None;
+            *stdin_pipe = None;
             return;
         }
     }

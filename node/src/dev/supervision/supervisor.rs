@@ -40,7 +40,7 @@ pub(super) struct Supervisor {
 /// A running process and its standard input.
 struct Life {
     child: Child,
-    leash: ChildStdin,
+    stdin: ChildStdin,
 }
 
 impl Supervisor {
@@ -71,8 +71,8 @@ impl Supervisor {
             command.env(WORKER_THREADS, self.threads.to_string());
         }
         let mut child = start_logged(&mut command, &self.log())?;
-        let leash = child.stdin.take().expect("standard input is piped");
-        Ok(Life { child, leash })
+        let stdin = child.stdin.take().expect("standard input is piped");
+        Ok(Life { child, stdin })
     }
 
     fn log(&self) -> PathBuf {
@@ -98,8 +98,8 @@ impl Supervisor {
 
     /// Closes standard input, so that the process drains. Kills it if that takes too long.
     async fn drain(&self, life: Life) -> ExitStatus {
-        let Life { mut child, leash } = life;
-        drop(leash);
+        let Life { mut child, stdin } = life;
+        drop(stdin);
         tokio::select! {
             status = ended(&mut child) => return status,
             () = sleep(DRAIN_MAX) => {}
