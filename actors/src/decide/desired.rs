@@ -98,8 +98,8 @@ impl Decider<'_> {
                 ended.push(desired.place());
                 // Clearing the default priority leaves no desired value, except after a vendor's hold, which may have
                 // replaced the safe state.
-                let has_heir = priority != Priority::Default || desired.until_us.is_some() && !desired.holder.is_empty();
-                set.extend(has_heir.then(|| self.heir(number, kind, desired)).flatten());
+                let has_successor = priority != Priority::Default || desired.until_us.is_some() && !desired.holder.is_empty();
+                set.extend(has_successor.then(|| self.successor(number, kind, desired)).flatten());
             }
         }
         ended.extend(self.check_record(kind, request, &set, &ended)?);
@@ -156,13 +156,13 @@ impl Decider<'_> {
 
     /// Ends a desired value whose time is over.
     pub(super) fn end_desired(&mut self, device: DeviceNumber, desired: &DesiredValue) {
-        let heir = self.device_with_kind(device).and_then(|(_, kind)| self.heir(device, kind, desired));
-        self.change_desired(device, heir.as_slice(), &[desired.place()]);
+        let successor = self.device_with_kind(device).and_then(|(_, kind)| self.successor(device, kind, desired));
+        self.change_desired(device, successor.as_slice(), &[desired.place()]);
     }
 
     /// What replaces `ended` now, if it is the last desired value for its attribute.
-    pub(super) fn heir(&self, device: DeviceNumber, kind: &Kind, ended: &DesiredValue) -> Option<DesiredValue> {
-        self.is_last(device, ended).then(|| ended.heir(kind, self.now.0)).flatten()
+    pub(super) fn successor(&self, device: DeviceNumber, kind: &Kind, ended: &DesiredValue) -> Option<DesiredValue> {
+        self.is_last(device, ended).then(|| ended.successor(kind, self.now.0)).flatten()
     }
 
     /// Whether `wish` is an exact value, and its attribute has no other one and no property. Limits do not count.

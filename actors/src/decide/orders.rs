@@ -84,7 +84,7 @@ impl Decider<'_> {
             return None;
         }
         let Some(reported) = earlier.and_then(|earlier| earlier.reported.as_ref()).and_then(Value::from_message) else {
-            return self.heir(number, kind, desired);
+            return self.successor(number, kind, desired);
         };
         let has_safe_state = desired.safe_value(kind).is_some();
         let for_us = if has_safe_state { i64::from(kind.safe_after_s) * 1_000_000 } else { RETURN_US };

@@ -84,8 +84,8 @@ impl Decider<'_> {
     /// Ends a desired value. Without another one, the safe state applies at once.
     pub(super) fn release_now(&mut self, device: DeviceNumber, desired: &DesiredValue) {
         let safe = self.device_with_kind(device).and_then(|(_, kind)| desired.safe_value(kind));
-        let heir = safe.filter(|_| self.is_last(device, desired));
-        self.change_desired(device, heir.as_slice(), &[desired.place()]);
+        let successor = safe.filter(|_| self.is_last(device, desired));
+        self.change_desired(device, successor.as_slice(), &[desired.place()]);
     }
 
     /// Makes the values in `patch.set` the device's safe state. A person's value of the default priority stays.

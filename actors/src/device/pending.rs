@@ -79,8 +79,8 @@ fn following(twin: TwinRef<'_>, kind: &Kind, wanted: &DesiredValue) -> Vec<Desir
         return following;
     }
     let last = all().max_by_key(|desired| desired.until_us.unwrap_or(i64::MAX));
-    let heir = last.and_then(|last| last.heir(kind, last.until_us?));
-    following.extend(heir.filter(|heir| heir.until_us.is_some()));
+    let successor = last.and_then(|last| last.successor(kind, last.until_us?));
+    following.extend(successor.filter(|successor| successor.until_us.is_some()));
     following.extend(wanted.safe_value(kind));
     following
 }

@@ -32,7 +32,7 @@ impl DesiredValue {
 
     /// What replaces the last value of an attribute when it ends at `end_us`: the same value, for as long as a device
     /// may continue without a controller; then the safe state.
-    pub(crate) fn heir(&self, kind: &Kind, end_us: i64) -> Option<DesiredValue> {
+    pub(crate) fn successor(&self, kind: &Kind, end_us: i64) -> Option<DesiredValue> {
         let safe = self.safe_value(kind)?;
         if self.priority == Priority::Default {
             return Some(safe);

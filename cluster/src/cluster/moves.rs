@@ -84,7 +84,7 @@ async fn look(core: &Core, handle: &ShardHandle) -> Option<Seen> {
         leader: own,
         voters: voters.collect(),
         learners: membership.non_write_voter_ids().map(NodeId).collect(),
-        heirs: caught_up.iter().copied().filter(|node| may_lead(*node)).collect(),
+        successors: caught_up.iter().copied().filter(|node| may_lead(*node)).collect(),
         caught_up,
     };
     let leader = LeaderId { term: leadership.term.0, node_id: own.0 };

@@ -49,15 +49,15 @@ async fn stand(group: &ShardHandle, gone: NodeId) {
     if vote_for(group, gone).is_none() {
         return;
     }
-    let (own, heirs) = {
+    let (own, successors) = {
         let metrics = group.raft.metrics();
         let metrics = metrics.borrow_watched();
         let others = metrics.membership_config.voter_ids().filter(|voter| *voter != gone.0);
         (metrics.id, others.collect::<Vec<_>>())
     };
-    let Some(place) = heirs.iter().position(|heir| *heir == own) else { return };
+    let Some(place) = successors.iter().position(|successor| *successor == own) else { return };
     // Another replica is first for the next shard, so that no node gets all.
-    let rank = (place + group.id().0 as usize) % heirs.len();
+    let rank = (place + group.id().0 as usize) % successors.len();
     tokio::time::sleep(STAGGER * u32::try_from(rank).unwrap_or(u32::MAX)).await;
     let Some(vote) = vote_for(group, gone) else { return };
     tracing::info!(shard = %group.id(), leader = %gone, "the leader's process is gone: this node stands for election");

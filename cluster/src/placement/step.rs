@@ -14,7 +14,7 @@ pub(crate) struct Group {
     /// Members that answer and are nearly up to date; includes the leader.
     pub(crate) caught_up: BTreeSet<NodeId>,
     /// Those of them that may become leader.
-    pub(crate) heirs: BTreeSet<NodeId>,
+    pub(crate) successors: BTreeSet<NodeId>,
 }
 
 /// The target membership of a group.
@@ -51,8 +51,8 @@ pub(crate) fn next_step(group: &Group, goal: &Goal) -> Step {
         [voters] => voters,
         [.., last] if !last.contains(&group.leader) => {
             // Completing the change would end its own leadership, and cause an election.
-            let heir = last.intersection(&group.heirs).next().copied();
-            return heir.map_or(Step::FinishChange, Step::HandOver);
+            let next = last.intersection(&group.successors).next().copied();
+            return next.map_or(Step::FinishChange, Step::HandOver);
         }
         _ => return Step::FinishChange,
     };
@@ -92,5 +92,5 @@ pub(crate) fn next_step(group: &Group, goal: &Goal) -> Step {
 /// The voter that takes over when the leader leaves.
 fn successor(group: &Group, goal: &Goal, voters: &BTreeSet<NodeId>) -> Option<NodeId> {
     let mut candidates = goal.voters.intersection(voters).copied();
-    candidates.find(|node| *node != group.leader && group.heirs.contains(node))
+    candidates.find(|node| *node != group.leader && group.successors.contains(node))
 }

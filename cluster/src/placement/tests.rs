@@ -189,15 +189,15 @@ impl ObedientGroup {
         let alive: BTreeSet<_> = (1..10).map(NodeId).filter(|node| Some(*node) != dead).collect();
         let leader = *voters.intersection(&alive).next()?;
         let caught_up = voters.intersection(&alive).copied().collect();
-        let (voters, learners, heirs) = (vec![voters.clone()], BTreeSet::new(), BTreeSet::new());
-        let mut obedient = Self { group: Group { leader, voters, learners, caught_up, heirs }, alive, unfit };
-        obedient.find_heirs();
+        let (voters, learners, successors) = (vec![voters.clone()], BTreeSet::new(), BTreeSet::new());
+        let mut obedient = Self { group: Group { leader, voters, learners, caught_up, successors }, alive, unfit };
+        obedient.find_successors();
         Some(obedient)
     }
 
-    fn find_heirs(&mut self) {
-        let heirs = self.group.caught_up.iter().copied().filter(|node| Some(*node) != self.unfit);
-        self.group.heirs = heirs.collect();
+    fn find_successors(&mut self) {
+        let successors = self.group.caught_up.iter().copied().filter(|node| Some(*node) != self.unfit);
+        self.group.successors = successors.collect();
     }
 
     fn voters(&self) -> BTreeSet<NodeId> {
@@ -220,7 +220,7 @@ impl ObedientGroup {
                     None if self.unfit.is_none() => return false,
                     None => self.unfit = None,
                 }
-                self.find_heirs();
+                self.find_successors();
             }
             Step::FinishChange => {
                 let last = self.group.voters.pop().unwrap();
@@ -235,7 +235,7 @@ impl ObedientGroup {
             Step::AddLearner(learner) => assert!(self.group.learners.insert(learner)),
             Step::RemoveLearner(learner) => assert!(self.group.learners.remove(&learner)),
             Step::HandOver(to) => {
-                assert!(self.voters().contains(&to) && self.group.heirs.contains(&to));
+                assert!(self.voters().contains(&to) && self.group.successors.contains(&to));
                 self.group.leader = to;
             }
             Step::SetVoters(voters) => {
@@ -297,8 +297,8 @@ proptest! {
 fn a_dead_voter_is_replaced_before_a_live_one() {
     let voters: BTreeSet<_> = [1, 2, 3].map(NodeId).into();
     let caught_up: BTreeSet<_> = [1, 2, 4].map(NodeId).into();
-    let heirs = caught_up.clone();
-    let group = Group { leader: NodeId(1), voters: vec![voters], learners: [NodeId(4)].into(), caught_up, heirs };
+    let successors = caught_up.clone();
+    let group = Group { leader: NodeId(1), voters: vec![voters], learners: [NodeId(4)].into(), caught_up, successors };
     let goal = Goal::replicas(&[1, 4].map(NodeId));
     assert_eq!(next_step(&group, &goal), Step::SetVoters([1, 2, 4].map(NodeId).into()));
 }
@@ -306,10 +306,10 @@ fn a_dead_voter_is_replaced_before_a_live_one() {
 #[test]
 fn a_leader_that_is_to_go_waits_for_a_voter_that_may_lead() {
     let voters: BTreeSet<_> = [1, 2, 3].map(NodeId).into();
-    let (caught_up, heirs) = (voters.clone(), [1, 3].map(NodeId).into());
-    let mut group = Group { leader: NodeId(1), voters: vec![voters], learners: BTreeSet::new(), caught_up, heirs };
+    let (caught_up, successors) = (voters.clone(), [1, 3].map(NodeId).into());
+    let mut group = Group { leader: NodeId(1), voters: vec![voters], learners: BTreeSet::new(), caught_up, successors };
     let goal = Goal::replicas(&[2, 3].map(NodeId));
     assert_eq!(next_step(&group, &goal), Step::HandOver(NodeId(3)));
-    group.heirs.remove(&NodeId(3));
+    group.successors.remove(&NodeId(3));
     assert_eq!(next_step(&group, &goal), Step::Wait);
 }
