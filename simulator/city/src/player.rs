@@ -132,12 +132,12 @@ async fn register_world(client: &Client, world: &World) -> Result<SignalCatalog,
 
 /// Assigns devices to gateways in turn.
 #[derive(Clone, Copy, Debug)]
-struct Seating {
+struct GatewayAssignment {
     /// At least 1.
     gateways: u32,
 }
 
-impl Seating {
+impl GatewayAssignment {
     /// Index of the gateway, and alias on its stream.
     fn of(self, device: DeviceIndex) -> (usize, u32) {
         ((device.0 % self.gateways) as usize, device.0 / self.gateways)
@@ -156,12 +156,12 @@ mod tests {
 
     #[test]
     fn each_device_is_found_behind_its_alias() {
-        let seating = Seating { gateways: 3 };
+        let assignment = GatewayAssignment { gateways: 3 };
         for device in (0..50).map(DeviceIndex) {
-            let (gateway, alias) = seating.of(device);
+            let (gateway, alias) = assignment.of(device);
             assert!(gateway < 3);
-            assert_eq!(seating.device(gateway, alias), Some(device));
+            assert_eq!(assignment.device(gateway, alias), Some(device));
         }
-        assert_eq!(seating.device(1, u32::MAX), None);
+        assert_eq!(assignment.device(1, u32::MAX), None);
     }
 }

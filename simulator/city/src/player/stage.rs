@@ -14,7 +14,7 @@ use super::pace::Pace;
 use super::publisher::RecordPublisher;
 use super::report::{PlayReport, PlayStatus};
 use super::townspeople::Townspeople;
-use super::{PlayEnded, PlayError, PlayOptions, Seating, order, register_world};
+use super::{PlayEnded, PlayError, PlayOptions, GatewayAssignment, order, register_world};
 use crate::city::fault_profile::Obedience;
 use crate::clock::wall_clock;
 use crate::device::DeviceIndex;
@@ -36,7 +36,7 @@ pub(super) struct Stage {
     /// Only a live town has them, from its present on.
     pub(super) townspeople: Option<Townspeople>,
     catalog: SignalCatalog,
-    seating: Seating,
+    assignment: GatewayAssignment,
     gateways: Vec<PlayerGateway>,
     heard: mpsc::Receiver<(usize, GatewayEvent)>,
     tasks: GatewayTasks,
@@ -71,12 +71,12 @@ impl Stage {
     /// Registers the devices of `world`, opens the streams and attaches each device to one.
     pub(super) async fn open(client: &Client, world: World, options: PlayOptions) -> Result<Self, PlayError> {
         let catalog = register_world(client, &world).await?;
-        let seating = Seating { gateways: options.gateways.max(1) };
+        let assignment = GatewayAssignment { gateways: options.gateways.max(1) };
         let (heard_tx, heard) = mpsc::channel(EVENTS_MAX);
         let mut tasks = GatewayTasks::default();
         let mut gateways = Vec::new();
-        for number in 0..seating.gateways {
-            let own = (number..world.device_count()).step_by(seating.gateways as usize);
+        for number in 0..assignment.gateways {
+            let own = (number..world.device_count()).step_by(assignment.gateways as usize);
             let names: Vec<String> = own.map(|device| world.device(DeviceIndex(device)).name).collect();
             gateways.push(PlayerGateway::open(client, &names, number as usize, heard_tx.clone(), &mut tasks).await?);
         }
@@ -97,7 +97,7 @@ impl Stage {
             failures: Vec::new(),
             world,
             catalog,
-            seating,
+            assignment,
             slow: Vec::new(),
             gateways,
             heard,
@@ -231,7 +231,7 @@ impl Stage {
     /// Adds readings to the outboxes of their gateways.
     fn take(&mut self, readings: &mut Vec<TimedReading>) {
         for reading in readings.drain(..) {
-            let (gateway, alias) = self.seating.of(reading.device);
+            let (gateway, alias) = self.assignment.of(reading.device);
             if reading.signal.kind() == SimulatedKind::Luminaire {
                 self.status.lamp_readings += 1;
             } else {
@@ -358,7 +358,7 @@ impl Stage {
 
     /// The device with `alias`; `None` if there is none.
     fn device(&self, gateway: usize, alias: u32) -> Option<DeviceIndex> {
-        self.seating.device(gateway, alias).filter(|device| device.0 < self.world.device_count())
+        self.assignment.device(gateway, alias).filter(|device| device.0 < self.world.device_count())
     }
 
     fn device_name(&self, gateway: usize, alias: u32) -> Option<DeviceName> {
