@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::fault_injection::{Aftermath, Effect, FaultInjection, Reach};
+use super::fault_injection::{FaultOutcome, Effect, FaultInjection, Reach};
 use super::health::until;
 use super::trial::CALM;
 use super::{Context, Drill, Findings, RECOVERY_MAX};
@@ -38,7 +38,7 @@ pub(super) struct StepResult {
     pub(super) end: Instant,
     pub(super) recovery: Option<Range<Instant>>,
     pub(super) effect: Option<Effect>,
-    pub(super) aftermath: Aftermath,
+    pub(super) outcome: FaultOutcome,
 }
 
 /// A step that has begun, and from which the cluster has not recovered.
@@ -196,7 +196,7 @@ impl Conductor<'_> {
             Ok(()) => self.ctx.say(format_args!("{title}: over")),
             Err(error) => self.abandon(format!("“{title}” was not undone: {error:#}.")),
         }
-        let aftermath = caused.unwrap_or_default();
+        let outcome = caused.unwrap_or_default();
         let victims = injection.victims;
         StepResult {
             title,
@@ -209,7 +209,7 @@ impl Conductor<'_> {
             end: Instant::now(),
             recovery: None,
             effect,
-            aftermath,
+            outcome,
         }
     }
 
@@ -265,15 +265,15 @@ impl Conductor<'_> {
     fn record(&self, index: usize, step: &Step<'_>, mut result: StepResult) {
         let has_overlapped = self.active.borrow_mut().remove(&index).is_some_and(|active| active.has_overlapped);
         let mut findings = self.findings.borrow_mut();
-        let mut violations = std::mem::take(&mut result.aftermath.violations);
+        let mut violations = std::mem::take(&mut result.outcome.violations);
         let title = &result.title;
         if has_overlapped && let Some(first) = violations.excuse_disturbances().first() {
             findings.notes.push(format!("“{title}” overlapped with another fault, so this does not count: {first}."));
         }
         findings.violations.append(violations);
-        findings.notes.extend(result.aftermath.said.iter().map(|said| format!("“{title}”: {said}")));
+        findings.notes.extend(result.outcome.said.iter().map(|said| format!("“{title}”: {said}")));
         findings.notes.extend(self.lateness(step, &result));
-        findings.ledgers.append(&mut result.aftermath.ledgers);
+        findings.ledgers.append(&mut result.outcome.ledgers);
         findings.concerns_history |= step.kind.fault.concerns_history();
         findings.steps.push(result);
     }

@@ -72,7 +72,7 @@ pub(super) struct Effect {
 
 /// Results of a fault that has ended.
 #[derive(Debug, Default)]
-pub(crate) struct Aftermath {
+pub(crate) struct FaultOutcome {
     /// Time until other nodes led all shards of the affected ones.
     pub(super) taken_over: Option<Duration>,
     /// Number of actions, e.g. of inputs that must be refused.
@@ -101,7 +101,7 @@ pub(crate) trait Fault: Debug + Sync {
 
     /// The rest, until it is time to undo it. It shows its effect by `saw`, or by counting acts. An error after `saw` is a
     /// failure of the cluster.
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath>;
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome>;
 
     /// Checks what must hold once it is undone.
     fn check_undone(&self, _injection: &FaultInjection<'_>) -> anyhow::Result<()> {
@@ -134,14 +134,14 @@ impl<'a> FaultInjection<'a> {
     }
 
     /// Returns when it is time to undo the fault, or at `stop`.
-    pub(super) async fn cause(&self, stop: &CancellationToken) -> anyhow::Result<Aftermath> {
+    pub(super) async fn cause(&self, stop: &CancellationToken) -> anyhow::Result<FaultOutcome> {
         let fault = self.step.kind.fault;
         fault.begin(self).await?;
-        let aftermath = stop.run_until_cancelled(fault.outlast(self)).await.transpose()?.unwrap_or_default();
-        if aftermath.acts > 0 {
-            self.saw(format!("{} checked", kvarter_kit::counted(aftermath.acts, "reaction")));
+        let outcome = stop.run_until_cancelled(fault.outlast(self)).await.transpose()?.unwrap_or_default();
+        if outcome.acts > 0 {
+            self.saw(format!("{} checked", kvarter_kit::counted(outcome.acts, "reaction")));
         }
-        Ok(aftermath)
+        Ok(outcome)
     }
 
     /// Killed processes are restarted by their supervisor.
@@ -211,20 +211,20 @@ impl<'a> FaultInjection<'a> {
     }
 
     /// Waits for as long as the fault lasts. If it is long and leaves a majority, other nodes must lead all shards by then.
-    async fn taken_over(&self) -> Aftermath {
+    async fn taken_over(&self) -> FaultOutcome {
         let begin = Instant::now();
         let end = begin + self.step.duration;
         while Instant::now() < end && self.shards_led() > 0 {
             sleep_until(end.min(Instant::now() + LOOK_INTERVAL)).await;
         }
-        let mut aftermath =
-            Aftermath { taken_over: (self.shards_led() == 0).then(|| begin.elapsed()), ..Aftermath::default() };
+        let mut outcome =
+            FaultOutcome { taken_over: (self.shards_led() == 0).then(|| begin.elapsed()), ..FaultOutcome::default() };
         sleep_until(end).await;
         let leaves_majority = self.victims.len() == 1 && self.ctx.target.nodes.len() > 2;
         if leaves_majority && self.step.duration >= TAKE_OVER_MAX && self.shards_led() > 0 {
-            aftermath.violations.disturbed(format!("{}: nobody took over its shards", self.title()));
+            outcome.violations.disturbed(format!("{}: nobody took over its shards", self.title()));
         }
-        aftermath
+        outcome
     }
 
     /// Waits until each process has ended or was replaced by another one.

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use super::conductor::StepResult;
 use super::console::node_name;
-use super::fault_injection::{Aftermath, Reach};
+use super::fault_injection::{FaultOutcome, Reach};
 use super::probe::{OUTAGE_MIN, Wait};
 use super::report::{Checked, DrillReport, StrikeRecord, millis};
 use super::trial::TrialResult;
@@ -141,12 +141,12 @@ impl TrialResult {
             outage_ms: longest(outages()).map(|(_, wait)| self.outage(wait).ms()),
             shards: outages().map(|(shard, _)| *shard).collect::<BTreeSet<_>>().into_iter().collect(),
             recovery_ms: step.recovery.as_ref().map(|recovery| (recovery.end - recovery.start).as_secs_f64() * 1e3),
-            metrics: step.aftermath.metrics.clone(),
+            metrics: step.outcome.metrics.clone(),
         }
     }
 
     fn strike(&self, step: &StepResult) -> StrikeRecord {
-        let Aftermath { taken_over, acts, metrics, said, .. } = &step.aftermath;
+        let FaultOutcome { taken_over, acts, metrics, said, .. } = &step.outcome;
         let longest = longest(self.waits_during(step));
         StrikeRecord {
             round: step.round,

@@ -17,7 +17,7 @@ use std::time::Duration;
 use kvarter_bench::{LoadPlan, Usage};
 use kvarter_local::NodeProcess;
 
-use super::{Aftermath, Context};
+use super::{FaultOutcome, Context};
 use crate::check::Violations;
 use crate::drill::health::Leaderships;
 
@@ -42,12 +42,12 @@ fn load_plan(
 /// Runs an assault, and checks that every node's process has survived it.
 async fn unharmed(
     ctx: Context<'_>,
-    assault: impl Future<Output = anyhow::Result<Aftermath>>,
-) -> anyhow::Result<Aftermath> {
+    assault: impl Future<Output = anyhow::Result<FaultOutcome>>,
+) -> anyhow::Result<FaultOutcome> {
     let before = ctx.fleet().nodes()?;
-    let mut aftermath = assault.await?;
-    ctx.judge_unharmed(&before, &mut aftermath.violations)?;
-    Ok(aftermath)
+    let mut outcome = assault.await?;
+    ctx.judge_unharmed(&before, &mut outcome.violations)?;
+    Ok(outcome)
 }
 
 impl Context<'_> {

@@ -10,7 +10,7 @@ use kvarter_local::NodeProcess;
 use kvarter_simulator::wall_clock;
 use tokio::time::{Instant, sleep_until};
 
-use super::{Aftermath, Fault, FaultInjection};
+use super::{FaultOutcome, Fault, FaultInjection};
 use crate::drill::health::until;
 use crate::journal::Undo;
 use crate::stage::{ClockShift, Clocks};
@@ -34,17 +34,17 @@ impl Fault for WrongClock {
         set_clocks(injection, ClockFault::of_round(injection.step.round).first()).await
     }
 
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         injection.saw(format!("its clock was {}", ClockFault::of_round(injection.step.round).first()));
         match ClockFault::of_round(injection.step.round) {
             ClockFault::Off(shift) => {
-                let aftermath = injection.taken_over().await;
+                let outcome = injection.taken_over().await;
                 prove_clocks(injection, shift).await?;
-                Ok(aftermath)
+                Ok(outcome)
             }
             ClockFault::Jumping => {
                 jump_until(injection, Instant::now() + injection.step.duration).await?;
-                Ok(Aftermath::default())
+                Ok(FaultOutcome::default())
             }
         }
     }

@@ -7,7 +7,7 @@ use anyhow::{Context, anyhow, bail};
 use async_trait::async_trait;
 use tokio::time::sleep;
 
-use super::{Aftermath, Fault, FaultInjection};
+use super::{FaultOutcome, Fault, FaultInjection};
 use crate::drill::console::node_name;
 use crate::journal::Undo;
 use crate::script::Words;
@@ -36,10 +36,10 @@ impl Fault for Command {
         }
     }
 
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         let failure = RefCell::new(anyhow!("its check has not ended in time"));
         injection.watch(async || find_effect(injection).await.map_err(|error| failure.replace(error)).ok()).await;
-        if injection.effect().is_some() { Ok(Aftermath::default()) } else { Err(failure.into_inner()) }
+        if injection.effect().is_some() { Ok(FaultOutcome::default()) } else { Err(failure.into_inner()) }
     }
 }
 

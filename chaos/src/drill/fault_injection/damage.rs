@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use kvarter_local::NodeProcess;
 use tokio::time::{Instant, sleep};
 
-use super::{Aftermath, Fault, FaultInjection};
+use super::{FaultOutcome, Fault, FaultInjection};
 use crate::damage::Damage;
 use crate::drill::RECOVERY_MAX;
 use crate::drill::health::{LOOK_INTERVAL, until};
@@ -37,7 +37,7 @@ impl Fault for DamagedDisk {
 
     /// Replaces the disks of the killed nodes before their supervisor restarts them, and waits for the required
     /// outcome.
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         let damage = Damage::of_round(injection.step.round);
         injection.wait_until_gone().await?;
         for node in &injection.struck {
@@ -45,18 +45,18 @@ impl Fault for DamagedDisk {
             injection.require_down(node)?;
         }
         injection.saw(format!("it was killed, and got {damage}"));
-        let mut aftermath = Aftermath::default();
+        let mut outcome = FaultOutcome::default();
         for node in &injection.struck {
             let successor = injection.successor(node).await?;
             if damage.is_refused() {
-                injection.watch_end(&successor, &mut aftermath).await?;
+                injection.watch_end(&successor, &mut outcome).await?;
             } else {
                 injection.ctx.health.wait_until_whole(RECOVERY_MAX).await?;
                 injection.ctx.health.wait_until_in_step(RECOVERY_MAX).await?;
-                injection.ctx.judge_unharmed(&[successor], &mut aftermath.violations)?;
+                injection.ctx.judge_unharmed(&[successor], &mut outcome.violations)?;
             }
         }
-        Ok(aftermath)
+        Ok(outcome)
     }
 }
 
@@ -70,7 +70,7 @@ impl FaultInjection<'_> {
     }
 
     /// Waits until a process that must be refused has exited, and records its last message.
-    async fn watch_end(&self, process: &NodeProcess, aftermath: &mut Aftermath) -> anyhow::Result<()> {
+    async fn watch_end(&self, process: &NodeProcess, outcome: &mut FaultOutcome) -> anyhow::Result<()> {
         let NodeProcess { id, .. } = *process;
         let peers = self.ctx.health.without(&self.struck.iter().map(|node| node.id).collect());
         let give_up = Instant::now() + END_MAX;
@@ -81,12 +81,12 @@ impl FaultInjection<'_> {
             sleep(LOOK_INTERVAL).await;
         }
         if was_reached {
-            aftermath.violations.broken(format!("node {id} was admitted with {}", Damage::of_round(self.step.round)));
+            outcome.violations.broken(format!("node {id} was admitted with {}", Damage::of_round(self.step.round)));
         }
         let log = std::fs::read_to_string(self.ctx.fleet().node_log(id));
-        aftermath.said = log.ok().as_deref().and_then(last_line);
-        if aftermath.said.is_none() {
-            aftermath.violations.broken(format!("node {id} exited without an error message"));
+        outcome.said = log.ok().as_deref().and_then(last_line);
+        if outcome.said.is_none() {
+            outcome.violations.broken(format!("node {id} exited without an error message"));
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use super::{Aftermath, Fault, FaultInjection};
+use super::{FaultOutcome, Fault, FaultInjection};
 use crate::target::Impairment;
 
 #[derive(Debug)]
@@ -10,10 +10,10 @@ pub(super) struct Delay;
 
 #[async_trait(?Send)]
 impl Fault for Delay {
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         let impairment = Impairment::Delay(Vec::from_iter(injection.ids()), injection.step.delay());
         let impaired = injection.ctx.target.network.impair(impairment);
         injection.watch(async || (impaired.hits() > 0).then(|| "its packets were delayed".to_owned())).await;
-        Ok(Aftermath { metrics: [("delayed packets", impaired.hits() as f64)].into(), ..Aftermath::default() })
+        Ok(FaultOutcome { metrics: [("delayed packets", impaired.hits() as f64)].into(), ..FaultOutcome::default() })
     }
 }

@@ -8,7 +8,7 @@ use kvarter_local::NodeProcess;
 use tokio::time::timeout;
 
 use super::damage::last_line;
-use super::{Aftermath, Fault, FaultInjection};
+use super::{FaultOutcome, Fault, FaultInjection};
 use crate::stage::{LAUNCHER, copy_running};
 
 /// The second process must exit within this time.
@@ -22,19 +22,19 @@ pub(crate) struct Double;
 
 #[async_trait(?Send)]
 impl Fault for Double {
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
-        let mut aftermath = Aftermath::default();
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
+        let mut outcome = FaultOutcome::default();
         let before = injection.ctx.fleet().nodes()?;
         for node in &injection.struck {
-            injection.double(node, &mut aftermath).await?;
+            injection.double(node, &mut outcome).await?;
         }
-        injection.ctx.judge_unharmed(&before, &mut aftermath.violations)?;
-        Ok(aftermath)
+        injection.ctx.judge_unharmed(&before, &mut outcome.violations)?;
+        Ok(outcome)
     }
 }
 
 impl FaultInjection<'_> {
-    async fn double(&self, node: &NodeProcess, aftermath: &mut Aftermath) -> anyhow::Result<()> {
+    async fn double(&self, node: &NodeProcess, outcome: &mut FaultOutcome) -> anyhow::Result<()> {
         let id = node.id;
         let data = self.ctx.fleet().data_dir();
         let disk = tempfile::Builder::new().prefix(&format!("node{id}.second")).tempdir_in(data)?;
@@ -51,11 +51,11 @@ impl FaultInjection<'_> {
         second.stdin(Stdio::null()).kill_on_drop(true);
         let ended = timeout(END_MAX, second.output()).await;
         let ended = ended.with_context(|| format!("a second process of node {id} does not end"))??;
-        aftermath.acts += 1;
-        aftermath.said = last_line(&String::from_utf8_lossy(&ended.stderr));
+        outcome.acts += 1;
+        outcome.said = last_line(&String::from_utf8_lossy(&ended.stderr));
         if ended.status.code() != Some(REFUSED) {
-            let what = format!("a second process of node {id} ended with {}: {:?}", ended.status, aftermath.said);
-            aftermath.violations.broken(what);
+            let what = format!("a second process of node {id} ended with {}: {:?}", ended.status, outcome.said);
+            outcome.violations.broken(what);
         }
         Ok(())
     }

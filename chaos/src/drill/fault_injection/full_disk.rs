@@ -10,7 +10,7 @@ use kvarter_local::NodeProcess;
 use kvarter_simulator::wall_clock;
 use tokio::time::{Instant, sleep_until};
 
-use super::{Aftermath, Fault, FaultInjection};
+use super::{FaultOutcome, Fault, FaultInjection};
 use crate::drill::{RECOVERY_MAX, device};
 use crate::journal::Undo;
 use crate::stage::{Filler, Room};
@@ -33,59 +33,59 @@ impl Fault for FullDisk {
         })
     }
 
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         let begin = Instant::now();
-        let aftermath = match (injection.room(), injection.struck.as_slice()) {
+        let outcome = match (injection.room(), injection.struck.as_slice()) {
             (Room::Nothing, [node]) => injection.outlast_without_room(node).await?,
             (_, [_one]) => injection.taken_over().await,
             (_, all) => {
                 sleep_until(begin + NOTICED_WITHIN).await;
-                let mut aftermath = Aftermath::default();
+                let mut outcome = FaultOutcome::default();
                 for node in all {
-                    injection.knock(node, &mut aftermath).await?;
+                    injection.knock(node, &mut outcome).await?;
                 }
                 sleep_until(begin + injection.step.duration).await;
-                aftermath
+                outcome
             }
         };
         for node in &injection.struck {
             ensure!(injection.filler(node).is_full()?, "the disk of node {} was filled, and has room", node.id);
         }
         injection.saw("the disk was full");
-        Ok(aftermath)
+        Ok(outcome)
     }
 }
 
 impl FaultInjection<'_> {
     /// Checks that a node starts while nothing is free, serves for the duration of the fault, and leads nothing.
-    async fn outlast_without_room(&self, node: &NodeProcess) -> anyhow::Result<Aftermath> {
+    async fn outlast_without_room(&self, node: &NodeProcess) -> anyhow::Result<FaultOutcome> {
         self.wait_until_gone().await?;
         self.filler(node).fill(Room::Nothing)?;
         self.require_down(node)?;
         let successor = self.successor(node).await?;
         self.ctx.health.wait_until_whole(RECOVERY_MAX).await?;
-        let mut aftermath = self.taken_over().await;
+        let mut outcome = self.taken_over().await;
         if self.filler(node).has_ballast() {
-            aftermath.violations.broken(format!("node {} kept its ballast on a disk without room", node.id));
+            outcome.violations.broken(format!("node {} kept its ballast on a disk without room", node.id));
         }
-        self.ctx.judge_unharmed(&[successor], &mut aftermath.violations)?;
-        Ok(aftermath)
+        self.ctx.judge_unharmed(&[successor], &mut outcome.violations)?;
+        Ok(outcome)
     }
 
     /// Registers a device at `node`, which must refuse it with the reason and a time to retry.
-    async fn knock(&self, node: &NodeProcess, aftermath: &mut Aftermath) -> anyhow::Result<()> {
+    async fn knock(&self, node: &NodeProcess, outcome: &mut FaultOutcome) -> anyhow::Result<()> {
         let endpoints = vec![node.api_address.clone()];
         let config = self.ctx.client.config().clone();
         let client = Client::connect(ClientConfig { endpoints, routes_to_leaders: false, attempts_max: 1, ..config });
         let name = format!("districts/full/devices/{:x}", wall_clock().as_microsecond());
-        aftermath.acts += 1;
+        outcome.acts += 1;
         match client.await?.register(vec![device(&name, "waste_container")]).await {
             Err(ApiError::NotApplied { reason: Some(ErrorReason::DiskFull), retry_after: Some(_), message }) => {
-                aftermath.said = Some(message);
+                outcome.said = Some(message);
             }
             other => {
                 let what = format!("node {} answered {other:?} while all disks were full", node.id);
-                aftermath.violations.broken(what);
+                outcome.violations.broken(what);
             }
         }
         Ok(())

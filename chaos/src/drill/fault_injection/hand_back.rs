@@ -24,7 +24,7 @@ use self::modbus::{ModbusPlants, WATCHDOG};
 use self::plants::Plants;
 use super::partition::Partition;
 use super::pause::Pause;
-use super::{Aftermath, Fault, FaultInjection};
+use super::{FaultOutcome, Fault, FaultInjection};
 use crate::check::{Ending, HoldEnd, PlantHistory, PlantOrder, check_hand_back, check_watchdogs};
 use crate::drill::RECOVERY_MAX;
 use crate::drill::health::until;
@@ -96,7 +96,7 @@ struct Outage {
 
 #[async_trait(?Send)]
 impl Fault for HandBack {
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         let disturbance = Disturbance::of_round(injection.step.round);
         let district = district_of_victim(injection).await?;
         let run = format!("{:x}", wall_clock().as_millisecond());
@@ -149,7 +149,7 @@ impl Fault for HandBack {
         let metrics =
             [(disturbance.metric_name(), slowest(by_grpc)), ("with Modbus: slowest hand-back s", slowest(by_modbus))];
         let metrics = metrics.map(|(name, time)| (name, time.as_secs_f64())).into();
-        Ok(Aftermath { acts: histories.len() as u64, metrics, violations, ..Aftermath::default() })
+        Ok(FaultOutcome { acts: histories.len() as u64, metrics, violations, ..FaultOutcome::default() })
     }
 }
 

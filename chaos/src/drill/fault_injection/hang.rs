@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use super::{Aftermath, Fault, FaultInjection};
+use super::{FaultOutcome, Fault, FaultInjection};
 use crate::journal::Undo;
 use crate::stage::hang_file;
 
@@ -17,8 +17,8 @@ impl Fault for Hang {
         Ok(injection.victims.iter().try_for_each(|node| std::fs::write(hang_file(data, node.id), ""))?)
     }
 
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         injection.watch(async || injection.are_victims_down().then(|| "it stopped answering".to_owned())).await;
-        Ok(Aftermath::default())
+        Ok(FaultOutcome::default())
     }
 }

@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use kvarter_local::NodeProcess;
 use tokio::time::{Instant, sleep_until};
 
-use super::{Aftermath, Fault, FaultInjection};
+use super::{FaultOutcome, Fault, FaultInjection};
 use crate::journal::Undo;
 
 /// The system itself releases a disk that hangs this much longer than it should.
@@ -26,12 +26,12 @@ impl Fault for HungDisk {
         Ok(())
     }
 
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         let end = Instant::now() + injection.step.duration;
         prove_frozen(injection).await?;
         injection.saw("a write to the disk hung");
         sleep_until(end).await;
-        Ok(Aftermath::default())
+        Ok(FaultOutcome::default())
     }
 }
 

@@ -4,7 +4,7 @@ use anyhow::{Context, ensure};
 use async_trait::async_trait;
 use futures::future::try_join_all;
 
-use super::{Aftermath, Fault, FaultInjection};
+use super::{FaultOutcome, Fault, FaultInjection};
 use crate::drill::{RECOVERY_MAX, until};
 use crate::remote::{Action, Node};
 
@@ -14,7 +14,7 @@ pub(super) struct End(pub(super) Action);
 
 #[async_trait(?Send)]
 impl Fault for End {
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         try_join_all(injection.victims.iter().map(|node| self.end(injection, node))).await?;
         injection.saw("the process ended");
         for node in &injection.victims {
@@ -28,7 +28,7 @@ impl Fault for End {
             };
             until(RECOVERY_MAX, runs).await?;
         }
-        Ok(Aftermath::default())
+        Ok(FaultOutcome::default())
     }
 }
 

@@ -8,7 +8,7 @@ use kvarter_local::NodeProcess;
 use kvarter_simulator::register;
 use tokio::time::timeout;
 
-use super::{Aftermath, Context, Fault, FaultInjection};
+use super::{FaultOutcome, Context, Fault, FaultInjection};
 use crate::drill::{RECOVERY_MAX, device};
 
 /// Clients for each node, one after the other.
@@ -33,17 +33,17 @@ impl Fault for KillWriters {
         Ok(injection.struck.iter().try_for_each(NodeProcess::kill)?)
     }
 
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         injection.wait_until_gone().await?;
         injection.saw("the process ended");
-        let mut aftermath = Aftermath::default();
+        let mut outcome = FaultOutcome::default();
         let nodes: Vec<_> = injection.struck.iter().map(|node| node.id.to_string()).collect();
         for number in 1..=WRITERS {
             let name = format!("writer-{}-{}-{}-{number}", injection.step.line, injection.step.round, nodes.join("-"));
-            aftermath.ledgers.push(timeout(RECOVERY_MAX, write(injection.ctx, &name)).await??);
-            aftermath.acts += 1;
+            outcome.ledgers.push(timeout(RECOVERY_MAX, write(injection.ctx, &name)).await??);
+            outcome.acts += 1;
         }
-        Ok(aftermath)
+        Ok(outcome)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use super::{Aftermath, Fault, FaultInjection};
+use super::{FaultOutcome, Fault, FaultInjection};
 use crate::journal::Undo;
 use crate::stage::{CutOff, Networks};
 use crate::target::Impairment;
@@ -21,18 +21,18 @@ impl Fault for Partition {
         Ok(())
     }
 
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         let impaired =
             injection.ctx.target.network.impair(Impairment::Partition(Vec::from_iter(injection.ids()), self.0));
         let is_lost = async || injection.are_victims_down().then(|| "it became unreachable".to_owned());
-        let (aftermath, ()) = tokio::join!(injection.taken_over(), injection.watch(is_lost));
+        let (outcome, ()) = tokio::join!(injection.taken_over(), injection.watch(is_lost));
         // Nobody notices a short one.
         if impaired.hits() > 0 {
             injection.saw(format!("{} packets were held back", impaired.hits()));
         } else if self.cables(injection).iter().any(|cable| Networks::is_pulled(cable)) {
             injection.saw("its links were down");
         }
-        Ok(aftermath)
+        Ok(outcome)
     }
 }
 

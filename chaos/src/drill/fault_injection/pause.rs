@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use futures::future::join_all;
 use tokio::time::sleep;
 
-use super::{Aftermath, EFFECT_MAX, Fault, FaultInjection};
+use super::{FaultOutcome, EFFECT_MAX, Fault, FaultInjection};
 use crate::drill::until;
 use crate::remote::Action;
 
@@ -23,7 +23,7 @@ impl Fault for Pause {
         join_all(injection.victims.iter().map(|node| target.act(node, Action::Pause))).await.into_iter().collect()
     }
 
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         let are_paused = async || {
             for node in &injection.victims {
                 injection.ctx.target.require_paused(node).await?;
@@ -37,10 +37,10 @@ impl Fault for Pause {
         };
         let lasting = async {
             tokio::select! {
-                aftermath = injection.taken_over() => Ok(aftermath),
+                outcome = injection.taken_over() => Ok(outcome),
                 () = wait_until_none_is_paused(injection) => {
                     let said = "it ended early, since a watchdog or another fault ended or resumed the process.";
-                    Ok(Aftermath { said: Some(said.to_owned()), ..Aftermath::default() })
+                    Ok(FaultOutcome { said: Some(said.to_owned()), ..FaultOutcome::default() })
                 }
             }
         };

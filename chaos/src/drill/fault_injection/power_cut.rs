@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use kvarter_local::NodeProcess;
 
-use super::{Aftermath, Fault, FaultInjection};
+use super::{FaultOutcome, Fault, FaultInjection};
 use crate::journal::Undo;
 
 #[derive(Debug)]
@@ -20,10 +20,10 @@ impl Fault for PowerCut {
         Ok(injection.struck.iter().try_for_each(kill)?)
     }
 
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         injection.wait_until_gone().await?;
         injection.saw("the disk and the process stopped");
-        Ok(Aftermath::default())
+        Ok(FaultOutcome::default())
     }
 
     fn check_undone(&self, injection: &FaultInjection<'_>) -> anyhow::Result<()> {

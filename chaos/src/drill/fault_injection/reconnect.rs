@@ -5,7 +5,7 @@ use async_trait::async_trait;
 use kvarter_kit::counted;
 use tokio::time::sleep;
 
-use super::{Aftermath, Fault, FaultInjection};
+use super::{FaultOutcome, Fault, FaultInjection};
 use crate::drill::until;
 use crate::target::Impairment;
 
@@ -14,7 +14,7 @@ pub(super) struct Reconnect;
 
 #[async_trait(?Send)]
 impl Fault for Reconnect {
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         let offline = injection.ctx.target.network.impair(Impairment::GatewaysOffline);
         let before = injection.ctx.progress.borrow().disconnects;
         let have_noticed = async || {
@@ -23,6 +23,6 @@ impl Fault for Reconnect {
             Ok(())
         };
         tokio::join!(until(super::EFFECT_MAX, have_noticed), sleep(injection.step.duration)).0?;
-        Ok(Aftermath::default())
+        Ok(FaultOutcome::default())
     }
 }

@@ -12,7 +12,7 @@ use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::{Aftermath, Fault, FaultInjection};
+use super::{FaultOutcome, Fault, FaultInjection};
 use crate::check::Violation;
 use crate::children::ProcessGroup;
 use crate::drill::{RECOVERY_MAX, device, street, until};
@@ -37,7 +37,7 @@ struct Copies<'a> {
 
 #[async_trait(?Send)]
 impl Fault for ServiceCopies {
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         let client = injection.ctx.client;
         let kind = Kind {
             name: KIND.to_owned(),
@@ -62,7 +62,7 @@ impl Fault for ServiceCopies {
             copies.strike(injection, first).await
         };
         let reporting = street::report(stream, events, attribute.number, stop.clone());
-        let (mut aftermath, totals) = tokio::try_join!(striking, reporting)?;
+        let (mut outcome, totals) = tokio::try_join!(striking, reporting)?;
 
         let has_all = async || {
             let state = client.service_state(&copies.service).await?;
@@ -75,13 +75,13 @@ impl Fault for ServiceCopies {
         let Counts { readings, steps } = Counts::of(&state)?;
         let (heard, stored) = (readings - before, totals.stored);
         if heard != stored {
-            aftermath.violations.add(Violation::ServiceMiscounted { service: SERVICE.to_owned(), heard, stored });
+            outcome.violations.add(Violation::ServiceMiscounted { service: SERVICE.to_owned(), heard, stored });
         }
         if steps != state.step {
-            aftermath.violations.broken(format!("{} steps were committed, but the state has {steps}", state.step));
+            outcome.violations.broken(format!("{} steps were committed, but the state has {steps}", state.step));
         }
-        aftermath.said = Some(format!("the copies counted {heard} of {stored} readings in {steps} steps."));
-        Ok(aftermath)
+        outcome.said = Some(format!("the copies counted {heard} of {stored} readings in {steps} steps."));
+        Ok(outcome)
     }
 }
 
@@ -98,8 +98,8 @@ impl<'a> Copies<'a> {
     }
 
     /// Kills the copy `holder`, and freezes its successor until the third has taken over.
-    async fn strike(&self, injection: &FaultInjection<'_>, mut holder: String) -> anyhow::Result<Aftermath> {
-        let mut aftermath = Aftermath::default();
+    async fn strike(&self, injection: &FaultInjection<'_>, mut holder: String) -> anyhow::Result<FaultOutcome> {
+        let mut outcome = FaultOutcome::default();
         for (strike, metric_name) in [(Signal::KILL, "takeover_after_kill_s"), (Signal::STOP, "takeover_after_freeze_s")] {
             sleep(TURN).await;
             let pid = self.by_holder.get(&holder).and_then(|(child, _)| child.id()).context("the copy is unknown")?;
@@ -109,16 +109,16 @@ impl<'a> Copies<'a> {
             holder = self.wait_for_holder_after(&holder).await?;
             let took = begin.elapsed();
             injection.ctx.say(format_args!("{holder} has taken the service over after {took:.1?}"));
-            aftermath.metrics.insert(metric_name, took.as_secs_f64());
+            outcome.metrics.insert(metric_name, took.as_secs_f64());
             if took > TAKEOVER_MAX {
-                aftermath.violations.broken(format!("no copy took the service over for {took:.1?}"));
+                outcome.violations.broken(format!("no copy took the service over for {took:.1?}"));
             }
             if strike == Signal::STOP {
                 signal(pid, Signal::CONT)?;
             }
         }
         sleep(TURN).await;
-        Ok(aftermath)
+        Ok(outcome)
     }
 
     async fn wait_for_holder_after(&self, earlier: &str) -> anyhow::Result<String> {

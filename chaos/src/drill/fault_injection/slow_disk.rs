@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use tokio::time::{Instant, sleep_until};
 
-use super::{Aftermath, Fault, FaultInjection};
+use super::{FaultOutcome, Fault, FaultInjection};
 use crate::journal::Undo;
 use crate::stage::Throttle;
 
@@ -20,13 +20,13 @@ impl Fault for SlowDisk {
         Ok(())
     }
 
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         let end = Instant::now() + injection.step.duration;
         for node in &injection.struck {
             Throttle::of(node.id).prove(&injection.disks().directory(node.id)).await?;
         }
         injection.saw("writes to the disk were slow");
         sleep_until(end).await;
-        Ok(Aftermath::default())
+        Ok(FaultOutcome::default())
     }
 }

@@ -12,7 +12,7 @@ use crate::record::{Alarm, Related, Severity, State};
 /// Alarms that a message names beside the one that it is about. It counts all.
 const RELATED_MAX: usize = 5;
 /// Alarms that follow an outage begin within this time after its end, seconds.
-const OUTAGE_AFTERMATH_S: u64 = 3_600;
+const AFTER_OUTAGE_S: u64 = 3_600;
 /// It follows the less severe alarms of a connector's devices, and tells people nothing new.
 const SUMMARY_RULE: &str = "source_failing";
 
@@ -49,7 +49,7 @@ impl Groups {
                 note(&mut self.notified, alarm.group(), alarm.severity);
             }
         }
-        let is_after_outage = self.outage_end_s.is_some_and(|end_s| end_s.abs_diff(now_s) < OUTAGE_AFTERMATH_S);
+        let is_after_outage = self.outage_end_s.is_some_and(|end_s| end_s.abs_diff(now_s) < AFTER_OUTAGE_S);
         if followed.contains(Alarm::OUTAGE) && (is_after_outage || open.contains_key(Alarm::OUTAGE)) {
             note(&mut self.notified, Alarm::OUTAGE, Severity::Critical);
         }
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn an_outage_stands_for_its_aftermath_only_if_it_was_sent() {
+    fn an_outage_covers_the_alarms_after_it_only_if_it_was_sent() {
         let [a, b] = ["a", "b"].map(|name| following(name, Alarm::OUTAGE));
         let mut ledger = Ledger::default();
         ledger.confirm(&Change::ended(&alarm(Alarm::OUTAGE), 90));

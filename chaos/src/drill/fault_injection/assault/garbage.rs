@@ -14,7 +14,7 @@ use rcgen::{CertificateParams, DnType, KeyPair};
 use tokio::net::TcpStream;
 use tonic::{Code, Status};
 
-use super::{Aftermath, Context, unharmed};
+use super::{FaultOutcome, Context, unharmed};
 use crate::check::Violations;
 use crate::drill::fault_injection::wire::{self, Greeting, HandshakeError};
 use crate::drill::fault_injection::{Fault, FaultInjection};
@@ -61,20 +61,20 @@ pub(crate) struct Garbage;
 
 #[async_trait(?Send)]
 impl Fault for Garbage {
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         unharmed(injection.ctx, throw(injection.ctx)).await
     }
 }
 
 /// Sends every input to every node.
-async fn throw(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
+async fn throw(ctx: Context<'_>) -> anyhow::Result<FaultOutcome> {
     let own = &ctx.client.config().tls;
     let data = ctx.fleet().data_dir();
     let (expired, stranger) = (papers(own, data, EXPIRED)?, stranger(own)?);
     let strangers = [("an expired certificate", &expired), ("a certificate of another authority", &stranger)];
     let status = ctx.client.cluster_status().await?;
     register(ctx.client, vec![calls::hostile_device()]).await?;
-    let mut aftermath = Aftermath::default();
+    let mut outcome = FaultOutcome::default();
     for node in status.nodes {
         let of_node = papers(own, data, &format!("tls/node{}", node.id))?;
         for address in [&node.api_address, &node.peer_address] {
@@ -96,10 +96,10 @@ async fn throw(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
         answers.extend(calls::rule_breaking(&api).await);
         answers.extend(readings::send(ctx.client, &node.api_address).await?);
 
-        aftermath.acts += answers.len() as u64;
-        judge(node.id, answers, &mut aftermath.violations);
+        outcome.acts += answers.len() as u64;
+        judge(node.id, answers, &mut outcome.violations);
     }
-    Ok(aftermath)
+    Ok(outcome)
 }
 
 fn judge(node: u64, answers: Vec<Answer>, violations: &mut Violations) {

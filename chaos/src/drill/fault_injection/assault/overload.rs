@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::{Aftermath, Context, load_plan, unharmed};
+use super::{FaultOutcome, Context, load_plan, unharmed};
 use crate::drill::device;
 use crate::drill::fault_injection::{Fault, FaultInjection};
 use crate::drill::health::LOOK_INTERVAL;
@@ -64,12 +64,12 @@ pub(crate) struct Overload;
 
 #[async_trait(?Send)]
 impl Fault for Overload {
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         unharmed(injection.ctx, flood(injection.ctx, factor_of_round(injection.step.round))).await
     }
 }
 
-async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<Aftermath> {
+async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<FaultOutcome> {
     let leaders = ctx.health.leaderships().await?;
     register(ctx.client, vec![device(PATCHED, "building")]).await?;
     let capacity = find_capacity(ctx, factor).await?;
@@ -91,8 +91,8 @@ async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<Aftermath> {
     let told = callers.join_all().await.into_iter().fold(Told::default(), Told::and);
     let flooded = flooded?;
 
-    let mut aftermath = Aftermath { acts: told.served + told.refused + told.other, ..Aftermath::default() };
-    let violations = &mut aftermath.violations;
+    let mut outcome = FaultOutcome { acts: told.served + told.refused + told.other, ..FaultOutcome::default() };
+    let violations = &mut outcome.violations;
     let goodput = flooded.rate_per_s;
     if goodput < GOODPUT_MIN * capacity {
         violations
@@ -116,7 +116,7 @@ async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<Aftermath> {
         }
     }
     ctx.judge_same_leaders(&leaders, violations).await?;
-    aftermath.metrics = [
+    outcome.metrics = [
         ("times as much", f64::from(factor)),
         ("found readings/s", capacity),
         ("goodput readings/s", goodput),
@@ -130,7 +130,7 @@ async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<Aftermath> {
         ("peak MB", peak_max as f64 / 1e6),
     ]
     .into();
-    Ok(aftermath)
+    Ok(outcome)
 }
 
 /// Successful readings per second during the flood of calls.

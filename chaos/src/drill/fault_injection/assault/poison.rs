@@ -19,7 +19,7 @@ use kvarter_simulator::{open_attached, register, wall_clock};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::{Aftermath, Context, unharmed};
+use super::{FaultOutcome, Context, unharmed};
 use crate::check::{IssuedCommand, Violations};
 use crate::drill::device;
 use crate::drill::fault_injection::{Fault, FaultInjection};
@@ -47,12 +47,12 @@ pub(crate) struct Poison;
 
 #[async_trait(?Send)]
 impl Fault for Poison {
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         unharmed(injection.ctx, Box::pin(administer(injection.ctx))).await
     }
 }
 
-async fn administer(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
+async fn administer(ctx: Context<'_>) -> anyhow::Result<FaultOutcome> {
     let run = Run::new(wall_clock().as_microsecond());
     let leaders = ctx.health.leaderships().await?;
     let mut poisoned = Poisoned::open(ctx.client, &run).await?;
@@ -77,11 +77,11 @@ async fn administer(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
     ctx.judge_same_leaders(&leaders, &mut violations).await?;
 
     judge_ends(&history.issued, CommandState::Succeeded, &mut violations);
-    let mut aftermath = Aftermath { ledgers: vec![sensors.ledger], violations, ..Aftermath::default() };
+    let mut outcome = FaultOutcome { ledgers: vec![sensors.ledger], violations, ..FaultOutcome::default() };
     let ends = history.issued.iter().filter_map(|command| Some((command.called_us, command.receipts.last()?.seen_us)));
-    let readings = judge_waits("readings", &sensors.answered, poisoned_us, &mut aftermath);
-    let commands = judge_waits("commands", &ends.collect::<Vec<_>>(), poisoned_us, &mut aftermath);
-    aftermath.metrics = [
+    let readings = judge_waits("readings", &sensors.answered, poisoned_us, &mut outcome);
+    let commands = judge_waits("commands", &ends.collect::<Vec<_>>(), poisoned_us, &mut outcome);
+    outcome.metrics = [
         ("quarantined after s", quarantined_after.as_secs_f64()),
         ("neighbours' readings p99 ms before", readings[0]),
         ("neighbours' readings p99 ms during", readings[1]),
@@ -89,7 +89,7 @@ async fn administer(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
         ("neighbours' commands p99 ms during", commands[1]),
     ]
     .into();
-    Ok(aftermath)
+    Ok(outcome)
 }
 
 struct Observed {

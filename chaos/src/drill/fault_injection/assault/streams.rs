@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Status, Streaming};
 
-use super::{Aftermath, Context, load_plan};
+use super::{FaultOutcome, Context, load_plan};
 use crate::drill::RECOVERY_MAX;
 use crate::drill::fault_injection::wire::{self, CONNECT};
 use crate::drill::fault_injection::{Fault, FaultInjection};
@@ -47,26 +47,26 @@ pub(crate) struct Streams;
 
 #[async_trait(?Send)]
 impl Fault for Streams {
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         // It kills a node itself.
         misbehave(injection.ctx).await
     }
 }
 
-async fn misbehave(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
-    let mut aftermath = Aftermath::default();
-    lose_connections(ctx, &mut aftermath).await?;
+async fn misbehave(ctx: Context<'_>) -> anyhow::Result<FaultOutcome> {
+    let mut outcome = FaultOutcome::default();
+    lose_connections(ctx, &mut outcome).await?;
     ctx.health.wait_until_whole(RECOVERY_MAX).await?;
     let api = channels(ctx).await?;
     // One after the other, since their memory use on a node could not be distinguished otherwise.
     let crowd = crowd::gather(ctx, &api).await?;
     let idlers = idlers::idle(ctx, &endpoints(ctx).await?).await?;
     for part in [crowd, idlers] {
-        aftermath.acts += part.acts;
-        aftermath.metrics.extend(part.metrics);
-        aftermath.violations.append(part.violations);
+        outcome.acts += part.acts;
+        outcome.metrics.extend(part.metrics);
+        outcome.violations.append(part.violations);
     }
-    Ok(aftermath)
+    Ok(outcome)
 }
 
 async fn channels(ctx: Context<'_>) -> anyhow::Result<Vec<Channel>> {
@@ -81,7 +81,7 @@ async fn endpoints(ctx: Context<'_>) -> anyhow::Result<Vec<Endpoint>> {
 
 /// Gateways send over connections that are all cut at once, and resume on other nodes with everything unacknowledged.
 /// One node is killed meanwhile. Their devices' records are compared with the feed.
-async fn lose_connections(ctx: Context<'_>, aftermath: &mut Aftermath) -> anyhow::Result<()> {
+async fn lose_connections(ctx: Context<'_>, outcome: &mut FaultOutcome) -> anyhow::Result<()> {
     let config = ctx.client.config();
     let proxies = try_join_all(config.endpoints.iter().map(|address| Proxy::open(address.clone()))).await?;
     let endpoints = proxies.iter().map(|proxy| proxy.address().to_owned()).collect();
@@ -106,12 +106,12 @@ async fn lose_connections(ctx: Context<'_>, aftermath: &mut Aftermath) -> anyhow
     let stop = CancellationToken::new();
     let (outcome, cuts) = tokio::join!(load.run(&stop, DRAIN_MAX, |_progress| {}), cutting);
     let LoadOutcome { report, ledgers, .. } = outcome;
-    aftermath.acts += cuts?;
-    aftermath.ledgers.extend(ledgers);
-    aftermath.metrics.insert("resumes", report.disconnects as f64);
+    outcome.acts += cuts?;
+    outcome.ledgers.extend(ledgers);
+    outcome.metrics.insert("resumes", report.disconnects as f64);
     let (unanswered, failures, resumes) = (report.unanswered, report.errors, report.disconnects);
     if failures > 0 || unanswered > 0 || resumes == 0 {
-        aftermath.violations.broken(format!(
+        outcome.violations.broken(format!(
             "after {resumes} resumes, {unanswered} readings have no answer and {failures} streams or devices failed"
         ));
     }

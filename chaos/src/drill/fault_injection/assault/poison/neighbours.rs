@@ -9,7 +9,7 @@ use kvarter_simulator::{Latencies, register, wall_clock};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::{ANSWER_MAX, Aftermath, Context, DISTRICT};
+use super::{ANSWER_MAX, FaultOutcome, Context, DISTRICT};
 use crate::drill::device;
 
 const SENSORS: usize = 16;
@@ -79,21 +79,21 @@ pub(super) fn judge_waits(
     what: &str,
     answered: &[(i64, i64)],
     poisoned_us: i64,
-    aftermath: &mut Aftermath,
+    outcome: &mut FaultOutcome,
 ) -> [f64; 2] {
     let mut waits = [Latencies::default(), Latencies::default()];
     for (begun_us, ended_us) in answered {
         let wait = Duration::from_micros(u64::try_from(ended_us - begun_us).unwrap_or(0));
         waits[usize::from(*begun_us >= poisoned_us)].record(wait);
     }
-    aftermath.acts += answered.len() as u64;
+    outcome.acts += answered.len() as u64;
     // The 99th percentile needs at least a hundred values.
     for seen in waits.each_ref().map(Latencies::count) {
-        aftermath.violations.require("strikes", "answers to neighbours", seen, 100);
+        outcome.violations.require("strikes", "answers to neighbours", seen, 100);
     }
     let [before_ms, during_ms] = waits.map(|waits| waits.summary().p99_ms);
     if during_ms > 2.0 * before_ms + NOISE_MS {
-        aftermath.violations.broken(format!(
+        outcome.violations.broken(format!(
             "a poisoned neighbour: p99 of {what} was {before_ms:.1} ms before, {during_ms:.1} ms with it"
         ));
     }
@@ -104,12 +104,12 @@ pub(super) fn judge_waits(
 mod tests {
     use super::*;
 
-    fn judge(before_ms: i64, during_ms: i64, count: i64) -> Aftermath {
+    fn judge(before_ms: i64, during_ms: i64, count: i64) -> FaultOutcome {
         let answered = (0..count).flat_map(|number| [(number, before_ms), (1_000 + number, during_ms)]);
         let answered: Vec<_> = answered.map(|(begun_us, ms)| (begun_us, begun_us + ms * 1_000)).collect();
-        let mut aftermath = Aftermath::default();
-        judge_waits("readings", &answered, 1_000, &mut aftermath);
-        aftermath
+        let mut outcome = FaultOutcome::default();
+        judge_waits("readings", &answered, 1_000, &mut outcome);
+        outcome
     }
 
     #[test]

@@ -18,7 +18,7 @@ use kvarter_api::{Client, DeviceName, GatewayEvents, GatewayOptions, GatewayStre
 use kvarter_simulator::{open_attached, register, wall_clock};
 use tokio::time::Instant;
 
-use super::{Aftermath, Context, DISTRICT, Poisoned, WHOLESOME, judge_ends, observe, unharmed};
+use super::{FaultOutcome, Context, DISTRICT, Poisoned, WHOLESOME, judge_ends, observe, unharmed};
 use crate::drill::device;
 use crate::drill::fault_injection::{Fault, FaultInjection};
 use crate::drill::health::until;
@@ -42,12 +42,12 @@ pub(crate) struct Panics;
 
 #[async_trait(?Send)]
 impl Fault for Panics {
-    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<Aftermath> {
+    async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         unharmed(injection.ctx, Box::pin(administer(injection.ctx))).await
     }
 }
 
-async fn administer(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
+async fn administer(ctx: Context<'_>) -> anyhow::Result<FaultOutcome> {
     let run = Run::new(wall_clock().as_microsecond());
     let leaders = ctx.health.leaderships().await?;
     let mut poisoned = Poisoned::open(ctx.client, &run).await?;
@@ -57,16 +57,16 @@ async fn administer(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
     let neighbours =
         Steering::start(ctx.client, &[], &[DISTRICT.to_owned()], &run, Duration::ZERO, Manner::PROMPT).await?;
     let observed = observe(ctx, &run, &mut poisoned).await?;
-    let mut aftermath = Aftermath { violations: observed.violations, ..Aftermath::default() };
+    let mut outcome = FaultOutcome { violations: observed.violations, ..FaultOutcome::default() };
 
     set(ctx.client, Some(POISON_NUMBER)).await?;
-    let isolated = check_isolation(&mut streets, &poisoned.name, &others, &mut aftermath).await;
+    let isolated = check_isolation(&mut streets, &poisoned.name, &others, &mut outcome).await;
     let history = neighbours.finish().await;
     set(ctx.client, None).await?;
-    let recovered = check_recovery(&mut streets, &mut aftermath).await;
+    let recovered = check_recovery(&mut streets, &mut outcome).await;
     poisoned.report(WHOLESOME).await?;
 
-    let violations = &mut aftermath.violations;
+    let violations = &mut outcome.violations;
     for error in [isolated, recovered].into_iter().filter_map(Result::err) {
         violations.broken(format!("{error:#}"));
     }
@@ -76,9 +76,9 @@ async fn administer(ctx: Context<'_>) -> anyhow::Result<Aftermath> {
     judge_ends(&history.issued, CommandState::Succeeded, violations);
     violations.require("strikes", "commands to neighbours", history.issued.len() as u64, 100);
     ctx.judge_same_leaders(&leaders, violations).await?;
-    aftermath.acts = history.issued.len() as u64;
-    aftermath.metrics.insert("device quarantined after s", observed.quarantined_after.as_secs_f64());
-    Ok(aftermath)
+    outcome.acts = history.issued.len() as u64;
+    outcome.metrics.insert("device quarantined after s", observed.quarantined_after.as_secs_f64());
+    Ok(outcome)
 }
 
 /// Waits until the tree has the service and the device in quarantine, and checks that the `others` go on meanwhile.
@@ -86,7 +86,7 @@ async fn check_isolation(
     streets: &mut Streets<'_>,
     device: &DeviceName,
     others: &[String; 2],
-    aftermath: &mut Aftermath,
+    outcome: &mut FaultOutcome,
 ) -> anyhow::Result<()> {
     let ctx = streets.ctx;
     let begin = Instant::now();
@@ -98,7 +98,7 @@ async fn check_isolation(
         Ok(())
     };
     streets.report_until(both_in_quarantine).await?;
-    aftermath.metrics.insert("service quarantined after s", begin.elapsed().as_secs_f64());
+    outcome.metrics.insert("service quarantined after s", begin.elapsed().as_secs_f64());
 
     let stuck_at = readings_processed(ctx.client, SERVICE).await?;
     streets.await_progress(&[&others[0], &others[1]]).await?;
@@ -116,11 +116,11 @@ async fn check_isolation(
     Ok(())
 }
 
-async fn check_recovery(streets: &mut Streets<'_>, aftermath: &mut Aftermath) -> anyhow::Result<()> {
+async fn check_recovery(streets: &mut Streets<'_>, outcome: &mut FaultOutcome) -> anyhow::Result<()> {
     let ctx = streets.ctx;
     let begin = Instant::now();
     streets.await_progress(&[SERVICE]).await?;
-    aftermath.metrics.insert("service recovered after s", begin.elapsed().as_secs_f64());
+    outcome.metrics.insert("service recovered after s", begin.elapsed().as_secs_f64());
     let is_well = async || {
         let found = actor(ctx, SERVICE).await?;
         ensure!(found.state() == State::Running, "the service has not recovered: {found:?}");

@@ -13,7 +13,7 @@ use tonic::transport::Channel;
 
 use super::{batch, channels, open_stream};
 use crate::drill::device;
-use crate::drill::fault_injection::{Aftermath, Context};
+use crate::drill::fault_injection::{FaultOutcome, Context};
 
 const STREAMS: u32 = 10_000;
 /// A node allows 1,024 calls on one connection.
@@ -22,7 +22,7 @@ const STREAMS_PER_CONNECTION: usize = 900;
 const OPENING_MAX: usize = 200;
 const PATIENCE: Duration = Duration::from_secs(120);
 
-pub(super) async fn gather(ctx: Context<'_>, api: &[Channel]) -> anyhow::Result<Aftermath> {
+pub(super) async fn gather(ctx: Context<'_>, api: &[Channel]) -> anyhow::Result<FaultOutcome> {
     let name = |number: u32| ctx.device_name(number, "crowd");
     let devices = (0..STREAMS).map(|number| device(&name(number), LoadPlan::KIND));
     register(ctx.client, devices.collect()).await?;
@@ -40,13 +40,13 @@ pub(super) async fn gather(ctx: Context<'_>, api: &[Channel]) -> anyhow::Result<
     });
     let joined: Vec<_> = stream::iter(joining).buffer_unordered(OPENING_MAX).collect().await;
     let served = joined.iter().filter(|joined| joined.is_ok()).count();
-    let mut aftermath = Aftermath { acts: u64::from(STREAMS), ..Aftermath::default() };
-    aftermath.metrics.insert("streams at once", served as f64);
-    aftermath.metrics.insert("s until all were served", begin.elapsed().as_secs_f64());
+    let mut outcome = FaultOutcome { acts: u64::from(STREAMS), ..FaultOutcome::default() };
+    outcome.metrics.insert("streams at once", served as f64);
+    outcome.metrics.insert("s until all were served", begin.elapsed().as_secs_f64());
     if let Some(first) = joined.iter().find_map(|joined| joined.as_ref().err()) {
-        aftermath.violations.broken(format!("{served} of {STREAMS} streams were served; {first}"));
+        outcome.violations.broken(format!("{served} of {STREAMS} streams were served; {first}"));
     }
-    Ok(aftermath)
+    Ok(outcome)
 }
 
 /// Opens a stream, attaches `device`, sends a reading, and returns when it is acknowledged as stored, now or by an

@@ -14,7 +14,7 @@ use tonic::{Code, Status};
 use super::{batch, open_stream};
 use crate::drill::device;
 use crate::drill::fault_injection::wire;
-use crate::drill::fault_injection::{Aftermath, Context};
+use crate::drill::fault_injection::{FaultOutcome, Context};
 
 const SUBSCRIBE: &str = "/kvarter.v1.FeedService/Subscribe";
 const DEVICE: &str = "districts/drill-0/devices/idler";
@@ -34,28 +34,28 @@ const GROWTH_BYTES_MAX: u64 = 256 << 20;
 const SLEEP: Duration = Duration::from_secs(25);
 const READING_MAX: Duration = Duration::from_secs(30);
 
-pub(super) async fn idle(ctx: Context<'_>, api: &[Endpoint]) -> anyhow::Result<Aftermath> {
-    let mut aftermath = Aftermath::default();
-    let (Some(first), Some(last)) = (api.first(), api.last()) else { return Ok(aftermath) };
+pub(super) async fn idle(ctx: Context<'_>, api: &[Endpoint]) -> anyhow::Result<FaultOutcome> {
+    let mut outcome = FaultOutcome::default();
+    let (Some(first), Some(last)) = (api.first(), api.last()) else { return Ok(outcome) };
     let [first, last] = [first, last].map(|node| node.clone().initial_stream_window_size(WINDOW_BYTES).connect_lazy());
     let (sent, slow) = tokio::join!(send_without_reading(ctx, &first), read_too_slowly(&last));
     let (sent, growth_bytes) = sent?;
-    aftermath.acts += sent + 1;
-    aftermath.metrics.insert("readings taken of an idle gateway", sent as f64);
-    aftermath.metrics.insert("MiB for an idle gateway", (growth_bytes >> 20) as f64);
+    outcome.acts += sent + 1;
+    outcome.metrics.insert("readings taken of an idle gateway", sent as f64);
+    outcome.metrics.insert("MiB for an idle gateway", (growth_bytes >> 20) as f64);
     if sent > SENT_READINGS_MAX {
-        aftermath.violations.broken(format!("a gateway that does not read could send {sent} readings"));
+        outcome.violations.broken(format!("a gateway that does not read could send {sent} readings"));
     }
     if growth_bytes > GROWTH_BYTES_MAX {
-        aftermath
+        outcome
             .violations
             .broken(format!("all nodes together needed {growth_bytes} bytes more for one idle gateway"));
     }
     match slow? {
-        Ok(cursors) => resume(ctx, cursors, &mut aftermath).await?,
-        Err(answer) => aftermath.violations.broken(format!("a subscriber that does not read: {answer}")),
+        Ok(cursors) => resume(ctx, cursors, &mut outcome).await?,
+        Err(answer) => outcome.violations.broken(format!("a subscriber that does not read: {answer}")),
     }
-    Ok(aftermath)
+    Ok(outcome)
 }
 
 /// Sends as fast as the node accepts. Returns the number of readings, and the nodes' additional memory.
@@ -103,11 +103,11 @@ async fn read_too_slowly(api: &Channel) -> anyhow::Result<Result<Vec<Position>, 
 }
 
 /// Resumes from the last cursors. The first fact of each shard must be after its cursor, and there must be no gap.
-async fn resume(ctx: Context<'_>, cursors: Vec<Position>, aftermath: &mut Aftermath) -> anyhow::Result<()> {
+async fn resume(ctx: Context<'_>, cursors: Vec<Position>, outcome: &mut FaultOutcome) -> anyhow::Result<()> {
     let mut open: BTreeMap<u32, Position> = cursors.iter().map(|cursor| (cursor.shard, *cursor)).collect();
     let mut subscription = ctx.client.subscribe(SubscribeRequest { cursors, ..SubscribeRequest::default() }).await?;
     let mut wrong = |answer: String| {
-        aftermath.violations.broken(format!("resuming a subscription that was too slow: {answer}"));
+        outcome.violations.broken(format!("resuming a subscription that was too slow: {answer}"));
     };
     let give_up = Instant::now() + READING_MAX;
     while !open.is_empty() {
