@@ -128,7 +128,7 @@ impl<'a> Directory<'a> {
         let names: Vec<_> = claims.map(|(name, _)| name.clone()).collect();
         let routed = |name: &DeviceName, twin: &Twin| {
             let address = candidates.get(name)?.claim.as_ref()?;
-            naming.with_route(name, twin, address).filter(|_| moves::objection(name, twin).is_none())
+            naming.with_route(name, twin, address).filter(|_| moves::attach_refusal(name, twin).is_none())
         };
         let errors = through_outages(|| self.rewrite(&names, routed)).await?;
         for name in names {
@@ -172,7 +172,7 @@ impl<'a> Directory<'a> {
         let mut found = BTreeMap::new();
         for (name, twin) in through_outages(|| self.client.twins_following(&names)).await? {
             unknown.remove(&name);
-            if let Some(refusal) = naming.objection(&name, &twin) {
+            if let Some(refusal) = naming.attach_refusal(&name, &twin) {
                 self.entries().refuse(name, refusal);
             } else if let Some(address) = addresses.get(&name) {
                 let is_claimed = moves::served_as(&twin).as_ref() == Some(&name);

@@ -69,7 +69,7 @@ async fn preview(observation: &Observation, naming: &Naming, client: &Client) ->
         Err(refusal) => return Ok(Preview::refused(refusal)),
     };
     let twin = client.twins_following(std::slice::from_ref(&name)).await?.remove(&name);
-    if let Some(refusal) = twin.as_ref().and_then(|twin| moves::objection(&name, twin)) {
+    if let Some(refusal) = twin.as_ref().and_then(|twin| moves::attach_refusal(&name, twin)) {
         return Ok(Preview::refused(refusal));
     }
     let found = match twin.and_then(|twin| twin.device) {

@@ -159,8 +159,8 @@ impl Naming {
     }
 
     /// Why this connector must not attach a registered device. Desired values go to the gateway that attached it last.
-    pub(crate) fn objection(&self, name: &DeviceName, twin: &Twin) -> Option<Refusal> {
-        if let Some(refusal) = moves::objection(name, twin) {
+    pub(crate) fn attach_refusal(&self, name: &DeviceName, twin: &Twin) -> Option<Refusal> {
+        if let Some(refusal) = moves::attach_refusal(name, twin) {
             return Some(refusal);
         }
         let device = twin.device.as_ref()?;
@@ -232,7 +232,7 @@ impl Naming {
     fn own_device(&self, twin: &Twin) -> Option<Candidate> {
         let device = twin.device.as_ref()?;
         let name = moves::name_for(twin, self.only_district())?;
-        if device.kind == health::KIND || !self.is_own(device) || moves::objection(&name, twin).is_some() {
+        if device.kind == health::KIND || !self.is_own(device) || moves::attach_refusal(&name, twin).is_some() {
             return None;
         }
         let readings = LastReadings::of(twin);

@@ -140,7 +140,7 @@ fn served_name(twin: &Twin, district: Option<&str>, directory: &Directory<'_>) -
         return attached;
     }
     let name = moves::name_for(twin, district)?;
-    if moves::objection(&name, twin).is_none() {
+    if moves::attach_refusal(&name, twin).is_none() {
         return Some(name);
     }
     let present = twin.names().last()?.short();

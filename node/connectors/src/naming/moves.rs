@@ -39,14 +39,14 @@ pub(crate) fn served_as(twin: &Twin) -> Option<DeviceName> {
     twin.names().find(|name| Some(name.short()) == stored).or(first)
 }
 
-/// The name that the twin has for a connector of `district`, or of the city. It may have an [`objection`].
+/// The name that the twin has for a connector of `district`, or of the city. It may have an [`attach_refusal`].
 pub(crate) fn name_for(twin: &Twin, district: Option<&str>) -> Option<DeviceName> {
     let is_local = |name: &DeviceName| district.is_none_or(|district| name.district() == district);
     known_as(twin).filter(is_local).or_else(|| twin.names().filter(is_local).last())
 }
 
 /// Why no connector may attach the twin as `name`.
-pub(crate) fn objection(name: &DeviceName, twin: &Twin) -> Option<Refusal> {
+pub(crate) fn attach_refusal(name: &DeviceName, twin: &Twin) -> Option<Refusal> {
     let present = twin.names().last()?.short();
     let known = known_as(twin)?;
     if known != *name {
@@ -155,7 +155,7 @@ mod tests {
     }
 
     fn admitted(twin: &Twin) -> Vec<String> {
-        twin.names().filter(|name| objection(name, twin).is_none()).map(|name| name.short()).collect()
+        twin.names().filter(|name| attach_refusal(name, twin).is_none()).map(|name| name.short()).collect()
     }
 
     #[test]

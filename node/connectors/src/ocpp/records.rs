@@ -122,7 +122,7 @@ impl Records {
     /// here also after a move. `None` also if the twin has moved here from another station.
     pub(super) async fn charger(&self, id: &str) -> anyhow::Result<Option<Twin>> {
         let Ok(name) = DeviceName::new(&self.district, &name_part(id)) else { return Ok(None) };
-        let mut twin = self.twin(&name).await?.filter(|twin| moves::objection(&name, twin).is_none());
+        let mut twin = self.twin(&name).await?.filter(|twin| moves::attach_refusal(&name, twin).is_none());
         if let Some(device) = twin.as_mut().and_then(|twin| twin.device.as_mut()) {
             device.name = name.to_string();
         }
