@@ -1,6 +1,6 @@
 //! Finds the key in a connector's table that causes an error. Pure.
 //!
-//! Errors are worded for the command line. They carry their key ([`blame`]), the keys that may be wrong ([`suspect`]), or
+//! Errors are worded for the command line. They carry their key ([`at_key`]), the keys that may be wrong ([`suspect`]), or
 //! the path of their file.
 
 use std::fmt::Display;
@@ -12,23 +12,23 @@ use kvarter_kit::text_file::UnusableFile;
 /// An error whose key is known.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
-pub(crate) struct Blamed {
+pub(crate) struct KeyError {
     /// For the command line.
     pub(crate) message: String,
     pub(crate) fault: Fault,
 }
 
 /// For `map_err`. The message stays the same.
-pub(crate) fn blame<E: Display>(key: &str) -> impl FnOnce(E) -> anyhow::Error {
+pub(crate) fn at_key<E: Display>(key: &str) -> impl FnOnce(E) -> anyhow::Error {
     move |error| {
         let fault = Fault::new(key, error);
-        Blamed { message: fault.cause.clone(), fault }.into()
+        KeyError { message: fault.cause.clone(), fault }.into()
     }
 }
 
 /// Like `ensure!`, with the key.
 pub(crate) fn require(holds: bool, key: &str, cause: &str) -> anyhow::Result<()> {
-    if holds { Ok(()) } else { Err(blame(key)(cause)) }
+    if holds { Ok(()) } else { Err(at_key(key)(cause)) }
 }
 
 /// An error that one of several keys may cause, or the context of one.
@@ -55,8 +55,8 @@ pub(crate) struct TableKeys {
 impl TableKeys {
     /// `usual_keys` are for an error that names no key of the table; the first that the table has counts.
     pub(crate) fn fault(&self, error: &anyhow::Error, usual_keys: &[&str]) -> Fault {
-        if let Some(blamed) = error.downcast_ref::<Blamed>() {
-            return blamed.fault.clone();
+        if let Some(keyed) = error.downcast_ref::<KeyError>() {
+            return keyed.fault.clone();
         }
         let path = error.downcast_ref::<UnusableFile>().map(|file| file.path.as_path());
         let of_file = self.files.iter().find(|(_, named)| Some(Path::new(named)) == path).map(|(key, _)| key.as_str());

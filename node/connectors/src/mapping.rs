@@ -34,7 +34,7 @@ use self::time::TimeReader;
 pub(crate) use self::time::read_time;
 use self::topic::TopicPattern;
 pub(crate) use self::up::{Converted, MESSAGE_ELEMENTS_MAX};
-use crate::key_error::{blame, require};
+use crate::key_error::{at_key, require};
 use crate::connector::Description;
 use crate::observation::Message;
 
@@ -148,7 +148,7 @@ impl Mapping {
         let usual = File::parse(format.source()).expect("a format is valid");
         let changed_keys = own.changed_keys(&usual);
         let file = own.over(usual);
-        let topic = TopicPattern::parse(file.topic.as_deref().unwrap_or("#")).map_err(blame("topic"))?;
+        let topic = TopicPattern::parse(file.topic.as_deref().unwrap_or("#")).map_err(at_key("topic"))?;
         let times = TimeReader::new(file.time_format.clone(), file.time_zone.as_deref())?;
         let names_device = topic.has_part("device") || file.device.is_some();
         require(names_device, "topic", "the topic needs {device}, or set `device`")?;

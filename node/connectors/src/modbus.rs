@@ -47,7 +47,7 @@ use self::mapping::Mapping;
 use self::stations::Stations;
 use self::uplink::Uplink;
 use crate::arguments::CommonArguments;
-use crate::key_error::{blame, require};
+use crate::key_error::{at_key, require};
 use crate::connector::{Connector, Description, Kinds, Kit, ORDERS_MAX, kind_named};
 use crate::observation::{Message, is_same_name};
 
@@ -112,7 +112,7 @@ impl ModbusArguments {
         let by_address = "a Modbus device is found by its property `modbusAddress`: remove --id-label";
         require(common.id_label.is_none(), "id_label", by_address)?;
         for (index, mapping) in mappings.iter().enumerate() {
-            mappings[..index].iter().try_for_each(|other| check_pair(mapping, other)).map_err(blame("mapping"))?;
+            mappings[..index].iter().try_for_each(|other| check_pair(mapping, other)).map_err(at_key("mapping"))?;
         }
         Ok(Modbus { mappings, kinds: Kinds::new(), networks: Networks(self.networks), district: common.district() })
     }
@@ -160,9 +160,9 @@ impl Connector for Modbus {
             mapping.check(kinds)?;
             let needed: &[&str] = if mapping.writes() { &[ADDRESS, STATUS, WRITES] } else { &[ADDRESS] };
             for name in mapping.kinds() {
-                let kind = kind_named(kinds, &name).map_err(blame("mapping"))?;
+                let kind = kind_named(kinds, &name).map_err(at_key("mapping"))?;
                 if let Some(lacking) = needed.iter().find(|it| kind.attributes.iter().all(|own| own.name != **it)) {
-                    return Err(blame("mapping")(format!(
+                    return Err(at_key("mapping")(format!(
                         "the kind `{name}` has no attribute `{lacking}`: copy the attributes and alarms whose names \
                          begin with `modbus`, and the alarm `write_budget_spent`, from `kvarter kind get pump --yaml`"
                     )));

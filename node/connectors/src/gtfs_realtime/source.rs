@@ -12,7 +12,7 @@ use kvarter_kit::text_file::read_secret;
 use prost::Message as _;
 use url::Url;
 
-use crate::key_error::blame;
+use crate::key_error::at_key;
 use crate::provider::fetch::{Failure, Fetcher, decompress, is_loopback};
 
 /// Before and after decompression.
@@ -50,11 +50,11 @@ impl SourceArguments {
         };
         let url = Url::parse(&address).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
         let url = url.ok_or("the feed's address must begin with https:// or http://; for a file, use --try");
-        let url = url.map_err(blame(if self.url_file.is_some() { "url_file" } else { "url" }))?;
+        let url = url.map_err(at_key(if self.url_file.is_some() { "url_file" } else { "url" }))?;
         let mut headers = match &self.header_file {
             Some(file) => headers(&read_secret(file)?)
                 .with_context(|| file.display().to_string())
-                .map_err(blame("header_file"))?,
+                .map_err(at_key("header_file"))?,
             None => HeaderMap::new(),
         };
         let has_key = self.url_file.is_some() || !headers.is_empty();

@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use super::Mapping;
 use super::down::{END_NAMES, names_in};
 use super::rule::Rule;
-use crate::key_error::{blame, require};
+use crate::key_error::{at_key, require};
 use crate::connector::{Kinds, kind_named};
 use crate::observation::similar;
 use crate::values::from_json;
@@ -28,7 +28,7 @@ impl Mapping {
     fn check_kinds(&self, kinds: &Kinds) -> anyhow::Result<()> {
         let (kinds, subject): (Vec<&Kind>, _) = match &self.file.kind {
             Some(name) => {
-                let kind = kind_named(kinds, name).map_err(blame("kind"))?;
+                let kind = kind_named(kinds, name).map_err(at_key("kind"))?;
                 (vec![kind], format!("the kind `{}` has no", kind.name))
             }
             None => (kinds.values().map(AsRef::as_ref).collect(), "no kind has the".to_owned()),
@@ -44,16 +44,16 @@ impl Mapping {
                 let cause = format!(
                     "the mapping does not fit: {subject} attribute `{name}`{hint}; see `kvarter kind get KIND`"
                 );
-                return Err(blame(&key)(cause));
+                return Err(at_key(&key)(cause));
             };
-            checked.with_context(|| format!("the mapping's rule for `{name}` does not fit")).map_err(blame(&key))?;
+            checked.with_context(|| format!("the mapping's rule for `{name}` does not fit")).map_err(at_key(&key))?;
         }
         let down = &self.file.down;
         for (action, template) in &down.commands {
             let key = format!("down.commands.{action}");
             let mut commands = kinds.iter().flat_map(|kind| &kind.commands);
             let Some(command) = commands.find(|command| command.name == *action) else {
-                return Err(blame(&key)(format!("the mapping does not fit: {subject} command `{action}`")));
+                return Err(at_key(&key)(format!("the mapping does not fit: {subject} command `{action}`")));
             };
             let arguments = command.arguments.iter().map(|argument| argument.name.as_str());
             self.check_names(&key, template, &arguments.chain(["deadline"]).collect::<Vec<_>>())?;

@@ -9,7 +9,7 @@ use jiff::tz::TimeZone;
 use kvarter_kit::whole;
 use serde_json::Value as Json;
 
-use crate::key_error::{blame, require};
+use crate::key_error::{at_key, require};
 use crate::observation::Refusal;
 use crate::values::{number, shown, text};
 
@@ -39,7 +39,7 @@ impl TimeReader {
     pub(super) fn new(format: Option<String>, zone: Option<&str>) -> anyhow::Result<Self> {
         let parse = |zone| {
             let advice = || format!("time_zone: `{zone}` is not a time zone; write Europe/Copenhagen, UTC or +01:00");
-            DateTimeParser::new().parse_time_zone(zone).ok().with_context(advice).map_err(blame("time_zone"))
+            DateTimeParser::new().parse_time_zone(zone).ok().with_context(advice).map_err(at_key("time_zone"))
         };
         if let Some(format) = &format {
             let example = strtime::format(format, &Timestamp::UNIX_EPOCH.to_zoned(TimeZone::UTC));

@@ -29,7 +29,7 @@ pub(super) use self::sharing::Collision;
 pub(super) use self::survey::{Replies, Survey};
 use super::line::{LineSettings, WriteFunction};
 use super::sunspec;
-use crate::key_error::{Blamed, blame};
+use crate::key_error::{KeyError, at_key};
 use crate::connector::{Kinds, kind_named};
 use crate::mapping::Origin;
 use crate::observation::quoted;
@@ -144,8 +144,8 @@ impl Mapping {
 
 /// With the file and the line also on the command line, where a connector may have several files.
 fn located(origin: &Origin, error: &anyhow::Error) -> anyhow::Error {
-    match origin.locate(error).downcast::<Blamed>() {
-        Ok(Blamed { fault, .. }) => blame(&fault.key)(&fault.cause),
+    match origin.locate(error).downcast::<KeyError>() {
+        Ok(KeyError { fault, .. }) => at_key(&fault.key)(&fault.cause),
         Err(error) => error,
     }
 }
@@ -156,7 +156,7 @@ fn decimal_comma(cause: &str, text: &str) -> Option<anyhow::Error> {
     let (decimals, _) = rest.split_once('`')?;
     let (before, _) = text.split_once(&format!(",{decimals}"))?;
     let number = format!("{}.{decimals}", before.rsplit(' ').next()?);
-    number.parse::<f64>().is_ok().then(|| blame("mapping")(format!("{place}a number has a comma: write {number}")))
+    number.parse::<f64>().is_ok().then(|| at_key("mapping")(format!("{place}a number has a comma: write {number}")))
 }
 
 fn seconds(stated: Option<f64>, allowed: &RangeInclusive<f64>) -> Result<Option<Duration>, String> {

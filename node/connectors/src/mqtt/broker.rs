@@ -18,7 +18,7 @@ use tokio::time::timeout;
 use url::Url;
 
 use super::packet::{self, Connect, FAILURE, Incoming, Outgoing, UNSUPPORTED_VERSION, Version};
-use crate::key_error::{Suspicion, blame, suspect};
+use crate::key_error::{Suspicion, at_key, suspect};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const KEEP_ALIVE_S: u16 = 30;
@@ -82,7 +82,7 @@ struct NotUnderstood(Suspicion);
 impl BrokerArguments {
     pub(super) fn broker(self) -> anyhow::Result<Option<Broker>> {
         let Some(address) = &self.broker else { return Ok(None) };
-        let (host, port, has_tls) = parse_address(address).map_err(blame("broker"))?;
+        let (host, port, has_tls) = parse_address(address).map_err(at_key("broker"))?;
         let has_tls_files = self.ca.is_some() || self.key.is_some();
         ensure!(has_tls || !has_tls_files, suspect(&["ca", "certificate"], "--ca and --certificate need mqtts://"));
         let broker = Broker { host, port, has_tls, arguments: self };

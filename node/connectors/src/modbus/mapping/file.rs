@@ -14,7 +14,7 @@ use serde_json::Value as Json;
 use super::address::AddressBase;
 use super::direction::SignedPart;
 use super::slot::{Type, WordOrder};
-use crate::key_error::blame;
+use crate::key_error::at_key;
 use crate::modbus::line::Framing;
 use crate::modbus::register::Table;
 
@@ -162,7 +162,7 @@ impl SlotKeys<'_> {
 
 /// For `map_err`: puts the dotted `key` before a cause, and lets the error find its line.
 pub(super) fn at(key: &str) -> impl FnOnce(String) -> anyhow::Error {
-    move |cause| blame(key)(format!("{key}: {cause}"))
+    move |cause| at_key(key)(format!("{key}: {cause}"))
 }
 
 /// A key without a value counts as stated.
