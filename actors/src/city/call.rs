@@ -18,7 +18,7 @@ use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_req
 const DEPOSED_GRACE: Duration = Duration::from_millis(100);
 
 /// How long a call waits while no other replica answers: a connection may just be coming back.
-const CUT_OFF_PATIENCE: Duration = Duration::from_secs(1);
+const CUT_OFF_TIMEOUT: Duration = Duration::from_secs(1);
 
 const RETRY_BACKOFF: Backoff = Backoff { first: Duration::from_millis(10), max: Duration::from_millis(500) };
 
@@ -88,7 +88,7 @@ impl Inner {
                 }
             };
             cut_off_since = self.is_cut_off(shard).then(|| cut_off_since.unwrap_or_else(Instant::now));
-            if cut_off_since.is_some_and(|since| since.elapsed() >= CUT_OFF_PATIENCE) {
+            if cut_off_since.is_some_and(|since| since.elapsed() >= CUT_OFF_TIMEOUT) {
                 return Err(failure);
             }
             failures += 1;

@@ -27,7 +27,7 @@ const RETRY_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max:
 const ROUNDS_MAX: u32 = 5;
 
 /// An unreachable replica may have what all others have purged. Reading is silent no longer than this.
-const GONE_PATIENCE: Duration = Duration::from_secs(30);
+const GONE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The facts of one entry.
 #[derive(Clone, Debug)]
@@ -145,7 +145,7 @@ impl CityFeed {
                 Err(Unserved { failure, .. }) if failure.reason() == FailureReason::Gone => return Err(failure),
                 Err(Unserved { failure, is_gone_at_most: true }) => {
                     let since = *self.gone_since.get_or_insert_with(Instant::now);
-                    if since.elapsed() >= GONE_PATIENCE {
+                    if since.elapsed() >= GONE_TIMEOUT {
                         let text = format!(
                             "{}: the entries after {} are gone: {}",
                             self.shard, self.position, failure.message

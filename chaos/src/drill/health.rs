@@ -15,16 +15,16 @@ use crate::check::ReplicaHash;
 /// Between two checks of a condition.
 pub(super) const LOOK_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Repeats `look` until it succeeds. After `patience`, returns its last error.
+/// Repeats `look` until it succeeds. After `wait_max`, returns its last error.
 pub(crate) async fn until<T>(
-    patience: Duration,
+    wait_max: Duration,
     mut look: impl AsyncFnMut() -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
-    let give_up = Instant::now() + patience;
+    let give_up = Instant::now() + wait_max;
     loop {
         match look().await {
             Err(_missing) if Instant::now() < give_up => sleep(LOOK_INTERVAL).await,
-            looked => return looked.with_context(|| format!("not within {patience:?}")),
+            looked => return looked.with_context(|| format!("not within {wait_max:?}")),
         }
     }
 }
@@ -73,14 +73,14 @@ impl<'a> Health<'a> {
     }
 
     /// Waits until every node answers, reaches the others, and knows a leader of every shard.
-    pub(super) async fn wait_until_whole(&self, patience: Duration) -> anyhow::Result<ClusterStatus> {
-        Ok(self.nodes.formed(patience).await?)
+    pub(super) async fn wait_until_whole(&self, wait_max: Duration) -> anyhow::Result<ClusterStatus> {
+        Ok(self.nodes.formed(wait_max).await?)
     }
 
     /// Waits until every node has applied, in every shard, everything that any node has applied by now.
-    pub(super) async fn wait_until_in_step(&self, patience: Duration) -> anyhow::Result<()> {
+    pub(super) async fn wait_until_in_step(&self, wait_max: Duration) -> anyhow::Result<()> {
         let mut furthest: BTreeMap<u32, u64> = BTreeMap::new();
-        for replica in until(patience, async || Ok(self.replicas(false).await?)).await? {
+        for replica in until(wait_max, async || Ok(self.replicas(false).await?)).await? {
             let applied = furthest.entry(replica.shard).or_default();
             *applied = replica.applied_index.max(*applied);
         }
@@ -89,7 +89,7 @@ impl<'a> Health<'a> {
             let behind = replicas.iter().find(|replica| Some(&replica.applied_index) < furthest.get(&replica.shard));
             behind.map_or(Ok(()), |behind| bail!("node {} is behind in shard {}", behind.node, behind.shard))
         };
-        until(patience, look).await
+        until(wait_max, look).await
     }
 
     /// The leader of each shard without the meta group. Shards without a known leader are omitted.

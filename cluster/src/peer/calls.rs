@@ -165,10 +165,10 @@ mod tests {
     use super::*;
 
     /// Answers "wait" only after another request.
-    struct Patient(Notify);
+    struct WaitingEcho(Notify);
 
     #[tonic::async_trait]
-    impl PeerHandler for Patient {
+    impl PeerHandler for WaitingEcho {
         async fn handle(&self, _from: NodeId, request: Bytes) -> Bytes {
             if request == "wait" {
                 self.0.notified().await;
@@ -186,7 +186,7 @@ mod tests {
             let asked = (0..).zip(calls).map(|(call, said)| Ok(wire::CallRequest { request: (*said).into(), call }));
             let asked = stream::iter(asked.collect::<Vec<_>>());
             let answers: Vec<_> =
-                answer(asked, NodeId(1), Arc::new(Patient(Notify::new())), Handle::current()).collect().await;
+                answer(asked, NodeId(1), Arc::new(WaitingEcho(Notify::new())), Handle::current()).collect().await;
             let numbers: Vec<_> = answers.iter().map(|answer| answer.call).collect();
             assert!(numbers.iter().rev().copied().eq(0..calls.len() as u64), "{numbers:?}");
         }
@@ -198,7 +198,7 @@ mod tests {
         let asked =
             (0..).zip(lengths).map(|(call, length)| Ok(wire::CallRequest { request: vec![7; length].into(), call }));
         let asked = stream::iter(asked.collect::<Vec<_>>());
-        let echo = Arc::new(Patient(Notify::new()));
+        let echo = Arc::new(WaitingEcho(Notify::new()));
         let answers: Vec<_> = answer(asked, NodeId(1), echo, Handle::current()).collect().await;
         for answer in &answers {
             let length = lengths[usize::try_from(answer.call).unwrap()];

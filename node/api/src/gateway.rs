@@ -190,7 +190,7 @@ impl GatewayStream {
             urgent: VecDeque::new(),
             resume: Resume::new(client.config().resume_deadline),
             heard_at: Instant::now(),
-            patience: client.config().silence_max,
+            ack_timeout: client.config().silence_max,
         };
         let mut task = JoinSet::new();
         task.spawn(driver.run(connection));
@@ -281,9 +281,9 @@ impl GatewayStream {
         totals.map(|totals| *totals).map_err(|_dropped| SendError::Ended)
     }
 
-    /// Waits until everything is acknowledged, at most for `patience`, then ends the stream in order. If `acknowledged`
+    /// Waits until everything is acknowledged, at most for `wait_max`, then ends the stream in order. If `acknowledged`
     /// is below `sent` in the result, some readings are still unacknowledged.
-    pub async fn close(mut self, patience: Duration) -> StreamTotals {
+    pub async fn close(mut self, wait_max: Duration) -> StreamTotals {
         let closing = async {
             self.drained().await?;
             self.request(Request::Close).await?;
@@ -291,7 +291,7 @@ impl GatewayStream {
             Ok::<_, SendError>(())
         };
         // If the stream ended before, or this takes too long, the totals show it.
-        drop(timeout(patience, closing).await);
+        drop(timeout(wait_max, closing).await);
         self.totals()
     }
 

@@ -72,12 +72,12 @@ impl Observer {
         }
     }
 
-    /// The cluster now, with the services' values if they arrive within `patience`; `None` if no node answers.
-    async fn look(&self, patience: Duration) -> Option<ClusterMetrics> {
+    /// The cluster now, with the services' values if they arrive within `wait_max`; `None` if no node answers.
+    async fn look(&self, wait_max: Duration) -> Option<ClusterMetrics> {
         let statuses = self.nodes.ask(async |node| node.cluster_status().await);
         let replicas = self.nodes.ask(async |node| node.local_replicas(false).await);
         let services = async { tokio::try_join!(self.cluster.kinds(), self.cluster.services(None, STALENESS_MAX)) };
-        let services = timeout(patience, Box::pin(services));
+        let services = timeout(wait_max, Box::pin(services));
         let (statuses, replicas, services) = tokio::join!(statuses, replicas, services);
         let mut metrics = ClusterMetrics { nodes: statuses.len() as u64, ..ClusterMetrics::default() };
         metrics.add_status(statuses.first()?);

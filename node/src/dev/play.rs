@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 /// Gateway streams: one per node by default.
 const LANES: u32 = 3;
 /// Maximum wait for the last readings to be acknowledged at the end.
-const PATIENCE: Duration = Duration::from_secs(60);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// How often the town's clock is saved. After a crash, at most this much is played again, and counted as duplicate.
 const CLOCK_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -187,7 +187,7 @@ pub(super) fn generated_map(seed: u64) -> String {
 }
 
 fn options(speed: Speed) -> PlayOptions {
-    PlayOptions { speed, gateways: LANES, patience: PATIENCE }
+    PlayOptions { speed, gateways: LANES, drain_timeout: DRAIN_TIMEOUT }
 }
 
 /// Saves the town's current time, unless it has not begun.

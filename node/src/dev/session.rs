@@ -147,7 +147,7 @@ impl Session {
         let languages = languages.load();
         let (scene, devices) = (play.scene().to_owned(), play.device_count());
         self.console.say(&format_args!("the cluster has formed; registering the {devices} devices of the {scene}"))?;
-        let client = patient(&client).await?;
+        let client = with_long_deadlines(&client).await?;
         let Some(prepared) = self.drive_until_stop(Box::pin(play.prepare(&client))).await? else { return Ok(None) };
         let mut prepared = prepared.context("the devices cannot be registered")?;
         if prepared.is_live() && Box::pin(self.catch_up(&mut prepared, &client, languages)).await?.is_none() {
@@ -302,7 +302,7 @@ impl Session {
 }
 
 /// A client with long deadlines: a town's past keeps the nodes busy, and the machine may have other work.
-async fn patient(client: &Client) -> anyhow::Result<Client> {
+async fn with_long_deadlines(client: &Client) -> anyhow::Result<Client> {
     let config = ClientConfig {
         deadline: Duration::from_secs(120),
         attempt_deadline: Duration::from_secs(30),

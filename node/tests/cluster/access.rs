@@ -15,7 +15,7 @@ use kvarter_api::v1::{Device, RegistrationOutcome};
 use kvarter_api::{Client, DeviceName, Profile};
 use kvarter_local::connected;
 
-use crate::test_harness::{Fleet, PATIENCE, kvarter};
+use crate::test_harness::{Fleet, TIMEOUT, kvarter};
 
 /// A client with a token.
 pub(crate) struct Program {
@@ -33,7 +33,7 @@ impl Program {
             run(fleet, &format!("role grant {role} client:{name} {options}")).await;
         }
         let config = Profile::load(&profile).unwrap().client_config().unwrap();
-        let program = Self { client: connected(config, PATIENCE).await.unwrap(), profile };
+        let program = Self { client: connected(config, TIMEOUT).await.unwrap(), profile };
         let is_known = async |node: &Client| node.caller().await.is_ok_and(|it| it.bindings.len() == grants.len());
         fleet.everywhere(&program.client, "the node knows the client", is_known).await;
         program

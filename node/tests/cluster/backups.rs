@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use tokio::time::timeout;
 
 use crate::access::run;
-use crate::test_harness::{Fleet, PATIENCE, kvarter, set};
+use crate::test_harness::{Fleet, TIMEOUT, kvarter, set};
 use crate::sensors::Sensors;
 
 /// The readings of the first sensor, and the warnings about gaps.
@@ -79,7 +79,7 @@ async fn a_restored_town_has_its_state_history_and_audit_log_and_steers_once_it_
     assert_eq!(fleet.client().twin(&pump, Duration::ZERO).await.unwrap().twin.unwrap().desired.len(), 1);
 
     run(&fleet, "restore confirm").await;
-    let delivery = timeout(PATIENCE, deliveries.next()).await.unwrap().unwrap();
+    let delivery = timeout(TIMEOUT, deliveries.next()).await.unwrap().unwrap();
     assert!(
         matches!(&delivery, Delivery::Desired { settings, .. } if settings[0].value == 30.0.into()),
         "{delivery:?}"

@@ -6,7 +6,7 @@ use kvarter_api::v1::ErrorReason;
 use kvarter_api::{ApiError, Client, ClientConfig, DeviceName};
 use kvarter_simulator::setting;
 
-use crate::test_harness::{Fleet, NODES, PATIENCE};
+use crate::test_harness::{Fleet, NODES, TIMEOUT};
 
 /// The maximum that a node accepts on one connection.
 const CALLS: u32 = 1_024;
@@ -17,8 +17,8 @@ async fn a_connection_bears_as_many_calls_at_once_as_it_may_have() {
     let fleet = Fleet::start().await;
     let device = fleet.register("harbour/building-1", "building").await;
     let config = fleet.only(NODES[0]).config().clone();
-    let once = ClientConfig { attempts_max: 1, deadline: PATIENCE, attempt_deadline: PATIENCE, ..config };
-    let client = Client::connect(ClientConfig { keep_alive_deadline: PATIENCE, ..once }).await.unwrap();
+    let once = ClientConfig { attempts_max: 1, deadline: TIMEOUT, attempt_deadline: TIMEOUT, ..config };
+    let client = Client::connect(ClientConfig { keep_alive_deadline: TIMEOUT, ..once }).await.unwrap();
 
     for _ in 0..ROUNDS {
         let answers = join_all((0..CALLS).map(|number| patch_setpoint(&client, &device, number))).await;

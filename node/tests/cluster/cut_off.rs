@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::feed::first_error;
-use crate::test_harness::{Fleet, NODES, PATIENCE};
+use crate::test_harness::{Fleet, NODES, TIMEOUT};
 use crate::lamps::{level, set_level};
 
 const KIND: &str = "luminaire";
@@ -58,7 +58,7 @@ async fn whoever_waits_at_a_node_that_is_cut_off_hears_of_it() {
     let end_of_feed = first_error(async || feed.next().await);
     let end_of_watch = first_error(async || watch.next().await);
     let all = async { tokio::join!(end_of_feed, loss_of_stream(events), end_of_watch, ordering.join_next()) };
-    let (feed, lost, watch, waves) = timeout(PATIENCE, all).await.expect("all hear of it");
+    let (feed, lost, watch, waves) = timeout(TIMEOUT, all).await.expect("all hear of it");
     assert_eq!(feed.reason(), Some(ErrorReason::NoReplica));
     assert_eq!(lost.reason(), Some(ErrorReason::NoReplica));
     // The watch resumed on the same node, which could not determine the command's state.

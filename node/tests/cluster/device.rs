@@ -5,7 +5,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::ChildStdout;
 use tokio::time::timeout;
 
-use crate::test_harness::{Fleet, PATIENCE};
+use crate::test_harness::{Fleet, TIMEOUT};
 
 const LAMP: &str = "yard/lamp";
 
@@ -21,7 +21,7 @@ async fn values_are_read_as_the_kind_says_and_refused_ones_are_named() {
     let mut device =
         fleet.program(&["device", "yard/air"]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     device.stdin.take().unwrap().write_all(b"temperature=nan pm10=12.5\n").await.unwrap();
-    let ended = timeout(PATIENCE, device.wait_with_output()).await.expect("it ends").unwrap();
+    let ended = timeout(TIMEOUT, device.wait_with_output()).await.expect("it ends").unwrap();
     let told = String::from_utf8(ended.stdout).unwrap();
     assert!(told.ends_with("temperature is refused: not a number\n1 of 2 readings are stored\n"), "{told}");
     assert!(!ended.status.success());
@@ -30,7 +30,7 @@ async fn values_are_read_as_the_kind_says_and_refused_ones_are_named() {
 /// Reads lines until one contains `text`.
 async fn said(lines: &mut Lines<BufReader<ChildStdout>>, text: &str) {
     let told = async { while !lines.next_line().await.unwrap().expect("it goes on").contains(text) {} };
-    timeout(PATIENCE, told).await.unwrap_or_else(|_| panic!("it never said: {text}"));
+    timeout(TIMEOUT, told).await.unwrap_or_else(|_| panic!("it never said: {text}"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -11,7 +11,7 @@ use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
 use crate::connectors::mosquitto::Mosquitto;
-use crate::test_harness::{Fleet, PATIENCE, kvarter};
+use crate::test_harness::{Fleet, TIMEOUT, kvarter};
 
 const FILE: &str = "edge.toml";
 
@@ -69,7 +69,7 @@ impl Town {
     async fn json(&self, words: &str) -> (i32, Json) {
         let mut command = self.command(&format!("{words} --config {FILE} --json"));
         let running = command.env("KVARTER_PROFILE", self.fleet.profile()).output();
-        let output = timeout(PATIENCE, running).await.expect("it ends").unwrap();
+        let output = timeout(TIMEOUT, running).await.expect("it ends").unwrap();
         let json = serde_json::from_slice(&output.stdout);
         let json = json.unwrap_or_else(|_| panic!("{words}: {}", String::from_utf8_lossy(&output.stderr)));
         (output.status.code().unwrap(), json)

@@ -4,7 +4,7 @@ use kvarter_api::v1::{ErrorReason, Fact, Position, SubscribeRequest, fact};
 use tokio::time::timeout;
 
 use crate::feed;
-use crate::test_harness::{Fleet, PATIENCE};
+use crate::test_harness::{Fleet, TIMEOUT};
 use crate::members::is_at_rest;
 use crate::sensors::Sensors;
 
@@ -16,7 +16,7 @@ async fn until_retired(client: &Client, cursors: &[Position], devices: usize) ->
     let mut facts = Vec::new();
     let is_retired = |fact: &&Fact| matches!(fact.fact, Some(fact::Fact::DeviceRetired(_)));
     while facts.iter().filter(is_retired).count() < devices {
-        let message = timeout(PATIENCE, feed.next()).await;
+        let message = timeout(TIMEOUT, feed.next()).await;
         let message = message.unwrap_or_else(|_| panic!("the feed stands still behind {} facts", facts.len()));
         let told = message.expect("a message").facts.into_iter();
         facts.extend(told.filter(|fact| !matches!(fact.fact, Some(fact::Fact::ConnectivityChanged(_)))));

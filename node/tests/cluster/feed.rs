@@ -5,7 +5,7 @@ use kvarter_api::Client;
 use kvarter_api::v1::{Fact, Position, SubscribeRequest, fact};
 use tokio::time::timeout;
 
-use crate::test_harness::PATIENCE;
+use crate::test_harness::TIMEOUT;
 use crate::sensors::{ALARM_SERVICE, Observation};
 
 /// The current end of every shard's feed.
@@ -31,7 +31,7 @@ pub(crate) async fn check(client: &Client, cursors: &[Position], expected: &BTre
         cursors.iter().map(|cursor| (cursor.shard, (cursor.index, cursor.ordinal))).collect();
     let mut seen = BTreeSet::new();
     while seen.len() < expected.len() {
-        let message = timeout(PATIENCE, feed.next()).await;
+        let message = timeout(TIMEOUT, feed.next()).await;
         let missing = || expected.difference(&seen).take(3).collect::<Vec<_>>();
         let message = message.unwrap_or_else(|_| panic!("the feed lacks {:?}, …", missing())).expect("a message");
         assert_eq!(message.gap, None, "shard {}", message.shard);

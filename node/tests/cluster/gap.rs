@@ -5,7 +5,7 @@ use kvarter_simulator::setting;
 use tokio::time::timeout;
 
 use crate::feed::cursors;
-use crate::test_harness::{Fleet, NODES, PATIENCE, SHARDS, set};
+use crate::test_harness::{Fleet, NODES, TIMEOUT, SHARDS, set};
 
 const ATTRIBUTE: &str = "temperatureSetpoint";
 /// The minimum setting of a node; its shards share it with the meta group.
@@ -41,7 +41,7 @@ async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_i
             let request = SubscribeRequest { cursors: begin.clone(), ..SubscribeRequest::default() };
             let mut feed = client.subscribe(request).await.ok()?;
             loop {
-                let message: FeedMessage = timeout(PATIENCE, feed.next()).await.ok()?.ok()?;
+                let message: FeedMessage = timeout(TIMEOUT, feed.next()).await.ok()?.ok()?;
                 if let Some(gap) = message.gap {
                     return Some((feed, gap));
                 } else if message.facts.iter().any(|fact| ordered(fact).is_some()) {
@@ -61,7 +61,7 @@ async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_i
     // Nothing is missing between the end of the last gap and the end of the feed.
     let mut seen = Vec::new();
     while seen.last() != Some(&setpoint(WRITES)) {
-        let message = timeout(PATIENCE, feed.next()).await.expect("facts in time").expect("a message");
+        let message = timeout(TIMEOUT, feed.next()).await.expect("facts in time").expect("a message");
         // The nodes purge periodically, so the next purge may overtake the reader.
         if let Some(gap) = message.gap {
             let (begins, ends) = (gap.from.expect("a gap begins"), gap.to.expect("a gap ends"));

@@ -10,9 +10,9 @@ use crate::test_harness::{Fleet, NODES};
 
 /// Requests the status with this identity.
 async fn status(config: ClientConfig) -> Result<ClusterStatus, ApiError> {
-    let patient = ClientConfig { deadline: Duration::from_secs(3), attempts_max: 2, ..config };
+    let config = ClientConfig { deadline: Duration::from_secs(3), attempts_max: 2, ..config };
     // A server may refuse a certificate after the client's half of the handshake, so a connection alone proves nothing.
-    let Ok(client) = Client::connect(patient).await else {
+    let Ok(client) = Client::connect(config).await else {
         let message = "no connection".to_owned();
         return Err(ApiError::NotApplied { reason: None, message, retry_after: None });
     };

@@ -8,7 +8,7 @@ use kvarter_api::{Client, TlsIdentity};
 use kvarter_local::connected;
 use ring::digest::{SHA256, digest};
 
-use crate::test_harness::{Fleet, NODES, PATIENCE, set};
+use crate::test_harness::{Fleet, NODES, TIMEOUT, set};
 
 const ANNA: &str = "anna.holm@example.org";
 const RETENTION_S: i64 = 5;
@@ -65,14 +65,14 @@ async fn admin_and_engineer(fleet: &Fleet) -> (Client, Client) {
     const TOKEN: &str = "the-token-of-an-engineer";
     let mut config = fleet.config();
     config.endpoints.truncate(1);
-    let admin = connected(config.clone(), PATIENCE).await.unwrap();
+    let admin = connected(config.clone(), TIMEOUT).await.unwrap();
     let subject = "client:engineer".to_owned();
     let credential = Some(Credential::TokenSha256(digest(&SHA256, TOKEN.as_bytes()).as_ref().to_vec().into()));
     let request = AddCredentialRequest { subject: subject.clone(), credential, ..AddCredentialRequest::default() };
     admin.add_credential(request).await.unwrap();
     admin.grant_role(RoleBinding { subject, role: "engineer".to_owned(), ..RoleBinding::default() }).await.unwrap();
     config.tls = TlsIdentity::with_token(config.tls.ca_pem, TOKEN);
-    (admin, connected(config, PATIENCE).await.unwrap())
+    (admin, connected(config, TIMEOUT).await.unwrap())
 }
 
 /// The feed up to the fact that has `end`, as text.

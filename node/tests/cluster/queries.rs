@@ -16,7 +16,7 @@ use kvarter_cluster::Ports;
 use kvarter_simulator::open_attached;
 use tokio::time::timeout;
 
-use crate::test_harness::{Fleet, PATIENCE};
+use crate::test_harness::{Fleet, TIMEOUT};
 use crate::lamps::{level, set_level};
 
 const LAMPS: u32 = 30;
@@ -52,7 +52,7 @@ async fn lamps(client: &Client) -> (GatewayStream, GatewayEvents) {
         Reading { alias, attribute, observed_us, value }
     };
     stream.send((0..LAMPS).map(reading).collect()).await.expect("a stream");
-    timeout(PATIENCE, stream.drained()).await.expect("acknowledged").expect("a stream");
+    timeout(TIMEOUT, stream.drained()).await.expect("acknowledged").expect("a stream");
     (stream, events)
 }
 
@@ -131,7 +131,7 @@ async fn a_command_that_nobody_has_taken_is_called_back() {
     let mut watch = client.watch_command(&name);
     assert_eq!(watch.next().await.expect("a watch").map(|command| command.state()), Some(CommandState::Accepted));
     fleet.command(&["command", "cancel", &issued.name]).await;
-    let seen = timeout(PATIENCE, watch.next()).await.expect("a change").expect("a watch");
+    let seen = timeout(TIMEOUT, watch.next()).await.expect("a change").expect("a watch");
     assert_eq!(seen.map(|command| command.state()), Some(CommandState::Cancelled));
     assert_eq!(watch.next().await.expect("a watch"), None);
     let again = client.cancel_command(&name).await.expect("harmless");
@@ -177,7 +177,7 @@ async fn an_order_goes_to_all_that_match_in_waves_and_to_none_twice() {
     };
     let all_of = async |request: IssueCommandsRequest| {
         let (mut waves, mut told) = (client.issue_commands(request), Vec::new());
-        while let Some(wave) = timeout(PATIENCE, waves.next()).await.expect("a wave").expect("an order") {
+        while let Some(wave) = timeout(TIMEOUT, waves.next()).await.expect("a wave").expect("an order") {
             told.push(wave);
         }
         told
@@ -190,7 +190,7 @@ async fn an_order_goes_to_all_that_match_in_waves_and_to_none_twice() {
 
     // The order is interrupted, and repeated.
     let mut broken = client.issue_commands(order("dim", 40.0));
-    timeout(PATIENCE, broken.next()).await.expect("a wave").expect("an order");
+    timeout(TIMEOUT, broken.next()).await.expect("a wave").expect("an order");
     drop(broken);
     let told = all_of(order("dim", 40.0)).await;
     let last = told.last().unwrap();
@@ -257,7 +257,7 @@ async fn devices_are_found_and_retired_by_their_labels() {
     assert!(told.contains("yard/lamp-1") && told.contains("quay/lamp-3") && !told.contains("yard/lamp-2"), "{told}");
 
     let refused = fleet.program(&["twin", "retire"]).args(algade).output();
-    let refused = timeout(PATIENCE, refused).await.expect("it ends").unwrap();
+    let refused = timeout(TIMEOUT, refused).await.expect("it ends").unwrap();
     let problem = String::from_utf8(refused.stderr).unwrap();
     assert!(!refused.status.success() && problem.contains("2 devices match: add --yes"), "{problem}");
     assert_eq!(listed().await, told, "nothing was retired");

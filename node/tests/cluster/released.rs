@@ -28,7 +28,7 @@ use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStderr, Command};
 use tokio::time::timeout;
 
-use crate::test_harness::{PATIENCE, kvarter};
+use crate::test_harness::{TIMEOUT, kvarter};
 use crate::trace::channel;
 
 /// Commands to run with `--json`.
@@ -89,16 +89,16 @@ impl Reopened {
         let mut dev = dev.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let mut errors = BufReader::new(dev.stderr.take().unwrap()).lines();
         let formed = async { while !errors.next_line().await.unwrap().expect("it runs").contains("has formed") {} };
-        timeout(PATIENCE, formed).await.expect("a cluster");
+        timeout(TIMEOUT, formed).await.expect("a cluster");
         let config = Profile::load(&profile).unwrap().client_config().unwrap();
-        let client = connected(config.clone(), PATIENCE).await.unwrap();
+        let client = connected(config.clone(), TIMEOUT).await.unwrap();
         Self { dir, opened, dev, _errors: errors, config, client }
     }
 
     /// The objects that a command prints with `--json`.
     async fn run(&self, command: &str) -> Vec<Value> {
         let run = kvarter().args(command.split(' ')).arg("--json").current_dir(self.dir.path()).output();
-        let output = timeout(PATIENCE, run).await.expect("it ends").unwrap();
+        let output = timeout(TIMEOUT, run).await.expect("it ends").unwrap();
         assert!(output.status.success(), "{command}: {}", String::from_utf8_lossy(&output.stderr));
         objects(&output.stdout)
     }
@@ -111,7 +111,7 @@ impl Reopened {
     /// Also returns the directory, for another start.
     async fn stop_and_keep(self) -> (Vec<Value>, TempDir) {
         signal(self.dev.id().expect("it runs"), Signal::INT).unwrap();
-        let output = timeout(PATIENCE, self.dev.wait_with_output()).await.expect("it ends").unwrap();
+        let output = timeout(TIMEOUT, self.dev.wait_with_output()).await.expect("it ends").unwrap();
         assert!(output.status.success(), "{}", output.status);
         (objects(&output.stdout), self.dir)
     }
@@ -139,7 +139,7 @@ async fn stored(client: &Client, opened: Timestamp) -> String {
     let (mut devices, mut readings, mut latest) = (BTreeMap::new(), 0, BTreeMap::new());
     let place = |at: &Position| (at.shard, at.index, at.ordinal);
     while feed.cursors().iter().zip(&ends).any(|(at, end)| place(at) < place(end)) {
-        let message = timeout(PATIENCE, feed.next()).await.expect("the feed goes on to its end").unwrap();
+        let message = timeout(TIMEOUT, feed.next()).await.expect("the feed goes on to its end").unwrap();
         assert_eq!(message.gap, None);
         for fact in message.facts {
             match fact.fact {

@@ -5,7 +5,7 @@ use kvarter_api::v1::Attachment;
 use kvarter_api::{Client, ClientConfig, DeviceName, GatewayEvent, GatewayOptions, GatewayStream};
 use tokio::time::timeout;
 
-use crate::test_harness::{Fleet, NODES, PATIENCE, set};
+use crate::test_harness::{Fleet, NODES, TIMEOUT, set};
 use crate::metrics::{page, samples};
 
 const CALLS: usize = 20;
@@ -91,7 +91,7 @@ async fn a_gateway_stream_moves_to_the_node_that_leads_its_devices() {
     }
     while moved < NODES.len() - 1 {
         let any = futures::future::select_all(streams.iter_mut().map(|(_, events)| Box::pin(events.next())));
-        let (next, ..) = timeout(PATIENCE, any).await.expect("a stream moves");
+        let (next, ..) = timeout(TIMEOUT, any).await.expect("a stream moves");
         match next.expect("the streams live") {
             GatewayEvent::Resumed { endpoint } => {
                 assert_eq!(&endpoint, address);

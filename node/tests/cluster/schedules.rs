@@ -7,7 +7,7 @@ use kvarter_simulator::wall_clock;
 use tokio::time::timeout;
 
 use crate::access::run;
-use crate::test_harness::{Fleet, PATIENCE, kvarter};
+use crate::test_harness::{Fleet, TIMEOUT, kvarter};
 
 const DRAIN: &str = "gauge.currentLevel > 1.8 hysteresis 1.2";
 
@@ -17,7 +17,7 @@ const TRUSTED: Duration = Duration::from_mins(30);
 /// Waits until the pump gets another speed than `before`. `None` is a release.
 async fn speed_after(deliveries: &mut Deliveries, before: Option<f64>) -> Option<f64> {
     loop {
-        let delivery = timeout(PATIENCE, deliveries.next()).await.expect("a delivery comes").unwrap();
+        let delivery = timeout(TIMEOUT, deliveries.next()).await.expect("a delivery comes").unwrap();
         let Delivery::Desired { settings, .. } = delivery else { continue };
         let speed = settings.last().filter(|setting| !setting.is_released).and_then(|setting| setting.value.number());
         if speed != before {

@@ -8,7 +8,7 @@ use kvarter_cluster::Ports;
 use kvarter_simulator::open_attached;
 use tokio::time::timeout;
 
-use crate::test_harness::PATIENCE;
+use crate::test_harness::TIMEOUT;
 
 const KIND: &str = "probe";
 const ATTRIBUTE: &str = "value";
@@ -60,7 +60,7 @@ impl Sensors {
             value: Some(reading::Value::Number(f64::from(self.rounds))),
         };
         let count = u32::try_from(self.devices.len()).unwrap();
-        timeout(PATIENCE, self.stream.send((0..count).map(reading).collect())).await.expect("room").expect("a stream");
+        timeout(TIMEOUT, self.stream.send((0..count).map(reading).collect())).await.expect("room").expect("a stream");
         self.rounds += 1;
     }
 
@@ -72,7 +72,7 @@ impl Sensors {
 
     /// Waits until everything sent is acknowledged. All readings are new and in order, so all must be stored.
     pub(crate) async fn acknowledged(&self) {
-        let totals = timeout(PATIENCE, self.stream.drained()).await;
+        let totals = timeout(TIMEOUT, self.stream.drained()).await;
         let totals =
             totals.unwrap_or_else(|_| panic!("not acknowledged: {:?}", self.stream.totals())).expect("a stream");
         let sent = u64::try_from(self.devices.len()).unwrap() * u64::from(self.rounds);

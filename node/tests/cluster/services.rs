@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
-use crate::test_harness::{Fleet, PATIENCE, SHARDS};
+use crate::test_harness::{Fleet, TIMEOUT, SHARDS};
 use crate::trace::channel;
 
 const SERVICE: &str = "works/water-supply";
@@ -17,7 +17,7 @@ async fn run(fleet: &Fleet, command: &str, input: &str) -> (bool, String) {
     let mut program = fleet.program(&Vec::from_iter(command.split(' ')));
     let mut process = program.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     process.stdin.take().unwrap().write_all(input.as_bytes()).await.unwrap();
-    let ended = timeout(PATIENCE, process.wait_with_output()).await.expect("it ends").unwrap();
+    let ended = timeout(TIMEOUT, process.wait_with_output()).await.expect("it ends").unwrap();
     (ended.status.success(), String::from_utf8(ended.stdout).unwrap())
 }
 

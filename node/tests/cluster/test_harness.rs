@@ -21,7 +21,7 @@ pub(crate) const SHARDS: u32 = 4;
 pub(crate) const NODES: [u64; 3] = [1, 2, 3];
 
 /// Limit of every wait, far above any expected time, so that only a missing event exceeds it.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(90);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Dropping it kills the processes and removes their data.
 pub(crate) struct Fleet {
@@ -68,7 +68,7 @@ impl Fleet {
             std::fs::write(file, toml::to_string(&settings).unwrap()).unwrap();
         }
         let processes = (1..=nodes).map(|node| (node, spawn(&home, node))).collect();
-        let client = connected(client_config(&home), PATIENCE).await.expect("a node answers");
+        let client = connected(client_config(&home), TIMEOUT).await.expect("a node answers");
         let fleet =
             Self { processes, client, home, joined: BTreeMap::new(), reservation: Reservation::default(), _dir: dir };
         fleet.formed().await;
@@ -193,7 +193,7 @@ impl Fleet {
 
     /// Runs a command of the program against the cluster and returns its output. The command must succeed.
     pub(crate) async fn command(&self, arguments: &[&str]) -> String {
-        let output = timeout(PATIENCE, self.program(arguments).output()).await.expect("it ends").unwrap();
+        let output = timeout(TIMEOUT, self.program(arguments).output()).await.expect("it ends").unwrap();
         assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).unwrap()
     }
@@ -222,7 +222,7 @@ impl Fleet {
     /// Waits for a process that ends on its own.
     pub(crate) async fn ended(&mut self, node: u64) -> ExitStatus {
         let mut process = self.processes.remove(&node).expect("the node runs");
-        timeout(PATIENCE, process.wait()).await.expect("the node ends").unwrap()
+        timeout(TIMEOUT, process.wait()).await.expect("the node ends").unwrap()
     }
 
     pub(crate) fn restart(&mut self, node: u64) {
@@ -254,7 +254,7 @@ impl Fleet {
     pub(crate) async fn formed(&self) {
         let running: Vec<String> = self.processes.keys().map(|node| self.address(*node)).collect();
         let nodes = Nodes::new(&self.client, &running).unwrap();
-        let status = nodes.formed(PATIENCE).await.unwrap_or_else(|missing| panic!("{missing}\n{}", self.logs()));
+        let status = nodes.formed(TIMEOUT).await.unwrap_or_else(|missing| panic!("{missing}\n{}", self.logs()));
         assert_eq!(u32::try_from(status.shards.len()), Ok(SHARDS + 1));
     }
 
@@ -329,7 +329,7 @@ pub(crate) fn kvarter() -> Command {
 /// Sends SIGTERM to a process, and returns its exit status.
 pub(crate) async fn terminate(mut process: Child) -> ExitStatus {
     signal(process.id().expect("it was not waited for"), Signal::TERM).unwrap();
-    timeout(PATIENCE, process.wait()).await.expect("the process ends").unwrap()
+    timeout(TIMEOUT, process.wait()).await.expect("the process ends").unwrap()
 }
 
 fn spawn(home: &Home, node: u64) -> Child {
@@ -340,7 +340,7 @@ fn spawn(home: &Home, node: u64) -> Child {
 /// With timeouts that a busy machine does not reach.
 fn client_config(home: &Home) -> ClientConfig {
     let config = Profile::load(&home.fleet().client_profile()).unwrap().client_config().unwrap();
-    ClientConfig { connect_deadline: PATIENCE, keep_alive_deadline: PATIENCE, ..config }
+    ClientConfig { connect_deadline: TIMEOUT, keep_alive_deadline: TIMEOUT, ..config }
 }
 
 fn last_lines(node: u64, log: &Path) -> String {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use kvarter_conventions::district_of_short;
 use kvarter_simulator::{CityOptions, FaultProfile, PlayOptions, Player, SimulatedKind, Speed, Steps, WatchedPart, World};
 
-use crate::test_harness::{Fleet, PATIENCE};
+use crate::test_harness::{Fleet, TIMEOUT};
 
 const KINDS: [SimulatedKind; 3] =
     [SimulatedKind::FleetVehicle, SimulatedKind::WasteContainer, SimulatedKind::RoadSegment];
@@ -40,7 +40,7 @@ async fn no_stop_is_lost_or_served_twice_when_the_leader_is_killed() {
     let town = World::part(&CityOptions { fault_profile: FaultProfile::default(), ..CityOptions::default() }, &part, start);
     // The service would take a bin off its tour that a fixed round has emptied.
     let town = town.without_fixed_rounds();
-    let options = PlayOptions { speed: Speed::Max, gateways: 1, patience: PATIENCE };
+    let options = PlayOptions { speed: Speed::Max, gateways: 1, drain_timeout: TIMEOUT };
     let mut play = Box::pin(Player::prepare(fleet.client(), town, options)).await.unwrap().in_steps();
     play.go_on(at("07:30")).await.unwrap();
     for service in ["city/waste", "city/fleet"] {

@@ -8,7 +8,7 @@ use kvarter_testing::{Collector, ReceivedSpan};
 use tonic::Request;
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
 
-use crate::test_harness::{Fleet, PATIENCE, set};
+use crate::test_harness::{Fleet, TIMEOUT, set};
 use crate::lamps::set_level;
 
 const LAMP: &str = "harbour/lamp-1";
@@ -86,7 +86,7 @@ async fn traces_lead_from_the_caller_to_the_device_across_a_change_of_leader() {
     for (trace, level) in [(COMMAND, 43.25), (REFUSED, 443.25), (UNSAMPLED, 43.25)] {
         let mut request = Request::new(set_level(other.as_str(), level));
         request.get_mut().request_id = format!("private-{trace}");
-        request.get_mut().timeout = Some(PATIENCE.try_into().unwrap());
+        request.get_mut().timeout = Some(TIMEOUT.try_into().unwrap());
         request.metadata_mut().insert("traceparent", traceparent(trace).parse().unwrap());
         assert_eq!(commands.issue_command(request).await.is_ok(), trace != REFUSED);
     }

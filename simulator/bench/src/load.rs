@@ -158,17 +158,17 @@ impl Load {
         self.gateways.iter().map(LoadGateway::turns).collect()
     }
 
-    /// Sends for the plan's duration or until `stop`, then waits up to `patience` for missing acknowledgements. Reports
+    /// Sends for the plan's duration or until `stop`, then waits up to `drain_timeout` for missing acknowledgements. Reports
     /// to `progress` by default every second.
     pub async fn run(
         self,
         stop: &CancellationToken,
-        patience: Duration,
+        drain_timeout: Duration,
         mut progress: impl FnMut(LoadProgress),
     ) -> LoadOutcome {
         let one_by_one = |records_per_s| Phase {
             warm_up: self.warm_up,
-            ..Phase::new(Pace::Steady { records_per_s }, 1, self.plan.duration, patience)
+            ..Phase::new(Pace::Steady { records_per_s }, 1, self.plan.duration, drain_timeout)
         };
         let records_max = self.gateways.iter().map(LoadGateway::batch_readings_max).min().unwrap_or(1);
         let records_per_request = self.plan.readings_per_linger().clamp(1, records_max);

@@ -56,7 +56,7 @@ const LOOK_PAUSE: Duration = Duration::from_millis(50);
 const CITY: &str = "city";
 const DAY: SignedDuration = SignedDuration::from_hours(24);
 const LANES: u32 = 3;
-const PATIENCE: Duration = Duration::from_secs(30);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 const NEWS_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug)]
@@ -164,7 +164,7 @@ impl Scene {
 
 /// Registers the devices of `world`, and attaches them to so many gateways.
 async fn in_steps(client: &Client, world: World, gateways: u32) -> anyhow::Result<Steps> {
-    let options = PlayOptions { speed: Speed::Max, gateways, patience: PATIENCE };
+    let options = PlayOptions { speed: Speed::Max, gateways, drain_timeout: DRAIN_TIMEOUT };
     Ok(Box::pin(Player::prepare(client, world, options)).await?.in_steps())
 }
 

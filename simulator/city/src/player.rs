@@ -49,7 +49,7 @@ pub struct PlayOptions {
     /// Number of concurrent gateway streams; 0 counts as 1.
     pub gateways: u32,
     /// Maximum wait for acknowledgements and commands at the end.
-    pub patience: Duration,
+    pub drain_timeout: Duration,
 }
 
 #[derive(Debug, thiserror::Error)]

@@ -22,7 +22,7 @@ const ANSWER_DELAY_STEPS: u64 = 30;
 const FAILS_EVERY: u64 = 7;
 /// A device loses its answer to every command with this interval, so the next delivery requests it again.
 const FORGETS_EVERY: u64 = 23;
-const CLOSE_PATIENCE: Duration = Duration::from_secs(5);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// All controlled devices, on one gateway stream.
 pub(super) struct Devices {
@@ -88,7 +88,7 @@ impl Devices {
             // When nothing can be sent any more, the last event contains the reason.
             drop(served);
         }
-        self.stream.close(CLOSE_PATIENCE).await;
+        self.stream.close(CLOSE_TIMEOUT).await;
         DevicesOutcome { deliveries: self.deliveries, failure }
     }
 

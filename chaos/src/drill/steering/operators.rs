@@ -98,9 +98,9 @@ impl Operator {
         IssueOutcome::Unknown
     }
 
-    /// Records each receipt until the command has ended, for `patience` at most.
-    async fn watch(&self, name: &CommandName, patience: Duration) -> Vec<Receipt> {
-        let give_up = Instant::now() + patience;
+    /// Records each receipt until the command has ended, for `wait_max` at most.
+    async fn watch(&self, name: &CommandName, wait_max: Duration) -> Vec<Receipt> {
+        let give_up = Instant::now() + wait_max;
         let mut watch = self.client.watch_command(name);
         let mut receipts = Vec::new();
         // If the watch fails, the feed determines the end.

@@ -72,10 +72,10 @@ impl Client {
         loop {
             let remaining = give_up.saturating_duration_since(Instant::now());
             let is_long = has_many_searches || matches!(M::REPEAT, Repeat::Search | Repeat::LongWrite);
-            let patience = if is_long { remaining } else { self.config().attempt_deadline.min(remaining) };
+            let attempt_timeout = if is_long { remaining } else { self.config().attempt_deadline.min(remaining) };
             let mut request = self.request(message.clone());
-            request.set_timeout(patience);
-            let error = match self.attempt(district, request, patience, failures.count() + 1).await {
+            request.set_timeout(attempt_timeout);
+            let error = match self.attempt(district, request, attempt_timeout, failures.count() + 1).await {
                 Ok((_, answer)) => return Ok(answer),
                 Err(error) => error,
             };
@@ -112,7 +112,7 @@ impl Client {
         &self,
         district: Option<&str>,
         mut request: Request<M>,
-        patience: Duration,
+        attempt_timeout: Duration,
         number: u32,
     ) -> Result<(EndpointId, M::Answer), ApiError> {
         if M::REPEAT.is_write() {
@@ -122,7 +122,7 @@ impl Client {
         let span = trace::start::<M>(number, || self.endpoints().address(id).to_string());
         trace::inject(&span, request.metadata_mut());
         let sent = Instant::now();
-        let answer = timeout(patience, M::put(self.endpoints().transport(id), request)).await;
+        let answer = timeout(attempt_timeout, M::put(self.endpoints().transport(id), request)).await;
         trace::set_status(&span, &answer);
         let error = match answer {
             Ok(Ok(response)) => {
@@ -141,7 +141,7 @@ impl Client {
                 }
                 ApiError::from(status)
             }
-            Err(_elapsed) => self.silent(id, patience),
+            Err(_elapsed) => self.silent(id, attempt_timeout),
         };
         span.fail(trace::error_type(&error));
         self.judge(id, &error);

@@ -58,10 +58,10 @@ impl Subscription {
         let client = &self.messages.client;
         let request = SubscribeRequest { cursors: self.cursors(), ..self.request.clone() };
         let (id, mut messages) = client.open(None, request).await?;
-        let patience = client.config().attempt_deadline;
-        let first = match timeout(patience, messages.message()).await {
+        let attempt_timeout = client.config().attempt_deadline;
+        let first = match timeout(attempt_timeout, messages.message()).await {
             Ok(first) => first?,
-            Err(_elapsed) => return Err(client.silent(id, patience)),
+            Err(_elapsed) => return Err(client.silent(id, attempt_timeout)),
         };
         let beginnings = first.map(|message| message.beginnings).unwrap_or_default();
         if beginnings.is_empty() {

@@ -48,10 +48,10 @@ impl Connection {
         hand_back: HandBack,
     ) -> Result<Self, ApiError> {
         client.check_gate()?;
-        let patience = client.config().attempt_deadline;
-        let opened = match timeout(patience, Self::open_at(client, id, stream, number, hand_back)).await {
+        let attempt_timeout = client.config().attempt_deadline;
+        let opened = match timeout(attempt_timeout, Self::open_at(client, id, stream, number, hand_back)).await {
             Ok(opened) => opened,
-            Err(_elapsed) => Err(client.silent(id, patience)),
+            Err(_elapsed) => Err(client.silent(id, attempt_timeout)),
         };
         match &opened {
             Ok(_) => client.endpoints().succeeded(id),

@@ -84,7 +84,7 @@ pub(super) struct Driver {
     pub(super) heard_at: Instant,
     /// After this time without an acknowledgement, another node is tried. It doubles each time until something is
     /// acknowledged: otherwise an overloaded cluster would get all readings again before it has processed the first.
-    pub(super) patience: Duration,
+    pub(super) ack_timeout: Duration,
 }
 
 impl Driver {

@@ -52,7 +52,7 @@ impl Driver {
         let client = self.client.clone();
         let mut gate_closed = pin!(client.gate_closed());
         // Set again only when it has passed, since each acknowledgement postpones the time.
-        let mut silence = pin!(sleep_until(self.heard_at + self.patience));
+        let mut silence = pin!(sleep_until(self.heard_at + self.ack_timeout));
         loop {
             // `select!` may prefer a frame to the gate.
             if let Err(error) = client.check_gate() {
@@ -76,7 +76,7 @@ impl Driver {
                 self.send_next(place);
                 continue;
             }
-            let silent_at = self.heard_at + self.patience;
+            let silent_at = self.heard_at + self.ack_timeout;
             if silent_at < silence.deadline() {
                 silence.as_mut().reset(silent_at);
             }
@@ -115,8 +115,8 @@ impl Driver {
                         silence.as_mut().reset(silent_at);
                         continue;
                     }
-                    let silent = self.client.silent(connection.id, self.patience);
-                    self.patience = (self.patience * 2).min(self.client.config().resume_deadline);
+                    let silent = self.client.silent(connection.id, self.ack_timeout);
+                    self.ack_timeout = (self.ack_timeout * 2).min(self.client.config().resume_deadline);
                     return End::Lost(silent);
                 }
                 () = sleep_until(leave_at), if leaving.is_some() => return end_of_responses(leaving),
@@ -215,7 +215,7 @@ impl Driver {
         let news = self.window.acknowledge(acknowledged, Instant::now())?;
         self.totals.send_replace(self.window.totals());
         self.resume.succeed();
-        (self.heard_at, self.patience) = (Instant::now(), self.client.config().silence_max);
+        (self.heard_at, self.ack_timeout) = (Instant::now(), self.client.config().silence_max);
         if !news.readings.is_empty() {
             self.permits.add_permits(news.readings.len());
             self.outbox.push(GatewayEvent::Acknowledged(news));

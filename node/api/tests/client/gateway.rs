@@ -13,7 +13,7 @@ use kvarter_testing::StubNodes;
 use crate::gateway_node::{BATCH_READINGS_MAX, Fate, Gateway};
 use crate::node::{config, connect};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 fn attachments(count: u32) -> Vec<Attachment> {
     (0..count)
@@ -58,7 +58,7 @@ async fn readings_are_counted_once_however_often_the_connection_is_lost() {
         for _ in 0..batches {
             stream.send(readings(BATCH_READINGS_MAX)).await.expect("the stream lives");
         }
-        stream.close(PATIENCE).await
+        stream.close(CLOSE_TIMEOUT).await
     };
     let (totals, (acknowledged, others)) = tokio::join!(sending, read_all(events));
     let sent = u64::from(batches * BATCH_READINGS_MAX);
@@ -80,7 +80,7 @@ async fn moves_once(fate: Fate) {
         for _ in 0..20 {
             stream.send(readings(8)).await.expect("the stream lives");
         }
-        stream.close(PATIENCE).await
+        stream.close(CLOSE_TIMEOUT).await
     };
     let (totals, (_, others)) = tokio::join!(sending, read_all(events));
     assert_eq!((totals.sent, totals.stored), (160, 160));
@@ -106,7 +106,7 @@ async fn a_node_that_acknowledges_nothing_is_left() {
         open(&nodes, ClientConfig { silence_max: Duration::from_millis(200), ..config(&nodes) }).await;
     stream.attach(attachments(8)).await.expect("the stream lives");
     stream.send(readings(8)).await.expect("the stream lives");
-    let (totals, (_, others)) = tokio::join!(stream.close(PATIENCE), read_all(events));
+    let (totals, (_, others)) = tokio::join!(stream.close(CLOSE_TIMEOUT), read_all(events));
     assert_eq!((totals.sent, totals.stored), (8, 8));
     assert_eq!(gateway.shards().connections, 2);
     assert!(matches!(others[0], GatewayEvent::Disconnected(ApiError::Unknown { .. })), "{others:?}");
@@ -121,7 +121,7 @@ async fn a_cluster_that_is_slower_than_expected_is_heard_in_the_end() {
         open(&nodes, ClientConfig { silence_max: Duration::from_millis(100), ..config(&nodes) }).await;
     stream.attach(attachments(1)).await.expect("the stream lives");
     stream.send(readings(1)).await.expect("the stream lives");
-    let (totals, _) = tokio::join!(stream.close(PATIENCE), read_all(events));
+    let (totals, _) = tokio::join!(stream.close(CLOSE_TIMEOUT), read_all(events));
     assert_eq!(totals.stored, 1);
     assert!(gateway.shards().connections < 20, "none was waited for");
     gateway.check();
@@ -137,7 +137,7 @@ async fn a_node_is_not_left_while_it_attaches_devices() {
         drop(answered);
     }
     stream.send(readings(1)).await.expect("the stream lives");
-    let (totals, _) = tokio::join!(stream.close(PATIENCE), read_all(events));
+    let (totals, _) = tokio::join!(stream.close(CLOSE_TIMEOUT), read_all(events));
     assert_eq!(totals.stored, 1);
     assert_eq!(gateway.shards().connections, 1);
     gateway.check();
@@ -153,7 +153,7 @@ async fn a_stream_that_is_forgotten_ends_and_says_why() {
     let Some(GatewayEvent::Failed(ApiError::Rejected { reason, .. })) = others.last() else { panic!("{others:?}") };
     assert_eq!(*reason, Some(ErrorReason::StreamExpired));
     assert_eq!(stream.send(readings(8)).await, Err(SendError::Ended));
-    let totals = stream.close(PATIENCE).await;
+    let totals = stream.close(CLOSE_TIMEOUT).await;
     assert!(totals.acknowledged < totals.sent);
     gateway.check();
 }

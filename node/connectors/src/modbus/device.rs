@@ -372,9 +372,9 @@ impl PolledDevice {
 
     fn note_condition(&mut self, condition: LineCondition, now: Instant) {
         self.faulty_since = (condition.status != ModbusStatus::Ok).then_some(self.faulty_since.unwrap_or(now));
-        let patience = FAULT_TIME.min(self.assignment.mapping.poll * FAULT_POLLS);
+        let fault_time = FAULT_TIME.min(self.assignment.mapping.poll * FAULT_POLLS);
         let is_sound = self.condition.as_ref().is_some_and(|shown| shown.status == ModbusStatus::Ok);
-        if !is_sound || self.faulty_since.is_none_or(|since| now >= since + patience) {
+        if !is_sound || self.faulty_since.is_none_or(|since| now >= since + fault_time) {
             self.condition = Some(condition);
         }
     }

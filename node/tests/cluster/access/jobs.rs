@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout};
 use super::scopes::{attach, report};
 use super::{Program, device, name, register, run, run_failing};
 use crate::feed::first_error;
-use crate::test_harness::{Fleet, NODES, PATIENCE, set};
+use crate::test_harness::{Fleet, NODES, TIMEOUT, set};
 
 /// Waits until all nodes refuse `client` for `reason`.
 async fn refused_everywhere(fleet: &Fleet, client: &Client, reason: ErrorReason) {
@@ -69,7 +69,7 @@ async fn a_revoked_token_ends_its_streams_on_every_node_and_a_new_one_works() {
         began.elapsed()
     });
     let revoking = fleet.client().revoke_credentials("client:stolen", "");
-    let (revoked, ends) = tokio::join!(revoking, timeout(PATIENCE, join_all(ends)));
+    let (revoked, ends) = tokio::join!(revoking, timeout(TIMEOUT, join_all(ends)));
     println!("feed, map and gateway stream have ended on the three nodes after {:?}", ends.unwrap());
     assert!(revoked.unwrap().iter().all(|it| it.state() == CredentialState::Revoked && it.last_use_time.is_some()));
 
@@ -158,8 +158,8 @@ async fn a_client_above_its_limit_is_refused_and_another_is_served() {
     let fleet = Fleet::start_with(|settings| set(settings, "access", "calls_per_second", 10)).await;
     let once = async |name| {
         let config = Program::add(&fleet, name, &["reader"]).await.at(&fleet, 1).config().clone();
-        let config = ClientConfig { attempts_max: 1, deadline: PATIENCE, attempt_deadline: PATIENCE, ..config };
-        Client::connect(ClientConfig { keep_alive_deadline: PATIENCE, ..config }).await.unwrap()
+        let config = ClientConfig { attempts_max: 1, deadline: TIMEOUT, attempt_deadline: TIMEOUT, ..config };
+        Client::connect(ClientConfig { keep_alive_deadline: TIMEOUT, ..config }).await.unwrap()
     };
     let (greedy, modest) = (once("greedy").await, once("modest").await);
     let began = Instant::now();

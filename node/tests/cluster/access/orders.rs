@@ -13,7 +13,7 @@ use serde_json::Value as Json;
 use tokio::time::timeout;
 
 use super::{Program, device, name, register, run, run_failing};
-use crate::test_harness::{Fleet, PATIENCE};
+use crate::test_harness::{Fleet, TIMEOUT};
 use crate::lamps::level;
 
 /// The last one has no gateway.
@@ -38,7 +38,7 @@ impl Lamps {
     /// Waits for a command that is new to its lamp. Repeated deliveries are acknowledged again.
     async fn receive(&mut self) -> (u32, String) {
         loop {
-            let event = timeout(PATIENCE, self.events.next()).await.expect("a command").unwrap();
+            let event = timeout(TIMEOUT, self.events.next()).await.expect("a command").unwrap();
             let GatewayEvent::Command(command) = event else { continue };
             let executed = self.executed.entry(command.alias).or_default();
             if !executed.contains(&command.id) {

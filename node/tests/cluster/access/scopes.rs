@@ -7,7 +7,7 @@ use kvarter_cluster::Ports;
 use tokio::time::timeout;
 
 use super::{Program, device, name, register, run};
-use crate::test_harness::{Fleet, PATIENCE};
+use crate::test_harness::{Fleet, TIMEOUT};
 
 /// Reports a value of the probe with this alias, and returns why it was rejected, if it was.
 pub(super) async fn report(stream: &GatewayStream, events: &mut GatewayEvents, alias: u32) -> ReadingRejectionReason {
@@ -15,7 +15,7 @@ pub(super) async fn report(stream: &GatewayStream, events: &mut GatewayEvents, a
     let reading = Reading { alias, attribute: 1, observed_us, value: Some(reading::Value::Number(1.0)) };
     stream.send(vec![reading]).await.unwrap();
     loop {
-        if let GatewayEvent::Acknowledged(batch) = timeout(PATIENCE, events.next()).await.unwrap().unwrap() {
+        if let GatewayEvent::Acknowledged(batch) = timeout(TIMEOUT, events.next()).await.unwrap().unwrap() {
             return batch.readings[0].rejection;
         }
     }
@@ -59,7 +59,7 @@ async fn a_device_that_changes_its_vendor_leaves_the_streams_of_the_old_one() {
     assert_eq!(report(&buyer, &mut bought, 0).await, ReadingRejectionReason::Unspecified);
     assert_eq!(report(&stream, &mut events, 0).await, ReadingRejectionReason::Unspecified);
     let first_reading = 'feed: loop {
-        for seen in timeout(PATIENCE, feed.next()).await.unwrap().unwrap().facts {
+        for seen in timeout(TIMEOUT, feed.next()).await.unwrap().unwrap().facts {
             assert!(!seen.device.ends_with("other"), "{seen:?}");
             if matches!(seen.fact, Some(fact::Fact::AttributeReported(_))) {
                 break 'feed seen.device;

@@ -16,7 +16,7 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::timeout;
 
 use super::peer::{CONNECTOR_LOG, Flaw, Peer, read_log};
-use crate::test_harness::{Fleet, PATIENCE, kvarter};
+use crate::test_harness::{Fleet, TIMEOUT, kvarter};
 
 /// Of all cases, so that one node leads them all.
 pub(super) const DISTRICT: &str = "street";
@@ -61,7 +61,7 @@ pub(super) async fn add_client(name: &str, fleet: &Fleet, dir: &Path) {
 
 async fn wait_for_role(fleet: &Fleet, dir: &Path) {
     let config = kvarter_api::Profile::load(&dir.join("client.toml")).unwrap().client_config().unwrap();
-    let own = kvarter_local::connected(config, PATIENCE).await.unwrap();
+    let own = kvarter_local::connected(config, TIMEOUT).await.unwrap();
     let has_role = async |node: &Client| {
         node.caller().await.is_ok_and(|caller| caller.bindings.iter().any(|it| it.role == "gateway"))
     };
@@ -127,7 +127,7 @@ impl Case {
             self.acknowledged.send_modify(|count| *count += 1);
         };
         stream::iter(first..self.sent.get()).for_each_concurrent(CONCURRENT, send).await;
-        if timeout(PATIENCE, self.read_feed()).await.is_err() {
+        if timeout(TIMEOUT, self.read_feed()).await.is_err() {
             self.fail(&format!("messages are lost: {:?}", self.counts()));
         }
     }

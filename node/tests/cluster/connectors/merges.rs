@@ -11,7 +11,7 @@ use super::mosquitto::Mosquitto;
 use super::peer::{CONNECTOR_LOG, Peer as _, read_log};
 use super::plants::Plants as _;
 use super::pumps::Pumps;
-use crate::test_harness::{Fleet, PATIENCE, terminate};
+use crate::test_harness::{Fleet, TIMEOUT, terminate};
 
 /// A district's broker and connector.
 struct Source<'a> {
@@ -146,7 +146,7 @@ impl<'a> Source<'a> {
     }
 
     async fn fails_in(&self, district: &str, reason: &str) {
-        let output = timeout(PATIENCE, self.command(district).output()).await.expect("it ends").unwrap();
+        let output = timeout(TIMEOUT, self.command(district).output()).await.expect("it ends").unwrap();
         assert!(String::from_utf8_lossy(&output.stderr).contains(reason), "{output:?}");
     }
 

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 use super::peer::{Flaw, Peer, Traffic, Uplink, read_log};
 use super::plants::{Plants, Steering};
-use crate::test_harness::{PATIENCE, terminate};
+use crate::test_harness::{TIMEOUT, terminate};
 
 const BROKER: &str = "/usr/sbin/mosquitto";
 const MISSING: &str = "Mosquitto is missing; `.ci/tools` installs it";
@@ -151,7 +151,7 @@ impl Mosquitto {
         let mut publisher =
             self.client("mosquitto_pub", topic).arg("--stdin-file").stdin(Stdio::piped()).spawn().unwrap();
         publisher.stdin.take().unwrap().write_all(payload.as_bytes()).await.unwrap();
-        timeout(PATIENCE, publisher.wait()).await.expect("it ends").unwrap().success()
+        timeout(TIMEOUT, publisher.wait()).await.expect("it ends").unwrap().success()
     }
 
     async fn publish_uplink(&self, uplink: &Uplink) -> bool {
@@ -211,7 +211,7 @@ impl Peer for Mosquitto {
         let mut broker = Command::new(BROKER);
         broker.args(["--config-file", "mosquitto.conf"]).current_dir(&self.dir);
         self.broker.replace(Some(start_logged(&mut broker, &self.dir.join("mosquitto.log")).unwrap()));
-        let listening = timeout(PATIENCE, async { while !self.publish("probe", "{}").await {} }).await;
+        let listening = timeout(TIMEOUT, async { while !self.publish("probe", "{}").await {} }).await;
         listening.unwrap_or_else(|_| panic!("{}", read_log(&self.dir.join("mosquitto.log"))));
         let mut subscriber = self.client("mosquitto_sub", &(self.format.down_topic.replace("{}", "+") + "/+"));
         subscriber.args(["--id", "devices", "--disable-clean-session", "--verbose"]);

@@ -7,7 +7,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::test_harness::PATIENCE;
+use crate::test_harness::TIMEOUT;
 
 pub(super) struct Site {
     pub(super) address: SocketAddr,
@@ -57,7 +57,7 @@ impl Site {
             server.broken_calls = 0;
         });
         let mut server = self.server.subscribe();
-        timeout(PATIENCE, server.wait_for(|server| server.broken_calls > 0)).await.expect("it is called").unwrap();
+        timeout(TIMEOUT, server.wait_for(|server| server.broken_calls > 0)).await.expect("it is called").unwrap();
     }
 
     pub(super) fn start(&self) {

@@ -8,7 +8,7 @@ use serde_json::json;
 use tokio::time::{Instant, timeout_at};
 
 use super::Town;
-use crate::test_harness::PATIENCE;
+use crate::test_harness::TIMEOUT;
 
 const SOURCE: &str = "probes";
 /// So many that each has fewer messages than the eight among which a node recognises a repeat.
@@ -55,7 +55,7 @@ async fn publish(town: &Town, numbers: Range<u32>) {
 
 /// Adds the feed's values to `stored`, until that has all numbers below `end`.
 async fn read_until(feed: &mut Subscription, stored: &mut Vec<f64>, end: u32) {
-    let give_up = Instant::now() + PATIENCE;
+    let give_up = Instant::now() + TIMEOUT;
     while !(0..end).all(|number| stored.contains(&f64::from(number))) {
         let message = timeout_at(give_up, feed.next()).await;
         let message = message.unwrap_or_else(|_| panic!("of {end} messages, only these are stored: {stored:?}"));

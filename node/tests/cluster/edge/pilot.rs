@@ -10,7 +10,7 @@ use tokio::time::timeout;
 
 use super::{FILE, Server, Town};
 use crate::connectors::provider::Provider;
-use crate::test_harness::PATIENCE;
+use crate::test_harness::TIMEOUT;
 use crate::notifications::Webhooks;
 
 /// By name, each with the role that it needs beside `part`.
@@ -76,7 +76,7 @@ async fn a_pilot_runs_from_one_file_with_the_least_rights() {
     town.fleet.eventually("a rehearsal is noted", is_noted).await;
     expect_diagnosis(&town, 1, &[("rehearsal", "ok")]).await;
     server.signal(Signal::TERM);
-    assert!(timeout(PATIENCE, server.process.wait()).await.expect("it ends").unwrap().success());
+    assert!(timeout(TIMEOUT, server.process.wait()).await.expect("it ends").unwrap().success());
 }
 
 /// Those that no reload changes. The notifier's are its own file, below `[notifier]`.
@@ -206,7 +206,7 @@ async fn roles(town: &Town) -> BTreeSet<String> {
 
 /// Repeats a request to the part until it is accepted. Each start of the part has another port.
 async fn post(town: &Town, server: &Server, part: &str, path: &str, body: &'static str) {
-    let http = reqwest::Client::builder().no_proxy().timeout(PATIENCE).build().unwrap();
+    let http = reqwest::Client::builder().no_proxy().timeout(TIMEOUT).build().unwrap();
     let form = if body.starts_with('{') { "application/json" } else { "application/x-www-form-urlencoded" };
     let is_accepted = async || {
         let log = server.log();

@@ -67,8 +67,8 @@ pub(super) struct LoadArgs {
     #[arg(long, value_name = "TIME", default_value = "5ms", value_parser = parse_duration)]
     linger: Duration,
     /// Longest wait for acknowledgements at the end
-    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_duration)]
-    patience: Duration,
+    #[arg(long = "patience", value_name = "TIME", default_value = "30s", value_parser = parse_duration)]
+    drain_timeout: Duration,
     /// File in which `kvarter dev` lists the processes of the nodes, to measure their resources; by default next to the
     /// profile, if it exists
     #[arg(long, value_name = "FILE")]
@@ -164,7 +164,7 @@ impl LoadArgs {
             }
             last = now;
         };
-        let outcome = load.run(stop, self.patience, show).await;
+        let outcome = load.run(stop, self.drain_timeout, show).await;
         unwritten?;
         study.phases.push(LoadPhase {
             name,

@@ -74,8 +74,8 @@ pub(super) struct RunArgs {
     #[arg(long, value_name = "FILE", conflicts_with = "replay")]
     clock: Option<PathBuf>,
     /// Longest wait at the end for acknowledgements and commands
-    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_duration)]
-    patience: Duration,
+    #[arg(long = "patience", value_name = "TIME", default_value = "30s", value_parser = parse_duration)]
+    drain_timeout: Duration,
     /// End with one line of JSON
     #[arg(long)]
     json: bool,
@@ -88,7 +88,7 @@ impl RunArgs {
         }
         let world = self.world()?;
         let client = self.connection.connect().await?;
-        let options = PlayOptions { speed: self.speed, gateways: self.streams, patience: self.patience };
+        let options = PlayOptions { speed: self.speed, gateways: self.streams, drain_timeout: self.drain_timeout };
         let mut player = Player::prepare(&client, world, options).await?.with_warm_up(self.warm_up);
         if self.fill {
             player.fill().await?;
@@ -125,7 +125,7 @@ impl RunArgs {
         let mut tasks = JoinSet::new();
         let stop = stop_token(self.duration, &mut tasks)?;
         let (status_tx, status) = watch::channel(MqttStatus::default());
-        let playing = town.run(self.speed, self.patience, &stop, &status_tx);
+        let playing = town.run(self.speed, self.drain_timeout, &stop, &status_tx);
         tokio::pin!(playing);
         let second = Duration::from_secs(1);
         let mut lines = interval_at(Instant::now() + second, second);

@@ -60,7 +60,7 @@ pub(crate) struct KvarterCluster {
 #[derive(Clone)]
 struct ClusterClients {
     usual: Client,
-    patient: Client,
+    long_deadline: Client,
 }
 
 impl KvarterCluster {
@@ -99,8 +99,8 @@ impl KvarterCluster {
         let logs = self.fleet.data_dir().display();
         formed.with_context(|| format!("kvarter cannot be measured; its logs are in {logs}"))?;
         let (deadline, attempt_deadline) = (REGISTER_DEADLINE, REGISTER_ATTEMPT_DEADLINE);
-        let patient = Client::connect(ClientConfig { deadline, attempt_deadline, ..config }).await?;
-        Ok(ClusterClients { usual, patient })
+        let long_deadline = Client::connect(ClientConfig { deadline, attempt_deadline, ..config }).await?;
+        Ok(ClusterClients { usual, long_deadline })
     }
 
     /// Connects a client that has only the role `gateway` for `kind`, so that nodes check its scope as in production.
@@ -134,7 +134,7 @@ impl KvarterCluster {
             let devices: Vec<String> = (0..districts).map(name).collect();
             let probe = Clients::probe();
             let registrations = devices.iter().map(|name| probe.payload.registration(name.clone())).collect();
-            let client = self.clients().patient.only(&node.api_address)?;
+            let client = self.clients().long_deadline.only(&node.api_address)?;
             probes.spawn(async move {
                 register(&client, registrations).await?;
                 let attribute = attribute(&client, probe.payload).await?;
@@ -162,9 +162,9 @@ impl System for KvarterCluster {
 
     async fn writers(&mut self, clients: &Clients) -> anyhow::Result<Vec<LoadGateway>> {
         let client = self.gateway_client(clients.payload.kind()).await?;
-        let patient = &self.clients().patient;
+        let long_deadline = &self.clients().long_deadline;
         let all = (0..clients.count).flat_map(|number| clients.devices_of(number));
-        register_each(patient, all.map(|name| clients.payload.registration(name))).await?;
+        register_each(long_deadline, all.map(|name| clients.payload.registration(name))).await?;
         let speech = (clients.payload, attribute(&client, clients.payload).await?);
         let mut opening = JoinSet::new();
         for number in 0..clients.count {

@@ -52,7 +52,7 @@ pub(crate) struct Clients {
     /// Prefix of the districts' names.
     pub(crate) prefix: String,
     /// Time limit of one request.
-    pub(crate) patience: Duration,
+    pub(crate) request_timeout: Duration,
     /// Whether etcd's clients only connect to the leader.
     pub(crate) leader_only: bool,
     pub(crate) first_observed_us: i64,
@@ -60,7 +60,7 @@ pub(crate) struct Clients {
 
 impl Clients {
     /// Longer than etcd's own limit for a request.
-    pub(crate) const PATIENCE: Duration = Duration::from_secs(15);
+    pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
     pub(crate) fn new(count: usize, devices: usize, payload: Payload) -> Self {
         Self {
@@ -68,7 +68,7 @@ impl Clients {
             devices: devices.max(count),
             payload,
             prefix: format!("compare-{count}"),
-            patience: Self::PATIENCE,
+            request_timeout: Self::REQUEST_TIMEOUT,
             leader_only: false,
             first_observed_us: wall_clock().as_microsecond(),
         }
@@ -76,7 +76,7 @@ impl Clients {
 
     /// One client with one device, to check whether a system accepts writes.
     pub(crate) fn probe() -> Self {
-        Self { prefix: "probe".to_owned(), patience: Duration::from_secs(1), ..Self::new(1, 1, Payload::Number) }
+        Self { prefix: "probe".to_owned(), request_timeout: Duration::from_secs(1), ..Self::new(1, 1, Payload::Number) }
     }
 
     /// The record of what the devices of client `number` send.

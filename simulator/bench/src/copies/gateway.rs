@@ -147,7 +147,7 @@ impl ReportSender<'_> {
         let course = self.course;
         let time_limit = async {
             course.ended().await;
-            sleep(course.phase.patience).await;
+            sleep(course.phase.drain_timeout).await;
         };
         let failure = tokio::select! {
             sent = self.send_all() => sent.err().map(|error| format!("a gateway of copies failed: {error:#}")),

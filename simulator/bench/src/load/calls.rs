@@ -95,7 +95,7 @@ mod tests {
 
     fn course(calls_per_s: f64, duration: Duration, warm_up: Duration) -> Course {
         let pace = Pace::Steady { records_per_s: calls_per_s };
-        let phase = Phase { pace, records_per_request: 1, records_max: 1, warm_up, duration, patience: 30 * S };
+        let phase = Phase { pace, records_per_request: 1, records_max: 1, warm_up, duration, drain_timeout: 30 * S };
         Course::begin(phase, &CancellationToken::new())
     }
 

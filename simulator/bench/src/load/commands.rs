@@ -33,7 +33,7 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 /// A stop may overtake a command that became due this shortly before it.
 const STOP_MARGIN: Duration = Duration::from_secs(1);
 const CLOCK_BOUND: Duration = Duration::from_millis(500);
-const CLOSE_PATIENCE: Duration = Duration::from_secs(5);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 pub struct CommandReport {
@@ -149,7 +149,7 @@ impl Commands {
                 () = course.stopped(), if stopped_at.is_none() => stopped_at = Some(course.elapsed()),
                 report = &mut issuing, if accepted.is_none() => {
                     accepted = Some(report);
-                    give_up = Instant::now() + course.phase.patience;
+                    give_up = Instant::now() + course.phase.drain_timeout;
                 }
                 // A stream that has ended delivers nothing more.
                 Some(event) = events.next() => {
@@ -166,7 +166,7 @@ impl Commands {
                 () = sleep_until(wait_until), if accepted.is_some() => {}
             }
         }
-        stream.close(CLOSE_PATIENCE).await;
+        stream.close(CLOSE_TIMEOUT).await;
         let accepted = accepted.unwrap_or_default();
         let heard = deliveries.heard();
         let report = CommandReport { accepted, delivered: heard.accepted, delivery: heard.latencies.summary() };

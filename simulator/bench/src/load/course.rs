@@ -17,7 +17,7 @@ use super::heard::{Group, Heard};
 
 const ERROR_PAUSE: Duration = Duration::from_millis(20);
 /// Maximum wait for the answers to records that are written once.
-const ONCE_PATIENCE: Duration = Duration::from_secs(60);
+const ONCE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A client of some system.
 pub(crate) trait Writer: Send + 'static {
@@ -57,14 +57,14 @@ pub(crate) struct Phase {
     pub(crate) duration: Duration,
     /// A system that is behind its schedule receives the remaining records for this long after the end. Also
     /// the maximum wait for missing answers once nothing more is sent.
-    pub(crate) patience: Duration,
+    pub(crate) drain_timeout: Duration,
 }
 
 impl Phase {
     /// Without a warm-up, and with requests that never grow.
-    pub(crate) const fn new(pace: Pace, records_per_request: u32, duration: Duration, patience: Duration) -> Self {
+    pub(crate) const fn new(pace: Pace, records_per_request: u32, duration: Duration, drain_timeout: Duration) -> Self {
         let warm_up = Duration::ZERO;
-        Self { pace, records_per_request, records_max: records_per_request, warm_up, duration, patience }
+        Self { pace, records_per_request, records_max: records_per_request, warm_up, duration, drain_timeout }
     }
 
     /// When a record is due, from the start; `None` without a schedule.
@@ -87,7 +87,7 @@ impl Phase {
     fn last_begin(&self) -> Duration {
         match self.pace {
             Pace::Saturating => self.duration,
-            Pace::Steady { .. } => self.duration.saturating_add(self.patience),
+            Pace::Steady { .. } => self.duration.saturating_add(self.drain_timeout),
             Pace::Once { .. } => Duration::MAX,
         }
     }
@@ -123,7 +123,7 @@ impl Course {
 
     /// Lets `writer` write a number of records, however long that takes. Fails if one of them was not accepted.
     pub(crate) async fn once(records: u64, records_per_request: u32, writer: impl Writer) -> Result<(), String> {
-        let phase = Phase::new(Pace::Once { records }, records_per_request, Duration::MAX, ONCE_PATIENCE);
+        let phase = Phase::new(Pace::Once { records }, records_per_request, Duration::MAX, ONCE_TIMEOUT);
         let course = Self::begin(phase, &CancellationToken::new());
         course.run([writer]).await;
         let heard = course.heard();
@@ -255,7 +255,7 @@ mod tests {
     const S: Duration = Duration::from_secs(1);
 
     fn phase(pace: Pace) -> Phase {
-        Phase { pace, records_per_request: 4, records_max: 4, warm_up: S, duration: 11 * S, patience: 10 * S }
+        Phase { pace, records_per_request: 4, records_max: 4, warm_up: S, duration: 11 * S, drain_timeout: 10 * S }
     }
 
     async fn drive(phase: Phase, clients: usize, service: Duration) -> Heard {

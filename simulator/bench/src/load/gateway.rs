@@ -18,7 +18,7 @@ use super::{Ledger, Payload, Serial, Turns};
 /// Buffered events of one stream: some seconds of acknowledgements.
 pub(super) const EVENTS_MAX: usize = 4_096;
 /// Time to close a stream in order once nothing is pending.
-const CLOSE_PATIENCE: Duration = Duration::from_secs(5);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
 pub(crate) struct LoadGateway {
@@ -90,7 +90,7 @@ impl LoadGateway {
     pub(super) async fn run(self, course: Course) -> LaneOutcome {
         let turns = self.turns();
         let Self { stream, mut events, payload, attribute, is_one_by_one, mut book } = self;
-        let patience = course.phase.patience;
+        let drain_timeout = course.phase.drain_timeout;
         let mut failure = None;
         {
             // The stream numbers its batches in the order of sending. A batch that is abandoned before it is sent has
@@ -115,9 +115,9 @@ impl LoadGateway {
                             course.heard().sent += u64::from(batch.request.records);
                             sending.set(send_next(Serial(book.ledger.sent())));
                         }
-                        None => give_up = Some(Instant::now() + patience),
+                        None => give_up = Some(Instant::now() + drain_timeout),
                     },
-                    () = course.stopped(), if give_up.is_none() => give_up = Some(Instant::now() + patience),
+                    () = course.stopped(), if give_up.is_none() => give_up = Some(Instant::now() + drain_timeout),
                     event = events.next() => match event {
                         Some(GatewayEvent::Failed(error)) => {
                             failure = Some(error);
@@ -130,7 +130,7 @@ impl LoadGateway {
                 }
             }
         }
-        let totals = stream.close(CLOSE_PATIENCE).await;
+        let totals = stream.close(CLOSE_TIMEOUT).await;
         let Book { ledger, detached, .. } = book;
         LaneOutcome { ledger, totals, detached, failure }
     }

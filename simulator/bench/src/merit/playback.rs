@@ -8,7 +8,7 @@ use kvarter_api::{Client, DeviceName, DistrictName, GatewayOptions, GatewayStrea
 use kvarter_simulator::{SimulatedKind, open_attached, register, wall_clock};
 use tokio::time::{Instant, sleep};
 
-use super::{MeritError, NEWS_INTERVAL, PATIENCE, SETTLE_MAX, mode, service_of, set};
+use super::{MeritError, NEWS_INTERVAL, DRAIN_TIMEOUT, SETTLE_MAX, mode, service_of, set};
 
 /// The first pause between two looks at the service. Later ones grow up to the second.
 const PAUSE_MIN: Duration = Duration::from_millis(15);
@@ -131,6 +131,6 @@ impl<'a> Playback<'a> {
     }
 
     pub(super) async fn close(self) {
-        self.stream.close(PATIENCE).await;
+        self.stream.close(DRAIN_TIMEOUT).await;
     }
 }

@@ -15,7 +15,7 @@ use crate::load::{Load, LoadPlan};
 
 const DEVICES: u32 = 5_000;
 /// For missing acknowledgements at the end.
-const PATIENCE: Duration = Duration::from_secs(30);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 pub(crate) struct LittleResult {
@@ -68,7 +68,7 @@ async fn one(
     };
     let (begun, before) = (Instant::now(), cluster.usage()?.cpu);
     let outcome = match load {
-        Some(load) => Some(load.run(&CancellationToken::new(), PATIENCE, |_| ()).await),
+        Some(load) => Some(load.run(&CancellationToken::new(), DRAIN_TIMEOUT, |_| ()).await),
         None => {
             sleep(duration).await;
             None

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::city::StubCity;
 
-const OPTIONS: PlayOptions = PlayOptions { speed: Speed::Max, gateways: 2, patience: Duration::from_secs(30) };
+const OPTIONS: PlayOptions = PlayOptions { speed: Speed::Max, gateways: 2, drain_timeout: Duration::from_secs(30) };
 
 const START: &str = "2025-03-03T00:00:00Z";
 

@@ -46,7 +46,7 @@ pub(super) struct Stage {
     led_to: Option<Timestamp>,
     beats: Interval,
     started: Instant,
-    patience: Duration,
+    drain_timeout: Duration,
     /// The beginning of the play that is left out of the latencies.
     pub(super) warm_up: Duration,
     /// The time up to which the world has been measured.
@@ -89,7 +89,7 @@ impl Stage {
             townspeople: None,
             beats,
             started: now,
-            patience: options.patience,
+            drain_timeout: options.drain_timeout,
             warm_up: Duration::ZERO,
             ordered_at: now,
             latencies: Latencies::default(),
@@ -120,7 +120,7 @@ impl Stage {
                 () = self.turn(give_up.is_none()) => {
                     let is_ending = stop.is_cancelled() || self.world.next_due().is_none();
                     if give_up.is_none() && is_ending {
-                        give_up = Some(Instant::now() + self.patience);
+                        give_up = Some(Instant::now() + self.drain_timeout);
                     }
                 }
                 _ = statuses.tick() => {
@@ -173,7 +173,7 @@ impl Stage {
 
     /// Ends a play in which nothing is pending.
     pub(super) async fn end(self) -> PlayReport {
-        let give_up = Instant::now() + self.patience;
+        let give_up = Instant::now() + self.drain_timeout;
         self.close(give_up).await.1
     }
 
@@ -389,8 +389,8 @@ impl Stage {
         }
         let mut totals = StreamTotals::default();
         for stream in streams.into_iter().filter_map(Arc::into_inner) {
-            let patience = give_up.saturating_duration_since(Instant::now());
-            totals = [totals, stream.close(patience.max(QUIET)).await].into_iter().sum();
+            let wait_max = give_up.saturating_duration_since(Instant::now());
+            totals = [totals, stream.close(wait_max.max(QUIET)).await].into_iter().sum();
         }
         status.totals = totals;
         let metrics = world.metrics(status.simulated);

@@ -97,12 +97,12 @@ async fn against(deeds: &[Deed], test: impl AsyncFn(&mut Line, &LineSettings, &L
     for framing in [Framing::Tcp, Framing::Rtu] {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mut line = Line::new(listener.local_addr().unwrap().to_string().parse().unwrap(), None);
-        let patient = LineSettings { framing, timeout: Duration::from_secs(60), ..LineSettings::default() };
-        let hasty = LineSettings { timeout: Duration::from_millis(200), ..patient };
+        let long_timeout = LineSettings { framing, timeout: Duration::from_secs(60), ..LineSettings::default() };
+        let short_timeout = LineSettings { timeout: Duration::from_millis(200), ..long_timeout };
         let calls = async {
             // So that no request has to connect in a hurry.
-            assert_eq!(line.read(UNIT, holding(1, 1), &patient).await, Ok(vec![1]));
-            test(&mut line, &hasty, &patient).await;
+            assert_eq!(line.read(UNIT, holding(1, 1), &long_timeout).await, Ok(vec![1]));
+            test(&mut line, &short_timeout, &long_timeout).await;
         };
         let deeds = [[Deed::Answer].as_slice(), deeds].concat();
         tokio::select! {
@@ -114,9 +114,9 @@ async fn against(deeds: &[Deed], test: impl AsyncFn(&mut Line, &LineSettings, &L
 
 #[tokio::test]
 async fn a_late_reply_on_the_next_connection_is_not_taken_for_other_registers() {
-    against(&[Deed::AnswerLate], async |line, hasty, _| {
-        assert_eq!(line.read(UNIT, holding(10, 2), hasty).await, Err(LineError::Timeout(hasty.timeout)));
-        let next = line.read(UNIT, holding(20, 2), hasty).await;
+    against(&[Deed::AnswerLate], async |line, short_timeout, _| {
+        assert_eq!(line.read(UNIT, holding(10, 2), short_timeout).await, Err(LineError::Timeout(short_timeout.timeout)));
+        let next = line.read(UNIT, holding(20, 2), short_timeout).await;
         assert!(next.is_err(), "{next:?}");
     })
     .await;
@@ -124,9 +124,9 @@ async fn a_late_reply_on_the_next_connection_is_not_taken_for_other_registers() 
 
 #[tokio::test]
 async fn a_device_that_turns_connections_away_after_a_timeout_is_called_again() {
-    against(&[Deed::Close, Deed::Close], async |line, _, patient| {
-        line.busy_until = Some(Instant::now() + patient.timeout);
-        assert_eq!(line.read(UNIT, holding(10, 2), patient).await, Ok(vec![10, 11]));
+    against(&[Deed::Close, Deed::Close], async |line, _, long_timeout| {
+        line.busy_until = Some(Instant::now() + long_timeout.timeout);
+        assert_eq!(line.read(UNIT, holding(10, 2), long_timeout).await, Ok(vec![10, 11]));
     })
     .await;
 }
@@ -134,10 +134,10 @@ async fn a_device_that_turns_connections_away_after_a_timeout_is_called_again() 
 #[tokio::test]
 async fn a_short_reply_or_that_of_another_unit_is_no_value() {
     for deed in [Deed::AnswerShort, Deed::AnswerAsOtherUnit] {
-        against(&[deed], async |line, hasty, patient| {
-            let wrong = line.read(UNIT, holding(10, 2), hasty).await;
+        against(&[deed], async |line, short_timeout, long_timeout| {
+            let wrong = line.read(UNIT, holding(10, 2), short_timeout).await;
             assert!(matches!(wrong, Err(LineError::WrongReply(_) | LineError::Timeout(_))), "{wrong:?}");
-            assert_eq!(line.read(UNIT, holding(20, 2), patient).await, Ok(vec![20, 21]));
+            assert_eq!(line.read(UNIT, holding(20, 2), long_timeout).await, Ok(vec![20, 21]));
         })
         .await;
     }
@@ -146,9 +146,9 @@ async fn a_short_reply_or_that_of_another_unit_is_no_value() {
 #[tokio::test]
 async fn a_doubled_reply_and_a_closed_connection_cost_no_poll() {
     for deed in [Deed::AnswerTwice, Deed::AnswerAndClose, Deed::Close] {
-        against(&[deed], async |line, _, patient| {
+        against(&[deed], async |line, _, long_timeout| {
             for address in [10, 20] {
-                assert_eq!(line.read(UNIT, holding(address, 1), patient).await, Ok(vec![address]), "{deed:?}");
+                assert_eq!(line.read(UNIT, holding(address, 1), long_timeout).await, Ok(vec![address]), "{deed:?}");
             }
         })
         .await;
@@ -157,10 +157,10 @@ async fn a_doubled_reply_and_a_closed_connection_cost_no_poll() {
 
 #[tokio::test]
 async fn the_exception_of_a_gateway_is_not_that_of_its_unit() {
-    against(&[Deed::Refuse(2), Deed::Refuse(11)], async |line, _, patient| {
-        let refused = line.read(UNIT, holding(10, 1), patient).await;
+    against(&[Deed::Refuse(2), Deed::Refuse(11)], async |line, _, long_timeout| {
+        let refused = line.read(UNIT, holding(10, 1), long_timeout).await;
         assert_eq!(refused, Err(LineError::Exception(ExceptionCode::IllegalDataAddress)));
-        let dead = line.read(UNIT, holding(10, 1), patient).await;
+        let dead = line.read(UNIT, holding(10, 1), long_timeout).await;
         assert_eq!(dead.unwrap_err().to_string(), "its gateway cannot reach the unit (exception 11)");
     })
     .await;
@@ -168,21 +168,21 @@ async fn the_exception_of_a_gateway_is_not_that_of_its_unit() {
 
 #[tokio::test]
 async fn a_write_counts_only_with_the_echo_of_its_register() {
-    against(&[Deed::Answer, Deed::AnswerShort], async |line, hasty, patient| {
+    against(&[Deed::Answer, Deed::AnswerShort], async |line, short_timeout, long_timeout| {
         let write = Write { first: holding(10, 1).first, words: vec![80] };
-        assert_eq!(line.write(UNIT, &write, patient).await, Ok(()));
-        assert!(line.write(UNIT, &write, hasty).await.is_err());
+        assert_eq!(line.write(UNIT, &write, long_timeout).await, Ok(()));
+        assert!(line.write(UNIT, &write, short_timeout).await.is_err());
     })
     .await;
 }
 
 #[tokio::test]
 async fn a_unit_that_has_refused_function_6_gets_16_until_it_refuses_that() {
-    against(&[Deed::Refuse(1), Deed::Answer, Deed::Refuse(1)], async |line, _, patient| {
+    against(&[Deed::Refuse(1), Deed::Answer, Deed::Refuse(1)], async |line, _, long_timeout| {
         let write = Write { first: holding(10, 1).first, words: vec![80] };
-        assert_eq!(line.write(UNIT, &write, patient).await, Ok(()));
+        assert_eq!(line.write(UNIT, &write, long_timeout).await, Ok(()));
         // After function 6, this exception would lead to a second request, which the server takes.
-        assert_eq!(line.write(UNIT, &write, patient).await, Err(LineError::Exception(ExceptionCode::IllegalFunction)));
+        assert_eq!(line.write(UNIT, &write, long_timeout).await, Err(LineError::Exception(ExceptionCode::IllegalFunction)));
         assert!(line.multiple_only.is_empty());
     })
     .await;
@@ -192,9 +192,9 @@ async fn a_unit_that_has_refused_function_6_gets_16_until_it_refuses_that() {
 async fn a_coil_is_written_with_function_15_after_a_refusal_or_on_request() {
     let write = Write { first: Register { table: Table::Coil, address: 4 }, words: vec![1] };
     assert_eq!(multiple_write(&write), Request::WriteMultipleCoils(4, vec![true].into()));
-    against(&[Deed::Answer, Deed::Refuse(1)], async |line, _, patient| {
-        let stated = LineSettings { coil_function: Some(WriteFunction::Multiple), ..*patient };
-        for settings in [&stated, patient, patient] {
+    against(&[Deed::Answer, Deed::Refuse(1)], async |line, _, long_timeout| {
+        let stated = LineSettings { coil_function: Some(WriteFunction::Multiple), ..*long_timeout };
+        for settings in [&stated, long_timeout, long_timeout] {
             assert_eq!(line.write(UNIT, &write, settings).await, Ok(()));
         }
         assert_eq!(line.multiple_only, [(UNIT, Table::Coil)].into());

@@ -19,7 +19,7 @@ pub(crate) struct EtcdWriter {
     members: Vec<KvClient<Channel>>,
     member: usize,
     payload: Payload,
-    patience: Duration,
+    request_timeout: Duration,
     /// In the order of the devices' turns.
     keys: Vec<Bytes>,
     ledger: Ledger,
@@ -33,7 +33,7 @@ impl EtcdWriter {
             members: channels.iter().cloned().map(KvClient::new).collect(),
             member: first,
             payload: clients.payload,
-            patience: clients.patience,
+            request_timeout: clients.request_timeout,
             keys: ledger.devices().iter().map(|device| clients.payload.etcd_key(device)).collect(),
             ledger,
         }
@@ -58,11 +58,11 @@ impl EtcdWriter {
 
     /// Writes the next `records` in one request. Returns once they are durable.
     pub(crate) async fn put(&mut self, records: u32) -> Result<(), String> {
-        let patience = self.patience;
-        let problem = match timeout(patience, self.ask(records)).await {
+        let request_timeout = self.request_timeout;
+        let problem = match timeout(request_timeout, self.ask(records)).await {
             Ok(Ok(())) => return Ok(()),
             Ok(Err(status)) => format!("etcd: {status}"),
-            Err(_elapsed) => format!("etcd: no answer within {} ms", patience.as_millis()),
+            Err(_elapsed) => format!("etcd: no answer within {} ms", request_timeout.as_millis()),
         };
         self.member = (self.member + 1) % self.members.len();
         Err(problem)

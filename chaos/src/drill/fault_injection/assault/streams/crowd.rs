@@ -20,7 +20,7 @@ const STREAMS: u32 = 10_000;
 const STREAMS_PER_CONNECTION: usize = 900;
 /// Streams that are opened concurrently.
 const OPENING_MAX: usize = 200;
-const PATIENCE: Duration = Duration::from_secs(120);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) async fn gather(ctx: Context<'_>, api: &[Channel]) -> anyhow::Result<FaultOutcome> {
     let name = |number: u32| ctx.device_name(number, "crowd");
@@ -34,7 +34,7 @@ pub(super) async fn gather(ctx: Context<'_>, api: &[Channel]) -> anyhow::Result<
     let joining = (0..STREAMS).map(|number| {
         let connection = &connections[number as usize % connections.len()];
         async move {
-            let joined = timeout(PATIENCE, join(connection, name(number))).await;
+            let joined = timeout(JOIN_TIMEOUT, join(connection, name(number))).await;
             joined.unwrap_or_else(|_elapsed| Err(Status::deadline_exceeded("no acknowledgement")))
         }
     });
