@@ -12,7 +12,7 @@ use kvarter_kit::text_file::UnusableFile;
 /// An error whose key is known.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
-pub(crate) struct KeyError {
+pub(crate) struct ConfigKeyError {
     /// For the command line.
     pub(crate) message: String,
     pub(crate) fault: Fault,
@@ -22,7 +22,7 @@ pub(crate) struct KeyError {
 pub(crate) fn at_key<E: Display>(key: &str) -> impl FnOnce(E) -> anyhow::Error {
     move |error| {
         let fault = Fault::new(key, error);
-        KeyError { message: fault.cause.clone(), fault }.into()
+        ConfigKeyError { message: fault.cause.clone(), fault }.into()
     }
 }
 
@@ -55,7 +55,7 @@ pub(crate) struct TableKeys {
 impl TableKeys {
     /// `usual_keys` are for an error that names no key of the table; the first that the table has counts.
     pub(crate) fn fault(&self, error: &anyhow::Error, usual_keys: &[&str]) -> Fault {
-        if let Some(keyed) = error.downcast_ref::<KeyError>() {
+        if let Some(keyed) = error.downcast_ref::<ConfigKeyError>() {
             return keyed.fault.clone();
         }
         let path = error.downcast_ref::<UnusableFile>().map(|file| file.path.as_path());

@@ -126,9 +126,9 @@ impl Node {
         let audit = Arc::new(audit.map_err(|reason| NodeError::Audit { reason })?);
         let peer_service = PeerService::default();
         let settings = config.for_cluster(identity.clone(), restored.clone());
-        let router =
+        let peer_router =
             PeerRouter { city: peer_service.clone(), history: history.clone(), uses: uses.clone(), audit: Arc::clone(&audit) };
-        let cluster = Cluster::start::<ShardState>(settings, Ports::system(), Arc::new(router)).await?;
+        let cluster = Cluster::start::<ShardState>(settings, Ports::system(), Arc::new(peer_router)).await?;
         if restored.is_some() {
             backup::staging::finish(&config.data_dir, &cluster).map_err(|reason| NodeError::Restore { reason })?;
         }

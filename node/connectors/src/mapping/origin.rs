@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use kvarter_kit::part::Fault;
 
-use crate::key_error::KeyError;
+use crate::key_error::ConfigKeyError;
 
 #[derive(Debug, Default)]
 pub(crate) struct Origin {
@@ -23,7 +23,7 @@ impl Origin {
     /// Takes an error that blames a key of the mapping, such as `down.topic`, or one of its syntax.
     pub(crate) fn locate(&self, error: &anyhow::Error) -> anyhow::Error {
         let message = format!("{error:#}");
-        let key = error.downcast_ref::<KeyError>().map_or("", |keyed| keyed.fault.key.as_str());
+        let key = error.downcast_ref::<ConfigKeyError>().map_or("", |keyed| keyed.fault.key.as_str());
         let fault = if let Some(syntax) = error.downcast_ref::<serde_saphyr::Error>() {
             self.fault_at(syntax.location().map(|location| location.line()), syntax.without_snippet())
         } else if self.options.contains(&key) {
@@ -31,7 +31,7 @@ impl Origin {
         } else {
             self.fault_at(line_of(&self.text, key), &message)
         };
-        KeyError { message, fault }.into()
+        ConfigKeyError { message, fault }.into()
     }
 
     fn fault_at(&self, line: Option<u64>, cause: impl Display) -> Fault {

@@ -29,7 +29,7 @@ pub(super) use self::sharing::Collision;
 pub(super) use self::survey::{Replies, Survey};
 use super::line::{LineSettings, WriteFunction};
 use super::sunspec;
-use crate::key_error::{KeyError, at_key};
+use crate::key_error::{ConfigKeyError, at_key};
 use crate::connector::{Kinds, kind_named};
 use crate::mapping::Origin;
 use crate::observation::quoted;
@@ -144,8 +144,8 @@ impl Mapping {
 
 /// With the file and the line also on the command line, where a connector may have several files.
 fn located(origin: &Origin, error: &anyhow::Error) -> anyhow::Error {
-    match origin.locate(error).downcast::<KeyError>() {
-        Ok(KeyError { fault, .. }) => at_key(&fault.key)(&fault.cause),
+    match origin.locate(error).downcast::<ConfigKeyError>() {
+        Ok(ConfigKeyError { fault, .. }) => at_key(&fault.key)(&fault.cause),
         Err(error) => error,
     }
 }

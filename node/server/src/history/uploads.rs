@@ -163,8 +163,8 @@ impl History {
     async fn upload_shard(&self, shard: ShardId, store: &Vault, folder: &str, last: &mut u64) -> anyhow::Result<()> {
         let Some(replica) = self.replica(shard) else { return Ok(()) };
         let city = &replica.city;
-        while let Some(store) = Some(replica.store()).filter(|store| store.last() > *last) {
-            let mut next = next(store.names(), *last).context("a file of history has no range")?;
+        while let Some(segments) = Some(replica.store()).filter(|segments| segments.last() > *last) {
+            let mut next = next(segments.names(), *last).context("a file of history has no range")?;
             let mut holder = None;
             if next.distance > 0 {
                 // This replica's files begin elsewhere than the stored ones end. Another replica may have one that fits.

@@ -104,8 +104,8 @@ async fn lose_connections(ctx: Context<'_>, outcome: &mut FaultOutcome) -> anyho
         anyhow::Ok(cuts)
     };
     let stop = CancellationToken::new();
-    let (outcome, cuts) = tokio::join!(load.run(&stop, DRAIN_MAX, |_progress| {}), cutting);
-    let LoadOutcome { report, ledgers, .. } = outcome;
+    let (loaded, cuts) = tokio::join!(load.run(&stop, DRAIN_MAX, |_progress| {}), cutting);
+    let LoadOutcome { report, ledgers, .. } = loaded;
     outcome.acts += cuts?;
     outcome.ledgers.extend(ledgers);
     outcome.metrics.insert("resumes", report.disconnects as f64);
