@@ -16,7 +16,7 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 use kvarter_bench::{remove_drill_devices, require_no_drill};
-use kvarter_local::Fleet;
+use kvarter_local::LocalCluster;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
@@ -51,8 +51,8 @@ fn print(result: &(impl std::fmt::Display + serde::Serialize), is_json: bool) ->
 #[command(name = "kvarter-chaos", version, max_term_width = 100)]
 struct Cli {
     /// File in which `kvarter dev` lists the processes of the nodes, for `drill`, `kill` and `heal`
-    #[arg(long, global = true, value_name = "FILE", default_value = ".kvarter/dev/fleet.json")]
-    fleet: PathBuf,
+    #[arg(long = "fleet", global = true, value_name = "FILE", default_value = ".kvarter/dev/fleet.json")]
+    cluster_file: PathBuf,
     #[command(subcommand)]
     command: Command,
 }
@@ -132,18 +132,18 @@ pub fn run() -> ExitCode {
 impl Cli {
     /// Commands create their own runtimes.
     fn run(self) -> anyhow::Result<ExitCode> {
-        let fleet = &self.fleet;
+        let cluster_file = &self.cluster_file;
         match self.command {
             Command::Run(arguments) => arguments.run(),
             Command::Gateway(arguments) => arguments.run(),
             Command::Scripts { name } => show_scripts(name.as_deref()),
             Command::Kill { node } => {
-                let killed = Fleet::open(fleet)?.kill(node)?;
+                let killed = LocalCluster::open(cluster_file)?.kill(node)?;
                 writeln!(std::io::stdout(), "killed process {} of node {node}", killed.pid)?;
                 Ok(ExitCode::SUCCESS)
             }
-            Command::Drill(arguments) => arguments.run(fleet),
-            Command::Heal => heal(fleet),
+            Command::Drill(arguments) => arguments.run(cluster_file),
+            Command::Heal => heal(cluster_file),
             Command::Stage(command) => command.run(),
             Command::Simulate(arguments) => arguments.run(),
             Command::Witness(arguments) => arguments.run(),
@@ -165,8 +165,8 @@ fn show_scripts(name: Option<&str>) -> anyhow::Result<ExitCode> {
 }
 
 #[tokio::main]
-async fn heal(fleet: &Path) -> anyhow::Result<ExitCode> {
-    let mut results = vec![Journal::of(Fleet::at(fleet).data_dir()).heal().await];
+async fn heal(cluster_file: &Path) -> anyhow::Result<ExitCode> {
+    let mut results = vec![Journal::of(LocalCluster::at(cluster_file).data_dir()).heal().await];
     for directory in RunDirectory::abandoned()? {
         results.push(directory.close().await);
     }

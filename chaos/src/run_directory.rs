@@ -65,7 +65,7 @@ impl RunDirectory {
     }
 
     fn data(&self) -> PathBuf {
-        self.site().fleet().data_dir().to_owned()
+        self.site().cluster().data_dir().to_owned()
     }
 
     pub(crate) fn journal(&self) -> Journal {
@@ -91,7 +91,7 @@ impl RunDirectory {
             healed.map_err(|error| anyhow::anyhow!("{error:#}; to give up, delete {}", self.path.display()))?;
         // The cluster of a killed runner stops by itself.
         let has_stopped = async || {
-            let nodes = self.site().fleet().nodes().unwrap_or_default();
+            let nodes = self.site().cluster().nodes().unwrap_or_default();
             ensure!(!nodes.iter().any(|node| node.program().exists()), "the throw-away cluster still runs");
             Ok(())
         };

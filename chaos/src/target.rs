@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context, ensure};
 use kvarter_api::{Client, ClientConfig, Profile};
 use kvarter_conventions::is_drill_district;
-use kvarter_local::{Fleet, NodeProcess, Signal, signal};
+use kvarter_local::{LocalCluster, NodeProcess, Signal, signal};
 
 use crate::journal::Undo;
 use crate::remote::{Access, Action, Node, Process, Remote};
@@ -51,7 +51,7 @@ pub(crate) struct Target {
 }
 
 enum Control {
-    Local(Fleet),
+    Local(LocalCluster),
     Remote(Remote),
 }
 
@@ -70,9 +70,9 @@ impl Need {
 
 impl Target {
     /// A cluster of `kvarter dev`.
-    pub(crate) async fn local(fleet: Fleet, profile: &Profile) -> anyhow::Result<Self> {
-        let title = format!("the cluster in {}", fleet.data_dir().display());
-        Self::connect(title, Control::Local(fleet), profile.client_config()?, Network::default()).await
+    pub(crate) async fn local(cluster: LocalCluster, profile: &Profile) -> anyhow::Result<Self> {
+        let title = format!("the cluster in {}", cluster.data_dir().display());
+        Self::connect(title, Control::Local(cluster), profile.client_config()?, Network::default()).await
     }
 
     pub(crate) async fn remote(remote: &Remote) -> anyhow::Result<Self> {
@@ -103,9 +103,9 @@ impl Target {
         Ok(Layout { nodes: self.nodes.clone(), districts, replicas, ..Layout::default() })
     }
 
-    pub(crate) fn fleet(&self) -> Option<&Fleet> {
+    pub(crate) fn cluster(&self) -> Option<&LocalCluster> {
         match &self.control {
-            Control::Local(fleet) => Some(fleet),
+            Control::Local(cluster) => Some(cluster),
             Control::Remote(_) => None,
         }
     }
@@ -128,7 +128,7 @@ impl Target {
     pub(crate) async fn lacks(&self, need: Need) -> anyhow::Result<Option<String>> {
         match (&self.control, need) {
             (_, Need::Nothing) => Ok(None),
-            (Control::Local(fleet), _) => self.lacks_locally(fleet, need),
+            (Control::Local(cluster), _) => self.lacks_locally(cluster, need),
             (Control::Remote(remote), Need::Signals) => {
                 let checked = futures::future::try_join_all(self.nodes.iter().map(|node| remote.check(node))).await;
                 Ok(checked.err().map(|error| format!("{error:#}")))
@@ -139,9 +139,9 @@ impl Target {
         }
     }
 
-    fn lacks_locally(&self, fleet: &Fleet, need: Need) -> anyhow::Result<Option<String>> {
-        let data = fleet.data_dir();
-        let nodes = fleet.nodes()?;
+    fn lacks_locally(&self, cluster: &LocalCluster, need: Need) -> anyhow::Result<Option<String>> {
+        let data = cluster.data_dir();
+        let nodes = cluster.nodes()?;
         let without = |what: &str, has: &dyn Fn(&NodeProcess) -> bool| {
             let node = nodes.iter().find(|node| !has(node))?;
             Some(format!("node {} has no {what} of its own; see `stage make`", node.id))
@@ -163,8 +163,8 @@ impl Target {
     pub(crate) async fn process(&self, node: &Node) -> anyhow::Result<Option<Process>> {
         match &self.control {
             Control::Remote(remote) => remote.process(node).await,
-            Control::Local(fleet) => {
-                let process = fleet.node(node.id)?;
+            Control::Local(cluster) => {
+                let process = cluster.node(node.id)?;
                 Ok(process.exists().then(|| Process { id: process.pid.to_string(), is_paused: process.is_paused() }))
             }
         }
@@ -177,9 +177,9 @@ impl Target {
     }
 
     pub(crate) async fn act(&self, node: &Node, action: Action) -> anyhow::Result<()> {
-        let fleet = match &self.control {
+        let cluster = match &self.control {
             Control::Remote(remote) => return remote.act(node, action).await,
-            Control::Local(fleet) => fleet,
+            Control::Local(cluster) => cluster,
         };
         let sent = match action {
             Action::Kill => Signal::KILL,
@@ -187,13 +187,13 @@ impl Target {
             Action::Pause => Signal::STOP,
             Action::Resume => Signal::CONT,
         };
-        signal(fleet.node(node.id)?.pid, sent).with_context(|| format!("cannot signal {}", node.name))
+        signal(cluster.node(node.id)?.pid, sent).with_context(|| format!("cannot signal {}", node.name))
     }
 
     /// What ends a pause of `node`.
     pub(crate) fn resumption(&self, node: &Node) -> anyhow::Result<Undo> {
         Ok(match &self.control {
-            Control::Local(fleet) => Undo::Resume { node: node.id, pid: fleet.node(node.id)?.pid },
+            Control::Local(cluster) => Undo::Resume { node: node.id, pid: cluster.node(node.id)?.pid },
             Control::Remote(remote) => Undo::ResumeRemote { remote: remote.clone(), node: node.clone() },
         })
     }

@@ -27,21 +27,21 @@ fn on_real_disk(nodes: u64, shards: u32) -> TestCluster {
     // A failing disk ends the process, and its reason must be visible although no test has failed.
     let reasons = tracing_subscriber::fmt().with_env_filter("kvarter_cluster::ports::disk=error");
     drop(reasons.with_writer(std::io::stderr).try_init());
-    let mut fleet = TestCluster::new(nodes, shards);
-    fleet.real_disk = Some(tempfile::tempdir().unwrap());
-    fleet
+    let mut cluster = TestCluster::new(nodes, shards);
+    cluster.real_disk = Some(tempfile::tempdir().unwrap());
+    cluster
 }
 
 fn on_blocking_disks(nodes: u64, shards: u32) -> TestCluster {
-    let mut fleet = TestCluster::new(nodes, shards);
-    (1..=nodes).for_each(|node| fleet.swap_disk(node, MemoryStorage::blocking()));
-    fleet
+    let mut cluster = TestCluster::new(nodes, shards);
+    (1..=nodes).for_each(|node| cluster.swap_disk(node, MemoryStorage::blocking()));
+    cluster
 }
 
 /// Starts `node` once its dropped predecessor has given up the directory and the port.
-async fn start_again(fleet: &TestCluster, node: u64) -> Arc<Cluster> {
+async fn start_again(cluster: &TestCluster, node: u64) -> Arc<Cluster> {
     eventually("it starts", async || {
-        let started = fleet.starting(node).await.map_err(|error| error.to_string());
+        let started = cluster.starting(node).await.map_err(|error| error.to_string());
         started
             .inspect_err(|error| assert!(error.contains("lock") || error.contains("cannot listen on"), "{error}"))
             .ok()
@@ -71,55 +71,55 @@ async fn a_node_must_end_when_its_thread_fails_to_sync_or_write() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_start_that_fails_or_is_given_up_leaves_the_directory_to_the_next() {
-    let mut fleet = on_real_disk(1, 1);
-    let transport = fleet.host(1).ports().transport;
-    let occupied = transport.listen(fleet.config(1).peer_listen).await.unwrap();
-    let error = fleet.try_start(1).await.err().unwrap().to_string();
+    let mut cluster = on_real_disk(1, 1);
+    let transport = cluster.host(1).ports().transport;
+    let occupied = transport.listen(cluster.config(1).peer_listen).await.unwrap();
+    let error = cluster.try_start(1).await.err().unwrap().to_string();
     assert!(error.contains("cannot listen on"), "{error}");
     drop(occupied);
-    assert!(fleet.try_start(1).now_or_never().is_none());
+    assert!(cluster.try_start(1).now_or_never().is_none());
     // The dropped start ends by itself, soon.
-    let started = start_again(&fleet, 1).await;
-    fleet.started(1, started);
-    fleet.propose(SHARD, "served").await;
-    fleet.stop_all().await;
+    let started = start_again(&cluster, 1).await;
+    cluster.started(1, started);
+    cluster.propose(SHARD, "served").await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_whose_checkpoints_are_garbage_waits_for_a_peer_and_loses_nothing() {
-    let mut fleet = on_real_disk(3, 1).with_retention_entries(100).formed().await;
-    fleet.fill_and_purge(SHARD).await;
-    let node = (1..=3).find(|node| !fleet.leads(*node, SHARD)).unwrap();
-    fleet.stop(node).await;
-    fleet.propose(SHARD, "while it is away").await;
-    fleet.stop_all().await;
-    garble(&fleet.data_directory(node).join("state"));
-    fleet.start(node).await;
-    assert!(fleet.data_directory(node).join("state.damaged-1").exists());
-    assert!(fleet.node(node).meta().cluster.is_some(), "the meta group's log is whole");
-    assert!(fleet.node(node).shard(SHARD).is_none(), "nobody can give it the state");
-    fleet.stop(node).await;
-    fleet.start(node).await;
+    let mut cluster = on_real_disk(3, 1).with_retention_entries(100).formed().await;
+    cluster.fill_and_purge(SHARD).await;
+    let node = (1..=3).find(|node| !cluster.leads(*node, SHARD)).unwrap();
+    cluster.stop(node).await;
+    cluster.propose(SHARD, "while it is away").await;
+    cluster.stop_all().await;
+    garble(&cluster.data_directory(node).join("state"));
+    cluster.start(node).await;
+    assert!(cluster.data_directory(node).join("state.damaged-1").exists());
+    assert!(cluster.node(node).meta().cluster.is_some(), "the meta group's log is whole");
+    assert!(cluster.node(node).shard(SHARD).is_none(), "nobody can give it the state");
+    cluster.stop(node).await;
+    cluster.start(node).await;
     for other in (1..=3).filter(|other| *other != node) {
-        fleet.start(other).await;
+        cluster.start(other).await;
     }
-    fleet.propose(SHARD, "after").await;
-    fleet.agrees(SHARD).await;
-    let notes = fleet.notes(node, SHARD);
+    cluster.propose(SHARD, "after").await;
+    cluster.agrees(SHARD).await;
+    let notes = cluster.notes(node, SHARD);
     assert_eq!(notes.len(), 5_002);
     assert_eq!(notes[5_000..], ["while it is away", "after"]);
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_is_let_go_of_does_not_end_the_process() {
-    let mut fleet = on_blocking_disks(1, 8);
+    let mut cluster = on_blocking_disks(1, 8);
     let mut disks = Vec::new();
     for _round in 0..30 {
-        drop(start_again(&fleet, 1).await);
-        let found = fleet.disk(1).copy();
-        disks.push(fleet.disk(1).clone());
-        fleet.swap_disk(1, found);
+        drop(start_again(&cluster, 1).await);
+        let found = cluster.disk(1).copy();
+        disks.push(cluster.disk(1).clone());
+        cluster.swap_disk(1, found);
     }
     assert_eq!(disks.iter().find_map(MemoryStorage::failure), None);
 }
@@ -147,11 +147,11 @@ impl Gate {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_whose_disk_hangs_leads_nothing_and_ends_when_it_hangs_too_long() {
-    let (mut fleet, leader) = settled(on_blocking_disks(3, 1)).await;
+    let (mut cluster, leader) = settled(on_blocking_disks(3, 1)).await;
     let gate = Arc::new(Gate::default());
     let before = Arc::clone(&gate);
     let makes_ballast = |operation: &StorageOperation| matches!(operation, StorageOperation::CreateFile { path } if path.ends_with("ballast.new"));
-    fleet.disk(leader).set_hook(move |operation| {
+    cluster.disk(leader).set_hook(move |operation| {
         if is_log_sync(operation) || makes_ballast(operation) {
             before.pass();
         }
@@ -159,44 +159,44 @@ async fn a_node_whose_disk_hangs_leads_nothing_and_ends_when_it_hangs_too_long()
     });
     gate.set_shut(true);
     // So that the check of the free space hangs as well.
-    Storage::remove(fleet.disk(leader), &fleet.data_directory(leader).join("ballast")).unwrap();
-    let handle = fleet.shard(leader, SHARD);
+    Storage::remove(cluster.disk(leader), &cluster.data_directory(leader).join("ballast")).unwrap();
+    let handle = cluster.shard(leader, SHARD);
     let term = handle.leadership().borrow().term;
     let (sent, ()) = tokio::join!(handle.propose(term, "hangs here".into()), async {
-        eventually("the others lead", async || others(leader).iter().any(|node| fleet.leads(*node, SHARD))).await;
-        fleet.propose_among(&others(leader), SHARD, "elsewhere").await;
+        eventually("the others lead", async || others(leader).iter().any(|node| cluster.leads(*node, SHARD))).await;
+        cluster.propose_among(&others(leader), SHARD, "elsewhere").await;
     });
     drop(sent);
     gate.set_shut(false);
-    eventually("it leads again", async || fleet.leads(leader, SHARD)).await;
-    assert_eq!(fleet.disk(leader).failure(), None);
+    eventually("it leads again", async || cluster.leads(leader, SHARD)).await;
+    assert_eq!(cluster.disk(leader).failure(), None);
 
     gate.set_shut(true);
-    fleet.node(leader).shard(SHARD).unwrap().propose(term, "of an old term".into()).await.unwrap_err();
-    must_end(&fleet, leader, "a sync of the log has not returned").await;
+    cluster.node(leader).shard(SHARD).unwrap().propose(term, "of an old term".into()).await.unwrap_err();
+    must_end(&cluster, leader, "a sync of the log has not returned").await;
     gate.set_shut(false);
-    fleet.crash([leader], 1).await;
-    fleet.propose(SHARD, "without it").await;
-    fleet.start(leader).await;
-    fleet.agrees(SHARD).await;
-    fleet.stop_all().await;
+    cluster.crash([leader], 1).await;
+    cluster.propose(SHARD, "without it").await;
+    cluster.start(leader).await;
+    cluster.agrees(SHARD).await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_whose_application_hangs_leads_nothing() {
-    let (mut fleet, leader) = settled(on_blocking_disks(3, 1)).await;
-    fleet.stop(leader).await;
-    let starting = fleet.starting(leader);
+    let (mut cluster, leader) = settled(on_blocking_disks(3, 1)).await;
+    cluster.stop(leader).await;
+    let starting = cluster.starting(leader);
     // Its tasks run only within `block_on`.
     let application = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     tokio::task::block_in_place(|| {
-        fleet.started(leader, application.block_on(starting).unwrap());
-        application.block_on(fleet.preferred_leader(SHARD));
+        cluster.started(leader, application.block_on(starting).unwrap());
+        application.block_on(cluster.preferred_leader(SHARD));
     });
-    let is_replaced_by = |node: &u64| fleet.leads(*node, SHARD) && fleet.node(*node).is_stalled(NodeId(leader));
+    let is_replaced_by = |node: &u64| cluster.leads(*node, SHARD) && cluster.node(*node).is_stalled(NodeId(leader));
     eventually("another node leads", async || others(leader).iter().any(is_replaced_by)).await;
     application.shutdown_background();
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 /// Set for the process that is to be aborted.
@@ -207,10 +207,10 @@ const FILE_KIB_MAX: u32 = 40 << 10;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_write_that_fails_on_a_real_disk_aborts_the_process() {
     if std::env::var_os(DOOMED).is_some() {
-        let fleet = on_real_disk(1, 1).formed().await;
+        let cluster = on_real_disk(1, 1).formed().await;
         let note = "x".repeat(512 << 10);
         for _note in 0..2 * FILE_KIB_MAX / 512 {
-            fleet.propose(SHARD, &note).await;
+            cluster.propose(SHARD, &note).await;
         }
         return;
     }

@@ -161,7 +161,7 @@ pub async fn run(arguments: DevArguments, languages: &Source) -> anyhow::Result<
     home.check_addresses()?;
     // The nodes inherit the environment, and would report a mistake in it only in their logs.
     for node in home.nodes() {
-        Config::load(Some(&home.fleet().node_settings(node.0)), crate::server::environment())?;
+        Config::load(Some(&home.cluster().node_settings(node.0)), crate::server::environment())?;
     }
     // Real towns have tens of thousands of devices.
     let past = arguments.past.unwrap_or(if is_generated { PAST } else { Duration::ZERO });

@@ -22,8 +22,8 @@ const MIDNIGHT_US: i64 = 1_419_120_000_000_000;
 
 #[tokio::test(start_paused = true)]
 async fn a_shard_outlives_what_its_own_code_panics_on() {
-    let mut fleet = TestCity::new(1);
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(1);
+    let (city, shard) = cluster.begin().await;
     let mut gateway = Gateway::open(&city, shard, 7, &[LAMP, NEIGHBOUR]).await;
     let [lamp, neighbour]: [DeviceNumber; 2] = gateway.devices[..].try_into().unwrap();
     let epoch = city.view(shard).unwrap().state.epoch();
@@ -41,5 +41,5 @@ async fn a_shard_outlives_what_its_own_code_panics_on() {
     assert_eq!(city.defects(), 2, "one for the part, one for the command");
     assert_eq!(city.view(shard).unwrap().state.epoch(), epoch, "the shard's actor was never started again");
     drop((gateway, city));
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }

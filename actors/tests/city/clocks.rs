@@ -17,9 +17,9 @@ const YEAR_US: i64 = 365 * 24 * HOUR_US;
 const SETTLED: Duration = Duration::from_secs(12);
 
 /// A stopped cluster with a closed record, which is kept for 30 days, and the time.
-async fn stopped(mut fleet: TestCity) -> (TestCity, Timestamp) {
-    fleet.config.services.clear();
-    let (city, _) = fleet.begin().await;
+async fn stopped(mut cluster: TestCity) -> (TestCity, Timestamp) {
+    cluster.config.services.clear();
+    let (city, _) = cluster.begin().await;
     let register = samples::register([samples::device("a/order", "work_order")]);
     for request in [register, samples::patch("a/order", "status", ValueRef::Text("done"), 0)] {
         call_until_known(&city, SHARD, request).await.unwrap();
@@ -27,84 +27,84 @@ async fn stopped(mut fleet: TestCity) -> (TestCity, Timestamp) {
     sleep(SETTLED).await;
     let now = city.cluster().calendar().now();
     drop(city);
-    fleet.stop_all().await;
-    (fleet, now)
+    cluster.stop_all().await;
+    (cluster, now)
 }
 
-fn set_clocks(fleet: &TestCity, ahead_us: i64) {
-    fleet.hosts.values().for_each(|host| host.clock.set_ahead_us(ahead_us));
+fn set_clocks(cluster: &TestCity, ahead_us: i64) {
+    cluster.hosts.values().for_each(|host| host.clock.set_ahead_us(ahead_us));
 }
 
-fn has_record(fleet: &TestCity) -> bool {
-    fleet.city(1).view(SHARD).unwrap().state.device_named("a/order").is_some()
+fn has_record(cluster: &TestCity) -> bool {
+    cluster.city(1).view(SHARD).unwrap().state.device_named("a/order").is_some()
 }
 
-fn hours_ahead(fleet: &TestCity, begin: Timestamp) -> i64 {
-    (fleet.city(1).view(SHARD).unwrap().state.time().0 - begin.0) / HOUR_US
+fn hours_ahead(cluster: &TestCity, begin: Timestamp) -> i64 {
+    (cluster.city(1).view(SHARD).unwrap().state.time().0 - begin.0) / HOUR_US
 }
 
 #[tokio::test(start_paused = true)]
 async fn two_nodes_whose_clocks_disagree_serve_by_the_right_one() {
-    let (mut fleet, begin) = stopped(TestCity::new(3)).await;
+    let (mut cluster, begin) = stopped(TestCity::new(3)).await;
     // Node 2 is the preferred leader.
     for (turn, error_us) in [YEAR_US, -YEAR_US].into_iter().enumerate() {
-        fleet.hosts[&2].clock.set_ahead_us(error_us);
-        fleet.start_together([1, 2]).await;
-        assert_eq!(fleet.leader(SHARD).await, 2);
+        cluster.hosts[&2].clock.set_ahead_us(error_us);
+        cluster.start_together([1, 2]).await;
+        assert_eq!(cluster.leader(SHARD).await, 2);
         sleep(Duration::from_secs(2)).await;
         let register = samples::register([samples::device(&format!("a/lamp-{turn}"), "luminaire")]);
-        call_until_known(fleet.city(1), SHARD, register).await.unwrap();
-        assert_eq!((hours_ahead(&fleet, begin), has_record(&fleet)), (0, true));
-        assert!([1, 2].iter().all(|node| fleet.city(*node).cluster().calendar().is_split()));
-        fleet.stop_all().await;
+        call_until_known(cluster.city(1), SHARD, register).await.unwrap();
+        assert_eq!((hours_ahead(&cluster, begin), has_record(&cluster)), (0, true));
+        assert!([1, 2].iter().all(|node| cluster.city(*node).cluster().calendar().is_split()));
+        cluster.stop_all().await;
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn clocks_that_are_all_ahead_delete_nothing_and_their_correction_takes_under_a_minute() {
-    let (mut fleet, begin) = stopped(TestCity::new(3)).await;
-    set_clocks(&fleet, YEAR_US);
-    fleet.start_all().await;
+    let (mut cluster, begin) = stopped(TestCity::new(3)).await;
+    set_clocks(&cluster, YEAR_US);
+    cluster.start_all().await;
     sleep(SETTLED).await;
-    assert_eq!((hours_ahead(&fleet, begin), has_record(&fleet)), (365 * 24, true));
-    assert!(matches!(fleet.city(3).cluster().calendar().jump(), Some(Jump::Forward { .. })));
-    assert!(matches!(fleet.city(3).cluster().confirm_time(begin).await, Err(MetaError::Refused { .. })));
+    assert_eq!((hours_ahead(&cluster, begin), has_record(&cluster)), (365 * 24, true));
+    assert!(matches!(cluster.city(3).cluster().calendar().jump(), Some(Jump::Forward { .. })));
+    assert!(matches!(cluster.city(3).cluster().confirm_time(begin).await, Err(MetaError::Refused { .. })));
 
-    set_clocks(&fleet, 0);
+    set_clocks(&cluster, 0);
     let corrected = Instant::now();
-    eventually("the shard has the right time", async || hours_ahead(&fleet, begin) == 0).await;
-    eventually("no jump waits", async || fleet.city(3).cluster().calendar().jump().is_none()).await;
-    assert!(corrected.elapsed() < Duration::from_secs(20) && has_record(&fleet));
-    fleet.stop_all().await;
+    eventually("the shard has the right time", async || hours_ahead(&cluster, begin) == 0).await;
+    eventually("no jump waits", async || cluster.city(3).cluster().calendar().jump().is_none()).await;
+    assert!(corrected.elapsed() < Duration::from_secs(20) && has_record(&cluster));
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_person_confirms_a_jump_in_either_direction() {
-    let (mut fleet, begin) = stopped(TestCity::new(1)).await;
-    set_clocks(&fleet, YEAR_US);
-    fleet.start_all().await;
-    fleet.city(1).cluster().confirm_time(Timestamp(begin.0 + YEAR_US)).await.unwrap();
+    let (mut cluster, begin) = stopped(TestCity::new(1)).await;
+    set_clocks(&cluster, YEAR_US);
+    cluster.start_all().await;
+    cluster.city(1).cluster().confirm_time(Timestamp(begin.0 + YEAR_US)).await.unwrap();
     sleep(SETTLED).await;
-    assert!(!has_record(&fleet));
+    assert!(!has_record(&cluster));
 
-    set_clocks(&fleet, 0);
+    set_clocks(&cluster, 0);
     sleep(SETTLED).await;
-    assert_eq!((fleet.city(1).cluster().calendar().jump(), hours_ahead(&fleet, begin)), (Some(Jump::Back), 365 * 24));
-    fleet.city(1).cluster().confirm_time(begin).await.unwrap();
-    eventually("the shard has the right time", async || hours_ahead(&fleet, begin) == 0).await;
-    fleet.stop_all().await;
+    assert_eq!((cluster.city(1).cluster().calendar().jump(), hours_ahead(&cluster, begin)), (Some(Jump::Back), 365 * 24));
+    cluster.city(1).cluster().confirm_time(begin).await.unwrap();
+    eventually("the shard has the right time", async || hours_ahead(&cluster, begin) == 0).await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_upgrade_repairs_a_shard_that_an_earlier_version_has_left_in_the_future() {
-    let mut fleet = TestCity::new(1);
-    fleet.version_max = kvarter_actors::version::TURN_BACK_VERSION - 1;
-    set_clocks(&fleet, YEAR_US);
-    let (mut fleet, wrong) = stopped(fleet).await;
-    set_clocks(&fleet, 0);
-    fleet.version_max = VERSION_MAX;
-    fleet.start_all().await;
-    eventually("the shard has the right time", async || hours_ahead(&fleet, Timestamp(wrong.0 - YEAR_US)) == 0).await;
-    assert!(has_record(&fleet));
-    fleet.stop_all().await;
+    let mut cluster = TestCity::new(1);
+    cluster.version_max = kvarter_actors::version::TURN_BACK_VERSION - 1;
+    set_clocks(&cluster, YEAR_US);
+    let (mut cluster, wrong) = stopped(cluster).await;
+    set_clocks(&cluster, 0);
+    cluster.version_max = VERSION_MAX;
+    cluster.start_all().await;
+    eventually("the shard has the right time", async || hours_ahead(&cluster, Timestamp(wrong.0 - YEAR_US)) == 0).await;
+    assert!(has_record(&cluster));
+    cluster.stop_all().await;
 }

@@ -16,11 +16,11 @@ const READINGS_HEARD: u16 = 3;
 
 /// Commits an entry without facts, of `bytes`, that contains `needle` literally. If the leader changes meanwhile, the
 /// log may have it twice.
-async fn commit_padding(fleet: &TestCity, shard: ShardId, needle: &str, bytes: usize) -> LogIndex {
+async fn commit_padding(cluster: &TestCity, shard: ShardId, needle: &str, bytes: usize) -> LogIndex {
     let traceparents = vec![needle.to_owned(), "x".repeat(bytes)];
     let facts = message::Facts { format: 1, traceparents, ..message::Facts::default() };
     eventually("the padding is committed", async || {
-        let handle = fleet.city(fleet.leader(shard).await).cluster().shard(shard).unwrap();
+        let handle = cluster.city(cluster.leader(shard).await).cluster().shard(shard).unwrap();
         let term = handle.leadership().borrow().term;
         handle.propose(term, prost::Message::encode_to_vec(&facts).into()).await.ok()
     })
@@ -39,10 +39,10 @@ async fn drop_log(city: &City, shard: ShardId, last: LogIndex) {
 
 #[tokio::test(start_paused = true)]
 async fn a_wholly_purged_log_begins_after_its_last_entry() {
-    let mut fleet = TestCity::new(1);
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(1);
+    let (city, shard) = cluster.begin().await;
     let handle = city.cluster().shard(shard).unwrap();
-    commit_padding(&fleet, shard, "the last entry", 1 << 10).await;
+    commit_padding(&cluster, shard, "the last entry", 1 << 10).await;
     eventually("the shard is quiet, and its log empty", async || {
         drop_log(&city, shard, handle.applied()).await;
         handle.first_index() > handle.applied()
@@ -52,13 +52,13 @@ async fn a_wholly_purged_log_begins_after_its_last_entry() {
     let bounds = city.feed_bounds(shard, Duration::from_secs(1)).await.unwrap();
     assert_eq!((bounds.first.0, bounds.applied), (last.0 + 1, last));
     drop((city, handle));
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_replica_that_came_by_snapshot_leads_with_services_and_readers_attached() {
-    let mut fleet = TestCity::new(3);
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(3);
+    let (city, shard) = cluster.begin().await;
     let mut gateway = Gateway::open(&city, shard, 6, &[LAMP, SENSOR]).await;
     let_loose(&city, shard).await;
     gateway.submit_columns(flow_of(gateway.devices[1], 0, 100)).await;
@@ -66,22 +66,22 @@ async fn a_replica_that_came_by_snapshot_leads_with_services_and_readers_attache
     gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US, level)]).await;
     drop((gateway, city));
 
-    let away = fleet.follower(shard).await;
-    fleet.stop(away).await;
-    let last = commit_padding(&fleet, shard, "while it was away", 1 << 10).await;
+    let away = cluster.follower(shard).await;
+    cluster.stop(away).await;
+    let last = commit_padding(&cluster, shard, "while it was away", 1 << 10).await;
     let others: Vec<_> = (1..=3).filter(|node| *node != away).collect();
     for node in &others {
-        drop_log(fleet.city(*node), shard, last).await;
+        drop_log(cluster.city(*node), shard, last).await;
     }
-    fleet.start(away).await;
-    let city = fleet.city(away).clone();
+    cluster.start(away).await;
+    let city = cluster.city(away).clone();
     eventually("its replica is in step", async || city.view(shard).is_some_and(|view| view.applied >= last)).await;
     assert!(city.cluster().shard(shard).unwrap().first_index() > last, "it came by snapshot");
 
     let mut gateway = Gateway::connect(&city, shard, 7, &[LAMP.0, SENSOR.0]).await;
     let mut feed = city.feed(shard, last);
     for node in others {
-        fleet.city(node).cluster().transfer_leaders(Duration::from_secs(30)).await;
+        cluster.city(node).cluster().transfer_leaders(Duration::from_secs(30)).await;
     }
     eventually("it leads", async || {
         city.cluster().shard(shard).is_some_and(|shard| shard.leadership().borrow().is_ready)
@@ -96,63 +96,63 @@ async fn a_replica_that_came_by_snapshot_leads_with_services_and_readers_attache
     }
     assert!(indexes.is_sorted() && indexes.first() > Some(&last) && indexes.last() >= Some(&applied), "{indexes:?}");
     drop((gateway, city, feed));
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_leader_that_came_by_snapshot_gets_the_unprocessed_readings_from_other_replicas() {
-    let mut fleet = TestCity::new(3);
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(3);
+    let (city, shard) = cluster.begin().await;
     let gateway = Gateway::open(&city, shard, 6, &[LAMP, SENSOR]).await;
     let_loose(&city, shard).await;
     drop((gateway, city));
-    let preferred = fleet.leader(shard).await;
-    fleet.stop_all().await;
+    let preferred = cluster.leader(shard).await;
+    cluster.stop_all().await;
 
     // The others run no services, so the readings stay unprocessed.
-    let services = std::mem::take(&mut fleet.config.services);
-    fleet.start_all().await;
-    fleet.stop(preferred).await;
-    let purged = commit_padding(&fleet, shard, "while it was away", 1 << 10).await;
-    let city = fleet.city(fleet.leader(shard).await).clone();
+    let services = std::mem::take(&mut cluster.config.services);
+    cluster.start_all().await;
+    cluster.stop(preferred).await;
+    let purged = commit_padding(&cluster, shard, "while it was away", 1 << 10).await;
+    let city = cluster.city(cluster.leader(shard).await).clone();
     let mut gateway = Gateway::connect(&city, shard, 7, &[SENSOR.0]).await;
     for minute in 0..5 {
         gateway.submit_columns(flow_of(gateway.devices[0], minute, 100)).await;
     }
     let last = city.view(shard).unwrap().applied;
     for node in (1..=3).filter(|node| *node != preferred) {
-        fleet.city(node).cluster().shard(shard).unwrap().wait_until_applied(last).await;
-        drop_log(fleet.city(node), shard, purged).await;
+        cluster.city(node).cluster().shard(shard).unwrap().wait_until_applied(last).await;
+        drop_log(cluster.city(node), shard, purged).await;
     }
 
-    fleet.config.services = services;
-    fleet.start(preferred).await;
-    assert_eq!(fleet.leader(shard).await, preferred);
-    assert!(fleet.city(preferred).cluster().shard(shard).unwrap().first_index() > last, "it came by snapshot");
+    cluster.config.services = services;
+    cluster.start(preferred).await;
+    assert_eq!(cluster.leader(shard).await, preferred);
+    assert!(cluster.city(preferred).cluster().shard(shard).unwrap().first_index() > last, "it came by snapshot");
     eventually("the service has all readings", async || {
         reported(&twin(&city, shard, SERVICE).await, READINGS_HEARD) == Some(Value::Integer(5))
     })
     .await;
     drop((gateway, city));
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_feed_whose_local_log_is_damaged_is_served_by_another_replica() {
-    let mut fleet = TestCity::new(3);
-    fleet.start_all().await;
+    let mut cluster = TestCity::new(3);
+    cluster.start_all().await;
     let shard = ShardId(1);
-    let leader = fleet.leader(shard).await;
-    let city = fleet.city(leader).clone();
+    let leader = cluster.leader(shard).await;
+    let city = cluster.city(leader).clone();
     let mut indexes = Vec::new();
     // More than fits in memory.
     for number in 0..20 {
-        indexes.push(commit_padding(&fleet, shard, &format!("needle-{number}-"), 512 << 10).await);
+        indexes.push(commit_padding(&cluster, shard, &format!("needle-{number}-"), 512 << 10).await);
     }
     // A leader that reads the damage for a follower ends.
-    let has_all = |node: u64| fleet.city(node).view(shard).is_some_and(|view| Some(&view.applied) >= indexes.last());
+    let has_all = |node: u64| cluster.city(node).view(shard).is_some_and(|view| Some(&view.applied) >= indexes.last());
     eventually("every replica has all", async || (1..=3).all(has_all)).await;
-    assert!(fleet.hosts[&leader].disk.damage(Path::new("/data/log"), b"needle-3-").unwrap() > 0);
+    assert!(cluster.hosts[&leader].disk.damage(Path::new("/data/log"), b"needle-3-").unwrap() > 0);
 
     let mut feed = city.feed(shard, indexes[2]);
     let mut read = Vec::new();
@@ -161,26 +161,26 @@ async fn a_feed_whose_local_log_is_damaged_is_served_by_another_replica() {
         read.extend(entries.into_iter().map(|entry| entry.index).filter(|index| indexes.contains(index)));
     }
     assert_eq!(read, indexes[3..]);
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_feed_whose_entries_are_gone_says_so_although_a_replica_does_not_answer() {
-    let mut fleet = TestCity::new(3);
-    fleet.start_all().await;
+    let mut cluster = TestCity::new(3);
+    cluster.start_all().await;
     let shard = ShardId(1);
-    let silent = fleet.follower(shard).await;
+    let silent = cluster.follower(shard).await;
     let mut last = LogIndex(0);
     // More than fits in memory.
     for _entry in 0..10 {
-        last = commit_padding(&fleet, shard, "needle", 512 << 10).await;
+        last = commit_padding(&cluster, shard, "needle", 512 << 10).await;
     }
-    fleet.stop(silent).await;
+    cluster.stop(silent).await;
     let left: Vec<_> = (1..=3).filter(|node| *node != silent).collect();
     for node in &left {
-        drop_log(fleet.city(*node), shard, last).await;
+        drop_log(cluster.city(*node), shard, last).await;
     }
-    let gone = fleet.city(left[0]).feed(shard, LogIndex(1)).next().await.unwrap_err();
+    let gone = cluster.city(left[0]).feed(shard, LogIndex(1)).next().await.unwrap_err();
     assert_eq!(gone.reason(), FailureReason::Gone, "{gone:?}");
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }

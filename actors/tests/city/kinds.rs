@@ -13,8 +13,8 @@ use crate::samples;
 
 #[tokio::test(start_paused = true)]
 async fn a_kind_can_be_corrected_until_a_device_is_of_it_and_then_only_extended() {
-    let mut fleet = TestCity::new(3);
-    let city = start(&mut fleet).await;
+    let mut cluster = TestCity::new(3);
+    let city = start(&mut cluster).await;
     let kind = |name: &str, attribute: &str| {
         let attributes = format!("[{{number: 1, name: {attribute}, type: number, unit: °C}}]");
         Kind::from_yaml(&format!("name: {name}\ndescription: d\nsource: s\nattributes: {attributes}")).unwrap()
@@ -40,15 +40,15 @@ async fn a_kind_can_be_corrected_until_a_device_is_of_it_and_then_only_extended(
     assert_eq!(city.put_kind(typo).await.unwrap_err().reason(), FailureReason::Invalid);
     assert!(is_current(&corrected));
     drop(city);
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_leader_with_an_older_catalog_than_the_asked_node_refuses_nothing_by_it() {
-    let mut fleet = TestCity::new(3);
-    let city = start(&mut fleet).await;
+    let mut cluster = TestCity::new(3);
+    let city = start(&mut cluster).await;
     let shard = city.assign_district("a").await.unwrap();
-    let asked = fleet.city(fleet.follower(shard).await).clone();
+    let asked = cluster.city(cluster.follower(shard).await).clone();
     let air = "{number: 1, name: temperature, type: number, unit: °C}";
     let seat = "{number: 2, name: seat, type: number, unit: °C, writable: true}";
     let make = "{number: 3, name: make, type: text, property: true}";
@@ -72,12 +72,12 @@ async fn a_leader_with_an_older_catalog_than_the_asked_node_refuses_nothing_by_i
         }
     }
     drop((city, asked));
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
-async fn start(fleet: &mut TestCity) -> City {
-    fleet.start_all().await;
-    fleet.city(1).clone()
+async fn start(cluster: &mut TestCity) -> City {
+    cluster.start_all().await;
+    cluster.city(1).clone()
 }
 
 /// Removes the kind, with a deadline far longer than that takes.
@@ -97,8 +97,8 @@ async fn register(city: &City, shard: ShardId, name: &str, kind: &str) -> String
 #[tokio::test(start_paused = true)]
 async fn a_kind_that_devices_are_of_can_not_be_removed_and_one_without_can_be_until_it_is_put_again() {
     const GONE: &str = "kind `bench` is not in the catalog";
-    let mut fleet = TestCity::new(3);
-    let city = start(&mut fleet).await;
+    let mut cluster = TestCity::new(3);
+    let city = start(&mut cluster).await;
     let bench = Kind { name: "bench".to_owned(), ..Kind::clone(city.catalog().borrow().kind("luminaire").unwrap()) };
     city.put_kind(bench.clone()).await.unwrap();
     // Two districts, which are in two shards.
@@ -130,7 +130,7 @@ async fn a_kind_that_devices_are_of_can_not_be_removed_and_one_without_can_be_un
     for shard in &shards {
         assert_eq!(register(&city, *shard, "a/late", "bench").await, GONE);
     }
-    delete_kind(fleet.city(2), "bench").await.unwrap();
+    delete_kind(cluster.city(2), "bench").await.unwrap();
     assert_eq!(delete_kind(&city, "settle").await.unwrap_err().reason(), FailureReason::NotFound);
     assert_eq!(delete_kind(&city, "No Kind").await.unwrap_err().reason(), FailureReason::Invalid);
 
@@ -138,18 +138,18 @@ async fn a_kind_that_devices_are_of_can_not_be_removed_and_one_without_can_be_un
     assert_eq!(city.put_kind(changed).await.unwrap_err().reason(), FailureReason::Invalid);
     city.put_kind(bench).await.unwrap();
     assert_eq!(register(&city, shards[0], "a/bench", "bench").await, "");
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_kind_whose_devices_can_not_be_counted_is_not_removed() {
-    let mut fleet = TestCity::new(5);
-    let city = start(&mut fleet).await;
+    let mut cluster = TestCity::new(5);
+    let city = start(&mut cluster).await;
     // Two of a shard's three replicas are gone, and three of the meta group's five are left.
     let replicas = city.cluster().meta().shards[&ShardId(1)].replicas.clone();
     let gone: Vec<u64> = replicas.iter().map(|node| node.0).filter(|node| *node != 1).take(2).collect();
     for node in gone {
-        fleet.stop(node).await;
+        cluster.stop(node).await;
     }
     let bench = Kind { name: "bench".to_owned(), ..Kind::clone(city.catalog().borrow().kind("bus").unwrap()) };
     eventually("the meta group is led", async || city.put_kind(bench.clone()).await.is_ok()).await;
@@ -159,13 +159,13 @@ async fn a_kind_whose_devices_can_not_be_counted_is_not_removed() {
     assert!(failure.message.starts_with("the devices of kind `bench` were not counted: "), "{failure:?}");
     assert!(city.catalog().borrow().current("bench").is_some());
     drop(city);
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_newer_program_extends_the_kinds_that_a_released_one_stored() {
-    let mut fleet = TestCity::new(1);
-    let city = start(&mut fleet).await;
+    let mut cluster = TestCity::new(1);
+    let city = start(&mut cluster).await;
     let lamp = |city: &City| Kind::clone(city.catalog().borrow().kind("luminaire").unwrap());
     let today = lamp(&city);
     // As stored by the last released program, and then changed by an operator.
@@ -176,9 +176,9 @@ async fn a_newer_program_extends_the_kinds_that_a_released_one_stored() {
     let released = vec![(old.document_key(), Some(old.to_document())), ("built-in-kinds".to_owned(), None)];
     city.cluster().put_documents(released, None).await.unwrap();
     drop(city);
-    fleet.stop_all().await;
-    fleet.start_all().await;
+    cluster.stop_all().await;
+    cluster.start_all().await;
     let extended = Kind { safe_after_s: 60, ..today };
-    eventually("the kind is extended", async || lamp(fleet.city(1)) == extended).await;
-    fleet.stop_all().await;
+    eventually("the kind is extended", async || lamp(cluster.city(1)) == extended).await;
+    cluster.stop_all().await;
 }

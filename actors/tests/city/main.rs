@@ -92,8 +92,8 @@ async fn let_loose(city: &City, shard: ShardId) {
 
 #[tokio::test(start_paused = true)]
 async fn a_command_is_delivered_acknowledged_and_survives_a_restart() {
-    let mut fleet = TestCity::new(1);
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(1);
+    let (city, shard) = cluster.begin().await;
     let mut gateway = Gateway::open(&city, shard, 7, &[LAMP]).await;
     let lamp = gateway.devices[0];
     let submitted = gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US, 80.0), (lamp, 99, MIDNIGHT_US, 1.0)]).await;
@@ -115,20 +115,20 @@ async fn a_command_is_delivered_acknowledged_and_survives_a_restart() {
     assert_eq!(city.device_identity(shard, lamp), Some((LAMP.0.to_owned(), LAMP.1.to_owned())));
 
     drop((gateway, city));
-    fleet.stop_all().await;
-    fleet.start_all().await;
-    let city = fleet.city(1).clone();
+    cluster.stop_all().await;
+    cluster.start_all().await;
+    let city = cluster.city(1).clone();
     assert_eq!(city.shard_of("a"), Some(shard));
     assert_eq!(reported(&twin(&city, shard, LAMP.0).await, LEVEL), Some(Value::Number(80.0)));
     assert_eq!(command_state(&city, shard, LAMP.0, "c1").await, Some(CommandState::Succeeded));
     eventually("each leadership has its epoch", async || city.view(shard).unwrap().state.epoch().0 >= 2).await;
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn who_is_short_of_memory_takes_no_more_devices_and_serves_those_that_it_has() {
-    let mut fleet = TestCity::new(1);
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(1);
+    let (city, shard) = cluster.begin().await;
     let mut gateway = Gateway::open(&city, shard, 7, &[LAMP]).await;
     city.set_memory_short(true);
     let register = || samples::register([samples::device("a/another", LAMP.1)]);
@@ -138,13 +138,13 @@ async fn who_is_short_of_memory_takes_no_more_devices_and_serves_those_that_it_h
     assert_eq!(submitted.outcomes, [1]);
     city.set_memory_short(false);
     call(&city, shard, register()).await.unwrap();
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_desired_attribute_is_delivered_until_it_is_reported() {
-    let mut fleet = TestCity::new(1);
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(1);
+    let (city, shard) = cluster.begin().await;
     let mut gateway = Gateway::open(&city, shard, 7, &[HOUSE]).await;
     call(&city, shard, samples::patch(HOUSE.0, "temperatureSetpoint", ValueRef::Number(21.0), 0)).await.unwrap();
     let delivery = gateway.delivery().await.delivery;
@@ -153,17 +153,17 @@ async fn a_desired_attribute_is_delivered_until_it_is_reported() {
     assert_eq!(city.device_actors().active, 1);
     gateway.submit(&[(gateway.devices[0], TEMPERATURE_SETPOINT, MIDNIGHT_US, 21.0)]).await;
     eventually("the actor is passivated", async || city.device_actors().active == 0).await;
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_device_returns_to_its_gateway_when_the_node_of_a_newer_one_is_gone() {
-    let mut fleet = TestCity::new(3);
-    let (_, shard) = fleet.begin().await;
-    let (leader, other) = (fleet.leader(shard).await, fleet.follower(shard).await);
-    let city = fleet.city(leader).clone();
+    let mut cluster = TestCity::new(3);
+    let (_, shard) = cluster.begin().await;
+    let (leader, other) = (cluster.leader(shard).await, cluster.follower(shard).await);
+    let city = cluster.city(leader).clone();
     let mut first = Gateway::open(&city, shard, 7, &[LAMP]).await;
-    drop(Gateway::connect(fleet.city(other), shard, 8, &[LAMP.0]).await);
+    drop(Gateway::connect(cluster.city(other), shard, 8, &[LAMP.0]).await);
     eventually("it is attached to both", async || {
         for stream in [7, 8] {
             call_until_known(&city, shard, samples::attach(stream, &[LAMP.0])).await.unwrap();
@@ -172,22 +172,22 @@ async fn a_device_returns_to_its_gateway_when_the_node_of_a_newer_one_is_gone() 
         [7, 8].iter().all(|stream| view.state.stream(StreamId(*stream)).is_some_and(|it| !it.devices.is_empty()))
     })
     .await;
-    fleet.stop(other).await;
+    cluster.stop(other).await;
     call_until_known(&city, shard, set_level(LAMP.0, "c1", 40.0)).await.unwrap();
     first.command_with_id("c1").await;
     drop((first, city));
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_node_that_is_cut_off_says_soon_that_nothing_was_applied() {
-    let mut fleet = TestCity::new(3);
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(3);
+    let (city, shard) = cluster.begin().await;
     drop(Gateway::open(&city, shard, 7, &[LAMP]).await);
-    let here = fleet.follower(shard).await;
-    let city = fleet.city(here).clone();
+    let here = cluster.follower(shard).await;
+    let city = cluster.city(here).clone();
     for other in (1..=3).filter(|node| *node != here) {
-        fleet.stop(other).await;
+        cluster.stop(other).await;
         eventually("it does not answer", async || !city.cluster().is_reachable(NodeId(other))).await;
     }
     // The node may have become leader while there were two. Then its proposals are in its log, and may still be
@@ -206,7 +206,7 @@ async fn a_node_that_is_cut_off_says_soon_that_nothing_was_applied() {
         assert!(is_told, "leads: {leads}: {failure:?}");
     }
     drop(city);
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 /// The poison value of the drill, to which no lamp is ever dimmed.
@@ -214,9 +214,9 @@ const POISON: f64 = 66.75;
 
 #[tokio::test(start_paused = true)]
 async fn a_poisoned_device_is_quarantined_alone() {
-    let mut fleet = TestCity::new(1);
-    fleet.config.poison = Some(POISON);
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(1);
+    cluster.config.poison = Some(POISON);
+    let (city, shard) = cluster.begin().await;
     let neighbour = ("a/neighbour", "luminaire");
     let mut gateway = Gateway::open(&city, shard, 7, &[LAMP, neighbour]).await;
     let [lamp, sound] = gateway.devices[..] else { panic!("two devices were attached") };
@@ -246,16 +246,16 @@ async fn a_poisoned_device_is_quarantined_alone() {
         "readings of a device in quarantine are taken in"
     );
     drop((gateway, city));
-    fleet.stop_all().await;
-    fleet.start_all().await;
-    assert_eq!(fleet.city(1).quarantined(shard), [], "quarantine ends with the leadership");
-    fleet.stop_all().await;
+    cluster.stop_all().await;
+    cluster.start_all().await;
+    assert_eq!(cluster.city(1).quarantined(shard), [], "quarantine ends with the leadership");
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn lighting_dims_a_lamp_and_its_metrics_survive_a_restart() {
-    let mut fleet = TestCity::new(1);
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(1);
+    let (city, shard) = cluster.begin().await;
     let mut gateway = Gateway::open(&city, shard, 7, &[LAMP, SENSOR]).await;
     let (lamp, sensor) = (gateway.devices[0], gateway.devices[1]);
     let_loose(&city, shard).await;
@@ -273,23 +273,23 @@ async fn lighting_dims_a_lamp_and_its_metrics_survive_a_restart() {
     eventually("energy is saved", async || saved(&city).await > 0.02).await;
     let before = saved(&city).await;
     drop((gateway, city));
-    fleet.stop_all().await;
-    fleet.start_all().await;
-    let city = fleet.city(1).clone();
+    cluster.stop_all().await;
+    cluster.start_all().await;
+    let city = cluster.city(1).clone();
     let after = saved(&city).await;
     assert!((after - before).abs() < 0.02 && after > 0.02, "{before} kWh before, {after} kWh after");
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn any_node_answers_and_delivers_and_outlives_the_leader() {
-    let mut fleet = TestCity::new(3);
-    let (_, shard) = fleet.begin().await;
-    let follower = fleet.follower(shard).await;
-    let mut gateway = Gateway::open(fleet.city(follower), shard, 9, &[LAMP]).await;
+    let mut cluster = TestCity::new(3);
+    let (_, shard) = cluster.begin().await;
+    let follower = cluster.follower(shard).await;
+    let mut gateway = Gateway::open(cluster.city(follower), shard, 9, &[LAMP]).await;
     let lamp = gateway.devices[0];
     gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US, 80.0)]).await;
-    call_until_known(fleet.city(follower), shard, set_level(LAMP.0, "c1", 40.0)).await.unwrap();
+    call_until_known(cluster.city(follower), shard, set_level(LAMP.0, "c1", 40.0)).await.unwrap();
     let (device, command) = gateway.command_with_id("c1").await;
     gateway.acknowledge(device, &command.id).await;
 
@@ -298,52 +298,52 @@ async fn any_node_answers_and_delivers_and_outlives_the_leader() {
         consistency: Some(message::Consistency { staleness_max_ms: 60_000 }),
     };
     eventually("a follower answers a stale read", async || {
-        let reply = call(fleet.city(follower), shard, Request::ReadTwin(stale.clone())).await;
+        let reply = call(cluster.city(follower), shard, Request::ReadTwin(stale.clone())).await;
         matches!(reply, Ok(Reply::TwinRead(read)) if read.twin.as_ref().is_some_and(|it| reported(it, LEVEL).is_some()))
     })
     .await;
 
-    let mut feed = fleet.city(follower).feed(shard, LogIndex(0));
+    let mut feed = cluster.city(follower).feed(shard, LogIndex(0));
     let mut indexes = Vec::new();
-    let applied = fleet.city(fleet.leader(shard).await).view(shard).unwrap().applied;
+    let applied = cluster.city(cluster.leader(shard).await).view(shard).unwrap().applied;
     while feed.position() < applied {
         indexes.extend(feed.next().await.unwrap().into_iter().map(|entry| entry.index.0));
     }
     assert!(indexes.len() > 4 && indexes.is_sorted(), "{indexes:?}");
 
-    let leader = fleet.leader(shard).await;
-    let epoch = fleet.city(follower).view(shard).unwrap().state.epoch();
-    fleet.stop(leader).await;
+    let leader = cluster.leader(shard).await;
+    let epoch = cluster.city(follower).view(shard).unwrap().state.epoch();
+    cluster.stop(leader).await;
     gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US + MINUTE_US, 60.0)]).await;
-    let seen = twin(fleet.city(follower), shard, LAMP.0).await;
+    let seen = twin(cluster.city(follower), shard, LAMP.0).await;
     assert_eq!(reported(&seen, LEVEL), Some(Value::Number(60.0)));
-    eventually("a later epoch", async || fleet.city(follower).view(shard).unwrap().state.epoch() > epoch).await;
-    call_until_known(fleet.city(follower), shard, set_level(LAMP.0, "c2", 40.0)).await.unwrap();
+    eventually("a later epoch", async || cluster.city(follower).view(shard).unwrap().state.epoch() > epoch).await;
+    call_until_known(cluster.city(follower), shard, set_level(LAMP.0, "c2", 40.0)).await.unwrap();
     gateway.command_with_id("c2").await;
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_shard_serves_while_the_meta_group_has_no_quorum() {
-    let mut fleet = TestCity::new(5);
+    let mut cluster = TestCity::new(5);
     // Each node has three replicas then, so none moves. A replica that is moving in has no vote yet.
-    fleet.shards = 5;
-    let (city, shard) = fleet.begin().await;
+    cluster.shards = 5;
+    let (city, shard) = cluster.begin().await;
     drop(Gateway::open(&city, shard, 6, &[LAMP]).await);
     // Two of the shard's three replicas are left, and with them two of the meta group's five.
     let left: Vec<u64> = city.cluster().meta().shards[&shard].replicas[..2].iter().map(|node| node.0).collect();
     drop(city);
     for node in (1..=5).filter(|node| !left.contains(node)) {
-        fleet.stop(node).await;
+        cluster.stop(node).await;
     }
-    fleet.leader(shard).await;
-    let city = fleet.city(left[0]).clone();
+    cluster.leader(shard).await;
+    let city = cluster.city(left[0]).clone();
 
     let mut gateway = Gateway::open(&city, shard, 7, &[LAMP]).await;
     let lamp = gateway.devices[0];
     assert_eq!(gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US, 80.0)]).await.outcomes, [1]);
     for node in left {
-        let seen = twin(fleet.city(node), shard, LAMP.0).await;
+        let seen = twin(cluster.city(node), shard, LAMP.0).await;
         assert_eq!(reported(&seen, LEVEL), Some(Value::Number(80.0)), "at node {node}");
     }
     call_until_known(&city, shard, set_level(LAMP.0, "c1", 40.0)).await.unwrap();
@@ -356,14 +356,14 @@ async fn a_shard_serves_while_the_meta_group_has_no_quorum() {
     let told = [FailureReason::NotLeader, FailureReason::Unknown];
     assert!(told.contains(&unassigned.reason()), "what the meta group has to decide waits: {unassigned:?}");
     drop((gateway, city));
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_full_inbox_refuses_at_once_and_what_it_took_is_answered() {
-    let mut fleet = TestCity::new(1);
-    fleet.config.inbox_requests_max = 4;
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(1);
+    cluster.config.inbox_requests_max = 4;
+    let (city, shard) = cluster.begin().await;
     Gateway::open(&city, shard, 7, &[LAMP]).await;
     let calls = (0..64).map(|number| call(&city, shard, set_level(LAMP.0, &format!("c{number}"), 10.0)));
     let replies = futures::future::join_all(calls.map(Box::pin).collect::<Vec<_>>()).await;
@@ -373,15 +373,15 @@ async fn a_full_inbox_refuses_at_once_and_what_it_took_is_answered() {
     let issued = replies.iter().filter(|reply| matches!(reply, Ok(Reply::CommandRead(_)))).count();
     assert_eq!(city.counters(shard).unwrap().commands_issued, issued as u64);
     assert!((1..64).contains(&issued));
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_full_disk_takes_nothing_in_and_says_so_until_there_is_room() {
-    let mut fleet = TestCity::new(1);
-    let disk = fleet.hosts[&1].disk.clone();
+    let mut cluster = TestCity::new(1);
+    let disk = cluster.hosts[&1].disk.clone();
     disk.set_capacity(Some(256 << 20));
-    let (city, shard) = fleet.begin().await;
+    let (city, shard) = cluster.begin().await;
     Gateway::open(&city, shard, 7, &[LAMP]).await;
     let is_full = || city.cluster().disk().borrow().is_full;
     assert!(!is_full());
@@ -400,30 +400,30 @@ async fn a_full_disk_takes_nothing_in_and_says_so_until_there_is_room() {
     eventually("there is room", async || !is_full()).await;
     call_until_known(&city, shard, set_level(LAMP.0, "c1", 10.0)).await.unwrap();
     assert_eq!(city.counters(shard).unwrap().commands_issued, 1);
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn what_nobody_knows_is_not_found() {
-    let mut fleet = TestCity::new(1);
-    fleet.start_all().await;
-    let city = fleet.city(1).clone();
+    let mut cluster = TestCity::new(1);
+    cluster.start_all().await;
+    let city = cluster.city(1).clone();
     let shard = city.assign_district("a").await.unwrap();
     let failure = call(&city, shard, samples::read_twin("a/none")).await.unwrap_err();
     assert_eq!(failure.reason(), FailureReason::NotFound);
     assert_eq!(city.assign_district("No District").await.unwrap_err().reason(), FailureReason::Invalid);
     assert_eq!(city.device_identity(shard, DeviceNumber(5)), None);
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 /// With one thread the shard answers nothing before all requests are sent.
 #[tokio::test(start_paused = true)]
 async fn a_full_inbox_refuses_readings_of_low_criticality_and_takes_an_operators_command() {
-    let mut fleet = TestCity::new(1);
-    fleet.config.inbox_requests_max = 8;
+    let mut cluster = TestCity::new(1);
+    cluster.config.inbox_requests_max = 8;
     // Their steps would take room in the inbox.
-    fleet.config.services.clear();
-    let (city, shard) = fleet.begin().await;
+    cluster.config.services.clear();
+    let (city, shard) = cluster.begin().await;
     let mut gateway = Gateway::open(&city, shard, 7, &[LAMP]).await;
     let readings = |sequence: u64| {
         let offset_us = MIDNIGHT_US - samples::NOW_US + i64::try_from(sequence).unwrap();
@@ -456,5 +456,5 @@ async fn a_full_inbox_refuses_readings_of_low_criticality_and_takes_an_operators
     assert_eq!(Criticality::ALL.map(|criticality| city.requests_refused(criticality)), [6, 4, 0, 0]);
     assert_eq!(gateway.command_with_id("c1").await.1.action, "set_level");
     assert_eq!(city.requests_waiting(shard), Some(0));
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }

@@ -18,8 +18,8 @@ fn to_b(device: &str) -> DeviceMove {
 
 #[tokio::test(start_paused = true)]
 async fn the_leader_completes_a_move_and_tells_the_gateway_and_a_repeat_moves_the_rest() {
-    let mut fleet = TestCity::new(1);
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(1);
+    let (city, shard) = cluster.begin().await;
     let mut gateway = Gateway::open(&city, shard, 7, &[HOUSE]).await;
     let mut moves: Vec<_> = (0..300).map(|number| to_b(&format!("house-{number}"))).collect();
     call(&city, shard, samples::register(moves.iter().map(|it| samples::device(&it.from, HOUSE.1)))).await.unwrap();
@@ -49,13 +49,13 @@ async fn the_leader_completes_a_move_and_tells_the_gateway_and_a_repeat_moves_th
     call(&city, city.shard_of("b").unwrap(), samples::retire("b/house-0")).await.unwrap();
     city.free_name("b/house-0".to_owned(), context.clone()).await.unwrap();
     assert_eq!(call(&city, shard, samples::retire("a/house-0")).await.unwrap_err().moved, None);
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn orders_wait_after_a_restore_until_a_moved_device_has_one_twin() {
-    let mut fleet = TestCity::new(1);
-    let (city, source) = fleet.begin().await;
+    let mut cluster = TestCity::new(1);
+    let (city, source) = cluster.begin().await;
     let destination = city.assign_district("b").await.unwrap();
     call(&city, source, samples::register([samples::device(HOUSE.0, HOUSE.1)])).await.unwrap();
     let context = CallContext { deadline: Duration::from_secs(5), ..CallContext::default() };
@@ -72,5 +72,5 @@ async fn orders_wait_after_a_restore_until_a_moved_device_has_one_twin() {
         drop(timeout(Duration::from_secs(5), changed).await.unwrap().unwrap());
     }
     assert_eq!(call(&city, source, samples::retire(HOUSE.0)).await.unwrap_err().cause(), FailureCause::Moved);
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }

@@ -11,21 +11,21 @@ use crate::{HOUSE, LAMP};
 
 #[tokio::test(start_paused = true)]
 async fn the_leader_closes_only_the_streams_that_their_node_says_it_does_not_serve() {
-    let mut fleet = TestCity::new(3);
-    let (_, shard) = fleet.begin().await;
-    let follower = fleet.follower(shard).await;
-    let served = Gateway::open(fleet.city(follower), shard, 1, &[LAMP]).await;
-    drop(Gateway::open(fleet.city(follower), shard, 2, &[HOUSE]).await);
-    let open_streams = async |fleet: &TestCity| {
-        let leader = fleet.city(fleet.leader(shard).await);
+    let mut cluster = TestCity::new(3);
+    let (_, shard) = cluster.begin().await;
+    let follower = cluster.follower(shard).await;
+    let served = Gateway::open(cluster.city(follower), shard, 1, &[LAMP]).await;
+    drop(Gateway::open(cluster.city(follower), shard, 2, &[HOUSE]).await);
+    let open_streams = async |cluster: &TestCity| {
+        let leader = cluster.city(cluster.leader(shard).await);
         timeout(Duration::from_secs(30), leader.clone().close_orphaned_streams()).await.unwrap_err();
         let view = leader.view(shard).unwrap();
         view.state.streams().filter(|(_, stream)| stream.is_open).map(|(id, _)| id).collect::<Vec<_>>()
     };
-    assert_eq!(open_streams(&fleet).await, [StreamId(1)]);
+    assert_eq!(open_streams(&cluster).await, [StreamId(1)]);
 
     drop(served);
-    fleet.stop(follower).await;
-    assert_eq!(open_streams(&fleet).await, [StreamId(1)], "a silent node may only be cut off");
-    fleet.stop_all().await;
+    cluster.stop(follower).await;
+    assert_eq!(open_streams(&cluster).await, [StreamId(1)], "a silent node may only be cut off");
+    cluster.stop_all().await;
 }

@@ -11,9 +11,9 @@ fn hold(speed: f64) -> Request {
 
 #[tokio::test(start_paused = true)]
 async fn a_new_leader_delivers_the_kept_hold_and_refuses_another() {
-    let mut fleet = TestCity::new(3);
-    fleet.config.services.clear();
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(3);
+    cluster.config.services.clear();
+    let (city, shard) = cluster.begin().await;
     let kept = Some(ValueRef::Number(0.0).to_message());
     let take_out = Request::TakeOutOfService(message::TakeOutOfService {
         name: PUMP.into(),
@@ -27,12 +27,12 @@ async fn a_new_leader_delivers_the_kept_hold_and_refuses_another() {
     }
     drop(city);
 
-    let leader = fleet.leader(shard).await;
-    fleet.stop(leader).await;
-    let survivor = fleet.city(leader % 3 + 1);
+    let leader = cluster.leader(shard).await;
+    cluster.stop(leader).await;
+    let survivor = cluster.city(leader % 3 + 1);
     assert_eq!(call_until_known(survivor, shard, hold(80.0)).await.unwrap_err().reason(), FailureReason::Held);
     eventually("the end of the operator's hold", async || twin(survivor, shard, PUMP).await.desired.len() == 1).await;
     let (_, speed) = Gateway::connect(survivor, shard, 1, &[PUMP]).await.next_desired().await;
     assert_eq!(speed, 0.0);
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }

@@ -31,15 +31,15 @@ async fn a_schedule_of_the_city_switches_in_both_nights_that_change_the_clock_al
     };
     let switchings: Vec<_> = expected.switchings.iter().filter(changes).collect();
     assert_eq!(switchings.len(), 4);
-    let mut fleet = TestCity::new(3);
-    fleet.config.time_zone = expected.zone.clone();
-    fleet.config.services.clear();
+    let mut cluster = TestCity::new(3);
+    cluster.config.time_zone = expected.zone.clone();
+    cluster.config.services.clear();
 
     for (turn, switching) in switchings.into_iter().enumerate() {
         // A running node believes a jump of its clock only after ten seconds.
         let clock = Arc::new(SimulatedClock::new(Instant::now(), Timestamp(switching.time.0 - LEAD_US)));
-        fleet.hosts.values_mut().for_each(|host| host.clock = Arc::clone(&clock));
-        let (city, shard) = fleet.begin().await;
+        cluster.hosts.values_mut().for_each(|host| host.clock = Arc::clone(&clock));
+        let (city, shard) = cluster.begin().await;
         let home = city.assign_district("city").await.unwrap();
         let document = expected.document.encode();
         let values = [("status", "active"), ("document", document.as_str())];
@@ -50,12 +50,12 @@ async fn a_schedule_of_the_city_switches_in_both_nights_that_change_the_clock_al
         }
         drop(city);
 
-        let leader = fleet.leader(if turn < 2 { shard } else { home }).await;
-        fleet.stop(leader).await;
-        let survivor = fleet.city(leader % 3 + 1);
+        let leader = cluster.leader(if turn < 2 { shard } else { home }).await;
+        cluster.stop(leader).await;
+        let survivor = cluster.city(leader % 3 + 1);
         let wanted = if switching.is_on { 100.0 } else { 0.0 };
         eventually("the switching", async || speed(survivor, shard).await == Some(wanted)).await;
         assert!(clock.now().0 >= switching.time.0, "{switching:?} is too early");
-        fleet.stop_all().await;
+        cluster.stop_all().await;
     }
 }

@@ -10,8 +10,8 @@ const BUDGET: u16 = 21;
 
 #[tokio::test(start_paused = true)]
 async fn a_service_of_the_city_steers_services_of_its_districts() {
-    let mut fleet = TestCity::new(1);
-    let (city, _) = fleet.begin().await;
+    let mut cluster = TestCity::new(1);
+    let (city, _) = cluster.begin().await;
     let shards = [("a/charger", "a/charging"), ("b/charger", "b/charging")].map(async |(charger, service)| {
         let shard = city.assign_district(&charger[..1]).await.unwrap();
         call(&city, shard, samples::register([samples::device(charger, "ev_charger")])).await.unwrap();
@@ -37,7 +37,7 @@ async fn a_service_of_the_city_steers_services_of_its_districts() {
         halves == 2
     })
     .await;
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 /// Dims the lamps in one decision only, and panics between that step and its delivery.
@@ -73,9 +73,9 @@ impl Service for Crashing {
 
 #[tokio::test(start_paused = true)]
 async fn desired_values_of_a_city_service_arrive_after_a_crash_between_step_and_delivery() {
-    let mut fleet = TestCity::new(1);
-    fleet.config.services = vec![Definition::of::<Crashing>()];
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(1);
+    cluster.config.services = vec![Definition::of::<Crashing>()];
+    let (city, shard) = cluster.begin().await;
     let home = city.assign_district("city").await.unwrap();
     call(&city, shard, samples::register([samples::device(LAMP.0, LAMP.1)])).await.unwrap();
     let patch = samples::patch("city/charging-budget", "mode", ValueRef::Text("automatic"), 0);
@@ -84,13 +84,13 @@ async fn desired_values_of_a_city_service_arrive_after_a_crash_between_step_and_
         twin(&city, shard, LAMP.0).await.desired.iter().any(|value| value.holder == "city/charging-budget")
     })
     .await;
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_service_of_the_city_gets_the_readings_of_all_shards_from_the_reader() {
-    let mut fleet = TestCity::new(1);
-    let (city, _) = fleet.begin().await;
+    let mut cluster = TestCity::new(1);
+    let (city, _) = cluster.begin().await;
     let mut gateways = Vec::new();
     for (stream, road) in [(7, "a/road"), (8, "b/road")] {
         let shard = city.assign_district(&road[..1]).await.unwrap();
@@ -112,15 +112,15 @@ async fn a_service_of_the_city_gets_the_readings_of_all_shards_from_the_reader()
     })
     .await;
     drop(gateways);
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_service_of_the_city_runs_on_its_own_shard_and_also_steers_where_its_node_has_no_replica() {
-    let mut fleet = TestCity::new(4);
-    fleet.shards = 4;
-    fleet.config.services = vec![Definition::of::<Dimming>()];
-    let (city, _) = fleet.begin().await;
+    let mut cluster = TestCity::new(4);
+    cluster.shards = 4;
+    cluster.config.services = vec![Definition::of::<Dimming>()];
+    let (city, _) = cluster.begin().await;
     let mut lamps = Vec::new();
     for lamp in ["a/lamp", "b/lamp", "c/lamp", "d/lamp"] {
         let shard = city.assign_district(&lamp[..1]).await.unwrap();
@@ -133,18 +133,18 @@ async fn a_service_of_the_city_runs_on_its_own_shard_and_also_steers_where_its_n
     for (shard, lamp) in &lamps {
         eventually(lamp, async || !twin(&city, *shard, lamp).await.desired.is_empty()).await;
     }
-    let host = fleet.city(fleet.leader(ShardId(2)).await);
+    let host = cluster.city(cluster.leader(ShardId(2)).await);
     assert!(lamps.iter().any(|(shard, _)| host.view(*shard).is_none()));
     eventually("only the second shard has the service", async || {
         let mut shards = Vec::new();
         for node in 1..=4 {
-            shards.extend(fleet.city(node).actors().await);
+            shards.extend(cluster.city(node).actors().await);
         }
         shards.retain(|shard| shard.children.iter().any(|actor| actor.name == "city/waste"));
         matches!(&*shards, [only] if only.name == "shard-2")
     })
     .await;
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 /// Dims all lamps.
@@ -190,8 +190,8 @@ async fn set_minimum(city: &City, (kind, attribute): (&str, &str), minimum: f64)
 
 #[tokio::test(start_paused = true)]
 async fn failing_steps_and_a_reset_state_raise_alarms_that_name_the_cause() {
-    let mut fleet = TestCity::new(1);
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(1);
+    let (city, shard) = cluster.begin().await;
     let home = city.assign_district("city").await.unwrap();
     let damaged = message::StepService {
         name: "city/sharing".to_owned(),
@@ -237,14 +237,14 @@ async fn failing_steps_and_a_reset_state_raise_alarms_that_name_the_cause() {
         })
         .await;
     }
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_service_of_a_district_reads_the_citys_forecast_from_another_shard() {
     const ADVICE: u16 = 2;
-    let mut fleet = TestCity::new(1);
-    let (city, shard) = fleet.begin().await;
+    let mut cluster = TestCity::new(1);
+    let (city, shard) = cluster.begin().await;
     let home = city.assign_district("city").await.unwrap();
     assert_ne!(home, shard);
     let mut gateway = Gateway::open(&city, shard, 7, &[("a/pond", "basin")]).await;
@@ -270,5 +270,5 @@ async fn a_service_of_a_district_reads_the_citys_forecast_from_another_shard() {
     call(&city, home, samples::patch("city/forecast", "precipitation", ValueRef::Text(&rain), 0)).await.unwrap();
     eventually("in dry weather, it keeps its water", async || advises("opening=0.2").await).await;
     drop(gateway);
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }

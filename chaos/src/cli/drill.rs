@@ -8,7 +8,7 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use kvarter_api::Profile;
 use kvarter_kit::parse_duration;
-use kvarter_local::Fleet;
+use kvarter_local::LocalCluster;
 use tokio_util::sync::CancellationToken;
 
 use super::load::LoadArgs;
@@ -55,9 +55,9 @@ fn names() -> impl Iterator<Item = PossibleValue> {
 
 impl DrillArgs {
     #[tokio::main]
-    pub(super) async fn run(self, fleet: &Path) -> anyhow::Result<ExitCode> {
+    pub(super) async fn run(self, cluster_file: &Path) -> anyhow::Result<ExitCode> {
         let begin = Instant::now();
-        let rows = super::interruptible(async |interrupt| self.run_each(fleet, interrupt).await).await?;
+        let rows = super::interruptible(async |interrupt| self.run_each(cluster_file, interrupt).await).await?;
         let suite = Suite::new(rows, begin.elapsed());
         match &suite.rows[..] {
             [row] => super::print(row, self.json)?,
@@ -79,7 +79,7 @@ impl DrillArgs {
         self.names.iter().any(|name| name == drill)
     }
 
-    async fn run_each(&self, fleet: &Path, interrupt: &CancellationToken) -> anyhow::Result<Vec<SuiteRow>> {
+    async fn run_each(&self, cluster_file: &Path, interrupt: &CancellationToken) -> anyhow::Result<Vec<SuiteRow>> {
         let mut rows = Vec::new();
         let mut reports = Vec::new();
         let mut target = None;
@@ -95,7 +95,7 @@ impl DrillArgs {
             } else {
                 let target = match &mut target {
                     Some(target) => target,
-                    none => none.insert(Target::local(Fleet::open(fleet)?, &Profile::load(&self.load.profile)?).await?),
+                    none => none.insert(Target::local(LocalCluster::open(cluster_file)?, &Profile::load(&self.load.profile)?).await?),
                 };
                 self.run_timeline(&script, target, interrupt, &mut report).await
             };
@@ -139,7 +139,7 @@ impl DrillArgs {
         if let Some((_, reason)) = target.first_impossible(steps).await? {
             return Ok(SuiteOutcome::Skipped { reason });
         }
-        let journal = &Journal::of(target.fleet().context("the cluster is not on this machine")?.data_dir());
+        let journal = &Journal::of(target.cluster().context("the cluster is not on this machine")?.data_dir());
         let drill = Drill { script, steps, target, journal, may_lose_majority: true, interrupt };
         let ran = super::with_clean_up(target, Box::pin(drill.run(&workload, report))).await;
         Ok(SuiteOutcome::Ran(Box::new(ran?)))

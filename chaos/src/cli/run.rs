@@ -159,7 +159,7 @@ impl RunArgs {
     ) -> anyhow::Result<()> {
         say("registering the drill's devices");
         report.notes = plan.notes();
-        let may_lose_majority = self.allow_majority_loss || target.fleet().is_some();
+        let may_lose_majority = self.allow_majority_loss || target.cluster().is_some();
         let Plan { script, steps, workload, .. } = plan;
         let drill = Drill { script, steps, target, journal: &directory.journal(), may_lose_majority, interrupt };
         Box::pin(drill.run(workload, report)).await.map(drop)

@@ -122,7 +122,7 @@ impl EdgeDrill {
         self.report.violations.append(read.feed.conclude(ledgers, READINGS_MIN, shards));
         self.report.readings = ledgers.iter().map(Ledger::accepted_count).sum();
 
-        let health = Health::new(client, &self.site.fleet())?;
+        let health = Health::new(client, &self.site.cluster())?;
         let (told, found) = compare_histories(client, &health, ledgers).await?;
         self.report.violations.append(found);
         self.report.told = told;

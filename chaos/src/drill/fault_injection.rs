@@ -116,8 +116,8 @@ impl<'a> FaultInjection<'a> {
         ctx: Context<'a>,
         victims: Vec<Node>,
     ) -> anyhow::Result<Self> {
-        let struck = match ctx.target.fleet() {
-            Some(fleet) => victims.iter().map(|node| fleet.node(node.id)).collect::<Result<_, _>>()?,
+        let struck = match ctx.target.cluster() {
+            Some(cluster) => victims.iter().map(|node| cluster.node(node.id)).collect::<Result<_, _>>()?,
             None => Vec::new(),
         };
         let down_before = ctx.observer.down(&BTreeSet::new());
@@ -186,7 +186,7 @@ impl<'a> FaultInjection<'a> {
     }
 
     fn disks(&self) -> Disks {
-        Disks::of(self.ctx.fleet().data_dir())
+        Disks::of(self.ctx.cluster().data_dir())
     }
 
     /// Waits for as long as the fault lasts, and records the first effect that `find` returns meanwhile.
@@ -233,7 +233,7 @@ impl<'a> FaultInjection<'a> {
     }
 
     fn has_successor(&self, node: &NodeProcess) -> bool {
-        self.ctx.fleet().node(node.id).is_ok_and(|now| now.pid != node.pid)
+        self.ctx.cluster().node(node.id).is_ok_and(|now| now.pid != node.pid)
     }
 
     /// With an empty directory, the node would have started as a new one.

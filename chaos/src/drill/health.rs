@@ -7,7 +7,7 @@ use anyhow::{Context, bail};
 use futures::future::{join_all, try_join_all};
 use kvarter_api::v1::ClusterStatus;
 use kvarter_api::{ApiError, Client};
-use kvarter_local::{Fleet, Nodes};
+use kvarter_local::{LocalCluster, Nodes};
 use tokio::time::{Instant, sleep};
 
 use crate::check::ReplicaHash;
@@ -40,8 +40,8 @@ pub(super) struct Health<'a> {
 }
 
 impl<'a> Health<'a> {
-    pub(super) fn new(client: &'a Client, fleet: &Fleet) -> anyhow::Result<Self> {
-        let nodes = fleet.nodes()?;
+    pub(super) fn new(client: &'a Client, cluster: &LocalCluster) -> anyhow::Result<Self> {
+        let nodes = cluster.nodes()?;
         Self::of(client, nodes.iter().map(|node| (node.id, &node.api_address)))
     }
 

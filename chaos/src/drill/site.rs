@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use kvarter_api::{Client, ClientConfig, Profile};
-use kvarter_local::{Fleet, NodeProcess, Signal, signal, start_logged};
+use kvarter_local::{LocalCluster, NodeProcess, Signal, signal, start_logged};
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
@@ -79,7 +79,7 @@ impl Site {
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("KVARTER_")) {
             command.env_remove(name);
         }
-        command.env("KVARTER_PROFILE", self.fleet().client_profile()).env("KVARTER_BACKUP_KEY", BACKUP_KEY);
+        command.env("KVARTER_PROFILE", self.cluster().client_profile()).env("KVARTER_BACKUP_KEY", BACKUP_KEY);
         command.args(arguments).current_dir(&self.directory).stdin(Stdio::null()).kill_on_drop(true);
         command
     }
@@ -130,7 +130,7 @@ impl Site {
     }
 
     pub(super) async fn connect(&self) -> anyhow::Result<Client> {
-        let config = Profile::load(&self.fleet().client_profile())?.client_config()?;
+        let config = Profile::load(&self.cluster().client_profile())?.client_config()?;
         Ok(Client::connect(ClientConfig { resume_deadline: RECOVERY_MAX, ..config }).await?)
     }
 
@@ -171,9 +171,9 @@ impl Site {
 
     /// Waits until `count` nodes have a process.
     pub(crate) async fn processes(&mut self, count: u64) -> anyhow::Result<Vec<NodeProcess>> {
-        let fleet = self.fleet();
+        let cluster = self.cluster();
         let started =
-            async || Some(fleet.nodes()?).filter(|nodes| nodes.len() as u64 == count).context("nodes are missing");
+            async || Some(cluster.nodes()?).filter(|nodes| nodes.len() as u64 == count).context("nodes are missing");
         let dev = self.dev.as_mut().context("the cluster was not started")?;
         tokio::select! {
             nodes = until(RECOVERY_MAX, started) => nodes,
@@ -188,7 +188,7 @@ impl Site {
         if dev.try_wait()?.is_some() {
             bail!("`kvarter dev` has ended by itself: see {DEV_LOG}");
         }
-        for node in self.fleet().nodes().unwrap_or_default().iter().filter(|node| node.exists()) {
+        for node in self.cluster().nodes().unwrap_or_default().iter().filter(|node| node.exists()) {
             node.kill()?;
         }
         signal(dev.id().context("it was not waited for")?, Signal::TERM)?;
@@ -198,7 +198,7 @@ impl Site {
 
     /// Deletes the data of all nodes and the portal's store. Settings, certificates and backups stay.
     pub(super) async fn destroy(&mut self) -> anyhow::Result<()> {
-        let nodes = self.fleet().nodes()?;
+        let nodes = self.cluster().nodes()?;
         self.stop().await?;
         for node in nodes {
             std::fs::remove_dir_all(self.path(DATA).join(format!("node{}", node.id)))?;
@@ -206,8 +206,8 @@ impl Site {
         Ok(std::fs::remove_dir_all(self.path(STORE))?)
     }
 
-    pub(crate) fn fleet(&self) -> Fleet {
-        Fleet::at(&self.path(DATA).join(Fleet::FILE))
+    pub(crate) fn cluster(&self) -> LocalCluster {
+        LocalCluster::at(&self.path(DATA).join(LocalCluster::FILE))
     }
 }
 

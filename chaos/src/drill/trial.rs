@@ -6,7 +6,7 @@ use kvarter_api::Client;
 use kvarter_bench::{
     Copies, Ledger, Load, LoadOutcome, LoadPlan, LoadProgress, TalliedAttributes, TownModel, drill_districts,
 };
-use kvarter_local::Fleet;
+use kvarter_local::LocalCluster;
 use kvarter_simulator::wall_clock;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -115,8 +115,8 @@ impl std::fmt::Display for Workload {
 }
 
 impl<'a> Context<'a> {
-    pub(super) fn fleet(self) -> &'a Fleet {
-        self.target.fleet().expect("a fault that needs this machine is refused elsewhere")
+    pub(super) fn cluster(self) -> &'a LocalCluster {
+        self.target.cluster().expect("a fault that needs this machine is refused elsewhere")
     }
 
     /// The full name of a device in the drill district whose turn `number` is.

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use hyper_util::rt::TokioIo;
 use kvarter_api::{Client, ClientConfig, ConnectError};
-use kvarter_local::Fleet;
+use kvarter_local::LocalCluster;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, duplex, split};
 use tokio::net::TcpStream;
@@ -34,7 +34,7 @@ pub(crate) struct Network {
     /// Addresses that are called in the place of others.
     routes: BTreeMap<String, String>,
     /// The nodes that call each other through proxies.
-    proxied: Option<Fleet>,
+    proxied: Option<LocalCluster>,
     tasks: Arc<Mutex<JoinSet<()>>>,
 }
 
@@ -95,7 +95,7 @@ impl Network {
 
     pub(super) async fn connect(&self, caller: Caller, config: ClientConfig) -> Result<Client, ConnectError> {
         let network = self.clone();
-        let nodes = self.proxied.as_ref().and_then(|fleet| fleet.nodes().ok()).unwrap_or_default();
+        let nodes = self.proxied.as_ref().and_then(|cluster| cluster.nodes().ok()).unwrap_or_default();
         let open = move |address: &str| {
             let node = nodes.iter().find(|node| node.api_address == address).map(|node| node.id);
             let link = Link { caller, node, conditions: network.conditions.subscribe() };

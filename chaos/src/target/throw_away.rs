@@ -19,8 +19,8 @@ impl Target {
         cluster: &ClusterSection,
         needs: &BTreeSet<Need>,
     ) -> anyhow::Result<Self> {
-        let fleet = site.fleet();
-        let data = fleet.data_dir();
+        let local = site.cluster();
+        let data = local.data_dir();
         let mut nodes = cluster.nodes();
         let count = nodes.len() as u64;
         if needs.contains(&Need::Disks) || (needs.contains(&Need::Throttle) && Disks::host_unable().is_none()) {
@@ -40,7 +40,7 @@ impl Target {
         launcher.set(|node| format!("KVARTER_NODE__ZONE={}", zone(node)));
         let mut network = Network::default();
         if needs.contains(&Need::Links) || needs.contains(&Need::Proxies) {
-            let proxies = network.open_proxies(&fleet, count).await?;
+            let proxies = network.open_proxies(&local, count).await?;
             let initial: Vec<_> =
                 proxies.iter().map(|(id, at)| format!(r#"{{id={id},peer_address="{at}"}}"#)).collect();
             launcher.set(|node| format!("KVARTER_NODE__PEER__ADDRESS={}", proxies[&node]));
@@ -53,10 +53,10 @@ impl Target {
         for (node, process) in nodes.iter_mut().zip(site.processes(count).await?) {
             node.api_address = process.api_address;
         }
-        let config = Profile::load(&fleet.client_profile())?.client_config()?;
+        let config = Profile::load(&local.client_profile())?.client_config()?;
         let client = connected(config.clone(), RECOVERY_MAX).await.context("the throw-away cluster does not start")?;
         Nodes::new(&client, &config.endpoints)?.formed(RECOVERY_MAX).await?;
-        let target = Self::connect("a throw-away cluster".to_owned(), Control::Local(fleet), config, network).await?;
+        let target = Self::connect("a throw-away cluster".to_owned(), Control::Local(local), config, network).await?;
         Ok(Self { nodes, ..target })
     }
 }

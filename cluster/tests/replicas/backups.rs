@@ -11,8 +11,8 @@ use crate::test_harness::{Notebook, TestCluster};
 const SHARDS: u32 = 2;
 
 /// The backup of `shard` from `node`, or of the entries after `after`, and its last index.
-async fn back_up(fleet: &TestCluster, node: u64, shard: ShardId, after: Option<LogIndex>) -> (Vec<u8>, LogIndex) {
-    let backup = fleet.node(node).back_up(shard, after).await.expect("all of that is there");
+async fn back_up(cluster: &TestCluster, node: u64, shard: ShardId, after: Option<LogIndex>) -> (Vec<u8>, LogIndex) {
+    let backup = cluster.node(node).back_up(shard, after).await.expect("all of that is there");
     let parts: Vec<Bytes> = backup.parts.try_collect().await.unwrap();
     (parts.concat(), backup.last)
 }

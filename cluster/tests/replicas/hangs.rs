@@ -12,37 +12,37 @@ use crate::outages::{others, settled};
 
 #[tokio::test(start_paused = true)]
 async fn a_node_that_stalls_leads_nothing_until_it_has_recovered() {
-    let (mut fleet, leader) = settled(TestCluster::new(3, 1)).await;
+    let (mut cluster, leader) = settled(TestCluster::new(3, 1)).await;
     // Even a drained node is the better leader.
-    others(leader).into_iter().for_each(|node| fleet.node(node).set_drained(true));
-    let pulse = fleet.node(leader).pulse("a shard".to_owned());
+    others(leader).into_iter().for_each(|node| cluster.node(node).set_drained(true));
+    let pulse = cluster.node(leader).pulse("a shard".to_owned());
     sleep(Duration::from_secs(20)).await;
-    assert!(!fleet.leads(leader, SHARD));
-    assert!(fleet.running().all(|node| fleet.node(node).is_stalled(NodeId(leader))));
-    fleet.propose(SHARD, "elsewhere").await;
+    assert!(!cluster.leads(leader, SHARD));
+    assert!(cluster.running().all(|node| cluster.node(node).is_stalled(NodeId(leader))));
+    cluster.propose(SHARD, "elsewhere").await;
 
     drop(pulse);
     sleep(Duration::from_secs(10)).await;
-    assert!(fleet.running().all(|node| !fleet.node(node).is_stalled(NodeId(leader))));
-    assert!(!fleet.leads(leader, SHARD));
-    eventually("it leads again", async || fleet.leads(leader, SHARD)).await;
-    fleet.stop_all().await;
+    assert!(cluster.running().all(|node| !cluster.node(node).is_stalled(NodeId(leader))));
+    assert!(!cluster.leads(leader, SHARD));
+    eventually("it leads again", async || cluster.leads(leader, SHARD)).await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn slow_work_a_lost_quorum_and_a_shutdown_are_no_stall() {
-    let (mut fleet, leader) = settled(TestCluster::new(3, 1)).await;
+    let (mut cluster, leader) = settled(TestCluster::new(3, 1)).await;
     for node in others(leader) {
-        fleet.kill(node).await;
+        cluster.kill(node).await;
     }
-    let node = fleet.node(leader).clone();
+    let node = cluster.node(leader).clone();
     let pulse = node.pulse("a shard".to_owned());
     for _step in 0..3 {
         sleep(Duration::from_secs(10)).await;
         assert!(!node.is_stalled(node.node()));
         pulse.beat();
     }
-    fleet.stop_all().await;
+    cluster.stop_all().await;
     sleep(Duration::from_secs(60)).await;
     assert!(!node.is_stalled(node.node()));
 }

@@ -25,73 +25,73 @@ const SHARD: ShardId = ShardId(1);
 
 #[tokio::test(start_paused = true)]
 async fn a_single_node_serves_and_remembers_after_a_restart() {
-    let mut fleet = TestCluster::new(1, 2).formed().await;
-    fleet.propose(SHARD, "one").await;
-    fleet.propose(SHARD, "two").await;
-    fleet.stop(1).await;
-    fleet.start(1).await;
-    fleet.propose(SHARD, "three").await;
-    assert_eq!(fleet.notes(1, SHARD), ["one", "two", "three"]);
+    let mut cluster = TestCluster::new(1, 2).formed().await;
+    cluster.propose(SHARD, "one").await;
+    cluster.propose(SHARD, "two").await;
+    cluster.stop(1).await;
+    cluster.start(1).await;
+    cluster.propose(SHARD, "three").await;
+    assert_eq!(cluster.notes(1, SHARD), ["one", "two", "three"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn three_nodes_spread_their_leaders_and_agree() {
-    let mut fleet = TestCluster::new(3, 6).formed().await;
+    let mut cluster = TestCluster::new(3, 6).formed().await;
     for shard in 1..=6 {
         for round in 0..5 {
-            fleet.propose(ShardId(shard), &format!("{shard}-{round}")).await;
+            cluster.propose(ShardId(shard), &format!("{shard}-{round}")).await;
         }
     }
     eventually("two leaders a node", async || {
-        (1..=3).all(|node| (1..=6).filter(|shard| fleet.leads(node, ShardId(*shard))).count() == 2)
+        (1..=3).all(|node| (1..=6).filter(|shard| cluster.leads(node, ShardId(*shard))).count() == 2)
     })
     .await;
     for shard in (1..=6).map(ShardId) {
-        fleet.agrees(shard).await;
+        cluster.agrees(shard).await;
     }
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn writes_go_on_without_one_node_and_it_catches_up() {
-    let mut fleet = TestCluster::new(3, 2).formed().await;
-    fleet.propose(SHARD, "before").await;
-    let leader = fleet.leader(SHARD).await;
-    fleet.stop(leader).await;
-    fleet.propose(SHARD, "without it").await;
-    fleet.start(leader).await;
-    eventually("the node that was away has all", async || fleet.notes(leader, SHARD) == ["before", "without it"]).await;
-    fleet.stop_all().await;
+    let mut cluster = TestCluster::new(3, 2).formed().await;
+    cluster.propose(SHARD, "before").await;
+    let leader = cluster.leader(SHARD).await;
+    cluster.stop(leader).await;
+    cluster.propose(SHARD, "without it").await;
+    cluster.start(leader).await;
+    eventually("the node that was away has all", async || cluster.notes(leader, SHARD) == ["before", "without it"]).await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_leader_whose_process_is_gone_is_replaced_without_waiting_for_it() {
     // Waiting for this time-out would exceed the limit of any test.
-    let mut fleet = TestCluster::new(3, 3).with_election_timeout(10 * WAIT_MAX).formed().await;
+    let mut cluster = TestCluster::new(3, 3).with_election_timeout(10 * WAIT_MAX).formed().await;
     let shards = [1, 2, 3].map(ShardId);
     for shard in shards {
-        fleet.propose(shard, "before").await;
+        cluster.propose(shard, "before").await;
         // A follower that lacks an entry loses its election, and the next one would wait for the time-out.
-        fleet.agrees(shard).await;
+        cluster.agrees(shard).await;
     }
-    let leader = fleet.leader(SHARD).await;
-    fleet.kill(leader).await;
+    let leader = cluster.leader(SHARD).await;
+    cluster.kill(leader).await;
     for shard in shards {
-        fleet.propose(shard, "without it").await;
-        fleet.agrees(shard).await;
+        cluster.propose(shard, "without it").await;
+        cluster.agrees(shard).await;
     }
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_feed_has_every_entry_in_order_from_any_cursor() {
-    let fleet = TestCluster::new(1, 1).formed().await;
+    let cluster = TestCluster::new(1, 1).formed().await;
     let mut indexes = Vec::new();
     for round in 0..20 {
-        indexes.push(fleet.propose(SHARD, &round.to_string()).await);
+        indexes.push(cluster.propose(SHARD, &round.to_string()).await);
     }
     for (skipped, after) in [LogIndex(0)].into_iter().chain(indexes.iter().copied()).enumerate().take(20) {
-        let mut reader = fleet.shard(1, SHARD).feed::<Notebook>(after);
+        let mut reader = cluster.shard(1, SHARD).feed::<Notebook>(after);
         let mut read = Vec::new();
         while read.len() < 20 - skipped {
             read.extend(reader.next(7).await.unwrap().into_iter().map(|entry| entry.index));
@@ -102,8 +102,8 @@ async fn a_feed_has_every_entry_in_order_from_any_cursor() {
 
 #[tokio::test(start_paused = true)]
 async fn a_feed_that_is_read_while_it_is_written_has_every_entry_once() {
-    let fleet = TestCluster::new(1, 1).formed().await;
-    let mut reader = fleet.shard(1, SHARD).feed::<Notebook>(LogIndex(0));
+    let cluster = TestCluster::new(1, 1).formed().await;
+    let mut reader = cluster.shard(1, SHARD).feed::<Notebook>(LogIndex(0));
     let mut reading = JoinSet::new();
     reading.spawn(async move {
         let mut read = Vec::new();
@@ -113,74 +113,74 @@ async fn a_feed_that_is_read_while_it_is_written_has_every_entry_once() {
         read
     });
     for round in 0..20 {
-        fleet.propose_many(SHARD, 1_000, &round.to_string()).await;
+        cluster.propose_many(SHARD, 1_000, &round.to_string()).await;
     }
-    assert_eq!(reading.join_next().await.unwrap().unwrap(), fleet.notes(1, SHARD));
+    assert_eq!(reading.join_next().await.unwrap().unwrap(), cluster.notes(1, SHARD));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_proposal_in_another_leadership_is_certainly_not_applied() {
-    let fleet = TestCluster::new(1, 1).formed().await;
-    fleet.propose(SHARD, "led").await;
-    let shard = fleet.shard(1, SHARD);
+    let cluster = TestCluster::new(1, 1).formed().await;
+    cluster.propose(SHARD, "led").await;
+    let shard = cluster.shard(1, SHARD);
     let term = shard.leadership().borrow().term;
     let refused = shard.propose(Term(term.0 + 1), Bytes::from_static(b"not led")).await;
     assert!(matches!(refused, Err(ProposeError::NotLeader { .. })), "{refused:?}");
-    fleet.propose(SHARD, "led still").await;
-    assert_eq!(fleet.notes(1, SHARD), ["led", "led still"]);
+    cluster.propose(SHARD, "led still").await;
+    assert_eq!(cluster.notes(1, SHARD), ["led", "led still"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_meta_group_is_changed_from_any_node() {
-    let mut fleet = TestCluster::new(3, 4).formed().await;
+    let mut cluster = TestCluster::new(3, 4).formed().await;
     let mut shards = Vec::new();
     for (node, district) in [(1, "centrum"), (2, "nord"), (3, "syd"), (1, "vest")] {
-        shards.push(fleet.node(node).assign_district(district).await.unwrap());
+        shards.push(cluster.node(node).assign_district(district).await.unwrap());
     }
     shards.sort_unstable();
     assert_eq!(shards, (1..=4).map(ShardId).collect::<Vec<_>>(), "districts are spread");
-    let again = fleet.node(2).assign_district("centrum").await.unwrap();
-    assert_eq!(Some(&again), fleet.node(1).meta().districts.get("centrum"));
+    let again = cluster.node(2).assign_district("centrum").await.unwrap();
+    assert_eq!(Some(&again), cluster.node(1).meta().districts.get("centrum"));
 
     let document = |content: &'static [u8]| vec![("kinds/lamp".to_owned(), Some(Bytes::from_static(content)))];
-    let version = fleet.node(3).put_documents(document(b"first"), Some(0)).await.unwrap();
-    assert!(fleet.node(2).put_documents(document(b"lost"), Some(0)).await.is_err());
-    fleet.node(2).put_documents(document(b"second"), Some(version)).await.unwrap();
+    let version = cluster.node(3).put_documents(document(b"first"), Some(0)).await.unwrap();
+    assert!(cluster.node(2).put_documents(document(b"lost"), Some(0)).await.is_err());
+    cluster.node(2).put_documents(document(b"second"), Some(version)).await.unwrap();
     for node in 1..=3 {
         eventually("the document is everywhere", async || {
-            fleet.node(node).meta().documents.get("kinds/lamp").is_some_and(|bytes| bytes.as_ref() == b"second")
+            cluster.node(node).meta().documents.get("kinds/lamp").is_some_and(|bytes| bytes.as_ref() == b"second")
         })
         .await;
     }
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn peers_answer_calls_and_leaders_leave_a_draining_node() {
-    let mut fleet = TestCluster::new(3, 3).formed().await;
+    let mut cluster = TestCluster::new(3, 3).formed().await;
     for shard in 1..=3 {
-        fleet.propose(ShardId(shard), "there").await;
+        cluster.propose(ShardId(shard), "there").await;
     }
-    let answer = fleet.node(1).call(NodeId(2), Bytes::from_static(b"ping"), Duration::from_secs(2));
+    let answer = cluster.node(1).call(NodeId(2), Bytes::from_static(b"ping"), Duration::from_secs(2));
     assert_eq!(answer.await.unwrap().as_ref(), b"node-1 said ping");
-    fleet.node(1).transfer_leaders(Duration::from_secs(10)).await;
-    assert!((1..=3).all(|shard| !fleet.leads(1, ShardId(shard))));
+    cluster.node(1).transfer_leaders(Duration::from_secs(10)).await;
+    assert!((1..=3).all(|shard| !cluster.leads(1, ShardId(shard))));
     eventually("nobody will hand a leadership back", async || {
-        (2..=3).all(|node| fleet.node(node).is_drained(NodeId(1)))
+        (2..=3).all(|node| cluster.node(node).is_drained(NodeId(1)))
     })
     .await;
-    fleet.node(1).set_drained(false);
-    assert!(fleet.node(1).is_drained(NodeId(1)), "a node that is about to end takes none back");
+    cluster.node(1).set_drained(false);
+    assert!(cluster.node(1).is_drained(NodeId(1)), "a node that is about to end takes none back");
     for shard in 1..=3 {
-        fleet.propose(ShardId(shard), "still there").await;
+        cluster.propose(ShardId(shard), "still there").await;
     }
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_call_waits_for_no_other_and_fails_alone() {
-    let mut fleet = TestCluster::new(2, 1).formed().await;
-    let node = Arc::clone(fleet.node(1));
+    let mut cluster = TestCluster::new(2, 1).formed().await;
+    let node = Arc::clone(cluster.node(1));
     let call = |said: &'static [u8]| node.call(NodeId(2), Bytes::from_static(said), WAIT_MAX);
     eventually("the other has told that it takes many calls", async || node.round_trip(NodeId(2)).is_some()).await;
     let mut unanswered = call(SILENCE);
@@ -193,129 +193,129 @@ async fn a_call_waits_for_no_other_and_fails_alone() {
         }
         assert!(matches!(call(PANIC).await, Err(CallError::Unknown { node: NodeId(2) })));
     }
-    fleet.kill(2).await;
+    cluster.kill(2).await;
     assert!(matches!(unanswered.await, Err(CallError::Unknown { .. })), "it may have been heard");
     eventually("nobody listens there", async || matches!(call(b"ping").await, Err(CallError::Unreachable { .. })))
         .await;
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_node_with_anothers_directory_does_not_start() {
-    let mut fleet = TestCluster::new(2, 1).formed().await;
-    fleet.stop_all().await;
-    fleet.swap_disk(1, fleet.disk(2).copy());
-    let error = fleet.try_start(1).await.err().unwrap().to_string();
+    let mut cluster = TestCluster::new(2, 1).formed().await;
+    cluster.stop_all().await;
+    cluster.swap_disk(1, cluster.disk(2).copy());
+    let error = cluster.try_start(1).await.err().unwrap().to_string();
     assert!(error.contains("belongs to node-2, not to node-1"), "{error}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_node_that_was_away_too_long_comes_back_by_snapshot_and_its_feed_says_so() {
-    let mut fleet = TestCluster::new(3, 1).with_retention_entries(100).formed().await;
-    fleet.propose(SHARD, "before").await;
-    let away = (1..=3).find(|node| !fleet.leads(*node, SHARD)).unwrap();
-    fleet.stop(away).await;
-    fleet.fill_and_purge(SHARD).await;
-    let leader = fleet.leader(SHARD).await;
-    fleet.start(away).await;
-    eventually("the node that was away has all", async || fleet.notes(away, SHARD).len() == 5_001).await;
-    assert_eq!(fleet.notes(away, SHARD), fleet.notes(leader, SHARD));
-    let gone = fleet.shard(away, SHARD).feed::<Notebook>(LogIndex(1)).next(10).await;
+    let mut cluster = TestCluster::new(3, 1).with_retention_entries(100).formed().await;
+    cluster.propose(SHARD, "before").await;
+    let away = (1..=3).find(|node| !cluster.leads(*node, SHARD)).unwrap();
+    cluster.stop(away).await;
+    cluster.fill_and_purge(SHARD).await;
+    let leader = cluster.leader(SHARD).await;
+    cluster.start(away).await;
+    eventually("the node that was away has all", async || cluster.notes(away, SHARD).len() == 5_001).await;
+    assert_eq!(cluster.notes(away, SHARD), cluster.notes(leader, SHARD));
+    let gone = cluster.shard(away, SHARD).feed::<Notebook>(LogIndex(1)).next(10).await;
     assert!(matches!(gone, Err(kvarter_cluster::FeedError::Gone { .. })));
-    fleet.propose(SHARD, "after").await;
-    fleet.stop(away).await;
-    fleet.start(away).await;
-    eventually("its checkpoint and log agree", async || fleet.notes(away, SHARD).len() == 5_002).await;
-    fleet.stop_all().await;
+    cluster.propose(SHARD, "after").await;
+    cluster.stop(away).await;
+    cluster.start(away).await;
+    eventually("its checkpoint and log agree", async || cluster.notes(away, SHARD).len() == 5_002).await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_wiped_disk_under_an_old_id_is_refused_and_gets_nothing() {
-    let mut fleet = TestCluster::new(3, 1).formed().await;
-    fleet.propose(SHARD, "before").await;
-    fleet.stop(2).await;
-    fleet.wipe(2);
-    let error = fleet.try_start(2).await.err().unwrap().to_string();
+    let mut cluster = TestCluster::new(3, 1).formed().await;
+    cluster.propose(SHARD, "before").await;
+    cluster.stop(2).await;
+    cluster.wipe(2);
+    let error = cluster.try_start(2).await.err().unwrap().to_string();
     assert!(error.contains("it must join under a new id"), "{error}");
-    fleet.propose(SHARD, "the others go on").await;
-    fleet.stop_all().await;
+    cluster.propose(SHARD, "the others go on").await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_node_that_lost_its_log_under_an_intact_identity_does_not_start() {
-    let mut fleet = TestCluster::new(3, 1).formed().await;
-    fleet.propose(SHARD, "before").await;
-    fleet.stop(2).await;
-    fleet.remove_log(2);
+    let mut cluster = TestCluster::new(3, 1).formed().await;
+    cluster.propose(SHARD, "before").await;
+    cluster.stop(2).await;
+    cluster.remove_log(2);
     for _again in 0..2 {
-        let error = fleet.try_start(2).await.err().unwrap().to_string();
+        let error = cluster.try_start(2).await.err().unwrap().to_string();
         assert!(error.contains("is missing, but the node already belongs to a cluster"), "{error}");
     }
-    fleet.propose(SHARD, "the others go on").await;
-    fleet.stop_all().await;
+    cluster.propose(SHARD, "the others go on").await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_replica_with_a_damaged_checkpoint_fetches_the_state_of_a_peer() {
-    let mut fleet = TestCluster::new(3, 1).with_retention_entries(100).formed().await;
-    fleet.fill_and_purge(SHARD).await;
-    let node = (1..=3).find(|node| !fleet.leads(*node, SHARD)).unwrap();
-    fleet.stop(node).await;
-    fleet.flip_checkpoint_byte(node, SHARD);
-    fleet.start(node).await;
-    fleet.agrees(SHARD).await;
-    assert_eq!(fleet.notes(node, SHARD).len(), 5_000);
-    fleet.propose(SHARD, "after").await;
-    fleet.agrees(SHARD).await;
+    let mut cluster = TestCluster::new(3, 1).with_retention_entries(100).formed().await;
+    cluster.fill_and_purge(SHARD).await;
+    let node = (1..=3).find(|node| !cluster.leads(*node, SHARD)).unwrap();
+    cluster.stop(node).await;
+    cluster.flip_checkpoint_byte(node, SHARD);
+    cluster.start(node).await;
+    cluster.agrees(SHARD).await;
+    assert_eq!(cluster.notes(node, SHARD).len(), 5_000);
+    cluster.propose(SHARD, "after").await;
+    cluster.agrees(SHARD).await;
     // The fetched state is now its checkpoint.
-    fleet.stop_all().await;
-    fleet.start(node).await;
-    assert!(fleet.notes(node, SHARD).len() >= 5_000);
-    fleet.stop_all().await;
+    cluster.stop_all().await;
+    cluster.start(node).await;
+    assert!(cluster.notes(node, SHARD).len() >= 5_000);
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_node_whose_clock_is_wrong_leads_nothing_until_it_is_set_right() {
-    let mut fleet = TestCluster::new(3, 6).formed().await;
+    let mut cluster = TestCluster::new(3, 6).formed().await;
     let leads = |node: u64| {
-        let shards = fleet.node(node).shards();
+        let shards = cluster.node(node).shards();
         let shards = shards.borrow();
         shards.values().filter(|shard| shard.leadership().borrow().is_ready).count()
     };
     eventually("each node leads its share", async || (1..=3).all(|node| leads(node) == 2)).await;
     for ahead in [600_000_000, -600_000_000] {
-        fleet.set_clock_ahead(1, ahead);
+        cluster.set_clock_ahead(1, ahead);
         eventually("the others lead", async || leads(1) == 0 && leads(2) + leads(3) == 6).await;
-        fleet.set_clock_ahead(1, 0);
+        cluster.set_clock_ahead(1, 0);
         eventually("it leads again", async || leads(1) == 2).await;
     }
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn no_leadership_is_handed_to_a_node_whose_clock_is_wrong_nor_begins_there() {
-    let mut fleet = TestCluster::new(3, 6).formed().await;
-    let leads = |fleet: &TestCluster, node: u64| (1..=6).filter(|shard| fleet.leads(node, ShardId(*shard))).count();
-    eventually("each node leads its share", async || (1..=3).all(|node| leads(&fleet, node) == 2)).await;
-    fleet.set_clock_ahead(1, 600_000_000);
-    eventually("the others lead", async || leads(&fleet, 2) + leads(&fleet, 3) == 6).await;
+    let mut cluster = TestCluster::new(3, 6).formed().await;
+    let leads = |cluster: &TestCluster, node: u64| (1..=6).filter(|shard| cluster.leads(node, ShardId(*shard))).count();
+    eventually("each node leads its share", async || (1..=3).all(|node| leads(&cluster, node) == 2)).await;
+    cluster.set_clock_ahead(1, 600_000_000);
+    eventually("the others lead", async || leads(&cluster, 2) + leads(&cluster, 3) == 6).await;
     let mut began = JoinSet::new();
     for shard in 1..=6 {
-        let mut leadership = fleet.shard(1, ShardId(shard)).leadership();
+        let mut leadership = cluster.shard(1, ShardId(shard)).leadership();
         began.spawn(async move { leadership.wait_for(|known| known.is_ready).await.is_ok() });
     }
 
-    fleet.node(3).transfer_leaders(Duration::from_secs(10)).await;
-    eventually("all are handed to the right one", async || leads(&fleet, 2) == 6).await;
-    fleet.stop(3).await;
-    fleet.start(3).await;
-    eventually("it leads its share again", async || leads(&fleet, 3) == 2).await;
+    cluster.node(3).transfer_leaders(Duration::from_secs(10)).await;
+    eventually("all are handed to the right one", async || leads(&cluster, 2) == 6).await;
+    cluster.stop(3).await;
+    cluster.start(3).await;
+    eventually("it leads its share again", async || leads(&cluster, 3) == 2).await;
     // From now on there are only two clocks, and elections.
-    fleet.stop(2).await;
-    eventually("the right one leads", async || leads(&fleet, 3) == 6).await;
+    cluster.stop(2).await;
+    eventually("the right one leads", async || leads(&cluster, 3) == 6).await;
     assert!(began.try_join_next().is_none(), "the wrong one led for a moment");
-    fleet.set_clock_ahead(1, 0);
-    fleet.node(3).transfer_leaders(Duration::from_secs(10)).await;
-    eventually("it leads again", async || leads(&fleet, 1) == 6).await;
-    fleet.stop_all().await;
+    cluster.set_clock_ahead(1, 0);
+    cluster.node(3).transfer_leaders(Duration::from_secs(10)).await;
+    eventually("it leads again", async || leads(&cluster, 1) == 6).await;
+    cluster.stop_all().await;
 }

@@ -16,23 +16,23 @@ pub(crate) fn shards() -> impl Iterator<Item = ShardId> {
 }
 
 /// Nodes with a replica of `shard`, according to `node`.
-fn placed(fleet: &TestCluster, node: u64, shard: ShardId) -> BTreeSet<u64> {
-    fleet.node(node).meta().shards[&shard].replicas.iter().map(|node| node.0).collect()
+fn placed(cluster: &TestCluster, node: u64, shard: ShardId) -> BTreeSet<u64> {
+    cluster.node(node).meta().shards[&shard].replicas.iter().map(|node| node.0).collect()
 }
 
 /// Waits until no shard is moving, according to `node`, and every shard has its replicas open.
-async fn at_rest(fleet: &TestCluster, node: u64) {
+async fn at_rest(cluster: &TestCluster, node: u64) {
     eventually("no shard moves", async || {
-        let meta = fleet.node(node).meta();
+        let meta = cluster.node(node).meta();
         meta.shards.values().all(|shard| shard.phase == Phase::Settled) && !meta.shards.is_empty()
     })
     .await;
 }
 
 /// Waits until `node` has as many replicas as the others, within one.
-async fn is_loaded(fleet: &TestCluster, node: u64) {
+async fn is_loaded(cluster: &TestCluster, node: u64) {
     eventually("it has its share of the replicas", async || {
-        let meta = fleet.node(node).meta();
+        let meta = cluster.node(node).meta();
         let loads: Vec<_> = meta.nodes.keys().map(|node| meta.replicas_on(*node)).collect();
         let spread = loads.iter().max().unwrap() - loads.iter().min().unwrap();
         // Its own copy of the meta group, which is read, may not have it yet.
@@ -44,7 +44,7 @@ async fn is_loaded(fleet: &TestCluster, node: u64) {
 }
 
 /// Writes to every shard in turn until `done`, and returns the acknowledged notes.
-async fn write_until(fleet: &TestCluster, nodes: &[u64], done: &AtomicBool) -> Vec<(ShardId, String)> {
+async fn write_until(cluster: &TestCluster, nodes: &[u64], done: &AtomicBool) -> Vec<(ShardId, String)> {
     let mut acknowledged = Vec::new();
     let mut rounds = tokio::time::interval(Duration::from_millis(50));
     for number in 0.. {
@@ -54,7 +54,7 @@ async fn write_until(fleet: &TestCluster, nodes: &[u64], done: &AtomicBool) -> V
                 return acknowledged;
             }
             let note = format!("under-way-{number}");
-            if fleet.try_propose_among(nodes, shard, &note).await.is_ok() {
+            if cluster.try_propose_among(nodes, shard, &note).await.is_ok() {
                 acknowledged.push((shard, note));
             }
         }
@@ -63,20 +63,20 @@ async fn write_until(fleet: &TestCluster, nodes: &[u64], done: &AtomicBool) -> V
 }
 
 /// Checks that every replica has each acknowledged note exactly once, and that all replicas are equal.
-async fn check(fleet: &TestCluster, nodes: &[u64], acknowledged: &[(ShardId, String)]) {
+async fn check(cluster: &TestCluster, nodes: &[u64], acknowledged: &[(ShardId, String)]) {
     for shard in shards() {
-        fleet.propose_among(nodes, shard, "last").await;
-        let agrees = |node: &u64| placed(fleet, *node, shard) == placed(fleet, nodes[0], shard);
+        cluster.propose_among(nodes, shard, "last").await;
+        let agrees = |node: &u64| placed(cluster, *node, shard) == placed(cluster, nodes[0], shard);
         eventually("all know the same placement", async || nodes.iter().all(agrees)).await;
-        let on: Vec<u64> = placed(fleet, nodes[0], shard).into_iter().filter(|node| nodes.contains(node)).collect();
+        let on: Vec<u64> = placed(cluster, nodes[0], shard).into_iter().filter(|node| nodes.contains(node)).collect();
         assert_eq!(on.len(), 3, "{shard} is on {on:?}");
         eventually("equal replicas", async || {
-            let mut hashes = on.iter().map(|node| fleet.node(*node).shard(shard).map(|replica| replica.state_hash()));
+            let mut hashes = on.iter().map(|node| cluster.node(*node).shard(shard).map(|replica| replica.state_hash()));
             let first = hashes.next().flatten();
             first.is_some() && hashes.all(|hash| hash == first)
         })
         .await;
-        let notes = fleet.notes(on[0], shard);
+        let notes = cluster.notes(on[0], shard);
         for (_, note) in acknowledged.iter().filter(|(of, _)| *of == shard) {
             assert_eq!(notes.iter().filter(|known| *known == note).count(), 1, "{shard}: {note}");
         }
@@ -84,227 +84,227 @@ async fn check(fleet: &TestCluster, nodes: &[u64], acknowledged: &[(ShardId, Str
 }
 
 /// Starts `fleet`, and commits the note `before` in each shard.
-pub(crate) async fn with_notes(mut fleet: TestCluster) -> TestCluster {
-    fleet.start_all().await;
+pub(crate) async fn with_notes(mut cluster: TestCluster) -> TestCluster {
+    cluster.start_all().await;
     for shard in shards() {
-        fleet.propose(shard, "before").await;
+        cluster.propose(shard, "before").await;
     }
-    fleet
+    cluster
 }
 
 async fn three() -> TestCluster {
-    let fleet = with_notes(TestCluster::new(3, SHARDS)).await;
-    at_rest(&fleet, 1).await;
-    fleet
+    let cluster = with_notes(TestCluster::new(3, SHARDS)).await;
+    at_rest(&cluster, 1).await;
+    cluster
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_fourth_node_joins_gets_its_share_and_serves() {
-    let mut fleet = three().await;
-    fleet.add(4);
-    fleet.start(4).await;
-    is_loaded(&fleet, 4).await;
-    assert_eq!(fleet.node(4).meta().nodes.len(), 4);
-    let here = fleet.node(4).shards().borrow().len();
+    let mut cluster = three().await;
+    cluster.add(4);
+    cluster.start(4).await;
+    is_loaded(&cluster, 4).await;
+    assert_eq!(cluster.node(4).meta().nodes.len(), 4);
+    let here = cluster.node(4).shards().borrow().len();
     assert_eq!(here, 3, "twelve replicas on four nodes");
-    check(&fleet, &[1, 2, 3, 4], &[]).await;
+    check(&cluster, &[1, 2, 3, 4], &[]).await;
     for shard in shards() {
         eventually("who has no replica knows the leader as well", async || {
-            (1..=4).all(|node| fleet.node(node).leader(shard).is_some())
+            (1..=4).all(|node| cluster.node(node).leader(shard).is_some())
         })
         .await;
-        let on = placed(&fleet, 4, shard);
+        let on = placed(&cluster, 4, shard);
         let off = (1..=4).find(|node| !on.contains(node)).unwrap();
-        eventually("the replica that left is closed", async || fleet.node(off).shard(shard).is_none()).await;
+        eventually("the replica that left is closed", async || cluster.node(off).shard(shard).is_none()).await;
     }
     // It rejoins by itself after a restart, and so do nodes that lost replicas.
-    fleet.stop_all().await;
-    fleet.start_all().await;
-    check(&fleet, &[1, 2, 3, 4], &[]).await;
-    fleet.stop_all().await;
+    cluster.stop_all().await;
+    cluster.start_all().await;
+    check(&cluster, &[1, 2, 3, 4], &[]).await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_last_replica_with_the_recent_entries_stays_for_their_readers() {
     let shard = ShardId(1);
-    let mut fleet = TestCluster::new(1, 1).with_replication_factor(1).formed().await;
-    let purged = fleet.propose(shard, "read").await;
-    let unread = fleet.propose(shard, "unread").await;
-    fleet.node(1).compact(shard, purged).await;
-    fleet.add(2);
-    fleet.start(2).await;
-    fleet.node(2).remove_node(NodeId(1)).await.unwrap();
-    eventually("the new replica leads", async || fleet.node(2).shard(shard).is_some() && fleet.leads(2, shard)).await;
-    assert!(fleet.shard(2, shard).first_index() > unread, "it came by snapshot");
+    let mut cluster = TestCluster::new(1, 1).with_replication_factor(1).formed().await;
+    let purged = cluster.propose(shard, "read").await;
+    let unread = cluster.propose(shard, "unread").await;
+    cluster.node(1).compact(shard, purged).await;
+    cluster.add(2);
+    cluster.start(2).await;
+    cluster.node(2).remove_node(NodeId(1)).await.unwrap();
+    eventually("the new replica leads", async || cluster.node(2).shard(shard).is_some() && cluster.leads(2, shard)).await;
+    assert!(cluster.shard(2, shard).first_index() > unread, "it came by snapshot");
 
     tokio::time::sleep(Duration::from_secs(45)).await;
-    assert_eq!(fleet.shard(1, shard).feed::<Notebook>(purged).next(1).await.unwrap()[0].index, unread);
-    at_rest(&fleet, 2).await;
-    fleet.stop_all().await;
+    assert_eq!(cluster.shard(1, shard).feed::<Notebook>(purged).next(1).await.unwrap()[0].index, unread);
+    at_rest(&cluster, 2).await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_join_that_was_cut_off_goes_on() {
-    let mut fleet = three().await;
-    fleet.add(4);
+    let mut cluster = three().await;
+    cluster.add(4);
     // It is admitted, and stopped before it has any data.
-    fleet.kill_on_admission(4).await;
-    fleet.start(4).await;
-    assert_eq!(fleet.node(1).meta().nodes.len(), 4);
-    is_loaded(&fleet, 4).await;
-    check(&fleet, &[1, 2, 3, 4], &[]).await;
-    fleet.stop_all().await;
+    cluster.kill_on_admission(4).await;
+    cluster.start(4).await;
+    assert_eq!(cluster.node(1).meta().nodes.len(), 4);
+    is_loaded(&cluster, 4).await;
+    check(&cluster, &[1, 2, 3, 4], &[]).await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_node_that_lost_its_disk_is_replaced_under_a_new_id_while_writes_go_on() {
-    let mut fleet = three().await;
-    fleet.stop(2).await;
-    fleet.wipe(2);
-    let refused = fleet.try_start(2).await.err().unwrap().to_string();
+    let mut cluster = three().await;
+    cluster.stop(2).await;
+    cluster.wipe(2);
+    let refused = cluster.try_start(2).await.err().unwrap().to_string();
     assert!(refused.contains("it must join under a new id"), "{refused}");
-    fleet.add(4);
-    fleet.start(4).await;
+    cluster.add(4);
+    cluster.start(4).await;
 
     let done = AtomicBool::new(false);
     let replace = async {
-        fleet.node(1).remove_node(NodeId(2)).await.unwrap();
-        eventually("the old one is gone", async || fleet.node(1).meta().removed.contains_key(&NodeId(2))).await;
-        at_rest(&fleet, 1).await;
+        cluster.node(1).remove_node(NodeId(2)).await.unwrap();
+        eventually("the old one is gone", async || cluster.node(1).meta().removed.contains_key(&NodeId(2))).await;
+        at_rest(&cluster, 1).await;
         done.store(true, Ordering::Relaxed);
     };
-    let (acknowledged, ()) = tokio::join!(write_until(&fleet, &[1, 3, 4], &done), replace);
+    let (acknowledged, ()) = tokio::join!(write_until(&cluster, &[1, 3, 4], &done), replace);
     assert!(acknowledged.len() > 10, "writes went on: {}", acknowledged.len());
     for shard in shards() {
-        assert_eq!(placed(&fleet, 1, shard), [1, 3, 4].into());
+        assert_eq!(placed(&cluster, 1, shard), [1, 3, 4].into());
     }
-    check(&fleet, &[1, 3, 4], &acknowledged).await;
+    check(&cluster, &[1, 3, 4], &acknowledged).await;
 
     // It cannot return, neither with its id nor otherwise.
-    let removed = fleet.try_start(2).await.err().unwrap();
+    let removed = cluster.try_start(2).await.err().unwrap();
     assert!(matches!(removed, StartError::Removed { node: NodeId(2) }), "{removed}");
-    fleet.wipe(2);
-    fleet.joins(2);
-    let removed = fleet.try_start(2).await.err().unwrap();
+    cluster.wipe(2);
+    cluster.joins(2);
+    let removed = cluster.try_start(2).await.err().unwrap();
     assert!(matches!(removed, StartError::Removed { node: NodeId(2) }), "{removed}");
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_running_node_is_removed_and_hears_of_it() {
-    let mut fleet = three().await;
-    let refused = fleet.node(1).remove_node(NodeId(3)).await;
+    let mut cluster = three().await;
+    let refused = cluster.node(1).remove_node(NodeId(3)).await;
     assert!(matches!(refused, Err(MetaError::Refused { .. })), "{refused:?}");
-    let unknown = fleet.node(1).remove_node(NodeId(9)).await;
+    let unknown = cluster.node(1).remove_node(NodeId(9)).await;
     assert!(matches!(unknown, Err(MetaError::NotFound { .. })), "{unknown:?}");
-    fleet.add(4);
-    fleet.start(4).await;
+    cluster.add(4);
+    cluster.start(4).await;
     // The meta group's leader goes, so that it has to hand that over as well.
-    let (leader, _) = fleet.node(1).leader(ShardId::META).unwrap();
+    let (leader, _) = cluster.node(1).leader(ShardId::META).unwrap();
     let others: Vec<u64> = (1..=4).filter(|node| *node != leader.0).collect();
-    fleet.node(others[0]).remove_node(leader).await.unwrap();
-    fleet.expelled(leader.0).await;
-    eventually("it is gone", async || fleet.node(others[0]).meta().removed.contains_key(&leader)).await;
-    fleet.stop(leader.0).await;
+    cluster.node(others[0]).remove_node(leader).await.unwrap();
+    cluster.expelled(leader.0).await;
+    eventually("it is gone", async || cluster.node(others[0]).meta().removed.contains_key(&leader)).await;
+    cluster.stop(leader.0).await;
     for shard in shards() {
-        assert_eq!(placed(&fleet, others[0], shard), others.iter().copied().collect());
+        assert_eq!(placed(&cluster, others[0], shard), others.iter().copied().collect());
     }
-    check(&fleet, &others, &[]).await;
-    assert_eq!(fleet.node(others[0]).remove_node(leader).await, Ok(()), "repeating it is harmless");
-    let removed = fleet.try_start(leader.0).await;
+    check(&cluster, &others, &[]).await;
+    assert_eq!(cluster.node(others[0]).remove_node(leader).await, Ok(()), "repeating it is harmless");
+    let removed = cluster.try_start(leader.0).await;
     let told = match removed {
         Err(error) => matches!(error, StartError::Removed { .. }),
         // Its own log may lack the end of its membership. The other nodes report it.
         Ok(()) => {
-            let told = tokio::time::timeout(WAIT_MAX, fleet.node(leader.0).expelled()).await;
-            fleet.stop(leader.0).await;
+            let told = tokio::time::timeout(WAIT_MAX, cluster.node(leader.0).expelled()).await;
+            cluster.stop(leader.0).await;
             told.is_ok()
         }
     };
     assert!(told);
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn moves_go_on_when_whoever_drives_them_is_killed() {
-    let mut fleet = three().await;
+    let mut cluster = three().await;
     for shard in shards() {
-        fleet.propose_many(shard, 200, "ballast").await;
+        cluster.propose_many(shard, 200, "ballast").await;
     }
-    fleet.add(4);
-    fleet.add(5);
-    fleet.start(4).await;
-    fleet.start(5).await;
-    fleet.node(1).remove_node(NodeId(2)).await.unwrap();
+    cluster.add(4);
+    cluster.add(5);
+    cluster.start(4).await;
+    cluster.start(5).await;
+    cluster.node(1).remove_node(NodeId(2)).await.unwrap();
     // The meta group's leader plans, and each shard's leader changes its members. Each of them is killed once during a
     // move.
     for _ in 0..2 {
         eventually("a shard is on its way", async || {
-            let meta = fleet.node(4).meta();
+            let meta = cluster.node(4).meta();
             meta.removed.contains_key(&NodeId(2)) || meta.shards.values().any(|shard| shard.phase == Phase::Moving)
         })
         .await;
         let moving = {
-            let meta = fleet.node(4).meta();
+            let meta = cluster.node(4).meta();
             meta.shards.iter().find(|(_, shard)| shard.phase == Phase::Moving).map(|(shard, _)| *shard)
         };
-        let drivers = [fleet.node(4).leader(ShardId::META), moving.and_then(|shard| fleet.node(4).leader(shard))];
+        let drivers = [cluster.node(4).leader(ShardId::META), moving.and_then(|shard| cluster.node(4).leader(shard))];
         let victim = drivers.into_iter().flatten().map(|(node, _)| node.0).find(|node| [1, 3].contains(node));
         let Some(victim) = victim else { continue };
-        fleet.kill(victim).await;
+        cluster.kill(victim).await;
         for shard in shards() {
-            fleet.propose(shard, &format!("without-{victim}")).await;
+            cluster.propose(shard, &format!("without-{victim}")).await;
         }
-        fleet.start(victim).await;
+        cluster.start(victim).await;
     }
-    eventually("the node is gone", async || fleet.node(4).meta().removed.contains_key(&NodeId(2))).await;
-    is_loaded(&fleet, 4).await;
-    check(&fleet, &[1, 3, 4, 5], &[]).await;
-    fleet.stop_all().await;
+    eventually("the node is gone", async || cluster.node(4).meta().removed.contains_key(&NodeId(2))).await;
+    is_loaded(&cluster, 4).await;
+    check(&cluster, &[1, 3, 4, 5], &[]).await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_replica_that_comes_by_snapshot_serves_the_feed_that_it_has() {
-    let mut fleet = TestCluster::new(3, 1).with_retention_entries(100).formed().await;
+    let mut cluster = TestCluster::new(3, 1).with_retention_entries(100).formed().await;
     let shard = ShardId(1);
-    fleet.fill_and_purge(shard).await;
-    let mut reader = fleet.shard(2, shard).feed::<Notebook>(fleet.shard(2, shard).applied());
-    fleet.add(4);
-    fleet.start(4).await;
-    fleet.node(1).remove_node(NodeId(2)).await.unwrap();
-    eventually("it is full", async || fleet.node(4).shard(shard).is_some() && fleet.notes(4, shard).len() == 5_000)
+    cluster.fill_and_purge(shard).await;
+    let mut reader = cluster.shard(2, shard).feed::<Notebook>(cluster.shard(2, shard).applied());
+    cluster.add(4);
+    cluster.start(4).await;
+    cluster.node(1).remove_node(NodeId(2)).await.unwrap();
+    eventually("it is full", async || cluster.node(4).shard(shard).is_some() && cluster.notes(4, shard).len() == 5_000)
         .await;
     // Readers of a replica that leaves get an error instead of waiting for ever.
     let end = async { while reader.next(100).await.is_ok() {} };
     tokio::time::timeout(WAIT_MAX, end).await.expect("it ends");
-    let gone = fleet.shard(4, shard).feed::<Notebook>(LogIndex(1)).next(10).await;
+    let gone = cluster.shard(4, shard).feed::<Notebook>(LogIndex(1)).next(10).await;
     assert!(matches!(gone, Err(kvarter_cluster::FeedError::Gone { .. })));
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_cluster_gets_its_version_when_the_first_leader_vanishes_just_after_forming_it() {
     // The next leader is elected long after the first one has last answered.
-    let mut fleet = TestCluster::new(3, 1).with_election_timeout(Duration::from_secs(3));
-    let in_forming_entry = fleet.host(3).peer_address();
-    fleet.network.delay(1, 2, Duration::from_millis(20));
-    fleet.network.delay(1, 3, Duration::from_millis(20));
+    let mut cluster = TestCluster::new(3, 1).with_election_timeout(Duration::from_secs(3));
+    let in_forming_entry = cluster.host(3).peer_address();
+    cluster.network.delay(1, 2, Duration::from_millis(20));
+    cluster.network.delay(1, 3, Duration::from_millis(20));
     let vanish = async {
         // `eventually` would poll too rarely to act before the next entry.
-        while !fleet.has_logged(2, &in_forming_entry) || !fleet.has_logged(3, &in_forming_entry) {
+        while !cluster.has_logged(2, &in_forming_entry) || !cluster.has_logged(3, &in_forming_entry) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
-        fleet.network.cut(1, 2);
-        fleet.network.cut(1, 3);
+        cluster.network.cut(1, 2);
+        cluster.network.cut(1, 3);
     };
-    let others = Box::pin(async { tokio::join!(fleet.starting(2), fleet.starting(3), vanish) });
+    let others = Box::pin(async { tokio::join!(cluster.starting(2), cluster.starting(3), vanish) });
     let (second, third, ()) = tokio::select! {
         started = tokio::time::timeout(WAIT_MAX, others) => started.unwrap(),
-        _ = fleet.starting(1) => unreachable!("the first leader was cut off before the version was committed"),
+        _ = cluster.starting(1) => unreachable!("the first leader was cut off before the version was committed"),
     };
     for (node, started) in [(2, second), (3, third)] {
-        fleet.started(node, started.unwrap());
-        assert_eq!(fleet.node(node).meta().version(), VERSION_MAX);
+        cluster.started(node, started.unwrap());
+        assert_eq!(cluster.node(node).meta().version(), VERSION_MAX);
     }
-    fleet.stop_all().await;
+    cluster.stop_all().await;
 }

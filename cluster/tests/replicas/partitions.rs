@@ -14,9 +14,9 @@ use crate::outages::{others, settled};
 
 /// Three nodes with one shard, its leader, and the two others.
 async fn three() -> (TestCluster, MemoryNetwork, u64, Vec<u64>) {
-    let (fleet, leader) = settled(TestCluster::new(3, 1)).await;
-    let links = fleet.network.clone();
-    (fleet, links, leader, others(leader))
+    let (cluster, leader) = settled(TestCluster::new(3, 1)).await;
+    let links = cluster.network.clone();
+    (cluster, links, leader, others(leader))
 }
 
 fn cut_off(links: &MemoryNetwork, node: u64, others: &[u64]) {
@@ -27,15 +27,15 @@ fn cut_off(links: &MemoryNetwork, node: u64, others: &[u64]) {
 
 #[tokio::test(start_paused = true)]
 async fn a_cut_off_leader_acknowledges_nothing_and_nothing_acknowledged_is_lost() {
-    let (fleet, links, leader, others) = three().await;
-    let deposed = fleet.shard(leader, SHARD);
+    let (cluster, links, leader, others) = three().await;
+    let deposed = cluster.shard(leader, SHARD);
     let term = deposed.leadership().borrow().term;
     cut_off(&links, leader, &others);
 
     let open = deposed.propose(term, Bytes::from_static(b"open"));
     let elsewhere = async {
         for round in 0..10 {
-            fleet.propose_among(&others, SHARD, &format!("acknowledged-{round}")).await;
+            cluster.propose_among(&others, SHARD, &format!("acknowledged-{round}")).await;
         }
     };
     let (open, ()) = tokio::join!(tokio::time::timeout(WAIT_MAX, open), elsewhere);
@@ -46,20 +46,20 @@ async fn a_cut_off_leader_acknowledges_nothing_and_nothing_acknowledged_is_lost(
     assert!(deposed.read_index().await.is_err());
 
     links.heal();
-    fleet.propose_among(&others, SHARD, "healed").await;
-    fleet.agrees(SHARD).await;
+    cluster.propose_among(&others, SHARD, "healed").await;
+    cluster.agrees(SHARD).await;
     let rounds = (0..10).map(|round| format!("acknowledged-{round}"));
     let expected: Vec<_> = ["before".to_owned()].into_iter().chain(rounds).chain(["healed".to_owned()]).collect();
     for node in 1..=3 {
         // Neither note of the deposed leader ever left that node, so both must be gone.
-        assert_eq!(fleet.notes(node, SHARD), expected, "node {node}");
+        assert_eq!(cluster.notes(node, SHARD), expected, "node {node}");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_proposal_whose_quorum_comes_back_late_is_unknown_and_applied_once() {
-    let (fleet, links, leader, others) = three().await;
-    let handle = fleet.shard(leader, SHARD);
+    let (cluster, links, leader, others) = three().await;
+    let handle = cluster.shard(leader, SHARD);
     let term = handle.leadership().borrow().term;
     // No other can be elected either: the entry waits, and commits once the three are connected again.
     cut_off(&links, leader, &others);
@@ -67,12 +67,12 @@ async fn a_proposal_whose_quorum_comes_back_late_is_unknown_and_applied_once() {
     let waiting = tokio::time::timeout(WAIT_MAX, handle.propose(term, Bytes::from_static(b"waiting"))).await;
     let waiting = waiting.expect("it ends although the cut lasts");
     assert!(matches!(waiting, Err(ProposeError::Unknown { .. } | ProposeError::NotLeader { .. })), "{waiting:?}");
-    assert_eq!(fleet.notes(leader, SHARD), ["before"]);
+    assert_eq!(cluster.notes(leader, SHARD), ["before"]);
 
     links.heal();
-    fleet.propose(SHARD, "healed").await;
-    fleet.agrees(SHARD).await;
-    let notes = fleet.notes(leader, SHARD);
+    cluster.propose(SHARD, "healed").await;
+    cluster.agrees(SHARD).await;
+    let notes = cluster.notes(leader, SHARD);
     let expected: &[&str] = match waiting {
         Err(ProposeError::NotLeader { .. }) => &["before", "healed"],
         // The next leader may have the entry or not.
@@ -84,127 +84,127 @@ async fn a_proposal_whose_quorum_comes_back_late_is_unknown_and_applied_once() {
 
 #[tokio::test(start_paused = true)]
 async fn a_one_way_cut_stops_a_shard_for_a_while_at_most() {
-    let (fleet, links, leader, others) = three().await;
+    let (cluster, links, leader, others) = three().await;
     // The leader cannot send; then it cannot receive; then one follower gets nothing from it, or gets it late.
     for other in &others {
         links.cut_one_way(leader, *other);
     }
-    fleet.propose_among(&others, SHARD, "not heard").await;
+    cluster.propose_among(&others, SHARD, "not heard").await;
     links.heal();
-    eventually("the preferred leader is back", async || fleet.leads(leader, SHARD)).await;
-    fleet.propose(SHARD, "healed").await;
+    eventually("the preferred leader is back", async || cluster.leads(leader, SHARD)).await;
+    cluster.propose(SHARD, "healed").await;
 
     for other in &others {
         links.cut_one_way(*other, leader);
     }
-    fleet.propose_among(&others, SHARD, "hears nobody").await;
+    cluster.propose_among(&others, SHARD, "hears nobody").await;
     links.heal();
-    eventually("the preferred leader is back", async || fleet.leads(leader, SHARD)).await;
-    fleet.propose(SHARD, "healed again").await;
+    eventually("the preferred leader is back", async || cluster.leads(leader, SHARD)).await;
+    cluster.propose(SHARD, "healed again").await;
 
     links.cut_one_way(leader, others[0]);
-    fleet.propose(SHARD, "not heard by one").await;
+    cluster.propose(SHARD, "not heard by one").await;
     links.heal();
     links.delay(leader, others[0], Duration::from_millis(300));
-    fleet.propose(SHARD, "heard late by one").await;
+    cluster.propose(SHARD, "heard late by one").await;
     links.heal();
 
-    fleet.agrees(SHARD).await;
+    cluster.agrees(SHARD).await;
     let expected =
         ["before", "not heard", "healed", "hears nobody", "healed again", "not heard by one", "heard late by one"];
-    assert_eq!(fleet.notes(others[0], SHARD), expected);
+    assert_eq!(cluster.notes(others[0], SHARD), expected);
 }
 
 /// Waits until `node` reports an `age`. `has` is all that it has of the data committed now, so it reports at least the
 /// time since then.
-async fn tells_its_age(fleet: &TestCluster, node: u64, has: &[String], age: Duration) {
+async fn tells_its_age(cluster: &TestCluster, node: u64, has: &[String], age: Duration) {
     let committed = Instant::now();
     eventually("the age is told", async || {
         let since_committed = committed.elapsed();
-        let told = fleet.shard(node, SHARD).staleness().unwrap();
-        assert_eq!(fleet.notes(node, SHARD), has, "nothing reaches it");
+        let told = cluster.shard(node, SHARD).staleness().unwrap();
+        assert_eq!(cluster.notes(node, SHARD), has, "nothing reaches it");
         assert!(told >= since_committed, "{told:?} is told {since_committed:?} after a write that node {node} lacks");
         told > age
     })
     .await;
 }
 
-fn is_fresh(fleet: &TestCluster, node: u64) -> bool {
-    fleet.shard(node, SHARD).staleness().unwrap() < Duration::from_secs(1)
+fn is_fresh(cluster: &TestCluster, node: u64) -> bool {
+    cluster.shard(node, SHARD).staleness().unwrap() < Duration::from_secs(1)
 }
 
 /// Waits until `node` is fresh and has more notes than `had`.
-async fn catches_up(fleet: &TestCluster, node: u64, had: &[String]) {
-    let has_more = || is_fresh(fleet, node) && fleet.notes(node, SHARD).len() > had.len();
+async fn catches_up(cluster: &TestCluster, node: u64, had: &[String]) {
+    let has_more = || is_fresh(cluster, node) && cluster.notes(node, SHARD).len() > had.len();
     eventually("it is fresh and has the note", async || has_more()).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_replica_that_lacks_a_write_tells_an_age_above_the_writes() {
-    let (fleet, links, leader, _) = three().await;
+    let (cluster, links, leader, _) = three().await;
     // First the leader is cut off, then a follower.
     for lonely in [leader, 1] {
-        eventually("the preferred leader leads", async || fleet.leads(leader, SHARD)).await;
-        fleet.agrees(SHARD).await;
+        eventually("the preferred leader leads", async || cluster.leads(leader, SHARD)).await;
+        cluster.agrees(SHARD).await;
         let others: Vec<_> = (1..=3).filter(|node| *node != lonely).collect();
-        let has = fleet.notes(lonely, SHARD);
+        let has = cluster.notes(lonely, SHARD);
         cut_off(&links, lonely, &others);
-        fleet.propose_among(&others, SHARD, "elsewhere").await;
-        tells_its_age(&fleet, lonely, &has, Duration::from_secs(3)).await;
-        eventually("the majority is fresh", async || others.iter().all(|node| is_fresh(&fleet, *node))).await;
+        cluster.propose_among(&others, SHARD, "elsewhere").await;
+        tells_its_age(&cluster, lonely, &has, Duration::from_secs(3)).await;
+        eventually("the majority is fresh", async || others.iter().all(|node| is_fresh(&cluster, *node))).await;
         links.heal();
-        catches_up(&fleet, lonely, &has).await;
+        catches_up(&cluster, lonely, &has).await;
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_replica_that_hears_a_leader_without_a_quorum_tells_an_age_above_the_writes() {
-    let (fleet, preferred) = settled(TestCluster::new(5, 1).with_replication_factor(5)).await;
-    let links = fleet.network.clone();
-    fleet.agrees(SHARD).await;
+    let (cluster, preferred) = settled(TestCluster::new(5, 1).with_replication_factor(5)).await;
+    let links = cluster.network.clone();
+    cluster.agrees(SHARD).await;
     let companion = (1..=5).find(|node| *node != preferred).unwrap();
     let others: Vec<_> = (1..=5).filter(|node| ![preferred, companion].contains(node)).collect();
-    let has = fleet.notes(companion, SHARD);
+    let has = cluster.notes(companion, SHARD);
     for node in [preferred, companion] {
         cut_off(&links, node, &others);
     }
-    fleet.propose_among(&others, SHARD, "elsewhere").await;
-    let leader = fleet.shard(companion, SHARD).leadership().borrow().leader;
+    cluster.propose_among(&others, SHARD, "elsewhere").await;
+    let leader = cluster.shard(companion, SHARD).leadership().borrow().leader;
     assert_eq!(leader.map(|leader| leader.0), Some(preferred), "it hears the old one still");
-    tells_its_age(&fleet, companion, &has, Duration::from_secs(3)).await;
+    tells_its_age(&cluster, companion, &has, Duration::from_secs(3)).await;
     links.heal();
-    catches_up(&fleet, companion, &has).await;
+    catches_up(&cluster, companion, &has).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_leaders_word_that_arrives_late_makes_no_replica_fresh() {
-    let (fleet, links, leader, _) = three().await;
+    let (cluster, links, leader, _) = three().await;
     let follower = 1;
-    fleet.agrees(SHARD).await;
-    eventually("it knows its age", async || fleet.shard(follower, SHARD).staleness().is_some()).await;
-    let has = fleet.notes(follower, SHARD);
+    cluster.agrees(SHARD).await;
+    eventually("it knows its age", async || cluster.shard(follower, SHARD).staleness().is_some()).await;
+    let has = cluster.notes(follower, SHARD);
     // The leader's messages are delayed until it gives up the connection. No new connection can be established, so
     // later writes are not among them.
     links.cut_one_way(leader, follower);
-    tells_its_age(&fleet, follower, &has, Duration::from_secs(6)).await;
-    fleet.propose_among(&[leader, 3], SHARD, "elsewhere").await;
+    tells_its_age(&cluster, follower, &has, Duration::from_secs(6)).await;
+    cluster.propose_among(&[leader, 3], SHARD, "elsewhere").await;
     links.cut_one_way(follower, leader);
     links.cut(follower, 3);
     links.heal_one_way(leader, follower);
-    tells_its_age(&fleet, follower, &has, Duration::from_secs(9)).await;
+    tells_its_age(&cluster, follower, &has, Duration::from_secs(9)).await;
     links.heal();
-    catches_up(&fleet, follower, &has).await;
+    catches_up(&cluster, follower, &has).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_replica_that_heard_nobody_since_its_start_claims_no_age() {
-    let mut fleet = TestCluster::new(3, 1).formed().await;
-    fleet.propose(SHARD, "before").await;
-    fleet.agrees(SHARD).await;
-    fleet.stop_all().await;
-    fleet.start(1).await;
-    eventually("its notes are back", async || fleet.notes(1, SHARD) == ["before"]).await;
-    assert_eq!(fleet.shard(1, SHARD).staleness(), None);
-    fleet.start(2).await;
-    eventually("it is told", async || fleet.shard(1, SHARD).staleness().is_some()).await;
+    let mut cluster = TestCluster::new(3, 1).formed().await;
+    cluster.propose(SHARD, "before").await;
+    cluster.agrees(SHARD).await;
+    cluster.stop_all().await;
+    cluster.start(1).await;
+    eventually("its notes are back", async || cluster.notes(1, SHARD) == ["before"]).await;
+    assert_eq!(cluster.shard(1, SHARD).staleness(), None);
+    cluster.start(2).await;
+    eventually("it is told", async || cluster.shard(1, SHARD).staleness().is_some()).await;
 }

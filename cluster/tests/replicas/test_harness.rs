@@ -99,7 +99,7 @@ pub(crate) struct TestCluster {
 
 impl TestCluster {
     pub(crate) fn new(nodes: u64, shards: u32) -> Self {
-        let mut fleet = Self {
+        let mut cluster = Self {
             running: BTreeMap::new(),
             hosts: BTreeMap::new(),
             network: MemoryNetwork::new(LATENCY),
@@ -114,8 +114,8 @@ impl TestCluster {
             retention_entries: 1_000_000,
             election_timeout: Duration::from_millis(500),
         };
-        fleet.hosts = (1..=nodes).map(|node| (node, fleet.new_host(node))).collect();
-        fleet
+        cluster.hosts = (1..=nodes).map(|node| (node, cluster.new_host(node))).collect();
+        cluster
     }
 
     fn new_host(&self, number: u64) -> SimulatedHost {
@@ -135,9 +135,9 @@ impl TestCluster {
 
     /// A test's second cluster, which draws other ids than the first.
     pub(crate) fn another(nodes: u64, shards: u32) -> Self {
-        let mut fleet = Self::new(nodes, shards);
-        (1..=nodes).for_each(|node| fleet.host(node).set_seed(100 + node));
-        fleet
+        let mut cluster = Self::new(nodes, shards);
+        (1..=nodes).for_each(|node| cluster.host(node).set_seed(100 + node));
+        cluster
     }
 
     /// Adds a node that is to join through the others.

@@ -12,7 +12,7 @@ use crate::process::{Signal, named, signal};
 /// One cluster on this machine. The list of processes is read again for each use, since a restarted node is another
 /// process.
 #[derive(Clone, Debug)]
-pub struct Fleet {
+pub struct LocalCluster {
     file: PathBuf,
 }
 
@@ -28,7 +28,7 @@ pub struct NodeProcess {
 }
 
 #[derive(Debug, thiserror::Error)]
-pub enum FleetError {
+pub enum LocalClusterError {
     #[error("cannot read {}: is the cluster running on this machine?", file.display())]
     Unreadable { file: PathBuf, source: io::Error },
     #[error("{} does not describe the nodes of a cluster", file.display())]
@@ -39,7 +39,7 @@ pub enum FleetError {
     NotSignalled { id: u64, pid: u32, signal: &'static str, source: io::Error },
 }
 
-impl Fleet {
+impl LocalCluster {
     /// Name of the file in the data directory.
     pub const FILE: &str = "fleet.json";
 
@@ -48,11 +48,11 @@ impl Fleet {
         Self { file: file.to_owned() }
     }
 
-    /// Like [`Fleet::at`], but fails if the cluster does not run.
-    pub fn open(file: &Path) -> Result<Self, FleetError> {
-        let fleet = Self::at(file);
-        fleet.nodes()?;
-        Ok(fleet)
+    /// Like [`LocalCluster::at`], but fails if the cluster does not run.
+    pub fn open(file: &Path) -> Result<Self, LocalClusterError> {
+        let cluster = Self::at(file);
+        cluster.nodes()?;
+        Ok(cluster)
     }
 
     /// The data directory of the cluster, which contains the file.
@@ -92,22 +92,22 @@ impl Fleet {
     }
 
     /// All nodes, in the order of their ids.
-    pub fn nodes(&self) -> Result<Vec<NodeProcess>, FleetError> {
+    pub fn nodes(&self) -> Result<Vec<NodeProcess>, LocalClusterError> {
         let file = || self.file.clone();
-        let text = std::fs::read(&self.file).map_err(|source| FleetError::Unreadable { file: file(), source })?;
+        let text = std::fs::read(&self.file).map_err(|source| LocalClusterError::Unreadable { file: file(), source })?;
         let mut nodes: Vec<NodeProcess> =
-            serde_json::from_slice(&text).map_err(|source| FleetError::Malformed { file: file(), source })?;
+            serde_json::from_slice(&text).map_err(|source| LocalClusterError::Malformed { file: file(), source })?;
         nodes.sort_by_key(|node| node.id);
         Ok(nodes)
     }
 
-    pub fn node(&self, id: u64) -> Result<NodeProcess, FleetError> {
+    pub fn node(&self, id: u64) -> Result<NodeProcess, LocalClusterError> {
         let node = self.nodes()?.into_iter().find(|node| node.id == id);
-        node.ok_or_else(|| FleetError::UnknownNode { file: self.file.clone(), id })
+        node.ok_or_else(|| LocalClusterError::UnknownNode { file: self.file.clone(), id })
     }
 
     /// Kills the process of node `id` and returns what was killed.
-    pub fn kill(&self, id: u64) -> Result<NodeProcess, FleetError> {
+    pub fn kill(&self, id: u64) -> Result<NodeProcess, LocalClusterError> {
         let node = self.node(id)?;
         node.kill()?;
         Ok(node)
@@ -139,17 +139,17 @@ impl NodeProcess {
     }
 
     /// Ends the process with SIGKILL; it cannot react.
-    pub fn kill(&self) -> Result<(), FleetError> {
+    pub fn kill(&self) -> Result<(), LocalClusterError> {
         self.signal(Signal::KILL, "SIGKILL")
     }
 
     /// Stops the process with SIGSTOP. [`NodeProcess::is_paused`] reports when it has stopped.
-    pub fn pause(&self) -> Result<(), FleetError> {
+    pub fn pause(&self) -> Result<(), LocalClusterError> {
         self.signal(Signal::STOP, "SIGSTOP")
     }
 
     /// Continues a paused process; has no effect on others.
-    pub fn resume(&self) -> Result<(), FleetError> {
+    pub fn resume(&self) -> Result<(), LocalClusterError> {
         self.signal(Signal::CONT, "SIGCONT")
     }
 
@@ -159,9 +159,9 @@ impl NodeProcess {
         stat.is_ok_and(|stat| process_state(&stat) == Some('T'))
     }
 
-    fn signal(&self, number: Signal, name: &'static str) -> Result<(), FleetError> {
+    fn signal(&self, number: Signal, name: &'static str) -> Result<(), LocalClusterError> {
         let Self { id, pid, .. } = *self;
-        signal(pid, number).map_err(|source| FleetError::NotSignalled { id, pid, signal: name, source })
+        signal(pid, number).map_err(|source| LocalClusterError::NotSignalled { id, pid, signal: name, source })
     }
 }
 
@@ -184,25 +184,25 @@ mod tests {
     }
 
     /// A process in place of a node's, and a fleet with it as node 2.
-    fn sleeper(dir: &tempfile::TempDir) -> (Child, Fleet) {
+    fn sleeper(dir: &tempfile::TempDir) -> (Child, LocalCluster) {
         let child = Command::new("sleep").arg("600").stdout(Stdio::null()).spawn().unwrap();
-        let fleet = Fleet::at(&dir.path().join(Fleet::FILE));
-        fleet.write(&[process(2, child.id())]).unwrap();
-        (child, fleet)
+        let cluster = LocalCluster::at(&dir.path().join(LocalCluster::FILE));
+        cluster.write(&[process(2, child.id())]).unwrap();
+        (child, cluster)
     }
 
     #[test]
     fn nodes_are_found_by_what_was_written_until_it_is_removed() {
         let dir = tempfile::tempdir().unwrap();
-        let file = dir.path().join(Fleet::FILE);
-        let fleet = Fleet::at(&file);
-        assert!(matches!(Fleet::open(&file), Err(FleetError::Unreadable { .. })));
-        fleet.write(&[process(2, 9), process(1, 8)]).unwrap();
-        assert_eq!(Fleet::open(&file).unwrap().nodes().unwrap(), [process(1, 8), process(2, 9)]);
-        assert!(matches!(fleet.node(9), Err(FleetError::UnknownNode { id: 9, .. })));
-        assert_eq!(fleet.data_dir(), dir.path());
+        let file = dir.path().join(LocalCluster::FILE);
+        let cluster = LocalCluster::at(&file);
+        assert!(matches!(LocalCluster::open(&file), Err(LocalClusterError::Unreadable { .. })));
+        cluster.write(&[process(2, 9), process(1, 8)]).unwrap();
+        assert_eq!(LocalCluster::open(&file).unwrap().nodes().unwrap(), [process(1, 8), process(2, 9)]);
+        assert!(matches!(cluster.node(9), Err(LocalClusterError::UnknownNode { id: 9, .. })));
+        assert_eq!(cluster.data_dir(), dir.path());
         for _ in 0..2 {
-            fleet.remove().unwrap();
+            cluster.remove().unwrap();
             assert!(!file.exists());
         }
     }
@@ -210,32 +210,32 @@ mod tests {
     #[test]
     fn the_file_is_an_array_and_another_one_is_named() {
         let dir = tempfile::tempdir().unwrap();
-        let file = dir.path().join(Fleet::FILE);
+        let file = dir.path().join(LocalCluster::FILE);
         let text = r#"[{"id": 2, "pid": 7, "api_address": "127.0.0.1:1", "admin_address": "127.0.0.1:2"}]"#;
         std::fs::write(&file, text).unwrap();
-        assert_eq!(Fleet::open(&file).unwrap().nodes().unwrap(), [process(2, 7)]);
+        assert_eq!(LocalCluster::open(&file).unwrap().nodes().unwrap(), [process(2, 7)]);
         std::fs::write(&file, "{}").unwrap();
-        let malformed = Fleet::open(&file).unwrap_err().to_string();
+        let malformed = LocalCluster::open(&file).unwrap_err().to_string();
         assert!(malformed.contains("fleet.json"), "{malformed}");
     }
 
     #[test]
     fn a_killed_process_is_gone() {
         let dir = tempfile::tempdir().unwrap();
-        let (mut child, fleet) = sleeper(&dir);
-        let node = fleet.kill(2).unwrap();
+        let (mut child, cluster) = sleeper(&dir);
+        let node = cluster.kill(2).unwrap();
         let status = child.wait().unwrap();
         assert!(!status.success() && status.code().is_none(), "ended by a signal");
         assert!(!node.exists());
-        assert!(matches!(fleet.kill(2), Err(FleetError::NotSignalled { id: 2, .. })));
+        assert!(matches!(cluster.kill(2), Err(LocalClusterError::NotSignalled { id: 2, .. })));
     }
 
     #[test]
     #[cfg(target_os = "linux")]
     fn a_paused_process_stands_still_until_it_is_resumed() {
         let dir = tempfile::tempdir().unwrap();
-        let (mut child, fleet) = sleeper(&dir);
-        let node = fleet.node(2).unwrap();
+        let (mut child, cluster) = sleeper(&dir);
+        let node = cluster.node(2).unwrap();
         node.pause().unwrap();
         while !node.is_paused() {
             std::thread::yield_now();
@@ -259,15 +259,15 @@ mod tests {
 
     #[test]
     fn a_launcher_gets_the_nodes_number_and_its_command_line() {
-        let fleet = Fleet::at(Path::new("/data/fleet.json"));
+        let cluster = LocalCluster::at(Path::new("/data/fleet.json"));
         let words = |command: tokio::process::Command| {
             let command = command.as_std();
             let words = std::iter::once(command.get_program()).chain(command.get_args());
             words.map(|word| word.to_str().unwrap().to_owned()).collect::<Vec<_>>().join(" ")
         };
         let program = Path::new("kvarter");
-        assert_eq!(words(fleet.node_command(2, program, None)), "kvarter node --config /data/node2.toml");
-        let launched = fleet.node_command(2, program, Some(Path::new("/data/launch")));
+        assert_eq!(words(cluster.node_command(2, program, None)), "kvarter node --config /data/node2.toml");
+        let launched = cluster.node_command(2, program, Some(Path::new("/data/launch")));
         assert_eq!(words(launched), "/data/launch 2 kvarter node --config /data/node2.toml");
     }
 }

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail};
 use kvarter_cluster::{NodeId, Random, TlsIdentity};
 use kvarter_kit::file::replace_file;
-use kvarter_local::Fleet;
+use kvarter_local::LocalCluster;
 
 pub use addresses::{NodeAddresses, Reservation, free_address};
 pub use authority::Authority;
@@ -30,7 +30,7 @@ const CLIENT_NAME: &str = "dev";
 
 /// An opened and locked data directory; no other program can open it meanwhile.
 pub struct Home {
-    fleet: Fleet,
+    cluster: LocalCluster,
     addresses: Vec<NodeAddresses>,
     portal_address: SocketAddr,
     map_file: Option<PathBuf>,
@@ -78,12 +78,12 @@ impl Home {
             clean(&dir).with_context(|| format!("cannot clean {}", dir.display()))?;
         }
         let (addresses, mut reservation) = load_addresses(&dir, options).context("cannot choose the ports")?;
-        let fleet = Fleet::at(&dir.join(Fleet::FILE));
-        issue_certificates(&fleet, &addresses).context("cannot create the certificates")?;
+        let cluster = LocalCluster::at(&dir.join(LocalCluster::FILE));
+        issue_certificates(&cluster, &addresses).context("cannot create the certificates")?;
         let portal_address =
             choose_portal_address(&dir, options.random, &mut reservation).context("cannot choose the portal's port")?;
         let map_file = options.map.map(|map| map.file_in(&dir)).transpose().context("cannot prepare the map")?;
-        let home = Self { fleet, addresses, portal_address, map_file, _reservation: reservation, _lock: lock };
+        let home = Self { cluster, addresses, portal_address, map_file, _reservation: reservation, _lock: lock };
         if std::env::var_os(RESTORE_VARIABLE).is_some_and(|place| !place.is_empty()) && !home.needs_grant() {
             home.prepare_restore(true)?;
         }
@@ -93,12 +93,12 @@ impl Home {
 
     /// The directory, as an absolute path.
     pub fn dir(&self) -> &Path {
-        self.fleet.data_dir()
+        self.cluster.data_dir()
     }
 
     /// The processes of the cluster while it runs, and the files for other programs.
-    pub fn fleet(&self) -> &Fleet {
-        &self.fleet
+    pub fn cluster(&self) -> &LocalCluster {
+        &self.cluster
     }
 
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
@@ -185,7 +185,7 @@ fn lock(dir: &Path) -> anyhow::Result<File> {
 fn clean(dir: &Path) -> io::Result<()> {
     let of_nodes = (1..=NODES_MAX).flat_map(|id| ["", ".toml", ".log"].map(|end| format!("node{id}{end}")));
     let of_cluster =
-        ["tls", ADDRESSES, MAP, PORTAL, PORTAL_URL, GRANT, "client.toml", Fleet::FILE, "clock.json"].map(str::to_owned);
+        ["tls", ADDRESSES, MAP, PORTAL, PORTAL_URL, GRANT, "client.toml", LocalCluster::FILE, "clock.json"].map(str::to_owned);
     of_nodes.chain(of_cluster).try_for_each(|name| remove(&dir.join(name)))
 }
 
@@ -232,8 +232,8 @@ fn choose_portal_address(dir: &Path, random: &dyn Random, reservation: &mut Rese
 }
 
 /// Creates all certificates together, since the authority is not kept.
-fn issue_certificates(fleet: &Fleet, addresses: &[NodeAddresses]) -> anyhow::Result<()> {
-    let certificates = fleet.certificates();
+fn issue_certificates(cluster: &LocalCluster, addresses: &[NodeAddresses]) -> anyhow::Result<()> {
+    let certificates = cluster.certificates();
     if certificates.exists() {
         return Ok(());
     }
@@ -281,7 +281,7 @@ mod tests {
     fn a_second_start_finds_the_same_cluster() {
         let dir = tempfile::tempdir().unwrap();
         let first = open(dir.path(), false).unwrap();
-        let (addresses, key) = (first.addresses.clone(), first.fleet().certificates().join("client.key"));
+        let (addresses, key) = (first.addresses.clone(), first.cluster().certificates().join("client.key"));
         let key_bytes = std::fs::read(&key).unwrap();
         assert_eq!(std::fs::metadata(&key).unwrap().permissions().mode() & 0o777, 0o600);
         drop(first);
@@ -314,7 +314,7 @@ mod tests {
         std::fs::write(dir.path().join("thesis.txt"), "mine").unwrap();
         let home = open(dir.path(), false).unwrap();
         std::fs::create_dir(home.node_data(NodeId(1))).unwrap();
-        let (data, key) = (home.node_data(NodeId(1)), home.fleet().certificates().join("client.key"));
+        let (data, key) = (home.node_data(NodeId(1)), home.cluster().certificates().join("client.key"));
         let key_bytes = std::fs::read(&key).unwrap();
         drop(home);
         let _home = open(dir.path(), true).unwrap();

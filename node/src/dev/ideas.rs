@@ -63,7 +63,7 @@ impl Citizens {
         Self {
             client: client.clone(),
             program: program.to_owned(),
-            profile: home.fleet().client_profile(),
+            profile: home.cluster().client_profile(),
             portal: format!("http://{}", home.portal_address()),
             codes_file: home.dir().join(PORTAL).join("voting-codes.txt"),
         }

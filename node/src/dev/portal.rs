@@ -40,7 +40,7 @@ pub(super) fn start(
     if let Some(map) = home.map_file() {
         serve.arg("--map").arg(map);
     }
-    let admission = admit(Command::new(program), client.clone(), home.fleet().client_profile(), profile);
+    let admission = admit(Command::new(program), client.clone(), home.cluster().client_profile(), profile);
     let start = async move {
         admission.await?;
         let log = dir.join("portal.log");

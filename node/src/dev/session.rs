@@ -128,7 +128,7 @@ impl Session {
     async fn play(&mut self, play: Option<Play>, languages: &Source) -> anyhow::Result<Option<Summary>> {
         let dir = self.home.dir().display().to_string();
         self.console.say(&format_args!("certificates, data and logs are in {dir}"))?;
-        let config = Profile::load(&self.home.fleet().client_profile())?.client_config()?;
+        let config = Profile::load(&self.home.cluster().client_profile())?.client_config()?;
         let connected = Box::pin(self.drive_until_stop(connected(config, FORMATION_MAX))).await?;
         let Some(client) = connected else { return Ok(None) };
         let client = client.with_context(|| format!("no node answers; their logs are in {dir}"))?;

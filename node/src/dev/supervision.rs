@@ -1,7 +1,7 @@
 //! The node processes of a development cluster: starts and watches them, restarts those that end, and stops them
 //! together.
 //!
-//! `supervisor` keeps one of them running. [`Fleet`]'s file lists the current ones for other programs.
+//! `supervisor` keeps one of them running. [`LocalCluster`]'s file lists the current ones for other programs.
 mod supervisor;
 
 use std::collections::BTreeSet;
@@ -13,7 +13,7 @@ use std::process::ExitStatus;
 use std::time::Duration;
 
 use kvarter_cluster::NodeId;
-use kvarter_local::{Fleet, NodeProcess};
+use kvarter_local::{LocalCluster, NodeProcess};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -85,7 +85,7 @@ impl fmt::Display for ProcessChange {
 pub(super) struct Supervision {
     supervisors: JoinSet<()>,
     changes: mpsc::Receiver<ProcessChange>,
-    fleet: Fleet,
+    cluster: LocalCluster,
     /// The latest process of each node; its id is 0 before the first start.
     processes: Vec<NodeProcess>,
     running: BTreeSet<NodeId>,
@@ -110,7 +110,7 @@ impl Supervision {
                 node,
                 program: program.to_owned(),
                 launcher: launcher.map(Path::to_owned),
-                fleet: home.fleet().clone(),
+                cluster: home.cluster().clone(),
                 threads,
                 changes: sender.clone(),
                 stop: stop.clone(),
@@ -118,7 +118,7 @@ impl Supervision {
             };
             supervisors.spawn(supervisor.run());
         }
-        Self { supervisors, changes, fleet: home.fleet().clone(), processes, running: BTreeSet::new(), stop }
+        Self { supervisors, changes, cluster: home.cluster().clone(), processes, running: BTreeSet::new(), stop }
     }
 
     /// Waits for the next change. A started process is in the fleet's file when this returns. Cancel safe; `None` when
@@ -129,7 +129,7 @@ impl Supervision {
             ProcessChange::Started { node, pid } => {
                 self.running.insert(*node);
                 self.processes.iter_mut().filter(|process| process.id == node.0).for_each(|process| process.pid = *pid);
-                self.fleet.write(self.processes.iter().filter(|process| process.pid != 0))?;
+                self.cluster.write(self.processes.iter().filter(|process| process.pid != 0))?;
             }
             ProcessChange::Died { node, .. }
             | ProcessChange::Removed { node }
@@ -156,6 +156,6 @@ impl Supervision {
         while let Some(end) = self.supervisors.join_next().await {
             end.expect("a supervisor neither panics nor is aborted");
         }
-        self.fleet.remove()
+        self.cluster.remove()
     }
 }

@@ -92,18 +92,18 @@ impl Registry {
 
 impl ThrowAwayNode {
     fn start(home: &Home, zone: Option<&str>) -> anyhow::Result<Self> {
-        let mut command = home.fleet().node_command(1, &std::env::current_exe()?, None).into_std();
+        let mut command = home.cluster().node_command(1, &std::env::current_exe()?, None).into_std();
         command.arg("--stop-with-stdin");
         let is_foreign = |name: &str| FOREIGN_VARIABLES.iter().any(|prefix| name.starts_with(prefix));
         command.env_clear().envs(crate::server::environment().filter(|(name, _)| !is_foreign(name)));
         command.env("KVARTER_NODE__DISK__BALLAST_BYTES", "0").env("KVARTER_NODE__DISK__FREE_MIN_PERCENT", "0");
         command.envs(zone.map(|zone| ("KVARTER_NODE__CITY__TIME_ZONE", zone)));
-        command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(File::create(home.fleet().node_log(1))?);
+        command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(File::create(home.cluster().node_log(1))?);
         Ok(Self(command.spawn().context("the replay's node cannot be started")?))
     }
 
     async fn connect(&mut self, home: &Home) -> anyhow::Result<Client> {
-        let connection = ConnectionArguments::of_profile(home.fleet().client_profile());
+        let connection = ConnectionArguments::of_profile(home.cluster().client_profile());
         let deadline = Instant::now() + START_TIMEOUT;
         while self.0.try_wait()?.is_none() && Instant::now() < deadline {
             if let Ok(client) = connection.connect().await
@@ -114,7 +114,7 @@ impl ThrowAwayNode {
             }
             sleep(PAUSE).await;
         }
-        let log = std::fs::read_to_string(home.fleet().node_log(1))?;
+        let log = std::fs::read_to_string(home.cluster().node_log(1))?;
         Err(anyhow!("the replay's node has not started: {}", log.lines().last().unwrap_or("it has logged nothing")))
     }
 }

@@ -15,7 +15,7 @@ use kvarter_api::v1::{Device, RegistrationOutcome};
 use kvarter_api::{Client, DeviceName, Profile};
 use kvarter_local::connected;
 
-use crate::test_harness::{Fleet, TIMEOUT, kvarter};
+use crate::test_harness::{ProcessCluster, TIMEOUT, kvarter};
 
 /// A client with a token.
 pub(crate) struct Program {
@@ -25,33 +25,33 @@ pub(crate) struct Program {
 
 impl Program {
     /// Adds `client:{name}` with the bindings `grants`, each a role and its options. Returns when all nodes know them.
-    pub(crate) async fn add(fleet: &Fleet, name: &str, grants: &[&str]) -> Self {
-        let profile = fleet.profile().with_file_name(format!("programs/{name}.toml"));
-        fleet.command(&["client", "add", name, "--out", profile.to_str().unwrap()]).await;
+    pub(crate) async fn add(cluster: &ProcessCluster, name: &str, grants: &[&str]) -> Self {
+        let profile = cluster.profile().with_file_name(format!("programs/{name}.toml"));
+        cluster.command(&["client", "add", name, "--out", profile.to_str().unwrap()]).await;
         for grant in grants {
             let (role, options) = grant.split_once(' ').unwrap_or((grant, ""));
-            run(fleet, &format!("role grant {role} client:{name} {options}")).await;
+            run(cluster, &format!("role grant {role} client:{name} {options}")).await;
         }
         let config = Profile::load(&profile).unwrap().client_config().unwrap();
         let program = Self { client: connected(config, TIMEOUT).await.unwrap(), profile };
         let is_known = async |node: &Client| node.caller().await.is_ok_and(|it| it.bindings.len() == grants.len());
-        fleet.everywhere(&program.client, "the node knows the client", is_known).await;
+        cluster.everywhere(&program.client, "the node knows the client", is_known).await;
         program
     }
 
-    fn at(&self, fleet: &Fleet, node: u64) -> Client {
-        self.client.only(&fleet.only(node).config().endpoints[0]).unwrap()
+    fn at(&self, cluster: &ProcessCluster, node: u64) -> Client {
+        self.client.only(&cluster.only(node).config().endpoints[0]).unwrap()
     }
 }
 
 /// Runs a command as the admin.
-pub(crate) async fn run(fleet: &Fleet, command: &str) -> String {
-    fleet.command(&command.split_whitespace().collect::<Vec<_>>()).await
+pub(crate) async fn run(cluster: &ProcessCluster, command: &str) -> String {
+    cluster.command(&command.split_whitespace().collect::<Vec<_>>()).await
 }
 
 /// Runs a command as the admin, and returns all that it printed before it failed.
-pub(crate) async fn run_failing(fleet: &Fleet, command: &str) -> String {
-    run_as(&fleet.profile(), command, false).await
+pub(crate) async fn run_failing(cluster: &ProcessCluster, command: &str) -> String {
+    run_as(&cluster.profile(), command, false).await
 }
 
 /// Runs a command with `profile`, and returns all that it has printed.

@@ -7,7 +7,7 @@ use tokio::net::TcpListener;
 use tokio::process::ChildStdin;
 use tokio::task::JoinSet;
 
-use crate::test_harness::Fleet;
+use crate::test_harness::ProcessCluster;
 use crate::notifications::{answer, notifier};
 
 const BOILER: &str = "name: boiler
@@ -42,11 +42,11 @@ async fn says(boiler: &mut ChildStdin, reading: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_change_of_an_alarm_is_told_once() {
-    let fleet = Fleet::start().await;
+    let cluster = ProcessCluster::start().await;
     let files = tempfile::tempdir().unwrap();
-    fleet.succeed(&["kind", "put", &fleet.file("boiler.yaml", BOILER)]).await;
-    fleet.succeed(&["twin", "register", "yard/boiler", "--kind", "boiler"]).await;
-    let mut boiler = fleet.device("yard/boiler");
+    cluster.succeed(&["kind", "put", &cluster.file("boiler.yaml", BOILER)]).await;
+    cluster.succeed(&["twin", "register", "yard/boiler", "--kind", "boiler"]).await;
+    let mut boiler = cluster.device("yard/boiler");
     let mut typed = boiler.stdin.take().unwrap();
 
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -56,22 +56,22 @@ async fn each_change_of_an_alarm_is_told_once() {
     let mut receiving = JoinSet::new();
     receiving.spawn(receive(listener, Arc::clone(&told)));
     let has_told = async |words: &[&str]| {
-        fleet.eventually(&words.join(", "), async || (*told.lock().unwrap() == words).then_some(())).await;
+        cluster.eventually(&words.join(", "), async || (*told.lock().unwrap() == words).then_some(())).await;
     };
 
-    let mut sender = notifier(&fleet, files.path(), "told");
+    let mut sender = notifier(&cluster, files.path(), "told");
     says(&mut typed, "pressure=3.2").await;
     has_told(&["raised yard/boiler"]).await;
-    let shown = fleet.command(&["alarm", "acknowledge", "burst-yard-boiler", "--note", "on my way"]).await;
+    let shown = cluster.command(&["alarm", "acknowledge", "burst-yard-boiler", "--note", "on my way"]).await;
     assert_eq!(shown.trim(), "burst-yard-boiler: acknowledged");
     sender.kill().await.unwrap();
 
     // Within the hysteresis, and then over, while nobody tells it.
     says(&mut typed, "pressure=2.8").await;
     says(&mut typed, "pressure=2.4").await;
-    let alarms = async || fleet.command(&["alarm", "list"]).await;
-    fleet.eventually("it is over", async || (!alarms().await.contains("burst")).then_some(())).await;
-    let mut sender = notifier(&fleet, files.path(), "told");
+    let alarms = async || cluster.command(&["alarm", "list"]).await;
+    cluster.eventually("it is over", async || (!alarms().await.contains("burst")).then_some(())).await;
+    let mut sender = notifier(&cluster, files.path(), "told");
     has_told(&["raised yard/boiler", "cleared yard/boiler"]).await;
     sender.kill().await.unwrap();
     boiler.kill().await.unwrap();
@@ -88,10 +88,10 @@ alarms: ['full low: level > levelMax', 'quiet medium: silent for 1s clear_after 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn alarms_follow_the_limits_and_rules_that_operators_set() {
-    let fleet = Fleet::start().await;
+    let cluster = ProcessCluster::start().await;
     let has_alarms = async |expected: &[(&str, &str, &str)]| {
         let has_all = async || {
-            let listed = fleet.command(&["alarm", "list", "--json"]).await;
+            let listed = cluster.command(&["alarm", "list", "--json"]).await;
             let alarms: Vec<Json> = listed.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
             let is_listed = |(source, severity, description): &(&str, &str, &str)| {
                 alarms.iter().any(|it| {
@@ -100,16 +100,16 @@ async fn alarms_follow_the_limits_and_rules_that_operators_set() {
             };
             expected.iter().all(is_listed).then_some(())
         };
-        fleet.eventually(&format!("{expected:?}"), has_all).await;
+        cluster.eventually(&format!("{expected:?}"), has_all).await;
     };
-    fleet.succeed(&["kind", "put", &fleet.file("sump.yaml", SUMP)]).await;
-    fleet.succeed(&["twin", "register", "west/never", "--kind", "sump"]).await;
+    cluster.succeed(&["kind", "put", &cluster.file("sump.yaml", SUMP)]).await;
+    cluster.succeed(&["twin", "register", "west/never", "--kind", "sump"]).await;
     // Their alarms would have the same name.
     let sumps = ["west/pier-1", "west-pier/1"];
     for sump in sumps {
-        fleet.succeed(&["twin", "register", sump, "--kind", "sump"]).await;
-        fleet.succeed(&["twin", "set", sump, "levelMax=2"]).await;
-        let mut device = fleet.device(sump);
+        cluster.succeed(&["twin", "register", sump, "--kind", "sump"]).await;
+        cluster.succeed(&["twin", "set", sump, "levelMax=2"]).await;
+        let mut device = cluster.device(sump);
         says(&mut device.stdin.take().unwrap(), "level=3").await;
         assert!(device.wait().await.unwrap().success());
     }
@@ -117,6 +117,6 @@ async fn alarms_follow_the_limits_and_rules_that_operators_set() {
     has_alarms(&[("west/never", "medium", "has never reported")]).await;
 
     let stricter = SUMP.replace("low: level > levelMax", "critical: level > 2.5");
-    fleet.succeed(&["kind", "put", &fleet.file("sump.yaml", &stricter)]).await;
+    cluster.succeed(&["kind", "put", &cluster.file("sump.yaml", &stricter)]).await;
     has_alarms(&sumps.map(|sump| (sump, "critical", "level is 3, and the limit 2.5"))).await;
 }

@@ -9,12 +9,12 @@ use serde_json::Value as Json;
 use tokio::time::timeout;
 
 use crate::access::run;
-use crate::test_harness::{Fleet, TIMEOUT, kvarter, set};
+use crate::test_harness::{ProcessCluster, TIMEOUT, kvarter, set};
 use crate::sensors::Sensors;
 
 /// The readings of the first sensor, and the warnings about gaps.
-async fn history(fleet: &Fleet, sensors: &Sensors) -> (Json, Json) {
-    let history = run(fleet, &format!("twin history {} value --since 3h --json", sensors.devices()[0].short())).await;
+async fn history(cluster: &ProcessCluster, sensors: &Sensors) -> (Json, Json) {
+    let history = run(cluster, &format!("twin history {} value --since 3h --json", sensors.devices()[0].short())).await;
     let history: Json = serde_json::from_str(&history).unwrap();
     (history["points"].clone(), history["warnings"].clone())
 }
@@ -23,69 +23,69 @@ async fn history(fleet: &Fleet, sensors: &Sensors) -> (Json, Json) {
 async fn a_restored_town_has_its_state_history_and_audit_log_and_steers_once_it_is_confirmed() {
     let place = tempfile::tempdir().unwrap();
     let to = place.path().to_str().unwrap();
-    let fleet = Fleet::start().await;
-    let mut sensors = Sensors::connect(fleet.client()).await;
+    let cluster = ProcessCluster::start().await;
+    let mut sensors = Sensors::connect(cluster.client()).await;
     sensors.report().await;
-    run(&fleet, "twin register quay/pump --kind pump").await;
-    run(&fleet, "twin set quay/pump speed=30").await;
-    run(&fleet, "twin register quay/spare --kind pump").await;
-    run(&fleet, "twin set quay/spare speed=80").await;
-    let link = run(&fleet, "link create --crew roads --portal https://town.example").await;
-    run(&fleet, &format!("backup {to}")).await;
+    run(&cluster, "twin register quay/pump --kind pump").await;
+    run(&cluster, "twin set quay/pump speed=30").await;
+    run(&cluster, "twin register quay/spare --kind pump").await;
+    run(&cluster, "twin set quay/spare speed=80").await;
+    let link = run(&cluster, "link create --crew roads --portal https://town.example").await;
+    run(&cluster, &format!("backup {to}")).await;
     sensors.report().await;
-    let second: Json = serde_json::from_str(&run(&fleet, &format!("backup {to} --json")).await).unwrap();
+    let second: Json = serde_json::from_str(&run(&cluster, &format!("backup {to} --json")).await).unwrap();
     assert_eq!((&second["states"], &second["complete"]), (&1.into(), &true.into()), "only the meta group: {second}");
     // The node that answers may learn of the backup later.
-    let latest = async || Some(fleet.client().cluster_status().await.unwrap().latest_backup?.to_string());
-    fleet.eventually("the backup is known", async || latest().await.filter(|latest| second["time"] == *latest)).await;
-    let before = fleet.client().cluster_status().await.unwrap();
+    let latest = async || Some(cluster.client().cluster_status().await.unwrap().latest_backup?.to_string());
+    cluster.eventually("the backup is known", async || latest().await.filter(|latest| second["time"] == *latest)).await;
+    let before = cluster.client().cluster_status().await.unwrap();
     assert!(before.cluster_version >= 10, "{before:?}");
-    let readings = history(&fleet, &sensors).await;
+    let readings = history(&cluster, &sensors).await;
     assert_eq!(readings.0.as_array().map(Vec::len), Some(2));
     let chosen = timestamp(Ports::system().clock.now().0);
     let observed = SystemTime::try_from(chosen).unwrap() - Duration::from_mins(10);
     // It was observed before the chosen time, and arrives after it.
     let late = vec![("value".to_owned(), 99.0.into())];
-    let (gateway, _deliveries) = Gateway::open(fleet.client()).await.unwrap();
+    let (gateway, _deliveries) = Gateway::open(cluster.client()).await.unwrap();
     gateway.add_one(&sensors.devices()[0]).await.unwrap();
     gateway.report(&sensors.devices()[0], observed, late).await.unwrap();
-    fleet.eventually("it has arrived", async || (history(&fleet, &sensors).await != readings).then_some(())).await;
-    run(&fleet, "twin set quay/spare speed=0").await;
-    run(&fleet, "twin take-out quay/spare --note impeller --for 2d --keep all").await;
-    run(&fleet, &format!("link revoke {}", link.trim())).await;
-    run(&fleet, &format!("backup {to}")).await;
-    drop((gateway, fleet));
+    cluster.eventually("it has arrived", async || (history(&cluster, &sensors).await != readings).then_some(())).await;
+    run(&cluster, "twin set quay/spare speed=0").await;
+    run(&cluster, "twin take-out quay/spare --note impeller --for 2d --keep all").await;
+    run(&cluster, &format!("link revoke {}", link.trim())).await;
+    run(&cluster, &format!("backup {to}")).await;
+    drop((gateway, cluster));
     assert!(kvarter().args(["check-backup", to, "--complete"]).output().await.unwrap().status.success());
 
-    let fleet = Fleet::start_with(|settings| {
+    let cluster = ProcessCluster::start_with(|settings| {
         set(settings, "cluster", "restore_from", to);
         set(settings, "cluster", "restore_at", chosen.to_string());
         set(settings, "cluster", "restore_holds_orders", true);
     })
     .await;
     let pump = DeviceName::new("quay", "pump").unwrap();
-    let (gateway, mut deliveries) = Gateway::open(fleet.client()).await.unwrap();
+    let (gateway, mut deliveries) = Gateway::open(cluster.client()).await.unwrap();
     gateway.add_one(&pump).await.unwrap();
-    sensors.check_twins(fleet.client()).await;
-    let after = fleet.client().cluster_status().await.unwrap();
+    sensors.check_twins(cluster.client()).await;
+    let after = cluster.client().cluster_status().await.unwrap();
     assert!(after.town == before.town && after.cluster != before.cluster && after.unconfirmed_restore().is_some());
-    fleet.eventually("history is back", async || (history(&fleet, &sensors).await == readings).then_some(())).await;
-    assert!(run(&fleet, "audit --twin quay/pump").await.contains("speed=30"));
-    let is_revoked = async || run(&fleet, "twin list --kind link --json").await.contains("revoked").then_some(());
-    fleet.eventually("the link is revoked again", is_revoked).await;
-    let alarm = async || run(&fleet, "alarm list").await.contains("steers no device").then_some(());
-    fleet.eventually("an alarm says that it waits", alarm).await;
+    cluster.eventually("history is back", async || (history(&cluster, &sensors).await == readings).then_some(())).await;
+    assert!(run(&cluster, "audit --twin quay/pump").await.contains("speed=30"));
+    let is_revoked = async || run(&cluster, "twin list --kind link --json").await.contains("revoked").then_some(());
+    cluster.eventually("the link is revoked again", is_revoked).await;
+    let alarm = async || run(&cluster, "alarm list").await.contains("steers no device").then_some(());
+    cluster.eventually("an alarm says that it waits", alarm).await;
     assert!(deliveries.next().now_or_never().is_none(), "a device is steered before the confirmation");
-    assert_eq!(fleet.client().twin(&pump, Duration::ZERO).await.unwrap().twin.unwrap().desired.len(), 1);
+    assert_eq!(cluster.client().twin(&pump, Duration::ZERO).await.unwrap().twin.unwrap().desired.len(), 1);
 
-    run(&fleet, "restore confirm").await;
+    run(&cluster, "restore confirm").await;
     let delivery = timeout(TIMEOUT, deliveries.next()).await.unwrap().unwrap();
     assert!(
         matches!(&delivery, Delivery::Desired { settings, .. } if settings[0].value == 30.0.into()),
         "{delivery:?}"
     );
     let spare = DeviceName::new("quay", "spare").unwrap();
-    let spare = fleet.client().twin(&spare, Duration::ZERO).await.unwrap().twin.unwrap();
+    let spare = cluster.client().twin(&spare, Duration::ZERO).await.unwrap().twin.unwrap();
     assert_eq!(spare.out_of_service.unwrap().note, "impeller", "the repair began after the chosen time");
     assert_eq!(spare.desired[0].value, Some(0.0.into()));
 }

@@ -9,37 +9,37 @@ use serde_json::{Value as Json, json};
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::ChildStdin;
 
-use crate::test_harness::{Fleet, set};
+use crate::test_harness::{ProcessCluster, set};
 
 const SERVICE: &str = "city/public-transport";
 const STOPS: [&str; 4] = ["north/stop-1", "north/stop-2", "south/stop-3", "south/stop-4"];
 const DAY_S: i64 = 86_400;
 
 /// The trips that a stop shows.
-async fn shown(fleet: &Fleet, stop: &str) -> Vec<Json> {
-    let twin = fleet.twin(stop).await;
+async fn shown(cluster: &ProcessCluster, stop: &str) -> Vec<Json> {
+    let twin = cluster.twin(stop).await;
     let list: Vec<Json> = serde_json::from_str(twin["desired"]["arrivals"].as_str().unwrap_or("[]")).unwrap();
     list.chunks(4).map(|arrival| arrival[2].clone()).collect()
 }
 
 /// Waits until each stop shows the trip, or does not, while the bus reports where it is.
-async fn shows(fleet: &Fleet, bus: &mut ChildStdin, place: &[u8], expected: [bool; 4]) {
+async fn shows(cluster: &ProcessCluster, bus: &mut ChildStdin, place: &[u8], expected: [bool; 4]) {
     for (stop, is_expected) in STOPS.into_iter().zip(expected) {
         let trips = if is_expected { vec![json!("morning")] } else { Vec::new() };
         let look = async || {
             // A service that begins has heard nothing of what was reported before.
             bus.write_all(place).await.unwrap();
-            (shown(fleet, stop).await == trips).then_some(())
+            (shown(cluster, stop).await == trips).then_some(())
         };
-        fleet.eventually(&format!("{} shows {trips:?}", last_part(stop)), look).await;
+        cluster.eventually(&format!("{} shows {trips:?}", last_part(stop)), look).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn arrivals_are_predicted_across_districts_when_the_leader_is_killed() {
-    let mut fleet = Fleet::start().await;
+    let mut cluster = ProcessCluster::start().await;
     for stop in STOPS {
-        fleet.command(&["twin", "register", stop, "--kind", "bus_stop"]).await;
+        cluster.command(&["twin", "register", stop, "--kind", "bus_stop"]).await;
     }
     let now_s = Ports::system().clock.now().0 / 1_000_000;
     let yesterday = Timestamp { seconds: now_s - DAY_S, nanos: 0 }.to_string();
@@ -54,26 +54,26 @@ async fn arrivals_are_predicted_across_districts_when_the_leader_is_killed() {
         "timezone=UTC".to_owned(),
         "line=4A".to_owned(),
     ];
-    fleet.command(&["twin", "register", "north/line-4a", "--kind", "timetable"]).await;
+    cluster.command(&["twin", "register", "north/line-4a", "--kind", "timetable"]).await;
     let set = ["twin", "set", "north/line-4a"].into_iter().chain(content.iter().map(String::as_str));
-    fleet.command(&set.collect::<Vec<_>>()).await;
+    cluster.command(&set.collect::<Vec<_>>()).await;
 
-    fleet.command(&["twin", "register", "north/bus-7", "--kind", "bus"]).await;
-    let mut bus = fleet.device("north/bus-7");
+    cluster.command(&["twin", "register", "north/bus-7", "--kind", "bus"]).await;
+    let mut bus = cluster.device("north/bus-7");
     let mut bus = bus.stdin.take().unwrap();
-    fleet.automate(SERVICE).await;
+    cluster.automate(SERVICE).await;
     let place = b"tripId=morning currentStopSequence=2 currentStatus=IN_TRANSIT_TO\n";
-    shows(&fleet, &mut bus, place, [false, true, true, true]).await;
+    shows(&cluster, &mut bus, place, [false, true, true, true]).await;
 
-    fleet.kill_node_of_service("city/public-transport").await;
+    cluster.kill_node_of_service("city/public-transport").await;
     let place = b"tripId=morning currentStopSequence=4 currentStatus=IN_TRANSIT_TO\n";
-    shows(&fleet, &mut bus, place, [false, false, false, true]).await;
+    shows(&cluster, &mut bus, place, [false, false, false, true]).await;
     let is_told = async || {
-        let bus = fleet.twin("north/bus-7").await;
+        let bus = cluster.twin("north/bus-7").await;
         let departures: Vec<Json> = serde_json::from_str(bus["desired"]["departures"].as_str()?).ok()?;
         (departures.len() == 5 && departures[0] == "morning").then_some(())
     };
-    fleet.eventually("the bus is told when it may leave each stop", is_told).await;
+    cluster.eventually("the bus is told when it may leave each stop", is_told).await;
 }
 
 /// A feed with two stops and a daily trip for each of these running times.
@@ -97,10 +97,10 @@ fn feed(minutes: &[u32]) -> tempfile::TempDir {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_import_does_what_its_dry_run_says_and_a_refused_one_changes_nothing() {
-    let fleet = Fleet::start_with(|settings| set(settings, "city", "district_devices_max", 3)).await;
+    let cluster = ProcessCluster::start_with(|settings| set(settings, "city", "district_devices_max", 3)).await;
     let import = async |minutes: &[u32], options: &[&str]| {
         let feed = feed(minutes);
-        let mut command = fleet.program(&["timetable", "import", "--json"]);
+        let mut command = cluster.program(&["timetable", "import", "--json"]);
         let output = command.arg(feed.path()).args(options).output().await.unwrap();
         match output.status.code() {
             Some(0) => Ok(serde_json::from_slice::<Json>(&output.stdout).unwrap()),
@@ -109,7 +109,7 @@ async fn an_import_does_what_its_dry_run_says_and_a_refused_one_changes_nothing(
     };
     let twins = async || {
         let transit = TwinSelection { district: "districts/transit".parse().ok(), ..TwinSelection::default() };
-        let twins = fleet.client().twins(transit).collect().await.unwrap();
+        let twins = cluster.client().twins(transit).collect().await.unwrap();
         // Without reported values and versions, since the service gives each stop a reason at any time.
         twins.into_iter().map(|twin| (twin.device, twin.desired)).collect::<Vec<_>>()
     };

@@ -6,7 +6,7 @@ use kvarter_api::v1::ErrorReason;
 use kvarter_api::{ApiError, Client, ClientConfig, DeviceName};
 use kvarter_simulator::setting;
 
-use crate::test_harness::{Fleet, NODES, TIMEOUT};
+use crate::test_harness::{ProcessCluster, NODES, TIMEOUT};
 
 /// The maximum that a node accepts on one connection.
 const CALLS: u32 = 1_024;
@@ -14,9 +14,9 @@ const ROUNDS: usize = 5;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connection_bears_as_many_calls_at_once_as_it_may_have() {
-    let fleet = Fleet::start().await;
-    let device = fleet.register("harbour/building-1", "building").await;
-    let config = fleet.only(NODES[0]).config().clone();
+    let cluster = ProcessCluster::start().await;
+    let device = cluster.register("harbour/building-1", "building").await;
+    let config = cluster.only(NODES[0]).config().clone();
     let once = ClientConfig { attempts_max: 1, deadline: TIMEOUT, attempt_deadline: TIMEOUT, ..config };
     let client = Client::connect(ClientConfig { keep_alive_deadline: TIMEOUT, ..once }).await.unwrap();
 

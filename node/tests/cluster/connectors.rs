@@ -34,7 +34,7 @@ use self::provider::Provider;
 use self::pumps::Pumps;
 use self::stations::Stations;
 use self::vehicles::Vehicles;
-use crate::test_harness::{Fleet, NODES};
+use crate::test_harness::{ProcessCluster, NODES};
 
 /// For how long the cluster is seen not to answer. A connector that acknowledges too early needs milliseconds.
 const OUTAGE: Duration = Duration::from_secs(1);
@@ -61,24 +61,24 @@ async fn peers(dir: &Path) -> Vec<(&'static str, Box<dyn Peer>)> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_connector_stores_each_acknowledged_message_once_whatever_is_killed() {
-    let mut fleet = Fleet::start().await;
+    let mut cluster = ProcessCluster::start().await;
     let dir = tempfile::tempdir().unwrap();
     let peers = peers(dir.path()).await;
     for (name, peer) in &peers {
-        peer.set_up(&fleet).await;
-        case::add_client(name, &fleet, &dir.path().join(name)).await;
+        peer.set_up(&cluster).await;
+        case::add_client(name, &cluster, &dir.path().join(name)).await;
     }
-    let starts = peers.into_iter().map(|(name, peer)| Case::start(name, peer, &fleet, dir.path().join(name)));
+    let starts = peers.into_iter().map(|(name, peer)| Case::start(name, peer, &cluster, dir.path().join(name)));
     let cases = join_all(starts).await;
 
     each(&cases, async |case| case.check_first_sight().await).await;
-    lose_majority(&mut fleet, &cases).await;
-    kill_leader(&mut fleet, &cases).await;
+    lose_majority(&mut cluster, &cases).await;
+    kill_leader(&mut cluster, &cases).await;
     each(&cases, async |case| {
         case.check_bad_messages().await;
         case.flow_during(case.restart_connector()).await;
         case.flow_during(case.restart_peer()).await;
-        downlinks::check(case, &fleet).await;
+        downlinks::check(case, &cluster).await;
         // All repeats of earlier messages are in the feed before these.
         case.flow().await;
     })
@@ -93,15 +93,15 @@ async fn every_connector_stores_each_acknowledged_message_once_whatever_is_kille
         let sent = case.counts().sent;
         assert_eq!(case.counts(), Counts { sent, acknowledged: sent, stored: sent, doubled: 0 }, "{}", case.name);
     }
-    check_sessions(&fleet, &cases).await;
+    check_sessions(&cluster, &cases).await;
 }
 
 /// Each message of a station was a whole transaction of 1 kWh.
-async fn check_sessions(fleet: &Fleet, cases: &[Case]) {
+async fn check_sessions(cluster: &ProcessCluster, cases: &[Case]) {
     let of_stations = cases.iter().filter(|case| OCPP.iter().any(|(name, _)| *name == case.name));
     let sent: u32 = of_stations.map(|case| case.counts().sent).sum();
     let selection = TwinSelection { kind: Some("charging_session".to_owned()), ..TwinSelection::default() };
-    let sessions = fleet.client().twins(selection).collect().await.unwrap();
+    let sessions = cluster.client().twins(selection).collect().await.unwrap();
     let energies: Vec<_> = sessions.iter().map(|session| session.value("energy")?.number()).collect();
     assert_eq!(energies, vec![Some(1.0); sent as usize]);
 }
@@ -111,30 +111,30 @@ async fn each(cases: &[Case], step: impl AsyncFn(&Case)) {
 }
 
 /// The connectors are killed while they hold messages that they cannot commit, so only the sources can save those.
-async fn lose_majority(fleet: &mut Fleet, cases: &[Case]) {
+async fn lose_majority(cluster: &mut ProcessCluster, cases: &[Case]) {
     let before = join_all(cases.iter().map(Case::settled)).await;
     let killed = &NODES[..2];
-    fleet.kill_each(killed).await;
+    cluster.kill_each(killed).await;
     let outage = async {
         each(cases, async |case| case.holds_messages().await).await;
-        let read = timeout(OUTAGE, fleet.client().twin(&cases[0].twin(), Duration::ZERO)).await;
+        let read = timeout(OUTAGE, cluster.client().twin(&cases[0].twin(), Duration::ZERO)).await;
         assert!(!matches!(read, Ok(Ok(_))), "the cluster still answers");
         for (case, before) in cases.iter().zip(before) {
             assert_eq!(case.confirmed(), before, "{} acknowledges without a commit", case.name);
             case.kill_connector().await;
         }
-        fleet.bring_back(killed).await;
+        cluster.bring_back(killed).await;
         cases.iter().for_each(Case::start_connector);
     };
     join(each(cases, async |case| case.flow().await), outage).await;
 }
 
-async fn kill_leader(fleet: &mut Fleet, cases: &[Case]) {
-    let leader = fleet.leader_of(case::DISTRICT).await;
+async fn kill_leader(cluster: &mut ProcessCluster, cases: &[Case]) {
+    let leader = cluster.leader_of(case::DISTRICT).await;
     // The last case is among the fastest, so the others are still sending.
     let (last, others) = cases.split_last().unwrap();
-    join(each(others, async |case| case.flow().await), last.flow_during(fleet.kill(leader))).await;
-    fleet.bring_back(&[leader]).await;
+    join(each(others, async |case| case.flow().await), last.flow_during(cluster.kill(leader))).await;
+    cluster.bring_back(&[leader]).await;
 }
 
 /// Past the test harness, which hides what passing tests print.

@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::feed::first_error;
-use crate::test_harness::{Fleet, NODES, TIMEOUT};
+use crate::test_harness::{ProcessCluster, NODES, TIMEOUT};
 use crate::lamps::{level, set_level};
 
 const KIND: &str = "luminaire";
@@ -27,10 +27,10 @@ async fn loss_of_stream(mut events: GatewayEvents) -> ApiError {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn whoever_waits_at_a_node_that_is_cut_off_hears_of_it() {
-    let mut fleet = Fleet::start().await;
-    let lamp = fleet.register("district-1/lamp-1", KIND).await;
+    let mut cluster = ProcessCluster::start().await;
+    let lamp = cluster.register("district-1/lamp-1", KIND).await;
     // It stops resuming soon, so that the stream reports why it was disconnected.
-    let config = fleet.only(NODES[0]).config().clone();
+    let config = cluster.only(NODES[0]).config().clone();
     let client = Client::connect(ClientConfig { resume_deadline: Duration::from_secs(1), ..config }).await.unwrap();
 
     let command_timeout = Some(COMMAND_TIMEOUT.try_into().unwrap());
@@ -51,10 +51,10 @@ async fn whoever_waits_at_a_node_that_is_cut_off_hears_of_it() {
     });
     let mut ordering = JoinSet::new();
     ordering.spawn(async move { waves.next().await });
-    let is_ordered = async || fleet.read(&lamp.short()).await.filter(|twin| twin.open_commands.len() == 2);
-    fleet.eventually("the first wave is issued", is_ordered).await;
+    let is_ordered = async || cluster.read(&lamp.short()).await.filter(|twin| twin.open_commands.len() == 2);
+    cluster.eventually("the first wave is issued", is_ordered).await;
 
-    fleet.kill_each(&NODES[1..]).await;
+    cluster.kill_each(&NODES[1..]).await;
     let end_of_feed = first_error(async || feed.next().await);
     let end_of_watch = first_error(async || watch.next().await);
     let all = async { tokio::join!(end_of_feed, loss_of_stream(events), end_of_watch, ordering.join_next()) };

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
 use std::time::Duration;
 
-use kvarter_local::{Fleet, Signal, signal};
+use kvarter_local::{LocalCluster, Signal, signal};
 use kvarter_testing::eventually;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, BufReader};
@@ -55,12 +55,12 @@ impl Playing {
         // Written once the simulation has begun.
         let clock = data.join("clock.json");
         eventually("the town has a clock", async || clock.exists()).await;
-        let fleet = Fleet::open(&data.join("fleet.json")).unwrap();
-        let nodes = fleet.nodes().unwrap();
+        let cluster = LocalCluster::open(&data.join("fleet.json")).unwrap();
+        let nodes = cluster.nodes().unwrap();
         let addresses = nodes.iter().flat_map(|node| [&node.api_address, &node.admin_address]);
         let addresses: Vec<SocketAddr> = addresses.map(|address| address.parse().unwrap()).collect();
         assert_eq!(addresses.len(), 6);
-        Self { process, addresses, profile: fleet.client_profile() }
+        Self { process, addresses, profile: cluster.client_profile() }
     }
 
     /// The energy in kWh that lighting reports as used in a district.

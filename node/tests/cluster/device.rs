@@ -5,21 +5,21 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::ChildStdout;
 use tokio::time::timeout;
 
-use crate::test_harness::{Fleet, TIMEOUT};
+use crate::test_harness::{ProcessCluster, TIMEOUT};
 
 const LAMP: &str = "yard/lamp";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn values_are_read_as_the_kind_says_and_refused_ones_are_named() {
-    let fleet = Fleet::single().await;
-    fleet.command(&["twin", "register", "yard/order", "--kind", "work_order"]).await;
-    fleet.command(&["twin", "set", "yard/order", "description=4711"]).await;
-    let order = fleet.twin("yard/order").await;
+    let cluster = ProcessCluster::single().await;
+    cluster.command(&["twin", "register", "yard/order", "--kind", "work_order"]).await;
+    cluster.command(&["twin", "set", "yard/order", "description=4711"]).await;
+    let order = cluster.twin("yard/order").await;
     assert_eq!(order["desired"]["description"], "4711");
 
-    fleet.command(&["twin", "register", "yard/air", "--kind", "air_quality"]).await;
+    cluster.command(&["twin", "register", "yard/air", "--kind", "air_quality"]).await;
     let mut device =
-        fleet.program(&["device", "yard/air"]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        cluster.program(&["device", "yard/air"]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     device.stdin.take().unwrap().write_all(b"temperature=nan pm10=12.5\n").await.unwrap();
     let ended = timeout(TIMEOUT, device.wait_with_output()).await.expect("it ends").unwrap();
     let told = String::from_utf8(ended.stdout).unwrap();
@@ -35,24 +35,24 @@ async fn said(lines: &mut Lines<BufReader<ChildStdout>>, text: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_device_goes_on_after_a_second_gateway_and_after_it_was_retired() {
-    let fleet = Fleet::single().await;
+    let cluster = ProcessCluster::single().await;
     let register = ["twin", "register", LAMP, "--kind", "luminaire"];
-    fleet.command(&register).await;
-    let mut device = fleet.program(&["device", LAMP, "--obey"]);
+    cluster.command(&register).await;
+    let mut device = cluster.program(&["device", LAMP, "--obey"]);
     let mut device = device.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let (mut typed, mut lines) = (device.stdin.take().unwrap(), BufReader::new(device.stdout.take().unwrap()).lines());
     said(&mut lines, "you are").await;
 
-    fleet.command(&["device", LAMP]).await;
-    fleet.command(&["command", "send", LAMP, "set_level", "level=50", "--watch"]).await;
+    cluster.command(&["device", LAMP]).await;
+    cluster.command(&["command", "send", LAMP, "set_level", "level=50", "--watch"]).await;
     said(&mut lines, "set_level").await;
 
-    fleet.command(&["twin", "retire", LAMP]).await;
+    cluster.command(&["twin", "retire", LAMP]).await;
     typed.write_all(b"dimmingLevel=1\n").await.unwrap();
     said(&mut lines, "no longer registered").await;
-    fleet.command(&register).await;
+    cluster.command(&register).await;
     typed.write_all(b"dimmingLevel=2\n").await.unwrap();
     drop(typed);
     said(&mut lines, "readings are stored").await;
-    assert_eq!(fleet.read(LAMP).await.unwrap().value("dimmingLevel"), Some(&2.0.into()));
+    assert_eq!(cluster.read(LAMP).await.unwrap().value("dimmingLevel"), Some(&2.0.into()));
 }

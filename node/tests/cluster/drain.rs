@@ -5,7 +5,7 @@ use std::time::Duration;
 use kvarter_api::v1::ClusterStatus;
 use tokio::time::Instant;
 
-use crate::test_harness::{Fleet, NODES};
+use crate::test_harness::{ProcessCluster, NODES};
 use crate::sensors::Sensors;
 
 fn leaders(status: &ClusterStatus) -> BTreeSet<Option<u64>> {
@@ -14,44 +14,44 @@ fn leaders(status: &ClusterStatus) -> BTreeSet<Option<u64>> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_drained_node_has_handed_its_shards_over_when_it_ends() {
-    let mut fleet = Fleet::start().await;
-    let mut sensors = Sensors::connect(fleet.client()).await;
+    let mut cluster = ProcessCluster::start().await;
+    let mut sensors = Sensors::connect(cluster.client()).await;
     sensors.report().await;
     let leads = async || {
-        let status = fleet.client().cluster_status().await.ok()?;
+        let status = cluster.client().cluster_status().await.ok()?;
         status.nodes.iter().find(|node| node.shards_led > 0).map(|node| node.id)
     };
-    let drained = fleet.eventually("a node leads a shard", leads).await;
+    let drained = cluster.eventually("a node leads a shard", leads).await;
 
     sensors.send_round().await;
-    let status = fleet.terminate(drained).await;
+    let status = cluster.terminate(drained).await;
     assert!(status.success(), "{status}");
     for node in NODES.into_iter().filter(|node| *node != drained) {
-        let leaders = leaders(&fleet.only(node).cluster_status().await.expect("a status"));
+        let leaders = leaders(&cluster.only(node).cluster_status().await.expect("a status"));
         assert!(!leaders.contains(&None) && !leaders.contains(&Some(drained)), "node {node} sees {leaders:?}");
     }
     sensors.report().await;
-    sensors.check_twins(fleet.client()).await;
+    sensors.check_twins(cluster.client()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_drained_node_leads_nothing_until_that_is_undone() {
-    let fleet = Fleet::start().await;
-    let mut sensors = Sensors::connect(fleet.client()).await;
+    let cluster = ProcessCluster::start().await;
+    let mut sensors = Sensors::connect(cluster.client()).await;
     let led = async || {
-        let status = fleet.client().cluster_status().await.ok()?;
+        let status = cluster.client().cluster_status().await.ok()?;
         let is_led = status.shards.iter().all(|shard| shard.leader.is_some());
         let nodes = status.nodes.iter().map(|node| (node.id, (node.shards_led, node.drained)));
         is_led.then(|| nodes.collect::<BTreeMap<_, _>>())
     };
     let leader = async || led().await?.into_iter().find(|(_, (shards, _))| *shards > 0).map(|(node, _)| node);
-    let drained = fleet.eventually("a node leads a shard", leader).await;
+    let drained = cluster.eventually("a node leads a shard", leader).await;
 
     // Through another node.
     let other = NODES.into_iter().find(|node| *node != drained).unwrap();
-    fleet.only(other).drain_node(drained, false).await.expect("drained");
+    cluster.only(other).drain_node(drained, false).await.expect("drained");
     let is_relieved = async || (led().await?[&drained] == (0, true)).then_some(());
-    fleet.eventually("the node leads nothing", is_relieved).await;
+    cluster.eventually("the node leads nothing", is_relieved).await;
     // Leadership would return to the preferred nodes after 2 s, shard by shard.
     let until = Instant::now() + Duration::from_secs(5);
     while Instant::now() < until {
@@ -60,11 +60,11 @@ async fn a_drained_node_leads_nothing_until_that_is_undone() {
             assert_eq!(led[&drained], (0, true));
         }
     }
-    fleet.command(&["cluster", "drain", &drained.to_string(), "--undo"]).await;
+    cluster.command(&["cluster", "drain", &drained.to_string(), "--undo"]).await;
     let leads_again = async || {
         let (shards, is_drained) = led().await?[&drained];
         (shards > 0 && !is_drained).then_some(())
     };
-    fleet.eventually("the node leads again", leads_again).await;
-    sensors.check_twins(fleet.client()).await;
+    cluster.eventually("the node leads again", leads_again).await;
+    sensors.check_twins(cluster.client()).await;
 }

@@ -11,13 +11,13 @@ use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
 use crate::connectors::mosquitto::Mosquitto;
-use crate::test_harness::{Fleet, TIMEOUT, kvarter};
+use crate::test_harness::{ProcessCluster, TIMEOUT, kvarter};
 
 const FILE: &str = "edge.toml";
 
 /// A cluster, a broker, and the directory of an `edge.toml`.
 struct Town {
-    fleet: Fleet,
+    cluster: ProcessCluster,
     broker: Mosquitto,
     dir: TempDir,
 }
@@ -32,7 +32,7 @@ impl Town {
     async fn start() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let broker = Mosquitto::plain_pumps(&dir.path().join("broker")).await;
-        Self { fleet: Fleet::start().await, broker, dir }
+        Self { cluster: ProcessCluster::start().await, broker, dir }
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -50,8 +50,8 @@ impl Town {
 
     /// Writes the file with these tables after `[cluster]`, and returns the number of its last line.
     fn write(&self, tables: &[&str]) -> usize {
-        let endpoints = json!(self.fleet.config().endpoints);
-        let ca = json!(self.fleet.certificates().join("ca.pem"));
+        let endpoints = json!(self.cluster.config().endpoints);
+        let ca = json!(self.cluster.certificates().join("ca.pem"));
         let text = format!("[cluster]\nendpoints = {endpoints}\nca = {ca}\n\n{}\n", tables.join("\n\n"));
         std::fs::write(self.path(FILE), &text).unwrap();
         text.lines().count()
@@ -68,7 +68,7 @@ impl Town {
     /// Runs a command that takes the file, with the admin's profile at hand. Returns its exit code and its output.
     async fn json(&self, words: &str) -> (i32, Json) {
         let mut command = self.command(&format!("{words} --config {FILE} --json"));
-        let running = command.env("KVARTER_PROFILE", self.fleet.profile()).output();
+        let running = command.env("KVARTER_PROFILE", self.cluster.profile()).output();
         let output = timeout(TIMEOUT, running).await.expect("it ends").unwrap();
         let json = serde_json::from_slice(&output.stdout);
         let json = json.unwrap_or_else(|_| panic!("{words}: {}", String::from_utf8_lossy(&output.stderr)));
@@ -89,12 +89,12 @@ impl Town {
 
     /// The parts in `cluster status`, ordered by name; `None` if it could not read them.
     async fn parts(&self) -> Option<Vec<Json>> {
-        let output = self.fleet.program(&["cluster", "status", "--json"]).output().await.unwrap();
+        let output = self.cluster.program(&["cluster", "status", "--json"]).output().await.unwrap();
         serde_json::from_slice::<Json>(&output.stdout).ok()?["parts"].as_array().cloned()
     }
 
     async fn wait_until(&self, what: &str, is_reached: impl Fn() -> bool) {
-        self.fleet.eventually(what, async || is_reached().then_some(())).await;
+        self.cluster.eventually(what, async || is_reached().then_some(())).await;
     }
 
     /// Publishes once, as soon as the broker keeps messages for the source.

@@ -4,7 +4,7 @@ use kvarter_api::v1::{ErrorReason, Fact, Position, SubscribeRequest, fact};
 use tokio::time::timeout;
 
 use crate::feed;
-use crate::test_harness::{Fleet, TIMEOUT};
+use crate::test_harness::{ProcessCluster, TIMEOUT};
 use crate::members::is_at_rest;
 use crate::sensors::Sensors;
 
@@ -27,32 +27,32 @@ async fn until_retired(client: &Client, cursors: &[Position], devices: usize) ->
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_node_tells_the_same_facts_also_of_devices_that_are_retired_since() {
-    let mut fleet = Fleet::start().await;
-    fleet.join(4);
+    let mut cluster = ProcessCluster::start().await;
+    cluster.join(4);
     let is_spread = async || {
-        let status = fleet.client().cluster_status().await.ok()?;
+        let status = cluster.client().cluster_status().await.ok()?;
         let joined = status.nodes.iter().find(|node| node.id == 4)?;
         (joined.replicas == 3 && is_at_rest(&status)).then_some(())
     };
-    fleet.eventually("every node lacks one of four shards", is_spread).await;
+    cluster.eventually("every node lacks one of four shards", is_spread).await;
     let ahead = Position { shard: 1, index: 1_000_000, ordinal: 0 };
     for node in [1, 2, 3, 4] {
         let request = SubscribeRequest { cursors: vec![ahead], ..SubscribeRequest::default() };
-        let refused = fleet.only(node).subscribe(request).await.expect_err("no feed is so long");
+        let refused = cluster.only(node).subscribe(request).await.expect_err("no feed is so long");
         assert_eq!(refused.reason(), Some(ErrorReason::Invalid), "node {node}: {refused}");
     }
 
-    let mut sensors = Sensors::connect(fleet.client()).await;
-    let cursors = feed::cursors(fleet.client()).await;
+    let mut sensors = Sensors::connect(cluster.client()).await;
+    let cursors = feed::cursors(cluster.client()).await;
     sensors.report().await;
     for device in sensors.devices() {
-        fleet.client().retire(device).await.expect("retired");
+        cluster.client().retire(device).await.expect("retired");
     }
     let devices = sensors.devices().len();
-    let expected = until_retired(&fleet.only(1), &cursors, devices).await;
+    let expected = until_retired(&cluster.only(1), &cursors, devices).await;
     assert_eq!(expected.len(), 2 * devices, "a reading and the end of each device");
     for node in [2, 3, 4] {
-        let facts = until_retired(&fleet.only(node), &cursors, devices).await;
+        let facts = until_retired(&cluster.only(node), &cursors, devices).await;
         assert!(facts == expected, "node {node} tells {facts:?}, node 1 {expected:?}");
     }
 }

@@ -1,5 +1,5 @@
 //! The Rust client's example for integrators, as it is today and as it was released.
-use crate::test_harness::Fleet;
+use crate::test_harness::ProcessCluster;
 
 #[expect(dead_code, reason = "`main` is for those who run it by itself")]
 #[path = "../../api/examples/lamp.rs"]
@@ -16,13 +16,13 @@ mod released_lamp_with_hand_back;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_example_dims_its_lamp() {
-    let fleet = Fleet::single().await;
-    let lamp = fleet.register("harbour/lamp-9", "luminaire").await;
-    assert_eq!(lamp::connect(fleet.client(), &lamp).await.unwrap().to_string(), "40");
-    let lamp = fleet.register("quay/lamp-9", "luminaire").await;
-    assert_eq!(released_lamp::connect(fleet.client(), &lamp).await.unwrap().to_string(), "40");
-    let lamp = fleet.register("pier/lamp-9", "luminaire").await;
-    assert_eq!(released_lamp_with_gateway::connect(fleet.client(), &lamp).await.unwrap().to_string(), "40");
-    let lamp = fleet.register("dock/lamp-9", "luminaire").await;
-    assert_eq!(released_lamp_with_hand_back::connect(fleet.client(), &lamp).await.unwrap().to_string(), "40");
+    let cluster = ProcessCluster::single().await;
+    let lamp = cluster.register("harbour/lamp-9", "luminaire").await;
+    assert_eq!(lamp::connect(cluster.client(), &lamp).await.unwrap().to_string(), "40");
+    let lamp = cluster.register("quay/lamp-9", "luminaire").await;
+    assert_eq!(released_lamp::connect(cluster.client(), &lamp).await.unwrap().to_string(), "40");
+    let lamp = cluster.register("pier/lamp-9", "luminaire").await;
+    assert_eq!(released_lamp_with_gateway::connect(cluster.client(), &lamp).await.unwrap().to_string(), "40");
+    let lamp = cluster.register("dock/lamp-9", "luminaire").await;
+    assert_eq!(released_lamp_with_hand_back::connect(cluster.client(), &lamp).await.unwrap().to_string(), "40");
 }

@@ -5,7 +5,7 @@ use kvarter_simulator::setting;
 use tokio::time::timeout;
 
 use crate::feed::cursors;
-use crate::test_harness::{Fleet, NODES, TIMEOUT, SHARDS, set};
+use crate::test_harness::{ProcessCluster, NODES, TIMEOUT, SHARDS, set};
 
 const ATTRIBUTE: &str = "temperatureSetpoint";
 /// The minimum setting of a node; its shards share it with the meta group.
@@ -24,19 +24,19 @@ async fn order(client: &Client, device: &DeviceName, number: u32) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_it() {
-    let mut fleet = Fleet::start_with(|settings| {
+    let mut cluster = ProcessCluster::start_with(|settings| {
         set(settings, "retention", "entries", i64::from(KEPT));
         set(settings, "history", "file_rows", 500);
     })
     .await;
-    let client = &fleet.client().clone();
-    let device = fleet.register("harbour/hall", "building").await;
+    let client = &cluster.client().clone();
+    let device = cluster.register("harbour/hall", "building").await;
     let begin = cursors(client).await;
     for number in 1..=WRITES {
         order(client, &device, number).await;
     }
 
-    let (mut feed, told) = fleet
+    let (mut feed, told) = cluster
         .eventually("the beginning is gone", async || {
             let request = SubscribeRequest { cursors: begin.clone(), ..SubscribeRequest::default() };
             let mut feed = client.subscribe(request).await.ok()?;
@@ -54,9 +54,9 @@ async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_i
     let cursor = begin.iter().find(|cursor| cursor.shard == from.shard).expect("a shard of the cursors");
     assert_eq!((from.index, from.ordinal), (cursor.index, cursor.ordinal));
     assert!(to.index > from.index, "{told:?}");
-    assert_purged(&fleet, to).await;
+    assert_purged(&cluster, to).await;
 
-    let twin = fleet.read(&device.short()).await.expect("what was in the gap is in the twin");
+    let twin = cluster.read(&device.short()).await.expect("what was in the gap is in the twin");
     assert_eq!(twin.desired[0].value, Some(setpoint(WRITES).into()));
     // Nothing is missing between the end of the last gap and the end of the feed.
     let mut seen = Vec::new();
@@ -66,7 +66,7 @@ async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_i
         if let Some(gap) = message.gap {
             let (begins, ends) = (gap.from.expect("a gap begins"), gap.to.expect("a gap ends"));
             assert!(begins.shard == to.shard && (to.index..ends.index).contains(&begins.index), "{gap:?} after {to:?}");
-            assert_purged(&fleet, ends).await;
+            assert_purged(&cluster, ends).await;
             to = ends;
             seen.clear();
         }
@@ -79,9 +79,9 @@ async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_i
     assert_eq!(seen, (first..=WRITES).map(setpoint).collect::<Vec<_>>());
 
     // A node that has lost its history gets it from the others, although the log no longer has it.
-    fleet.kill(3).await;
-    std::fs::remove_dir_all(fleet.data_dir(3).join("history")).unwrap();
-    fleet.bring_back(&[3]).await;
+    cluster.kill(3).await;
+    std::fs::remove_dir_all(cluster.data_dir(3).join("history")).unwrap();
+    cluster.bring_back(&[3]).await;
     let mut number = WRITES;
     let request =
         GetTwinHistoryRequest { name: device.to_string(), attribute: ATTRIBUTE.to_owned(), ..Default::default() };
@@ -90,17 +90,17 @@ async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_i
             number += 1;
             order(client, &device, number).await;
         }
-        let known = fleet.only(3).twin_history(request.clone()).await.ok()?;
+        let known = cluster.only(3).twin_history(request.clone()).await.ok()?;
         (known.events.first()?.value == Some(setpoint(1).into())).then_some(())
     };
-    fleet.eventually("node 3 knows the first setpoint", is_whole).await;
+    cluster.eventually("node 3 knows the first setpoint", is_whole).await;
 }
 
 /// One node suffices, since the feed does not wait for a replica that is slow to say what it keeps.
-async fn assert_purged(fleet: &Fleet, position: Position) {
+async fn assert_purged(cluster: &ProcessCluster, position: Position) {
     let mut replicas = Vec::new();
     for node in NODES {
-        replicas.extend(fleet.only(node).local_replicas(false).await.expect("the node answers").replicas);
+        replicas.extend(cluster.only(node).local_replicas(false).await.expect("the node answers").replicas);
     }
     replicas.retain(|replica| replica.shard == position.shard);
     assert!(replicas.iter().any(|replica| replica.first_index > position.index), "all still have {position:?}");

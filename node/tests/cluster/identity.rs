@@ -6,7 +6,7 @@ use kvarter_api::{ApiError, Client, ClientConfig, TlsIdentity};
 use kvarter_cluster::NodeId;
 use kvarter_node::dev::Authority;
 
-use crate::test_harness::{Fleet, NODES};
+use crate::test_harness::{ProcessCluster, NODES};
 
 /// Requests the status with this identity.
 async fn status(config: ClientConfig) -> Result<ClusterStatus, ApiError> {
@@ -21,8 +21,8 @@ async fn status(config: ClientConfig) -> Result<ClusterStatus, ApiError> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn certificates_of_another_authority_and_of_nodes_are_refused() {
-    let fleet = Fleet::start().await;
-    let config = fleet.config();
+    let cluster = ProcessCluster::start().await;
+    let config = cluster.config();
     status(config.clone()).await.expect("the right certificate is accepted");
 
     let stranger = Authority::new().unwrap().client("dev").unwrap();
@@ -36,7 +36,7 @@ async fn certificates_of_another_authority_and_of_nodes_are_refused() {
     let with_strange_authority = TlsIdentity { ca_pem: stranger.ca_pem, ..config.tls.clone() };
     status(ClientConfig { tls: with_strange_authority, ..config.clone() }).await.expect_err("a strange cluster");
 
-    let read = |end: &str| std::fs::read(fleet.certificates().join(format!("node1.{end}"))).unwrap();
+    let read = |end: &str| std::fs::read(cluster.certificates().join(format!("node1.{end}"))).unwrap();
     let of_a_node = TlsIdentity { certificate_pem: read("pem"), key_pem: read("key"), ..config.tls.clone() };
     let refused = status(ClientConfig { tls: of_a_node, ..config }).await.expect_err("a node is no client");
     assert_eq!(refused.reason(), Some(ErrorReason::Unauthenticated), "{refused}");
@@ -44,8 +44,8 @@ async fn certificates_of_another_authority_and_of_nodes_are_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn renewed_certificates_are_used_without_a_restart_and_broken_ones_are_not() {
-    let mut fleet = Fleet::start().await;
-    let (config, files) = (fleet.config(), fleet.certificates());
+    let mut cluster = ProcessCluster::start().await;
+    let (config, files) = (cluster.config(), cluster.certificates());
     let at = |node: u64, tls: &TlsIdentity| {
         let endpoints = vec![config.endpoints[usize::try_from(node).unwrap() - 1].clone()];
         status(ClientConfig { endpoints, tls: tls.clone(), ..config.clone() })
@@ -65,11 +65,11 @@ async fn renewed_certificates_are_used_without_a_restart_and_broken_ones_are_not
     std::fs::write(files.join("ca.pem"), both).unwrap();
     for node in [2, 3] {
         let is_trusted = async || at(node, &trusts_old).await.ok();
-        fleet.eventually(&format!("node {node} trusts the new authority"), is_trusted).await;
+        cluster.eventually(&format!("node {node} trusts the new authority"), is_trusted).await;
     }
     at(1, &config.tls).await.expect("a node with broken files goes on with what it has");
     std::fs::write(files.join("node1.pem"), ours).unwrap();
-    fleet.eventually("node 1 trusts it too", async || at(1, &trusts_old).await.ok()).await;
+    cluster.eventually("node 1 trusts it too", async || at(1, &trusts_old).await.ok()).await;
 
     for node in NODES {
         let fresh = authority.node(NodeId(node)).unwrap();
@@ -78,18 +78,18 @@ async fn renewed_certificates_are_used_without_a_restart_and_broken_ones_are_not
     }
     for node in NODES {
         let is_renewed = async || at(node, &trusts_new).await.ok();
-        fleet.eventually(&format!("node {node} shows its new certificate"), is_renewed).await;
+        cluster.eventually(&format!("node {node} shows its new certificate"), is_renewed).await;
     }
     // The nodes reconnect to each other with the new certificates.
     let sees = async |node, other, reachable| {
         let status = at(node, &trusts_new).await.ok()?;
         status.nodes.iter().find(|each| each.id == other).filter(|each| each.reachable == reachable).map(drop)
     };
-    fleet.kill(3).await;
-    fleet.eventually("node 1 misses node 3", async || sees(1, 3, false).await).await;
-    fleet.restart(3);
+    cluster.kill(3).await;
+    cluster.eventually("node 1 misses node 3", async || sees(1, 3, false).await).await;
+    cluster.restart(3);
     for (node, other) in [(1, 3), (2, 3), (3, 1), (3, 2)] {
         let is_back = async || sees(node, other, true).await;
-        fleet.eventually(&format!("node {node} reaches node {other}"), is_back).await;
+        cluster.eventually(&format!("node {node} reaches node {other}"), is_back).await;
     }
 }

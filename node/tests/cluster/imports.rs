@@ -4,43 +4,43 @@ use std::collections::BTreeMap;
 use kvarter_api::v1::Point;
 use serde_json::{Value as Json, json};
 
-use crate::test_harness::{Fleet, set};
+use crate::test_harness::{ProcessCluster, set};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_later_list_does_not_mention_stays_and_a_wrong_list_is_undone() {
-    let fleet = Fleet::single().await;
+    let cluster = ProcessCluster::single().await;
     for list in [
         "device,kind,latitude,longitude,street\nharbour/lamp-1,luminaire,56.15,10.2,Algade\n",
         "device,kind,pole\nharbour/lamp-1,luminaire,0042\n",
     ] {
-        fleet.command(&["twin", "import", &fleet.file("list.csv", list)]).await;
+        cluster.command(&["twin", "import", &cluster.file("list.csv", list)]).await;
     }
-    let device = fleet.read("harbour/lamp-1").await.unwrap().device.unwrap();
+    let device = cluster.read("harbour/lamp-1").await.unwrap().device.unwrap();
     assert_eq!(device.location, Some(Point { latitude: 56.15, longitude: 10.2 }));
     let labels = [("pole", "0042"), ("street", "Algade")].map(|(key, value)| (key.to_owned(), value.to_owned()));
     assert_eq!(device.labels, BTreeMap::from(labels));
 
-    let wrong = fleet
+    let wrong = cluster
         .file("wrong.csv", "device,kind,pole,minimumLevel\nharbour/lamp-1,luminaire,7,3\nquay/new,luminaire,8,3\n");
-    let totals: Json = fleet.command(&["twin", "import", &wrong, "--json"]).await.parse().unwrap();
+    let totals: Json = cluster.command(&["twin", "import", &wrong, "--json"]).await.parse().unwrap();
     let id = totals["import_id"].as_str().unwrap();
-    assert_eq!(fleet.command(&["import", "list"]).await.matches(id).count(), 2);
-    fleet.command(&["twin", "set", "quay/new", "minimumLevel=40"]).await;
-    let undone = fleet.command(&["import", "undo", id]).await;
+    assert_eq!(cluster.command(&["import", "list"]).await.matches(id).count(), 2);
+    cluster.command(&["twin", "set", "quay/new", "minimumLevel=40"]).await;
+    let undone = cluster.command(&["import", "undo", id]).await;
     assert!(
         undone.contains("quay/new: is new, but was used or changed since, or it or another listed device was moved"),
         "{undone}"
     );
-    assert_eq!(fleet.read("harbour/lamp-1").await.unwrap().device.unwrap(), device);
+    assert_eq!(cluster.read("harbour/lamp-1").await.unwrap().device.unwrap(), device);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_list_is_checked_before_anything_is_registered_and_its_export_changes_nothing() {
-    let fleet = Fleet::start_with(|settings| set(settings, "city", "district_devices_max", 4)).await;
+    let cluster = ProcessCluster::start_with(|settings| set(settings, "city", "district_devices_max", 4)).await;
     // The exit code, the last line of the result, and the error.
     let import = async |list: &str, options: &[&str]| {
-        let mut command = fleet.program(&["twin", "import", "--json", "--district", "works"]);
-        let output = command.arg(fleet.file("list", list)).args(options).output().await.unwrap();
+        let mut command = cluster.program(&["twin", "import", "--json", "--district", "works"]);
+        let output = command.arg(cluster.file("list", list)).args(options).output().await.unwrap();
         let last = String::from_utf8(output.stdout).unwrap().lines().last().map(|line| line.parse::<Json>().unwrap());
         (output.status.code().unwrap(), last.unwrap_or_default(), String::from_utf8(output.stderr).unwrap())
     };
@@ -53,7 +53,7 @@ async fn a_list_is_checked_before_anything_is_registered_and_its_export_changes_
     assert_eq!((code, &totals["new"], &totals["refused"]), (1, &json!(3), &json!(1)));
     let missing = "row 3: tank refers to `works/t9`, which is neither registered nor in this file";
     assert_eq!(totals["warnings"].as_array().unwrap().last().unwrap(), missing);
-    assert_eq!(fleet.read("works/t1").await.unwrap().value("capacity"), Some(&800.0.into()));
+    assert_eq!(cluster.read("works/t1").await.unwrap().value("capacity"), Some(&800.0.into()));
 
     let (code, _, error) = import("id\nl1\nl2\n", &["--kind", "luminaire"]).await;
     assert!(code == 1 && error.contains("would have 5 devices, and may have 4"), "{error}");
@@ -62,7 +62,7 @@ async fn a_list_is_checked_before_anything_is_registered_and_its_export_changes_
     assert_eq!(plan["warnings"], json!(["row 2: tank refers to `works/p1`, which is no water_tank"]));
 
     for format in ["--csv", "--geojson"] {
-        let (code, totals, error) = import(&fleet.command(&["twin", "list", format]).await, &[]).await;
+        let (code, totals, error) = import(&cluster.command(&["twin", "list", format]).await, &[]).await;
         assert_eq!((code, &totals["registered"], &totals["unchanged"]), (0, &json!(0), &json!(3)), "{error}");
     }
 }

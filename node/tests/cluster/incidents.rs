@@ -5,7 +5,7 @@ use std::time::SystemTime;
 use kvarter_api::{DeviceName, Gateway};
 use tokio::task::JoinSet;
 
-use crate::test_harness::Fleet;
+use crate::test_harness::ProcessCluster;
 use crate::notifications::{Webhooks, notifier};
 
 const PLAYBOOK: &str = "name: fires
@@ -21,49 +21,49 @@ steps:
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_killed_node_repeats_and_loses_no_step_of_a_playbook() {
-    let mut fleet = Fleet::start().await;
+    let mut cluster = ProcessCluster::start().await;
     let (dir, mut tasks) = (tempfile::tempdir().unwrap(), JoinSet::new());
-    fleet.command(&["incident", "playbook", "apply", &fleet.file("fires.yaml", PLAYBOOK)]).await;
+    cluster.command(&["incident", "playbook", "apply", &cluster.file("fires.yaml", PLAYBOOK)]).await;
     let webhooks = Webhooks::start(dir.path(), &mut tasks).await;
     webhooks.is_repaired.store(true, Ordering::Relaxed);
-    let _notifier = notifier(&fleet, dir.path(), "only");
-    fleet.command(&["twin", "register", "park/lamp", "--kind", "luminaire"]).await;
-    fleet.command(&["twin", "register", "park/bin", "--kind", "waste_container"]).await;
-    fleet.automate("city/operations").await;
-    let (gateway, _deliveries) = Gateway::open(fleet.client()).await.unwrap();
+    let _notifier = notifier(&cluster, dir.path(), "only");
+    cluster.command(&["twin", "register", "park/lamp", "--kind", "luminaire"]).await;
+    cluster.command(&["twin", "register", "park/bin", "--kind", "waste_container"]).await;
+    cluster.automate("city/operations").await;
+    let (gateway, _deliveries) = Gateway::open(cluster.client()).await.unwrap();
     let bin = DeviceName::new("park", "bin").unwrap();
     gateway.add_one(&bin).await.unwrap();
     let now = SystemTime::from(kvarter_simulator::wall_clock());
     gateway.report(&bin, now, vec![("status".to_owned(), "burning".into())]).await.unwrap().await.unwrap();
-    webhooks.wait_for(&fleet, "raised playbook-message").await;
-    assert!(!is_lit(&fleet).await.unwrap(), "the lamp waits for a person");
+    webhooks.wait_for(&cluster, "raised playbook-message").await;
+    assert!(!is_lit(&cluster).await.unwrap(), "the lamp waits for a person");
 
     for step in ["4", "5"] {
-        fleet.command(&["incident", "approve", "1", step]).await;
+        cluster.command(&["incident", "approve", "1", step]).await;
     }
-    fleet.kill_node_of_service("city/operations").await;
-    fleet.eventually("the lamp's value", async || is_lit(&fleet).await?.then_some(())).await;
+    cluster.kill_node_of_service("city/operations").await;
+    cluster.eventually("the lamp's value", async || is_lit(&cluster).await?.then_some(())).await;
     assert_eq!(webhooks.count("raised burning"), 0, "the incident stands for its alarm");
-    fleet.command(&["incident", "close", "1"]).await;
-    fleet.eventually("the end of the value", async || (!is_lit(&fleet).await?).then_some(())).await;
-    webhooks.wait_for(&fleet, "raised burning").await;
+    cluster.command(&["incident", "close", "1"]).await;
+    cluster.eventually("the end of the value", async || (!is_lit(&cluster).await?).then_some(())).await;
+    webhooks.wait_for(&cluster, "raised burning").await;
 
     assert_eq!(["raised open-incident", "raised playbook-message"].map(|change| webhooks.count(change)), [1, 1]);
-    let incident = fleet.json(&["incident", "get", "1", "--json"]).await;
+    let incident = cluster.json(&["incident", "get", "1", "--json"]).await;
     let count =
         |event: &str| incident["log"].as_array().unwrap().iter().filter(|entry| entry["event"] == event).count();
     assert_eq!(["opened", "step_done", "closed"].map(count), [1, 5, 1], "{incident:#}");
     assert!(count("resumed") > 0, "{incident:#}");
-    let orders = fleet.command(&["twin", "list", "--kind", "work_order", "--json"]).await;
+    let orders = cluster.command(&["twin", "list", "--kind", "work_order", "--json"]).await;
     assert_eq!(orders.lines().count(), 2, "{orders}");
 
-    let opened = fleet.command(&["incident", "open", "fires", "--district", "park"]).await;
+    let opened = cluster.command(&["incident", "open", "fires", "--district", "park"]).await;
     let (name, _) = opened.split_once(':').unwrap();
     let (_, number_in_title) = name.rsplit_once('-').unwrap();
-    assert!(fleet.command(&["incident", "get", number_in_title, "--json"]).await.contains(name));
+    assert!(cluster.command(&["incident", "get", number_in_title, "--json"]).await.contains(name));
 }
 
 /// Whether the playbook holds the lamp; `None` while its shard does not answer.
-async fn is_lit(fleet: &Fleet) -> Option<bool> {
-    Some(fleet.read("park/lamp").await?.desired.iter().any(|desired| desired.value == Some(93.0.into())))
+async fn is_lit(cluster: &ProcessCluster) -> Option<bool> {
+    Some(cluster.read("park/lamp").await?.desired.iter().any(|desired| desired.value == Some(93.0.into())))
 }

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::test_harness::{Fleet, NODES};
+use crate::test_harness::{ProcessCluster, NODES};
 use crate::sensors::Sensors;
 
 pub(crate) async fn page(address: SocketAddr) -> String {
@@ -42,16 +42,16 @@ fn assert_the_manual_lists(page: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_metrics_page_tells_how_proposals_syncs_and_peers_fare() {
-    let fleet = Fleet::start().await;
-    let mut sensors = Sensors::connect(fleet.client()).await;
+    let cluster = ProcessCluster::start().await;
+    let mut sensors = Sensors::connect(cluster.client()).await;
     sensors.report().await;
     let mut committed = 0.0;
     for node in NODES {
         let probed = async || {
-            let page = page(fleet.admin(node)).await;
+            let page = page(cluster.admin(node)).await;
             (samples(&page, "kvarter_peer_round_trip_seconds", "peer=").len() == 2).then_some(page)
         };
-        let page = fleet.eventually("both peers are probed", probed).await;
+        let page = cluster.eventually("both peers are probed", probed).await;
         let all = |name, label| samples(&page, name, label);
         let round_trips = all("kvarter_peer_round_trip_seconds", "peer=");
         assert!(round_trips.iter().all(|seconds| (0.000_001..1.0).contains(seconds)), "{round_trips:?}");
@@ -71,22 +71,22 @@ async fn the_metrics_page_tells_how_proposals_syncs_and_peers_fare() {
     let observed = async || {
         let mut shards = 0.0;
         for node in NODES {
-            shards += samples(&page(fleet.admin(node)).await, "kvarter_shard_observed", "").iter().sum::<f64>();
+            shards += samples(&page(cluster.admin(node)).await, "kvarter_shard_observed", "").iter().sum::<f64>();
         }
         (shards == 4.0).then_some(())
     };
-    fleet.eventually("one node reports the twins of each shard", observed).await;
+    cluster.eventually("one node reports the twins of each shard", observed).await;
     // Each of the four shards began a leadership, and accepted readings or registrations.
     assert!(committed >= 8.0, "{committed}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bundle_has_what_each_node_can_tell() {
-    let mut fleet = Fleet::start().await;
-    fleet.kill(3).await;
+    let mut cluster = ProcessCluster::start().await;
+    cluster.kill(3).await;
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("bundle.tar");
-    fleet.command(&["debug", "bundle", file.to_str().unwrap()]).await;
+    cluster.command(&["debug", "bundle", file.to_str().unwrap()]).await;
     let mut files = BTreeMap::new();
     for entry in tar::Archive::new(File::open(&file).unwrap()).entries().unwrap() {
         let mut entry = entry.unwrap();

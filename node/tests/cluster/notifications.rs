@@ -11,7 +11,7 @@ use tokio::net::TcpListener;
 use tokio::process::Child;
 use tokio::task::JoinSet;
 
-use crate::test_harness::{Fleet, NODES, kvarter, terminate};
+use crate::test_harness::{ProcessCluster, NODES, kvarter, terminate};
 
 /// The receivers `room` and `moved`. The second one redirects until it is repaired.
 #[derive(Default)]
@@ -65,8 +65,8 @@ impl Webhooks {
         self.changes.lock().unwrap().iter().filter(|received| *received == change).count()
     }
 
-    pub(crate) async fn wait_for(&self, fleet: &Fleet, change: &str) {
-        fleet.eventually(change, async || (self.count(change) > 0).then_some(())).await;
+    pub(crate) async fn wait_for(&self, cluster: &ProcessCluster, change: &str) {
+        cluster.eventually(change, async || (self.count(change) > 0).then_some(())).await;
     }
 }
 
@@ -85,35 +85,35 @@ pub(crate) async fn answer(
     stream.write_all(answer.as_bytes()).await
 }
 
-pub(crate) fn notifier(fleet: &Fleet, dir: &Path, name: &str) -> Child {
+pub(crate) fn notifier(cluster: &ProcessCluster, dir: &Path, name: &str) -> Child {
     let mut command = kvarter();
-    command.args(["alarm", "notify", "--profile"]).arg(fleet.profile()).arg("--config").arg(dir.join("receivers.toml"));
+    command.args(["alarm", "notify", "--profile"]).arg(cluster.profile()).arg("--config").arg(dir.join("receivers.toml"));
     let log = std::fs::File::create(dir.join(name).with_extension("log")).unwrap();
     command.arg("--dir").arg(dir.join(name)).stdout(log).spawn().unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failed_delivery_is_an_alarm_and_a_standby_notifier_takes_over() {
-    let fleet = Fleet::start().await;
+    let cluster = ProcessCluster::start().await;
     let (dir, mut tasks) = (tempfile::tempdir().unwrap(), JoinSet::new());
     let webhooks = Webhooks::start(dir.path(), &mut tasks).await;
-    let first = notifier(&fleet, dir.path(), "first");
-    fleet.eventually("a heartbeat", async || (*webhooks.heartbeats.lock().unwrap() > 0).then_some(())).await;
-    let _second = notifier(&fleet, dir.path(), "second");
+    let first = notifier(&cluster, dir.path(), "first");
+    cluster.eventually("a heartbeat", async || (*webhooks.heartbeats.lock().unwrap() > 0).then_some(())).await;
+    let _second = notifier(&cluster, dir.path(), "second");
     let log = |name: &str| std::fs::read_to_string(dir.path().join(name).with_extension("log")).unwrap();
-    fleet.eventually("a standby", async || log("second").contains("room: standing by").then_some(())).await;
+    cluster.eventually("a standby", async || log("second").contains("room: standing by").then_some(())).await;
 
-    fleet.command(&["twin", "register", "park/bin", "--kind", "waste_container", "--title", "Ved søen"]).await;
-    let mut bin = fleet.device("park/bin");
+    cluster.command(&["twin", "register", "park/bin", "--kind", "waste_container", "--title", "Ved søen"]).await;
+    let mut bin = cluster.device("park/bin");
     bin.stdin.as_mut().unwrap().write_all(b"status=burning\n").await.unwrap();
-    webhooks.wait_for(&fleet, "raised undelivered").await;
-    let listed = fleet.command(&["alarm", "list"]).await;
+    webhooks.wait_for(&cluster, "raised undelivered").await;
+    let listed = cluster.command(&["alarm", "list"]).await;
     assert!(listed.contains("alarms do not reach moved: ") && listed.contains("/login; "), "{listed}");
     assert!(!(listed + &log("first")).contains("s3cret"));
 
     assert!(terminate(first).await.success());
     webhooks.is_repaired.store(true, Ordering::Relaxed);
-    webhooks.wait_for(&fleet, "cleared undelivered").await;
+    webhooks.wait_for(&cluster, "cleared undelivered").await;
     let changes = webhooks.changes.lock().unwrap().clone();
     assert_eq!(webhooks.count(&changes[0]), 1, "the fire is reported once: {changes:?}");
     let texts = webhooks.texts.lock().unwrap().clone();
@@ -123,42 +123,42 @@ async fn a_failed_delivery_is_an_alarm_and_a_standby_notifier_takes_over() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_notifier_that_starts_while_the_cluster_is_down_reports_that_and_its_return() {
-    let mut fleet = Fleet::start().await;
-    fleet.kill_each(&NODES).await;
+    let mut cluster = ProcessCluster::start().await;
+    cluster.kill_each(&NODES).await;
     let (dir, mut tasks) = (tempfile::tempdir().unwrap(), JoinSet::new());
     let webhooks = Webhooks::start(dir.path(), &mut tasks).await;
-    let _notifier = notifier(&fleet, dir.path(), "only");
-    webhooks.wait_for(&fleet, "raised cluster_unreachable").await;
+    let _notifier = notifier(&cluster, dir.path(), "only");
+    webhooks.wait_for(&cluster, "raised cluster_unreachable").await;
     assert_eq!(*webhooks.heartbeats.lock().unwrap(), 0);
     for node in NODES {
-        fleet.restart(node);
+        cluster.restart(node);
     }
-    webhooks.wait_for(&fleet, "cleared cluster_unreachable").await;
+    webhooks.wait_for(&cluster, "cleared cluster_unreachable").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_alarm_spares_a_receiver_until_a_swap_puts_it_on_duty() {
-    let fleet = Fleet::single().await;
+    let cluster = ProcessCluster::single().await;
     let (dir, mut tasks) = (tempfile::tempdir().unwrap(), JoinSet::new());
     let webhooks = Webhooks::start(dir.path(), &mut tasks).await;
     webhooks.is_repaired.store(true, Ordering::Relaxed);
-    let first = notifier(&fleet, dir.path(), "only");
-    fleet.eventually("a heartbeat", async || (*webhooks.heartbeats.lock().unwrap() > 0).then_some(())).await;
+    let first = notifier(&cluster, dir.path(), "only");
+    cluster.eventually("a heartbeat", async || (*webhooks.heartbeats.lock().unwrap() > 0).then_some(())).await;
     assert!(terminate(first).await.success());
-    fleet.command(&["rota", "put", "water", "room", "moved"]).await;
-    fleet.command(&["rota", "swap", "water", "jan..dec", "--to", "moved"]).await;
-    let _restarted = notifier(&fleet, dir.path(), "only");
+    cluster.command(&["rota", "put", "water", "room", "moved"]).await;
+    cluster.command(&["rota", "swap", "water", "jan..dec", "--to", "moved"]).await;
+    let _restarted = notifier(&cluster, dir.path(), "only");
 
-    fleet.register("park/bin", "waste_container").await;
-    let mut bin = fleet.device("park/bin");
+    cluster.register("park/bin", "waste_container").await;
+    let mut bin = cluster.device("park/bin");
     bin.stdin.as_mut().unwrap().write_all(b"status=burning\n").await.unwrap();
-    fleet.eventually("the alarm", async || webhooks.texts.lock().unwrap().contains("burning").then_some(())).await;
-    let outdated = fleet.client().rotas(1).await.unwrap().rotas.remove(0).rota.unwrap();
+    cluster.eventually("the alarm", async || webhooks.texts.lock().unwrap().contains("burning").then_some(())).await;
+    let outdated = cluster.client().rotas(1).await.unwrap().rotas.remove(0).rota.unwrap();
     assert_eq!(webhooks.count("raised burning"), 0);
 
-    fleet.command(&["rota", "swap", "water", "jan..dec", "--to", "room"]).await;
-    webhooks.wait_for(&fleet, "raised burning").await;
-    let refused = fleet.client().put_rota(outdated).await.unwrap_err();
+    cluster.command(&["rota", "swap", "water", "jan..dec", "--to", "room"]).await;
+    webhooks.wait_for(&cluster, "raised burning").await;
+    let refused = cluster.client().put_rota(outdated).await.unwrap_err();
     assert_eq!(refused.reason(), Some(ErrorReason::VersionConflict));
 }
 

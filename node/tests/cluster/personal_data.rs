@@ -8,7 +8,7 @@ use kvarter_api::{Client, TlsIdentity};
 use kvarter_local::connected;
 use ring::digest::{SHA256, digest};
 
-use crate::test_harness::{Fleet, NODES, TIMEOUT, set};
+use crate::test_harness::{ProcessCluster, NODES, TIMEOUT, set};
 
 const ANNA: &str = "anna.holm@example.org";
 const RETENTION_S: i64 = 5;
@@ -19,51 +19,51 @@ fn files_with_name(directory: &Path) -> String {
     String::from_utf8(found.unwrap().stdout).unwrap()
 }
 
-async fn assign(fleet: &Fleet, order: &str, name: &str) {
-    fleet.command(&["twin", "register", order, "--kind", "work_order", &format!("assignedTo={name}")]).await;
+async fn assign(cluster: &ProcessCluster, order: &str, name: &str) {
+    cluster.command(&["twin", "register", order, "--kind", "work_order", &format!("assignedTo={name}")]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_erased_name_leaves_every_file_of_every_node() {
-    let mut fleet = Fleet::start_with(|settings| {
+    let mut cluster = ProcessCluster::start_with(|settings| {
         set(settings, "retention", "seconds", RETENTION_S);
         set(settings, "history", "file_rows", 100);
         set(settings, "disk", "ballast_bytes", 0);
     })
     .await;
     let binding = RoleBinding { subject: ANNA.to_owned(), role: "crew".to_owned(), ..RoleBinding::default() };
-    fleet.client().grant_role(binding).await.unwrap();
+    cluster.client().grant_role(binding).await.unwrap();
     for (order, name) in [("park/order-1", ANNA), ("quay/order-2", ANNA), ("quay/order-3", "Bo Lund")] {
-        assign(&fleet, order, name).await;
+        assign(&cluster, order, name).await;
     }
-    let has_everywhere = |store: &str| NODES.iter().all(|node| files_with_name(&fleet.data_dir(*node)).contains(store));
-    fleet.eventually("the name in the checkpoints", async || has_everywhere("./state").then_some(())).await;
+    let has_everywhere = |store: &str| NODES.iter().all(|node| files_with_name(&cluster.data_dir(*node)).contains(store));
+    cluster.eventually("the name in the checkpoints", async || has_everywhere("./state").then_some(())).await;
     let is_in_logs = async || {
-        assign(&fleet, "park/order-1", ANNA).await;
+        assign(&cluster, "park/order-1", ANNA).await;
         has_everywhere("./log/").then_some(())
     };
-    fleet.eventually("the name in the logs", is_in_logs).await;
+    cluster.eventually("the name in the logs", is_in_logs).await;
 
-    let planned = fleet.command(&["erase", ANNA, "--dry-run"]).await;
+    let planned = cluster.command(&["erase", ANNA, "--dry-run"]).await;
     assert!(planned.contains("would erase assignedTo of quay/order-2"), "{planned}");
-    let erasure = fleet.json(&["erase", &ANNA.to_uppercase(), "--json"]).await;
+    let erasure = cluster.json(&["erase", &ANNA.to_uppercase(), "--json"]).await;
     let erased_at = tokio::time::Instant::now();
     assert_eq!([&erasure["value_count"], &erasure["binding_count"]], [2, 1], "{erasure}");
-    assert!(fleet.command(&["erase", ANNA]).await.contains("nothing to erase"));
-    let is_clean = |fleet: &Fleet| NODES.iter().all(|node| files_with_name(&fleet.data_dir(*node)).is_empty());
-    fleet.eventually("files without the name", async || is_clean(&fleet).then_some(())).await;
+    assert!(cluster.command(&["erase", ANNA]).await.contains("nothing to erase"));
+    let is_clean = |cluster: &ProcessCluster| NODES.iter().all(|node| files_with_name(&cluster.data_dir(*node)).is_empty());
+    cluster.eventually("files without the name", async || is_clean(&cluster).then_some(())).await;
     println!("no file had the name after {:?}; the stated time is {} s", erased_at.elapsed(), 4 * RETENTION_S);
 
-    fleet.kill_each(&NODES).await;
-    assert_eq!(files_with_name(fleet.profile().parent().unwrap()), "", "with what the nodes printed");
-    fleet.bring_back(&NODES).await;
-    assert!(fleet.command(&["twin", "get", "quay/order-3"]).await.contains("Bo Lund"));
+    cluster.kill_each(&NODES).await;
+    assert_eq!(files_with_name(cluster.profile().parent().unwrap()), "", "with what the nodes printed");
+    cluster.bring_back(&NODES).await;
+    assert!(cluster.command(&["twin", "get", "quay/order-3"]).await.contains("Bo Lund"));
 }
 
 /// An admin, and an engineer, who may not read personal data. Both call the same node, which so knows of each change.
-async fn admin_and_engineer(fleet: &Fleet) -> (Client, Client) {
+async fn admin_and_engineer(cluster: &ProcessCluster) -> (Client, Client) {
     const TOKEN: &str = "the-token-of-an-engineer";
-    let mut config = fleet.config();
+    let mut config = cluster.config();
     config.endpoints.truncate(1);
     let admin = connected(config.clone(), TIMEOUT).await.unwrap();
     let subject = "client:engineer".to_owned();
@@ -87,17 +87,17 @@ async fn feed(client: &Client, without_personal_data: bool, end: &str) -> String
 
 #[tokio::test(flavor = "multi_thread")]
 async fn feed_history_and_kind_protect_a_personal_attribute() {
-    let fleet = Fleet::start().await;
-    assign(&fleet, "park/order-1", ANNA).await;
-    fleet.command(&["twin", "set", "park/order-1", "description=Fallen tree"]).await;
-    let (admin, engineer) = admin_and_engineer(&fleet).await;
+    let cluster = ProcessCluster::start().await;
+    assign(&cluster, "park/order-1", ANNA).await;
+    cluster.command(&["twin", "set", "park/order-1", "description=Fallen tree"]).await;
+    let (admin, engineer) = admin_and_engineer(&cluster).await;
     assert!(feed(&admin, false, "Fallen tree").await.contains(ANNA));
     assert!(!feed(&admin, true, "Fallen tree").await.contains("assignedTo"));
     assert!(!feed(&engineer, false, "Fallen tree").await.contains("assignedTo"));
-    assert!(fleet.command(&["twin", "history", "park/order-1", "description"]).await.contains("Fallen tree"));
-    assert!(!fleet.command(&["twin", "history", "park/order-1", "assignedTo"]).await.contains(ANNA));
+    assert!(cluster.command(&["twin", "history", "park/order-1", "description"]).await.contains("Fallen tree"));
+    assert!(!cluster.command(&["twin", "history", "park/order-1", "assignedTo"]).await.contains(ANNA));
 
-    assert!(fleet.command(&["kind", "get", "work_order"]).await.contains("personal"));
+    assert!(cluster.command(&["kind", "get", "work_order"]).await.contains("personal"));
     let mut unmarked = admin.kind("work_order").await.unwrap();
     unmarked.attributes.iter_mut().for_each(|attribute| attribute.personal_days = 0);
     let refusal = engineer.put_kind(unmarked.clone()).await.unwrap_err();

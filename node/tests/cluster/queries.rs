@@ -16,7 +16,7 @@ use kvarter_cluster::Ports;
 use kvarter_simulator::open_attached;
 use tokio::time::timeout;
 
-use crate::test_harness::{Fleet, TIMEOUT};
+use crate::test_harness::{ProcessCluster, TIMEOUT};
 use crate::lamps::{level, set_level};
 
 const LAMPS: u32 = 30;
@@ -79,8 +79,8 @@ fn lamp_names(numbers: impl IntoIterator<Item = u32>) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn twins_are_found_by_what_they_report_and_where_they_stand() {
-    let fleet = Fleet::start().await;
-    let client = fleet.client();
+    let cluster = ProcessCluster::start().await;
+    let client = cluster.client();
     let _lamps = lamps(client).await;
     let find = async |filter: TwinFilter| {
         let selection = TwinSelection { filter, ..TwinSelection::default() };
@@ -102,7 +102,7 @@ async fn twins_are_found_by_what_they_report_and_where_they_stand() {
     let (mut twins, mut token) = (Vec::new(), String::new());
     for node in [1, 2, 3, 1, 2, 3] {
         let next = ListTwinsRequest { page_token: token.clone(), ..request.clone() };
-        let page = fleet.only(node).twin_page(next).await.expect("a page");
+        let page = cluster.only(node).twin_page(next).await.expect("a page");
         twins.extend(page.twins);
         token = page.next_page_token;
         if token.is_empty() {
@@ -122,15 +122,15 @@ async fn twins_are_found_by_what_they_report_and_where_they_stand() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_command_that_nobody_has_taken_is_called_back() {
-    let fleet = Fleet::start().await;
-    let client = fleet.client();
-    fleet.register(&lamp(0).short(), KIND).await;
+    let cluster = ProcessCluster::start().await;
+    let client = cluster.client();
+    cluster.register(&lamp(0).short(), KIND).await;
     // No gateway speaks for the lamp.
     let issued = client.issue_command(set_level(lamp(0).as_str(), 40.0)).await.expect("issued");
     let name = issued.name.parse().unwrap();
     let mut watch = client.watch_command(&name);
     assert_eq!(watch.next().await.expect("a watch").map(|command| command.state()), Some(CommandState::Accepted));
-    fleet.command(&["command", "cancel", &issued.name]).await;
+    cluster.command(&["command", "cancel", &issued.name]).await;
     let seen = timeout(TIMEOUT, watch.next()).await.expect("a change").expect("a watch");
     assert_eq!(seen.map(|command| command.state()), Some(CommandState::Cancelled));
     assert_eq!(watch.next().await.expect("a watch"), None);
@@ -159,8 +159,8 @@ async fn obey(stream: GatewayStream, mut events: GatewayEvents, sent: Sent) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_order_goes_to_all_that_match_in_waves_and_to_none_twice() {
-    let fleet = Fleet::start().await;
-    let client = fleet.client();
+    let cluster = ProcessCluster::start().await;
+    let client = cluster.client();
     let (stream, events) = lamps(client).await;
     let sent = Sent::default();
     let mut lamps = tokio::task::JoinSet::new();
@@ -215,18 +215,18 @@ async fn an_order_goes_to_all_that_match_in_waves_and_to_none_twice() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_an_order_holds_is_listed_and_released_together() {
-    let fleet = Fleet::start().await;
-    let client = fleet.client();
+    let cluster = ProcessCluster::start().await;
+    let client = cluster.client();
     let (stream, events) = lamps(client).await;
     let mut lamps = tokio::task::JoinSet::new();
     lamps.spawn(obey(stream, events, Sent::default()));
-    fleet
+    cluster
         .command(&["command", "send-all", "set_level", "level=100", "--kind", KIND, "--where", "dimmingLevel>9"])
         .await;
     let one = lamp(0).to_string();
-    fleet.command(&["command", "send", &one, "set_level", "level=50", "--for", "forever", "--watch"]).await;
+    cluster.command(&["command", "send", &one, "set_level", "level=50", "--for", "forever", "--watch"]).await;
     let told = async |arguments: &[&str]| {
-        let lines = fleet.command(&[&["twin"], arguments, &["--json"]].concat()).await;
+        let lines = cluster.command(&[&["twin"], arguments, &["--json"]].concat()).await;
         lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect::<Vec<serde_json::Value>>()
     };
     let holds = told(&["holds"]).await;
@@ -246,24 +246,24 @@ async fn what_an_order_holds_is_listed_and_released_together() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn devices_are_found_and_retired_by_their_labels() {
-    let fleet = Fleet::start().await;
+    let cluster = ProcessCluster::start().await;
     for (device, street) in [("yard/lamp-1", "Algade"), ("yard/lamp-2", "Havnegade"), ("quay/lamp-3", "Algade")] {
         let label = format!("street={street}");
-        fleet.command(&["twin", "register", device, "--kind", KIND, "--label", &label, "--label", "owner=city"]).await;
+        cluster.command(&["twin", "register", device, "--kind", KIND, "--label", &label, "--label", "owner=city"]).await;
     }
     let algade = ["--label", "street=Algade", "--label", "owner=city"];
-    let listed = async || fleet.command(&[&["twin", "list"], &algade[..]].concat()).await;
+    let listed = async || cluster.command(&[&["twin", "list"], &algade[..]].concat()).await;
     let told = listed().await;
     assert!(told.contains("yard/lamp-1") && told.contains("quay/lamp-3") && !told.contains("yard/lamp-2"), "{told}");
 
-    let refused = fleet.program(&["twin", "retire"]).args(algade).output();
+    let refused = cluster.program(&["twin", "retire"]).args(algade).output();
     let refused = timeout(TIMEOUT, refused).await.expect("it ends").unwrap();
     let problem = String::from_utf8(refused.stderr).unwrap();
     assert!(!refused.status.success() && problem.contains("2 devices match: add --yes"), "{problem}");
     assert_eq!(listed().await, told, "nothing was retired");
     for retired in [2, 0] {
-        let told = fleet.json(&[&["twin", "retire", "--yes", "--json"], &algade[..]].concat()).await;
+        let told = cluster.json(&[&["twin", "retire", "--yes", "--json"], &algade[..]].concat()).await;
         assert_eq!(told["retired"], retired);
     }
-    assert!(fleet.command(&["twin", "list"]).await.contains("yard/lamp-2"));
+    assert!(cluster.command(&["twin", "list"]).await.contains("yard/lamp-2"));
 }

@@ -1,16 +1,16 @@
 //! Compares the replicas of each shard.
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::test_harness::{Fleet, SHARDS};
+use crate::test_harness::{ProcessCluster, SHARDS};
 
 /// Waits until the replicas of each shard on all `members` were seen at one common index. State hashes must be equal
 /// whenever two replicas were seen at the same index.
-pub(crate) async fn check_equal(fleet: &Fleet, members: &[u64]) {
+pub(crate) async fn check_equal(cluster: &ProcessCluster, members: &[u64]) {
     // Hash and nodes by shard and index.
     let mut seen: BTreeMap<(u32, u64), (String, BTreeSet<u64>)> = BTreeMap::new();
     let look = async || {
         for node in members.iter().copied() {
-            let answer = fleet.only(node).local_replicas(true).await.ok()?;
+            let answer = cluster.only(node).local_replicas(true).await.ok()?;
             for replica in answer.replicas {
                 let at = (replica.shard, replica.applied_index);
                 let (hash, nodes) = seen.entry(at).or_insert_with(|| (replica.state_hash.clone(), BTreeSet::new()));
@@ -22,5 +22,5 @@ pub(crate) async fn check_equal(fleet: &Fleet, members: &[u64]) {
         let complete = complete.filter(|shard| *shard > 0).collect::<BTreeSet<_>>();
         (complete.len() == usize::try_from(SHARDS).unwrap()).then_some(())
     };
-    fleet.eventually("all replicas at one index", look).await;
+    cluster.eventually("all replicas at one index", look).await;
 }

@@ -7,7 +7,7 @@ use kvarter_simulator::wall_clock;
 use tokio::time::timeout;
 
 use crate::access::run;
-use crate::test_harness::{Fleet, TIMEOUT, kvarter};
+use crate::test_harness::{ProcessCluster, TIMEOUT, kvarter};
 
 const DRAIN: &str = "gauge.currentLevel > 1.8 hysteresis 1.2";
 
@@ -33,49 +33,49 @@ async fn report(gateway: &Gateway, gauge: &DeviceName, level: f64, age: Duration
 }
 
 /// Puts the schedule as the operator of `quay`. Returns the error, or nothing.
-async fn put(fleet: &Fleet, name: &str, condition: &str) -> String {
+async fn put(cluster: &ProcessCluster, name: &str, condition: &str) -> String {
     let mut command = kvarter();
     command.args(["schedule", "put", name, "--kind", "pump", "--when", condition]);
     command.args(["--set", "speed=100", "--else", "speed=0"]);
-    let output = command.env("KVARTER_PROFILE", fleet.profile().with_file_name("anna.toml")).output().await.unwrap();
+    let output = command.env("KVARTER_PROFILE", cluster.profile().with_file_name("anna.toml")).output().await.unwrap();
     if output.status.success() { String::new() } else { String::from_utf8(output.stderr).unwrap() }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pump_follows_its_gauge_across_a_killed_leader_and_is_handed_back_when_the_gauge_is_dead() {
-    let mut fleet = Fleet::start().await;
-    let pump = fleet.register("quay/pump", "pump").await;
-    let gauge = fleet.register("quay/gauge", "flood_level").await;
-    fleet.register("park/pump", "pump").await;
-    let (gateway, mut deliveries) = Gateway::open(fleet.client()).await.unwrap();
+    let mut cluster = ProcessCluster::start().await;
+    let pump = cluster.register("quay/pump", "pump").await;
+    let gauge = cluster.register("quay/gauge", "flood_level").await;
+    cluster.register("park/pump", "pump").await;
+    let (gateway, mut deliveries) = Gateway::open(cluster.client()).await.unwrap();
     gateway.add(&[pump, gauge.clone()]).await.unwrap();
-    let profile = fleet.profile().with_file_name("anna.toml");
-    run(&fleet, &format!("client add anna --out {}", profile.display())).await;
-    run(&fleet, "role grant operator client:anna --district quay").await;
+    let profile = cluster.profile().with_file_name("anna.toml");
+    run(&cluster, &format!("client add anna --out {}", profile.display())).await;
+    run(&cluster, "role grant operator client:anna --district quay").await;
 
     // The node that she calls may not know her role yet.
-    fleet.eventually("the schedule", async || put(&fleet, "quay/drain", DRAIN).await.is_empty().then_some(())).await;
+    cluster.eventually("the schedule", async || put(&cluster, "quay/drain", DRAIN).await.is_empty().then_some(())).await;
     report(&gateway, &gauge, 1.0, TRUSTED + Duration::from_mins(1)).await;
     let is_stale = async || {
-        let record = fleet.read("quay/schedule-drain").await?;
+        let record = cluster.read("quay/schedule-drain").await?;
         record.value("problem")?.text()?.contains("is older than 30 min").then_some(())
     };
-    fleet.eventually("the problem", is_stale).await;
+    cluster.eventually("the problem", is_stale).await;
     for name in ["park/drain", "city/drain"] {
-        assert_ne!(put(&fleet, name, "quay/gauge.currentLevel > 1").await, "", "{name}");
+        assert_ne!(put(&cluster, name, "quay/gauge.currentLevel > 1").await, "", "{name}");
     }
 
     report(&gateway, &gauge, 2.0, Duration::ZERO).await;
     assert_eq!(speed_after(&mut deliveries, None).await, Some(100.0));
-    let explained = run(&fleet, "service explain quay/pump").await;
+    let explained = run(&cluster, "service explain quay/pump").await;
     assert!(explained.contains("is set by the schedule quay/drain"), "{explained}");
 
     report(&gateway, &gauge, 1.0, Duration::ZERO).await;
-    let leader = fleet.leader_of("quay").await;
-    fleet.kill(leader).await;
+    let leader = cluster.leader_of("quay").await;
+    cluster.kill(leader).await;
     // A value of the new leader shows what it knows of the condition.
     let faster = ["schedule", "put", "quay/drain", "--kind", "pump", "--when", DRAIN];
-    fleet.succeed(&[&faster[..], &["--set", "speed=90", "--else", "speed=0"][..]].concat()).await;
+    cluster.succeed(&[&faster[..], &["--set", "speed=90", "--else", "speed=0"][..]].concat()).await;
     assert_eq!(speed_after(&mut deliveries, Some(100.0)).await, Some(90.0));
     report(&gateway, &gauge, 0.5, Duration::ZERO).await;
     assert_eq!(speed_after(&mut deliveries, Some(90.0)).await, Some(0.0));

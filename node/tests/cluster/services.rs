@@ -7,60 +7,60 @@ use serde_json::{Value as Json, json};
 use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
-use crate::test_harness::{Fleet, TIMEOUT, SHARDS};
+use crate::test_harness::{ProcessCluster, TIMEOUT, SHARDS};
 use crate::trace::channel;
 
 const SERVICE: &str = "works/water-supply";
 
 /// Whether a command succeeds, and its output.
-async fn run(fleet: &Fleet, command: &str, input: &str) -> (bool, String) {
-    let mut program = fleet.program(&Vec::from_iter(command.split(' ')));
+async fn run(cluster: &ProcessCluster, command: &str, input: &str) -> (bool, String) {
+    let mut program = cluster.program(&Vec::from_iter(command.split(' ')));
     let mut process = program.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     process.stdin.take().unwrap().write_all(input.as_bytes()).await.unwrap();
     let ended = timeout(TIMEOUT, process.wait_with_output()).await.expect("it ends").unwrap();
     (ended.status.success(), String::from_utf8(ended.stdout).unwrap())
 }
 
-async fn succeed(fleet: &Fleet, command: &str, input: &str) -> String {
-    let (has_succeeded, text) = run(fleet, command, input).await;
+async fn succeed(cluster: &ProcessCluster, command: &str, input: &str) -> String {
+    let (has_succeeded, text) = run(cluster, command, input).await;
     assert!(has_succeeded, "{command}: {text}");
     text
 }
 
 /// Takes the next step of an external service, as soon as the node knows its kind.
-pub(crate) async fn take_step(fleet: &Fleet, name: &str, kind: &str, step: StepServiceRequest) {
-    let mut steps = ServiceStepsClient::new(channel(fleet.config()).await);
+pub(crate) async fn take_step(cluster: &ProcessCluster, name: &str, kind: &str, step: StepServiceRequest) {
+    let mut steps = ServiceStepsClient::new(channel(cluster.config()).await);
     let step = StepServiceRequest { name: name.to_owned(), kind: kind.to_owned(), ..step };
     let attempt = async || {
         let state = steps.get_service_state(GetServiceStateRequest { name: name.to_owned() }).await.ok()?.into_inner();
         let next = StepServiceRequest { expected: state.cursor, cursor: state.cursor, ..step.clone() };
         steps.step_service(next).await.ok()
     };
-    fleet.eventually("the service takes a step", attempt).await;
+    cluster.eventually("the service takes a step", attempt).await;
 }
 
 /// A service of the town's own gains 30 EUR in December 2025 and loses 20 of them with another baseline.
-async fn check_the_report(fleet: &Fleet) {
+async fn check_the_report(cluster: &ProcessCluster) {
     let kind = "{name: thrift, class: service, description: d, source: s, baseline: {en: waste}, \
                 reasons: {timer: {en: 'a timer at {level} %'}}, \
                 attributes: [{number: 100, name: gain, type: number, unit: EUR}]}";
-    succeed(fleet, &format!("kind put {}", fleet.file("thrift.yaml", kind)), "").await;
-    take_step(fleet, "districts/works/devices/thrift", "thrift", StepServiceRequest::default()).await;
-    succeed(fleet, "service set works/thrift automatic", "").await;
+    succeed(cluster, &format!("kind put {}", cluster.file("thrift.yaml", kind)), "").await;
+    take_step(cluster, "districts/works/devices/thrift", "thrift", StepServiceRequest::default()).await;
+    succeed(cluster, "service set works/thrift automatic", "").await;
     for (day, total) in [("2025-11-20", 500.0_f64), ("2025-12-10", 530.0), ("2025-12-20", 510.0), ("2026-01-10", 0.0)] {
         let baseline = if day < "2025-12-15" { "thrift.timer level=50" } else { "thrift.timer level=70" };
         let metrics = [("gain".to_owned(), total.into()), ("baseline".to_owned(), baseline.into())].into();
         let observe_time = Some(format!("{day}T12:00:00Z").parse().unwrap());
         let step = StepServiceRequest { figures: metrics, observe_time, ..StepServiceRequest::default() };
-        take_step(fleet, "districts/works/devices/thrift", "thrift", step).await;
+        take_step(cluster, "districts/works/devices/thrift", "thrift", step).await;
     }
-    let out = fleet.profile().with_file_name("december.html");
+    let out = cluster.profile().with_file_name("december.html");
     let command = format!("report --month 2025-12 --currency DKK --json --out {}", out.display());
     let has_kroner = async || {
-        let report: Json = serde_json::from_str(&run(fleet, &command, "").await.1).ok()?;
+        let report: Json = serde_json::from_str(&run(cluster, &command, "").await.1).ok()?;
         (report["achieved"]["money"] == 74.604 && report["days_with_data"] == 2).then_some(())
     };
-    fleet.eventually("the report has 10 EUR in kroner", has_kroner).await;
+    cluster.eventually("the report has 10 EUR in kroner", has_kroner).await;
     let page = std::fs::read_to_string(out).unwrap();
     for part in [
         "<strong>74.60 DKK</strong>",
@@ -69,59 +69,59 @@ async fn check_the_report(fleet: &Fleet) {
     ] {
         assert!(page.contains(part), "{part}: {page}");
     }
-    let out = fleet.profile().with_file_name("year.html");
-    let year = succeed(fleet, &format!("report --year 2025 --json --out {}", out.display()), "").await;
+    let out = cluster.profile().with_file_name("year.html");
+    let year = succeed(cluster, &format!("report --year 2025 --json --out {}", out.display()), "").await;
     let year: Json = serde_json::from_str(&year).unwrap();
     assert_eq!((&year["achieved"]["money"], &year["days"]), (&json!(510.0), &json!(365)), "{year}");
     // It has the first gain too, and no row for the months without a value.
     let months = "twin history works/thrift gain --from 2025-10-01 --to 2026-04-01 --by month --csv";
-    let months = succeed(fleet, months, "").await;
+    let months = succeed(cluster, months, "").await;
     assert!(months.contains("works/thrift,2025-11,500,") && months.contains("works/thrift,2025-12,10,"), "{months}");
     assert!(!months.contains("thrift,2025-10") && !months.contains("thrift,2026-02"), "{months}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_check_leads_from_an_empty_cluster_to_a_ready_service_and_notices_a_faulty_sensor() {
-    let fleet = Fleet::start().await;
-    let (is_ready, text) = run(&fleet, "service check water-supply", "").await;
+    let cluster = ProcessCluster::start().await;
+    let (is_ready, text) = run(&cluster, "service check water-supply", "").await;
     assert!(!is_ready && text.contains("water_supply runs in a district with a water_tank"), "{text}");
 
-    succeed(&fleet, "twin register works/tower --kind water_tank", "").await;
-    succeed(&fleet, "twin register works/pump-1 --kind water_pump tank=tower", "").await;
-    fleet.automate(SERVICE).await;
-    let (is_ready, check) = run(&fleet, "service check", "").await;
+    succeed(&cluster, "twin register works/tower --kind water_tank", "").await;
+    succeed(&cluster, "twin register works/pump-1 --kind water_pump tank=tower", "").await;
+    cluster.automate(SERVICE).await;
+    let (is_ready, check) = run(&cluster, "service check", "").await;
     assert!(!is_ready, "{check}");
-    for text in [check, succeed(&fleet, "service set water-supply automatic", "").await] {
+    for text in [check, succeed(&cluster, "service set water-supply automatic", "").await] {
         assert!(text.contains("kvarter twin set works/tower capacity=…  # in m³"), "{text}");
     }
 
-    succeed(&fleet, "twin set works/tower capacity=500", "").await;
-    succeed(&fleet, "device works/tower", "level=45\n").await;
-    succeed(&fleet, "device works/pump-1", "running=false flow=0\n").await;
-    let text = succeed(&fleet, "service check works/water-supply", "").await;
+    succeed(&cluster, "twin set works/tower capacity=500", "").await;
+    succeed(&cluster, "device works/tower", "level=45\n").await;
+    succeed(&cluster, "device works/pump-1", "running=false flow=0\n").await;
+    let text = succeed(&cluster, "service check works/water-supply", "").await;
     assert!(text.starts_with("works/water-supply (automatic): ready"), "{text}");
-    assert_eq!(succeed(&fleet, "service set water-supply automatic", "").await.lines().count(), 1);
+    assert_eq!(succeed(&cluster, "service set water-supply automatic", "").await.lines().count(), 1);
 
-    succeed(&fleet, "device works/tower", "level=-25\n").await;
-    let (is_ready, text) = run(&fleet, "service check works/water-supply --json", "").await;
+    succeed(&cluster, "device works/tower", "level=-25\n").await;
+    let (is_ready, text) = run(&cluster, "service check works/water-supply --json", "").await;
     let check: Json = serde_json::from_str(&text).unwrap();
     assert_eq!((is_ready, &check["released"]), (false, &json!(["works/pump-1", "works/tower"])));
 
-    check_the_report(&fleet).await;
+    check_the_report(&cluster).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_supervision_tree_has_all_shards_and_names_a_node_that_does_not_answer() {
-    let mut fleet = Fleet::start().await;
-    succeed(&fleet, "twin register yard/lamp --kind luminaire", "").await;
+    let mut cluster = ProcessCluster::start().await;
+    succeed(&cluster, "twin register yard/lamp --kind luminaire", "").await;
     let is_whole = async || {
-        let (has_succeeded, tree) = run(&fleet, "cluster actors --all", "").await;
+        let (has_succeeded, tree) = run(&cluster, "cluster actors --all", "").await;
         let has_shards = (1..=SHARDS).all(|shard| tree.matches(&format!("shard-{shard} ")).count() == 1);
         (has_succeeded && has_shards && tree.contains("yard/lighting") && tree.contains("scheduler")).then_some(())
     };
-    fleet.eventually("a tree with every shard and the lamp's service", is_whole).await;
+    cluster.eventually("a tree with every shard and the lamp's service", is_whole).await;
 
-    fleet.kill(2).await;
-    let (has_succeeded, tree) = run(&fleet, "cluster actors", "").await;
+    cluster.kill(2).await;
+    let (has_succeeded, tree) = run(&cluster, "cluster actors", "").await;
     assert!(!has_succeeded && tree.contains("node 2 did not answer") && tree.contains("node-3"), "{tree}");
 }

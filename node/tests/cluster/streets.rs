@@ -2,7 +2,7 @@
 use kvarter_api::TwinSelection;
 use serde_json::{Value as Json, json};
 
-use crate::test_harness::Fleet;
+use crate::test_harness::ProcessCluster;
 
 const CORNERS: [[f64; 2]; 4] = [[9.5, 55.5], [9.51, 55.5], [9.51, 55.505], [9.5, 55.505]];
 
@@ -17,31 +17,31 @@ fn block() -> Vec<Json> {
 }
 
 /// The numbers of new, changed, unchanged, missing and retired segments.
-async fn import(fleet: &Fleet, features: &[Json], options: &[&str]) -> [u64; 5] {
-    let file = fleet.file("streets.geojson", &json!({"features": features}).to_string());
+async fn import(cluster: &ProcessCluster, features: &[Json], options: &[&str]) -> [u64; 5] {
+    let file = cluster.file("streets.geojson", &json!({"features": features}).to_string());
     let command = ["import", "streets", &file, "--district", "town", "--per-district", "3", "--json"];
-    let report = fleet.json(&[&command, options].concat()).await;
+    let report = cluster.json(&[&command, options].concat()).await;
     ["new", "changed", "unchanged", "missing", "retired"].map(|count| report[count].as_u64().unwrap())
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_import_changes_only_what_has_changed_in_its_file() {
-    let fleet = Fleet::single().await;
+    let cluster = ProcessCluster::single().await;
     let mut sides = block();
-    assert_eq!(import(&fleet, &sides, &["--dry-run"]).await, [4, 0, 0, 0, 0]);
-    assert_eq!(import(&fleet, &sides, &[]).await, [4, 0, 0, 0, 0]);
+    assert_eq!(import(&cluster, &sides, &["--dry-run"]).await, [4, 0, 0, 0, 0]);
+    assert_eq!(import(&cluster, &sides, &[]).await, [4, 0, 0, 0, 0]);
     let selection = TwinSelection { kind: Some("road_segment".to_owned()), ..TwinSelection::default() };
-    let twins = fleet.client().twins(selection).collect().await.unwrap();
+    let twins = cluster.client().twins(selection).collect().await.unwrap();
     let overflow =
         twins.iter().find(|twin| twin.device.as_ref().unwrap().name.starts_with("districts/town-2/")).unwrap();
     assert_eq!(overflow.device.as_ref().unwrap().title(), "Bøgevej");
     assert_eq!(["length", "maximumAllowedSpeed"].map(|name| overflow.value(name)?.number()), [Some(0.556), Some(30.0)]);
     sides.reverse();
-    assert_eq!(import(&fleet, &sides, &[]).await, [0, 0, 4, 0, 0]);
+    assert_eq!(import(&cluster, &sides, &[]).await, [0, 0, 4, 0, 0]);
 
     sides[0]["properties"]["oneway"] = "yes".into();
     sides.pop();
-    assert_eq!(import(&fleet, &sides, &[]).await, [0, 1, 2, 1, 0]);
-    assert_eq!(import(&fleet, &sides, &["--retire-missing"]).await, [0, 0, 3, 1, 1]);
-    assert_eq!(import(&fleet, &sides, &[]).await, [0, 0, 3, 0, 0]);
+    assert_eq!(import(&cluster, &sides, &[]).await, [0, 1, 2, 1, 0]);
+    assert_eq!(import(&cluster, &sides, &["--retire-missing"]).await, [0, 0, 3, 1, 1]);
+    assert_eq!(import(&cluster, &sides, &[]).await, [0, 0, 3, 0, 0]);
 }

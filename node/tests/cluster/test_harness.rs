@@ -24,7 +24,7 @@ pub(crate) const NODES: [u64; 3] = [1, 2, 3];
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Dropping it kills the processes and removes their data.
-pub(crate) struct Fleet {
+pub(crate) struct ProcessCluster {
     processes: BTreeMap<u64, Child>,
     client: Client,
     home: Home,
@@ -35,7 +35,7 @@ pub(crate) struct Fleet {
     _dir: TempDir,
 }
 
-impl Fleet {
+impl ProcessCluster {
     /// Three nodes that have formed a cluster.
     pub(crate) async fn start() -> Self {
         Self::start_with(|_settings| {}).await
@@ -56,7 +56,7 @@ impl Fleet {
         let options = HomeOptions { clean: false, nodes, shards: SHARDS, random: &*Ports::system().random, map: None };
         let home = Home::open(dir.path(), &options).unwrap();
         for node in 1..=nodes {
-            let file = home.fleet().node_settings(node);
+            let file = home.cluster().node_settings(node);
             let mut settings: toml::Table = std::fs::read_to_string(&file).unwrap().parse().unwrap();
             // What the city has to say must not depend on the disk of this machine.
             set(&mut settings, "disk", "free_min_percent", 0);
@@ -69,10 +69,10 @@ impl Fleet {
         }
         let processes = (1..=nodes).map(|node| (node, spawn(&home, node))).collect();
         let client = connected(client_config(&home), TIMEOUT).await.expect("a node answers");
-        let fleet =
+        let cluster =
             Self { processes, client, home, joined: BTreeMap::new(), reservation: Reservation::default(), _dir: dir };
-        fleet.formed().await;
-        fleet
+        cluster.formed().await;
+        cluster
     }
 
     /// A client of all nodes.
@@ -99,7 +99,7 @@ impl Fleet {
 
     /// The client's profile, for programs.
     pub(crate) fn profile(&self) -> PathBuf {
-        self.home.fleet().client_profile()
+        self.home.cluster().client_profile()
     }
 
     /// The node's address for probes.
@@ -113,7 +113,7 @@ impl Fleet {
 
     /// PEM files: `ca.pem` for all nodes, and `node{n}.pem` and `node{n}.key` of each.
     pub(crate) fn certificates(&self) -> PathBuf {
-        self.home.fleet().certificates()
+        self.home.cluster().certificates()
     }
 
     /// Kills the process with SIGKILL, and returns when it is gone.
@@ -135,7 +135,7 @@ impl Fleet {
 
     /// Starts another node, which joins through the first ones.
     pub(crate) fn join(&mut self, node: u64) {
-        let settings = std::fs::read_to_string(self.home.fleet().node_settings(1)).unwrap();
+        let settings = std::fs::read_to_string(self.home.cluster().node_settings(1)).unwrap();
         let mut settings: toml::Table = settings.parse().unwrap();
         for port in ["peer", "api", "admin"] {
             let address = free_address(&*Ports::system().random, &mut self.reservation).unwrap().to_string();
@@ -158,7 +158,7 @@ impl Fleet {
             certificates.insert(key.to_owned(), file.into());
         }
         let api = settings["api"]["address"].as_str().unwrap().to_owned();
-        std::fs::write(self.home.fleet().node_settings(node), toml::to_string(&settings).unwrap()).unwrap();
+        std::fs::write(self.home.cluster().node_settings(node), toml::to_string(&settings).unwrap()).unwrap();
         self.joined.insert(node, api);
         self.processes.insert(node, spawn(&self.home, node));
     }
@@ -198,7 +198,7 @@ impl Fleet {
         String::from_utf8(output.stdout).unwrap()
     }
 
-    /// Like [`Fleet::command`], for a command that prints one JSON value.
+    /// Like [`ProcessCluster::command`], for a command that prints one JSON value.
     pub(crate) async fn json(&self, arguments: &[&str]) -> Json {
         serde_json::from_str(&self.command(arguments).await).unwrap()
     }
@@ -242,7 +242,7 @@ impl Fleet {
         self.kill_each(&nodes).await;
         for &node in &nodes {
             std::fs::remove_dir_all(self.data_dir(node)).unwrap();
-            let file = self.home.fleet().node_settings(node);
+            let file = self.home.cluster().node_settings(node);
             let mut settings: toml::Table = std::fs::read_to_string(&file).unwrap().parse().unwrap();
             set(&mut settings, "cluster", "restore_from", backup);
             std::fs::write(file, toml::to_string(&settings).unwrap()).unwrap();
@@ -305,7 +305,7 @@ impl Fleet {
 
     fn logs(&self) -> String {
         let nodes = (1..=self.home.node_count()).chain(self.joined.keys().copied());
-        nodes.map(|node| last_lines(node, &self.home.fleet().node_log(node))).collect::<Vec<_>>().join("\n")
+        nodes.map(|node| last_lines(node, &self.home.cluster().node_log(node))).collect::<Vec<_>>().join("\n")
     }
 }
 
@@ -333,13 +333,13 @@ pub(crate) async fn terminate(mut process: Child) -> ExitStatus {
 }
 
 fn spawn(home: &Home, node: u64) -> Child {
-    let mut command = home.fleet().node_command(node, Path::new(PROGRAM), None);
-    start_logged(command.stdin(Stdio::null()), &home.fleet().node_log(node)).unwrap()
+    let mut command = home.cluster().node_command(node, Path::new(PROGRAM), None);
+    start_logged(command.stdin(Stdio::null()), &home.cluster().node_log(node)).unwrap()
 }
 
 /// With timeouts that a busy machine does not reach.
 fn client_config(home: &Home) -> ClientConfig {
-    let config = Profile::load(&home.fleet().client_profile()).unwrap().client_config().unwrap();
+    let config = Profile::load(&home.cluster().client_profile()).unwrap().client_config().unwrap();
     ClientConfig { connect_deadline: TIMEOUT, keep_alive_deadline: TIMEOUT, ..config }
 }
 

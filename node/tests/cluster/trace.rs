@@ -8,7 +8,7 @@ use kvarter_testing::{Collector, ReceivedSpan};
 use tonic::Request;
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
 
-use crate::test_harness::{Fleet, TIMEOUT, set};
+use crate::test_harness::{ProcessCluster, TIMEOUT, set};
 use crate::lamps::set_level;
 
 const LAMP: &str = "harbour/lamp-1";
@@ -62,26 +62,26 @@ fn tree(collector: &Collector, trace: Option<u128>) -> BTreeSet<String> {
 }
 
 /// Waits for a path from `root` to each of `leaves`. The hops between them depend on which node leads.
-async fn expect(fleet: &Fleet, collector: &Collector, trace: Option<u128>, root: &str, leaves: &[&str]) {
+async fn expect(cluster: &ProcessCluster, collector: &Collector, trace: Option<u128>, root: &str, leaves: &[&str]) {
     for leaf in leaves {
         let find =
             async || tree(collector, trace).into_iter().find(|path| path.starts_with(root) && path.ends_with(leaf));
-        fleet.eventually(&format!("{root} … {leaf} joins {:#?}", tree(collector, trace)), find).await;
+        cluster.eventually(&format!("{root} … {leaf} joins {:#?}", tree(collector, trace)), find).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn traces_lead_from_the_caller_to_the_device_across_a_change_of_leader() {
     let collector = Collector::start().await;
-    let fleet = Fleet::start_with(|settings| {
+    let cluster = ProcessCluster::start_with(|settings| {
         set(settings, "telemetry", "otlp_endpoint", collector.endpoint());
         set(settings, "telemetry", "trace_ratio", 1.0);
     })
     .await;
-    let lamp = fleet.register(LAMP, "luminaire").await;
-    let other = fleet.register("harbour/lamp-2", "luminaire").await;
-    let leader = fleet.leader_of("harbour").await;
-    let follower = ClientConfig { endpoints: vec![fleet.address(leader % 3 + 1)], ..fleet.config() };
+    let lamp = cluster.register(LAMP, "luminaire").await;
+    let other = cluster.register("harbour/lamp-2", "luminaire").await;
+    let leader = cluster.leader_of("harbour").await;
+    let follower = ClientConfig { endpoints: vec![cluster.address(leader % 3 + 1)], ..cluster.config() };
     let mut commands = CommandServiceClient::new(channel(follower).await);
     for (trace, level) in [(COMMAND, 43.25), (REFUSED, 443.25), (UNSAMPLED, 43.25)] {
         let mut request = Request::new(set_level(other.as_str(), level));
@@ -90,13 +90,13 @@ async fn traces_lead_from_the_caller_to_the_device_across_a_change_of_leader() {
         request.metadata_mut().insert("traceparent", traceparent(trace).parse().unwrap());
         assert_eq!(commands.issue_command(request).await.is_ok(), trace != REFUSED);
     }
-    let mut dim = fleet.program(&["twin", "set", LAMP, "dimmingLevel=43.25"]);
+    let mut dim = cluster.program(&["twin", "set", LAMP, "dimmingLevel=43.25"]);
     assert!(dim.env("TRACEPARENT", traceparent(DESIRED)).output().await.unwrap().status.success());
 
-    fleet.command(&["cluster", "drain", &leader.to_string()]).await;
-    fleet.eventually("another node leads", async || (fleet.leader_of("harbour").await != leader).then_some(())).await;
+    cluster.command(&["cluster", "drain", &leader.to_string()]).await;
+    cluster.eventually("another node leads", async || (cluster.leader_of("harbour").await != leader).then_some(())).await;
     let _devices = [lamp, other].map(|name| {
-        let mut device = fleet.program(&["device", name.as_str(), "--obey"]);
+        let mut device = cluster.program(&["device", name.as_str(), "--obey"]);
         device.env("OTEL_EXPORTER_OTLP_ENDPOINT", collector.endpoint());
         device.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap()
     });
@@ -108,12 +108,12 @@ async fn traces_lead_from_the_caller_to_the_device_across_a_change_of_leader() {
             "shard actor > device actor: leader changed",
             &format!("shard actor > deliver > {execution} > wait for device"),
         ];
-        expect(&fleet, &collector, Some(trace), "caller", &leaves).await;
+        expect(&cluster, &collector, Some(trace), "caller", &leaves).await;
     }
-    expect(&fleet, &collector, Some(COMMAND), "caller > IssueCommand > route", &["forward > shard actor"]).await;
-    expect(&fleet, &collector, Some(REFUSED), "caller > IssueCommand > route!", &["shard actor!"]).await;
-    expect(&fleet, &collector, Some(DESIRED), "caller", &["store readings > route"]).await;
-    expect(&fleet, &collector, None, "service step", &["shard actor > raft commit"]).await;
+    expect(&cluster, &collector, Some(COMMAND), "caller > IssueCommand > route", &["forward > shard actor"]).await;
+    expect(&cluster, &collector, Some(REFUSED), "caller > IssueCommand > route!", &["shard actor!"]).await;
+    expect(&cluster, &collector, Some(DESIRED), "caller", &["store readings > route"]).await;
+    expect(&cluster, &collector, None, "service step", &["shard actor > raft commit"]).await;
     assert_eq!(tree(&collector, Some(UNSAMPLED)), BTreeSet::new());
     let everything = format!("{:?}", collector.spans());
     for secret in ["43.25", "private-", "client:"] {

@@ -1,7 +1,7 @@
 //! Imports a water network, and then a later version of its model.
 use serde_json::json;
 
-use crate::test_harness::Fleet;
+use crate::test_harness::ProcessCluster;
 
 const MODEL: &str = "\
 [JUNCTIONS]
@@ -19,18 +19,18 @@ UNITS CMH
 
 #[tokio::test(flavor = "multi_thread")]
 async fn leaks_accepts_an_imported_network_and_follows_its_changes() {
-    let fleet = Fleet::single().await;
+    let cluster = ProcessCluster::single().await;
     let import = async |model: &str, option: &str| {
-        let file = fleet.file("town.inp", model);
+        let file = cluster.file("town.inp", model);
         let arguments = ["import", "epanet", &file, "--district", "water", "--json", option];
-        fleet.json(&arguments).await["twins"].take()
+        cluster.json(&arguments).await["twins"].take()
     };
     let accepts = async |expected: &str| {
         let says_it = async || {
-            let twin = fleet.read("water/leaks").await?;
+            let twin = cluster.read("water/leaks").await?;
             twin.value("network")?.text()?.starts_with(expected).then_some(())
         };
-        fleet.eventually(expected, says_it).await;
+        cluster.eventually(expected, says_it).await;
     };
     assert_eq!(import(MODEL, "--dry-run").await, json!({ "new": 3, "changed": 0, "unchanged": 0 }));
     assert_eq!(import(MODEL, "--gauges=J-1,J-2").await, json!({ "new": 5, "changed": 0, "unchanged": 0 }));

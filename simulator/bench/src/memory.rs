@@ -10,7 +10,7 @@ use clap::Args;
 use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use kvarter_api::{Client, GatewayEvent, GatewayEvents, GatewayOptions, v1};
-use kvarter_local::{Fleet, NodeProcess};
+use kvarter_local::{LocalCluster, NodeProcess};
 use kvarter_simulator::{open_attached, register_each, setting, wall_clock};
 use serde::Serialize;
 use tokio::time::{sleep, timeout};
@@ -58,18 +58,18 @@ impl MemoryPlan {
     pub(crate) async fn run(
         &self,
         client: &Client,
-        fleet: &Fleet,
+        cluster: &LocalCluster,
         tell: &mut impl FnMut(&str),
     ) -> anyhow::Result<MemoryResult> {
         let Self { devices, active } = *self;
         ensure!(active <= devices, "--active is {active}, but there are only {devices} devices");
         let run = format!("{:x}", wall_clock().as_microsecond());
         let name = |number: usize| format!("districts/memory-{run}-{}/devices/{number}", number / DEVICES_PER_DISTRICT);
-        let before = settled(fleet).await?;
+        let before = settled(cluster).await?;
         let device = |number| v1::Device { name: name(number), kind: KIND.to_owned(), ..v1::Device::default() };
         register_each(client, (0..devices).map(device)).await?;
-        let registered = settled(fleet).await?;
-        let idle_bytes = per(registered - before, devices) / fleet.nodes()?.len() as f64;
+        let registered = settled(cluster).await?;
+        let idle_bytes = per(registered - before, devices) / cluster.nodes()?.len() as f64;
         tell(&format!("{devices} registered devices: {idle_bytes:.0} bytes each in a replica"));
 
         let names: Vec<String> = (0..active).map(name).collect();
@@ -78,27 +78,27 @@ impl MemoryPlan {
             let (stream, events, _shards) = open_attached(client, GatewayOptions::default(), names).await?;
             streams.push((stream, events));
         }
-        let connected = settled(fleet).await?;
+        let connected = settled(cluster).await?;
         let connected_bytes = per(connected - registered, active);
         tell(&format!("{active} of them connected: {connected_bytes:.0} bytes more each"));
 
         let listening = streams.iter_mut().zip(names.chunks(DEVICES_PER_STREAM));
         let listening = try_join_all(listening.map(|((_, events), names)| all_told(events, names.len())));
         tokio::try_join!(order(client, &names), listening)?;
-        let active_bytes = per(settled(fleet).await? - connected, active);
+        let active_bytes = per(settled(cluster).await? - connected, active);
         tell(&format!("{active} of them active: {active_bytes:.0} bytes more each"));
         // The streams stay open until everything is measured.
         drop(streams);
-        let nodes = fleet.nodes()?.len();
+        let nodes = cluster.nodes()?.len();
         Ok(MemoryResult { devices, active, nodes, idle_bytes, connected_bytes, active_bytes })
     }
 }
 
 /// Anonymous memory of all nodes together, after waiting for it to settle.
-async fn settled(fleet: &Fleet) -> anyhow::Result<f64> {
+async fn settled(cluster: &LocalCluster) -> anyhow::Result<f64> {
     sleep(SETTLING).await;
     let of = |node: NodeProcess| Ok(Usage::of(node.pid)?.anonymous_bytes);
-    let bytes: Vec<u64> = fleet.nodes()?.into_iter().map(of).collect::<Result<_, UsageError>>()?;
+    let bytes: Vec<u64> = cluster.nodes()?.into_iter().map(of).collect::<Result<_, UsageError>>()?;
     Ok(bytes.into_iter().map(|bytes| bytes as f64).sum())
 }
 

@@ -11,7 +11,7 @@ use futures::StreamExt as _;
 use kvarter_api::Client;
 use kvarter_api::v1::{Twin, Value};
 use kvarter_kit::parse_duration;
-use kvarter_local::{Fleet, start_logged};
+use kvarter_local::{LocalCluster, start_logged};
 use kvarter_records::modbus;
 use kvarter_simulator::{Latencies, LatencySummary, register, wall_clock};
 use serde::Serialize;
@@ -58,18 +58,18 @@ impl ModbusPlan {
     pub(crate) async fn run(
         &self,
         client: &Client,
-        fleet: &Fleet,
+        cluster: &LocalCluster,
         tell: &mut impl FnMut(&str),
     ) -> anyhow::Result<ModbusResult> {
         let district = format!("modbus-{:x}", wall_clock().as_microsecond());
-        stations::put_kind(client, fleet).await?;
+        stations::put_kind(client, cluster).await?;
         let directory = tempfile::tempdir()?;
         let mapping = directory.path().join("station.yaml");
         std::fs::write(&mapping, stations::mapping())?;
-        let node = fleet.nodes()?.into_iter().next().context("the cluster has no node")?;
+        let node = cluster.nodes()?.into_iter().next().context("the cluster has no node")?;
         let mut command = Command::new(std::fs::read_link(node.program())?);
         command.args(["connect", "modbus", "--network", "127.0.0.1", "--district", district.as_str()]);
-        command.arg("--mapping").arg(mapping).arg("--profile").arg(fleet.client_profile());
+        command.arg("--mapping").arg(mapping).arg("--profile").arg(cluster.client_profile());
         let log = directory.path().join("connector.log");
         // It starts before the stations raise the limit of open files, and so has to raise its own.
         let mut connector = start_logged(command.env_remove("KVARTER_ENDPOINT"), &log)?;

@@ -15,7 +15,7 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_api::v1::{Schedule, Value};
 use kvarter_kit::parse_duration;
-use kvarter_local::Fleet;
+use kvarter_local::LocalCluster;
 use kvarter_simulator::{LatencySummary, wall_clock};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
@@ -74,7 +74,7 @@ impl SchedulesPlan {
     pub(crate) async fn run(
         &self,
         client: &Client,
-        fleet: &Fleet,
+        cluster: &LocalCluster,
         tell: &mut impl FnMut(&str),
     ) -> anyhow::Result<SchedulesResult> {
         let Self { schedules, devices, .. } = *self;
@@ -82,8 +82,8 @@ impl SchedulesPlan {
         ensure!(client.schedules(None).await?.is_empty(), "the cluster has schedules: start a new one");
         let zone = kvarter_kit::time::city_zone(client).await?;
         let groups: Vec<_> = (0..devices).map(|device| device % schedules).map(|it| (self.district(it), it)).collect();
-        let mut switches = Box::pin(Switches::connect(client, fleet, groups)).await?;
-        let without_schedules = self.idle_cost(fleet).await?;
+        let mut switches = Box::pin(Switches::connect(client, cluster, groups)).await?;
+        let without_schedules = self.idle_cost(cluster).await?;
         tell(&format!("{devices} devices without schedules: {without_schedules}"));
 
         let began = Instant::now();
@@ -92,7 +92,7 @@ impl SchedulesPlan {
         let put_time = began.elapsed();
         tell(&format!("{schedules} schedules are put in {put_time:.1?}"));
         switches.delays(OFF, devices, wall_clock()).await?;
-        let with_schedules = self.idle_cost(fleet).await?;
+        let with_schedules = self.idle_cost(cluster).await?;
         tell(&format!("with schedules: {with_schedules}"));
 
         let time = minute_after(SETTLING)?;
@@ -128,11 +128,11 @@ impl SchedulesPlan {
         Ok(puts.buffer_unordered(CONCURRENT_PUTS).map_ok(drop).try_collect::<()>().await?)
     }
 
-    async fn idle_cost(&self, fleet: &Fleet) -> anyhow::Result<IdleCost> {
+    async fn idle_cost(&self, cluster: &LocalCluster) -> anyhow::Result<IdleCost> {
         sleep(SETTLING).await;
-        let before = usage(fleet)?;
+        let before = usage(cluster)?;
         sleep(self.time).await;
-        let after = usage(fleet)?;
+        let after = usage(cluster)?;
         let cores = (after.cpu - before.cpu).as_secs_f64() / self.time.as_secs_f64();
         Ok(IdleCost { cores, resident_bytes: after.resident_bytes })
     }
@@ -144,9 +144,9 @@ impl fmt::Display for IdleCost {
     }
 }
 
-fn usage(fleet: &Fleet) -> anyhow::Result<Usage> {
+fn usage(cluster: &LocalCluster) -> anyhow::Result<Usage> {
     let mut total = Usage::default();
-    for node in fleet.nodes()? {
+    for node in cluster.nodes()? {
         let usage = Usage::of(node.pid)?;
         total.cpu += usage.cpu;
         total.resident_bytes += usage.resident_bytes;

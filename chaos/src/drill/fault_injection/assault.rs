@@ -44,7 +44,7 @@ async fn unharmed(
     ctx: Context<'_>,
     assault: impl Future<Output = anyhow::Result<FaultOutcome>>,
 ) -> anyhow::Result<FaultOutcome> {
-    let before = ctx.fleet().nodes()?;
+    let before = ctx.cluster().nodes()?;
     let mut outcome = assault.await?;
     ctx.judge_unharmed(&before, &mut outcome.violations)?;
     Ok(outcome)
@@ -53,7 +53,7 @@ async fn unharmed(
 impl Context<'_> {
     /// Checks that none of the processes `before` has ended or was restarted.
     pub(super) fn judge_unharmed(self, before: &[NodeProcess], violations: &mut Violations) -> anyhow::Result<()> {
-        let now = self.fleet().nodes()?;
+        let now = self.cluster().nodes()?;
         for node in before.iter().filter(|node| !now.contains(node) || !node.exists()) {
             violations.disturbed(format!("process {} of node {} has ended", node.pid, node.id));
         }
@@ -63,7 +63,7 @@ impl Context<'_> {
     /// Memory of each node without file pages, in bytes.
     fn memory(self) -> anyhow::Result<Vec<(u64, u64)>> {
         let of_node = |node: NodeProcess| Ok((node.id, Usage::of(node.pid)?.anonymous_bytes));
-        self.fleet().nodes()?.into_iter().map(of_node).collect()
+        self.cluster().nodes()?.into_iter().map(of_node).collect()
     }
 
     /// Checks that every shard has the same leader and term as `before`.

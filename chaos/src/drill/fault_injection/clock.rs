@@ -79,7 +79,7 @@ impl ClockFault {
 
 /// Sets the clocks of the affected nodes, and returns once each reports the new time.
 async fn set_clocks(injection: &FaultInjection<'_>, shift: ClockShift) -> anyhow::Result<()> {
-    let clocks = Clocks::of(injection.ctx.fleet().data_dir());
+    let clocks = Clocks::of(injection.ctx.cluster().data_dir());
     injection.struck.iter().try_for_each(|node| clocks.set(node.id, shift))?;
     prove_clocks(injection, shift).await
 }

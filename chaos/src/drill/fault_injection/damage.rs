@@ -64,7 +64,7 @@ impl FaultInjection<'_> {
     pub(super) async fn successor(&self, node: &NodeProcess) -> anyhow::Result<NodeProcess> {
         let look = async || {
             ensure!(self.has_successor(node), "node {} did not start again", node.id);
-            Ok(self.ctx.fleet().node(node.id)?)
+            Ok(self.ctx.cluster().node(node.id)?)
         };
         until(RECOVERY_MAX, look).await
     }
@@ -83,7 +83,7 @@ impl FaultInjection<'_> {
         if was_reached {
             outcome.violations.broken(format!("node {id} was admitted with {}", Damage::of_round(self.step.round)));
         }
-        let log = std::fs::read_to_string(self.ctx.fleet().node_log(id));
+        let log = std::fs::read_to_string(self.ctx.cluster().node_log(id));
         outcome.said = log.ok().as_deref().and_then(last_line);
         if outcome.said.is_none() {
             outcome.violations.broken(format!("node {id} exited without an error message"));
@@ -92,7 +92,7 @@ impl FaultInjection<'_> {
     }
 
     fn swap(&self, node: u64) -> DiskSwap {
-        DiskSwap::of(self.ctx.fleet().data_dir(), node)
+        DiskSwap::of(self.ctx.cluster().data_dir(), node)
     }
 }
 

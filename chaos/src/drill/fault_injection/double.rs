@@ -24,7 +24,7 @@ pub(crate) struct Double;
 impl Fault for Double {
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         let mut outcome = FaultOutcome::default();
-        let before = injection.ctx.fleet().nodes()?;
+        let before = injection.ctx.cluster().nodes()?;
         for node in &injection.struck {
             injection.double(node, &mut outcome).await?;
         }
@@ -36,13 +36,13 @@ impl Fault for Double {
 impl FaultInjection<'_> {
     async fn double(&self, node: &NodeProcess, outcome: &mut FaultOutcome) -> anyhow::Result<()> {
         let id = node.id;
-        let data = self.ctx.fleet().data_dir();
+        let data = self.ctx.cluster().data_dir();
         let disk = tempfile::Builder::new().prefix(&format!("node{id}.second")).tempdir_in(data)?;
         if self.step.round.is_multiple_of(2) {
             copy_running(&self.disks().directory(id), disk.path())?;
         }
         let launcher = Some(data.join(LAUNCHER)).filter(|launcher| launcher.exists());
-        let mut second = self.ctx.fleet().node_command(id, &node.program(), launcher.as_deref());
+        let mut second = self.ctx.cluster().node_command(id, &node.program(), launcher.as_deref());
         second.env("KVARTER_NODE__DATA_DIR", disk.path());
         for port in ["PEER", "API", "ADMIN"] {
             // A free port.

@@ -92,7 +92,7 @@ impl FaultInjection<'_> {
     }
 
     fn filler(&self, node: &NodeProcess) -> Filler {
-        Filler::of(self.ctx.fleet().data_dir(), node.id)
+        Filler::of(self.ctx.cluster().data_dir(), node.id)
     }
 
     fn room(&self) -> Room {

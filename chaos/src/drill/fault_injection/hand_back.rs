@@ -102,7 +102,7 @@ impl Fault for HandBack {
         let run = format!("{:x}", wall_clock().as_millisecond());
         let begin = Instant::now();
         let mut modbus_holds = plan(&format!("{district}/devices/modbus-{run}"))?;
-        let mut modbus = ModbusPlants::prepare(injection.ctx.fleet(), &run, &mut modbus_holds, begin).await?;
+        let mut modbus = ModbusPlants::prepare(injection.ctx.cluster(), &run, &mut modbus_holds, begin).await?;
         let mut holds = plan(&format!("{district}/devices/pump-{run}"))?;
         let names: Vec<_> = holds.iter().map(|hold| hold.pump.clone()).collect();
         let grpc_count = holds.len();
@@ -232,7 +232,7 @@ async fn disturb(
             outage.reachable = Instant::now();
         }
         Disturbance::AllKilled => {
-            kill(injection, &injection.ctx.fleet().nodes()?).await?;
+            kill(injection, &injection.ctx.cluster().nodes()?).await?;
             injection.ctx.health.wait_until_whole(RECOVERY_MAX).await?;
             outage.reachable = Instant::now();
         }

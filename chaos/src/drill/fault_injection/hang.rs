@@ -13,7 +13,7 @@ pub(super) struct Hang;
 impl Fault for Hang {
     async fn begin(&self, injection: &FaultInjection<'_>) -> anyhow::Result<()> {
         injection.note_each(|node| Undo::EndHang { node })?;
-        let data = injection.ctx.fleet().data_dir();
+        let data = injection.ctx.cluster().data_dir();
         Ok(injection.victims.iter().try_for_each(|node| std::fs::write(hang_file(data, node.id), ""))?)
     }
 

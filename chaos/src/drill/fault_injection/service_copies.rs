@@ -90,7 +90,7 @@ impl<'a> Copies<'a> {
         let mut by_holder = BTreeMap::new();
         for holder in ["copy-1", "copy-2", "copy-3"] {
             let mut command = Command::new(std::env::current_exe()?);
-            command.arg("service-copy").arg(injection.ctx.fleet().client_profile()).args([SERVICE, holder]);
+            command.arg("service-copy").arg(injection.ctx.cluster().client_profile()).args([SERVICE, holder]);
             let group = ProcessGroup::around(&mut command)?;
             by_holder.insert(holder.to_owned(), (command.spawn()?, group));
         }

@@ -83,7 +83,7 @@ impl Relays {
             listeners.push((node, TcpIncoming::from(listener).with_nodelay(Some(true))));
         }
 
-        let read = |file: &str| std::fs::read(testbed.site.fleet().certificates().join(file));
+        let read = |file: &str| std::fs::read(testbed.site.cluster().certificates().join(file));
         let authority = Certificate::from_pem(read("ca.pem")?);
         let client_tls = ClientTlsConfig::new().ca_certificate(authority.clone());
         let server_tls = ServerTlsConfig::new().client_ca_root(authority).client_auth_optional(true);

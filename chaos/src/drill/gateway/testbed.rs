@@ -60,7 +60,7 @@ impl<'a> Testbed<'a> {
         let with_token = Profile::load(&site.path(TOKEN_PROFILE))?;
         let token = std::fs::read_to_string(with_token.token.as_ref().context("the new client has no token")?)?;
         // `kvarter dev` issues only this certificate. The relays give it the rights of the token.
-        let profile = if uses_certificate { Profile::load(&site.fleet().client_profile())? } else { with_token };
+        let profile = if uses_certificate { Profile::load(&site.cluster().client_profile())? } else { with_token };
         let testbed = Self { site, target, journal, profile, token: token.trim().to_owned() };
         testbed.register_anew(PROBES).await?;
         Ok(testbed)
@@ -99,7 +99,7 @@ impl<'a> Testbed<'a> {
     }
 
     fn health(&self) -> anyhow::Result<Health<'_>> {
-        Health::new(&self.target.client, &self.site.fleet())
+        Health::new(&self.target.client, &self.site.cluster())
     }
 
     /// Stops the node's process with SIGSTOP, until the next [`Self::reset`].

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::Context;
-use kvarter_local::{Fleet, NodeProcess};
+use kvarter_local::{LocalCluster, NodeProcess};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::{JoinSet, spawn_blocking};
@@ -23,22 +23,22 @@ const INODE: usize = 9;
 
 #[derive(Clone)]
 struct PeerProxy {
-    fleet: Fleet,
+    cluster: LocalCluster,
     node: u64,
     conditions: watch::Receiver<Vec<Arc<Condition>>>,
 }
 
 impl Network {
     /// For nodes 1 to `nodes`, which start later. Returns the address that each must announce.
-    pub(crate) async fn open_proxies(&mut self, fleet: &Fleet, nodes: u64) -> io::Result<BTreeMap<u64, SocketAddr>> {
+    pub(crate) async fn open_proxies(&mut self, cluster: &LocalCluster, nodes: u64) -> io::Result<BTreeMap<u64, SocketAddr>> {
         let mut addresses = BTreeMap::new();
         for node in 1..=nodes {
             let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
             addresses.insert(node, listener.local_addr()?);
-            let proxy = PeerProxy { fleet: fleet.clone(), node, conditions: self.conditions.subscribe() };
+            let proxy = PeerProxy { cluster: cluster.clone(), node, conditions: self.conditions.subscribe() };
             self.tasks.lock().spawn(proxy.serve(listener));
         }
-        self.proxied = Some(fleet.clone());
+        self.proxied = Some(cluster.clone());
         Ok(addresses)
     }
 }
@@ -57,20 +57,20 @@ impl PeerProxy {
     }
 
     async fn pass(self, stream: TcpStream) -> anyhow::Result<()> {
-        let Self { fleet, node, conditions } = self;
+        let Self { cluster, node, conditions } = self;
         stream.set_nodelay(true)?;
-        let settings: toml::Table = std::fs::read_to_string(fleet.node_settings(node))?.parse()?;
+        let settings: toml::Table = std::fs::read_to_string(cluster.node_settings(node))?.parse()?;
         let address = settings.get("peer").and_then(|peer| peer.get("listen")?.as_str()).context("no peer port")?;
         let from = stream.peer_addr()?.port();
         let to = stream.local_addr()?.port();
-        let caller = spawn_blocking(move || caller(&fleet, from, to)).await??;
+        let caller = spawn_blocking(move || caller(&cluster, from, to)).await??;
         Link { caller, node: Some(node), conditions }.carry(stream, address.to_owned()).await;
         Ok(())
     }
 }
 
 /// Who has connected the port `from` with the port `to`.
-fn caller(fleet: &Fleet, from: u16, to: u16) -> anyhow::Result<Caller> {
+fn caller(cluster: &LocalCluster, from: u16, to: u16) -> anyhow::Result<Caller> {
     let sockets = std::fs::read_to_string("/proc/net/tcp")?;
     let [from, to] = [from, to].map(|port| format!(":{port:04X}"));
     let mut rows = sockets.lines().filter(|row| row.contains(&from)).map(|row| Vec::from_iter(row.split_whitespace()));
@@ -81,5 +81,5 @@ fn caller(fleet: &Fleet, from: u16, to: u16) -> anyhow::Result<Caller> {
         let mut files = std::fs::read_dir(format!("/proc/{}/fd", node.pid)).into_iter().flatten().flatten();
         files.any(|file| file.path().read_link().is_ok_and(|opened| opened == socket))
     };
-    Ok(fleet.nodes()?.into_iter().find(owns_socket).map_or(Caller::Client, |node| Caller::Node(node.id)))
+    Ok(cluster.nodes()?.into_iter().find(owns_socket).map_or(Caller::Client, |node| Caller::Node(node.id)))
 }

@@ -52,13 +52,13 @@ pub(super) fn write(home: &Home, options: &HomeOptions<'_>) -> anyhow::Result<()
     let map = home.map_file().unwrap_or(Path::new(""));
     for node in home.nodes() {
         let settings = toml::to_string(&node_settings(home, node, options.shards, map))?;
-        replace_file(&home.fleet().node_settings(node.0), settings.as_bytes())?;
+        replace_file(&home.cluster().node_settings(node.0), settings.as_bytes())?;
     }
     let endpoints = home.nodes().map(|node| home.addresses(node).api.to_string()).collect();
     let TlsFiles { ca, certificate, key } = tls_files(home, "client");
     let profile =
         Profile { endpoints, ca, certificate: Some(certificate), key: Some(key), token: None, server_name: None };
-    replace_file(&home.fleet().client_profile(), toml::to_string(&profile)?.as_bytes())?;
+    replace_file(&home.cluster().client_profile(), toml::to_string(&profile)?.as_bytes())?;
     Ok(())
 }
 
@@ -90,7 +90,7 @@ fn node_settings(home: &Home, node: NodeId, shards: u32, map: &Path) -> NodeSett
 }
 
 fn tls_files(home: &Home, name: &str) -> TlsFiles {
-    let dir = home.fleet().certificates();
+    let dir = home.cluster().certificates();
     TlsFiles {
         ca: dir.join("ca.pem"),
         certificate: dir.join(format!("{name}.pem")),
@@ -112,7 +112,7 @@ mod tests {
             let options = HomeOptions { clean: true, nodes, shards: 4, random: &*Ports::system().random, map: None };
             let home = Home::open(dir.path(), &options).unwrap();
             for node in home.nodes() {
-                let config = Config::load(Some(&home.fleet().node_settings(node.0)), std::iter::empty()).unwrap();
+                let config = Config::load(Some(&home.cluster().node_settings(node.0)), std::iter::empty()).unwrap();
                 let cluster = &config.cluster;
                 assert_eq!((config.id, cluster.shards, cluster.initial.len() as u64), (node.0, 4, nodes));
                 assert_eq!(cluster.replication_factor, replicas);

@@ -8,7 +8,7 @@ use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
 use kvarter_cluster::NodeId;
-use kvarter_local::{Fleet, start_logged};
+use kvarter_local::{LocalCluster, start_logged};
 use tokio::process::{Child, ChildStdin};
 use tokio::sync::mpsc;
 use tokio::time::sleep;
@@ -27,7 +27,7 @@ pub(super) struct Supervisor {
     pub(super) node: NodeId,
     pub(super) program: PathBuf,
     pub(super) launcher: Option<PathBuf>,
-    pub(super) fleet: Fleet,
+    pub(super) cluster: LocalCluster,
     /// The node's share of this machine's processors.
     pub(super) threads: usize,
     pub(super) changes: mpsc::Sender<ProcessChange>,
@@ -65,7 +65,7 @@ impl Supervisor {
     }
 
     fn start(&self) -> io::Result<Life> {
-        let mut command = self.fleet.node_command(self.node.0, &self.program, self.launcher.as_deref());
+        let mut command = self.cluster.node_command(self.node.0, &self.program, self.launcher.as_deref());
         command.arg("--stop-with-stdin").stdin(Stdio::piped()).process_group(0);
         if std::env::var_os(WORKER_THREADS).is_none() {
             command.env(WORKER_THREADS, self.threads.to_string());
@@ -76,7 +76,7 @@ impl Supervisor {
     }
 
     fn log(&self) -> PathBuf {
-        self.fleet.node_log(self.node.0)
+        self.cluster.node_log(self.node.0)
     }
 
     /// Waits for the process to end, on its own or because of `stop`.

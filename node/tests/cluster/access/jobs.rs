@@ -9,17 +9,17 @@ use tokio::time::{Instant, timeout};
 use super::scopes::{attach, report};
 use super::{Program, device, name, register, run, run_failing};
 use crate::feed::first_error;
-use crate::test_harness::{Fleet, NODES, TIMEOUT, set};
+use crate::test_harness::{ProcessCluster, NODES, TIMEOUT, set};
 
 /// Waits until all nodes refuse `client` for `reason`.
-async fn refused_everywhere(fleet: &Fleet, client: &Client, reason: ErrorReason) {
+async fn refused_everywhere(cluster: &ProcessCluster, client: &Client, reason: ErrorReason) {
     let refuses = async |node: &Client| node.kinds().await.is_err_and(|error| error.reason() == Some(reason));
-    fleet.everywhere(client, "a refusal", refuses).await;
+    cluster.everywhere(client, "a refusal", refuses).await;
 }
 
 /// For a cluster with `client:stolen`, and a probe with the label `vendor=a`.
-async fn mistyped_names_are_pointed_out(fleet: &Fleet) {
-    let out = fleet.profile().with_file_name("mistyped.toml").display().to_string();
+async fn mistyped_names_are_pointed_out(cluster: &ProcessCluster) {
+    let out = cluster.profile().with_file_name("mistyped.toml").display().to_string();
     for (command, expected) in [
         (&*format!("client add Stolen --out {out}"), "differs only in case from client:stolen"),
         (&format!("client rotate Stolen --out {out}"), "did you mean stolen?"),
@@ -27,25 +27,25 @@ async fn mistyped_names_are_pointed_out(fleet: &Fleet) {
         ("twin release-all --label vendor=A", "no device matches: a label similar to `vendor=A` is `vendor=a`"),
         ("command send-all set_level level=30 --kind luminaire", "no device matches"),
     ] {
-        let printed = run_failing(fleet, command).await;
+        let printed = run_failing(cluster, command).await;
         assert!(printed.contains(expected), "{command}: {printed}");
     }
-    let is_listed = async || run(fleet, "client list").await.contains("client:stolne").then_some(());
-    fleet.eventually("the revoked name is listed", is_listed).await;
-    let granted = run(fleet, "role grant reader client:Stolen --label vender=a").await;
+    let is_listed = async || run(cluster, "client list").await.contains("client:stolne").then_some(());
+    cluster.eventually("the revoked name is listed", is_listed).await;
+    let granted = run(cluster, "role grant reader client:Stolen --label vender=a").await;
     assert!(granted.contains("did you mean client:stolen?"), "{granted}");
     assert!(granted.contains("no twin is in this scope now; a label similar to `vender=a` is `vendor=a`"), "{granted}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_revoked_token_ends_its_streams_on_every_node_and_a_new_one_works() {
-    let fleet = Fleet::start().await;
-    register(fleet.client(), [device("quay/probe", "probe", "a")]).await;
-    let stolen = Program::add(&fleet, "stolen", &["gateway --kind probe"]).await;
-    mistyped_names_are_pointed_out(&fleet).await;
+    let cluster = ProcessCluster::start().await;
+    register(cluster.client(), [device("quay/probe", "probe", "a")]).await;
+    let stolen = Program::add(&cluster, "stolen", &["gateway --kind probe"]).await;
+    mistyped_names_are_pointed_out(&cluster).await;
     let mut streams = Vec::new();
     for node in NODES {
-        let client = stolen.at(&fleet, node);
+        let client = stolen.at(&cluster, node);
         let feed = client.subscribe(SubscribeRequest::default()).await.unwrap();
         let map = client.watch_map().await.unwrap();
         let (gateway, events) = GatewayStream::open(&client, GatewayOptions::default()).await.unwrap();
@@ -68,66 +68,66 @@ async fn a_revoked_token_ends_its_streams_on_every_node_and_a_new_one_works() {
         assert_eq!(errors.each_ref().map(ApiError::reason), [Some(ErrorReason::Unauthenticated); 3], "{errors:?}");
         began.elapsed()
     });
-    let revoking = fleet.client().revoke_credentials("client:stolen", "");
+    let revoking = cluster.client().revoke_credentials("client:stolen", "");
     let (revoked, ends) = tokio::join!(revoking, timeout(TIMEOUT, join_all(ends)));
     println!("feed, map and gateway stream have ended on the three nodes after {:?}", ends.unwrap());
     assert!(revoked.unwrap().iter().all(|it| it.state() == CredentialState::Revoked && it.last_use_time.is_some()));
 
-    fleet.command(&["client", "rotate", "stolen", "--out", stolen.profile.to_str().unwrap()]).await;
+    cluster.command(&["client", "rotate", "stolen", "--out", stolen.profile.to_str().unwrap()]).await;
     let renewed = Profile::load(&stolen.profile).unwrap().connect().await.unwrap();
     let read = async || renewed.twin(&name("quay/probe"), Duration::ZERO).await.ok();
-    fleet.eventually("the new token works", read).await;
-    refused_everywhere(&fleet, &stolen.client, ErrorReason::Unauthenticated).await;
+    cluster.eventually("the new token works", read).await;
+    refused_everywhere(&cluster, &stolen.client, ErrorReason::Unauthenticated).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn certificates_lose_their_rights_by_one_command_also_in_a_restored_cluster() {
-    let fleet = Fleet::start().await;
+    let cluster = ProcessCluster::start().await;
     let request = RevokeRoleRequest { subject: "certificates".to_owned(), role: "admin".to_owned(), scope: None };
-    assert!(run(&fleet, "cluster status").await.contains("kvarter role revoke admin certificates"));
-    run(&fleet, "role grant admin client:mistyped").await;
-    let refused = fleet.client().revoke_role(request.clone()).await.unwrap_err();
+    assert!(run(&cluster, "cluster status").await.contains("kvarter role revoke admin certificates"));
+    run(&cluster, "role grant admin client:mistyped").await;
+    let refused = cluster.client().revoke_role(request.clone()).await.unwrap_err();
     assert!(refused.to_string().contains("without an admin"), "{refused}");
 
-    let admin = Program::add(&fleet, "root", &["admin"]).await.client;
-    run(&fleet, "role grant backup client:dev").await;
-    run(&fleet, "role grant reader name@town.example --district quay --until 2d").await;
-    run(&fleet, "role grant crew client:dev").await;
-    run(&fleet, "twin register quay/order --kind work_order assignedTo=anna@example.org").await;
-    let export = async || Some(run(&fleet, "config export").await).filter(|it| it.contains("person:name@town.example"));
-    let exported = fleet.eventually("the export has the person's role", export).await;
+    let admin = Program::add(&cluster, "root", &["admin"]).await.client;
+    run(&cluster, "role grant backup client:dev").await;
+    run(&cluster, "role grant reader name@town.example --district quay --until 2d").await;
+    run(&cluster, "role grant crew client:dev").await;
+    run(&cluster, "twin register quay/order --kind work_order assignedTo=anna@example.org").await;
+    let export = async || Some(run(&cluster, "config export").await).filter(|it| it.contains("person:name@town.example"));
+    let exported = cluster.eventually("the export has the person's role", export).await;
     assert!(!exported.contains("certificates"), "{exported}");
     admin.revoke_role(request).await.unwrap();
-    let is_closed = async |fleet: &Fleet, node| {
-        let client = fleet.only(node);
+    let is_closed = async |cluster: &ProcessCluster, node| {
+        let client = cluster.only(node);
         let is_refused =
             async || client.node_report().await.err().filter(|it| it.reason() == Some(ErrorReason::Forbidden));
-        fleet.eventually("the certificate is no admin", is_refused).await;
+        cluster.eventually("the certificate is no admin", is_refused).await;
         !client.cluster_status().await.unwrap().open_to_certificates
     };
     for node in NODES {
-        assert!(is_closed(&fleet, node).await);
+        assert!(is_closed(&cluster, node).await);
     }
 
     let place = tempfile::tempdir().unwrap();
     let place = place.path().to_str().unwrap();
-    let first = fleet.json(&["backup", place, "--json"]).await;
+    let first = cluster.json(&["backup", place, "--json"]).await;
     assert_eq!(admin.erase_personal_data("anna@example.org", false).await.unwrap().value_count, 1);
-    fleet.command(&["backup", place]).await;
+    cluster.command(&["backup", place]).await;
     let town = admin.cluster_status().await.unwrap().town;
     admin.revoke_credentials("client:dev", "").await.unwrap();
-    refused_everywhere(&fleet, fleet.client(), ErrorReason::Unauthenticated).await;
-    drop(fleet);
-    let fleet = Fleet::start_with(|settings| {
+    refused_everywhere(&cluster, cluster.client(), ErrorReason::Unauthenticated).await;
+    drop(cluster);
+    let cluster = ProcessCluster::start_with(|settings| {
         set(settings, "cluster", "restore_from", place);
         set(settings, "cluster", "restore_at", first["time"].as_str().unwrap());
     })
     .await;
-    assert!(is_closed(&fleet, 1).await);
-    let is_erased = async || (!run(&fleet, "twin get quay/order").await.contains("anna")).then_some(());
-    fleet.eventually("the later erasure is repeated", is_erased).await;
+    assert!(is_closed(&cluster, 1).await);
+    let is_erased = async || (!run(&cluster, "twin get quay/order").await.contains("anna")).then_some(());
+    cluster.eventually("the later erasure is repeated", is_erased).await;
 
-    let client = fleet.only(1);
+    let client = cluster.only(1);
     client.keep_to_town(&town);
     assert_eq!(client.cluster_status().await.unwrap().cluster, client.cluster_id());
     client.keep_to_town("another");
@@ -136,28 +136,28 @@ async fn certificates_lose_their_rights_by_one_command_also_in_a_restored_cluste
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_is_cut_off_keeps_its_bindings_and_gateways_go_on() {
-    let mut fleet = Fleet::start().await;
-    register(fleet.client(), [device("quay/own", "probe", "a"), device("quay/other", "probe", "b")]).await;
-    let vendor = Program::add(&fleet, "vendor", &["gateway --label vendor=a"]).await;
+    let mut cluster = ProcessCluster::start().await;
+    register(cluster.client(), [device("quay/own", "probe", "a"), device("quay/other", "probe", "b")]).await;
+    let vendor = Program::add(&cluster, "vendor", &["gateway --label vendor=a"]).await;
     let (stream, mut events) = GatewayStream::open(&vendor.client, GatewayOptions::default()).await.unwrap();
     attach(&stream, &["quay/own"]).await;
-    fleet.kill(2).await;
+    cluster.kill(2).await;
     assert_eq!(report(&stream, &mut events, 0).await, ReadingRejectionReason::Unspecified);
 
-    fleet.kill(3).await;
-    let alone = vendor.at(&fleet, 1);
+    cluster.kill(3).await;
+    let alone = vendor.at(&cluster, 1);
     let stale = Duration::from_secs(600);
     assert!(alone.twin(&name("quay/own"), stale).await.is_ok());
     assert!(alone.twin(&name("quay/other"), stale).await.unwrap_err().is_not_found());
-    fleet.restart(2);
+    cluster.restart(2);
     assert_eq!(report(&stream, &mut events, 0).await, ReadingRejectionReason::Unspecified);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_above_its_limit_is_refused_and_another_is_served() {
-    let fleet = Fleet::start_with(|settings| set(settings, "access", "calls_per_second", 10)).await;
+    let cluster = ProcessCluster::start_with(|settings| set(settings, "access", "calls_per_second", 10)).await;
     let once = async |name| {
-        let config = Program::add(&fleet, name, &["reader"]).await.at(&fleet, 1).config().clone();
+        let config = Program::add(&cluster, name, &["reader"]).await.at(&cluster, 1).config().clone();
         let config = ClientConfig { attempts_max: 1, deadline: TIMEOUT, attempt_deadline: TIMEOUT, ..config };
         Client::connect(ClientConfig { keep_alive_deadline: TIMEOUT, ..config }).await.unwrap()
     };

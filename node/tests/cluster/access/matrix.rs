@@ -9,7 +9,7 @@ use tonic::Code;
 
 use super::reflected::Reflected;
 use super::{Program, device, name, register, run};
-use crate::test_harness::Fleet;
+use crate::test_harness::ProcessCluster;
 use crate::lamps::set_level;
 
 const OWN: &str = "quay/lamp-1";
@@ -254,7 +254,7 @@ struct Subject {
 }
 
 /// Each role for the whole city, and within the scope if it can have one.
-async fn subjects(fleet: &Fleet) -> Vec<Subject> {
+async fn subjects(cluster: &ProcessCluster) -> Vec<Subject> {
     let pool = DescriptorPool::decode(kvarter_api::FILE_DESCRIPTOR_SET).unwrap();
     let mut subjects = Vec::new();
     for role in ALL.split(' ') {
@@ -271,7 +271,7 @@ async fn subjects(fleet: &Fleet) -> Vec<Subject> {
         for (is_scoped, grants) in [(false, vec![role.to_owned()]), (true, scoped)] {
             if may_have_scope || !is_scoped {
                 let grants: Vec<_> = grants.iter().map(String::as_str).collect();
-                let program = Program::add(fleet, &format!("{role}-{is_scoped}"), &grants).await;
+                let program = Program::add(cluster, &format!("{role}-{is_scoped}"), &grants).await;
                 let connection = Reflected::connect(program.client.config(), pool.clone()).await;
                 subjects.push(Subject { role, is_scoped, connection });
             }
@@ -280,22 +280,22 @@ async fn subjects(fleet: &Fleet) -> Vec<Subject> {
     subjects
 }
 
-async fn set_up(fleet: &Fleet) {
+async fn set_up(cluster: &ProcessCluster) {
     let kind = concat!(env!("CARGO_MANIFEST_DIR"), "/api/python/examples/loud_reports.yaml");
-    fleet.command(&["kind", "put", kind]).await;
+    cluster.command(&["kind", "put", kind]).await;
     let lamps =
         [device(OWN, "luminaire", "a"), device(FOREIGN[0].0, "luminaire", "a"), device(FOREIGN[2].0, "luminaire", "b")];
-    register(fleet.client(), lamps.clone().into_iter().chain([device(FOREIGN[1].0, "probe", "a")])).await;
+    register(cluster.client(), lamps.clone().into_iter().chain([device(FOREIGN[1].0, "probe", "a")])).await;
     for lamp in lamps {
         let timeout = Some(Duration::from_secs(600).try_into().unwrap());
         let request = IssueCommandRequest { request_id: "first".to_owned(), timeout, ..set_level(&lamp.name, 20.0) };
-        fleet.client().issue_command(request).await.unwrap();
+        cluster.client().issue_command(request).await.unwrap();
     }
 }
 
 /// Whatever a call could change about the foreign twins.
-async fn foreign_state(fleet: &Fleet) -> String {
-    let twins = fleet.client().twins_named(&FOREIGN.map(|(twin, _)| name(twin)), Duration::ZERO).await.unwrap();
+async fn foreign_state(cluster: &ProcessCluster) -> String {
+    let twins = cluster.client().twins_named(&FOREIGN.map(|(twin, _)| name(twin)), Duration::ZERO).await.unwrap();
     format!("{:?}", twins.iter().map(|twin| (&twin.device, &twin.desired, &twin.open_commands)).collect::<Vec<_>>())
 }
 
@@ -354,11 +354,11 @@ impl Subject {
 #[tokio::test(flavor = "multi_thread")]
 async fn each_method_serves_its_roles_and_hides_foreign_twins() {
     assert_eq!(Role::ALL.map(|role| role.name).join(" "), ALL);
-    let fleet = Fleet::start().await;
-    set_up(&fleet).await;
-    let subjects = subjects(&fleet).await;
-    run(&fleet, "role grant admin client:dev").await;
-    run(&fleet, "role revoke admin certificates").await;
+    let cluster = ProcessCluster::start().await;
+    set_up(&cluster).await;
+    let subjects = subjects(&cluster).await;
+    run(&cluster, "role grant admin client:dev").await;
+    run(&cluster, "role revoke admin certificates").await;
     let rules = [
         rules_of_the_cluster(),
         rules_of_twins(),
@@ -371,18 +371,18 @@ async fn each_method_serves_its_roles_and_hides_foreign_twins() {
     let with_rules: BTreeSet<_> = rules.iter().map(|rule| rule.method.to_owned()).collect();
     assert_eq!(subjects[0].connection.methods().await, with_rules);
 
-    let districts = fleet.client().cluster_status().await.unwrap().districts;
+    let districts = cluster.client().cluster_status().await.unwrap().districts;
     let shard = districts.iter().find(|district| district.name == "districts/quay").unwrap().shard;
-    let before = foreign_state(&fleet).await;
+    let before = foreign_state(&cluster).await;
     let mut faults = Vec::new();
     for rule in &rules {
         for subject in &subjects {
             faults.extend(subject.faults(rule, shard).await);
             if rule.method.ends_with("RetireDevice") {
-                register(fleet.client(), [device(OWN, "luminaire", "a")]).await;
+                register(cluster.client(), [device(OWN, "luminaire", "a")]).await;
             }
         }
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
-    assert_eq!(foreign_state(&fleet).await, before);
+    assert_eq!(foreign_state(&cluster).await, before);
 }

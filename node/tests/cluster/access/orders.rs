@@ -13,7 +13,7 @@ use serde_json::Value as Json;
 use tokio::time::timeout;
 
 use super::{Program, device, name, register, run, run_failing};
-use crate::test_harness::{Fleet, TIMEOUT};
+use crate::test_harness::{ProcessCluster, TIMEOUT};
 use crate::lamps::level;
 
 /// The last one has no gateway.
@@ -90,13 +90,13 @@ fn name_of(order: &Order) -> DeviceName {
     order.name.parse().unwrap()
 }
 
-async fn ended(fleet: &Fleet, order: &Order) -> Order {
-    let read = async || fleet.client().order(&name_of(order)).await.ok().filter(Order::has_ended);
-    fleet.eventually("the order ends", read).await
+async fn ended(cluster: &ProcessCluster, order: &Order) -> Order {
+    let read = async || cluster.client().order(&name_of(order)).await.ok().filter(Order::has_ended);
+    cluster.eventually("the order ends", read).await
 }
 
-async fn held(fleet: &Fleet, lamp: &str) -> Option<DesiredValue> {
-    fleet.read(lamp).await.unwrap().desired.into_iter().find(|value| value.priority() == Priority::Operator)
+async fn held(cluster: &ProcessCluster, lamp: &str) -> Option<DesiredValue> {
+    cluster.read(lamp).await.unwrap().desired.into_iter().find(|value| value.priority() == Priority::Operator)
 }
 
 fn reason<T: std::fmt::Debug>(answer: Result<T, ApiError>) -> ErrorReason {
@@ -105,21 +105,21 @@ fn reason<T: std::fmt::Debug>(answer: Result<T, ApiError>) -> ErrorReason {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn orders_act_as_their_author_are_halted_and_undone_and_outlive_their_node() {
-    let mut fleet = Fleet::start().await;
-    let mut lamps = Lamps::connect(fleet.client()).await;
-    let quay = Program::add(&fleet, "quay", &["operator --district quay", "reader"]).await.client;
-    let park = Program::add(&fleet, "park", &["operator --district park"]).await.client;
+    let mut cluster = ProcessCluster::start().await;
+    let mut lamps = Lamps::connect(cluster.client()).await;
+    let quay = Program::add(&cluster, "quay", &["operator --district quay", "reader"]).await.client;
+    let park = Program::add(&cluster, "park", &["operator --district park"]).await.client;
 
-    halt_and_undo(&fleet, &mut lamps, &quay, &park).await;
-    end_of_rights(&fleet, &mut lamps, &quay, &park).await;
-    death_of_the_node(&mut fleet, &mut lamps).await;
+    halt_and_undo(&cluster, &mut lamps, &quay, &park).await;
+    end_of_rights(&cluster, &mut lamps, &quay, &park).await;
+    death_of_the_node(&mut cluster, &mut lamps).await;
 }
 
-async fn halt_and_undo(fleet: &Fleet, lamps: &mut Lamps, quay: &Client, park: &Client) {
+async fn halt_and_undo(cluster: &ProcessCluster, lamps: &mut Lamps, quay: &Client, park: &Client) {
     assert_eq!(reason(quay.start_order(dimming("wide", &[])).await), ErrorReason::Forbidden);
     assert_eq!(reason(park.start_order(dimming("foreign", &["quay/a"])).await), ErrorReason::NotFound);
-    run(fleet, "twin set quay/a dimmingLevel=93 --for 3h").await;
-    let before = held(fleet, "quay/a").await.unwrap();
+    run(cluster, "twin set quay/a dimmingLevel=93 --for 3h").await;
+    let before = held(cluster, "quay/a").await.unwrap();
 
     let request = dimming("street", &["quay/a", "quay/b", "quay/c", "quay/offline", "quay/d"]);
     let order = quay.start_order(request.clone()).await.unwrap();
@@ -128,61 +128,61 @@ async fn halt_and_undo(fleet: &Fleet, lamps: &mut Lamps, quay: &Client, park: &C
     lamps.obey(3).await;
     let offline = name("quay/offline");
     let is_waiting = async || quay.twin(&offline, Duration::ZERO).await.ok()?.twin?.open_commands.pop();
-    lamps.until(fleet.eventually("the fourth wave", is_waiting)).await;
-    assert_eq!(held(fleet, "quay/a").await.unwrap().caller, "client:quay");
+    lamps.until(cluster.eventually("the fourth wave", is_waiting)).await;
+    assert_eq!(held(cluster, "quay/a").await.unwrap().caller, "client:quay");
 
     assert_eq!(park.order_page(ListOrdersRequest::default()).await.unwrap().orders, []);
     assert_eq!(reason(park.twin(&name_of(&order), Duration::ZERO).await), ErrorReason::NotFound);
     assert_eq!(reason(park.halt_order(&name_of(&order)).await), ErrorReason::NotFound);
     let id = last_part(&order.name);
-    assert!(run_failing(fleet, &format!("twin set city/{id} status=halted")).await.contains("only the cluster"));
+    assert!(run_failing(cluster, &format!("twin set city/{id} status=halted")).await.contains("only the cluster"));
 
-    let halted = run(fleet, &format!("order halt {id} --wait")).await;
+    let halted = run(cluster, &format!("order halt {id} --wait")).await;
     assert!(halted.contains("3 succeeded, 0 failed, 0 expired, 1 cancelled"), "{halted}");
-    run(fleet, "twin set quay/c dimmingLevel=55").await;
-    let changed = held(fleet, "quay/c").await;
-    let undone: Json = serde_json::from_str(&run(fleet, &format!("order undo {id} --wait --json")).await).unwrap();
+    run(cluster, "twin set quay/c dimmingLevel=55").await;
+    let changed = held(cluster, "quay/c").await;
+    let undone: Json = serde_json::from_str(&run(cluster, &format!("order undo {id} --wait --json")).await).unwrap();
     assert_eq!((&undone["state"], &undone["restored"]), (&"UNDONE".into(), &2.into()));
-    assert_eq!(held(fleet, "quay/a").await, Some(before));
-    assert_eq!(held(fleet, "quay/b").await, None);
-    assert_eq!(held(fleet, "quay/c").await, changed);
+    assert_eq!(held(cluster, "quay/a").await, Some(before));
+    assert_eq!(held(cluster, "quay/b").await, None);
+    assert_eq!(held(cluster, "quay/c").await, changed);
     assert!(!lamps.executed.contains_key(&3));
 
     let is_audited = async || {
-        let entries = run(fleet, "audit --who client:quay --json").await;
+        let entries = run(cluster, "audit --who client:quay --json").await;
         entries.lines().any(|line| line.contains("StartOrder") && line.contains("quay/devices/b")).then_some(())
     };
-    fleet.eventually("the audit log names the author and the lamp", is_audited).await;
+    cluster.eventually("the audit log names the author and the lamp", is_audited).await;
 }
 
-async fn end_of_rights(fleet: &Fleet, lamps: &mut Lamps, quay: &Client, park: &Client) {
+async fn end_of_rights(cluster: &ProcessCluster, lamps: &mut Lamps, quay: &Client, park: &Client) {
     let order = park.start_order(dimming("park", &[])).await.unwrap();
     let first = lamps.receive().await;
     assert!(!quay.order(&name_of(&order)).await.unwrap().steerable);
     assert_eq!(reason(quay.undo_order(&name_of(&order)).await), ErrorReason::Forbidden);
-    run(fleet, "role revoke operator client:park").await;
+    run(cluster, "role revoke operator client:park").await;
     let is_known = async |node: &Client| node.caller().await.is_ok_and(|caller| caller.bindings.is_empty());
-    fleet.everywhere(park, "the node knows that the role has ended", is_known).await;
+    cluster.everywhere(park, "the node knows that the role has ended", is_known).await;
     lamps.acknowledge(first).await;
-    let order = lamps.until(ended(fleet, &order)).await;
+    let order = lamps.until(ended(cluster, &order)).await;
     assert_eq!((order.halt_cause(), order.totals.unwrap().devices), (HaltCause::Refused, 1));
 }
 
-async fn death_of_the_node(fleet: &mut Fleet, lamps: &mut Lamps) {
-    run(fleet, "twin retire quay/offline").await;
-    let order = fleet.client().start_order(dimming("all", &[])).await.unwrap();
+async fn death_of_the_node(cluster: &mut ProcessCluster, lamps: &mut Lamps) {
+    run(cluster, "twin retire quay/offline").await;
+    let order = cluster.client().start_order(dimming("all", &[])).await.unwrap();
     lamps.obey(2).await;
     let open = lamps.receive().await;
-    let leader = fleet.leader_of("city").await;
-    fleet.kill(leader).await;
+    let leader = cluster.leader_of("city").await;
+    cluster.kill(leader).await;
     lamps.acknowledge(open).await;
     lamps.obey(3).await;
-    let order = lamps.until(ended(fleet, &order)).await;
+    let order = lamps.until(ended(cluster, &order)).await;
     let totals = order.totals.unwrap();
     assert_eq!((order.state(), totals.devices, totals.succeeded), (OrderState::Completed, 6, 6));
     for lamp in &LAMPS[..6] {
-        assert_eq!(held(fleet, lamp).await.unwrap().holder, format!("command {}", last_part(&order.name)));
+        assert_eq!(held(cluster, lamp).await.unwrap().holder, format!("command {}", last_part(&order.name)));
     }
-    let listed = run(fleet, "order list --limit 2").await;
+    let listed = run(cluster, "order list --limit 2").await;
     assert!(listed.lines().nth(1).unwrap().contains("6 of 6") && listed.contains("older orders"), "{listed}");
 }

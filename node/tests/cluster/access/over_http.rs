@@ -5,7 +5,7 @@ use reqwest::{Certificate, RequestBuilder};
 use serde_json::{Value as Json, json};
 
 use super::{Program, run};
-use crate::test_harness::{Fleet, kvarter, set};
+use crate::test_harness::{ProcessCluster, kvarter, set};
 
 const READINGS: &str = "\
 device,time,availableSpotNumber
@@ -24,11 +24,11 @@ struct Agency {
 
 impl Agency {
     /// It has only the files of its profile.
-    fn new(fleet: &Fleet, program: &Program) -> Self {
+    fn new(cluster: &ProcessCluster, program: &Program) -> Self {
         let ca = std::fs::read(program.profile.with_extension("ca.pem")).unwrap();
         let http = reqwest::Client::builder().no_proxy().tls_certs_only([Certificate::from_pem(&ca).unwrap()]);
         let token = std::fs::read_to_string(program.profile.with_extension("token")).unwrap();
-        Self { http: http.build().unwrap(), page: format!("https://{}", fleet.page(1)), token: token.trim().to_owned() }
+        Self { http: http.build().unwrap(), page: format!("https://{}", cluster.page(1)), token: token.trim().to_owned() }
     }
 
     async fn call(&self, method: &str, message: &Json) -> (u16, Json) {
@@ -51,15 +51,15 @@ async fn send(request: RequestBuilder) -> (u16, Vec<u8>) {
 }
 
 /// Waits until the file at `address` has `row`, and is what `command` prints for the same token.
-async fn check_file(fleet: &Fleet, program: &Program, address: &str, command: &str, row: &str) {
-    let agency = Agency::new(fleet, program);
+async fn check_file(cluster: &ProcessCluster, program: &Program, address: &str, command: &str, row: &str) {
+    let agency = Agency::new(cluster, program);
     let is_same = async || {
         let output = kvarter().args(command.split(' ')).env("KVARTER_PROFILE", &program.profile).output().await;
         let (status, file) = agency.file(address).await;
         assert!(status == 200 || status > 500, "{file}");
         (file.contains(row) && !file.contains("lamp") && file.as_bytes() == output.unwrap().stdout).then_some(())
     };
-    fleet.eventually(address, is_same).await;
+    cluster.eventually(address, is_same).await;
 }
 
 /// The error for an unknown parameter lists those that a file has.
@@ -73,34 +73,34 @@ async fn check_described_parameters(agency: &Agency, file: &str) {
     assert_eq!(described, without_aliases);
 }
 
-async fn check_audit(fleet: &Fleet) {
+async fn check_audit(cluster: &ProcessCluster) {
     let is_recorded = async || {
-        let output = fleet.program(&["audit", "--denied"]).output().await.unwrap();
+        let output = cluster.program(&["audit", "--denied"]).output().await.unwrap();
         let log = String::from_utf8(output.stdout).unwrap();
         let has = |words: [&str; 3]| log.lines().any(|line| words.iter().all(|word| line.contains(word)));
         let has_write = has(["client:agency", AGENCY_ADDRESS, "RetireDevice"]);
         (has_write && has([AGENCY_ADDRESS, "ListKinds", "UNAUTHENTICATED"])).then_some(())
     };
-    fleet.eventually("the denials are in the audit log", is_recorded).await;
+    cluster.eventually("the denials are in the audit log", is_recorded).await;
 }
 
 #[tokio::test]
 async fn an_agency_reads_only_the_garages_as_json_and_as_the_csv_of_the_command_line() {
-    let fleet = Fleet::start_with(|settings| {
+    let cluster = ProcessCluster::start_with(|settings| {
         set(settings, "page", "plain", false);
         set(settings, "page", "proxies", vec!["127.0.0.1"]);
     });
-    let fleet = fleet.await;
-    run(&fleet, "twin register centre/garage-1 --kind garage --title =1+1 --at 56.15,10.21 totalSpotNumber=400").await;
-    fleet.register("harbour/garage-2", "garage").await;
-    let lamp = fleet.register("centre/lamp-1", "luminaire").await.to_string();
-    run(&fleet, &format!("import readings {}", fleet.file("free.csv", READINGS))).await;
-    let program = Program::add(&fleet, "agency", &["reader --kind garage"]).await;
-    let agency = Agency::new(&fleet, &program);
+    let cluster = cluster.await;
+    run(&cluster, "twin register centre/garage-1 --kind garage --title =1+1 --at 56.15,10.21 totalSpotNumber=400").await;
+    cluster.register("harbour/garage-2", "garage").await;
+    let lamp = cluster.register("centre/lamp-1", "luminaire").await.to_string();
+    run(&cluster, &format!("import readings {}", cluster.file("free.csv", READINGS))).await;
+    let program = Program::add(&cluster, "agency", &["reader --kind garage"]).await;
+    let agency = Agency::new(&cluster, &program);
 
     let list = json!({ "parent": "districts/-", "class": "KIND_CLASS_DEVICE" });
     let listed = async || Some(agency.call("TwinService/ListTwins", &list).await).filter(|(status, _)| *status == 200);
-    let (_, listed) = fleet.eventually("a list", listed).await;
+    let (_, listed) = cluster.eventually("a list", listed).await;
     let twins = listed["twins"].as_array().unwrap();
     assert!(!twins.is_empty() && twins.iter().all(|twin| twin["device"]["kind"] == "garage"), "{listed}");
     assert_eq!(twins[0]["connectivity"]["connected"], false);
@@ -111,12 +111,12 @@ async fn an_agency_reads_only_the_garages_as_json_and_as_the_csv_of_the_command_
 
     let has_garage = |(_, file): &(u16, String)| file.contains("garage;'=1+1;56,15;10,21");
     let twins = async || Some(agency.file("/twins.csv?kind=garage&decimal-comma=true").await).filter(has_garage);
-    let (_, file) = fleet.eventually("the file of the twins", twins).await;
+    let (_, file) = cluster.eventually("the file of the twins", twins).await;
     assert!(file.contains(";quality:occupancy;"), "{file}");
     assert!(!agency.file("/twins.csv").await.1.contains("lamp"));
     let address = "/history.csv?kind=garage&attribute=availableSpotNumber&from=2025-12-01&to=2025-12-02&by=hour";
     let command = "twin history --kind garage availableSpotNumber --from 2025-12-01 --to 2025-12-02 --by hour --csv";
-    check_file(&fleet, &program, address, command, "centre/garage-1,2025-12-01 08:00:00,12.5,0,25,2,").await;
+    check_file(&cluster, &program, address, command, "centre/garage-1,2025-12-01 08:00:00,12.5,0,25,2,").await;
     assert_eq!(agency.file("/twins.csv?kind=garages").await.0, 400);
     assert_eq!(agency.file("/history.csv?device=centre/lamp-1").await.0, 404);
     assert_eq!(agency.file("/twins.json").await.0, 404);
@@ -125,5 +125,5 @@ async fn an_agency_reads_only_the_garages_as_json_and_as_the_csv_of_the_command_
 
     let stranger = Agency { token: "kvt_guessed".to_owned(), ..agency };
     assert_eq!(stranger.file("/twins.csv").await.0, 401);
-    check_audit(&fleet).await;
+    check_audit(&cluster).await;
 }

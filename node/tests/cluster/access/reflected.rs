@@ -20,7 +20,7 @@ use tonic_reflection::pb::v1::server_reflection_response::MessageResponse;
 use tonic_reflection::pb::v1alpha;
 
 use super::Program;
-use crate::test_harness::Fleet;
+use crate::test_harness::ProcessCluster;
 
 /// A connection of a client with a token.
 pub(super) struct Reflected {
@@ -107,8 +107,8 @@ impl Reflected {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn both_versions_of_reflection_describe_the_details_of_errors() {
-    let fleet = Fleet::single().await;
-    let program = Program::add(&fleet, "tool", &[]).await;
+    let cluster = ProcessCluster::single().await;
+    let program = Program::add(&cluster, "tool", &[]).await;
     let node = Reflected::connect(program.client.config(), DescriptorPool::new()).await;
     let symbol = "google.rpc.ErrorInfo";
 

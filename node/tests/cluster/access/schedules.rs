@@ -3,7 +3,7 @@ use kvarter_api::Client;
 use kvarter_api::v1::{PreviewScheduleRequest, Schedule, ScheduleFindingCode as Code, Value};
 
 use super::{Program, device, register, run, run_as, run_failing};
-use crate::test_harness::Fleet;
+use crate::test_harness::ProcessCluster;
 
 /// A schedule of `quay` that dims these devices at night.
 fn night(devices: &[&str]) -> Schedule {
@@ -25,10 +25,10 @@ async fn findings(client: &Client, schedule: Schedule) -> Vec<Code> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_of_a_district_is_told_what_cannot_work_and_what_would_outrank_a_schedule() {
-    let fleet = Fleet::start().await;
+    let cluster = ProcessCluster::start().await;
     let twins = [("quay/lamp", "luminaire"), ("quay/pump", "pump"), ("park/lamp", "luminaire")];
-    register(fleet.client(), twins.map(|(name, kind)| device(name, kind, "a"))).await;
-    let anna = Program::add(&fleet, "anna", &["operator --district quay"]).await;
+    register(cluster.client(), twins.map(|(name, kind)| device(name, kind, "a"))).await;
+    let anna = Program::add(&cluster, "anna", &["operator --district quay"]).await;
     let lamp = night(&["lamp"]);
     let when = |condition: &str| Schedule { when: vec![condition.to_owned()], ..lamp.clone() };
     for (schedule, code) in [
@@ -51,10 +51,10 @@ async fn an_operator_of_a_district_is_told_what_cannot_work_and_what_would_outra
     // Of the two kinds with this label, one has the attribute.
     let put = "schedule put quay/all --label vendor=a --set dimmingLevel=80%";
     assert!(run_as(&anna.profile, put, true).await.contains("each luminaire with vendor=a, now quay/lamp"));
-    run(&fleet, "schedule pause quay/all").await;
+    run(&cluster, "schedule pause quay/all").await;
     assert!(run_as(&anna.profile, put, true).await.contains("quay/all is unchanged"));
-    run(&fleet, "schedule resume quay/all").await;
-    run(&fleet, "twin set quay/lamp dimmingLevel=10 --priority operator").await;
+    run(&cluster, "schedule resume quay/all").await;
+    run(&cluster, "twin set quay/lamp dimmingLevel=10 --priority operator").await;
     assert_eq!(
         findings(&anna.client, when("pump.speed > 10")).await,
         [
@@ -66,37 +66,37 @@ async fn an_operator_of_a_district_is_told_what_cannot_work_and_what_would_outra
         ]
     );
 
-    a_district_is_merged_with_its_schedule_and_a_hold(&fleet).await;
-    Box::pin(a_moved_meter_is_shown_under_its_present_name(&fleet)).await;
+    a_district_is_merged_with_its_schedule_and_a_hold(&cluster).await;
+    Box::pin(a_moved_meter_is_shown_under_its_present_name(&cluster)).await;
 
     // With the first lamp, there is one more than a preview checks.
-    register(fleet.client(), (0..1_000).map(|number| device(&format!("quay/lamp-{number}"), "luminaire", "a"))).await;
+    register(cluster.client(), (0..1_000).map(|number| device(&format!("quay/lamp-{number}"), "luminaire", "a"))).await;
     let labelled = Schedule { labels: [("vendor".to_owned(), "a".to_owned())].into(), ..night(&[]) };
     assert_eq!(findings(&anna.client, labelled).await.last(), Some(&Code::ManyDevices));
 }
 
-async fn a_moved_meter_is_shown_under_its_present_name(fleet: &Fleet) {
+async fn a_moved_meter_is_shown_under_its_present_name(cluster: &ProcessCluster) {
     for command in [
         "twin register west/meter --kind electricity_meter",
         "summaries add west/meter",
         "twin move west/meter --to park --yes",
         "twin move park/meter --to park/school --yes",
     ] {
-        run(fleet, command).await;
+        run(cluster, command).await;
     }
-    let refused = run_failing(fleet, "summaries remove park/meter --yes").await;
+    let refused = run_failing(cluster, "summaries remove park/meter --yes").await;
     assert!(refused.contains("park/school"), "{refused}");
-    let policy = fleet.client().summary_policy().await.unwrap();
+    let policy = cluster.client().summary_policy().await.unwrap();
     assert_eq!(policy.devices, ["districts/park/devices/school"]);
 
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("readings.csv");
     std::fs::write(&file, "device,time,totalActiveEnergyImport\nmeter,2026-01-01T00:00:00Z,1\n").unwrap();
-    let refused = run_failing(fleet, &format!("import readings {} --district west", file.display())).await;
+    let refused = run_failing(cluster, &format!("import readings {} --district west", file.display())).await;
     assert!(refused.contains("west/meter to park/school"), "{refused}");
 }
 
-async fn a_district_is_merged_with_its_schedule_and_a_hold(fleet: &Fleet) {
+async fn a_district_is_merged_with_its_schedule_and_a_hold(cluster: &ProcessCluster) {
     for command in [
         "twin register north/box --kind cabinet",
         "twin register north/lamp --kind luminaire upstream=box",
@@ -105,34 +105,34 @@ async fn a_district_is_merged_with_its_schedule_and_a_hold(fleet: &Fleet) {
         "schedule put north/dim --kind luminaire --set dimmingLevel=40",
         "twin set north/lamp dimmingLevel=0",
     ] {
-        run(fleet, command).await;
+        run(cluster, command).await;
     }
-    Program::add(fleet, "lora", &["gateway --district north"]).await;
+    Program::add(cluster, "lora", &["gateway --district north"]).await;
     let merge = "twin move --district north --to park --yes";
-    let blocked = run_failing(fleet, merge).await;
+    let blocked = run_failing(cluster, merge).await;
     assert!(blocked.contains("blocked: park/lamp is taken"), "{blocked}");
-    let unconfirmed = run_failing(fleet, &format!("{merge} --prefix n-")).await;
+    let unconfirmed = run_failing(cluster, &format!("{merge} --prefix n-")).await;
     assert!(unconfirmed.contains("--with-holds") && unconfirmed.contains("client:lora loses"), "{unconfirmed}");
-    assert_eq!(fleet.twin("south/lamp").await["device"]["properties"]["upstream"], "north/box");
+    assert_eq!(cluster.twin("south/lamp").await["device"]["properties"]["upstream"], "north/box");
 
     for outcome in ["moved 2 devices", "moved 0 devices"] {
-        let printed = run(fleet, &format!("{merge} --prefix n- --with-holds")).await;
+        let printed = run(cluster, &format!("{merge} --prefix n- --with-holds")).await;
         assert!(printed.contains(outcome), "{printed}");
     }
     // An interruption after the last device leaves such a schedule.
-    run(fleet, "schedule put north/left --kind luminaire --set dimmingLevel=40").await;
-    run(fleet, merge).await;
-    assert!(!run(fleet, "schedule list").await.contains("north/left"));
-    assert!(run(fleet, "twin move north/lamp --to park --prefix n-").await.contains("moved 0 devices"));
-    assert_eq!(fleet.twin("park/n-lamp").await["desired"]["dimmingLevel"], 0.0);
-    assert_eq!(fleet.twin("south/lamp").await["device"]["properties"]["upstream"], "park/box");
-    let dependents = run(fleet, "twin retire park/n-lamp --dry-run").await;
+    run(cluster, "schedule put north/left --kind luminaire --set dimmingLevel=40").await;
+    run(cluster, merge).await;
+    assert!(!run(cluster, "schedule list").await.contains("north/left"));
+    assert!(run(cluster, "twin move north/lamp --to park --prefix n-").await.contains("moved 0 devices"));
+    assert_eq!(cluster.twin("park/n-lamp").await["desired"]["dimmingLevel"], 0.0);
+    assert_eq!(cluster.twin("south/lamp").await["device"]["properties"]["upstream"], "park/box");
+    let dependents = run(cluster, "twin retire park/n-lamp --dry-run").await;
     assert!(dependents.contains("schedule park/dim loses") && dependents.contains("south/order"), "{dependents}");
-    assert!(!run(fleet, "twin retire park/lamp --dry-run").await.contains("park/dim"));
-    assert!(!run(fleet, "schedule list").await.contains("north/dim"));
-    let is_audited = async || run(fleet, "audit --json").await.contains("north/lamp>park/n-lamp").then_some(());
-    fleet.eventually("the audit entry", is_audited).await;
-    run(fleet, "twin retire park/n-lamp").await;
-    run(fleet, "twin retire north/lamp --free-name").await;
-    run(fleet, "twin register north/lamp --kind luminaire").await;
+    assert!(!run(cluster, "twin retire park/lamp --dry-run").await.contains("park/dim"));
+    assert!(!run(cluster, "schedule list").await.contains("north/dim"));
+    let is_audited = async || run(cluster, "audit --json").await.contains("north/lamp>park/n-lamp").then_some(());
+    cluster.eventually("the audit entry", is_audited).await;
+    run(cluster, "twin retire park/n-lamp").await;
+    run(cluster, "twin retire north/lamp --free-name").await;
+    run(cluster, "twin register north/lamp --kind luminaire").await;
 }

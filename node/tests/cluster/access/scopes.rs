@@ -7,7 +7,7 @@ use kvarter_cluster::Ports;
 use tokio::time::timeout;
 
 use super::{Program, device, name, register, run};
-use crate::test_harness::{Fleet, TIMEOUT};
+use crate::test_harness::{ProcessCluster, TIMEOUT};
 
 /// Reports a value of the probe with this alias, and returns why it was rejected, if it was.
 pub(super) async fn report(stream: &GatewayStream, events: &mut GatewayEvents, alias: u32) -> ReadingRejectionReason {
@@ -30,14 +30,14 @@ pub(super) async fn attach(stream: &GatewayStream, devices: &[&str]) -> Vec<bool
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_device_that_changes_its_vendor_leaves_the_streams_of_the_old_one() {
-    let fleet = Fleet::start().await;
-    let admin = fleet.client();
+    let cluster = ProcessCluster::start().await;
+    let admin = cluster.client();
     register(
         admin,
         [device("quay/kept", "probe", "a"), device("quay/sold", "probe", "a"), device("quay/other", "probe", "b")],
     )
     .await;
-    let vendor = Program::add(&fleet, "vendor", &["gateway --label vendor=a"]).await.client;
+    let vendor = Program::add(&cluster, "vendor", &["gateway --label vendor=a"]).await.client;
     let mut feed = vendor.subscribe(SubscribeRequest { from_beginning: true, ..Default::default() }).await.unwrap();
     let (stream, mut events) = GatewayStream::open(&vendor, GatewayOptions::default()).await.unwrap();
     assert_eq!(attach(&stream, &["quay/kept", "quay/sold", "quay/other"]).await, [true, true, false]);
@@ -52,7 +52,7 @@ async fn a_device_that_changes_its_vendor_leaves_the_streams_of_the_old_one() {
         [ReadingRejectionReason::Forbidden, ReadingRejectionReason::UnknownDevice].contains(&rejection),
         "{rejection:?}"
     );
-    let is_connected = async |device| fleet.read(device).await.unwrap().connectivity.unwrap().connected;
+    let is_connected = async |device| cluster.read(device).await.unwrap().connectivity.unwrap().connected;
     assert!(is_connected("quay/kept").await && !is_connected("quay/sold").await);
     let (buyer, mut bought) = GatewayStream::open(admin, GatewayOptions::default()).await.unwrap();
     attach(&buyer, &["quay/sold"]).await;
@@ -69,24 +69,24 @@ async fn a_device_that_changes_its_vendor_leaves_the_streams_of_the_old_one() {
     assert_eq!(first_reading, name("quay/kept").as_str());
 
     // The open stream takes over the new binding, and loses what the old one gave.
-    run(&fleet, "role grant gateway client:vendor --district school").await;
-    run(&fleet, "role revoke gateway client:vendor --label vendor=a").await;
+    run(&cluster, "role grant gateway client:vendor --district school").await;
+    run(&cluster, "role revoke gateway client:vendor --label vendor=a").await;
     let is_refused =
         async || (report(&stream, &mut events, 0).await == ReadingRejectionReason::UnknownDevice).then_some(());
-    fleet.eventually("readings are rejected", is_refused).await;
+    cluster.eventually("readings are rejected", is_refused).await;
     assert!(!is_connected("quay/kept").await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_vendor_sees_the_alarms_of_its_own_devices_only() {
-    let fleet = Fleet::start().await;
+    let cluster = ProcessCluster::start().await;
     let lamps = ["quay/lamp-a", "quay/lamp-b"];
-    register(fleet.client(), [device(lamps[0], "luminaire", "a"), device(lamps[1], "luminaire", "b")]).await;
+    register(cluster.client(), [device(lamps[0], "luminaire", "a"), device(lamps[1], "luminaire", "b")]).await;
     let vendor =
-        Program::add(&fleet, "vendor", &["reader --district quay --kind luminaire --label vendor=a"]).await.client;
+        Program::add(&cluster, "vendor", &["reader --district quay --kind luminaire --label vendor=a"]).await.client;
     let kind = vendor.kind("luminaire").await.unwrap();
     let attribute = kind.attributes.iter().find(|attribute| attribute.name == "status").unwrap().number;
-    let (stream, _events) = GatewayStream::open(fleet.client(), GatewayOptions::default()).await.unwrap();
+    let (stream, _events) = GatewayStream::open(cluster.client(), GatewayOptions::default()).await.unwrap();
     attach(&stream, &lamps).await;
     let observed_us = Ports::system().clock.now().0;
     let defective = |alias| Reading {
@@ -102,13 +102,13 @@ async fn a_vendor_sees_the_alarms_of_its_own_devices_only() {
     let alarms =
         async |client: &kvarter_api::Client| Some(format!("{:?}", client.twin_page(request.clone()).await.ok()?.twins));
     let has_both =
-        async || alarms(fleet.client()).await.filter(|alarms| lamps.iter().all(|lamp| alarms.contains(lamp)));
-    fleet.eventually("both alarms", has_both).await;
+        async || alarms(cluster.client()).await.filter(|alarms| lamps.iter().all(|lamp| alarms.contains(lamp)));
+    cluster.eventually("both alarms", has_both).await;
     let seen = alarms(&vendor).await.unwrap();
     assert!(seen.contains(lamps[0]) && !seen.contains(lamps[1]), "{seen}");
 
-    register(fleet.client(), [device(lamps[0], "luminaire", "b")]).await;
-    fleet
+    register(cluster.client(), [device(lamps[0], "luminaire", "b")]).await;
+    cluster
         .eventually("the alarm follows its lamp", async || alarms(&vendor).await.filter(|alarms| alarms == "[]"))
         .await;
 }

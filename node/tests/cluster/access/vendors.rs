@@ -3,7 +3,7 @@ use kvarter_api::Client;
 use kvarter_api::v1::{OrderPlan, Priority, StartOrderRequest};
 
 use super::{Program, device, name, register, run, run_as, run_failing};
-use crate::test_harness::Fleet;
+use crate::test_harness::ProcessCluster;
 use crate::lamps::level;
 
 const LAMP: &str = "quay/lamp-0";
@@ -12,30 +12,30 @@ const LAMPS: usize = 25;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_vendor_steers_within_its_limits_and_refused_commands_raise_no_alarm() {
-    let fleet = Fleet::start().await;
-    register(fleet.client(), (0..LAMPS).map(|number| device(&format!("quay/lamp-{number}"), "luminaire", "a"))).await;
-    let vendor = Program::add(&fleet, "lumen", &["vendor --district quay --kind luminaire --hold-max 2h"]).await;
-    limits_are_shown_and_exported(&fleet, &vendor).await;
-    limits_hold(&fleet, &vendor).await;
-    refused_commands_do_not_insist(&fleet).await;
+    let cluster = ProcessCluster::start().await;
+    register(cluster.client(), (0..LAMPS).map(|number| device(&format!("quay/lamp-{number}"), "luminaire", "a"))).await;
+    let vendor = Program::add(&cluster, "lumen", &["vendor --district quay --kind luminaire --hold-max 2h"]).await;
+    limits_are_shown_and_exported(&cluster, &vendor).await;
+    limits_hold(&cluster, &vendor).await;
+    refused_commands_do_not_insist(&cluster).await;
 }
 
-async fn limits_are_shown_and_exported(fleet: &Fleet, vendor: &Program) {
+async fn limits_are_shown_and_exported(cluster: &ProcessCluster, vendor: &Program) {
     assert!(run_as(&vendor.profile, "whoami", true).await.contains("vendor (no emergency, holds up to 2h)"));
-    assert!(run(fleet, &format!("role explain client:lumen steer {LAMP}")).await.contains("for at most 2h"));
-    assert!(run_failing(fleet, "role grant operator client:lumen --hold-max 2h").await.contains("`vendor`"));
-    let file = fleet.file("settings.yaml", &run(fleet, "config export").await);
-    run(fleet, "role revoke vendor client:lumen").await;
-    let is_revoked = async || fleet.client().bindings("client:lumen").await.ok().filter(Vec::is_empty);
-    fleet.eventually("the role is revoked", is_revoked).await;
+    assert!(run(cluster, &format!("role explain client:lumen steer {LAMP}")).await.contains("for at most 2h"));
+    assert!(run_failing(cluster, "role grant operator client:lumen --hold-max 2h").await.contains("`vendor`"));
+    let file = cluster.file("settings.yaml", &run(cluster, "config export").await);
+    run(cluster, "role revoke vendor client:lumen").await;
+    let is_revoked = async || cluster.client().bindings("client:lumen").await.ok().filter(Vec::is_empty);
+    cluster.eventually("the role is revoked", is_revoked).await;
     let apply = format!("config apply {file}");
-    let is_granted = async || Some(run(fleet, &apply).await).filter(|said| said.contains("holds up to 2h"));
-    fleet.eventually("the role is granted again", is_granted).await;
+    let is_granted = async || Some(run(cluster, &apply).await).filter(|said| said.contains("holds up to 2h"));
+    cluster.eventually("the role is granted again", is_granted).await;
     let is_known = async |node: &Client| node.caller().await.is_ok_and(|caller| !caller.bindings.is_empty());
-    fleet.everywhere(&vendor.client, "the node knows the role", is_known).await;
+    cluster.everywhere(&vendor.client, "the node knows the role", is_known).await;
 }
 
-async fn limits_hold(fleet: &Fleet, vendor: &Program) {
+async fn limits_hold(cluster: &ProcessCluster, vendor: &Program) {
     let refusal = async |command: &str| run_as(&vendor.profile, command, false).await;
     let dark = format!("twin set {LAMP} dimmingLevel=0");
     assert!(refusal(&format!("{dark} --priority emergency --for 1h")).await.contains("use `operator`"));
@@ -45,7 +45,7 @@ async fn limits_hold(fleet: &Fleet, vendor: &Program) {
         run_as(&vendor.profile, &format!("{dark} --priority {priority} --for 2h"), true).await;
         run_as(&vendor.profile, &format!("twin release {LAMP} dimmingLevel --priority {priority}"), true).await;
     }
-    run(fleet, &format!("twin set {LAMP} dimmingLevel=100 --priority emergency")).await;
+    run(cluster, &format!("twin set {LAMP} dimmingLevel=100 --priority emergency")).await;
     assert!(refusal(&format!("twin release {LAMP} dimmingLevel --priority emergency")).await.contains("client:dev"));
 
     let plan = OrderPlan {
@@ -58,21 +58,21 @@ async fn limits_hold(fleet: &Fleet, vendor: &Program) {
     };
     let request = StartOrderRequest { request_id: "storm".to_owned(), plan: Some(plan) };
     assert!(vendor.client.start_order(request.clone()).await.unwrap_err().to_string().contains("`emergency`"));
-    let order = fleet.client().start_order(request).await.unwrap().name.parse().unwrap();
+    let order = cluster.client().start_order(request).await.unwrap().name.parse().unwrap();
     assert!(vendor.client.halt_order(&order).await.unwrap_err().to_string().contains("somebody else"));
     assert!(vendor.client.undo_order(&order).await.unwrap_err().to_string().contains("somebody else"));
 }
 
-async fn refused_commands_do_not_insist(fleet: &Fleet) {
+async fn refused_commands_do_not_insist(cluster: &ProcessCluster) {
     for number in 0..LAMPS {
-        run(fleet, &format!("twin set quay/lamp-{number} dimmingLevel=50")).await;
+        run(cluster, &format!("twin set quay/lamp-{number} dimmingLevel=50")).await;
     }
-    let reader = Program::add(fleet, "curious", &["reader --district quay --kind luminaire"]).await;
+    let reader = Program::add(cluster, "curious", &["reader --district quay --kind luminaire"]).await;
     let refusal = async |command: &str| run_as(&reader.profile, command, false).await;
     assert!(refusal("service set quay/lighting off").await.contains("needs the role engineer"));
     assert!(refusal("twin release-all --kind luminaire").await.contains("25 devices failed"));
     assert!(refusal("twin retire --kind luminaire --yes").await.contains("25 failed"));
-    let entries = run(fleet, "audit --denied --who client:curious --json").await;
+    let entries = run(cluster, "audit --denied --who client:curious --json").await;
     let count = |line: &str| serde_json::from_str::<serde_json::Value>(line).unwrap()["count"].as_u64().unwrap_or(1);
     assert!(entries.lines().map(count).sum::<u64>() <= 3, "{entries}");
 }

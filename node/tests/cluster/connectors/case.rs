@@ -16,7 +16,7 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::timeout;
 
 use super::peer::{CONNECTOR_LOG, Flaw, Peer, read_log};
-use crate::test_harness::{Fleet, TIMEOUT, kvarter};
+use crate::test_harness::{ProcessCluster, TIMEOUT, kvarter};
 
 /// Of all cases, so that one node leads them all.
 pub(super) const DISTRICT: &str = "street";
@@ -50,28 +50,28 @@ pub(super) struct Counts {
 
 /// Adds the connector's client: a gateway of nothing but the twins with its label. Changes of the policy conflict with
 /// each other, so call it for one connector at a time.
-pub(super) async fn add_client(name: &str, fleet: &Fleet, dir: &Path) {
+pub(super) async fn add_client(name: &str, cluster: &ProcessCluster, dir: &Path) {
     let subject = format!("client:{name}");
-    fleet.command(&["client", "add", name, "--out", dir.join("client.toml").to_str().unwrap()]).await;
+    cluster.command(&["client", "add", name, "--out", dir.join("client.toml").to_str().unwrap()]).await;
     if name.starts_with("ocpp") {
-        fleet.command(&["role", "grant", "ocpp", &subject, "--district", DISTRICT]).await;
+        cluster.command(&["role", "grant", "ocpp", &subject, "--district", DISTRICT]).await;
     }
-    fleet.command(&["role", "grant", "gateway", &subject, "--label", &format!("connector={name}")]).await;
+    cluster.command(&["role", "grant", "gateway", &subject, "--label", &format!("connector={name}")]).await;
 }
 
-async fn wait_for_role(fleet: &Fleet, dir: &Path) {
+async fn wait_for_role(cluster: &ProcessCluster, dir: &Path) {
     let config = kvarter_api::Profile::load(&dir.join("client.toml")).unwrap().client_config().unwrap();
     let own = kvarter_local::connected(config, TIMEOUT).await.unwrap();
     let has_role = async |node: &Client| {
         node.caller().await.is_ok_and(|caller| caller.bindings.iter().any(|it| it.role == "gateway"))
     };
-    fleet.everywhere(&own, "the node knows the connector's role", has_role).await;
+    cluster.everywhere(&own, "the node knows the connector's role", has_role).await;
 }
 
 impl Case {
     /// Starts the connector, after [`add_client`].
-    pub(super) async fn start(name: &'static str, peer: Box<dyn Peer>, fleet: &Fleet, dir: PathBuf) -> Self {
-        let client = fleet.client().clone();
+    pub(super) async fn start(name: &'static str, peer: Box<dyn Peer>, cluster: &ProcessCluster, dir: PathBuf) -> Self {
+        let client = cluster.client().clone();
         let labels = [("connector".to_owned(), name.to_owned())].into();
         let filter = Some(FeedFilter { labels, ..FeedFilter::default() });
         let feed = client.subscribe(SubscribeRequest { filter, ..SubscribeRequest::default() }).await.unwrap();
@@ -86,7 +86,7 @@ impl Case {
             acknowledged: watch::Sender::default(),
             stored: RefCell::default(),
         };
-        wait_for_role(fleet, &case.dir).await;
+        wait_for_role(cluster, &case.dir).await;
         case.start_connector();
         case.eventually("it is ready", async || case.peer.is_ready()).await;
         case

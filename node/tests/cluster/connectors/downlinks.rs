@@ -4,7 +4,7 @@ use kvarter_api::v1::CommandState;
 
 use super::case::{Case, DISTRICT};
 use super::peer::{Dimming, lamp};
-use crate::test_harness::Fleet;
+use crate::test_harness::ProcessCluster;
 
 /// The level of the commands that expire.
 const EXPIRED: f64 = 13.0;
@@ -14,14 +14,14 @@ struct Lamp<'a> {
     id: String,
     name: String,
     case: &'a Case,
-    fleet: &'a Fleet,
+    cluster: &'a ProcessCluster,
 }
 
 /// No device sends anything meanwhile, so a restarted connector has only the twins to find their topics.
-pub(super) async fn check(case: &Case, fleet: &Fleet) {
+pub(super) async fn check(case: &Case, cluster: &ProcessCluster) {
     let [desired, commanded] = [0, 1].map(|index| {
         let id = lamp(&case.dir, index);
-        Lamp { name: format!("{DISTRICT}/{id}"), id, case, fleet }
+        Lamp { name: format!("{DISTRICT}/{id}"), id, case, cluster }
     });
     if case.peer.levels_sent_to(&desired.id).is_none() {
         return;
@@ -46,7 +46,7 @@ pub(super) async fn check(case: &Case, fleet: &Fleet) {
 impl Lamp<'_> {
     async fn set(&self, level: f64) {
         let attribute = self.case.peer.dimming().attribute;
-        self.fleet.command(&["twin", "set", &self.name, &format!("{attribute}={level}")]).await;
+        self.cluster.command(&["twin", "set", &self.name, &format!("{attribute}={level}")]).await;
     }
 
     async fn command(&self, level: f64) {
@@ -62,9 +62,9 @@ impl Lamp<'_> {
         let Dimming { command, argument, .. } = self.case.peer.dimming();
         let level = format!("{argument}={level}");
         let arguments = ["command", "send", &self.name, command, &level, "--timeout", timeout, "--json"];
-        let command = self.fleet.json(&arguments).await;
+        let command = self.cluster.json(&arguments).await;
         let name: CommandName = command["name"].as_str().unwrap().parse().unwrap();
-        let has_ended = async || self.fleet.client().command(&name).await.is_ok_and(|command| command.state() == end);
+        let has_ended = async || self.cluster.client().command(&name).await.is_ok_and(|command| command.state() == end);
         self.case.eventually(&format!("the command with {level} is {end:?}"), has_ended).await;
     }
 

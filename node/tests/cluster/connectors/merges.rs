@@ -11,7 +11,7 @@ use super::mosquitto::Mosquitto;
 use super::peer::{CONNECTOR_LOG, Peer as _, read_log};
 use super::plants::Plants as _;
 use super::pumps::Pumps;
-use crate::test_harness::{Fleet, TIMEOUT, terminate};
+use crate::test_harness::{ProcessCluster, TIMEOUT, terminate};
 
 /// A district's broker and connector.
 struct Source<'a> {
@@ -20,20 +20,20 @@ struct Source<'a> {
     broker: Mosquitto,
     log: PathBuf,
     connector: Option<Child>,
-    fleet: &'a Fleet,
+    cluster: &'a ProcessCluster,
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_moved_device_has_one_sender_until_a_label_chooses_another() {
-    let fleet = Fleet::single().await;
+    let cluster = ProcessCluster::single().await;
     let dir = tempfile::tempdir().unwrap();
-    let mut north = Source::new("north", dir.path(), &fleet).await;
-    let mut quay = Source::new("quay", dir.path(), &fleet).await;
+    let mut north = Source::new("north", dir.path(), &cluster).await;
+    let mut quay = Source::new("quay", dir.path(), &cluster).await;
     north.serves("both", "north/both", 10.0).await;
     north.serves("only", "north/only", 10.0).await;
     quay.serves("both", "quay/both", 11.0).await;
-    run(&fleet, "twin register north/spare --kind pump").await;
-    run(&fleet, "twin move --district north --to quay --prefix north- --with-holds --yes").await;
+    run(&cluster, "twin register north/spare --kind pump").await;
+    run(&cluster, "twin move --district north --to quay --prefix north- --with-holds --yes").await;
 
     quay.refuses("only", "only as north/only").await;
     quay.serves("spare", "quay/spare", 20.0).await;
@@ -51,7 +51,7 @@ async fn a_moved_device_has_one_sender_until_a_label_chooses_another() {
     assert_eq!(quay.broker.messages("only").await, 0);
     assert_eq!(north.broker.messages("spare").await, 0);
 
-    run(&fleet, "twin set quay/only --label known_as=quay").await;
+    run(&cluster, "twin set quay/only --label known_as=quay").await;
     quay.refuses("only", "still connected as north/only").await;
     north.restart().await;
     quay.restart().await;
@@ -60,79 +60,79 @@ async fn a_moved_device_has_one_sender_until_a_label_chooses_another() {
     assert_eq!(north.broker.order("only").await, Some(30.0));
 
     north.stop().await;
-    run(&fleet, "twin retire quay/north-mqtt-json-pump --yes").await;
+    run(&cluster, "twin retire quay/north-mqtt-json-pump --yes").await;
     north.fails_in("quay", "runs with another source").await;
     quay.stop().await;
     north.fails_in("quay", "waits for a connector with this name").await;
     quay.start().await;
     north.fails_in("north", "twin retire north/mqtt-json-pump --free-name").await;
-    run(&fleet, "twin retire north/mqtt-json-pump --free-name").await;
+    run(&cluster, "twin retire north/mqtt-json-pump --free-name").await;
     north.start().await;
     north.steers("both", "quay/north-both", 50.0).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connector_of_all_districts_leaves_a_running_namesake_its_devices() {
-    let fleet = Fleet::single().await;
+    let cluster = ProcessCluster::single().await;
     let dir = tempfile::tempdir().unwrap();
-    let quay = Source::new("quay", dir.path(), &fleet).await;
+    let quay = Source::new("quay", dir.path(), &cluster).await;
     quay.serves("pump", "quay/pump", 10.0).await;
-    let mut city = Source::new("centre", dir.path(), &fleet).await;
+    let mut city = Source::new("centre", dir.path(), &cluster).await;
     city.options = &["--topic", "town/{district}/{device}"];
     city.restart().await;
     assert!(read_log(&city.log).contains("has this connector's name"));
-    run(&fleet, "command send quay/pump set_speed speed=20").await;
+    run(&cluster, "command send quay/pump set_speed speed=20").await;
     quay.eventually("it gets the command", async || quay.broker.order("pump").await == Some(20.0)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hold_reaches_a_moved_device_that_first_reports_under_another_spelling() {
-    let fleet = Fleet::single().await;
+    let cluster = ProcessCluster::single().await;
     let dir = tempfile::tempdir().unwrap();
-    run(&fleet, "twin register north/pump --kind pump --label connector=mqtt-json-pump").await;
-    run(&fleet, "twin move north/pump --to quay --yes").await;
-    run(&fleet, "twin set quay/pump speed=10").await;
-    assert!(run(&fleet, "twin list quay --kind pump").await.contains("speed=10 (desired)"));
-    let mut quay = Source::new("quay", dir.path(), &fleet).await;
+    run(&cluster, "twin register north/pump --kind pump --label connector=mqtt-json-pump").await;
+    run(&cluster, "twin move north/pump --to quay --yes").await;
+    run(&cluster, "twin set quay/pump speed=10").await;
+    assert!(run(&cluster, "twin list quay --kind pump").await.contains("speed=10 (desired)"));
+    let mut quay = Source::new("quay", dir.path(), &cluster).await;
     quay.restart().await;
     quay.serves("Pump", "quay/pump", 20.0).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_moved_plant_keeps_its_connector_when_a_restore_loses_its_route() {
-    let mut fleet = Fleet::single().await;
+    let mut cluster = ProcessCluster::single().await;
     let dir = tempfile::tempdir().unwrap();
     let backup = dir.path().join("backup").display().to_string();
     let pumps = Pumps::new(&dir.path().join("pumps"));
-    pumps.set_up(&fleet).await;
+    pumps.set_up(&cluster).await;
     pumps.add("pump").await;
-    run(&fleet, &format!("twin move {DISTRICT}/pump --to north/pump --yes")).await;
-    run(&fleet, &format!("backup {backup}")).await;
-    let mut command = fleet.program(&["connect"]);
+    run(&cluster, &format!("twin move {DISTRICT}/pump --to north/pump --yes")).await;
+    run(&cluster, &format!("backup {backup}")).await;
+    let mut command = cluster.program(&["connect"]);
     command.args(pumps.arguments()).args(["--district", "north"]);
     let _connector = start_logged(&mut command, &dir.path().join(CONNECTOR_LOG)).unwrap();
-    let steers = async |fleet: &Fleet, speed: f64| {
-        fleet.eventually("its route is stored", async || fleet.read("north/pump").await?.device?.route).await;
-        run(fleet, &format!("twin set north/pump speed={speed}")).await;
-        fleet.eventually("it obeys", async || (pumps.order("pump").await == Some(speed)).then_some(())).await;
+    let steers = async |cluster: &ProcessCluster, speed: f64| {
+        cluster.eventually("its route is stored", async || cluster.read("north/pump").await?.device?.route).await;
+        run(cluster, &format!("twin set north/pump speed={speed}")).await;
+        cluster.eventually("it obeys", async || (pumps.order("pump").await == Some(speed)).then_some(())).await;
     };
-    steers(&fleet, 40.0).await;
+    steers(&cluster, 40.0).await;
 
-    fleet.restore_in_place(&backup).await;
-    steers(&fleet, 80.0).await;
+    cluster.restore_in_place(&backup).await;
+    steers(&cluster, 80.0).await;
 }
 
 impl<'a> Source<'a> {
-    async fn new(district: &'static str, dir: &Path, fleet: &'a Fleet) -> Self {
+    async fn new(district: &'static str, dir: &Path, cluster: &'a ProcessCluster) -> Self {
         let dir = dir.join(district);
         let broker = Mosquitto::plain_pumps(&dir).await;
-        let mut source = Self { district, options: &[], broker, log: dir.join(CONNECTOR_LOG), connector: None, fleet };
+        let mut source = Self { district, options: &[], broker, log: dir.join(CONNECTOR_LOG), connector: None, cluster };
         source.start().await;
         source
     }
 
     fn command(&self, district: &str) -> Command {
-        let mut command = self.fleet.program(&["connect"]);
+        let mut command = self.cluster.program(&["connect"]);
         command.args(self.broker.arguments()).args(["--district", district]).args(self.options);
         command
     }
@@ -161,13 +161,13 @@ impl<'a> Source<'a> {
 
     async fn serves(&self, id: &str, twin: &str, speed: f64) {
         self.broker.add(id).await;
-        let has_reported = async || self.fleet.read(twin).await.is_some_and(|twin| twin.value("flow").is_some());
+        let has_reported = async || self.cluster.read(twin).await.is_some_and(|twin| twin.value("flow").is_some());
         self.eventually("the device reports", has_reported).await;
         self.steers(id, twin, speed).await;
     }
 
     async fn steers(&self, id: &str, twin: &str, speed: f64) {
-        run(self.fleet, &format!("twin set {twin} speed={speed}")).await;
+        run(self.cluster, &format!("twin set {twin} speed={speed}")).await;
         self.eventually(&format!("{id} gets {speed}"), async || self.broker.order(id).await == Some(speed)).await;
     }
 

@@ -7,7 +7,7 @@ use prost_types::Timestamp;
 use serde_json::{Value as Json, json};
 
 use super::plants::Plants;
-use crate::test_harness::Fleet;
+use crate::test_harness::ProcessCluster;
 
 /// So many that a flow has 3 messages of each. Nodes recognise a repeat among the last 8 readings of a device.
 const LAMPS: u32 = 20;
@@ -23,7 +23,7 @@ pub(super) trait Peer {
     fn arguments(&self) -> Vec<String>;
 
     /// Gives the cluster what the connector needs beside the role `gateway`.
-    async fn set_up(&self, _fleet: &Fleet) {}
+    async fn set_up(&self, _cluster: &ProcessCluster) {}
 
     /// Whether the connector can be sent its first message.
     fn is_ready(&self) -> bool {

@@ -14,7 +14,7 @@ use kvarter_testing::eventually;
 use super::case::DISTRICT;
 use super::peer::{Dimming, Flaw, Peer, lamp};
 use super::plants::{Plants, Steering};
-use crate::test_harness::Fleet;
+use crate::test_harness::ProcessCluster;
 
 pub(super) const NAME: &str = "modbus";
 
@@ -65,8 +65,8 @@ impl Peer for Pumps {
         ["modbus", "--network", "127.0.0.1", "--mapping", mapping.as_str()].map(str::to_owned).into()
     }
 
-    async fn set_up(&self, fleet: &Fleet) {
-        self.client.get_or_init(|| fleet.client().clone());
+    async fn set_up(&self, cluster: &ProcessCluster) {
+        self.client.get_or_init(|| cluster.client().clone());
         for index in 0..2 {
             self.add(&lamp(&self.dir, index)).await;
         }

@@ -12,7 +12,7 @@ use prost::encoding::{bytes, double, float, int64};
 use super::case::DISTRICT;
 use super::peer::{Flaw, Peer};
 use super::site::Site;
-use crate::test_harness::Fleet;
+use crate::test_harness::ProcessCluster;
 
 pub(super) const NAME: &str = "gtfs-rt";
 const BUSES: u32 = 8;
@@ -80,14 +80,14 @@ impl Peer for Vehicles {
         ["gtfs-realtime", "--url", &url, "--poll-every", "1"].map(str::to_owned).into()
     }
 
-    async fn set_up(&self, fleet: &Fleet) {
+    async fn set_up(&self, cluster: &ProcessCluster) {
         std::fs::create_dir_all(&self.timetable).unwrap();
         for (name, rows) in TIMETABLE {
             std::fs::write(self.timetable.join(format!("{name}.txt")), rows).unwrap();
         }
-        fleet.command(&["import", "gtfs", self.timetable.to_str().unwrap(), "--district", DISTRICT]).await;
+        cluster.command(&["import", "gtfs", self.timetable.to_str().unwrap(), "--district", DISTRICT]).await;
         let grant = format!("role grant reader client:{NAME} --district {DISTRICT} --kind timetable --kind bus_stop");
-        fleet.command(&Vec::from_iter(grant.split(' '))).await;
+        cluster.command(&Vec::from_iter(grant.split(' '))).await;
         self.site.offer(feed([]));
     }
 

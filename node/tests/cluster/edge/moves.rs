@@ -21,14 +21,14 @@ async fn a_part_moves_when_its_holder_is_killed_and_what_the_broker_kept_arrives
     town.enrol("--yes").await;
     let filter = Some(FeedFilter { kinds: vec!["probe".to_owned()], ..FeedFilter::default() });
     let request = SubscribeRequest { filter, ..SubscribeRequest::default() };
-    let mut feed = town.fleet.client().subscribe(request).await.unwrap();
+    let mut feed = town.cluster.client().subscribe(request).await.unwrap();
     let mut stored = Vec::new();
 
     let mut servers = [town.start_server("kv1"), town.start_server("kv2")];
     publish(&town, 0..4).await;
     read_until(&mut feed, &mut stored, 4).await;
     let with_standby = async || town.parts().await?.pop().filter(|part| part["standby"][0].is_string());
-    let part = town.fleet.eventually("a standby", with_standby).await;
+    let part = town.cluster.eventually("a standby", with_standby).await;
 
     // The holder may have stored these without acknowledging them.
     publish(&town, 4..8).await;
@@ -36,7 +36,7 @@ async fn a_part_moves_when_its_holder_is_killed_and_what_the_broker_kept_arrives
     publish(&town, 8..20).await;
     read_until(&mut feed, &mut stored, 20).await;
     let moved = async || town.parts().await?.pop().filter(|now| now["servers"] == part["standby"]);
-    town.fleet.eventually("the former standby runs the part", moved).await;
+    town.cluster.eventually("the former standby runs the part", moved).await;
 
     // All repeats of earlier messages are in the feed before these.
     publish(&town, 20..24).await;

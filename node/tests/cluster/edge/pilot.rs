@@ -58,8 +58,8 @@ async fn a_pilot_runs_from_one_file_with_the_least_rights() {
 
     let missing = [("roles", "critical"), ("backup", "critical"), ("receivers", "critical")];
     expect_diagnosis(&town, 2, &missing).await;
-    town.fleet.succeed(&["role", "grant", "admin", "client:dev"]).await;
-    town.fleet.command(&["role", "revoke", "admin", "certificates"]).await;
+    town.cluster.succeed(&["role", "grant", "admin", "client:dev"]).await;
+    town.cluster.command(&["role", "revoke", "admin", "certificates"]).await;
     Box::pin(enrol(&town)).await;
 
     let mut server = town.start_server("kv1");
@@ -72,8 +72,8 @@ async fn a_pilot_runs_from_one_file_with_the_least_rights() {
     let sound = ["roles", "rights", "backup", "receivers"].map(|check| (check, "ok"));
     expect_diagnosis(&town, 1, &[sound.as_slice(), &[("rehearsal", "warning")]].concat()).await;
     let rehearsal = NoteBackupRequest { rehearsed: true, ..NoteBackupRequest::default() };
-    let is_noted = async || town.fleet.client().note_backup_outcome(rehearsal.clone()).await.ok();
-    town.fleet.eventually("a rehearsal is noted", is_noted).await;
+    let is_noted = async || town.cluster.client().note_backup_outcome(rehearsal.clone()).await.ok();
+    town.cluster.eventually("a rehearsal is noted", is_noted).await;
     expect_diagnosis(&town, 1, &[("rehearsal", "ok")]).await;
     server.signal(Signal::TERM);
     assert!(timeout(TIMEOUT, server.process.wait()).await.expect("it ends").unwrap().success());
@@ -100,16 +100,16 @@ async fn enrol(town: &Town) {
     // The node that answers may learn of a change later.
     let least = PARTS.iter().flat_map(|(name, role)| [format!("{name}: {role}"), format!("{name}: part")]);
     let least: BTreeSet<String> = least.collect();
-    town.fleet.eventually("each part has its least roles", async || (roles(town).await == least).then_some(())).await;
+    town.cluster.eventually("each part has its least roles", async || (roles(town).await == least).then_some(())).await;
     let is_sound = async || (town.json("edge check").await.0 == 0).then_some(());
-    town.fleet.eventually("`edge check` finds no fault", is_sound).await;
+    town.cluster.eventually("`edge check` finds no fault", is_sound).await;
     let is_done = async || (town.enrol("--yes").await["changes"] == json!([])).then_some(());
-    town.fleet.eventually("another enrolment has no changes", is_done).await;
+    town.cluster.eventually("another enrolment has no changes", is_done).await;
 }
 
 async fn use_each_part(town: &Town, server: &Server, webhooks: &Webhooks) {
     town.publish("bins", "bin-1", &json!({ "fillingLevel": 0.5, "status": "burning" })).await;
-    webhooks.wait_for(&town.fleet, "raised burning").await;
+    webhooks.wait_for(&town.cluster, "raised burning").await;
     expect_lamp_power(town, 1.0).await;
     expect_value(town, "street/prices", "price", PRICE.into()).await;
     post(town, server, "posts", "/devices/probe-1", r#"{"value": 2}"#).await;
@@ -120,13 +120,13 @@ async fn use_each_part(town: &Town, server: &Server, webhooks: &Webhooks) {
         let facts = town.command("history cat archive").output().await.unwrap().stdout;
         String::from_utf8_lossy(&facts).contains("street/bin-1").then_some(())
     };
-    town.fleet.eventually("the archive has the bin", is_archived).await;
+    town.cluster.eventually("the archive has the bin", is_archived).await;
     let is_backed_up = async || {
         let mut check = town.command("check-backup backups --key-file backup-encryption.key --complete");
-        let is_noted = town.fleet.client().cluster_status().await.ok()?.latest_backup.is_some();
+        let is_noted = town.cluster.client().cluster_status().await.ok()?.latest_backup.is_some();
         (is_noted && check.output().await.unwrap().status.success()).then_some(())
     };
-    town.fleet.eventually("a complete backup", is_backed_up).await;
+    town.cluster.eventually("a complete backup", is_backed_up).await;
 }
 
 /// Adds a source, and then removes one and changes another, first with a fault.
@@ -154,7 +154,7 @@ async fn prune_lamps(town: &Town) {
         let needless = town.enrol("--yes").await["needless"].clone();
         (needless != json!([])).then_some(needless)
     };
-    let needless = town.fleet.eventually("`lamps` has stopped, and is needless", has_stopped).await;
+    let needless = town.cluster.eventually("`lamps` has stopped, and is needless", has_stopped).await;
     let steps: Vec<&str> = needless.as_array().unwrap().iter().filter_map(Json::as_str).collect();
     assert!(steps.iter().all(|step| step.contains("-lamps")), "{steps:?}");
     assert!(steps.iter().any(|step| step.contains("client:edge-lamps the role gateway")), "{steps:?}");
@@ -162,7 +162,7 @@ async fn prune_lamps(town: &Town) {
 
     assert_eq!(town.enrol("--yes --prune").await["changes"], needless);
     let is_pruned = async || (!roles(town).await.iter().any(|role| role.starts_with("lamps"))).then_some(());
-    town.fleet.eventually("the roles of `lamps` are revoked", is_pruned).await;
+    town.cluster.eventually("the roles of `lamps` are revoked", is_pruned).await;
     expect_running(town, &["archive", "backup", "bins", "market", "notifier", "portal", "posts", "school"]).await;
 }
 
@@ -171,10 +171,10 @@ async fn expect_no_trace_of_renewals(town: &Town) {
     let name = "districts/city/devices/part-bins";
     let events_of = async |attribute: &str| {
         let request = GetTwinHistoryRequest { name: name.into(), attribute: attribute.into(), ..Default::default() };
-        town.fleet.client().twin_history(request).await.ok().map(|history| history.events.len())
+        town.cluster.client().twin_history(request).await.ok().map(|history| history.events.len())
     };
-    town.fleet.eventually("history has the status", async || events_of("status").await.filter(|it| *it > 0)).await;
-    assert_eq!(town.fleet.eventually("history answers", async || events_of("renewals").await).await, 0);
+    town.cluster.eventually("history has the status", async || events_of("status").await.filter(|it| *it > 0)).await;
+    assert_eq!(town.cluster.eventually("history answers", async || events_of("renewals").await).await, 0);
 
     let request = ListAuditEntriesRequest {
         twins: vec![name.to_owned()],
@@ -182,8 +182,8 @@ async fn expect_no_trace_of_renewals(town: &Town) {
         outcome: AuditOutcome::Done.into(),
         ..ListAuditEntriesRequest::default()
     };
-    let listed = async || town.fleet.client().audit_entries(request.clone()).await.ok();
-    assert_eq!(town.fleet.eventually("the audit log answers", listed).await.entries, Vec::new());
+    let listed = async || town.cluster.client().audit_entries(request.clone()).await.ok();
+    assert_eq!(town.cluster.eventually("the audit log answers", listed).await.entries, Vec::new());
 }
 
 /// Sends SIGHUP, and waits for `outcome` in the log. Returns what all reloads so far did to parts that were running.
@@ -199,7 +199,7 @@ async fn reload(town: &Town, server: &Server, outcome: &str) -> Vec<String> {
 
 /// Those of all parts, such as `bins: gateway`.
 async fn roles(town: &Town) -> BTreeSet<String> {
-    let bindings = town.fleet.eventually("the bindings", async || town.fleet.client().bindings("").await.ok()).await;
+    let bindings = town.cluster.eventually("the bindings", async || town.cluster.client().bindings("").await.ok()).await;
     let of_parts = bindings.iter().filter_map(|it| Some((it.subject.strip_prefix("client:edge-")?, &it.role)));
     of_parts.map(|(part, role)| format!("{part}: {role}")).collect()
 }
@@ -214,7 +214,7 @@ async fn post(town: &Town, server: &Server, part: &str, path: &str, body: &'stat
         let request = http.post(format!("{url}{path}")).header("content-type", form).body(body);
         request.send().await.ok()?.status().is_success().then_some(())
     };
-    town.fleet.eventually(&format!("{part} accepts {path}"), is_accepted).await;
+    town.cluster.eventually(&format!("{part} accepts {path}"), is_accepted).await;
 }
 
 async fn expect_lamp_power(town: &Town, power: f64) {
@@ -223,8 +223,8 @@ async fn expect_lamp_power(town: &Town, power: f64) {
 }
 
 async fn expect_value(town: &Town, twin: &str, attribute: &str, value: f64) {
-    let is_stored = async || (town.fleet.read(twin).await?.value(attribute)?.number()? == value).then_some(());
-    town.fleet.eventually(&format!("{twin} has {attribute}={value}"), is_stored).await;
+    let is_stored = async || (town.cluster.read(twin).await?.value(attribute)?.number()? == value).then_some(());
+    town.cluster.eventually(&format!("{twin} has {attribute}={value}"), is_stored).await;
 }
 
 /// These are all parts, and each runs on `kv1`.
@@ -235,7 +235,7 @@ async fn expect_running(town: &Town, names: &[&str]) {
         let shown: Vec<Json> = parts.iter().map(|it| json!([it["name"], it["status"], it["servers"]])).collect();
         (shown == expected).then_some(())
     };
-    town.fleet.eventually(&format!("`cluster status` shows that {names:?} run"), are_shown).await;
+    town.cluster.eventually(&format!("`cluster status` shows that {names:?} run"), are_shown).await;
 }
 
 async fn expect_fault(town: &Town, cause: &str) {
@@ -244,7 +244,7 @@ async fn expect_fault(town: &Town, cause: &str) {
         assert_eq!(code, 1, "{outcome}");
         outcome["faults"].to_string().contains(cause).then_some(())
     };
-    town.fleet.eventually(&format!("`edge check` says: {cause}"), is_named).await;
+    town.cluster.eventually(&format!("`edge check` says: {cause}"), is_named).await;
 }
 
 /// `expected` are checks, each with the status of one of its findings.
@@ -256,5 +256,5 @@ async fn expect_diagnosis(town: &Town, exit_code: i32, expected: &[(&str, &str)]
             |(check, status): &(&str, &str)| findings.iter().any(|it| it["check"] == *check && it["status"] == *status);
         (code == exit_code && expected.iter().all(has)).then_some(())
     };
-    town.fleet.eventually(&format!("`doctor` exits with {exit_code}, and finds {expected:?}"), is_found).await;
+    town.cluster.eventually(&format!("`doctor` exits with {exit_code}, and finds {expected:?}"), is_found).await;
 }

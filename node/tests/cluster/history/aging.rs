@@ -18,95 +18,95 @@ fn readings() -> String {
 }
 
 /// The rows of an export of that month, and its remarks.
-async fn november(fleet: &Fleet, options: &str) -> (Vec<String>, String) {
+async fn november(cluster: &ProcessCluster, options: &str) -> (Vec<String>, String) {
     let common = "twin history --kind electricity_meter totalActiveEnergyImport --csv --by month --time-zone UTC";
     let line = format!("{common} --from 2025-11-01 --to 2025-12-01 {options}");
-    let output = fleet.program(&Vec::from_iter(line.split_whitespace())).output().await.unwrap();
+    let output = cluster.program(&Vec::from_iter(line.split_whitespace())).output().await.unwrap();
     let rows = String::from_utf8(output.stdout).unwrap().lines().skip(1).map(str::to_owned).collect();
     (rows, String::from_utf8(output.stderr).unwrap())
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn selected_meters_keep_their_use_and_marks_after_expiry_and_a_restore_until_they_are_removed() {
-    let fleet = Fleet::start_with(|settings| {
+    let cluster = ProcessCluster::start_with(|settings| {
         set(settings, "history", "file_rows", 300);
         set(settings, "history", "bytes", "64KiB");
     })
     .await;
     for (name, label) in [("quay/school-1", "use=school"), ("quay/school-2", "use=school"), ("quay/house", "use=home")]
     {
-        fleet.command(&["twin", "register", name, "--kind", "electricity_meter", "--label", label]).await;
+        cluster.command(&["twin", "register", name, "--kind", "electricity_meter", "--label", label]).await;
     }
-    assert!(fleet.command(&["summaries", "add", "--label", "use=school"]).await.contains("people: 2 devices"));
+    assert!(cluster.command(&["summaries", "add", "--label", "use=school"]).await.contains("people: 2 devices"));
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("readings.csv");
     std::fs::write(&file, readings()).unwrap();
-    fleet.command(&["import", "readings", file.to_str().unwrap()]).await;
+    cluster.command(&["import", "readings", file.to_str().unwrap()]).await;
     let schools = ["quay/school-1,2025-11,720,720,720,", "quay/school-2,2025-11,1438,720,720,jump"];
     let sums = ["home,2025-11,2160,2160,2160,2160,1,,720,1", "school,2025-11,2158,1079,720,1438,2,jump,720,2"];
-    assert_eq!(november(&fleet, "--label use=school").await.0, schools);
-    assert_eq!(november(&fleet, "--group label:use").await.0, sums);
+    assert_eq!(november(&cluster, "--label use=school").await.0, schools);
+    assert_eq!(november(&cluster, "--group label:use").await.0, sums);
 
-    let mut sensors = Sensors::connect(fleet.client()).await;
+    let mut sensors = Sensors::connect(cluster.client()).await;
     let has_expired = async || {
         for _ in 0..10 {
             sensors.report().await;
         }
-        let (rows, remarks) = november(&fleet, "").await;
+        let (rows, remarks) = november(&cluster, "").await;
         (rows.len() == 2 && remarks.contains("only summaries by hour remain")).then_some(rows)
     };
-    assert_eq!(fleet.eventually("only the schools' summaries remain", has_expired).await, schools);
+    assert_eq!(cluster.eventually("only the schools' summaries remain", has_expired).await, schools);
     let show = ["twin", "history", "quay/school-1", "totalActiveEnergyImport", "--from", "2025-11-01", "--json"];
-    let names_summaries = async || fleet.json(&show).await["hours_until_time"].is_string().then_some(());
-    fleet.eventually("JSON has the end of the summaries", names_summaries).await;
+    let names_summaries = async || cluster.json(&show).await["hours_until_time"].is_string().then_some(());
+    cluster.eventually("JSON has the end of the summaries", names_summaries).await;
 
     let place = dir.path().join("backups");
     let to = place.to_str().unwrap();
-    fleet.succeed(&["backup", to]).await;
-    drop((sensors, fleet));
-    let fleet = Fleet::start_with(|settings| set(settings, "cluster", "restore_from", to)).await;
-    let has_rows = async |rows: &[&str]| (november(&fleet, "--label use=school").await.0 == rows).then_some(());
-    fleet.eventually("the summaries are restored", async || has_rows(&schools).await).await;
-    fleet.succeed(&["summaries", "remove", "quay/school-2", "--yes"]).await;
-    fleet.eventually("the summaries are deleted", async || has_rows(&schools[..1]).await).await;
+    cluster.succeed(&["backup", to]).await;
+    drop((sensors, cluster));
+    let cluster = ProcessCluster::start_with(|settings| set(settings, "cluster", "restore_from", to)).await;
+    let has_rows = async |rows: &[&str]| (november(&cluster, "--label use=school").await.0 == rows).then_some(());
+    cluster.eventually("the summaries are restored", async || has_rows(&schools).await).await;
+    cluster.succeed(&["summaries", "remove", "quay/school-2", "--yes"]).await;
+    cluster.eventually("the summaries are deleted", async || has_rows(&schools[..1]).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn merged_files_are_repaired_and_restored_and_repeat_nothing_in_the_object_store() {
     let dir = tempfile::tempdir().unwrap();
     let store = dir.path().join("store");
-    let mut fleet = Fleet::start_with(|settings| {
+    let mut cluster = ProcessCluster::start_with(|settings| {
         set(settings, "history", "file_rows", 100);
         set(settings, "history", "copy_to", store.display().to_string());
         set(settings, "retention", "seconds", 1);
     })
     .await;
-    let mut sensors = Sensors::connect(fleet.client()).await;
-    let own = |fleet: &Fleet| ranges(&fleet.data_dir(1).join("history"), 1);
+    let mut sensors = Sensors::connect(cluster.client()).await;
+    let own = |cluster: &ProcessCluster| ranges(&cluster.data_dir(1).join("history"), 1);
     let has_files = async || {
         sensors.report().await;
-        (own(&fleet).len() > 30).then_some(())
+        (own(&cluster).len() > 30).then_some(())
     };
-    fleet.eventually("there are files to merge", has_files).await;
+    cluster.eventually("there are files to merge", has_files).await;
     let place = dir.path().join("backups");
     let to = place.to_str().unwrap();
-    fleet.succeed(&["backup", to]).await;
-    let merged = fleet.eventually("they are merged", async || Some(own(&fleet)).filter(|files| files.len() < 30)).await;
+    cluster.succeed(&["backup", to]).await;
+    let merged = cluster.eventually("they are merged", async || Some(own(&cluster)).filter(|files| files.len() < 30)).await;
 
-    fleet.kill(1).await;
+    cluster.kill(1).await;
     std::fs::write(merged.values().next().unwrap(), "damaged").unwrap();
-    fleet.bring_back(&[1]).await;
-    let is_repaired = async || (files(&fleet.data_dir(1).join("history/shard-00001"), "damaged") == 0).then_some(());
-    fleet.eventually("the merged file is copied", is_repaired).await;
-    let cluster = store.join(fleet.client().cluster_status().await.unwrap().cluster);
-    let copied: Vec<_> = ranges(&cluster, 1).into_keys().collect();
+    cluster.bring_back(&[1]).await;
+    let is_repaired = async || (files(&cluster.data_dir(1).join("history/shard-00001"), "damaged") == 0).then_some(());
+    cluster.eventually("the merged file is copied", is_repaired).await;
+    let folder = store.join(cluster.client().cluster_status().await.unwrap().cluster);
+    let copied: Vec<_> = ranges(&folder, 1).into_keys().collect();
     assert!(copied.len() > 24 && copied.is_sorted_by(|one, next| one.1 + 1 == next.0), "{copied:?}");
 
-    fleet.succeed(&["backup", to]).await;
+    cluster.succeed(&["backup", to]).await;
     let export = ["twin", "history", "--kind", "probe", "--csv", "--since", "2000-01-01"];
-    let expected = fleet.command(&export).await;
+    let expected = cluster.command(&export).await;
     assert!(expected.lines().count() > 500);
-    drop((sensors, fleet));
-    let fleet = Fleet::start_with(|settings| set(settings, "cluster", "restore_from", to)).await;
-    fleet.eventually("all is restored", async || (fleet.succeed(&export).await == expected).then_some(())).await;
+    drop((sensors, cluster));
+    let cluster = ProcessCluster::start_with(|settings| set(settings, "cluster", "restore_from", to)).await;
+    cluster.eventually("all is restored", async || (cluster.succeed(&export).await == expected).then_some(())).await;
 }

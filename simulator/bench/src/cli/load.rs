@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use kvarter_api::Client;
 use kvarter_kit::parse_duration;
-use kvarter_local::Fleet;
+use kvarter_local::LocalCluster;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -71,8 +71,8 @@ pub(super) struct LoadArgs {
     drain_timeout: Duration,
     /// File in which `kvarter dev` lists the processes of the nodes, to measure their resources; by default next to the
     /// profile, if it exists
-    #[arg(long, value_name = "FILE")]
-    fleet: Option<PathBuf>,
+    #[arg(long = "fleet", value_name = "FILE")]
+    cluster_file: Option<PathBuf>,
     /// Write all results to FILE as JSON; without FILE, end with one line of JSON
     #[arg(long, value_name = "FILE", num_args = 0..=1, default_missing_value = STANDARD_OUTPUT)]
     json: Option<PathBuf>,
@@ -194,12 +194,12 @@ impl LoadArgs {
     }
 
     /// `None` if the nodes are not on this machine.
-    fn processes(&self) -> anyhow::Result<Option<Fleet>> {
-        if let Some(file) = &self.fleet {
-            return Ok(Some(Fleet::open(file)?));
+    fn processes(&self) -> anyhow::Result<Option<LocalCluster>> {
+        if let Some(file) = &self.cluster_file {
+            return Ok(Some(LocalCluster::open(file)?));
         }
-        let beside = self.connection.profile.with_file_name(Fleet::FILE);
-        Ok(if beside.exists() { Some(Fleet::open(&beside)?) } else { None })
+        let beside = self.connection.profile.with_file_name(LocalCluster::FILE);
+        Ok(if beside.exists() { Some(LocalCluster::open(&beside)?) } else { None })
     }
 
     fn prints_json(&self) -> bool {

@@ -3,7 +3,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args;
-use kvarter_local::Fleet;
+use kvarter_local::LocalCluster;
 
 use super::ConnectionArgs;
 use super::measurement::{uninterrupted, write_file};
@@ -19,8 +19,8 @@ pub(super) struct MemoryArgs {
     #[command(flatten)]
     plan: MemoryPlan,
     /// File in which `kvarter dev` lists the processes of the nodes; by default next to the profile
-    #[arg(long, value_name = "FILE")]
-    fleet: Option<PathBuf>,
+    #[arg(long = "fleet", value_name = "FILE")]
+    cluster_file: Option<PathBuf>,
     /// Write all results to this file as JSON
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
@@ -29,9 +29,9 @@ pub(super) struct MemoryArgs {
 impl MemoryArgs {
     pub(super) async fn run(self) -> anyhow::Result<ExitCode> {
         let client = self.connection.connect().await?;
-        let fleet = self.fleet.unwrap_or_else(|| self.connection.profile.with_file_name(Fleet::FILE));
-        let fleet = Fleet::open(&fleet)?;
-        let result = uninterrupted(async |mut tell| self.plan.run(&client, &fleet, &mut tell).await).await?;
+        let cluster_file = self.cluster_file.unwrap_or_else(|| self.connection.profile.with_file_name(LocalCluster::FILE));
+        let cluster = LocalCluster::open(&cluster_file)?;
+        let result = uninterrupted(async |mut tell| self.plan.run(&client, &cluster, &mut tell).await).await?;
         write_file(self.json.as_deref(), || Ok(serde_json::to_string_pretty(&result)?))?;
         Ok(ExitCode::SUCCESS)
     }

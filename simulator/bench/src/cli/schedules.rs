@@ -3,7 +3,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args;
-use kvarter_local::Fleet;
+use kvarter_local::LocalCluster;
 
 use super::ConnectionArgs;
 use super::measurement::{uninterrupted, write_file};
@@ -27,8 +27,8 @@ pub(super) struct SchedulesArgs {
 impl SchedulesArgs {
     pub(super) async fn run(self) -> anyhow::Result<ExitCode> {
         let client = self.connection.connect().await?;
-        let fleet = Fleet::open(&self.connection.profile.with_file_name(Fleet::FILE))?;
-        let result = uninterrupted(async |mut tell| self.plan.run(&client, &fleet, &mut tell).await).await?;
+        let cluster = LocalCluster::open(&self.connection.profile.with_file_name(LocalCluster::FILE))?;
+        let result = uninterrupted(async |mut tell| self.plan.run(&client, &cluster, &mut tell).await).await?;
         write_file(self.json.as_deref(), || Ok(serde_json::to_string_pretty(&result)?))?;
         Ok(ExitCode::SUCCESS)
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use kvarter_api::v1::{AccessScope, RoleBinding};
 use kvarter_api::{Client, ClientConfig, Profile};
-use kvarter_local::{Fleet, Nodes, Signal, connected};
+use kvarter_local::{LocalCluster, Nodes, Signal, connected};
 use kvarter_simulator::{register, register_each};
 use tokio::process::Command;
 use tokio::task::JoinSet;
@@ -50,7 +50,7 @@ impl ClusterSize {
 
 pub(crate) struct KvarterCluster {
     program: PathBuf,
-    fleet: Fleet,
+    local: LocalCluster,
     size: ClusterSize,
     process: Option<Process>,
     clients: Option<ClusterClients>,
@@ -67,15 +67,15 @@ impl KvarterCluster {
     /// Starts a new cluster with its data below `dir`, and waits until it accepts writes.
     pub(crate) async fn start(program: &Path, dir: &Path, size: ClusterSize) -> anyhow::Result<Self> {
         super::make_empty(dir)?;
-        let (program, fleet) = (program.to_owned(), Fleet::at(&dir.join(Fleet::FILE)));
-        let mut cluster = Self { program, fleet, size, process: None, clients: None };
+        let (program, local) = (program.to_owned(), LocalCluster::at(&dir.join(LocalCluster::FILE)));
+        let mut cluster = Self { program, local, size, process: None, clients: None };
         cluster.resume().await?;
         Ok(cluster)
     }
 
     /// Certificates of this cluster, which remain after its processes end.
     pub(super) fn certificates(&self) -> PathBuf {
-        self.fleet.certificates()
+        self.local.certificates()
     }
 
     fn clients(&self) -> &ClusterClients {
@@ -88,7 +88,7 @@ impl KvarterCluster {
 
     /// Connects clients once the starting nodes have formed a cluster.
     async fn formed(&self) -> anyhow::Result<ClusterClients> {
-        let profile = self.fleet.client_profile();
+        let profile = self.local.client_profile();
         let give_up = Instant::now() + START_MAX;
         while !profile.exists() && Instant::now() < give_up {
             sleep(LOOK_PAUSE).await;
@@ -96,7 +96,7 @@ impl KvarterCluster {
         let config = Profile::load(&profile)?.client_config()?;
         let usual = connected(config.clone(), START_MAX).await?;
         let formed = Nodes::new(&usual, &config.endpoints)?.formed(START_MAX).await;
-        let logs = self.fleet.data_dir().display();
+        let logs = self.local.data_dir().display();
         formed.with_context(|| format!("kvarter cannot be measured; its logs are in {logs}"))?;
         let (deadline, attempt_deadline) = (REGISTER_DEADLINE, REGISTER_ATTEMPT_DEADLINE);
         let long_deadline = Client::connect(ClientConfig { deadline, attempt_deadline, ..config }).await?;
@@ -105,12 +105,12 @@ impl KvarterCluster {
 
     /// Connects a client that has only the role `gateway` for `kind`, so that nodes check its scope as in production.
     async fn gateway_client(&self, kind: &str) -> anyhow::Result<Client> {
-        let profile = self.fleet.data_dir().join("load/client.toml");
+        let profile = self.local.data_dir().join("load/client.toml");
         if !profile.exists() {
             let mut add = Command::new(&self.program);
             add.args(["client", "add", GATEWAY_SUBJECT, "--out"]).arg(&profile);
-            add.env("KVARTER_PROFILE", self.fleet.client_profile()).env_remove("KVARTER_ENDPOINT");
-            Process::start(&mut add, self.fleet.data_dir().join("client.log"), HINT)?.finish().await?;
+            add.env("KVARTER_PROFILE", self.local.client_profile()).env_remove("KVARTER_ENDPOINT");
+            Process::start(&mut add, self.local.data_dir().join("client.log"), HINT)?.finish().await?;
         }
         let binding = RoleBinding {
             subject: GATEWAY_SUBJECT.to_owned(),
@@ -157,7 +157,7 @@ impl System for KvarterCluster {
     const NAME: &'static str = "kvarter";
 
     fn pids(&self) -> anyhow::Result<Vec<u32>> {
-        Ok(self.fleet.nodes()?.into_iter().map(|node| node.pid).collect())
+        Ok(self.local.nodes()?.into_iter().map(|node| node.pid).collect())
     }
 
     async fn writers(&mut self, clients: &Clients) -> anyhow::Result<Vec<LoadGateway>> {
@@ -181,9 +181,9 @@ impl System for KvarterCluster {
                 led.entry(leader).or_default().insert(Group(shard.shard));
             }
         }
-        let not_ready = || CompareError::NotReady { system: Self::NAME, log: self.fleet.data_dir().to_owned() };
+        let not_ready = || CompareError::NotReady { system: Self::NAME, log: self.local.data_dir().to_owned() };
         let (leader, groups) = led.into_iter().max_by_key(|(_, groups)| groups.len()).ok_or_else(not_ready)?;
-        self.fleet.kill(leader)?;
+        self.local.kill(leader)?;
         Ok(groups)
     }
 
@@ -199,8 +199,8 @@ impl System for KvarterCluster {
         let ClusterSize { nodes, shards } = self.size;
         let mut dev = Command::new(&self.program);
         dev.args(["dev", "--idle", "--nodes", &nodes.to_string(), "--shards", &shards.to_string()]);
-        dev.arg("--data").arg(self.fleet.data_dir()).envs(CLIENT_LIMITS);
-        let log = self.fleet.data_dir().join("dev.log");
+        dev.arg("--data").arg(self.local.data_dir()).envs(CLIENT_LIMITS);
+        let log = self.local.data_dir().join("dev.log");
         let mut process = Process::start(&mut dev, log, HINT)?;
         let clients = process.during(self.formed()).await??;
         (self.process, self.clients) = (Some(process), Some(clients));

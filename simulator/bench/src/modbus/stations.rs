@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Attribute, Device, Kind, Twin, ValueType};
 use kvarter_api::{Client, DeviceName};
-use kvarter_local::{Fleet, Nodes};
+use kvarter_local::{LocalCluster, Nodes};
 use kvarter_records::modbus;
 use kvarter_simulator::{ModbusPump, ModbusReply};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -92,7 +92,7 @@ fn allow_open_files(wanted: u64) -> anyhow::Result<()> {
 }
 
 /// No built-in kind has so many measurements. Returns when each node has it, since the connector may ask any.
-pub(super) async fn put_kind(client: &Client, fleet: &Fleet) -> anyhow::Result<()> {
+pub(super) async fn put_kind(client: &Client, cluster: &LocalCluster) -> anyhow::Result<()> {
     let value = |(number, input): (u32, usize)| Attribute {
         number,
         name: format!("{VALUE}{input}"),
@@ -106,7 +106,7 @@ pub(super) async fn put_kind(client: &Client, fleet: &Fleet) -> anyhow::Result<(
     let source = "kvarter-sim".to_owned();
     client.put_kind(Kind { name: KIND.to_owned(), description, source, attributes, ..Kind::default() }).await?;
 
-    let processes = fleet.nodes()?;
+    let processes = cluster.nodes()?;
     let nodes = Nodes::new(client, processes.iter().map(|node| &node.api_address))?;
     let give_up = Instant::now() + KIND_WAIT_MAX;
     for node in nodes.clients() {

@@ -2,7 +2,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kvarter_local::Fleet;
+use kvarter_local::LocalCluster;
 use serde::Serialize;
 
 use super::Usage;
@@ -21,20 +21,20 @@ pub(crate) struct UsagePoint {
 /// Observes the nodes repeatedly.
 #[derive(Clone, Debug)]
 pub(crate) struct UsageWatch {
-    fleet: Fleet,
+    cluster: LocalCluster,
     /// By node: its process, and time and result of the last observation.
     last: BTreeMap<u64, (u32, Duration, Usage)>,
     points: BTreeMap<u64, Vec<UsagePoint>>,
 }
 
 impl UsageWatch {
-    pub(crate) fn new(fleet: Fleet) -> Self {
-        Self { fleet, last: BTreeMap::new(), points: BTreeMap::new() }
+    pub(crate) fn new(cluster: LocalCluster) -> Self {
+        Self { cluster, last: BTreeMap::new(), points: BTreeMap::new() }
     }
 
     /// A node that is down, or was restarted since, gets no point for this observation.
     pub(crate) fn look(&mut self, at: Duration) {
-        for node in self.fleet.nodes().unwrap_or_default() {
+        for node in self.cluster.nodes().unwrap_or_default() {
             let Ok(usage) = Usage::of(node.pid) else { continue };
             let last = self.last.insert(node.id, (node.pid, at, usage));
             if let Some((_, before, used)) = last.filter(|(pid, before, _)| *pid == node.pid && *before < at) {
@@ -80,9 +80,9 @@ mod tests {
     #[test]
     fn the_first_look_at_a_process_tells_nothing_yet() {
         let dir = tempfile::tempdir().unwrap();
-        let fleet = Fleet::at(&dir.path().join(Fleet::FILE));
-        fleet.write(&[NodeProcess { id: 1, pid: std::process::id(), ..NodeProcess::default() }]).unwrap();
-        let mut watch = UsageWatch::new(fleet);
+        let cluster = LocalCluster::at(&dir.path().join(LocalCluster::FILE));
+        cluster.write(&[NodeProcess { id: 1, pid: std::process::id(), ..NodeProcess::default() }]).unwrap();
+        let mut watch = UsageWatch::new(cluster);
         watch.look(Duration::ZERO);
         assert!(watch.clone().points().is_empty());
         watch.look(Duration::from_secs(1));

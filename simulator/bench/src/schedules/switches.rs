@@ -6,7 +6,7 @@ use anyhow::{Context as _, bail, ensure};
 use jiff::Timestamp;
 use kvarter_api::v1::{Attribute, Device, Kind, ValueType};
 use kvarter_api::{Client, Deliveries, Delivery, DeviceName, Gateway};
-use kvarter_local::Fleet;
+use kvarter_local::LocalCluster;
 use kvarter_simulator::{Latencies, LatencySummary, register, wall_clock};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -35,8 +35,8 @@ pub(super) struct Switches {
 
 impl Switches {
     /// Registers and connects a device for each of `groups`: its district, and the value of its label.
-    pub(super) async fn connect(client: &Client, fleet: &Fleet, groups: Vec<(String, u32)>) -> anyhow::Result<Self> {
-        put_kind(client, fleet).await?;
+    pub(super) async fn connect(client: &Client, cluster: &LocalCluster, groups: Vec<(String, u32)>) -> anyhow::Result<Self> {
+        put_kind(client, cluster).await?;
         let mut districts = BTreeMap::<String, Vec<DeviceName>>::new();
         let mut devices = Vec::new();
         for (number, (district, group)) in groups.into_iter().enumerate() {
@@ -97,7 +97,7 @@ async fn serve(gateway: Gateway, mut deliveries: Deliveries, arrivals: mpsc::Sen
 }
 
 /// A kind that no service uses, so that only the schedules cost something.
-async fn put_kind(client: &Client, fleet: &Fleet) -> anyhow::Result<()> {
+async fn put_kind(client: &Client, cluster: &LocalCluster) -> anyhow::Result<()> {
     let level = Attribute {
         number: 1,
         name: LEVEL.to_owned(),
@@ -114,7 +114,7 @@ async fn put_kind(client: &Client, fleet: &Fleet) -> anyhow::Result<()> {
     };
     client.put_kind(kind).await?;
     let give_up = Instant::now() + WAIT_MAX;
-    for node in fleet.nodes()? {
+    for node in cluster.nodes()? {
         let client = client.only(&node.api_address)?;
         while client.kind(KIND).await.is_err() {
             ensure!(Instant::now() < give_up, "node {} does not get the kind", node.id);

@@ -69,7 +69,7 @@ impl Fault for Garbage {
 /// Sends every input to every node.
 async fn throw(ctx: Context<'_>) -> anyhow::Result<FaultOutcome> {
     let own = &ctx.client.config().tls;
-    let data = ctx.fleet().data_dir();
+    let data = ctx.cluster().data_dir();
     let (expired, stranger) = (papers(own, data, EXPIRED)?, stranger(own)?);
     let strangers = [("an expired certificate", &expired), ("a certificate of another authority", &stranger)];
     let status = ctx.client.cluster_status().await?;

@@ -98,7 +98,7 @@ async fn lose_connections(ctx: Context<'_>, outcome: &mut FaultOutcome) -> anyho
             cuts += 1;
             if !is_dead && begin.elapsed() >= DEATH {
                 is_dead = true;
-                ctx.fleet().kill(victim)?;
+                ctx.cluster().kill(victim)?;
             }
         }
         anyhow::Ok(cuts)

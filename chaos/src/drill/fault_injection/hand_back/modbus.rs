@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use kvarter_api::DeviceName;
-use kvarter_local::{Fleet, start_logged};
+use kvarter_local::{LocalCluster, start_logged};
 use kvarter_simulator::{ModbusPump, PumpOrder};
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
@@ -36,7 +36,7 @@ impl ModbusPlants {
     /// speed only under remote control.
     ///
     /// Their model has the name of the run, so the connector calls no address that an interrupted drill has left.
-    pub(super) async fn prepare(fleet: &Fleet, run: &str, holds: &mut [Hold], begin: Instant) -> anyhow::Result<Self> {
+    pub(super) async fn prepare(cluster: &LocalCluster, run: &str, holds: &mut [Hold], begin: Instant) -> anyhow::Result<Self> {
         let model = format!("drill-{run}");
         let mut pumps = BTreeMap::new();
         for hold in &mut *holds {
@@ -51,12 +51,12 @@ impl ModbusPlants {
         let mapping = directory.path().join(format!("{model}.yaml"));
         std::fs::write(&mapping, ModbusPump::mapping(Some(WATCHDOG)))?;
         let district = holds[0].pump.district();
-        let node = fleet.nodes()?.into_iter().next().context("the cluster has no node")?;
+        let node = cluster.nodes()?.into_iter().next().context("the cluster has no node")?;
         // The link ends with the node's process.
         let program = std::fs::read_link(node.program()).context("the program of the nodes is not found")?;
         let mut command = Command::new(program);
         command.args(["connect", "modbus", "--network", "127.0.0.1", "--district", district, "--name", model.as_str()]);
-        command.arg("--mapping").arg(mapping).arg("--profile").arg(fleet.client_profile());
+        command.arg("--mapping").arg(mapping).arg("--profile").arg(cluster.client_profile());
         command.env_remove("KVARTER_ENDPOINT").stdin(Stdio::null());
         Ok(Self { begin, pumps, twin: DeviceName::new(district, &model)?, command, process: None, directory })
     }
