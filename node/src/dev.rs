@@ -1,7 +1,7 @@
 //! `kvarter dev`: a real cluster on this machine, by default of three nodes, with a simulated or replayed city.
 //!
 //! Start at [`run`]. `home` is the data directory, `supervision` keeps the node processes running, `play` plays the
-//! city, and `session` controls them. `figures` observes the cluster; `status`, `summary` and `console` show it. No
+//! city, and `session` controls them. `metrics` observes the cluster; `status`, `summary` and `console` show it. No
 //! other code in this crate uses the simulator. What other programs share to find and stop such a cluster is in
 //! `kvarter-local`.
 mod console;

@@ -1,4 +1,4 @@
-//! The size of a shard's state: for each twin, and over simulated years. `--nocapture` prints the figures.
+//! The size of a shard's state: for each twin, and over simulated years. `--nocapture` prints the sizes.
 #![expect(clippy::print_stdout, reason = "the manual quotes the figures")]
 
 use kvarter_actors::message::{self, shard_reply::Reply, shard_request::Request};

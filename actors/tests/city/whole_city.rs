@@ -200,7 +200,7 @@ async fn failing_steps_and_a_reset_state_raise_alarms_that_name_the_cause() {
         ..Default::default()
     };
     call(&city, home, Request::StepService(Box::new(damaged))).await.unwrap();
-    // The shard refuses steps with figures below these.
+    // The shard refuses steps with metrics below these.
     let failing = [("city/fleet", ("fleet", "plannedJobs")), (SERVICE, ("lighting", "lamps"))];
     for (_, metric) in failing {
         set_minimum(&city, metric, 5.0).await;
@@ -219,7 +219,7 @@ async fn failing_steps_and_a_reset_state_raise_alarms_that_name_the_cause() {
         active_alarm(&city, rule, source).await.is_some_and(|description| description.contains(cause))
     };
     eventually("the reset", async || names("service_problem", "city/sharing", "state was reset").await).await;
-    // A service's first step has no figures, and it processes only the readings after its start.
+    // A service's first step has no metrics, and it processes only the readings after its start.
     let read = samples::read_twin(SERVICE);
     eventually("lighting has started", async || call(&city, shard, read.clone()).await.is_ok()).await;
     gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US, 80.0)]).await;

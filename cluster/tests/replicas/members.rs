@@ -83,7 +83,7 @@ async fn check(cluster: &TestCluster, nodes: &[u64], acknowledged: &[(ShardId, S
     }
 }
 
-/// Starts `fleet`, and commits the note `before` in each shard.
+/// Starts `cluster`, and commits the note `before` in each shard.
 pub(crate) async fn with_notes(mut cluster: TestCluster) -> TestCluster {
     cluster.start_all().await;
     for shard in shards() {

@@ -9,7 +9,7 @@ use kvarter_testing::eventually;
 use crate::SHARD;
 use crate::test_harness::TestCluster;
 
-/// Forms `fleet`, commits the note `before`, and returns it with its final leader.
+/// Forms `cluster`, commits the note `before`, and returns it with its final leader.
 pub(crate) async fn settled(mut cluster: TestCluster) -> (TestCluster, u64) {
     cluster.start_all().await;
     cluster.propose(SHARD, "before").await;

@@ -3,7 +3,7 @@
 //! Start at [`Lease::next_call`] and [`Lease::on_answer`]. Each write names the version that it replaces. A holder counts
 //! its term from the moment at which it *sent* a renewal, and a standby waits longer from the moment at which it *saw*
 //! that renewal. So their clocks need only run at about the same rate. Deliberately not here: calls, threads and
-//! restarts, which are in `keeper`.
+//! restarts, which are in `part_supervisor`.
 
 mod certificate;
 mod roster;
@@ -35,7 +35,7 @@ const TAKEOVER_DELAY: Duration = Duration::from_secs(16);
 /// A longer time without answers may have been an outage of the cluster, in which the holder could not renew either.
 const SILENCE_MAX: Duration = Duration::from_secs(8);
 
-/// What the keeper wants of the lease.
+/// What the supervisor wants of the lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Intent {
     /// The part could start now.
@@ -70,7 +70,7 @@ pub(crate) enum Answer {
 }
 
 pub(crate) struct Lease {
-    /// Random for each keeper. A server's name would also be that of a predecessor, or of a second process.
+    /// Random for each supervisor. A server's name would also be that of a predecessor, or of a second process.
     id: String,
     /// The part runs in each process, and has no holder.
     is_everywhere: bool,

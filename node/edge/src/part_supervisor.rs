@@ -1,4 +1,5 @@
-//! The actor of one part: keeps its lease, starts and stops its thread, and restarts it. Start at [`PartSupervisor::step`].
+//! The actor of one part: keeps its lease, starts and stops its thread, and restarts it. Start at
+//! [`PartSupervisor::step`].
 //!
 //! It never waits. Calls run in tasks that send it their answers, and it polls the part's thread. So neither a silent
 //! cluster nor a blocked part delays it.

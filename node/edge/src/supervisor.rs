@@ -1,7 +1,7 @@
-//! The root of the actors of `kvarter edge`, with a keeper for each part. Start at [`Supervisor`].
+//! The root of the actors of `kvarter edge`, with a supervisor for each part. Start at [`Supervisor`].
 //!
-//! A keeper restarts its part, and the root restarts a keeper. Deliberately not here: signals and the file, which are in
-//! the command and in [`crate::plan`].
+//! A part's supervisor restarts it, and the root restarts that supervisor. Deliberately not here: signals and the file,
+//! which are in the command and in [`crate::plan`].
 
 #[cfg(test)]
 pub(crate) mod test_harness;
@@ -22,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 use crate::part_supervisor::{PartSupervisorActor, PartMessage, Slot, is_everywhere};
 use crate::plan::PlannedPart;
 
-/// Before a keeper starts again. It fails only by a defect.
+/// Before a part's supervisor starts again. It fails only by a defect.
 const RESTART_PAUSE: Duration = Duration::from_secs(5);
 
 /// Runs parts, each where its lease allows it. Its actors run on the caller's runtime, which must not be blocked.
@@ -55,7 +55,7 @@ impl Supervisor {
 
     /// Stops all parts, and frees their leases. It returns also if a part is blocked, or the cluster does not answer.
     pub async fn stop(self) {
-        // If the actor has ended, so have its keepers.
+        // If the actor has ended, so have its children.
         drop(self.actor.send_message(RootMessage::Stop));
         drop(self.task.await);
     }
@@ -63,7 +63,7 @@ impl Supervisor {
 
 enum RootMessage {
     Apply(Vec<PlannedPart>, oneshot::Sender<()>),
-    /// Replaces this keeper, which has failed.
+    /// Replaces this supervisor, which has failed.
     Restart(ActorId),
     Stop,
 }
@@ -183,13 +183,13 @@ impl Child {
 
     fn replace(&mut self, part: PlannedPart) {
         log(format_args!("{}: restarts, since its settings or files have changed", self.name()));
-        // The successor of a keeper that has failed gets `self.part`.
+        // The successor of a supervisor that has failed gets `self.part`.
         drop(self.supervisor.send_message(PartMessage::Replace(Box::new(part.clone()))));
         self.part = part;
     }
 }
 
-/// Stops them all at once. A keeper that has failed has nothing left to stop.
+/// Stops them all at once. A supervisor that has failed has nothing left to stop.
 async fn stop_children(children: Vec<Child>) {
     for child in &children {
         drop(child.supervisor.send_message(PartMessage::Leave));

@@ -1,4 +1,4 @@
-//! A part's twin: its name, and its content as keepers read and write it. What they write is decided in `lease`.
+//! A part's twin: its name, and its content as supervisors read and write it. What they write is decided in `lease`.
 
 use kvarter_api::v1::{Device, PatchDesiredRequest, Twin};
 use kvarter_api::{Client, DeviceName};
@@ -46,7 +46,7 @@ pub(crate) fn dated(twin: &Device, client: &Client) -> Device {
     twin
 }
 
-/// The attributes of the kind `part` that keepers change. Times are seconds since 1970, by the cluster's time.
+/// The attributes of the kind `part` that supervisors change. Times are seconds since 1970, by the cluster's time.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Content {
     pub(crate) version: u64,

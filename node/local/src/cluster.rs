@@ -183,7 +183,7 @@ mod tests {
         NodeProcess { id, pid, api_address, admin_address }
     }
 
-    /// A process in place of a node's, and a fleet with it as node 2.
+    /// A process in place of a node's, and a cluster with it as node 2.
     fn sleeper(dir: &tempfile::TempDir) -> (Child, LocalCluster) {
         let child = Command::new("sleep").arg("600").stdout(Stdio::null()).spawn().unwrap();
         let cluster = LocalCluster::at(&dir.path().join(LocalCluster::FILE));

@@ -121,7 +121,7 @@ impl Supervision {
         Self { supervisors, changes, cluster: home.cluster().clone(), processes, running: BTreeSet::new(), stop }
     }
 
-    /// Waits for the next change. A started process is in the fleet's file when this returns. Cancel safe; `None` when
+    /// Waits for the next change. A started process is in `fleet.json` when this returns. Cancel safe; `None` when
     /// all processes have been stopped.
     pub(super) async fn next_change(&mut self) -> io::Result<Option<ProcessChange>> {
         let Some(change) = self.changes.recv().await else { return Ok(None) };

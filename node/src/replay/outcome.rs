@@ -1,4 +1,4 @@
-//! What a replay has found, with the figures and words that its page, its CSV and its summary share. Pure.
+//! What a replay has found, with the numbers and words that its page, its CSV and its summary share. Pure.
 
 use std::collections::BTreeMap;
 use std::fmt;

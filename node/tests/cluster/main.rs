@@ -1,9 +1,9 @@
 //! The whole cluster as real processes: three nodes with their own disks, certificates and ports, called through the
 //! public API.
 //!
-//! Start at [`test_harness::ProcessCluster`], which starts and kills the processes. [`sensors::Sensors`] are the devices, and [`feed`]
-//! reads back what they sent. The other modules are the scenarios. All waits are for conditions, with one time limit
-//! for all.
+//! Start at [`test_harness::ProcessCluster`], which starts and kills the processes. [`sensors::Sensors`] are the
+//! devices, and [`feed`] reads back what they sent. The other modules are the scenarios. All waits are for conditions,
+//! with one time limit for all.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 mod access;
 mod alarms;

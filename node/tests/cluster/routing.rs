@@ -79,8 +79,8 @@ async fn a_client_calls_the_leader_it_was_told_of_and_follows_it() {
 async fn a_gateway_stream_moves_to_the_node_that_leads_its_devices() {
     let (cluster, device, leader) = steady_cluster().await;
     let address = &cluster.config().endpoints[usize::try_from(leader - 1).unwrap()];
-    // The streams of a new client begin on different nodes in turn, so two of them on nodes that do not lead. The fleet's
-    // client may still avoid a node that did not listen yet when it connected.
+    // The streams of a new client begin on different nodes in turn, so two of them on nodes that do not lead. The
+    // harness's client may still avoid a node that did not listen yet when it connected.
     let client = Client::connect(cluster.config()).await.expect("a client");
     let mut moved = 0;
     let mut streams = Vec::new();

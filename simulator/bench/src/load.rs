@@ -158,8 +158,8 @@ impl Load {
         self.gateways.iter().map(LoadGateway::turns).collect()
     }
 
-    /// Sends for the plan's duration or until `stop`, then waits up to `drain_timeout` for missing acknowledgements. Reports
-    /// to `progress` by default every second.
+    /// Sends for the plan's duration or until `stop`, then waits up to `drain_timeout` for missing acknowledgements.
+    /// Reports to `progress` by default every second.
     pub async fn run(
         self,
         stop: &CancellationToken,

@@ -54,7 +54,7 @@ pub(crate) struct MemoryResult {
 }
 
 impl MemoryPlan {
-    /// Registers new devices in the cluster of `client`, whose processes are `fleet`. They stay registered.
+    /// Registers new devices in the cluster of `client`, whose processes are those of `cluster`. They stay registered.
     pub(crate) async fn run(
         &self,
         client: &Client,

@@ -1,4 +1,4 @@
-//! Towns side by side: a map of each, and figures of their streets.
+//! Towns side by side: a map of each, and metrics of their streets.
 use kvarter_simulator::{CityOptions, RoadClass, SimulatedKind, StreetMetrics, StreetMap};
 
 use crate::page::{Page, StreetPlan};
@@ -22,7 +22,7 @@ pub(crate) fn town(name: String, options: &CityOptions) -> Town {
     Town { name, metrics: map.metrics(), map, lamps, is_real: options.streets.is_some() }
 }
 
-/// A header, and a row for each figure.
+/// A header, and a row for each metric.
 pub(crate) fn table(towns: &[Town]) -> Vec<Vec<String>> {
     let row = |name: &str, of: &dyn Fn(&Town) -> f64, digits: usize| {
         let cells = towns.iter().map(|town| format!("{:.digits$}", of(town)));

@@ -16,7 +16,7 @@ use crate::v1::{CheckInputsRequest, InputCheck, ListGainsRequest, ServiceGains};
 /// Attributes with lower numbers are common to all services.
 const OWN_ATTRIBUTES_FROM: u32 = 10;
 
-/// The main figure of a service: the one in its headline, or the first one that is specific to its kind.
+/// The main metric of a service: the one in its headline, or the first one that is specific to its kind.
 pub fn headline(service: &Kind) -> Option<&Attribute> {
     let named = service.headline.split_once('{').and_then(|(_, rest)| rest.split_once('}'));
     let named = named.and_then(|(name, _)| service.attributes.iter().find(|attribute| attribute.name == name));
@@ -37,7 +37,7 @@ pub fn headline_text(service: &Kind, value: f64) -> String {
     text.replace("(s)", if value == 1.0 { "" } else { "s" })
 }
 
-/// The decimals with which commands and documents write a gain, or another figure of a service. They give three digits,
+/// The decimals with which commands and documents write a gain, or another metric of a service. They give three digits,
 /// but are at most three, and none for a whole number. `unit` is a code; `EUR` stands for any money, which has cents
 /// below 100.
 pub fn shown_decimals(amount: f64, unit: &str) -> usize {
@@ -50,7 +50,7 @@ pub fn shown_decimals(amount: f64, unit: &str) -> usize {
 
 impl Client {
     /// Lists the services of a district, or of all, ordered by kind. Their settings are desired attributes, their
-    /// figures reported ones. `staleness_max` is as in [`TwinSelection`].
+    /// metrics reported ones. `staleness_max` is as in [`TwinSelection`].
     pub async fn services(
         &self,
         district: Option<&DistrictName>,

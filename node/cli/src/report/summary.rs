@@ -1,4 +1,4 @@
-//! What `kvarter report` prints: a short table for people, or all figures as JSON. Pure.
+//! What `kvarter report` prints: a short table for people, or all results as JSON. Pure.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! Trials in words. Only a trial that has finished has figures beside those of its blocks.
+//! Trials in words. Only a trial that has finished has results beside those of its blocks.
 
 #[cfg(test)]
 mod tests;

@@ -1,4 +1,4 @@
-//! The figures of a report: the cluster's gains by service, district and day, and their sums. Pure.
+//! The numbers of a report: the cluster's gains by service, district and day, and their sums. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::Sum;

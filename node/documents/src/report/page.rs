@@ -367,7 +367,7 @@ fn notes(words: Words<'_>) -> Markup {
     }
 }
 
-/// A figure that stands out. A loss has another colour.
+/// A value that stands out. A loss has another colour.
 fn strong(value: &str) -> Markup {
     html! { strong class=[value.starts_with(MINUS).then_some("negative")] { (value) } }
 }

@@ -9,7 +9,7 @@ use super::currency::{Currency, EUR};
 use super::gains::{Absence, Gain, Report, Service};
 use super::indicators::is_total;
 
-/// Stands for a figure that was not counted.
+/// Stands for an amount that was not counted.
 pub(crate) const NOT_COUNTED: &str = "–";
 
 pub(super) const MINUS: &str = "−";
@@ -87,7 +87,7 @@ impl Words<'_> {
         text!(self.language, "report-share-of-days", days = days, total = self.report.period.day_count())
     }
 
-    /// Why the figures may not cover the whole period.
+    /// Why the amounts may not cover the whole period.
     pub fn cautions(self) -> Vec<String> {
         let language = self.language;
         let Report { period, warnings, .. } = self.report;

@@ -1,4 +1,4 @@
-//! Whether a part's thread hangs. The task that runs the part beats, and its keeper checks.
+//! Whether a part's thread hangs. The task that runs the part beats, and its supervisor checks.
 //!
 //! Checks are counted, not time, so a process that was suspended as a whole does not hang.
 
@@ -56,7 +56,7 @@ impl ThreadPulse {
     }
 }
 
-/// What a keeper has seen of a pulse. Pure.
+/// What a supervisor has seen of a pulse. Pure.
 #[derive(Default)]
 pub(super) struct PulseWatch {
     beats: u64,

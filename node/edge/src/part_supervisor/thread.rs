@@ -50,7 +50,7 @@ pub(super) struct PartThread {
     failure: Option<String>,
 }
 
-/// What a keeper and a part's thread share. Both apply the deadlines, so that either may be late.
+/// What a supervisor and a part's thread share. Both apply the deadlines, so that either may be late.
 #[derive(Clone)]
 struct Limits {
     deadlines: watch::Sender<Deadlines>,
@@ -86,7 +86,7 @@ impl PartThread {
             match ended.unwrap_or_else(|panic| Err(anyhow!("panicked: {}", message_of(&*panic)))) {
                 Ok(()) => {}
                 Err(error) if shared.stop.is_cancelled() => log(format_args!("while it stopped: {error:#}")),
-                // The keeper may be gone.
+                // The supervisor may be gone.
                 Err(error) => drop(failure_tx.send(format!("{error:#}"))),
             }
             shared.stop.cancel();
@@ -312,7 +312,7 @@ mod tests {
         let part = planned("bins", &unreachable_cluster(&dir), move |_| Box::pin(async move { run() }));
         let slot = Slot::default();
         let mut thread = PartThread::start(&part, &slot, None).unwrap();
-        // Time stands still for the thread's keeper, so a slow thread does not count as blocked.
+        // Time stands still for the thread's supervisor, so a slow thread does not count as blocked.
         let now = Instant::now();
         drop(slot.0.acquire().await);
         loop {

@@ -1,5 +1,5 @@
-//! Ends the process if the runtime of its keepers hangs. Its parts could then never regain their leases, and a pod of
-//! the edge has no port for a probe.
+//! Ends the process if the runtime of its supervisors hangs. Its parts could then never regain their leases, and a pod
+//! of the edge has no port for a probe.
 
 use std::convert::Infallible;
 use std::io;

@@ -258,7 +258,7 @@ impl fmt::Display for EntriesResult {
     }
 }
 
-/// Medians of `figure` over all rounds; `None` if no round has it.
+/// Medians of `metric` over all rounds; `None` if no round has it.
 fn medians<T>(rounds: &[Contrast<T>], metric: impl Fn(&T) -> Option<f64>) -> Option<Contrast<f64>> {
     let kvarter = median(rounds.iter().filter_map(|round| metric(&round.kvarter)).collect())?;
     let etcd = median(rounds.iter().filter_map(|round| metric(&round.etcd)).collect())?;

@@ -208,7 +208,7 @@ impl FixedHours {
         tried.into_iter().min_by(|one, other| rank(one.1).total_cmp(&rank(other.1))).expect("hours were tried")
     }
 
-    /// The figures of this time.
+    /// The metrics of this time.
     fn drive(self, world: &mut World, time: Range<Timestamp>) -> UtilityMetrics {
         for at in (0..).map(|hours| time.start + HOUR * hours).take_while(|at| *at < time.end) {
             self.set(world, at);

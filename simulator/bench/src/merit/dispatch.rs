@@ -21,7 +21,7 @@ pub(super) fn town(mut options: CityOptions, kinds: &'static [SimulatedKind], st
     World::part(&options, &part, start)
 }
 
-/// Plays up to each of the `moments` in turn, and returns the figures at each. The first of `services` plans the tours.
+/// Plays up to each of the `moments` in turn, and returns the metrics at each. The first of `services` plans the tours.
 pub(super) async fn play(
     client: &Client,
     services: &[&'static str],

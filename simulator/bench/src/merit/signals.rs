@@ -9,7 +9,7 @@ use super::{Metric, Merit, Scene, Turn, city, number_of, service_of, settled};
 
 const SERVICE: &str = "signals";
 const KINDS: [SimulatedKind; 1] = [SimulatedKind::TrafficSignal];
-/// Figures of the service, in words.
+/// Metrics of the service, in words.
 const WAITING: [(&str, &str); 2] =
     [("waitingTime", "wait of a car at a signal"), ("bicycleWaitingTime", "wait of a bicycle")];
 /// From the start of a town, before sunrise, to the rush hour.

@@ -140,7 +140,7 @@ impl WastePlan {
         })
     }
 
-    /// From the figures of each morning.
+    /// From the metrics of each morning.
     fn score(&self, mornings: &[FleetMetrics]) -> Score {
         let judged = &mornings[LEARNING_DAYS as usize..];
         let mean =

@@ -1,4 +1,5 @@
-//! Faults that a measurement injects into chosen sensors and actuators. Random faults of all devices are in `dials`.
+//! Faults that a measurement injects into chosen sensors and actuators. Random faults of all devices are in
+//! `fault_profile`.
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 

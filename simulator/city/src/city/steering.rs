@@ -71,7 +71,7 @@ impl SimulatedCity {
         }
     }
 
-    /// Applies a wish to a traffic signal.
+    /// Applies a desired value to a traffic signal.
     pub(super) fn steer(&mut self, ordinal: Ordinal, signal: Signal, number: f64, at: Timestamp) {
         self.drive(at);
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a small whole number")]

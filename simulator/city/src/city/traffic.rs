@@ -179,7 +179,7 @@ impl Traffic {
         self.over.contains_key(&segment)
     }
 
-    /// Ends a wish for a phase.
+    /// Ends a request for a phase.
     pub(crate) fn release_phase(&mut self, signal: Ordinal) {
         self.junctions[signal as usize].control.follow_plan();
     }

@@ -102,7 +102,7 @@ impl SimulatedCity {
                 site(SimulatedKind::Basin, 2 * district).inspect(|upper| basins.step(upper));
             }
             self.utilities = all;
-            // This takes long, so it is done only where somebody asks for the figures.
+            // This takes long, so it is done only where somebody asks for the metrics.
             for district in
                 self.played_districts().filter(|it| self.utilities.transformers.contains(&it.0)).collect::<Vec<_>>()
             {

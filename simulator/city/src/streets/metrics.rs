@@ -1,4 +1,4 @@
-//! Figures by which towns can be compared.
+//! Metrics by which towns can be compared.
 use std::collections::BTreeSet;
 
 use super::class::RoadClass;

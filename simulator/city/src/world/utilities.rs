@@ -81,7 +81,7 @@ mod tests {
     use super::*;
     use crate::{CityOptions, FaultProfile, Scenario};
 
-    /// After a winter's day with a set point for all devices of its kind: the figures, and the highest value of `seen`.
+    /// After a winter's day with a set point for all devices of its kind: the metrics, and the highest value of `seen`.
     fn day(set: Signal, number: f64, seen: Signal) -> (UtilityMetrics, f64) {
         let start: Timestamp = "2025-01-14T00:00:00Z".parse().unwrap();
         let cloudburst = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/cloudburst.toml");

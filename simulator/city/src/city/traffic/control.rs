@@ -1,4 +1,4 @@
-//! What a junction's controller does: changes between phases, its own fixed plan, and the phase that somebody wishes.
+//! What a junction's controller does: changes between phases, its own fixed plan, and the requested phase.
 //!
 //! The order of a change and its times follow the usual rules of Danish signals; the values are assumed.
 
@@ -6,7 +6,7 @@
 pub(super) const CHANGE_S: i64 = 5;
 /// Shortest green, seconds; longer where pedestrians cross.
 pub(super) const GREEN_MIN_S: i64 = 6;
-/// If one phase has stayed this long while cars stand before others, the service that wished it has stopped.
+/// If one phase has stayed this long while cars stand before others, the service that requested it has stopped.
 const STUCK_S: i64 = 150;
 /// Seconds between two cars of a lane that start from a queue, and those lost after each change.
 pub(super) const HEADWAY_S: i64 = 2;
@@ -102,12 +102,12 @@ pub(super) struct Control {
     since_s: i64,
     /// The end of a change, and the phase after it.
     change: Option<(i64, usize)>,
-    /// The phase that somebody wishes; `None` while the fixed plan runs.
+    /// The requested phase; `None` while the fixed plan runs.
     requested: Option<usize>,
 }
 
 impl Control {
-    /// A wish for a phase. It is followed until it is given up.
+    /// Requests a phase. The request stands until `follow_plan` is called.
     pub(super) fn request_phase(&mut self, phase: usize) {
         self.requested = Some(phase);
     }

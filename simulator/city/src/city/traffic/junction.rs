@@ -109,7 +109,7 @@ impl Junction {
         }
     }
 
-    /// Switches to a fixed plan, which ignores wishes; 0 permits them again.
+    /// Switches to a fixed plan, which ignores requests for a phase; 0 permits them again.
     pub(crate) fn want_plan(&mut self, plan: usize) {
         self.plan = plan;
         if plan > 0 {
@@ -125,7 +125,7 @@ impl Junction {
         }
     }
 
-    /// The fixed plan in use; 0 while somebody wishes the phase.
+    /// The fixed plan in use; 0 while a phase is requested.
     pub(super) fn plan(&self) -> usize {
         if self.control.is_steered() { 0 } else { self.plan.max(1) }
     }
