@@ -64,7 +64,7 @@ mod vendors;
 pub(crate) use commands::sets;
 pub use commands::{COMMAND_TIMEOUT_DEFAULT, COMMAND_TIMEOUT_MAX, COMMAND_TIMEOUT_MIN, check_command, check_hold};
 pub(crate) use desired::accept_desired;
-pub use guard::is_panic_told;
+pub use guard::is_panic_reported;
 pub(crate) use guard::{PanicIsolation, guarded, panic_text};
 pub use imports::KEPT_NAMED_MAX;
 pub(crate) use limits::bounded;

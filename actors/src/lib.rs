@@ -50,7 +50,7 @@ pub use conditions::{CountsByName, TownHealth};
 pub use criticality::Criticality;
 pub use decide::{
     COMMAND_TIMEOUT_DEFAULT, COMMAND_TIMEOUT_MAX, COMMAND_TIMEOUT_MIN, Decider, Decision, Effect, KEPT_NAMED_MAX,
-    Limits, STEP_PARTS_MAX, check_command, check_hold, check_vendor_command, is_panic_told,
+    Limits, STEP_PARTS_MAX, check_command, check_hold, check_vendor_command, is_panic_reported,
 };
 pub use description::Description;
 pub use explainer::{Explained, Explainer, Holding, Origin, Standing};

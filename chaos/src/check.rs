@@ -30,7 +30,7 @@ pub(crate) use feed::{FeedAudit, FeedPosition};
 pub(crate) use hand_back::{
     Ending, HoldEnd, PlantHistory, PlantOrder, check_hand_back, check_watchdogs, violation_of_release,
 };
-pub(crate) use history::{ToldValue, check_history};
+pub(crate) use history::{HistoryValue, check_history};
 pub(crate) use recovery::{Inventory, check_recovery};
 pub(crate) use registers::{
     RegisterCounts, RegisterHistory, RegisterRead, RegisterWrite, WriteOutcome, check_registers,
@@ -103,8 +103,8 @@ pub(crate) enum Violation {
     DeliveredAfterEnd { command: String, late_us: i64 },
     #[error("{command}: the watch shows {next:?} after {last:?}")]
     ReceiptWentBack { command: String, last: CommandState, next: CommandState },
-    #[error("{command}: the watch ended with {told:?}, the feed with {logged:?}")]
-    ReceiptDiffers { command: String, told: CommandState, logged: Option<CommandState> },
+    #[error("{command}: the watch ended with {watched:?}, the feed with {logged:?}")]
+    ReceiptDiffers { command: String, watched: CommandState, logged: Option<CommandState> },
     #[error("{command}: {state:?}, but its device did otherwise")]
     ReceiptWithoutEffect { command: String, state: CommandState },
     #[error("{command}: expired {early_us} µs before its time")]
@@ -130,9 +130,9 @@ pub(crate) enum Violation {
     #[error("{device}: released while its hold lasted")]
     ReleasedEarly { device: String },
     #[error("{device}: steered or released, although nobody held it")]
-    ToldWithoutHold { device: String },
+    SteeredWithoutHold { device: String },
     #[error("{device}: it got the value {got}, and {held} was held")]
-    ToldOtherValue { device: String, got: String, held: String },
+    WrongValueDelivered { device: String, got: String, held: String },
     #[error("{device}: it never got the value that was held")]
     NeverTaken { device: String },
     #[error("{device}: its twin still has a release that the gateway has confirmed")]

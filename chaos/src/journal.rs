@@ -232,8 +232,8 @@ mod tests {
         let lost = Undo::SetClock { node: 2 };
         journal.note([Undo::SetClock { node: 1 }, lost.clone()]).unwrap();
         Clocks::of(data.path()).set(1, AHEAD).unwrap();
-        let told = journal.heal().await.unwrap_err().to_string();
-        assert!(told.starts_with("cannot correct the clock of node 2: "), "{told}");
+        let message = journal.heal().await.unwrap_err().to_string();
+        assert!(message.starts_with("cannot correct the clock of node 2: "), "{message}");
         assert_eq!(std::fs::read_to_string(data.path().join("node1.clock")).unwrap(), "+0\n");
         assert_eq!(journal.open().unwrap(), [lost]);
     }

@@ -100,7 +100,7 @@ impl Suite {
                 ],
                 SuiteOutcome::Moved(report) => [
                     report.moves.len().to_string(),
-                    (report.readings + report.told).to_string(),
+                    (report.readings + report.history_values).to_string(),
                     "-".to_owned(),
                     report.moves.iter().map(|it| it.reading_ms).max().unwrap_or_default().to_string(),
                     if report.is_passed { "passed" } else { "FAILED" }.to_owned(),

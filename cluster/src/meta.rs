@@ -240,10 +240,10 @@ impl MetaView {
                 }
             }
             Some(Change::Described(described)) => {
-                let told = described.node.clone().map(|node| node_from_wire(node).expect(CHECKED)).expect(CHECKED);
-                if let Some(node) = self.nodes.get_mut(&told.id).filter(|node| node.disk == told.disk) {
+                let reported = described.node.clone().map(|node| node_from_wire(node).expect(CHECKED)).expect(CHECKED);
+                if let Some(node) = self.nodes.get_mut(&reported.id).filter(|node| node.disk == reported.disk) {
                     let (name, is_leaving) = (std::mem::take(&mut node.name), node.is_leaving);
-                    *node = NodeRecord { name, is_leaving, is_lost: false, ..told };
+                    *node = NodeRecord { name, is_leaving, is_lost: false, ..reported };
                 }
             }
             Some(Change::Leaving(leaving)) => {

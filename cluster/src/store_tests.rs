@@ -108,8 +108,8 @@ async fn each_synced_round_is_told_with_its_time() {
     for index in 0..3 {
         append(&mut group, vec![entry(1, index, b"a")]).await;
     }
-    let told: Vec<_> = rounds.try_iter().collect();
-    assert!(told.len() == 3 && told.iter().all(|took| !took.is_zero()), "{told:?}");
+    let reported: Vec<_> = rounds.try_iter().collect();
+    assert!(reported.len() == 3 && reported.iter().all(|took| !took.is_zero()), "{reported:?}");
     log.close().await;
 }
 

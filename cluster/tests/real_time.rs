@@ -225,6 +225,6 @@ async fn a_write_that_fails_on_a_real_disk_aborts_the_process() {
         .env("TMPDIR", directory.path())
         .output()
         .unwrap();
-    let told = String::from_utf8_lossy(&child.stdout);
-    assert_eq!(child.status.signal(), Some(6), "{}: {told}", child.status);
+    let stdout = String::from_utf8_lossy(&child.stdout);
+    assert_eq!(child.status.signal(), Some(6), "{}: {stdout}", child.status);
 }

@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_tells_whom_it_was_made_for() {
+    fn a_certificate_names_its_subject() {
         let holder = node(&["kv1.example", "10.0.0.1", "2001:db8::1"]);
         let held = Authority::new(NOW).unwrap().issue(&holder, NOW).unwrap();
         assert_eq!(Holder::of(&held.certificate, 90).unwrap(), holder);

@@ -66,7 +66,7 @@ pub(crate) fn run(arguments: &NodeArguments, languages: &Source) -> anyhow::Resu
             return Ok(ExitCode::from(WRONG_SETTINGS));
         }
     };
-    std::panic::set_hook(Box::new(tell_panic));
+    std::panic::set_hook(Box::new(log_panic));
     let ended = crate::arguments::runtime()?.block_on(async {
         let signals = StopSignals::listen(arguments.stop_with_stdin).context("cannot install signal handlers")?;
         let liveness = Liveness::default();
@@ -110,8 +110,8 @@ fn exit_code(error: &NodeError) -> Option<u8> {
 
 /// One line for a panic, without a backtrace. Resolving its symbols takes so long that a device whose code panics would
 /// delay other devices.
-fn tell_panic(panic: &std::panic::PanicHookInfo<'_>) {
-    if kvarter_actors::is_panic_told() {
+fn log_panic(panic: &std::panic::PanicHookInfo<'_>) {
+    if kvarter_actors::is_panic_reported() {
         return;
     }
     if tracing::dispatcher::has_been_set() {
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_not_wanted_ends_with_the_exit_code_that_help_tells() {
+    fn whoever_is_not_wanted_ends_with_the_exit_code_that_help_documents() {
         let codes = [
             (StartError::Removed { node: NodeId(4) }, Some(3)),
             (StartError::Refused { reason: "another disk".to_owned() }, Some(4)),

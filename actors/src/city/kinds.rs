@@ -46,7 +46,7 @@ pub(crate) async fn load_built_in(cluster: Arc<Cluster>, loaded: watch::Sender<u
         if count == 0 {
             loaded.send_replace(meta.version());
             if is_complete {
-                return tell(&refused);
+                return log_refused(&refused);
             }
             // Older programs could not read the others.
             match stop.run_until_cancelled(changes.wait_for(|later| later.version() > meta.version())).await {
@@ -60,7 +60,7 @@ pub(crate) async fn load_built_in(cluster: Arc<Cluster>, loaded: watch::Sender<u
         match stop.run_until_cancelled(cluster.put_documents(documents, Some(meta.documents_version))).await {
             Some(Ok(_)) => {
                 tracing::info!(count, "built-in kinds are in the catalog");
-                tell(&refused);
+                log_refused(&refused);
             }
             // Another change was faster, or the cluster is still forming.
             Some(Err(error)) => tracing::debug!(%error, "the built-in kinds are not in the catalog yet"),
@@ -75,7 +75,7 @@ pub(crate) async fn load_built_in(cluster: Arc<Cluster>, loaded: watch::Sender<u
     }
 }
 
-fn tell(refused: &[DocumentError]) {
+fn log_refused(refused: &[DocumentError]) {
     for error in refused {
         tracing::warn!(%error, "an addition to a built-in kind was refused");
     }

@@ -181,8 +181,8 @@ fn is_over(known: &Leadership, term: Term) -> bool {
 
 /// Lets the actor answer its pending requests, for a limited time.
 async fn end(actor: &ActorRef<ShardMessage>, mut ended: tokio::task::JoinHandle<()>) {
-    let told = actor.send_message(ShardMessage::Depose);
-    if told.is_err() || timeout(END_MAX, &mut ended).await.is_err() {
+    let sent = actor.send_message(ShardMessage::Depose);
+    if sent.is_err() || timeout(END_MAX, &mut ended).await.is_err() {
         actor.kill();
         // The only possible error is a panic, which the actor's own supervision has already handled.
         drop(ended.await);

@@ -36,11 +36,11 @@ impl PanicIsolation {
 }
 
 /// Runs `decide`; `Err` is the message of its panic. Its changes are then incomplete: discard them, or restore the
-/// previous data. `is_told`: a panic would repeat one that was already reported.
-pub(crate) fn guarded<T>(is_told: bool, decide: impl FnOnce() -> T) -> Result<T, String> {
-    let was_told = IS_TOLD.replace(is_told);
+/// previous data. `is_reported`: a panic would repeat one that was already reported.
+pub(crate) fn guarded<T>(is_reported: bool, decide: impl FnOnce() -> T) -> Result<T, String> {
+    let was_reported = IS_REPORTED.replace(is_reported);
     let decided = catch_unwind(AssertUnwindSafe(decide));
-    IS_TOLD.set(was_told);
+    IS_REPORTED.set(was_reported);
     decided.map_err(panic_text)
 }
 
@@ -53,13 +53,13 @@ pub(crate) fn panic_text(panic: Box<dyn Any + Send>) -> String {
 }
 
 thread_local! {
-    static IS_TOLD: Cell<bool> = const { Cell::new(false) };
+    static IS_REPORTED: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Whether the current panic of this thread repeats one that was already reported, for example that of another reading
 /// in a batch, or of a repeated sweep. For panic hooks, which would otherwise flood the log.
-pub fn is_panic_told() -> bool {
-    IS_TOLD.get()
+pub fn is_panic_reported() -> bool {
+    IS_REPORTED.get()
 }
 
 #[cfg(test)]
@@ -68,13 +68,13 @@ mod tests {
 
     #[test]
     fn a_panic_is_told_once_and_says_what_it_said() {
-        assert_eq!(PanicIsolation::Fast.guarded(is_panic_told), Ok(false));
+        assert_eq!(PanicIsolation::Fast.guarded(is_panic_reported), Ok(false));
         assert_eq!(
-            PanicIsolation::EachReading.guarded(|| PanicIsolation::NoReading.guarded(is_panic_told)),
+            PanicIsolation::EachReading.guarded(|| PanicIsolation::NoReading.guarded(is_panic_reported)),
             Ok(Ok(true))
         );
         let panic = PanicIsolation::EachReading.guarded(|| panic!("reading {}", 7));
-        assert_eq!((panic, is_panic_told()), (Err::<(), _>("reading 7".to_owned()), false));
+        assert_eq!((panic, is_panic_reported()), (Err::<(), _>("reading 7".to_owned()), false));
         assert_eq!(PanicIsolation::Fast.guarded(|| panic!("here")), Err::<(), _>("here".to_owned()));
     }
 }

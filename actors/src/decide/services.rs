@@ -332,10 +332,10 @@ pub(super) fn values_of(
     kind: &Kind,
     values: &[message::NamedValue],
     field: &str,
-    may_be_told: impl Fn(&Attribute) -> bool,
+    may_be_reported: impl Fn(&Attribute) -> bool,
 ) -> Result<Metrics, Failure> {
     let value_of = |named: &message::NamedValue| {
-        let attribute = kind.attribute_named(&named.name).filter(|attribute| may_be_told(attribute));
+        let attribute = kind.attribute_named(&named.name).filter(|attribute| may_be_reported(attribute));
         let attribute = attribute.ok_or_else(|| format!("a {} has no such `{}`", kind.name, named.name))?;
         Ok((attribute.number, attribute.accept(named.value.as_ref())?))
     };

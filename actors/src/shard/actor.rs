@@ -190,9 +190,9 @@ impl Leading {
 
     fn run(&mut self, action: Action<ReplyTo>) {
         match action {
-            Action::Gather => self.tell_myself(ShardMessage::GatherOver),
+            Action::Gather => self.send_to_self(ShardMessage::GatherOver),
             Action::Linger(time) => {
-                let timer = self.tell_myself_after(time, ShardMessage::LingerOver);
+                let timer = self.send_to_self_after(time, ShardMessage::LingerOver);
                 if let Some(earlier) = self.linger.replace(timer) {
                     earlier.abort();
                 }
@@ -272,15 +272,15 @@ impl Leading {
     }
 
     fn sweep_later(&self) {
-        self.tell_myself_after(SWEEP_INTERVAL, ShardMessage::Sweep);
+        self.send_to_self_after(SWEEP_INTERVAL, ShardMessage::Sweep);
     }
 
-    fn tell_myself(&self, message: ShardMessage) {
+    fn send_to_self(&self, message: ShardMessage) {
         // An actor that is ending needs no reminders.
         drop(self.myself.send_message(message));
     }
 
-    fn tell_myself_after(&self, time: Duration, message: ShardMessage) -> AbortHandle {
+    fn send_to_self_after(&self, time: Duration, message: ShardMessage) -> AbortHandle {
         self.later(async move {
             tokio::time::sleep(time).await;
             message

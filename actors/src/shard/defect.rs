@@ -29,19 +29,19 @@ pub(crate) struct Defect {
 /// Counts recurring defects: the first is reported at once, later ones once a minute together.
 #[derive(Default)]
 pub(crate) struct Recurrences {
-    told: Option<Instant>,
-    untold: u64,
+    reported_at: Option<Instant>,
+    unreported: u64,
 }
 
 impl Recurrences {
     /// Counts one. How many to report now; `None`: later.
     pub(crate) fn count(&mut self, now: Instant) -> Option<u64> {
-        self.untold += 1;
-        if self.told.is_some_and(|told| now.saturating_duration_since(told) < RECURRENCES_INTERVAL) {
+        self.unreported += 1;
+        if self.reported_at.is_some_and(|reported_at| now.saturating_duration_since(reported_at) < RECURRENCES_INTERVAL) {
             return None;
         }
-        self.told = Some(now);
-        Some(std::mem::take(&mut self.untold))
+        self.reported_at = Some(now);
+        Some(std::mem::take(&mut self.unreported))
     }
 }
 
@@ -86,7 +86,7 @@ mod tests {
     fn what_recurs_is_told_at_once_and_then_once_a_minute_with_its_count() {
         let (mut recurrences, start) = (Recurrences::default(), Instant::now());
         let counts = (0..700u64).map(|tick| recurrences.count(start + Duration::from_millis(200 * tick)));
-        let told: Vec<_> = (0..700u64).zip(counts).filter_map(|(tick, count)| Some((tick, count?))).collect();
-        assert_eq!(told, [(0, 1), (300, 300), (600, 300)]);
+        let reports: Vec<_> = (0..700u64).zip(counts).filter_map(|(tick, count)| Some((tick, count?))).collect();
+        assert_eq!(reports, [(0, 1), (300, 300), (600, 300)]);
     }
 }

@@ -228,7 +228,7 @@ impl Devices {
             if let (Subject::Command(id), Delivered::Written) = (&subject, delivered) {
                 written.push((device, id.clone()));
             }
-            self.tell(device, DeviceEvent::Delivered(subject, delivered));
+            self.notify(device, DeviceEvent::Delivered(subject, delivered));
         }
         self.flush();
         written
@@ -290,16 +290,16 @@ impl Devices {
         if let (Some(poison), Some(twin)) = (self.ctx.city.config.poison, twin)
             && twin.reported().any(|reported| is_number(reported.value.as_ref(), poison))
         {
-            self.tell(device, DeviceEvent::Poisoned);
+            self.notify(device, DeviceEvent::Poisoned);
             return;
         }
         // A retired device has no pending deliveries.
         let kind = twin.and_then(|twin| self.ctx.city.catalog.borrow().kind(twin.kind()).cloned());
         let pending = twin.map(|twin| PendingDeliveries::of(twin, kind.as_deref())).unwrap_or_default();
-        self.tell(device, DeviceEvent::Observed(pending));
+        self.notify(device, DeviceEvent::Observed(pending));
     }
 
-    fn tell(&self, device: DeviceNumber, event: DeviceEvent) {
+    fn notify(&self, device: DeviceNumber, event: DeviceEvent) {
         if let Some(actor) = self.slots.actor(device) {
             // If the actor has ended, supervision reports it, and its successor gets everything.
             drop(actor.send_message(DeviceMessage { event, ctx: self.device_ctx() }));

@@ -114,8 +114,8 @@ mod tests {
         drop(abandoned);
         assert_eq!(proposals.pending(), 0);
         let took = Duration::from_millis(7);
-        let told: Vec<_> = ends.try_iter().collect();
+        let reported: Vec<_> = ends.try_iter().collect();
         let (committed, unknown) = (ProposalOutcome::Committed, ProposalOutcome::Unknown);
-        assert_eq!(told, [(ShardId(3), committed, took), (ShardId(4), unknown, took)]);
+        assert_eq!(reported, [(ShardId(3), committed, took), (ShardId(4), unknown, took)]);
     }
 }

@@ -198,12 +198,12 @@ async fn a_node_that_is_cut_off_says_soon_that_nothing_was_applied() {
         let a_day = Duration::from_secs(24 * 3600);
         let failure = tokio::time::timeout(Duration::from_secs(60), call_within(&city, shard, request, a_day)).await;
         let failure = failure.expect("an answer long before the deadline").unwrap_err();
-        let is_told = match failure.reason() {
+        let is_expected = match failure.reason() {
             FailureReason::NotLeader => true,
             FailureReason::Unknown => may_be_applied,
             _ => false,
         };
-        assert!(is_told, "leads: {leads}: {failure:?}");
+        assert!(is_expected, "leads: {leads}: {failure:?}");
     }
     drop(city);
     cluster.stop_all().await;
@@ -353,8 +353,8 @@ async fn a_shard_serves_while_the_meta_group_has_no_quorum() {
     assert_eq!(command_state(&city, shard, LAMP.0, "c1").await, Some(CommandState::Succeeded));
 
     let unassigned = city.assign_district("b").await.unwrap_err();
-    let told = [FailureReason::NotLeader, FailureReason::Unknown];
-    assert!(told.contains(&unassigned.reason()), "what the meta group has to decide waits: {unassigned:?}");
+    let expected_reasons = [FailureReason::NotLeader, FailureReason::Unknown];
+    assert!(expected_reasons.contains(&unassigned.reason()), "what the meta group has to decide waits: {unassigned:?}");
     drop((gateway, city));
     cluster.stop_all().await;
 }

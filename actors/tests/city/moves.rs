@@ -17,7 +17,7 @@ fn to_b(device: &str) -> DeviceMove {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_leader_completes_a_move_and_tells_the_gateway_and_a_repeat_moves_the_rest() {
+async fn the_leader_completes_a_move_and_notifies_the_gateway_and_a_repeat_moves_the_rest() {
     let mut cluster = TestCity::new(1);
     let (city, shard) = cluster.begin().await;
     let mut gateway = Gateway::open(&city, shard, 7, &[HOUSE]).await;

@@ -327,7 +327,7 @@ impl CommandAudit {
         }
         let logged = self.logged.get(&command.name).copied();
         if is_end(last.state) && logged != Some(last.state) {
-            self.violations.add(Violation::ReceiptDiffers { command: name(), told: last.state, logged });
+            self.violations.add(Violation::ReceiptDiffers { command: name(), watched: last.state, logged });
         }
     }
 

@@ -37,7 +37,7 @@ pub(crate) fn check_edge(moves: &[PartMove], pump: &PlantHistory) -> Violations 
     found.require("edge", "orders at the pump", speeds.len() as u64, 1);
     if let Some([held, got]) = speeds.windows(2).find(|pair| pair[1] < pair[0]) {
         let device = pump.device.clone();
-        found.add(Violation::ToldOtherValue { device, got: got.to_string(), held: held.to_string() });
+        found.add(Violation::WrongValueDelivered { device, got: got.to_string(), held: held.to_string() });
     }
     if let Some(violation) = violation_of_release(pump, pump.end.map(|end| end.latest + EXPIRY_MAX)) {
         found.add(violation);
@@ -80,7 +80,7 @@ mod tests {
     fn a_moved_pump_gets_no_outdated_order_and_a_release_only_at_the_end_of_its_hold() {
         let judged = |orders: &[(u64, Option<f64>)]| check_edge(&[], &pump(orders)).first;
         let outdated = judged(&[(1, Some(11.0)), (50, Some(10.0)), (104, RELEASE)]);
-        assert!(matches!(outdated[..], [Violation::ToldOtherValue { .. }]));
+        assert!(matches!(outdated[..], [Violation::WrongValueDelivered { .. }]));
         let needless = judged(&[(1, Some(10.0)), (40, RELEASE), (41, Some(10.0)), (104, RELEASE)]);
         assert!(matches!(needless[..], [Violation::ReleasedEarly { .. }]));
         assert!(matches!(judged(&SOUND[..3])[..], [Violation::NotHandedBack { .. }]));

@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn who_speaks_for_a_device_anew_is_told_apart_from_who_did_before() {
+    fn a_new_speaker_for_a_device_is_distinguished_from_the_previous_one() {
         let device = "districts/d/devices/0";
         let speak = |first_observed_us| {
             let mut ledger = Ledger::new(vec![device.to_owned()], first_observed_us);

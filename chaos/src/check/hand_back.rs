@@ -109,14 +109,14 @@ pub(crate) fn check_watchdogs(plants: &[PlantHistory], dead: &Range<Duration>) -
 fn violation_of(plant: &PlantHistory, due: Option<Duration>) -> Option<Violation> {
     let device = plant.device.clone();
     let Some(held) = plant.held else {
-        return (!plant.orders.is_empty()).then_some(Violation::ToldWithoutHold { device });
+        return (!plant.orders.is_empty()).then_some(Violation::SteeredWithoutHold { device });
     };
     let mut values = plant.orders.iter().filter_map(|order| order.value).peekable();
     if values.peek().is_none() {
         return Some(Violation::NeverTaken { device });
     }
     if let Some(got) = values.find(|value| *value != held) {
-        return Some(Violation::ToldOtherValue { device, got: got.to_string(), held: held.to_string() });
+        return Some(Violation::WrongValueDelivered { device, got: got.to_string(), held: held.to_string() });
     }
     violation_of_release(plant, due)
 }
@@ -192,14 +192,14 @@ mod tests {
         assert!(matches!(judged(EXPIRED, &[(1, HELD), (9, RELEASE)], true)[..], [Violation::ReleasedEarly { .. }]));
         let interrupted = [(1, HELD), (15, RELEASE), (21, HELD)];
         assert!(matches!(judged(ENDLESS, &interrupted, true)[..], [Violation::ReleasedEarly { .. }]));
-        assert!(matches!(judged(UNTOUCHED, &[(21, RELEASE)], true)[..], [Violation::ToldWithoutHold { .. }]));
+        assert!(matches!(judged(UNTOUCHED, &[(21, RELEASE)], true)[..], [Violation::SteeredWithoutHold { .. }]));
     }
 
     #[test]
     fn a_device_must_get_the_held_value_and_no_other() {
         assert!(matches!(judged(ENDLESS, &[], true)[..], [Violation::NeverTaken { .. }]));
         assert!(matches!(judged(RELEASED, &[(12, RELEASE)], true)[..], [Violation::NeverTaken { .. }]));
-        assert!(matches!(judged(ENDLESS, &[(1, HELD), (5, Some(0.0))], true)[..], [Violation::ToldOtherValue { .. }]));
+        assert!(matches!(judged(ENDLESS, &[(1, HELD), (5, Some(0.0))], true)[..], [Violation::WrongValueDelivered { .. }]));
     }
 
     #[test]

@@ -5,7 +5,7 @@ use super::Violations;
 
 /// A value in the history that a node told.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct ToldValue {
+pub(crate) struct HistoryValue {
     pub(crate) observed_us: i64,
     /// `None` if it is not a number.
     pub(crate) value: Option<f64>,
@@ -14,13 +14,13 @@ pub(crate) struct ToldValue {
 }
 
 /// Compares what `node` told of the device at `turn` of the ledger, since its first reading there, with what it sent.
-pub(crate) fn check_history(ledger: &Ledger, turn: usize, node: u64, told: &[ToldValue]) -> Violations {
+pub(crate) fn check_history(ledger: &Ledger, turn: usize, node: u64, values: &[HistoryValue]) -> Violations {
     let (mut violations, mut seen) = (Violations::default(), Bits::default());
     let (device, devices) = (&ledger.devices()[turn], ledger.devices().len());
     let mut broken = |observed_us: i64, what: &str| {
         violations.broken(format!("{device}, observed at {observed_us} µs: {what} in the history of node {node}"));
     };
-    for ToldValue { observed_us, value, count } in told {
+    for HistoryValue { observed_us, value, count } in values {
         match ledger.find(turn, *observed_us) {
             None => broken(*observed_us, "never sent, but"),
             Some(serial) if !seen.set(serial.0) || *count != 1 => broken(*observed_us, "more than once"),
@@ -51,32 +51,32 @@ mod tests {
         ledger
     }
 
-    fn told(number: u64) -> ToldValue {
+    fn entry(number: u64) -> HistoryValue {
         let serial = Serial(number);
-        ToldValue { observed_us: ledger().observed_us(serial), value: Some(Turns::value(serial)), count: 1 }
+        HistoryValue { observed_us: ledger().observed_us(serial), value: Some(Turns::value(serial)), count: 1 }
     }
 
-    fn check(told: &[ToldValue]) -> Vec<String> {
-        let found = check_history(&ledger(), 0, 3, told).first;
+    fn check(values: &[HistoryValue]) -> Vec<String> {
+        let found = check_history(&ledger(), 0, 3, values).first;
         found.iter().map(ToString::to_string).collect()
     }
 
     #[test]
     fn a_history_has_what_was_acknowledged_and_perhaps_what_has_no_answer() {
-        assert_eq!(check(&[told(0)]), [""; 0]);
-        assert_eq!(check(&[told(0), told(4)]), [""; 0]);
+        assert_eq!(check(&[entry(0)]), [""; 0]);
+        assert_eq!(check(&[entry(0), entry(4)]), [""; 0]);
     }
 
     #[test]
     fn whatever_else_it_has_or_lacks_is_caught() {
         let is = |what: &str, at: i64| format!("a, observed at {at} µs: {what} in the history of node 3");
         assert_eq!(check(&[]), [is("acknowledged, but not", 5_000)]);
-        assert_eq!(check(&[told(0), told(0)]), [is("more than once", 5_000)]);
-        assert_eq!(check(&[ToldValue { count: 2, ..told(0) }]), [is("more than once", 5_000)]);
-        assert_eq!(check(&[told(0), told(2)]), [is("rejected, but", 6_000)]);
-        assert_eq!(check(&[told(0), ToldValue { observed_us: 8_000, ..told(4) }]), [is("never sent, but", 8_000)]);
+        assert_eq!(check(&[entry(0), entry(0)]), [is("more than once", 5_000)]);
+        assert_eq!(check(&[HistoryValue { count: 2, ..entry(0) }]), [is("more than once", 5_000)]);
+        assert_eq!(check(&[entry(0), entry(2)]), [is("rejected, but", 6_000)]);
+        assert_eq!(check(&[entry(0), HistoryValue { observed_us: 8_000, ..entry(4) }]), [is("never sent, but", 8_000)]);
         for value in [None, Some(-1.0)] {
-            assert_eq!(check(&[ToldValue { value, ..told(0) }]), [is("with another value", 5_000)]);
+            assert_eq!(check(&[HistoryValue { value, ..entry(0) }]), [is("with another value", 5_000)]);
         }
     }
 }

@@ -50,7 +50,8 @@ pub(crate) struct EdgeReport {
     /// Messages that the broker has acknowledged, and that were compared with the feed.
     pub(crate) readings: u64,
     /// Their values in the histories of all replicas.
-    pub(crate) told: u64,
+    #[serde(rename = "told")]
+    pub(crate) history_values: u64,
     pub(crate) violations: Violations,
 }
 
@@ -123,9 +124,9 @@ impl EdgeDrill {
         self.report.readings = ledgers.iter().map(Ledger::accepted_count).sum();
 
         let health = Health::new(client, &self.site.cluster())?;
-        let (told, found) = compare_histories(client, &health, ledgers).await?;
+        let (history_values, found) = compare_histories(client, &health, ledgers).await?;
         self.report.violations.append(found);
-        self.report.told = told;
+        self.report.history_values = history_values;
         Ok(())
     }
 }
@@ -139,7 +140,7 @@ impl fmt::Display for EdgeReport {
         if let Some(hand_back_ms) = self.hand_back_ms {
             writeln!(f, "cluster-down: the pump was handed back {hand_back_ms} ms after the end of its hold")?;
         }
-        writeln!(f, "\nchecked: {} acknowledged messages, {} values in histories", self.readings, self.told)?;
+        writeln!(f, "\nchecked: {} acknowledged messages, {} values in histories", self.readings, self.history_values)?;
         for violation in &self.violations.first {
             writeln!(f, "{violation}")?;
         }

@@ -60,7 +60,7 @@ pub(super) async fn examine(
         commands: command_counts,
         registers: register_counts,
         heard: 0,
-        told: 0,
+        history_values: 0,
     };
     let found = [
         ("feed", feed),

@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 use super::health::{Health, LOOK_INTERVAL};
 use super::micros;
 use super::subscriber::number;
-use crate::check::{ToldValue, Violations, check_history};
+use crate::check::{HistoryValue, Violations, check_history};
 
 /// The most values that a node tells one by one.
 const POINTS_MAX: u32 = 10_000;
@@ -37,7 +37,7 @@ pub(super) async fn compare_histories(
     let holders = holders(client, health, ledgers).await?;
     let turns = |ledger| (0..Ledger::devices(ledger).len()).map(move |turn| (ledger, turn));
     let mut left: Vec<_> = ledgers.iter().flat_map(turns).collect();
-    let (mut told, mut give_up) = (0, None);
+    let (mut values_compared, mut give_up) = (0, None);
     loop {
         let asked = left.iter().map(|(ledger, turn)| async {
             let (count, found) = compare(&holders[district(&ledger.devices()[*turn])], ledger, *turn).await;
@@ -48,15 +48,15 @@ pub(super) async fn compare_histories(
         let mut violations = Violations::default();
         for (ledger, turn, count, found) in compared {
             if found.count == 0 {
-                told += count;
+                values_compared += count;
             } else {
                 left.push((ledger, turn));
                 violations.append(found);
             }
         }
         if left.is_empty() || Instant::now() >= *give_up.get_or_insert_with(|| Instant::now() + KNOWN_MAX) {
-            violations.require("history", "values", told, 1);
-            return Ok((told, violations));
+            violations.require("history", "values", values_compared, 1);
+            return Ok((values_compared, violations));
         }
         tracing::info!(devices = left.len(), "not all nodes know everything yet");
         sleep(LOOK_INTERVAL).await;
@@ -88,11 +88,11 @@ fn district(device: &str) -> &str {
 async fn compare(holders: &Holders<'_>, ledger: &Ledger, turn: usize) -> (u64, Violations) {
     let (mut count, mut violations) = (0, Violations::default());
     let asked = holders.iter().map(|(node, client)| async { (*node, ask(client, ledger, turn).await) });
-    for (node, told) in join_all(asked).await {
-        match told {
-            Ok(told) => {
-                count += told.len() as u64;
-                violations.append(check_history(ledger, turn, node, &told));
+    for (node, values) in join_all(asked).await {
+        match values {
+            Ok(values) => {
+                count += values.len() as u64;
+                violations.append(check_history(ledger, turn, node, &values));
             }
             Err(error) => {
                 let device = &ledger.devices()[turn];
@@ -105,14 +105,14 @@ async fn compare(holders: &Holders<'_>, ledger: &Ledger, turn: usize) -> (u64, V
 }
 
 /// All values of a device since the first one in the ledger.
-async fn ask(node: &Client, ledger: &Ledger, turn: usize) -> Result<Vec<ToldValue>, ApiError> {
+async fn ask(node: &Client, ledger: &Ledger, turn: usize) -> Result<Vec<HistoryValue>, ApiError> {
     let devices = ledger.devices().len() as u64;
     let time = |observed_us: i64| Timestamp {
         seconds: observed_us.div_euclid(1_000_000),
         nanos: i32::try_from(observed_us.rem_euclid(1_000_000) * 1_000).expect("less than a second"),
     };
     let rounds = ledger.sent().div_ceil(devices);
-    let (mut told, now_us) = (Vec::new(), wall_clock().as_microsecond());
+    let (mut values, now_us) = (Vec::new(), wall_clock().as_microsecond());
     for round in (0..rounds).step_by(POINTS_MAX as usize) {
         let next = round + u64::from(POINTS_MAX);
         // The last part has all that is newer, too.
@@ -125,12 +125,12 @@ async fn ask(node: &Client, ledger: &Ledger, turn: usize) -> Result<Vec<ToldValu
             points_max: POINTS_MAX,
             ..GetTwinHistoryRequest::default()
         };
-        told.extend(node.twin_history(request).await?.points.iter().map(value));
+        values.extend(node.twin_history(request).await?.points.iter().map(value));
     }
-    Ok(told)
+    Ok(values)
 }
 
-fn value(point: &HistoryPoint) -> ToldValue {
+fn value(point: &HistoryPoint) -> HistoryValue {
     let observed_us = point.time.as_ref().map_or(0, micros);
-    ToldValue { observed_us, value: point.value.as_ref().and_then(number), count: point.count }
+    HistoryValue { observed_us, value: point.value.as_ref().and_then(number), count: point.count }
 }

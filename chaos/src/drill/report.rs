@@ -74,14 +74,15 @@ pub(crate) struct Checked {
     /// Readings that services should have processed, each once.
     pub(crate) heard: u64,
     /// Values in the histories of all replicas, if the drill compared them.
-    pub(crate) told: u64,
+    #[serde(rename = "told")]
+    pub(crate) history_values: u64,
 }
 
 impl Checked {
     /// Number of operations that a checker compared.
     pub(crate) fn operations(&self) -> u64 {
-        let Self { readings, commands, registers, heard, told, .. } = self;
-        readings + heard + told + commands.issued + commands.deliveries + registers.writes + registers.reads
+        let Self { readings, commands, registers, heard, history_values, .. } = self;
+        readings + heard + history_values + commands.issued + commands.deliveries + registers.writes + registers.reads
     }
 }
 
@@ -148,14 +149,14 @@ impl fmt::Display for DrillReport {
             "load: {sent} readings sent, {stored} stored, {late} late, {duplicate} duplicate, {rejected} rejected, \
              {unanswered} unanswered"
         )?;
-        let Checked { readings, facts, twins, shards, commands, registers, heard, told } = self.checked;
+        let Checked { readings, facts, twins, shards, commands, registers, heard, history_values } = self.checked;
         let CommandCounts { issued, accepted, unknown, executed, deliveries, succeeded, expired } = commands;
         writeln!(
             f,
             "checked: {readings} acknowledged readings, {facts} facts, {twins} twins, replicas of {shards} shards,\n  \
              {issued} commands ({accepted} accepted, {unknown} with an initially unknown outcome, {deliveries} \
              deliveries, {executed} effects, {succeeded} succeeded, {expired} expired),\n  registers with {} writes, \
-             {} of unknown outcome, and {} reads; {heard} readings that services received; {told} values in \
+             {} of unknown outcome, and {} reads; {heard} readings that services received; {history_values} values in \
              histories\n",
             registers.writes, registers.unknown, registers.reads
         )?;

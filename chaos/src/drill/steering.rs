@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn commands_of_other_drills_are_told_apart() {
+    fn commands_of_other_drills_are_distinguished() {
         let run = Run::new(1);
         assert!(run.has_issued("districts/d/devices/x/commands/drill1-0-0"));
         assert!(!run.has_issued("districts/d/devices/x/commands/drill12-0-0") && !run.has_issued("drill1-0-0"));

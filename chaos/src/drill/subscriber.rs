@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gap_that_a_message_tells_of_is_a_violation() {
+    fn a_gap_that_a_message_reports_is_a_violation() {
         let mut read = Read::new(Run::new(7));
         let at = |index| Some(Position { shard: 1, index, ordinal: 0 });
         let gap = Some(Gap { from: at(5), to: at(9) });

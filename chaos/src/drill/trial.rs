@@ -217,7 +217,7 @@ impl<'a> Trial<'a> {
         checked.heard = enter(&mut verdict, "services", heard);
         if findings.concerns_history {
             let compared = Box::pin(compare_histories(client, &health, &load.ledgers)).await;
-            checked.told = enter(&mut verdict, "history", compared);
+            checked.history_values = enter(&mut verdict, "history", compared);
         }
         verdict.extend([("availability", availability), ("strikes", std::mem::take(&mut findings.violations))]);
         TrialResult { begin, end, findings, load, waits, observations, checked, verdict }

@@ -46,7 +46,7 @@ pub(super) struct FoundReading {
 
 /// The totals in one acknowledgement.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct ToldTotals {
+pub(super) struct AcknowledgedTotals {
     pub(super) gateway: usize,
     pub(super) shard: u32,
     pub(super) totals: ReadingTotals,
@@ -96,7 +96,7 @@ pub(super) struct History {
     /// Batches by gateway, in the order of their sequence. The lamps that are moved count as one further gateway.
     pub(super) batches: BTreeMap<usize, Vec<Vec<SentReading>>>,
     /// One for each acknowledgement of readings.
-    pub(super) totals: Vec<ToldTotals>,
+    pub(super) totals: Vec<AcknowledgedTotals>,
     /// Desired levels by device. A call whose caller failed before the answer has an unknown outcome.
     pub(super) registers: BTreeMap<String, RegisterHistory>,
     /// With their full names: [`command_name`].

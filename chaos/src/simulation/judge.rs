@@ -210,15 +210,15 @@ fn settled(mut register: RegisterHistory, written: &[(FeedPosition, u64)], found
         if places.next().is_some() {
             wrong(format!("{write:?} took effect twice"));
         }
-        let is_as_told = match write.outcome {
-            WriteOutcome::Applied(told) => place == Some(told),
+        let matches_outcome = match write.outcome {
+            WriteOutcome::Applied(answered) => place == Some(answered),
             WriteOutcome::Refused => place.is_none(),
             WriteOutcome::Unknown => {
                 write.answered_us = u64::MAX;
                 true
             }
         };
-        if !is_as_told {
+        if !matches_outcome {
             wrong(format!("{write:?} is at {place:?} in the feed"));
         }
         write.outcome = place.map_or(WriteOutcome::Refused, WriteOutcome::Applied);

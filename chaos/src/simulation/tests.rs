@@ -38,7 +38,7 @@ fn finds_a_loss(seed: u64) -> bool {
     let mut child = Command::new(std::env::current_exe().unwrap());
     child.args(["--exact", "--nocapture", "simulation::tests::a_disk_that_acknowledges_what_it_did_not_sync_is_found"]);
     let output = child.env(IS_CHILD, seed.to_string()).output().unwrap();
-    let told = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    println!("{told}");
-    !output.status.success() && LOSSES.iter().any(|loss| told.contains(loss))
+    let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    println!("{printed}");
+    !output.status.success() && LOSSES.iter().any(|loss| printed.contains(loss))
 }

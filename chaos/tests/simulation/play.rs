@@ -14,8 +14,8 @@ pub(crate) fn kept_seeds() -> Vec<&'static str> {
 pub(crate) fn play(seed: &str) -> String {
     let program = env!("CARGO_BIN_EXE_kvarter-chaos");
     let output = Command::new(program).args(["simulate", "--trace", "--seed", seed]).output().unwrap();
-    let told = String::from_utf8(output.stdout).unwrap();
-    let verdict = told.lines().rev().take(60).collect::<Vec<_>>();
+    let stdout = String::from_utf8(output.stdout).unwrap();
+    let verdict = stdout.lines().rev().take(60).collect::<Vec<_>>();
     assert!(output.status.success(), "{verdict:#?} {}", String::from_utf8_lossy(&output.stderr));
-    told
+    stdout
 }

@@ -10,7 +10,7 @@ use openraft::errors::{InitializeError, RaftError};
 use openraft::{EntryPayload, RaftLogReader as _};
 use prost::Message as _;
 
-use super::joining::Told;
+use super::joining::LoggedReason;
 use super::{Core, StartError, identity, local_replicas, moves};
 use crate::meta::{MetaView, VERSION_MAX};
 use crate::peer::{Own, is_final};
@@ -212,7 +212,7 @@ async fn identities(core: &Core) -> Vec<wire::Identity> {
             answers.push(core.peers.identity());
             continue;
         }
-        let mut told = Told::default();
+        let mut logged = LoggedReason::default();
         loop {
             match core.peers.identify(node).await {
                 Ok(identity) => {
@@ -220,7 +220,7 @@ async fn identities(core: &Core) -> Vec<wire::Identity> {
                     break;
                 }
                 Err(status) => {
-                    if told.is_due(status.message()) {
+                    if logged.is_due(status.message()) {
                         tracing::info!(
                             %node,
                             %status,

@@ -16,16 +16,16 @@ use crate::{NodeId, Ports, wire};
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// The reason for a delayed start is logged again after this time.
-const TELL_INTERVAL: Duration = Duration::from_secs(30);
+const LOG_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The reason that was last logged for a delayed start.
 #[derive(Default)]
-pub(super) struct Told(Option<(String, Instant)>);
+pub(super) struct LoggedReason(Option<(String, Instant)>);
 
-impl Told {
+impl LoggedReason {
     /// Whether to log `reason` now: it is new, or was logged long ago.
     pub(super) fn is_due(&mut self, reason: &str) -> bool {
-        let is_due = self.0.as_ref().is_none_or(|(told, when)| told != reason || when.elapsed() >= TELL_INTERVAL);
+        let is_due = self.0.as_ref().is_none_or(|(last, when)| last != reason || when.elapsed() >= LOG_INTERVAL);
         if is_due {
             self.0 = Some((reason.to_owned(), Instant::now()));
         }
@@ -44,7 +44,7 @@ pub(super) fn is_due(config: &ClusterConfig, own: NodeId, stored: &Stored) -> bo
 /// Asks the members at `addresses`, one after the other, until one admits this node, without limit, since the cluster
 /// may still be starting. A refusal is final.
 pub(super) async fn join(peers: &Peers, addresses: &[String], ports: &Ports) -> Result<(), StartError> {
-    let mut told = Told::default();
+    let mut logged = LoggedReason::default();
     loop {
         let mut refusals = Vec::new();
         for address in addresses {
@@ -64,7 +64,7 @@ pub(super) async fn join(peers: &Peers, addresses: &[String], ports: &Ports) -> 
             }
         }
         let reasons = refusals.join("; ");
-        if told.is_due(&reasons) {
+        if logged.is_due(&reasons) {
             tracing::warn!(reasons, "not admitted yet, asking again");
         }
         tokio::time::sleep(RETRY_INTERVAL + RETRY_INTERVAL.mul_f64(fraction(ports.random.next_u64()))).await;

@@ -115,7 +115,7 @@ async fn move_shard(core: &Core, handle: &ShardHandle) {
     match next_step(&seen.group, &goal) {
         Step::Settled if seen.is_committed && record.phase != Phase::Settled => {
             let settled = wire::ReplicasSettled { shard: shard.0, version: record.version };
-            tell(core, Change::Settled(settled)).await;
+            report_change(core, Change::Settled(settled)).await;
         }
         Step::RemoveLearner(node) if is_needed_by_readers(core, handle, node, &goal) => {}
         step => take(handle, seen, step).await,
@@ -153,14 +153,14 @@ async fn move_meta(core: &Core) {
     }
     raise_version(core, &view, |node| core.peers.version(node)).await;
     if let Some(node) = empty {
-        tell(core, Change::Removed(wire::NodeRemoved { node: node.0 })).await;
+        report_change(core, Change::Removed(wire::NodeRemoved { node: node.0 })).await;
         tracing::info!(%node, "the node is removed from the cluster");
     }
     if let Some((shard, replicas)) = next_placement(&layout) {
         let replaces = view.shards.get(&shard).map_or(0, |record| record.version);
         tracing::info!(%shard, ?replicas, "the shard has a new placement");
         let replicas = replicas.into_iter().map(|node| node.0).collect();
-        tell(core, Change::Placed(wire::ReplicasPlaced { shard: shard.0, replicas, replaces })).await;
+        report_change(core, Change::Placed(wire::ReplicasPlaced { shard: shard.0, replicas, replaces })).await;
     }
 }
 
@@ -168,7 +168,7 @@ async fn move_meta(core: &Core) {
 pub(super) async fn raise_version(core: &Core, view: &MetaView, supported: impl Fn(NodeId) -> Option<u32>) {
     if let Some(version) = view.next_version(supported) {
         let nodes = view.nodes.keys().map(|node| node.0).collect();
-        tell(core, Change::VersionRaised(wire::VersionRaised { version, nodes })).await;
+        report_change(core, Change::VersionRaised(wire::VersionRaised { version, nodes })).await;
     }
 }
 
@@ -179,7 +179,7 @@ fn empty_leaver(view: &MetaView, voters: &BTreeSet<NodeId>, seen: &Seen) -> Opti
     leavers.find(|node| seen.is_committed && !votes(*node) && view.replicas_on(*node) == 0)
 }
 
-async fn tell(core: &Core, change: Change) {
+async fn report_change(core: &Core, change: Change) {
     if let Err(error) = core.meta_client.change(change).await {
         tracing::debug!(%error, "a change of the placement could not be reported yet");
     }

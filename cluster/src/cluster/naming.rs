@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 use super::identity::{self, DirectoryIdentity};
-use super::joining::{Told, fraction, learn};
+use super::joining::{LoggedReason, fraction, learn};
 use super::{ClusterConfig, Core, InitialNode, StartError, Who};
 use crate::checkpoint::CheckpointStore;
 use crate::log::LogStore;
@@ -71,7 +71,7 @@ async fn seek(peers: &Peers, config: &ClusterConfig, ports: &Ports) -> Result<(N
     let own = founders.iter().position(|address| *address == config.peer_address);
     let others: Vec<&String> = config.join.iter().filter(|address| **address != config.peer_address).collect();
     let begun = Instant::now();
-    let mut told = Told::default();
+    let mut logged = LoggedReason::default();
     loop {
         let replaces_silent = config.replace_silent_after.is_some_and(|after| begun.elapsed() >= after);
         let answers = others.iter().map(|address| peers.ask_to_join(address, replaces_silent));
@@ -101,7 +101,7 @@ async fn seek(peers: &Peers, config: &ClusterConfig, ports: &Ports) -> Result<(N
         let reasons = reasons.join("; ");
         let absent = absent_founders(founders, &refusals).join(", ");
         if !absent.is_empty() && begun.elapsed() >= FOUNDER_GRACE {
-            if told.is_due(&absent) {
+            if logged.is_due(&absent) {
                 tracing::warn!(
                     name = config.who.name(),
                     reasons,
@@ -109,7 +109,7 @@ async fn seek(peers: &Peers, config: &ClusterConfig, ports: &Ports) -> Result<(N
                      nodes the same `cluster.join` with the present servers, and restart them"
                 );
             }
-        } else if told.is_due(&reasons) {
+        } else if logged.is_due(&reasons) {
             tracing::info!(name = config.who.name(), reasons, "waiting for a cluster that admits this node");
         }
         tokio::time::sleep(RETRY_INTERVAL + RETRY_INTERVAL.mul_f64(fraction(ports.random.next_u64()))).await;
@@ -157,7 +157,7 @@ pub(super) async fn drop_what_is_left(log: &LogStore, checkpoints: &CheckpointSt
 }
 
 /// Reports this node's zone, machine and addresses when they changed, or that it is not lost, as long as it runs.
-pub(super) async fn tell_where(core: Arc<Core>) {
+pub(super) async fn report_location(core: Arc<Core>) {
     let mut views = core.meta_view.subscribe();
     loop {
         // The leader checks the cluster's version: this node's view does not advance while its address is wrong.

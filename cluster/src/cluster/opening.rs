@@ -15,7 +15,7 @@ use crate::checkpoint::CheckpointStore;
 use crate::log::{GroupLog, LogStore};
 use crate::peer::Peers;
 use crate::peer::acked_index::Promises;
-use crate::peer::freshness::{Stamper, Teller};
+use crate::peer::freshness::{Stamper, FreshnessReporter};
 use crate::peer::network::Network;
 use crate::peer::server::{Groups, PeerServer};
 use crate::peer::snapshot;
@@ -113,19 +113,19 @@ impl Opening {
             // The Raft core would also purge a shorter log, but would refuse one with another entry at that index.
             log.purge(last).await.map_err(|error| raft_error(error.to_string()))?;
         }
-        let teller = Teller::default();
+        let reporter = FreshnessReporter::default();
         let network = Network {
             shard,
             log: log.clone(),
             peers: Arc::clone(&self.peers),
             promises: Promises::default(),
-            teller: teller.clone(),
+            reporter: reporter.clone(),
         };
         let store = ReplicaStore(Arc::clone(&replica));
         let raft = openraft::Raft::new(self.node.0, Arc::clone(&self.raft_config), network, log.clone(), store);
         let raft = raft::seeded(self.ports.random.next_u64(), self.tick.lead(raft));
         let raft = Opaque::new(raft.await.map_err(|fatal| raft_error(fatal.to_string()))?);
-        teller.follow(raft.metrics());
+        reporter.follow(raft.metrics());
         let stamper = Stamper::new(self.ports.random.next_u64());
         let server = PeerServer { shard, raft: raft.clone(), replica: Arc::clone(&replica), log: log.clone(), stamper };
         self.groups.write().insert(shard, Arc::new(server));

@@ -37,7 +37,7 @@ pub(super) fn start(core: &Arc<Core>) {
     let stored_time = handles(core).iter().filter_map(|shard| shard.replica.last_time()).max();
     core.spawn(timekeeping::keep_record(Arc::clone(core), stored_time));
     core.spawn(moves::drive(Arc::clone(core)));
-    core.spawn(naming::tell_where(Arc::clone(core)));
+    core.spawn(naming::report_location(Arc::clone(core)));
     core.spawn(succession::succeed(Arc::clone(core)));
 }
 

@@ -283,7 +283,7 @@ impl Rounds {
             return false;
         }
         let took = begun.filter(|_| self.round > round_before).map(|begun| begun.elapsed());
-        if catch_unwind(AssertUnwindSafe(|| self.tell(took))).is_err() {
+        if catch_unwind(AssertUnwindSafe(|| self.notify_waiters(took))).is_err() {
             self.storage.fail("the waiters for the log cannot be notified: one of them panicked");
             return false;
         }
@@ -291,7 +291,7 @@ impl Rounds {
     }
 
     /// Notifies the waiters that the round is written, and the observer of its duration if it was synced.
-    fn tell(&mut self, took: Option<Duration>) {
+    fn notify_waiters(&mut self, took: Option<Duration>) {
         if let (Some(took), Some(observer)) = (took, self.observer.get()) {
             observer(took);
         }
@@ -299,7 +299,7 @@ impl Rounds {
             match done {
                 Done::Appended(flushed) => flushed.flushed(),
                 // The receiver may be gone; the value is durable all the same.
-                Done::Put(told) => drop(told.send(())),
+                Done::Put(waiter) => drop(waiter.send(())),
             }
         }
     }
@@ -323,9 +323,9 @@ impl Rounds {
                     self.done.push(Done::Appended(flushed));
                     sync = true;
                 }
-                Operation::Put { group, key, value, done: told } => {
+                Operation::Put { group, key, value, done: waiter } => {
                     batch.put(group, key.to_vec(), value)?;
-                    self.done.push(Done::Put(told));
+                    self.done.push(Done::Put(waiter));
                     sync = true;
                 }
                 Operation::Compact { group, first, purged } => {

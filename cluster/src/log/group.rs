@@ -352,8 +352,8 @@ impl RaftLogStorage<Types> for GroupLog {
             callback.io_completed(Ok(()));
             return Ok(());
         };
-        let (told, durable) = (callback, Arc::clone(&self.state));
-        let done = Box::new(Completion { told, durable, last });
+        let durable = Arc::clone(&self.state);
+        let done = Box::new(Completion { callback, durable, last });
         self.flusher.send(Operation::Append { group: self.group(), records, overwrites, tick: self.tick(), done });
         Ok(())
     }
@@ -409,7 +409,7 @@ impl RaftLogStorage<Types> for GroupLog {
 
 /// Notifies the Raft core of durable entries, which may then leave memory.
 struct Completion {
-    told: IOFlushed<Types>,
+    callback: IOFlushed<Types>,
     durable: Arc<Mutex<State>>,
     last: u64,
 }
@@ -421,6 +421,6 @@ impl super::flusher::Flushed for Completion {
         state.synced_end = state.synced_end.max(end.min(self.last + 1));
         state.trim();
         drop(state);
-        self.told.io_completed(Ok(()));
+        self.callback.io_completed(Ok(()));
     }
 }

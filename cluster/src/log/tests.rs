@@ -40,11 +40,11 @@ async fn a_log_that_was_killed_between_two_rounds_has_nothing_committed_that_it_
         Ok(())
     });
     // More than one round waits after the first.
-    let mut told = Vec::new();
+    let mut completions = Vec::new();
     for (index, payload) in (0..).zip([SMALL, LARGE, LARGE, LARGE, LARGE, LARGE]) {
         let (done, durable) = Types::oneshot();
         log.append([entry(1, index, payload)], IOFlushed::signal(done)).await.unwrap();
-        told.push(durable);
+        completions.push(durable);
         if index == 0 {
             begun.recv().unwrap();
         }

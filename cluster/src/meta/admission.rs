@@ -110,11 +110,11 @@ fn check_texts(node: &NodeRecord) -> Result<(), Status> {
 /// A member's record with its reported zone, machine and addresses; `None` if unchanged.
 pub(super) fn describe(view: &MetaView, described: wire::NodeDescribed) -> Result<Option<wire::NodeDescribed>, Status> {
     let identity = described.node.ok_or_else(|| Status::invalid_argument("a node without identity"))?;
-    let told = encoding::node_from_wire(identity).map_err(|error| Status::invalid_argument(error.to_string()))?;
-    check_texts(&told)?;
-    let known = view.nodes.get(&told.id).filter(|known| known.disk == told.disk);
-    let known = known.ok_or_else(|| Status::not_found(format!("there is no {} with this disk", told.id)))?;
-    let mut node = NodeRecord { name: known.name.clone(), is_leaving: known.is_leaving, is_lost: false, ..told };
+    let reported = encoding::node_from_wire(identity).map_err(|error| Status::invalid_argument(error.to_string()))?;
+    check_texts(&reported)?;
+    let known = view.nodes.get(&reported.id).filter(|known| known.disk == reported.disk);
+    let known = known.ok_or_else(|| Status::not_found(format!("there is no {} with this disk", reported.id)))?;
+    let mut node = NodeRecord { name: known.name.clone(), is_leaving: known.is_leaving, is_lost: false, ..reported };
     if view.version() < MACHINE_VERSION {
         node.machine.clear();
     }

@@ -26,7 +26,7 @@ pub(crate) struct Promise {
     /// Index after the last acknowledged entry.
     end: u64,
     /// The loss was already logged.
-    is_told: bool,
+    is_logged: bool,
 }
 
 /// A follower lacks an entry before `end`, although it acknowledged it.
@@ -64,7 +64,7 @@ pub(super) fn keep(
         Ok(None) | Err(AppendError::HigherVote(_)) => return Ok(answer),
     };
     let broken = Broken { shard, target, at, end };
-    if !std::mem::replace(&mut acked_index.is_told, true) {
+    if !std::mem::replace(&mut acked_index.is_logged, true) {
         tracing::error!("{broken}");
     }
     Err(RPCError::Unreachable(Unreachable::new(&broken)))
@@ -77,7 +77,7 @@ impl Promise {
             *self = Self { term, ..Self::default() };
         }
         if end >= self.end {
-            *self = Self { term, end, is_told: false };
+            *self = Self { term, end, is_logged: false };
         }
     }
 

@@ -67,7 +67,7 @@ mod tests {
         }
     }
 
-    fn told(request: &Append) -> (usize, Option<u64>) {
+    fn entries_and_commit(request: &Append) -> (usize, Option<u64>) {
         (request.entries.len(), request.leader_commit.map(|committed| committed.index()))
     }
 
@@ -77,20 +77,20 @@ mod tests {
         let mut sent = Box::pin(riding(requests));
         let begun = Instant::now();
         leader.try_send(append(&[], 4)).unwrap();
-        assert_eq!(told(&sent.next().await.unwrap()), (0, Some(4)), "the first may ask where the follower is");
+        assert_eq!(entries_and_commit(&sent.next().await.unwrap()), (0, Some(4)), "the first may ask where the follower is");
         for request in [append(&[5], 4), append(&[], 5), append(&[6], 5), append(&[], 6)] {
             leader.try_send(request).unwrap();
         }
-        assert_eq!(told(&sent.next().await.unwrap()), (1, Some(4)));
-        assert_eq!(told(&sent.next().await.unwrap()), (1, Some(5)));
+        assert_eq!(entries_and_commit(&sent.next().await.unwrap()), (1, Some(4)));
+        assert_eq!(entries_and_commit(&sent.next().await.unwrap()), (1, Some(5)));
         assert_eq!(begun.elapsed(), Duration::ZERO);
-        assert_eq!(told(&sent.next().await.unwrap()), (0, Some(6)));
+        assert_eq!(entries_and_commit(&sent.next().await.unwrap()), (0, Some(6)));
         assert!((WAIT..WAIT * 2).contains(&begun.elapsed()));
         leader.try_send(append(&[7], 6)).unwrap();
         leader.try_send(append(&[], 7)).unwrap();
         drop(leader);
-        assert_eq!(told(&sent.next().await.unwrap()), (1, Some(6)));
-        assert_eq!(told(&sent.next().await.unwrap()), (0, Some(7)), "nothing is lost with the stream");
+        assert_eq!(entries_and_commit(&sent.next().await.unwrap()), (1, Some(6)));
+        assert_eq!(entries_and_commit(&sent.next().await.unwrap()), (0, Some(7)), "nothing is lost with the stream");
         assert!(sent.next().await.is_none());
     }
 }

@@ -30,10 +30,10 @@ mod tests {
 
     #[test]
     fn a_time_out_is_no_proof_that_nothing_was_sent() {
-        let told = |kind: ErrorKind| never_sent(&Status::from_error(Box::new(Error::from(kind))));
-        assert!(told(ErrorKind::ConnectionRefused));
+        let is_never_sent = |kind: ErrorKind| never_sent(&Status::from_error(Box::new(Error::from(kind))));
+        assert!(is_never_sent(ErrorKind::ConnectionRefused));
         for unknown in [ErrorKind::TimedOut, ErrorKind::ConnectionReset, ErrorKind::BrokenPipe] {
-            assert!(!told(unknown), "{unknown:?}");
+            assert!(!is_never_sent(unknown), "{unknown:?}");
         }
         assert!(never_sent(&Status::permission_denied("another cluster")));
         assert!(!never_sent(&Status::deadline_exceeded("no answer in time")));

@@ -49,13 +49,13 @@ impl Confirmed {
 
 /// The leader's side, for one group: what it reports to its followers. Clones share their state.
 #[derive(Clone, Default)]
-pub(crate) struct Teller {
+pub(crate) struct FreshnessReporter {
     metrics: Arc<OnceLock<MetricsReceiver>>,
     /// The last stamp of each follower, and when it was received.
     stamps: Arc<Mutex<BTreeMap<NodeId, (wire::Stamp, Instant)>>>,
 }
 
-impl Teller {
+impl FreshnessReporter {
     /// Reports from now on what the group's Raft core publishes, and nothing before.
     pub(crate) fn follow(&self, metrics: MetricsReceiver) {
         drop(self.metrics.set(metrics));

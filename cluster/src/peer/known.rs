@@ -28,7 +28,7 @@ pub(super) struct Known {
     pub(super) line: Mutex<Option<Arc<Line>>>,
     answered: Mutex<Option<Instant>>,
     /// Its last report; of version 0 before.
-    told: RwLock<wire::Identity>,
+    identity: RwLock<wire::Identity>,
     /// Time between the last probe and its answer.
     round_trip: Mutex<Option<Duration>>,
     /// Its clock in the last answer, and when that was read.
@@ -45,7 +45,7 @@ impl Known {
             channel,
             line: Mutex::default(),
             answered: Mutex::default(),
-            told: RwLock::default(),
+            identity: RwLock::default(),
             round_trip: Mutex::default(),
             clock: Mutex::default(),
             knows_unfit: AtomicBool::new(false),
@@ -58,23 +58,23 @@ impl Known {
 
     /// Whether it accepts many calls in one stream.
     pub(super) fn takes_many_calls(&self) -> bool {
-        self.told.read().many_calls
+        self.identity.read().many_calls
     }
 
     /// Its last report about its leadership of `shard`.
     fn led(&self, shard: ShardId) -> Option<wire::LedShard> {
-        self.told.read().led.iter().find(|led| led.shard == shard.0).copied()
+        self.identity.read().led.iter().find(|led| led.shard == shard.0).copied()
     }
 
     /// Records its answer to the probe that was sent at `asked`. This node's own clock shows `wall` now.
-    pub(super) fn hear(&self, told: &wire::Identity, asked: Instant, wall: Timestamp) {
+    pub(super) fn hear(&self, identity: &wire::Identity, asked: Instant, wall: Timestamp) {
         let round_trip = asked.elapsed();
         // The first programs did not send a version.
-        *self.told.write() = wire::Identity { version: told.version.max(1), ..told.clone() };
+        *self.identity.write() = wire::Identity { version: identity.version.max(1), ..identity.clone() };
         *self.round_trip.lock() = Some(round_trip);
         // Its clock was read at some moment of the round trip. A slow answer must not make it look wrong.
-        let latest_us = told.clock_us.saturating_add(i64::try_from(round_trip.as_micros()).unwrap_or(i64::MAX));
-        *self.clock.lock() = Some((Timestamp(wall.0.clamp(told.clock_us, latest_us)), asked + round_trip));
+        let latest_us = identity.clock_us.saturating_add(i64::try_from(round_trip.as_micros()).unwrap_or(i64::MAX));
+        *self.clock.lock() = Some((Timestamp(wall.0.clamp(identity.clock_us, latest_us)), asked + round_trip));
     }
 }
 
@@ -103,7 +103,7 @@ impl Peers {
         let known = self.known.read();
         known
             .get(&node)
-            .is_some_and(|peer| peer.is_reachable() && peer.told.read().with_recent_entries.contains(&shard.0))
+            .is_some_and(|peer| peer.is_reachable() && peer.identity.read().with_recent_entries.contains(&shard.0))
     }
 
     /// The highest cluster version that the program of `node` supports; `None` while it does not answer.
@@ -112,7 +112,7 @@ impl Peers {
             return Some(self.own.version_max);
         }
         let known = self.known.read();
-        let version = known.get(&node).filter(|peer| peer.is_reachable())?.told.read().version;
+        let version = known.get(&node).filter(|peer| peer.is_reachable())?.identity.read().version;
         (version > 0).then_some(version)
     }
 
@@ -132,11 +132,11 @@ impl Peers {
         // Lock only once: a second read lock would wait for a waiting writer, which waits for the first.
         let known = self.known.read();
         let others = known.iter().filter_map(|(node, peer)| {
-            let (told, read) = (*peer.clock.lock())?;
+            let (peer_time, read) = (*peer.clock.lock())?;
             // Measured by this node's steady timer, so that a jump of its clock does not count.
             let since = read.elapsed();
             let since_us = i64::try_from(since.as_micros()).ok().filter(|_| since < CLOCK_KNOWN_FOR)?;
-            Some((*node, told.0.saturating_add(since_us)))
+            Some((*node, peer_time.0.saturating_add(since_us)))
         });
         std::iter::once((self.own.node(), self.calendar.wall().0)).chain(others).collect()
     }
@@ -178,7 +178,7 @@ impl Peers {
         if node == self.own.node() {
             return part(&self.own_report.read());
         }
-        self.known.read().get(&node).map(|peer| part(&peer.told.read())).unwrap_or_default()
+        self.known.read().get(&node).map(|peer| part(&peer.identity.read())).unwrap_or_default()
     }
 
     /// Whether `node` is drained, according to its last report.

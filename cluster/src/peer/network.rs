@@ -26,7 +26,7 @@ use crate::log::GroupLog;
 use crate::peer::Peers;
 use crate::peer::acked_index::{self, Promises};
 use crate::peer::commits::riding;
-use crate::peer::freshness::Teller;
+use crate::peer::freshness::FreshnessReporter;
 use crate::peer::snapshot::{self, SNAPSHOT_TIMEOUT, Snapshot};
 use crate::raft::{self, Types, Vote};
 use crate::replica::AnyState;
@@ -44,7 +44,7 @@ pub(crate) struct Network {
     pub(crate) log: GroupLog,
     pub(crate) peers: Arc<Peers>,
     pub(crate) promises: Promises,
-    pub(crate) teller: Teller,
+    pub(crate) reporter: FreshnessReporter,
 }
 
 /// The connection from this replica to another one.
@@ -60,7 +60,7 @@ struct Way {
     target: NodeId,
     peers: Arc<Peers>,
     promises: Promises,
-    teller: Teller,
+    reporter: FreshnessReporter,
 }
 
 /// Sends heartbeats on one stream. The library would open a stream for each, which costs more than everything else in
@@ -93,8 +93,8 @@ impl RaftNetworkFactory<Types> for Network {
 impl Network {
     fn link(&self, target: u64) -> Link {
         let (peers, promises) = (Arc::clone(&self.peers), Arc::clone(&self.promises));
-        let teller = self.teller.clone();
-        let way = Way { shard: self.shard, log: self.log.clone(), target: NodeId(target), peers, promises, teller };
+        let reporter = self.reporter.clone();
+        let way = Way { shard: self.shard, log: self.log.clone(), target: NodeId(target), peers, promises, reporter };
         Link { way, heartbeats: None }
     }
 }
@@ -132,7 +132,7 @@ impl Way {
     /// Handles the other replica's answer to an append of the leader of `term`.
     fn hear(&self, term: u64, response: wire::AppendResponse) -> Result<AppendResult<Types>, RPCError<Types>> {
         self.peers.heard_from(self.target);
-        self.teller.keep(self.target, response.stamp);
+        self.reporter.keep(self.target, response.stamp);
         let answer = append_result(response).map_err(|error| damaged(&error))?;
         acked_index::keep(&self.promises, self.shard, self.target, term, answer)
     }
@@ -197,7 +197,7 @@ impl NetStreamAppend<Types> for Link {
                 counted.fetch_add(1, Ordering::Relaxed);
                 led.store(request.vote.leader_id().term, Ordering::Relaxed);
                 let tick_ms = u32::try_from(known.log.tick().as_millis()).unwrap_or(u32::MAX);
-                wire::AppendRequest { tick_ms, ..append_to_wire(&request, Some(known.teller.word(known.target))) }
+                wire::AppendRequest { tick_ms, ..append_to_wire(&request, Some(known.reporter.word(known.target))) }
             });
             let (requests, upload) = upload(requests, Arc::clone(&sent));
             let (mut client, request) = way.request(requests)?;
@@ -264,7 +264,7 @@ impl Heartbeats {
         };
         let gone = || rpc_error(&Status::unavailable("the stream of heartbeats ended"));
         // There is room: the previous one was answered.
-        let sent = requests.try_send(append_to_wire(heartbeat, Some(way.teller.word(way.target))));
+        let sent = requests.try_send(append_to_wire(heartbeat, Some(way.reporter.word(way.target))));
         sent.map_err(|_closed| gone())?;
         let response = match tokio::time::timeout(limit, responses.next()).await {
             Ok(response) => response.ok_or_else(gone)?.map_err(|status| rpc_error(&status))?,

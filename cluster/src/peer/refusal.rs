@@ -129,9 +129,9 @@ impl Standing {
         let strange: BTreeSet<NodeId> = strangers.keys().copied().chain(refused_by).collect();
         let nodes = answers.len() + 1;
         if strange.len() * 2 > nodes {
-            let told = refusals(Refusal::Stranger).next().map(|(_, status)| status.message().to_owned());
+            let message = refusals(Refusal::Stranger).next().map(|(_, status)| status.message().to_owned());
             let reason =
-                told.unwrap_or_else(|| format!("{} nodes do not recognise this one's cluster or disk", strange.len()));
+                message.unwrap_or_else(|| format!("{} nodes do not recognise this one's cluster or disk", strange.len()));
             self.expel(Expulsion::Refused { reason });
         }
         let mut since = self.doubled_since.lock();

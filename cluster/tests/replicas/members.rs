@@ -212,16 +212,16 @@ async fn a_running_node_is_removed_and_hears_of_it() {
     check(&cluster, &others, &[]).await;
     assert_eq!(cluster.node(others[0]).remove_node(leader).await, Ok(()), "repeating it is harmless");
     let removed = cluster.try_start(leader.0).await;
-    let told = match removed {
+    let is_notified = match removed {
         Err(error) => matches!(error, StartError::Removed { .. }),
         // Its own log may lack the end of its membership. The other nodes report it.
         Ok(()) => {
-            let told = tokio::time::timeout(WAIT_MAX, cluster.node(leader.0).expelled()).await;
+            let expelled = tokio::time::timeout(WAIT_MAX, cluster.node(leader.0).expelled()).await;
             cluster.stop(leader.0).await;
-            told.is_ok()
+            expelled.is_ok()
         }
     };
-    assert!(told);
+    assert!(is_notified);
     cluster.stop_all().await;
 }
 

@@ -117,14 +117,14 @@ async fn a_one_way_cut_stops_a_shard_for_a_while_at_most() {
 
 /// Waits until `node` reports an `age`. `has` is all that it has of the data committed now, so it reports at least the
 /// time since then.
-async fn tells_its_age(cluster: &TestCluster, node: u64, has: &[String], age: Duration) {
+async fn await_reported_age(cluster: &TestCluster, node: u64, has: &[String], age: Duration) {
     let committed = Instant::now();
     eventually("the age is told", async || {
         let since_committed = committed.elapsed();
-        let told = cluster.shard(node, SHARD).staleness().unwrap();
+        let staleness = cluster.shard(node, SHARD).staleness().unwrap();
         assert_eq!(cluster.notes(node, SHARD), has, "nothing reaches it");
-        assert!(told >= since_committed, "{told:?} is told {since_committed:?} after a write that node {node} lacks");
-        told > age
+        assert!(staleness >= since_committed, "{staleness:?} is told {since_committed:?} after a write that node {node} lacks");
+        staleness > age
     })
     .await;
 }
@@ -150,7 +150,7 @@ async fn a_replica_that_lacks_a_write_tells_an_age_above_the_writes() {
         let has = cluster.notes(lonely, SHARD);
         cut_off(&links, lonely, &others);
         cluster.propose_among(&others, SHARD, "elsewhere").await;
-        tells_its_age(&cluster, lonely, &has, Duration::from_secs(3)).await;
+        await_reported_age(&cluster, lonely, &has, Duration::from_secs(3)).await;
         eventually("the majority is fresh", async || others.iter().all(|node| is_fresh(&cluster, *node))).await;
         links.heal();
         catches_up(&cluster, lonely, &has).await;
@@ -171,7 +171,7 @@ async fn a_replica_that_hears_a_leader_without_a_quorum_tells_an_age_above_the_w
     cluster.propose_among(&others, SHARD, "elsewhere").await;
     let leader = cluster.shard(companion, SHARD).leadership().borrow().leader;
     assert_eq!(leader.map(|leader| leader.0), Some(preferred), "it hears the old one still");
-    tells_its_age(&cluster, companion, &has, Duration::from_secs(3)).await;
+    await_reported_age(&cluster, companion, &has, Duration::from_secs(3)).await;
     links.heal();
     catches_up(&cluster, companion, &has).await;
 }
@@ -186,12 +186,12 @@ async fn a_leaders_word_that_arrives_late_makes_no_replica_fresh() {
     // The leader's messages are delayed until it gives up the connection. No new connection can be established, so
     // later writes are not among them.
     links.cut_one_way(leader, follower);
-    tells_its_age(&cluster, follower, &has, Duration::from_secs(6)).await;
+    await_reported_age(&cluster, follower, &has, Duration::from_secs(6)).await;
     cluster.propose_among(&[leader, 3], SHARD, "elsewhere").await;
     links.cut_one_way(follower, leader);
     links.cut(follower, 3);
     links.heal_one_way(leader, follower);
-    tells_its_age(&cluster, follower, &has, Duration::from_secs(9)).await;
+    await_reported_age(&cluster, follower, &has, Duration::from_secs(9)).await;
     links.heal();
     catches_up(&cluster, follower, &has).await;
 }

@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_of_the_transport_tells_its_causes() {
+    fn an_error_of_the_transport_lists_its_causes() {
         let broken = std::io::Error::new(std::io::ErrorKind::BrokenPipe, "broken pipe");
         let mut status = Status::unavailable("transport error");
         status.set_source(std::sync::Arc::new(tonic::ConnectError(broken.into())));
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn overload_tells_when_to_come_back() {
+    fn overload_gives_a_retry_delay() {
         let delay = Duration::from_millis(250);
         let error = refused(Code::ResourceExhausted, "OVERLOADED", |details| {
             details.set_retry_info(Some(delay));

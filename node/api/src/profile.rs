@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_profile_tells_whom_to_call_and_as_whom() {
+    fn a_profile_gives_the_endpoints_and_the_identity() {
         let (dir, profile) = load(&TEXT.replace("/etc/", ""));
         let profile = profile.unwrap();
         assert!(matches!(profile.client_config(), Err(ProfileError::Unreadable { .. })));
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_profile_is_told_with_what_to_do() {
+    fn a_missing_profile_is_reported_with_what_to_do() {
         let refused = Profile::load(Path::new("/nowhere/client.toml")).unwrap_err().to_string();
         assert!(refused.contains("kvarter dev") && refused.contains("--profile"), "{refused}");
     }

@@ -205,7 +205,7 @@ impl Page {
             return self.refuse(&request, Some(&refusal));
         }
         match request.uri.path() {
-            "/session" => self.tell_session(&session, neighbours),
+            "/session" => self.session_response(&session, neighbours),
             "/streets.geojson" => match &self.map {
                 Some(file) => streets::answer(file.clone()).await,
                 None => text(StatusCode::NO_CONTENT, ""),
@@ -297,7 +297,7 @@ impl Page {
     }
 
     /// Who the browser is, and where else it finds the page. Renews the session.
-    fn tell_session(&self, session: &Session, neighbours: &[Neighbour]) -> Response {
+    fn session_response(&self, session: &Session, neighbours: &[Neighbour]) -> Response {
         let nodes: Vec<_> = neighbours.iter().map(|it| json!({ "id": it.node, "address": it.address })).collect();
         let answer = json!({
             "client": session.client,

@@ -109,7 +109,7 @@ pub trait Nodes: Send + Sync {
     fn neighbours(&self) -> Vec<Neighbour>;
 
     /// Tells the others about this node.
-    fn tell(&self, own: &Neighbour);
+    fn announce(&self, own: &Neighbour);
 
     /// Browsers send cookies to all ports of a host, so each cluster has another name for its own.
     fn cookie_name(&self) -> String;
@@ -139,12 +139,12 @@ impl Links {
         let seed = digest(&SHA256, &[b"kvarter page key 1:", secret].concat());
         let key = Ed25519KeyPair::from_seed_unchecked(seed.as_ref()).expect("a seed of 32 bytes");
         let links = Self { key, address, used: Mutex::new(UsedLinks::open(file)), nodes };
-        links.tell(links.used.lock().expiries());
+        links.announce(links.used.lock().expiries());
         links
     }
 
-    fn tell(&self, used: &Expiries) {
-        self.nodes.tell(&Neighbour {
+    fn announce(&self, used: &Expiries) {
+        self.nodes.announce(&Neighbour {
             address: self.address.clone(),
             key: URL_SAFE_NO_PAD.encode(self.key.public_key()),
             used: used.keys().cloned().collect(),
@@ -217,7 +217,7 @@ impl Links {
             return Ok(false);
         }
         used.add([(id, until)], self.nodes.confirmed())?;
-        self.tell(used.expiries());
+        self.announce(used.expiries());
         Ok(true)
     }
 
@@ -240,7 +240,7 @@ impl Links {
         let elsewhere = self.neighbours().into_iter().flat_map(|node| node.used.into_iter().zip(node.used_until));
         let mut used = self.used.lock();
         used.add(elsewhere, self.nodes.confirmed())?;
-        self.tell(used.expiries());
+        self.announce(used.expiries());
         Ok(())
     }
 

@@ -22,12 +22,12 @@ pub(crate) const BROWSER: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 pub(crate) struct Two {
     pub(crate) disks: TempDir,
     pub(crate) now: AtomicI64,
-    pub(crate) told: Mutex<BTreeMap<String, Neighbour>>,
+    pub(crate) announced: Mutex<BTreeMap<String, Neighbour>>,
 }
 
 impl Default for Two {
     fn default() -> Self {
-        Self { disks: TempDir::new().unwrap(), now: AtomicI64::default(), told: Mutex::default() }
+        Self { disks: TempDir::new().unwrap(), now: AtomicI64::default(), announced: Mutex::default() }
     }
 }
 
@@ -37,11 +37,11 @@ impl Nodes for Two {
     }
 
     fn neighbours(&self) -> Vec<Neighbour> {
-        self.told.lock().values().cloned().collect()
+        self.announced.lock().values().cloned().collect()
     }
 
-    fn tell(&self, own: &Neighbour) {
-        self.told.lock().insert(own.address.clone(), Neighbour { is_reachable: true, ..own.clone() });
+    fn announce(&self, own: &Neighbour) {
+        self.announced.lock().insert(own.address.clone(), Neighbour { is_reachable: true, ..own.clone() });
     }
 
     fn cookie_name(&self) -> String {

@@ -38,7 +38,7 @@ async fn a_used_link_stays_used_at_a_node_that_restarts_alone() {
         let (one, two) = (links("one", &nodes), links("two", &nodes));
         let link = if name == "one" { &one } else { &two }.make(&session(), Duration::from_secs(60));
         assert_eq!(redeem(&one, &link, &two).await, Some(session()));
-        nodes.told.lock().clear();
+        nodes.announced.lock().clear();
         assert_eq!(links(name, &nodes).redeem(secret(&link)).await.unwrap(), None, "at {name}");
     }
 }
@@ -65,8 +65,8 @@ fn sessions_have_the_form_of_earlier_releases() {
 
 #[test]
 fn the_notice_of_an_older_program_is_understood() {
-    let told: Neighbour = serde_json::from_str(r#"{"address":"https://a:7403","key":"k","used":["id"]}"#).unwrap();
-    assert_eq!((told.used, told.used_until), (vec!["id".to_owned()], vec![]));
+    let neighbour: Neighbour = serde_json::from_str(r#"{"address":"https://a:7403","key":"k","used":["id"]}"#).unwrap();
+    assert_eq!((neighbour.used, neighbour.used_until), (vec!["id".to_owned()], vec![]));
 }
 
 #[tokio::test(start_paused = true)]

@@ -80,7 +80,7 @@ use tonic_health::ServingStatus;
 use tonic_reflection::server::Error as ReflectionError;
 
 use self::boundary::Boundary;
-use self::leader_hint::tell_where;
+use self::leader_hint::add_hints;
 use self::list_preview::ListPreviews;
 use self::orders::{Orders, Records, Runner};
 pub(crate) use self::report::Reporter;
@@ -143,8 +143,8 @@ pub(crate) async fn router(parts: Parts, calls: CallMeter, lifetime: &Lifetime) 
     lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(Box::pin(runner.run())));
     let admitted = move |request: Request, next: Next| boundary.clone().admit(request, next);
     let drain = lifetime.drain.clone();
-    let told = move |request: Request, next: Next| tell_where(city.clone(), drain.clone(), request, next);
-    Ok(calls.around(routes.into_axum_router().layer(from_fn(admitted)).layer(from_fn(told))))
+    let hinted = move |request: Request, next: Next| add_hints(city.clone(), drain.clone(), request, next);
+    Ok(calls.around(routes.into_axum_router().layer(from_fn(admitted)).layer(from_fn(hinted))))
 }
 
 /// Serves the API on `listener` until `lifetime.stop`, and returns when every stream has ended and its shards know.

@@ -28,7 +28,7 @@ pub(crate) async fn watch(
     free_min_percent: u8,
 ) {
     let memory_limit = memory::limit_bytes();
-    let (mut told, mut is_memory_short, mut interval) = (Vec::new(), false, INTERVAL);
+    let (mut published, mut is_memory_short, mut interval) = (Vec::new(), false, INTERVAL);
     loop {
         tokio::time::sleep(interval).await;
         let cluster = city.cluster();
@@ -60,10 +60,10 @@ pub(crate) async fn watch(
             complaints.extend(client_clocks.complaints(cluster.ports().clock.now().0));
         }
         complaints.extend(history.refusal_to_copy());
-        if complaints != told {
+        if complaints != published {
             tracing::warn!(?complaints, "the problems of this node have changed");
             cluster.complain(complaints.clone());
-            told = complaints;
+            published = complaints;
         }
     }
 }

@@ -32,7 +32,7 @@ const USED_LINKS_FILE: &str = "used-links.json";
 struct Neighbours {
     cluster: Arc<Cluster>,
     /// A node that restarts tells nothing at first. The sessions that it has signed stay valid meanwhile.
-    last_told: Mutex<BTreeMap<NodeId, Neighbour>>,
+    last_announced: Mutex<BTreeMap<NodeId, Neighbour>>,
 }
 
 impl Nodes for Neighbours {
@@ -41,17 +41,17 @@ impl Nodes for Neighbours {
     }
 
     fn neighbours(&self) -> Vec<Neighbour> {
-        let mut last_told = self.last_told.lock();
-        let told = |node: &NodeId| {
+        let mut last_announced = self.last_announced.lock();
+        let neighbour_of = |node: &NodeId| {
             let current: Option<Neighbour> = serde_json::from_slice(&self.cluster.notice(*node)).ok();
             let is_reachable = current.is_some() && self.cluster.is_reachable(*node);
-            last_told.extend(current.map(|neighbour| (*node, neighbour)));
-            Some(Neighbour { node: node.0, is_reachable, ..last_told.get(node)?.clone() })
+            last_announced.extend(current.map(|neighbour| (*node, neighbour)));
+            Some(Neighbour { node: node.0, is_reachable, ..last_announced.get(node)?.clone() })
         };
-        self.cluster.meta().nodes.keys().filter_map(told).collect()
+        self.cluster.meta().nodes.keys().filter_map(neighbour_of).collect()
     }
 
-    fn tell(&self, own: &Neighbour) {
+    fn announce(&self, own: &Neighbour) {
         self.cluster.set_notice(serde_json::to_vec(own).expect("plain texts").into());
     }
 
@@ -117,7 +117,7 @@ impl PagePort {
             tracing::error!(address, "there is no page, since browsers cannot open this address: set `page.address`");
             return Ok(None);
         };
-        let neighbours = Neighbours { cluster: Arc::clone(cluster), last_told: Mutex::default() };
+        let neighbours = Neighbours { cluster: Arc::clone(cluster), last_announced: Mutex::default() };
         let links = Links::new(&identity.key_pem, origin, used_links, Arc::new(neighbours));
         let tls = (!config.plain)
             .then(|| PageTls::new(&config, identity, access.uses().expiry.clone()))

@@ -48,7 +48,7 @@ fn the_documented_commands_are_understood() {
 }
 
 #[test]
-fn wrong_usage_is_told_before_anything_is_called() {
+fn wrong_usage_is_reported_before_anything_is_called() {
     for line in [
         "kvarter cluster node remove 0",
         "kvarter cluster scale 0",

@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn a_moment_is_known_once_cluster_and_play_have_told_theirs() {
+    fn a_moment_is_known_once_cluster_and_play_have_reported_theirs() {
         let cluster = ClusterMetrics { shards: 3, ..ClusterMetrics::default() };
         let mut status = Status { cluster, ..Status::default() };
         assert!(!status.is_known());

@@ -77,7 +77,7 @@ impl Kubernetes {
         let (status, answer) = self.call(Method::GET, path, None).await?;
         match status {
             StatusCode::NOT_FOUND => Ok(None),
-            _ => told(status, answer, path).map(Some),
+            _ => check_status(status, answer, path).map(Some),
         }
     }
 
@@ -90,7 +90,7 @@ impl Kubernetes {
             _ => (Method::POST, path.to_owned()),
         };
         let (status, answer) = self.call(method, &path, Some(object)).await?;
-        told(status, answer, &path).map(drop)
+        check_status(status, answer, &path).map(drop)
     }
 
     async fn call(&self, method: Method, path: &str, body: Option<&Json>) -> anyhow::Result<(StatusCode, Json)> {
@@ -114,7 +114,7 @@ fn check_date(date: &[u8], now_s: i64) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn told(status: StatusCode, answer: Json, path: &str) -> anyhow::Result<Json> {
+fn check_status(status: StatusCode, answer: Json, path: &str) -> anyhow::Result<Json> {
     if !status.is_success() {
         bail!("{path}: {status}, {}", answer["message"].as_str().unwrap_or("without a reason"));
     }

@@ -20,7 +20,7 @@ alarms:
 ";
 
 /// `raised burst`, in the order of arrival. The first request is refused.
-async fn receive(listener: TcpListener, told: Arc<Mutex<Vec<String>>>) {
+async fn receive(listener: TcpListener, received: Arc<Mutex<Vec<String>>>) {
     answer(&listener, |_, _| Ok("503 Busy")).await.unwrap();
     let take = |_head: &str, body: &[u8]| {
         let notice: Json = serde_json::from_slice(body).unwrap();
@@ -28,7 +28,7 @@ async fn receive(listener: TcpListener, told: Arc<Mutex<Vec<String>>>) {
         let words =
             news.map(|one| format!("{} {}", one["event"].as_str().unwrap(), one["alarm"]["source"].as_str().unwrap()));
         // The machine of the test may have a full disk, which is told, too.
-        told.lock().unwrap().extend(words.filter(|words| words.ends_with("yard/boiler")));
+        received.lock().unwrap().extend(words.filter(|words| words.ends_with("yard/boiler")));
         Ok("200 OK")
     };
     loop {
@@ -41,7 +41,7 @@ async fn says(boiler: &mut ChildStdin, reading: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_change_of_an_alarm_is_told_once() {
+async fn each_change_of_an_alarm_is_sent_once() {
     let cluster = ProcessCluster::start().await;
     let files = tempfile::tempdir().unwrap();
     cluster.succeed(&["kind", "put", &cluster.file("boiler.yaml", BOILER)]).await;
@@ -52,16 +52,16 @@ async fn each_change_of_an_alarm_is_told_once() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let config = format!("[[receiver]]\nname = \"room\"\nwebhook = \"http://{}/\"\n", listener.local_addr().unwrap());
     std::fs::write(files.path().join("receivers.toml"), config).unwrap();
-    let told = Arc::new(Mutex::new(Vec::new()));
+    let received = Arc::new(Mutex::new(Vec::new()));
     let mut receiving = JoinSet::new();
-    receiving.spawn(receive(listener, Arc::clone(&told)));
-    let has_told = async |words: &[&str]| {
-        cluster.eventually(&words.join(", "), async || (*told.lock().unwrap() == words).then_some(())).await;
+    receiving.spawn(receive(listener, Arc::clone(&received)));
+    let has_received = async |words: &[&str]| {
+        cluster.eventually(&words.join(", "), async || (*received.lock().unwrap() == words).then_some(())).await;
     };
 
     let mut sender = notifier(&cluster, files.path(), "told");
     says(&mut typed, "pressure=3.2").await;
-    has_told(&["raised yard/boiler"]).await;
+    has_received(&["raised yard/boiler"]).await;
     let shown = cluster.command(&["alarm", "acknowledge", "burst-yard-boiler", "--note", "on my way"]).await;
     assert_eq!(shown.trim(), "burst-yard-boiler: acknowledged");
     sender.kill().await.unwrap();
@@ -72,7 +72,7 @@ async fn each_change_of_an_alarm_is_told_once() {
     let alarms = async || cluster.command(&["alarm", "list"]).await;
     cluster.eventually("it is over", async || (!alarms().await.contains("burst")).then_some(())).await;
     let mut sender = notifier(&cluster, files.path(), "told");
-    has_told(&["raised yard/boiler", "cleared yard/boiler"]).await;
+    has_received(&["raised yard/boiler", "cleared yard/boiler"]).await;
     sender.kill().await.unwrap();
     boiler.kill().await.unwrap();
 }

@@ -68,12 +68,12 @@ async fn arrivals_are_predicted_across_districts_when_the_leader_is_killed() {
     cluster.kill_node_of_service("city/public-transport").await;
     let place = b"tripId=morning currentStopSequence=4 currentStatus=IN_TRANSIT_TO\n";
     shows(&cluster, &mut bus, place, [false, false, false, true]).await;
-    let is_told = async || {
+    let has_departures = async || {
         let bus = cluster.twin("north/bus-7").await;
         let departures: Vec<Json> = serde_json::from_str(bus["desired"]["departures"].as_str()?).ok()?;
         (departures.len() == 5 && departures[0] == "morning").then_some(())
     };
-    cluster.eventually("the bus is told when it may leave each stop", is_told).await;
+    cluster.eventually("the bus is told when it may leave each stop", has_departures).await;
 }
 
 /// A feed with two stops and a daily trip for each of these running times.

@@ -23,9 +23,9 @@ async fn a_connection_bears_as_many_calls_at_once_as_it_may_have() {
     for _ in 0..ROUNDS {
         let answers = join_all((0..CALLS).map(|number| patch_setpoint(&client, &device, number))).await;
         for answer in answers {
-            let is_told =
+            let is_expected =
                 matches!(answer, Ok(()) | Err(ApiError::NotApplied { reason: Some(ErrorReason::Overloaded), .. }));
-            assert!(is_told, "{answer:?}");
+            assert!(is_expected, "{answer:?}");
         }
     }
     assert!(client.twin(&device, Duration::ZERO).await.unwrap().twin.is_some());

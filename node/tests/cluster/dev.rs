@@ -27,11 +27,11 @@ fn dev(data: &Path, arguments: &[&str]) -> Command {
 /// Waits for a run to end successfully, and returns the JSON object on the last line of its output.
 async fn summary(run: impl Future<Output = std::io::Result<Output>>) -> Value {
     let output = timeout(RUN_MAX, run).await.expect("it ends").unwrap();
-    let told = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{}: {told}", output.status);
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{}: {stderr}", output.status);
     let stdout = String::from_utf8(output.stdout).unwrap();
     let summary = stdout.lines().last().and_then(|line| serde_json::from_str(line).ok());
-    let summary: Value = summary.unwrap_or_else(|| panic!("no summary: {stdout}{told}"));
+    let summary: Value = summary.unwrap_or_else(|| panic!("no summary: {stdout}{stderr}"));
     let outcomes = ["readings_stored", "readings_late", "readings_duplicate", "readings_rejected"];
     assert_eq!(outcomes.map(|key| number(&summary, key)).iter().sum::<u64>(), number(&summary, "readings_sent"));
     summary
@@ -200,7 +200,7 @@ async fn a_misspelt_setting_is_named_before_a_node_starts() {
     let dir = tempfile::tempdir().unwrap();
     let run = dev(dir.path(), &[]).env("KVARTER_NODE__HISTORY__BYTE", "100000000").output();
     let output = timeout(RUN_MAX, run).await.expect("it ends").unwrap();
-    let told = String::from_utf8_lossy(&output.stderr);
-    assert!(!output.status.success() && told.contains("did you mean `bytes`?"), "{told}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && stderr.contains("did you mean `bytes`?"), "{stderr}");
     assert!(!dir.path().join("node1.log").exists());
 }

@@ -22,15 +22,15 @@ async fn values_are_read_as_the_kind_says_and_refused_ones_are_named() {
         cluster.program(&["device", "yard/air"]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     device.stdin.take().unwrap().write_all(b"temperature=nan pm10=12.5\n").await.unwrap();
     let ended = timeout(TIMEOUT, device.wait_with_output()).await.expect("it ends").unwrap();
-    let told = String::from_utf8(ended.stdout).unwrap();
-    assert!(told.ends_with("temperature is refused: not a number\n1 of 2 readings are stored\n"), "{told}");
+    let stdout = String::from_utf8(ended.stdout).unwrap();
+    assert!(stdout.ends_with("temperature is refused: not a number\n1 of 2 readings are stored\n"), "{stdout}");
     assert!(!ended.status.success());
 }
 
 /// Reads lines until one contains `text`.
 async fn said(lines: &mut Lines<BufReader<ChildStdout>>, text: &str) {
-    let told = async { while !lines.next_line().await.unwrap().expect("it goes on").contains(text) {} };
-    timeout(TIMEOUT, told).await.unwrap_or_else(|_| panic!("it never said: {text}"));
+    let found = async { while !lines.next_line().await.unwrap().expect("it goes on").contains(text) {} };
+    timeout(TIMEOUT, found).await.unwrap_or_else(|_| panic!("it never said: {text}"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

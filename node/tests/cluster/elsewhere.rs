@@ -18,15 +18,15 @@ async fn until_retired(client: &Client, cursors: &[Position], devices: usize) ->
     while facts.iter().filter(is_retired).count() < devices {
         let message = timeout(TIMEOUT, feed.next()).await;
         let message = message.unwrap_or_else(|_| panic!("the feed stands still behind {} facts", facts.len()));
-        let told = message.expect("a message").facts.into_iter();
-        facts.extend(told.filter(|fact| !matches!(fact.fact, Some(fact::Fact::ConnectivityChanged(_)))));
+        let received = message.expect("a message").facts.into_iter();
+        facts.extend(received.filter(|fact| !matches!(fact.fact, Some(fact::Fact::ConnectivityChanged(_)))));
     }
     facts.sort_by_key(|fact| fact.position.map(|at| (at.shard, at.index, at.ordinal)));
     facts
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_node_tells_the_same_facts_also_of_devices_that_are_retired_since() {
+async fn every_node_serves_the_same_facts_also_of_devices_that_are_retired_since() {
     let mut cluster = ProcessCluster::start().await;
     cluster.join(4);
     let is_spread = async || {

@@ -23,7 +23,7 @@ async fn order(client: &Client, device: &DeviceName, number: u32) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_it() {
+async fn a_cursor_below_what_all_nodes_keep_gets_the_gap_and_goes_on_behind_it() {
     let mut cluster = ProcessCluster::start_with(|settings| {
         set(settings, "retention", "entries", i64::from(KEPT));
         set(settings, "history", "file_rows", 500);
@@ -36,7 +36,7 @@ async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_i
         order(client, &device, number).await;
     }
 
-    let (mut feed, told) = cluster
+    let (mut feed, reported_gap) = cluster
         .eventually("the beginning is gone", async || {
             let request = SubscribeRequest { cursors: begin.clone(), ..SubscribeRequest::default() };
             let mut feed = client.subscribe(request).await.ok()?;
@@ -50,10 +50,10 @@ async fn a_cursor_below_what_all_nodes_keep_is_told_the_gap_and_goes_on_behind_i
             }
         })
         .await;
-    let (from, mut to) = (told.from.expect("a gap begins"), told.to.expect("a gap ends"));
+    let (from, mut to) = (reported_gap.from.expect("a gap begins"), reported_gap.to.expect("a gap ends"));
     let cursor = begin.iter().find(|cursor| cursor.shard == from.shard).expect("a shard of the cursors");
     assert_eq!((from.index, from.ordinal), (cursor.index, cursor.ordinal));
-    assert!(to.index > from.index, "{told:?}");
+    assert!(to.index > from.index, "{reported_gap:?}");
     assert_purged(&cluster, to).await;
 
     let twin = cluster.read(&device.short()).await.expect("what was in the gap is in the twin");

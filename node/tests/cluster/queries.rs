@@ -176,15 +176,15 @@ async fn an_order_goes_to_all_that_match_in_waves_and_to_none_twice() {
         ..IssueCommandsRequest::default()
     };
     let all_of = async |request: IssueCommandsRequest| {
-        let (mut waves, mut told) = (client.issue_commands(request), Vec::new());
+        let (mut waves, mut progress) = (client.issue_commands(request), Vec::new());
         while let Some(wave) = timeout(TIMEOUT, waves.next()).await.expect("a wave").expect("an order") {
-            told.push(wave);
+            progress.push(wave);
         }
-        told
+        progress
     };
 
-    let told = all_of(IssueCommandsRequest { dry_run: true, ..order("dry", 40.0) }).await;
-    let last = told.last().unwrap();
+    let progress = all_of(IssueCommandsRequest { dry_run: true, ..order("dry", 40.0) }).await;
+    let last = progress.last().unwrap();
     assert_eq!((last.wave, last.state(), last.totals.unwrap().devices), (4, State::Completed, 20));
     assert_eq!(*sent.lock().unwrap(), BTreeMap::new(), "a dry run sends nothing");
 
@@ -192,19 +192,19 @@ async fn an_order_goes_to_all_that_match_in_waves_and_to_none_twice() {
     let mut broken = client.issue_commands(order("dim", 40.0));
     timeout(TIMEOUT, broken.next()).await.expect("a wave").expect("an order");
     drop(broken);
-    let told = all_of(order("dim", 40.0)).await;
-    let last = told.last().unwrap();
+    let progress = all_of(order("dim", 40.0)).await;
+    let last = progress.last().unwrap();
     let totals = last.totals.unwrap();
     assert_eq!((last.state(), totals.devices, totals.succeeded), (State::Completed, 20, 20));
-    let devices: BTreeSet<_> = told.iter().flat_map(|wave| &wave.commands).map(|one| one.device.clone()).collect();
+    let devices: BTreeSet<_> = progress.iter().flat_map(|wave| &wave.commands).map(|one| one.device.clone()).collect();
     assert_eq!(devices.into_iter().collect::<Vec<_>>(), lamp_names(10..LAMPS));
     let ids = sent.lock().unwrap().clone();
     assert_eq!(ids.keys().copied().collect::<Vec<_>>(), (10..LAMPS).collect::<Vec<_>>());
     assert!(ids.values().all(|ids| ids.len() == 1), "a lamp was sent the order twice: {ids:?}");
 
-    let told = all_of(IssueCommandsRequest { failures_max: 5, ..order("out", 0.0) }).await;
-    let last = told.last().unwrap();
-    assert_eq!((told.len(), last.state(), last.totals.unwrap().failed), (1, State::Halted, 6));
+    let progress = all_of(IssueCommandsRequest { failures_max: 5, ..order("out", 0.0) }).await;
+    let last = progress.last().unwrap();
+    assert_eq!((progress.len(), last.state(), last.totals.unwrap().failed), (1, State::Halted, 6));
     let unknown = IssueCommandsRequest { action: "explode".to_owned(), ..order("x", 1.0) };
     let refused = client.issue_commands(unknown).next().await.expect_err("an order that can not be");
     assert!(
@@ -225,22 +225,22 @@ async fn what_an_order_holds_is_listed_and_released_together() {
         .await;
     let one = lamp(0).to_string();
     cluster.command(&["command", "send", &one, "set_level", "level=50", "--for", "forever", "--watch"]).await;
-    let told = async |arguments: &[&str]| {
+    let json_lines = async |arguments: &[&str]| {
         let lines = cluster.command(&[&["twin"], arguments, &["--json"]].concat()).await;
         lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect::<Vec<serde_json::Value>>()
     };
-    let holds = told(&["holds"]).await;
+    let holds = json_lines(&["holds"]).await;
     let without_end: Vec<_> =
         holds.iter().filter(|hold| hold["until_time"].is_null()).map(|hold| &hold["device"]).collect();
     assert_eq!((holds.len(), without_end), (21, vec![&serde_json::Value::from(one)]));
 
     let bright = ["release-all", "--where", "dimmingLevel>19", "--holder", "command"];
-    let dry = told(&[&bright[..], &["--dry-run"]].concat()).await;
+    let dry = json_lines(&[&bright[..], &["--dry-run"]].concat()).await;
     assert_eq!((dry.len(), &dry[10]["released"]), (11, &10.into()));
-    assert_eq!(told(&["holds"]).await.len(), 21, "a dry run releases nothing");
+    assert_eq!(json_lines(&["holds"]).await.len(), 21, "a dry run releases nothing");
     for released in [10, 0] {
-        assert_eq!(told(&bright).await.last().unwrap()["released"], released);
-        assert_eq!(told(&["holds"]).await.len(), 11);
+        assert_eq!(json_lines(&bright).await.last().unwrap()["released"], released);
+        assert_eq!(json_lines(&["holds"]).await.len(), 11);
     }
 }
 
@@ -253,17 +253,17 @@ async fn devices_are_found_and_retired_by_their_labels() {
     }
     let algade = ["--label", "street=Algade", "--label", "owner=city"];
     let listed = async || cluster.command(&[&["twin", "list"], &algade[..]].concat()).await;
-    let told = listed().await;
-    assert!(told.contains("yard/lamp-1") && told.contains("quay/lamp-3") && !told.contains("yard/lamp-2"), "{told}");
+    let listing = listed().await;
+    assert!(listing.contains("yard/lamp-1") && listing.contains("quay/lamp-3") && !listing.contains("yard/lamp-2"), "{listing}");
 
     let refused = cluster.program(&["twin", "retire"]).args(algade).output();
     let refused = timeout(TIMEOUT, refused).await.expect("it ends").unwrap();
     let problem = String::from_utf8(refused.stderr).unwrap();
     assert!(!refused.status.success() && problem.contains("2 devices match: add --yes"), "{problem}");
-    assert_eq!(listed().await, told, "nothing was retired");
+    assert_eq!(listed().await, listing, "nothing was retired");
     for retired in [2, 0] {
-        let told = cluster.json(&[&["twin", "retire", "--yes", "--json"], &algade[..]].concat()).await;
-        assert_eq!(told["retired"], retired);
+        let result = cluster.json(&[&["twin", "retire", "--yes", "--json"], &algade[..]].concat()).await;
+        assert_eq!(result["retired"], retired);
     }
     assert!(cluster.command(&["twin", "list"]).await.contains("yard/lamp-2"));
 }

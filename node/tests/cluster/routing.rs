@@ -50,7 +50,7 @@ async fn steady_cluster() -> (ProcessCluster, DeviceName, u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_calls_the_leader_it_was_told_of_and_follows_it() {
+async fn a_client_calls_the_hinted_leader_and_follows_it() {
     let (mut cluster, device, leader) = steady_cluster().await;
     let follower = NODES.into_iter().find(|node| *node != leader).unwrap();
 

@@ -89,7 +89,7 @@ fn every_path_that_a_page_names_exists() {
 }
 
 #[test]
-fn paths_are_told_from_devices_and_patterns() {
+fn paths_are_distinguished_from_devices_and_patterns() {
     for path in ["peer/gone.rs", "node/gone", ".ci/gone", "gone/README.md"] {
         assert!(is_path(path) && !exists(path), "{path}");
     }

@@ -44,36 +44,36 @@ pub(crate) enum CompareError {
 
 impl ComparePlan {
     /// Runs the comparison, which takes over half an hour by default. All processes that it started have ended when it returns.
-    pub(crate) async fn run(&self, tell: &mut impl FnMut(&str)) -> anyhow::Result<Comparison> {
+    pub(crate) async fn run(&self, log: &mut impl FnMut(&str)) -> anyhow::Result<Comparison> {
         process::find(&self.kvarter, kvarter::HINT).await?;
         let mut comparison = Comparison::new(self);
         comparison.setting.etcd_version = process::find(&self.etcd, etcd::HINT).await?;
         let certificates = self.certificates().await?;
         let has_turns = self.measures(Measurement::Rates) || self.measures(Measurement::Failover);
         if self.measures(Measurement::Rates) {
-            tell("searching for the best number of clients for each system");
-            let kvarter = on(self.kvarter().await?, async |it| turn::search(it, self, false, tell).await).await?;
-            let etcd = on(self.etcd(&certificates).await?, async |it| turn::search(it, self, true, tell).await).await?;
+            log("searching for the best number of clients for each system");
+            let kvarter = on(self.kvarter().await?, async |it| turn::search(it, self, false, log).await).await?;
+            let etcd = on(self.etcd(&certificates).await?, async |it| turn::search(it, self, true, log).await).await?;
             comparison.shapes = Some(Contrast { kvarter, etcd });
         }
         for number in 1..=if has_turns { self.rounds } else { 0 } {
-            tell(&format!("round {number} of {}", self.rounds));
+            log(&format!("round {number} of {}", self.rounds));
             let of_etcd = comparison.shapes.as_ref().map(|shapes| &shapes.etcd);
             let of_kvarter = comparison.shapes.as_ref().map(|shapes| &shapes.kvarter);
             let etcd =
-                on(self.etcd(&certificates).await?, async |it| turn::take(it, self, of_etcd, None, tell).await).await?;
+                on(self.etcd(&certificates).await?, async |it| turn::take(it, self, of_etcd, None, log).await).await?;
             let first = etcd.rates.as_ref();
             let kvarter =
-                on(self.kvarter().await?, async |it| turn::take(it, self, of_kvarter, first, tell).await).await?;
+                on(self.kvarter().await?, async |it| turn::take(it, self, of_kvarter, first, log).await).await?;
             comparison.rounds.push(Contrast { etcd, kvarter });
         }
         for number in 1..=if self.measures(Measurement::Entries) { self.entries_rounds() } else { 0 } {
             let clients = Clients::new(plan::BATCH_CLIENTS, self.entries, self.payload);
-            tell(&format!("{} entries, round {number} of {}", clients.devices, self.entries_rounds()));
+            log(&format!("{} entries, round {number} of {}", clients.devices, self.entries_rounds()));
             let etcd = on(self.etcd(&certificates).await?, async |it| entries::measure(it, &clients).await).await?;
-            tell(&format!("etcd: {etcd}"));
+            log(&format!("etcd: {etcd}"));
             let kvarter = on(self.kvarter().await?, async |it| entries::measure(it, &clients).await).await?;
-            tell(&format!("kvarter: {kvarter}"));
+            log(&format!("kvarter: {kvarter}"));
             comparison.entries.push(Contrast { etcd, kvarter });
         }
         Ok(comparison)

@@ -25,7 +25,7 @@ const DEVICES_PER_STREAM: usize = 2_500;
 const CALLS_MAX: usize = 64;
 /// Time for checkpoints and for the release of memory after many calls.
 const SETTLING: Duration = Duration::from_secs(20);
-const TOLD_MAX: Duration = Duration::from_secs(120);
+const DELIVERY_MAX: Duration = Duration::from_secs(120);
 
 /// The options of the command line.
 #[derive(Clone, Copy, Debug, Args)]
@@ -59,7 +59,7 @@ impl MemoryPlan {
         &self,
         client: &Client,
         cluster: &LocalCluster,
-        tell: &mut impl FnMut(&str),
+        log: &mut impl FnMut(&str),
     ) -> anyhow::Result<MemoryResult> {
         let Self { devices, active } = *self;
         ensure!(active <= devices, "--active is {active}, but there are only {devices} devices");
@@ -70,7 +70,7 @@ impl MemoryPlan {
         register_each(client, (0..devices).map(device)).await?;
         let registered = settled(cluster).await?;
         let idle_bytes = per(registered - before, devices) / cluster.nodes()?.len() as f64;
-        tell(&format!("{devices} registered devices: {idle_bytes:.0} bytes each in a replica"));
+        log(&format!("{devices} registered devices: {idle_bytes:.0} bytes each in a replica"));
 
         let names: Vec<String> = (0..active).map(name).collect();
         let mut streams = Vec::new();
@@ -80,13 +80,13 @@ impl MemoryPlan {
         }
         let connected = settled(cluster).await?;
         let connected_bytes = per(connected - registered, active);
-        tell(&format!("{active} of them connected: {connected_bytes:.0} bytes more each"));
+        log(&format!("{active} of them connected: {connected_bytes:.0} bytes more each"));
 
         let listening = streams.iter_mut().zip(names.chunks(DEVICES_PER_STREAM));
-        let listening = try_join_all(listening.map(|((_, events), names)| all_told(events, names.len())));
+        let listening = try_join_all(listening.map(|((_, events), names)| await_desired_values(events, names.len())));
         tokio::try_join!(order(client, &names), listening)?;
         let active_bytes = per(settled(cluster).await? - connected, active);
-        tell(&format!("{active} of them active: {active_bytes:.0} bytes more each"));
+        log(&format!("{active} of them active: {active_bytes:.0} bytes more each"));
         // The streams stay open until everything is measured.
         drop(streams);
         let nodes = cluster.nodes()?.len();
@@ -111,13 +111,13 @@ async fn order(client: &Client, names: &[String]) -> anyhow::Result<()> {
 }
 
 /// Waits until this many devices of a stream have received a desired value.
-async fn all_told(events: &mut GatewayEvents, devices: usize) -> anyhow::Result<()> {
-    let mut told = BTreeSet::new();
+async fn await_desired_values(events: &mut GatewayEvents, devices: usize) -> anyhow::Result<()> {
+    let mut delivered = BTreeSet::new();
     let listening = async {
-        while told.len() < devices {
+        while delivered.len() < devices {
             match events.next().await {
                 Some(GatewayEvent::Desired(desired)) => {
-                    told.insert(desired.alias);
+                    delivered.insert(desired.alias);
                 }
                 Some(GatewayEvent::Failed(error)) => return Err(error.into()),
                 Some(_) => {}
@@ -126,8 +126,8 @@ async fn all_told(events: &mut GatewayEvents, devices: usize) -> anyhow::Result<
         }
         Ok(())
     };
-    let Ok(heard) = timeout(TOLD_MAX, listening).await else {
-        bail!("only {} of {devices} devices received their desired value within {} s", told.len(), TOLD_MAX.as_secs());
+    let Ok(heard) = timeout(DELIVERY_MAX, listening).await else {
+        bail!("only {} of {devices} devices received their desired value within {} s", delivered.len(), DELIVERY_MAX.as_secs());
     };
     heard
 }

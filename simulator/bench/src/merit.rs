@@ -136,9 +136,9 @@ struct Scene {
 
 impl Scene {
     /// Plays it as fast as devices execute commands. The devices stay registered.
-    async fn play(self, client: &Client, turn: Turn, tell: &mut impl FnMut(&str)) -> anyhow::Result<PlayReport> {
+    async fn play(self, client: &Client, turn: Turn, log: &mut impl FnMut(&str)) -> anyhow::Result<PlayReport> {
         let Self { service, world, mut settings, districts, from, until, step } = self;
-        let (mut at, mut told) = (world.start(), Instant::now());
+        let (mut at, mut logged_at) = (world.start(), Instant::now());
         let mut play = in_steps(client, world, LANES).await?;
         settings.push(mode("advise"));
         set(client, service, &districts, &settings).await?;
@@ -152,10 +152,10 @@ impl Scene {
             } else if at == from && turn == Turn::With {
                 set(client, service, &districts, &[mode("automatic")]).await?;
             }
-            if told.elapsed() >= NEWS_INTERVAL {
-                told = Instant::now();
+            if logged_at.elapsed() >= NEWS_INTERVAL {
+                logged_at = Instant::now();
                 let how = if steers { "controls" } else { "observes" };
-                tell(&format!("{service} {how}, {at}: {} commands", play.orders()));
+                log(&format!("{service} {how}, {at}: {} commands", play.orders()));
             }
         }
         end(play).await

@@ -59,7 +59,7 @@ impl ModbusPlan {
         &self,
         client: &Client,
         cluster: &LocalCluster,
-        tell: &mut impl FnMut(&str),
+        log: &mut impl FnMut(&str),
     ) -> anyhow::Result<ModbusResult> {
         let district = format!("modbus-{:x}", wall_clock().as_microsecond());
         stations::put_kind(client, cluster).await?;
@@ -70,15 +70,15 @@ impl ModbusPlan {
         let mut command = Command::new(std::fs::read_link(node.program())?);
         command.args(["connect", "modbus", "--network", "127.0.0.1", "--district", district.as_str()]);
         command.arg("--mapping").arg(mapping).arg("--profile").arg(cluster.client_profile());
-        let log = directory.path().join("connector.log");
+        let log_file = directory.path().join("connector.log");
         // It starts before the stations raise the limit of open files, and so has to raise its own.
-        let mut connector = start_logged(command.env_remove("KVARTER_ENDPOINT"), &log)?;
+        let mut connector = start_logged(command.env_remove("KVARTER_ENDPOINT"), &log_file)?;
         let stations = Stations::start(&district, self.stations).await?;
         register(client, stations.devices.clone()).await?;
 
-        let measured = Box::pin(self.measure(client, &stations, &mut connector, tell)).await;
+        let measured = Box::pin(self.measure(client, &stations, &mut connector, log)).await;
         if let Some(status) = connector.try_wait()? {
-            bail!("the connector has ended with {status}: {}", std::fs::read_to_string(log)?.trim());
+            bail!("the connector has ended with {status}: {}", std::fs::read_to_string(log_file)?.trim());
         }
         connector.kill().await?;
         let names = [stations.live.as_slice(), stations.dead.as_slice()].concat();
@@ -94,7 +94,7 @@ impl ModbusPlan {
         client: &Client,
         stations: &Stations,
         connector: &mut Child,
-        tell: &mut impl FnMut(&str),
+        log: &mut impl FnMut(&str),
     ) -> anyhow::Result<ModbusResult> {
         let pid = connector.id().context("the connector has ended")?;
         let give_up = Instant::now() + START_MAX;
@@ -104,7 +104,7 @@ impl ModbusPlan {
             sleep(LOOK_PAUSE).await;
         }
         let (live, dead) = (stations.live.len(), stations.dead.len());
-        tell(&format!("{live} live stations are read every {POLL_INTERVAL:?}, and {dead} are dead"));
+        log(&format!("{live} live stations are read every {POLL_INTERVAL:?}, and {dead} are dead"));
 
         let begin = Instant::now();
         let first = Usage::of(pid)?;
@@ -125,9 +125,9 @@ impl ModbusPlan {
         let is_shown = |twin: &&Twin| twin.value(modbus::STATUS).and_then(Value::text) == Some("unreachable");
         let shown_unreachable =
             client.twins_named(&stations.dead, Duration::ZERO).await?.iter().filter(is_shown).count();
-        tell(&format!("connector: {:.1} % of a core, {:.0} MB", 100.0 * cores, resident_bytes as f64 / 1e6));
-        tell(&format!("age of the readings: {age}"));
-        tell(&format!("{shown_unreachable} of {dead} dead stations are shown as unreachable"));
+        log(&format!("connector: {:.1} % of a core, {:.0} MB", 100.0 * cores, resident_bytes as f64 / 1e6));
+        log(&format!("age of the readings: {age}"));
+        log(&format!("{shown_unreachable} of {dead} dead stations are shown as unreachable"));
         Ok(ModbusResult { stations: self.stations, dead, shown_unreachable, cores, resident_bytes, age })
     }
 }

@@ -126,7 +126,7 @@ pub(crate) struct Scale {
 
 impl ScalePlan {
     /// Runs all measurements, cluster after cluster, which takes some minutes.
-    pub(crate) async fn run(&self, tell: &mut impl FnMut(&str)) -> anyhow::Result<Scale> {
+    pub(crate) async fn run(&self, log: &mut impl FnMut(&str)) -> anyhow::Result<Scale> {
         let mut scale = Scale {
             processors: std::thread::available_parallelism().map_or(0, usize::from),
             clients: usize::from(self.clients),
@@ -136,24 +136,24 @@ impl ScalePlan {
             nodes_fixed: FIXED.nodes,
             shards_fixed: FIXED.shards,
             devices_fixed: DEVICES_FIXED,
-            little: little::measure(self, &self.data.join("scale"), tell).await?,
+            little: little::measure(self, &self.data.join("scale"), log).await?,
             ..Scale::default()
         };
         for &devices in &self.devices.0 {
             let result = self.measure(FIXED, devices, Pace::Steady { records_per_s: self.rate }).await?;
-            tell(&format!("{devices} devices, prepared in {:.1} s: {}", result.prepare_s, result.phase));
+            log(&format!("{devices} devices, prepared in {:.1} s: {}", result.prepare_s, result.phase));
             scale.by_devices.push(result);
         }
         for &nodes in &self.nodes.0 {
             let size = ClusterSize { nodes, ..FIXED };
             let result = self.measure(size, DEVICES_FIXED, Pace::Saturating).await?;
-            tell(&format!("{nodes} nodes: {}", result.phase));
+            log(&format!("{nodes} nodes: {}", result.phase));
             scale.by_nodes.push(result);
         }
         for &shards in &self.shards.0 {
             let size = ClusterSize { shards, ..FIXED };
             let result = self.measure(size, DEVICES_FIXED, Pace::Saturating).await?;
-            tell(&format!("{shards} shards: {}", result.phase));
+            log(&format!("{shards} shards: {}", result.phase));
             scale.by_shards.push(result);
         }
         Ok(scale)

@@ -75,7 +75,7 @@ impl SchedulesPlan {
         &self,
         client: &Client,
         cluster: &LocalCluster,
-        tell: &mut impl FnMut(&str),
+        log: &mut impl FnMut(&str),
     ) -> anyhow::Result<SchedulesResult> {
         let Self { schedules, devices, .. } = *self;
         ensure!(devices >= schedules, "each schedule needs a device: raise --devices");
@@ -84,27 +84,27 @@ impl SchedulesPlan {
         let groups: Vec<_> = (0..devices).map(|device| device % schedules).map(|it| (self.district(it), it)).collect();
         let mut switches = Box::pin(Switches::connect(client, cluster, groups)).await?;
         let without_schedules = self.idle_cost(cluster).await?;
-        tell(&format!("{devices} devices without schedules: {without_schedules}"));
+        log(&format!("{devices} devices without schedules: {without_schedules}"));
 
         let began = Instant::now();
         let all_time = minute_after(self.lead)?;
         self.put(client, 0..schedules, &hours(all_time, &zone), ALL_ON).await?;
         let put_time = began.elapsed();
-        tell(&format!("{schedules} schedules are put in {put_time:.1?}"));
+        log(&format!("{schedules} schedules are put in {put_time:.1?}"));
         switches.delays(OFF, devices, wall_clock()).await?;
         let with_schedules = self.idle_cost(cluster).await?;
-        tell(&format!("with schedules: {with_schedules}"));
+        log(&format!("with schedules: {with_schedules}"));
 
         let time = minute_after(SETTLING)?;
         ensure!(time < all_time, "the schedules switch before the measurement is ready: raise --lead");
         self.put(client, 0..1, &hours(time, &zone), ONE_ON).await?;
         let one_switches = switches.delays(ONE_ON, devices.div_ceil(schedules), time).await?;
-        tell(&format!("one schedule switches: {one_switches}"));
+        log(&format!("one schedule switches: {one_switches}"));
 
         self.put(client, 0..1, &hours(all_time, &zone), ALL_ON).await?;
-        tell(&format!("all schedules switch at {all_time}"));
+        log(&format!("all schedules switch at {all_time}"));
         let all_switch = switches.delays(ALL_ON, devices, all_time).await?;
-        tell(&format!("all schedules switch: {all_switch}"));
+        log(&format!("all schedules switch: {all_switch}"));
         let put_s = put_time.as_secs_f64();
         Ok(SchedulesResult { schedules, devices, put_s, without_schedules, with_schedules, one_switches, all_switch })
     }

@@ -273,8 +273,8 @@ impl SimulatedCity {
         let observed = self.setpoints.report_moment(device, at);
         let sky = self.sky(at);
         let site = Site::new(self, device, at, &sky);
-        let told = echo(signal).filter_map(|signal| Some((signal, site.reading(signal)?)));
-        readings.extend(told.map(|(signal, value)| TimedReading { observed, device, signal, value }));
+        let echoed = echo(signal).filter_map(|signal| Some((signal, site.reading(signal)?)));
+        readings.extend(echoed.map(|(signal, value)| TimedReading { observed, device, signal, value }));
         obedience
     }
 

@@ -59,7 +59,7 @@ fn a_name_that_looks_like_a_pseudonym_gets_nobodys_roles() {
 }
 
 #[test]
-fn somebody_without_a_role_is_told_which_subjects_could_get_one() {
+fn a_login_without_a_role_lists_which_subjects_could_get_one() {
     let refused = log_in(&mut policy(&[]), &login("bo@city.example", "b", &["staff"]), 1).unwrap_err().to_string();
     assert!(refused.contains("`person:bo@city.example` has no role") && refused.contains("`group:staff`"), "{refused}");
 }

@@ -69,10 +69,10 @@ impl<'a> Case<'_, 'a> {
 
         let mut updates = Updates::of(report);
         let mut promised_s = report.promised_by().map(whole);
-        let mut told_s = report.ordered(report::EXPECTED_BY).map(whole);
+        let mut announced_s = report.ordered(report::EXPECTED_BY).map(whole);
         if is_new(report) {
             promised_s = promised_s.or_else(|| self.promise(reported_s(report), 0));
-            told_s = promised_s;
+            announced_s = promised_s;
             self.set_time(report::REPORTED_AT, Some(reported_s(report)));
             self.set_time(report::PROMISED_BY, promised_s);
             updates.add(reported_s(report), Event::Received, promised_s, "");
@@ -81,13 +81,13 @@ impl<'a> Case<'_, 'a> {
         if let Some(misdated_s) = misdated_s {
             promised_s = self.redate(whole(misdated_s));
         }
-        let valid_s = if misdated_s.is_some() { promised_s } else { told_s };
-        let expected_s = if is_closed(status) { told_s } else { self.expected_s(original, valid_s) };
+        let valid_s = if misdated_s.is_some() { promised_s } else { announced_s };
+        let expected_s = if is_closed(status) { announced_s } else { self.expected_s(original, valid_s) };
         let known_closed_s = report.closed_at().filter(|at_s| !self.scope.is_ahead(*at_s));
         let closed_s = is_closed(status).then(|| known_closed_s.map_or(self.now_s(), whole));
         let answer = updates.new_answer(report.answer().or_else(|| original?.answer()).unwrap_or_default());
         let is_new_duplicate = original.is_some() && !updates.has(Event::Duplicate);
-        let event = self.status_event(status, is_new_duplicate).or_else(|| other_event(told_s, expected_s, &answer));
+        let event = self.status_event(status, is_new_duplicate).or_else(|| other_event(announced_s, expected_s, &answer));
         if let Some(event) = event {
             let time_s = if is_new(report) { closed_s.unwrap_or(self.now_s()) } else { self.now_s() };
             updates.add(time_s, event, if is_closed(status) { None } else { expected_s }, &answer);
@@ -193,8 +193,8 @@ impl<'a> Case<'_, 'a> {
         }
     }
 
-    /// The date of an open report, of which the citizen was last told `told_s`.
-    fn expected_s(&self, original: Option<Twin<'a, Report>>, told_s: Option<i64>) -> Option<i64> {
+    /// The date of an open report, of which the citizen was last told `announced_s`.
+    fn expected_s(&self, original: Option<Twin<'a, Report>>, announced_s: Option<i64>) -> Option<i64> {
         if let Some(original) = original {
             return original.ordered(report::EXPECTED_BY).map(whole);
         }
@@ -205,10 +205,10 @@ impl<'a> Case<'_, 'a> {
             Some(date_s) if date_s >= now_s => Some(date_s),
             _ if self.was_closed() => self.promise(now_s, 0),
             // What has taken long will take long, and the citizen gets few new dates.
-            _ if told_s? < now_s && self.scope.is_time_confirmed() => {
+            _ if announced_s? < now_s && self.scope.is_time_confirmed() => {
                 self.promise(now_s, self.day(now_s) - self.day(reported_s(self.report)))
             }
-            _ => told_s,
+            _ => announced_s,
         }
     }
 
@@ -292,10 +292,10 @@ impl<'a> Case<'_, 'a> {
 }
 
 /// The event for a new date or a new answer.
-fn other_event(told_s: Option<i64>, expected_s: Option<i64>, answer: &str) -> Option<Event> {
-    if expected_s.unwrap_or(i64::MAX) > told_s.unwrap_or(i64::MAX) {
+fn other_event(announced_s: Option<i64>, expected_s: Option<i64>, answer: &str) -> Option<Event> {
+    if expected_s.unwrap_or(i64::MAX) > announced_s.unwrap_or(i64::MAX) {
         Some(Event::Delayed)
     } else {
-        (expected_s != told_s || !answer.is_empty()).then_some(Event::Answered)
+        (expected_s != announced_s || !answer.is_empty()).then_some(Event::Answered)
     }
 }

@@ -60,13 +60,13 @@ fn what_a_service_can_not_have_is_told_in_every_mode() {
         let mut parts: Vec<_> = parts.iter().map(|part| (part.place, part.attribute.as_str())).collect();
         parts.sort_unstable();
         assert_eq!(parts, [(1, ""), (2, "charm"), (2, "dimmingLevel"), (3, ""), (4, ""), (5, "")], "{mode:?}");
-        let told = refused(&shard).unwrap();
-        assert!(told.contains("ghost") && told.ends_with(" more"), "{told}");
+        let refusal = refused(&shard).unwrap();
+        assert!(refusal.contains("ghost") && refusal.ends_with(" more"), "{refusal}");
         let has_desired_values = |lamp| !shard.state.device_named(lamp).unwrap().desired_values().is_empty();
         assert_eq!((has_desired_values("a/lamp-0"), has_desired_values("a/lamp-1")), (steered, false));
 
         taken(&mut shard, message::StepService { only_stores: true, ..quiet(3) });
-        assert_eq!(refused(&shard).unwrap(), told, "it was not asked again");
+        assert_eq!(refused(&shard).unwrap(), refusal, "it was not asked again");
         taken(&mut shard, quiet(4));
         assert_eq!(refused(&shard).unwrap(), "");
     }

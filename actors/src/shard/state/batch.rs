@@ -118,16 +118,16 @@ impl<T> Default for Batch<T> {
 }
 
 impl<T> Batch<T> {
-    /// `false`: the sweep panicked, and is left out. `is_told`: so did the last one, and panic hooks have reported it.
+    /// `false`: the sweep panicked, and is left out. `is_reported`: so did the last one, and panic hooks have reported it.
     pub(super) fn sweep<'c>(
         &mut self,
         decider: &mut Decider<'c>,
         ctx: &DecisionContext<'c>,
-        is_told: bool,
+        is_reported: bool,
         actions: &mut Vec<Action<T>>,
     ) -> bool {
         self.sweeps = true;
-        match guarded(is_told, || ctx.sweep(decider, self.searches)) {
+        match guarded(is_reported, || ctx.sweep(decider, self.searches)) {
             Ok(swept) => self.swept = swept,
             Err(panic) => {
                 self.sweeps = false;
@@ -162,12 +162,12 @@ impl<T> Batch<T> {
                 }
                 Err(panic) => {
                     *decider = self.decide_again(ctx);
-                    let told = defect.take().unwrap_or_else(|| Defect::of_work(&work, panic));
+                    let first_defect = defect.take().unwrap_or_else(|| Defect::of_work(&work, panic));
                     if let Some(next) = isolation.next().filter(|_| work.is_readings()) {
-                        (isolation, defect) = (next, Some(told));
+                        (isolation, defect) = (next, Some(first_defect));
                     } else {
-                        actions.push(Action::Answer(reply_to, work.failed(&told)));
-                        actions.push(Action::Report(told));
+                        actions.push(Action::Answer(reply_to, work.failed(&first_defect)));
+                        actions.push(Action::Report(first_defect));
                         return true;
                     }
                 }

@@ -179,8 +179,8 @@ fn a_delivery_after_the_end_of_its_command_is_named() {
 fn an_accepted_command_that_is_gone_is_named() {
     let mut history = history();
     history.feed.retain(|(id, _)| *id != "unheard");
-    let told = CommandState::Expired;
-    let differs = Violation::ReceiptDiffers { command: name("unheard"), told, logged: None };
+    let watched = CommandState::Expired;
+    let differs = Violation::ReceiptDiffers { command: name("unheard"), watched, logged: None };
     assert_eq!(history.judge(), [differs, Violation::CommandLost { command: name("unheard") }]);
 }
 

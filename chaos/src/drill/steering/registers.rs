@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_value_of_a_register_is_told_apart() {
+    fn every_value_of_a_register_is_distinguished() {
         for number in [0, 1, 2, 777, VALUES_MAX - 1, VALUES_MAX] {
             assert_eq!(decode(&encode(number)), Some(number));
         }

@@ -15,7 +15,7 @@ use rand::rngs::StdRng;
 
 use crate::drill::micros;
 use crate::simulation::context::{Context, Phase};
-use crate::simulation::history::{Arrival, ArrivedCommand, Observation, SentReading, ToldTotals, command_name};
+use crate::simulation::history::{Arrival, ArrivedCommand, Observation, SentReading, AcknowledgedTotals, command_name};
 
 /// `temperature` of a luminaire.
 const TEMPERATURE: u32 = 8;
@@ -173,7 +173,7 @@ impl Gateway {
             }
         }
         let shard = shard.unwrap_or_default();
-        history.totals.push(ToldTotals { gateway: self.number, shard, totals: totals.unwrap_or_default() });
+        history.totals.push(AcknowledgedTotals { gateway: self.number, shard, totals: totals.unwrap_or_default() });
         drop(history);
         if is_right {
             ctx.note(&format!("gateway {}: batch {sequence} is acknowledged by shard-{shard}", self.number));

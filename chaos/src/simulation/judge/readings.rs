@@ -8,7 +8,7 @@ use kvarter_actors::{Class, ValueRef};
 use kvarter_api::v1::ReadingTotals;
 
 use crate::check::{Violation, Violations};
-use crate::simulation::history::{Feed, FoundReading, History, Observation, ToldTotals};
+use crate::simulation::history::{Feed, FoundReading, History, Observation, AcknowledgedTotals};
 
 /// `reason` of a luminaire, which the service lighting derives.
 const REASON: u32 = 200;
@@ -19,7 +19,7 @@ pub(super) fn check_readings(history: &History, shard: u32, feed: &Feed, nodes: 
     let in_feed = readings_of(feed);
     check_order(&in_feed, found);
     compare(history, shard, &in_feed, "the feed", found);
-    history.totals.iter().filter(|told| told.shard == shard).for_each(|told| check_totals(history, told, found));
+    history.totals.iter().filter(|acknowledged| acknowledged.shard == shard).for_each(|acknowledged| check_totals(history, acknowledged, found));
     for node in 1..=nodes {
         let recorded = history.recorded.get(&(node, shard)).map_or(&[][..], Vec::as_slice);
         compare(history, shard, recorded, &format!("the history of node {node}"), found);
@@ -89,8 +89,8 @@ fn compare(history: &History, shard: u32, readings: &[FoundReading], place: &str
 }
 
 /// All readings of the batches up to the totals' sequence must be stored. A repeated one would count as a duplicate.
-fn check_totals(history: &History, told: &ToldTotals, found: &mut Violations) {
-    let ToldTotals { gateway, shard, totals } = told;
+fn check_totals(history: &History, acknowledged: &AcknowledgedTotals, found: &mut Violations) {
+    let AcknowledgedTotals { gateway, shard, totals } = acknowledged;
     let batches = (1..=totals.sequence).zip(history.batches.get(gateway).into_iter().flatten());
     let sent = batches.flat_map(|(_, batch)| batch).filter(|reading| reading.shard == *shard).count() as u64;
     if sent == 0 || *totals != (ReadingTotals { sequence: totals.sequence, stored: sent, ..ReadingTotals::default() }) {

@@ -6,7 +6,7 @@ use kvarter_actors::message::{self, DesiredAttribute, Facts, fact, value};
 use kvarter_actors::{AttributeNumber, DeviceNumber, ValueRef};
 use kvarter_api::v1::ReadingTotals;
 
-use super::super::history::{ArrivedCommand, FoundReading, Observation, SentReading, ToldTotals};
+use super::super::history::{ArrivedCommand, FoundReading, Observation, SentReading, AcknowledgedTotals};
 use super::*;
 use crate::check::RegisterWrite;
 
@@ -92,7 +92,7 @@ fn sound() -> (History, Replicas) {
         let sent = SentReading { observation, value: 1.0, alias: 0, shard: 1, is_acknowledged: true };
         history.batches.entry(0).or_default().push(vec![sent]);
         let totals = ReadingTotals { sequence: sequence.into(), stored: sequence.into(), ..ReadingTotals::default() };
-        history.totals.push(ToldTotals { gateway: 0, shard: 1, totals });
+        history.totals.push(AcknowledgedTotals { gateway: 0, shard: 1, totals });
     }
     // Calls begin at 1,000 µs.
     let register = RegisterHistory {
@@ -246,10 +246,10 @@ fn a_stale_read_is_named_and_a_concurrent_one_is_not() {
 
 #[test]
 fn a_write_that_took_effect_after_it_was_refused_twice_or_out_of_order_is_named() {
-    let told = |outcome| register(|register| register.writes[0].outcome = outcome);
-    assert!(matches!(told(WriteOutcome::Refused)[..], [Violation::RegisterBroken { .. }]));
-    assert_eq!(told(WriteOutcome::Unknown), [], "it is not known whether it took effect");
-    let elsewhere = told(WriteOutcome::Applied(FeedPosition { index: 60, ordinal: 1 }));
+    let with_outcome = |outcome| register(|register| register.writes[0].outcome = outcome);
+    assert!(matches!(with_outcome(WriteOutcome::Refused)[..], [Violation::RegisterBroken { .. }]));
+    assert_eq!(with_outcome(WriteOutcome::Unknown), [], "it is not known whether it took effect");
+    let elsewhere = with_outcome(WriteOutcome::Applied(FeedPosition { index: 60, ordinal: 1 }));
     assert!(matches!(elsewhere[..], [Violation::RegisterBroken { .. }]), "{elsewhere:?}");
     let twice = found(|history, replicas| feeds(history, replicas, |feed| feed[43].1 = Arc::clone(&feed[42].1)));
     assert!(twice.iter().any(|one| matches!(one, Violation::RegisterBroken { what, .. } if what.contains("twice"))));

@@ -43,12 +43,12 @@ fn a_stamp_of_another_life_or_of_the_future_says_nothing() {
     let begun = Instant::now();
     let (before, after) = (Stamper { replica: 1, begun }, Stamper { replica: 2, begun });
     let now = begun + milliseconds(500);
-    let told = |stamp| word(Some((stamp, now)), Some(Confirmed { at: now, committed: LogIndex(3) }));
-    assert_eq!(after.read(&told(before.stamp(now)), now), None);
-    assert_eq!(after.read(&told(after.stamp(now + milliseconds(1))), now), None);
-    assert_eq!(after.read(&told(wire::Stamp { replica: 2, elapsed_us: u64::MAX }), now), None);
+    let report_with = |stamp| word(Some((stamp, now)), Some(Confirmed { at: now, committed: LogIndex(3) }));
+    assert_eq!(after.read(&report_with(before.stamp(now)), now), None);
+    assert_eq!(after.read(&report_with(after.stamp(now + milliseconds(1))), now), None);
+    assert_eq!(after.read(&report_with(wire::Stamp { replica: 2, elapsed_us: u64::MAX }), now), None);
     assert_eq!(after.read(&wire::QuorumWord::default(), now), None);
-    assert!(after.read(&told(after.stamp(now)), now).is_some());
+    assert!(after.read(&report_with(after.stamp(now)), now).is_some());
 }
 
 #[test]

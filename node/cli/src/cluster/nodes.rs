@@ -59,7 +59,7 @@ pub(super) fn ordinal(node: &NodeStatus) -> Option<(&str, u64)> {
 
 /// Removes the nodes whose names have numbers from `count` on, the last one first. Returns when they are gone.
 pub(super) async fn scale(client: &Client, output: Output, count: u64) -> anyhow::Result<()> {
-    let mut told = None;
+    let mut printed = None;
     loop {
         let status = client.cluster_status().await?;
         let Some(last) = surplus(&status, count)? else {
@@ -70,10 +70,10 @@ pub(super) async fn scale(client: &Client, output: Output, count: u64) -> anyhow
             client.remove_node(last.id).await?;
         }
         let now = Some((last.id, last.replicas));
-        if told != now {
+        if printed != now {
             let text = format!("{} is leaving: {} replicas still have to move", name(last), last.replicas);
             output.say(&json!({ "nodes": count, "leaving": last.name, "replicas": last.replicas }), text)?;
-            told = now;
+            printed = now;
         }
         tokio::time::sleep(LOOK_PAUSE).await;
     }

@@ -151,16 +151,16 @@ mod tests {
     }
 
     #[test]
-    fn a_shard_that_stopped_tells_since_when_why_and_what_helps() {
+    fn a_shard_that_stopped_shows_since_when_why_and_what_helps() {
         let mut status = status();
         assert_eq!(troubles(&status), [""; 0]);
         status.nodes[3].reachable = false;
         status.nodes[4].reachable = false;
         status.shards[2].leader = None;
         status.shards[2].stopped_since = Some(Timestamp { seconds: 60, nanos: 5 });
-        let [told] = &troubles(&status)[..] else { panic!("one trouble") };
-        assert!(told.starts_with("1 shard CANNOT WRITE since 1970-01-01 01:01:00+01:00: 2\n"), "{told}");
-        assert!(told.contains("not answering: k-3, k-4\n") && told.contains("set it back to 5"), "{told}");
+        let [text] = &troubles(&status)[..] else { panic!("one trouble") };
+        assert!(text.starts_with("1 shard CANNOT WRITE since 1970-01-01 01:01:00+01:00: 2\n"), "{text}");
+        assert!(text.contains("not answering: k-3, k-4\n") && text.contains("set it back to 5"), "{text}");
     }
 
     #[test]
@@ -172,8 +172,8 @@ mod tests {
             node.reachable = name == "kv1";
         }
         status.shards[1].stopped_since = Some(Timestamp::default());
-        let told = &troubles(&status)[0];
-        assert!(told.contains("`kvarter backup`, and then") && !told.contains("set it back"), "{told}");
+        let text = &troubles(&status)[0];
+        assert!(text.contains("`kvarter backup`, and then") && !text.contains("set it back"), "{text}");
         status.shards[1].replicas = vec![2, 3];
         assert!(troubles(&status)[0].contains("`kvarter restore` the latest backup; none is recorded"));
     }
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nodes_complain_of_is_told_while_they_answer() {
+    fn what_nodes_complain_of_is_reported_while_they_answer() {
         let mut status = status();
         status.nodes[2].complaints = vec!["its disk is full".to_owned()];
         assert_eq!(troubles(&status), ["k-2: its disk is full"]);

@@ -100,7 +100,7 @@ fn faults(change: impl FnOnce(&mut Facts)) -> Vec<String> {
 }
 
 #[test]
-fn a_sound_town_is_told_what_was_checked() {
+fn a_sound_town_gets_a_list_of_what_was_checked() {
     let diagnosis = diagnosis(|_| {});
     assert_eq!(diagnosis.level().exit_code(), 0);
     assert!(diagnosis.text().starts_with("OK: 17 ok\n\nok        nodes: "), "{}", diagnosis.text());

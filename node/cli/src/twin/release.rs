@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_device_that_is_not_told_now_is_warned_of() {
+    fn a_device_that_is_not_notified_now_is_warned_of() {
         let release = PendingRelease { attribute: "speed".to_owned(), value: Some(80.0.into()), end_time: None };
         let warning = |connected, hand_back: HandBack| {
             let connectivity = Some(Connectivity { connected, hand_back: hand_back.into(), change_time: None });

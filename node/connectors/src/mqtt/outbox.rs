@@ -142,9 +142,9 @@ impl<'a> Outbox<'a> {
     }
 
     fn accept_settings(&mut self, device: &DeviceName, settings: Vec<DesiredSetting>, trace: OrderTrace) {
-        let is_untold = |hold: &Hold| hold.is_released && !self.mapping.can_release(&hold.attribute);
-        let (untold, holds): (Vec<_>, Vec<_>) = settings.iter().map(|it| self.hold(device, it)).partition(is_untold);
-        for Hold { attribute, .. } in &untold {
+        let is_unsupported = |hold: &Hold| hold.is_released && !self.mapping.can_release(&hold.attribute);
+        let (unsupported, holds): (Vec<_>, Vec<_>) = settings.iter().map(|it| self.hold(device, it)).partition(is_unsupported);
+        for Hold { attribute, .. } in &unsupported {
             self.refuse(device, &format!("it keeps its {attribute}: the mapping has no `down.release` for that"));
         }
         let recipient = self.devices.entry(device.clone()).or_default();
@@ -152,10 +152,10 @@ impl<'a> Outbox<'a> {
         if let Some(contact) = self.directory.contact(device) {
             recipient.holds.address_to(contact.address.id);
         }
-        recipient.holds.retain(|hold| untold.iter().all(|it| it.attribute != hold.attribute));
+        recipient.holds.retain(|hold| unsupported.iter().all(|it| it.attribute != hold.attribute));
         recipient.releases.retain(|release| settings.iter().all(|it| it.attribute != release.attribute));
-        let is_told = |setting: &DesiredSetting| setting.is_released && self.mapping.can_release(&setting.attribute);
-        recipient.releases.extend(settings.into_iter().filter(is_told));
+        let is_supported_release = |setting: &DesiredSetting| setting.is_released && self.mapping.can_release(&setting.attribute);
+        recipient.releases.extend(settings.into_iter().filter(is_supported_release));
         let has_news =
             recipient.holds.update(holds, self.mapping.down_rules(), time::of(self.directory.client.clock()));
         for lane in &mut recipient.lanes {

@@ -37,7 +37,7 @@ impl City {
         let provider = TestProvider::start().await;
         let pages = ["one", "two"].map(|name| page(links(name, &nodes), &admission, Some(provider.client())));
         // The tests use links at one node, which then waits for no other.
-        nodes.told.lock().values_mut().for_each(|node| node.is_reachable = false);
+        nodes.announced.lock().values_mut().for_each(|node| node.is_reachable = false);
         Self { nodes, admission, provider, pages, _frozen: FrozenTime::begin() }
     }
 

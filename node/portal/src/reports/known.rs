@@ -108,7 +108,7 @@ impl Known<'_> {
                         @if !report.public.description.is_empty() { p.excerpt { (report.public.description) } }
                         (progress::summary(visit, catalog, report))
                     }
-                    Source::Fault(fault) => p.quiet { (progress::told_by_device(visit, category, fault.since)) },
+                    Source::Fault(fault) => p.quiet { (progress::reported_by_device(visit, category, fault.since)) },
                 }
                 a.button.primary href=(link) aria-describedby=(heading) {
                     (text!(visit, "portal-known-follow"))

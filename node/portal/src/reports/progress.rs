@@ -117,7 +117,7 @@ async fn erase(visit: &Visit, report: &Report) -> Result<(), Problem> {
     photos::delete(visit, report).await
 }
 
-pub(super) fn told_by_device(visit: &Visit, category: &str, since: Timestamp) -> String {
+pub(super) fn reported_by_device(visit: &Visit, category: &str, since: Timestamp) -> String {
     text!(visit, "portal-report-told-by-device", category = category, moment = visit.moment(since))
 }
 
@@ -138,7 +138,7 @@ pub(super) fn summary(visit: &Visit, catalog: &Catalog, report: &Report) -> Mark
         p.fact.status.good[report.status == "done"] { (icon(symbol)) (catalog.status(report)) }
         @if report.is_open() { p.fact { (icon("calendar-clock")) (promise) } }
         p.quiet {
-            @if let Some(since) = report.known_since { (told_by_device(visit, &report.category, since)) " " }
+            @if let Some(since) = report.known_since { (reported_by_device(visit, &report.category, since)) " " }
             (text!(visit, "portal-report-reported", moment = visit.moment(report.reported_at)))
         }
     }

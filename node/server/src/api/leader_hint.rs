@@ -13,7 +13,7 @@ const LEADER: HeaderName = HeaderName::from_static(kvarter_api::LEADER_KEY);
 const DRAINING: HeaderName = HeaderName::from_static(kvarter_api::DRAINING_KEY);
 
 /// Adds the public address of the answering node if it is another one and, after `drain`, that this node is draining.
-pub(crate) async fn tell_where(city: City, drain: CancellationToken, mut request: Request, next: Next) -> Response {
+pub(crate) async fn add_hints(city: City, drain: CancellationToken, mut request: Request, next: Next) -> Response {
     let forwarding = Forwarding::default();
     request.extensions_mut().insert(forwarding.clone());
     let mut response = next.run(request).await;

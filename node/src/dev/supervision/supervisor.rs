@@ -50,13 +50,13 @@ impl Supervisor {
             let change = match self.start() {
                 Ok(life) => {
                     let pid = life.child.id().expect("the process was not waited for yet");
-                    self.tell(ProcessChange::Started { node: self.node, pid }).await;
+                    self.notify(ProcessChange::Started { node: self.node, pid }).await;
                     self.live(life).await
                 }
                 Err(error) => ProcessChange::NotStarted { node: self.node, error },
             };
             let is_removed = matches!(change, ProcessChange::Removed { .. });
-            self.tell(change).await;
+            self.notify(change).await;
             if is_removed {
                 return;
             }
@@ -109,7 +109,7 @@ impl Supervisor {
         ended(&mut child).await
     }
 
-    async fn tell(&self, change: ProcessChange) {
+    async fn notify(&self, change: ProcessChange) {
         // The receiver is gone while the supervision is being dropped; then the change does not matter.
         self.changes.send(change).await.ok();
     }

@@ -24,7 +24,7 @@ async fn findings(client: &Client, schedule: Schedule) -> Vec<Code> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_operator_of_a_district_is_told_what_cannot_work_and_what_would_outrank_a_schedule() {
+async fn an_operator_of_a_district_is_warned_of_what_cannot_work_and_what_would_outrank_a_schedule() {
     let cluster = ProcessCluster::start().await;
     let twins = [("quay/lamp", "luminaire"), ("quay/pump", "pump"), ("park/lamp", "luminaire")];
     register(cluster.client(), twins.map(|(name, kind)| device(name, kind, "a"))).await;

@@ -10,7 +10,7 @@ fn election(budget: f64, costs: &[f64], ballots: &[&[usize]]) -> Election {
 }
 
 #[test]
-fn a_minority_gets_its_share_and_the_majority_is_told_where_its_money_went() {
+fn a_minority_gets_its_share_and_the_majority_sees_where_its_money_went() {
     let outcome = election(90.0, &[40.0, 50.0, 30.0], &[&[0, 1], &[0, 1], &[2]]).count();
     assert_eq!(outcome.winners, [0, 2]);
     assert_eq!((outcome.purse, outcome.spent, outcome.satisfied_voters), (44.0, 70.0, 3));

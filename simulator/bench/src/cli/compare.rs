@@ -47,7 +47,7 @@ struct EtcdArgs {
 impl CompareArgs {
     pub(super) async fn run(self) -> anyhow::Result<ExitCode> {
         let Other::Etcd(EtcdArgs { plan, full, json }) = self.other;
-        let comparison = uninterrupted(async |mut tell| plan.run(&mut tell).await).await?;
+        let comparison = uninterrupted(async |mut log| plan.run(&mut log).await).await?;
         write_file(full.as_deref(), || Ok(serde_json::to_string_pretty(&comparison)?))?;
         let mut out = std::io::stdout().lock();
         write!(out, "{comparison}")?;

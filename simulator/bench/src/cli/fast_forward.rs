@@ -51,8 +51,8 @@ impl FastForwardArgs {
         let mut tasks = JoinSet::new();
         let stop = stop_token(None, &mut tasks)?;
         // If standard output is closed, the town goes on without its progress.
-        let mut tell = |progress: &str| drop(writeln!(std::io::stdout(), "{progress}"));
-        let playing = Box::pin(fast_forward(&client, self.town, self.seed, span, &mut tell));
+        let mut log = |progress: &str| drop(writeln!(std::io::stdout(), "{progress}"));
+        let playing = Box::pin(fast_forward(&client, self.town, self.seed, span, &mut log));
         stop.run_until_cancelled(playing).await.transpose()?;
         Ok(ExitCode::SUCCESS)
     }

@@ -143,14 +143,14 @@ impl LoadArgs {
     ) -> anyhow::Result<LoadReport> {
         let usual = LoadPlan::new("load", self.devices, readings_per_s, duration);
         let plan = LoadPlan { districts: self.districts, gateways: self.streams, linger: self.linger, ..usual };
-        self.tell(&name)?;
+        self.print_progress(&name)?;
         let begun = Instant::now();
         let load = Load::prepare(client, plan).await?.with_warm_up(warm_up).with_reads(client, self.reads);
         let load = load.with_commands(client, self.commands).await?;
         if study.phases.is_empty() {
             study.shards = load.shards().len();
             study.prepare_s = begun.elapsed().as_secs_f64();
-            self.tell(&format!("{} devices registered and attached in {:.1} s", self.devices, study.prepare_s))?;
+            self.print_progress(&format!("{} devices registered and attached in {:.1} s", self.devices, study.prepare_s))?;
         }
         let mut usage = self.processes()?.map(UsageWatch::new);
         let mut unwritten = Ok(());
@@ -160,7 +160,7 @@ impl LoadArgs {
                 usage.look(now.elapsed);
             }
             if unwritten.is_ok() && !self.find_max {
-                unwritten = self.tell(&progress(&last, &now));
+                unwritten = self.print_progress(&progress(&last, &now));
             }
             last = now;
         };
@@ -189,7 +189,7 @@ impl LoadArgs {
         let reached = if is_rate_reached { "" } else { " (not reached)" };
         let kept = if is_kept { "keeps" } else { "breaks" };
         let rate = format!("{rate_per_s:.0} of {asked_per_s:.0} readings/s{reached}");
-        self.tell(&format!("  {rate}, {latency}: {kept} the bound of {p99_ms_bound} ms"))?;
+        self.print_progress(&format!("  {rate}, {latency}: {kept} the bound of {p99_ms_bound} ms"))?;
         Ok(is_kept)
     }
 
@@ -207,7 +207,7 @@ impl LoadArgs {
     }
 
     /// Prints progress, unless standard output is for a program.
-    fn tell(&self, news: &str) -> anyhow::Result<()> {
+    fn print_progress(&self, news: &str) -> anyhow::Result<()> {
         if !self.prints_json() {
             writeln!(std::io::stdout(), "{news}")?;
         }
@@ -230,7 +230,7 @@ impl LoadArgs {
             return Ok(());
         }
         writeln!(out)?;
-        phase.told().iter().try_for_each(|sentence| writeln!(out, "{sentence}"))?;
+        phase.sentences().iter().try_for_each(|sentence| writeln!(out, "{sentence}"))?;
         study.search.iter().try_for_each(|search| writeln!(out, "{search}"))?;
         Ok(())
     }

@@ -15,14 +15,14 @@ pub(super) async fn uninterrupted<T>(
 ) -> anyhow::Result<T> {
     let begun = Instant::now();
     let mut written = Ok(());
-    let mut tell = |news: &str| {
+    let mut log = |news: &str| {
         if written.is_ok() {
             written = writeln!(std::io::stderr(), "{:>5.0} s  {news}", begun.elapsed().as_secs_f64());
         }
     };
     let mut tasks = JoinSet::new();
     let stop = stop_token(None, &mut tasks)?;
-    let Some(measured) = stop.run_until_cancelled(Box::pin(measurement(&mut tell))).await else {
+    let Some(measured) = stop.run_until_cancelled(Box::pin(measurement(&mut log))).await else {
         anyhow::bail!("interrupted: there are no results");
     };
     let measured = measured?;

@@ -150,28 +150,28 @@ impl MeritArgs {
     pub(super) async fn run(self) -> anyhow::Result<ExitCode> {
         let client = self.connection.connect().await?;
         if let Some((plant, seed)) = self.service.faults() {
-            let table = uninterrupted(async |mut tell| plant.run(seed, &client, &mut tell).await).await?;
+            let table = uninterrupted(async |mut log| plant.run(seed, &client, &mut log).await).await?;
             self.show(&table, &table.page(), &table.summary())?;
             return Ok(if table.has_failed() { ExitCode::FAILURE } else { ExitCode::SUCCESS });
         }
-        let merit = uninterrupted(async |mut tell| match &self.service {
-            Measured::Buildings(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
-            Measured::Buses(plan) => plan.run(&client, &mut tell).await,
-            Measured::Charging(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
-            Measured::Congestion(plan) => plan.run(&client, &mut tell).await,
-            Measured::Cost(plan) => plan.run(&client, &mut tell).await,
-            Measured::Fleet(plan) => plan.run(&client, &mut tell).await,
+        let merit = uninterrupted(async |mut log| match &self.service {
+            Measured::Buildings(Steering { plan, .. }) => plan.run(&client, &mut log).await,
+            Measured::Buses(plan) => plan.run(&client, &mut log).await,
+            Measured::Charging(Steering { plan, .. }) => plan.run(&client, &mut log).await,
+            Measured::Congestion(plan) => plan.run(&client, &mut log).await,
+            Measured::Cost(plan) => plan.run(&client, &mut log).await,
+            Measured::Fleet(plan) => plan.run(&client, &mut log).await,
             Measured::Grid { .. } => unreachable!("it always plays faults"),
-            Measured::Heating(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
-            Measured::HotSpots(plan) => plan.run(&client, &mut tell).await,
-            Measured::Lighting(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
-            Measured::Maintenance(plan) => plan.run(&client, &mut tell).await,
-            Measured::Parking(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
-            Measured::Signals(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
-            Measured::Transformer(plan) => plan.run(&client, &mut tell).await,
-            Measured::Trial(plan) => Box::pin(plan.run(&client, &mut tell)).await,
-            Measured::Waste(plan) => plan.run(&client, &mut tell).await,
-            Measured::Water(Steering { plan, .. }) => plan.run(&client, &mut tell).await,
+            Measured::Heating(Steering { plan, .. }) => plan.run(&client, &mut log).await,
+            Measured::HotSpots(plan) => plan.run(&client, &mut log).await,
+            Measured::Lighting(Steering { plan, .. }) => plan.run(&client, &mut log).await,
+            Measured::Maintenance(plan) => plan.run(&client, &mut log).await,
+            Measured::Parking(Steering { plan, .. }) => plan.run(&client, &mut log).await,
+            Measured::Signals(Steering { plan, .. }) => plan.run(&client, &mut log).await,
+            Measured::Transformer(plan) => plan.run(&client, &mut log).await,
+            Measured::Trial(plan) => Box::pin(plan.run(&client, &mut log)).await,
+            Measured::Waste(plan) => plan.run(&client, &mut log).await,
+            Measured::Water(Steering { plan, .. }) => plan.run(&client, &mut log).await,
         })
         .await?;
         self.show(&merit, &merit.page(), &merit.summary())?;

@@ -28,7 +28,7 @@ impl ModbusArgs {
     pub(super) async fn run(self) -> anyhow::Result<ExitCode> {
         let client = self.connection.connect().await?;
         let cluster = LocalCluster::open(&self.connection.profile.with_file_name(LocalCluster::FILE))?;
-        let result = uninterrupted(async |mut tell| self.plan.run(&client, &cluster, &mut tell).await).await?;
+        let result = uninterrupted(async |mut log| self.plan.run(&client, &cluster, &mut log).await).await?;
         write_file(self.json.as_deref(), || Ok(serde_json::to_string_pretty(&result)?))?;
         Ok(ExitCode::SUCCESS)
     }

@@ -25,7 +25,7 @@ pub(super) struct ScaleArgs {
 
 impl ScaleArgs {
     pub(super) async fn run(self) -> anyhow::Result<ExitCode> {
-        let scale = uninterrupted(async |mut tell| self.plan.run(&mut tell).await).await?;
+        let scale = uninterrupted(async |mut log| self.plan.run(&mut log).await).await?;
         write_file(self.json.as_deref(), || Ok(serde_json::to_string_pretty(&scale)?))?;
         write_file(self.report.as_deref(), || Ok(scale.page()))?;
         Ok(ExitCode::SUCCESS)

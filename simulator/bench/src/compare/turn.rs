@@ -82,7 +82,7 @@ pub(super) async fn search<S: System>(
     system: &mut S,
     plan: &ComparePlan,
     has_one_leader: bool,
-    tell: &mut impl FnMut(&str),
+    log: &mut impl FnMut(&str),
 ) -> anyhow::Result<RequestShapes> {
     let mut tried = Vec::new();
     let targets: &[bool] = if has_one_leader { &[false, true] } else { &[false] };
@@ -91,7 +91,7 @@ pub(super) async fn search<S: System>(
         for &leader_only in targets {
             let shape = RequestShape { clients, records_per_request, leader_only };
             let result = drive(system, plan, shape, Pace::Saturating, SEARCH).await?;
-            tell(&format!("{}: {result}", S::NAME));
+            log(&format!("{}: {result}", S::NAME));
             tried.push(result);
         }
     }
@@ -111,16 +111,16 @@ pub(super) async fn take<S: System>(
     plan: &ComparePlan,
     shapes: Option<&RequestShapes>,
     first: Option<&RateResults>,
-    tell: &mut impl FnMut(&str),
+    log: &mut impl FnMut(&str),
 ) -> anyhow::Result<TurnResult> {
     let rates = match shapes {
-        Some(shapes) => Some(rates(system, plan, shapes, first, tell).await?),
+        Some(shapes) => Some(rates(system, plan, shapes, first, log).await?),
         None => None,
     };
     let failover_ms = if plan.measures(Measurement::Failover) {
         let clients = Clients::new(BATCH_CLIENTS, DEVICES, plan.payload);
         let failover_ms = failover::measure(system, &clients).await?.as_secs_f64() * 1e3;
-        tell(&format!("{}: {failover_ms:.0} ms without writes after the leader's node was killed", S::NAME));
+        log(&format!("{}: {failover_ms:.0} ms without writes after the leader's node was killed", S::NAME));
         Some(failover_ms)
     } else {
         None
@@ -133,12 +133,12 @@ async fn rates<S: System>(
     plan: &ComparePlan,
     shapes: &RequestShapes,
     first: Option<&RateResults>,
-    tell: &mut impl FnMut(&str),
+    log: &mut impl FnMut(&str),
 ) -> anyhow::Result<RateResults> {
     let mut phase = async |shape, pace: Pace| {
         let duration = if pace.records_per_s().is_some() { plan.half_duration() } else { plan.duration };
         let result = drive(system, plan, shape, pace, duration).await?;
-        tell(&format!("{}: {result}", S::NAME));
+        log(&format!("{}: {result}", S::NAME));
         anyhow::Ok(result)
     };
     let half = |most: &PhaseResult| Pace::Steady { records_per_s: most.records_per_s / 2.0 };

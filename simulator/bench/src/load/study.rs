@@ -55,17 +55,17 @@ pub(crate) struct LoadPhase {
 
 impl LoadPhase {
     /// The results in sentences.
-    pub(crate) fn told(&self) -> Vec<String> {
-        let mut told = vec![format!("Readings: {}.", self.report)];
-        told.extend(self.reads.map(|reads| format!("Linearizable reads of twins: {reads}.")));
-        told.extend(self.commands.map(|CommandReport { accepted, delivered, delivery }| {
+    pub(crate) fn sentences(&self) -> Vec<String> {
+        let mut sentences = vec![format!("Readings: {}.", self.report)];
+        sentences.extend(self.reads.map(|reads| format!("Linearizable reads of twins: {reads}.")));
+        sentences.extend(self.commands.map(|CommandReport { accepted, delivered, delivery }| {
             format!("Commands: {accepted}; {delivered} delivered, {delivery}.")
         }));
-        told.extend(
+        sentences.extend(
             self.cpu_us_per_reading().map(|cost| format!("Processor time of all nodes: {cost:.1} µs per reading.")),
         );
-        told.extend(self.failures.iter().map(|failure| format!("A stream ended: {failure}.")));
-        told
+        sentences.extend(self.failures.iter().map(|failure| format!("A stream ended: {failure}.")));
+        sentences
     }
 
     /// Processor time of all nodes per reading, over the whole phase; `None` if the nodes could not be observed.
@@ -162,7 +162,7 @@ impl LoadPhase {
         page.heading(&self.name);
         let Self { duration_s, warm_up_s, .. } = self;
         page.paragraph(&format!("{duration_s} s, of which the first {warm_up_s} s are not in the latencies."));
-        self.told().iter().for_each(|sentence| page.paragraph(sentence));
+        self.sentences().iter().for_each(|sentence| page.paragraph(sentence));
         let line = |metric: fn(&LoadSecond) -> u64| {
             self.seconds.iter().map(move |second| (f64::from(second.until_s), metric(second) as f64))
         };

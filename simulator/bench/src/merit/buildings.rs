@@ -62,13 +62,13 @@ struct Outcome {
 
 impl BuildingsPlan {
     /// Plays the days into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let judged = midnight(self.from)..midnight(self.from).checked_add(DAY * self.days).unwrap_or(Timestamp::MAX);
         if judged.end > wall_clock() {
             bail!(MeritError::DayNotOver { day: self.from.saturating_add(DAY * (self.days - 1)) });
         }
-        let learnt = Box::pin(self.play(client, Hours::Learnt, &judged, tell)).await?;
-        let entered = Box::pin(self.play(client, Hours::Entered, &judged, tell)).await?;
+        let learnt = Box::pin(self.play(client, Hours::Learnt, &judged, log)).await?;
+        let entered = Box::pin(self.play(client, Hours::Entered, &judged, log)).await?;
 
         // The first of the two weeks before the judged days is the same for all fixed hours.
         let mut world = self.world(&judged);
@@ -80,7 +80,7 @@ impl BuildingsPlan {
             hours.drive(&mut world, judged.clone())
         };
         let allowed = discomfort(learnt.metrics).max(discomfort(entered.metrics)).max(DISCOMFORT_PERCENT);
-        let (FixedHours { lead_h, setback_c, air_percent }, fixed) = FixedHours::tuned(play, allowed, tell);
+        let (FixedHours { lead_h, setback_c, air_percent }, fixed) = FixedHours::tuned(play, allowed, log);
         let baseline_kwh = energy_kwh(play(BASELINE_OF_GAIN));
         let ways = [learnt.metrics, entered.metrics, fixed];
         let [learnt, entered] = [learnt, entered].map(|Outcome { metrics, gain_kwh }| {
@@ -113,7 +113,7 @@ impl BuildingsPlan {
         client: &Client,
         hours: Hours,
         judged: &Range<Timestamp>,
-        tell: &mut impl FnMut(&str),
+        log: &mut impl FnMut(&str),
     ) -> anyhow::Result<Outcome> {
         let mut world = self.world(judged);
         if hours == Hours::Entered {
@@ -123,11 +123,11 @@ impl BuildingsPlan {
         }
         let mut steps = LockStep::begin(client, world, &[(SERVICE, SimulatedKind::Building)], "automatic").await?;
         commission(client, &mut steps, hours).await?;
-        steps.play(judged.start - DAY * 7, HOUR * 6, tell).await?;
+        steps.play(judged.start - DAY * 7, HOUR * 6, log).await?;
         steps.watch_releases(&[Signal::BuildingTemperatureSetpoint, Signal::BuildingAirFlow]).await?;
-        steps.play(judged.start, STEP * 2, tell).await?.take_utility_metrics();
+        steps.play(judged.start, STEP * 2, log).await?.take_utility_metrics();
         let before_kwh = gain_kwh(&steps).await?;
-        let metrics = steps.play(judged.end, STEP, tell).await?.take_utility_metrics();
+        let metrics = steps.play(judged.end, STEP, log).await?.take_utility_metrics();
         let gain_kwh = gain_kwh(&steps).await? - before_kwh;
         steps.end().await?;
         Ok(Outcome { metrics, gain_kwh })
@@ -188,13 +188,13 @@ impl FixedHours {
     fn tuned(
         play: impl Fn(Self) -> UtilityMetrics,
         allowed: f64,
-        tell: &mut impl FnMut(&str),
+        log: &mut impl FnMut(&str),
     ) -> (Self, UtilityMetrics) {
         let mut tried = Vec::new();
         for setback_c in [16.0, 18.0] {
             let mut hours = Self { lead_h: 1, setback_c, air_percent: 80.0 };
             while hours.lead_h <= LEAD_MAX_H && hours.air_percent > 0.0 {
-                tell(&format!("fixed hours that begin {} h early, with {} % air", hours.lead_h, hours.air_percent));
+                log(&format!("fixed hours that begin {} h early, with {} % air", hours.lead_h, hours.air_percent));
                 let metrics = play(hours);
                 tried.push((hours, metrics));
                 if discomfort(metrics) <= allowed {

@@ -74,7 +74,7 @@ struct Score {
 
 impl BusesPlan {
     /// Plays the day into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let now = wall_clock();
         let from = midnight(self.day) + SignedDuration::from_hours(self.from);
         let until = from + SignedDuration::from_mins(self.minutes);
@@ -88,7 +88,7 @@ impl BusesPlan {
         let world = World::part(&options, &part, midnight(self.day) + FIRST);
         let count = |kind| world.devices_of(kind).len();
         let (buses, stops) = (count(SimulatedKind::Bus), count(SimulatedKind::BusStop));
-        let scores = Box::pin(play(client, world, (from, until), tell)).await?;
+        let scores = Box::pin(play(client, world, (from, until), log)).await?;
         let seed = self.seed;
         let played = format!(
             "{}, seed {seed}: {buses} buses, {stops} stops, {} minutes from {from}.",
@@ -103,9 +103,9 @@ async fn play(
     client: &Client,
     world: World,
     (from, until): (Timestamp, Timestamp),
-    tell: &mut impl FnMut(&str),
+    log: &mut impl FnMut(&str),
 ) -> anyhow::Result<[Score; 2]> {
-    let (mut at, mut told) = (world.start(), Instant::now());
+    let (mut at, mut logged_at) = (world.start(), Instant::now());
     let mut play = in_steps(client, world, LANES).await?;
     set(client, SERVICE, &[CITY.to_owned()], &[mode("automatic")]).await?;
     let (mut looks, mut late, mut scores) = (VecDeque::<Look>::new(), BTreeMap::new(), [Score::default(); 2]);
@@ -131,9 +131,9 @@ async fn play(
             looks.push_back(look(client, &mut play, at, late.clone()).await?);
             looks.retain(|look| at.duration_since(look.at) <= SignedDuration::from_mins(AHEAD[1] + 2));
         }
-        if told.elapsed() >= NEWS_INTERVAL {
-            told = Instant::now();
-            tell(&format!("{at}: {} arrivals judged", scores[0].arrivals));
+        if logged_at.elapsed() >= NEWS_INTERVAL {
+            logged_at = Instant::now();
+            log(&format!("{at}: {} arrivals judged", scores[0].arrivals));
         }
     }
     end(play).await?;

@@ -42,7 +42,7 @@ pub struct ChargingPlan {
 
 impl ChargingPlan {
     /// Plays the days twice into the cluster of `client`, which takes some minutes.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let (now, last) = (wall_clock(), self.from.saturating_add(self.days.days()));
         if midnight(last) > now {
             bail!(MeritError::DayNotOver { day: last });
@@ -66,7 +66,7 @@ impl ChargingPlan {
                 until: part.watched_to,
                 step: self.step,
             };
-            let report = Box::pin(scene.play(client, turn, tell)).await?;
+            let report = Box::pin(scene.play(client, turn, log)).await?;
             plays.push(report.charging.iter().fold(ChargingMetrics::default(), |sum, district| sum.with(district)));
         }
         let played = format!(

@@ -51,12 +51,12 @@ const PLAIN: Threshold = Threshold { share: 0.4, vehicles_min: 1.0, in_a_row: 1 
 
 impl CongestionPlan {
     /// Plays some days of traffic into the cluster of `client`. The first one is not scored.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let [tuning, traffic] = match &self.replay {
             Some(dir) => Traffic::recorded_halves(dir, self.seed)?,
             None => [tuning_seed(self.seed), self.seed].map(Traffic::simulated),
         };
-        let alarms = Box::pin(play(client, &traffic, tell)).await?;
+        let alarms = Box::pin(play(client, &traffic, log)).await?;
         let own: Score = traffic.roads.iter().zip(&alarms).map(|(road, it)| road.truth.score(it, DAY_STEPS)).sum();
         let tuned = best(Threshold::candidates(), |threshold| threshold.score(&tuning).net());
         let ways = [own, tuned.score(&traffic), PLAIN.score(&traffic)];
@@ -83,7 +83,7 @@ impl CongestionPlan {
 }
 
 /// Returns when each road had a jam, by the lists that the service publishes.
-async fn play(client: &Client, traffic: &Traffic, tell: &mut impl FnMut(&str)) -> anyhow::Result<Vec<Alarm>> {
+async fn play(client: &Client, traffic: &Traffic, log: &mut impl FnMut(&str)) -> anyhow::Result<Vec<Alarm>> {
     let mut playback = Playback::open(client, SERVICE, Some(CITY), vec![device(KIND); traffic.roads.len()]).await?;
     // With this step the service knows the new sensors.
     playback.await_step().await?;
@@ -98,7 +98,7 @@ async fn play(client: &Client, traffic: &Traffic, tell: &mut impl FnMut(&str)) -
         }
         let played = step + 1;
         if played.is_multiple_of(DAY_STEPS / 4) {
-            playback.send(tell).await?;
+            playback.send(log).await?;
         }
         if played.is_multiple_of(READ_STEPS) || played == traffic.steps {
             // The first of these steps may have begun before the last readings.

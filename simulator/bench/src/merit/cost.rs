@@ -27,7 +27,7 @@ pub struct CostPlan {
 
 impl CostPlan {
     /// Plays the weeks into the cluster of `client`, which must be new.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let services = async || client.services(None, Duration::ZERO).await;
         // A new cluster may have alarms about its nodes.
         if services().await?.into_iter().filter_map(|twin| twin.device).any(|service| service.kind != "alarms") {
@@ -43,7 +43,7 @@ impl CostPlan {
         let mut rates = MODES.map(|_| Vec::new());
         for week in 1..=self.weeks {
             for (name, rates) in MODES.into_iter().zip(&mut rates) {
-                tell(&format!("week {week} of {} with all services {name}", self.weeks));
+                log(&format!("week {week} of {} with all services {name}", self.weeks));
                 for service in services().await? {
                     set_twin(client, service, &[mode(name)]).await?;
                 }

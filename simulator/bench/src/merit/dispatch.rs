@@ -27,7 +27,7 @@ pub(super) async fn play(
     services: &[&'static str],
     world: World,
     moments: &[Timestamp],
-    tell: &mut impl FnMut(&str),
+    log: &mut impl FnMut(&str),
 ) -> anyhow::Result<Vec<FleetMetrics>> {
     let vehicles = TwinSelection { kind: Some("fleet_vehicle".to_owned()), ..TwinSelection::default() };
     ensure!(
@@ -41,7 +41,7 @@ pub(super) async fn play(
     for service in services {
         set(client, service, &city, &[mode("automatic")]).await?;
     }
-    let (mut metrics, mut told) = (Vec::new(), Instant::now());
+    let (mut metrics, mut logged_at) = (Vec::new(), Instant::now());
     for &at in moments {
         play.go_on(at).await?;
         let (mut steps, give_up) = (Vec::new(), Instant::now() + SETTLE_MAX);
@@ -58,9 +58,9 @@ pub(super) async fn play(
         }
         play.quiet(PERIOD).await?;
         metrics.push(play.world().fleet_metrics());
-        if told.elapsed() >= NEWS_INTERVAL {
-            told = Instant::now();
-            tell(&format!("{service} controls, {at}: {:.0} km", play.world().fleet_metrics().driven_km));
+        if logged_at.elapsed() >= NEWS_INTERVAL {
+            logged_at = Instant::now();
+            log(&format!("{service} controls, {at}: {:.0} km", play.world().fleet_metrics().driven_km));
         }
     }
     end(play).await?;

@@ -73,7 +73,7 @@ impl Plant {
         &self,
         seed: u64,
         client: &Client,
-        tell: &mut impl FnMut(&str),
+        log: &mut impl FnMut(&str),
     ) -> anyhow::Result<FaultTable> {
         let service = self.services[0].0;
         let cases = std::iter::once(None).chain(self.cases.iter().map(Some));
@@ -84,7 +84,7 @@ impl Plant {
             let local = self.play_locally(world.clone(), case)?;
             worlds.push((world, case, local));
         }
-        tell(&format!("{service} controls {} copies of a district", worlds.len()));
+        log(&format!("{service} controls {} copies of a district", worlds.len()));
         let plays = worlds.into_iter().map(|(world, case, local)| Box::pin(self.play(client, world, case, local)));
         let (mut rows, said): (Vec<_>, Vec<_>) = try_join_all(plays).await?.into_iter().unzip();
         for (row, complaints) in rows.iter_mut().zip(&said) {

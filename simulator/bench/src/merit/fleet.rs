@@ -36,7 +36,7 @@ pub struct FleetPlan {
 
 impl FleetPlan {
     /// Plays the day into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let [start, end] =
             [self.from, LAST_HOUR].map(|hour| midnight(date(2025, 4, 9)) + SignedDuration::from_hours(hour));
         let options = CityOptions { devices: Some(self.devices), ..city(Preset::Aarhus, self.seed) };
@@ -45,7 +45,7 @@ impl FleetPlan {
         let world = dispatch::town(options, kinds, start);
         let moments: Vec<_> = (1..).map(|step| start + STEP * step).take_while(|at| *at <= end).collect();
         let planned =
-            Box::pin(dispatch::play(client, services, world.clone(), &moments, tell)).await?[moments.len() - 1];
+            Box::pin(dispatch::play(client, services, world.clone(), &moments, log)).await?[moments.len() - 1];
         let tried = ABOARD_MAX.map(|aboard_max| nearest_first(world.clone(), aboard_max, end));
         let best = |rank: &dyn Fn(FleetMetrics) -> f64| {
             let order = |one: &FleetMetrics, other: &FleetMetrics| {

@@ -30,7 +30,7 @@ pub struct HeatingPlan {
 
 impl HeatingPlan {
     /// Plays the days into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let from = midnight(self.from);
         let until = from.checked_add(DAY * self.days).unwrap_or(Timestamp::MAX);
         if until > wall_clock() {
@@ -42,19 +42,19 @@ impl HeatingPlan {
             LockStep::begin(client, world.clone(), &[("district_heating", SimulatedKind::HeatPlant)], "automatic")
                 .await?;
         steps.watch_releases(&[Signal::HeatPlantSupplySetpoint, Signal::HeatSourcePowerSetpoint]).await?;
-        steps.play(from - DAY, STEP, tell).await?;
+        steps.play(from - DAY, STEP, log).await?;
         let orders: Vec<_> = steps.twins("work_order").await?.into_iter().filter_map(|order| order.device).collect();
         let mut faulty = world.devices_of(SimulatedKind::HeatMeter);
         faulty
             .retain(|meter| orders.iter().any(|order| order.name.replace("cooling-", "") == world.device(*meter).name));
         let mut repaired = world.clone();
-        for town in [&mut repaired, steps.play(from - DAY, STEP, tell).await?] {
+        for town in [&mut repaired, steps.play(from - DAY, STEP, log).await?] {
             faulty.iter().for_each(|meter| town.repair(*meter));
         }
-        steps.play(from, STEP, tell).await?.take_utility_metrics();
-        let controlled = steps.play(until, STEP, tell).await?.take_utility_metrics();
+        steps.play(from, STEP, log).await?.take_utility_metrics();
+        let controlled = steps.play(until, STEP, log).await?.take_utility_metrics();
         steps.end().await?;
-        tell("heat curves are tuned");
+        log("heat curves are tuned");
         let tuned = |world| tuned_curve(world, (from, until), controlled.undersupplied_h);
         let ways = [controlled, tuned(&world), tuned(&repaired)];
         let played = format!(

@@ -57,9 +57,9 @@ const PLAIN_DEFECTS: Threshold = Threshold { noise_db: 20.0, no2_db: 6.0, hours:
 
 impl HotSpotsPlan {
     /// Plays twelve days of hourly means into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let sensors = town(self.seed);
-        let Findings { episodes, suspects, widespread } = Box::pin(play(client, &sensors, tell)).await?;
+        let Findings { episodes, suspects, widespread } = Box::pin(play(client, &sensors, log)).await?;
         let local = sensors.iter().zip(&episodes).map(|(sensor, it)| sensor.episodes.score(it, LEARNING_HOURS));
         let own = Outcome {
             episodes: local.chain([Truth::default().score(&widespread, LEARNING_HOURS)]).sum(),
@@ -95,7 +95,7 @@ impl HotSpotsPlan {
     }
 }
 
-async fn play(client: &Client, sensors: &[Sensor], tell: &mut impl FnMut(&str)) -> anyhow::Result<Findings> {
+async fn play(client: &Client, sensors: &[Sensor], log: &mut impl FnMut(&str)) -> anyhow::Result<Findings> {
     let registration = |sensor: &Sensor| {
         let location = v1::Point { latitude: 56.1 + SPACING_DEGREES * f64::from(sensor.place), longitude: 10.2 };
         v1::Device { location: Some(location), ..device(sensor.measure.kind()) }
@@ -110,7 +110,7 @@ async fn play(client: &Client, sensors: &[Sensor], tell: &mut impl FnMut(&str)) 
         for (index, sensor) in sensors.iter().enumerate() {
             playback.add(index, sensor.measure.attribute(), at, sensor.measure.reading(sensor.levels_db[hour]));
         }
-        playback.send(tell).await?;
+        playback.send(log).await?;
         findings.widespread.push(is_true(&playback.await_step().await?, "widespreadEpisode"));
         for measure in Measure::ALL {
             for twin in playback.twins(measure.kind().name()).await? {

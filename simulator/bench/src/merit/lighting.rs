@@ -59,7 +59,7 @@ pub enum LightSensor {
 
 impl LightingPlan {
     /// Plays each day twice into the cluster of `client`, which takes some minutes per day.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let now = wall_clock();
         if let Some(day) = self.days.iter().find(|day| end(**day) > now) {
             bail!(MeritError::DayNotOver { day: *day });
@@ -70,12 +70,12 @@ impl LightingPlan {
             let name = format!("{}-{}-{number}", self.preset, now.as_second());
             let mut plays = Vec::new();
             for (turn, way) in [(Turn::Without, "without"), (Turn::With, "with")] {
-                let report = Box::pin(self.scene(*day, &format!("{name}-{way}")).play(client, turn, tell)).await?;
+                let report = Box::pin(self.scene(*day, &format!("{name}-{way}")).play(client, turn, log)).await?;
                 plays.push((report.light, report.commands_executed));
             }
             let districts = self.scene(*day, &format!("{name}-with")).districts;
             let gain_kwh = settled(async || counted_gain_kwh(client, &districts).await).await?;
-            tell(&format!("{day}: tuning a dimming timer"));
+            log(&format!("{day}: tuning a dimming timer"));
             let Scene { world, from, until, .. } = self.scene(*day, &name);
             let light_percent = sum(&plays[1].0).drivers.mean_percent();
             let timer = Timer::tuned(&world, from..until, Switch::Photocell, light_percent);
@@ -83,7 +83,7 @@ impl LightingPlan {
             plays.push((timer.light, 0));
             plays.push((Timer::tuned(&world, from..until, Switch::Clock, light_percent).light, 0));
             let metrics = self.metrics(*day, &plays, gain_kwh);
-            tell(&format!("{day}: {:.1} % saved", metrics[1].values[1]));
+            log(&format!("{day}: {:.1} % saved", metrics[1].values[1]));
             merit.metrics.extend(metrics);
             let timers = timers.join(", and ");
             merit.played =

@@ -34,7 +34,7 @@ pub(super) struct LockStep<'a> {
     pub(super) undecided_steps: u32,
     /// A service that has decided at a much later time than the town's.
     pub(super) ahead: Option<DeviceName>,
-    told: Instant,
+    logged_at: Instant,
 }
 
 /// Devices of these kinds in four new districts. Chargers are judged within `watched`.
@@ -86,7 +86,7 @@ impl<'a> LockStep<'a> {
             has_reported: false,
             undecided_steps: 0,
             ahead: None,
-            told: Instant::now(),
+            logged_at: Instant::now(),
         })
     }
 
@@ -110,13 +110,13 @@ impl<'a> LockStep<'a> {
         &mut self,
         until: Timestamp,
         step: SignedDuration,
-        tell: &mut impl FnMut(&str),
+        log: &mut impl FnMut(&str),
     ) -> anyhow::Result<&mut World> {
         while self.at < until {
             self.step(until.min(self.at + step), step).await?;
-            if self.told.elapsed() >= NEWS_INTERVAL {
-                self.told = Instant::now();
-                tell(&format!("{}: {} commands", self.at, self.play.orders()));
+            if self.logged_at.elapsed() >= NEWS_INTERVAL {
+                self.logged_at = Instant::now();
+                log(&format!("{}: {} commands", self.at, self.play.orders()));
             }
         }
         Ok(self.play.world_mut())

@@ -51,9 +51,9 @@ const LIMITS: [f64; 12] = [20.0, 15.0, 12.0, 10.0, 8.0, 7.0, 6.0, 5.0, 4.0, 3.0,
 
 impl MaintenancePlan {
     /// Plays eleven weeks into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let lamps = town(self.seed, self.devices / 2);
-        let orders = Box::pin(play(client, &lamps, tell)).await?;
+        let orders = Box::pin(play(client, &lamps, log)).await?;
         let tuned = tune(&town(tuning_seed(self.seed), self.devices / 2));
         let alarms = alarms(&lamps, tuned);
         let ways = [orders.as_slice(), alarms.as_slice()];
@@ -77,7 +77,7 @@ impl MaintenancePlan {
 }
 
 /// Returns after which nights each lamp had an open work order.
-async fn play(client: &Client, lamps: &[Lamp], tell: &mut impl FnMut(&str)) -> anyhow::Result<Vec<Alarm>> {
+async fn play(client: &Client, lamps: &[Lamp], log: &mut impl FnMut(&str)) -> anyhow::Result<Vec<Alarm>> {
     let registration = |lamp: &Lamp| {
         let mut device = device(SimulatedKind::Luminaire);
         device.labels.insert("model".to_owned(), format!("L{}", lamp.rating_w));
@@ -93,7 +93,7 @@ async fn play(client: &Client, lamps: &[Lamp], tell: &mut impl FnMut(&str)) -> a
                     playback.add(index, attribute, day + time, value);
                 }
             }
-            playback.send(tell).await?;
+            playback.send(log).await?;
             playback.await_step().await?;
         }
         let open: Vec<usize> = playback.twins("work_order").await?.iter().filter_map(lamp_of_open).collect();

@@ -28,7 +28,7 @@ pub struct ParkingPlan {
 
 impl ParkingPlan {
     /// Plays all recorded data into the cluster of `client`, as devices of a new district.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let garages = garages(&self.replay)?;
         let district = format!("parking-{}", wall_clock().as_second());
         let world = World::garages(&self.replay, &district)?;
@@ -44,7 +44,7 @@ impl ParkingPlan {
             until,
             step: WEEK,
         };
-        Box::pin(scene.play(client, Turn::Without, tell)).await?;
+        Box::pin(scene.play(client, Turn::Without, log)).await?;
 
         let own = own_errors(client, &district).await?;
         let others = AHEAD.map(|(minutes, _)| baselines(&garages, SignedDuration::from_mins(i64::from(minutes))));

@@ -29,7 +29,7 @@ pub(super) struct Playback<'a> {
     attributes: Vec<Vec<v1::Attribute>>,
     waiting: Vec<v1::Reading>,
     at: Timestamp,
-    told: Instant,
+    logged_at: Instant,
 }
 
 /// A device that [`Playback::open`] gives its name.
@@ -72,7 +72,7 @@ impl<'a> Playback<'a> {
             attributes,
             waiting: Vec::new(),
             at: Timestamp::UNIX_EPOCH,
-            told: Instant::now(),
+            logged_at: Instant::now(),
         })
     }
 
@@ -94,7 +94,7 @@ impl<'a> Playback<'a> {
     }
 
     /// Returns once the readings are stored.
-    pub(super) async fn send(&mut self, tell: &mut impl FnMut(&str)) -> anyhow::Result<()> {
+    pub(super) async fn send(&mut self, log: &mut impl FnMut(&str)) -> anyhow::Result<()> {
         for batch in std::mem::take(&mut self.waiting).chunks(self.stream.batch_readings_max() as usize) {
             self.stream.send(batch.to_vec()).await?;
         }
@@ -102,9 +102,9 @@ impl<'a> Playback<'a> {
         if totals.rejected > 0 {
             bail!(MeritError::NotPlayed { errors: totals.rejected, unanswered: 0 });
         }
-        if self.told.elapsed() >= NEWS_INTERVAL {
-            self.told = Instant::now();
-            tell(&format!("{}: {} readings", self.at, totals.stored));
+        if self.logged_at.elapsed() >= NEWS_INTERVAL {
+            self.logged_at = Instant::now();
+            log(&format!("{}: {} readings", self.at, totals.stored));
         }
         Ok(())
     }

@@ -35,14 +35,14 @@ pub struct SignalsPlan {
 
 impl SignalsPlan {
     /// Plays the town twice into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let now = wall_clock();
         let from = town_start(now) + TO_RUSH_HOUR;
         let mut metrics = WAITING.map(|(_, name)| Metric { name: name.to_owned(), unit: "s", values: Vec::new() });
         for (turn, way) in [(Turn::Without, "fixed"), (Turn::With, "adaptive")] {
             let scene = self.scene(from, format!("{}-{}-{way}", self.preset, now.as_second()));
             let districts = scene.districts.clone();
-            Box::pin(scene.play(client, turn, tell)).await?;
+            Box::pin(scene.play(client, turn, log)).await?;
             for (metric, (attribute, _)) in metrics.iter_mut().zip(WAITING) {
                 metric.values.push(settled(async || waiting(client, &districts, attribute).await).await?);
             }

@@ -32,7 +32,7 @@ pub struct TransformerPlan {
 
 impl TransformerPlan {
     /// Plays the days into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let (mut options, from) = (city(Preset::Village, self.seed), midnight(date(2025, 2, 3)));
         options.devices = Some(DEVICES);
         if !self.faults {
@@ -45,14 +45,14 @@ impl TransformerPlan {
         let mut alone = town(&options, kinds, from - DAY * 8, [from, until]);
         let services = [("grid", Transformer), ("buildings", Building), ("charging", EvCharger)];
         let mut steps = LockStep::begin(client, alone.clone(), &services, "automatic").await?;
-        steps.play(from - DAY, MINUTE * 60, tell).await?;
-        steps.play(from - DAY / 2, MINUTE * 15, tell).await?;
-        steps.play(from - MINUTE * 30, MINUTE * 5, tell).await?;
-        steps.play(from, MINUTE, tell).await?.take_utility_metrics();
+        steps.play(from - DAY, MINUTE * 60, log).await?;
+        steps.play(from - DAY / 2, MINUTE * 15, log).await?;
+        steps.play(from - MINUTE * 30, MINUTE * 5, log).await?;
+        steps.play(from, MINUTE, log).await?.take_utility_metrics();
         if self.faults {
             steps.watch_releases(&[Signal::BatteryPowerSetpoint, Signal::BuildingHeatPumpLimit]).await?;
         }
-        let with = steps.play(until, MINUTE, tell).await?.take_utility_metrics();
+        let with = steps.play(until, MINUTE, log).await?.take_utility_metrics();
         let charged = steps.end().await?.charging;
         let [_, without] = [from, until].map(|at| {
             alone.step(at, &mut Vec::new());

@@ -65,7 +65,7 @@ struct Copies<'a> {
 
 impl TrialsPlan {
     /// Plays the weeks into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let Self { town, seed, .. } = *self;
         let begin = midnight(self.from) + NOON;
         let start = begin - DAY * town.learning_days();
@@ -80,23 +80,23 @@ impl TrialsPlan {
         let plays = try_join_all(worlds.map(|world| town.begin(client, world))).await?;
         let mut copies = Copies { town, plays, at: start };
 
-        copies.play(begin - NOTICE, tell).await?;
+        copies.play(begin - NOTICE, log).await?;
         let trials = self.start_trials(client, &mut copies, &districts).await?;
-        copies.play(begin, tell).await?;
+        copies.play(begin, log).await?;
         let days = trials[0].days;
         let span = begin..begin + DAY * days.cast_signed();
         let before = copies.counted_gains().await?;
-        let steered = copies.measure(span.end, tell).await?;
+        let steered = copies.measure(span.end, log).await?;
         let after = copies.counted_gains().await?;
-        let gains = copies.await_results(client, &trials, tell).await?;
+        let gains = copies.await_results(client, &trials, log).await?;
         try_join_all(copies.plays.into_iter().map(LockStep::end)).await?;
 
-        tell("playing the previous control");
+        log("playing the previous control");
         let previous = previous_use(town, alone, &span);
         let mut metrics = Vec::new();
         for (Started { name, district, .. }, gain) in trials.iter().zip(gains) {
             let Some(gain) = gain else {
-                tell(&format!("{name} has no interval: see `kvarter trial show {name}`"));
+                log(&format!("{name} has no interval: see `kvarter trial show {name}`"));
                 continue;
             };
             let mut values = vec![previous[district], previous[district] - steered[district]];
@@ -156,29 +156,29 @@ impl TrialsPlan {
 }
 
 impl Copies<'_> {
-    async fn step(&mut self, tell: &mut impl FnMut(&str)) -> anyhow::Result<()> {
+    async fn step(&mut self, log: &mut impl FnMut(&str)) -> anyhow::Result<()> {
         let step = self.town.step();
         self.at += step;
         try_join_all(self.plays.iter_mut().map(|play| play.step(self.at, step))).await?;
         if self.at.as_second() % DAY.as_secs() == 0 {
-            tell(&format!("{:.0}", self.at));
+            log(&format!("{:.0}", self.at));
         }
         Ok(())
     }
 
-    async fn play(&mut self, until: Timestamp, tell: &mut impl FnMut(&str)) -> anyhow::Result<()> {
+    async fn play(&mut self, until: Timestamp, log: &mut impl FnMut(&str)) -> anyhow::Result<()> {
         while self.at < until {
-            self.step(tell).await?;
+            self.step(log).await?;
         }
         Ok(())
     }
 
     /// Plays on, and returns what the first copy uses meanwhile, by district.
-    async fn measure(&mut self, until: Timestamp, tell: &mut impl FnMut(&str)) -> anyhow::Result<BTreeMap<usize, f64>> {
+    async fn measure(&mut self, until: Timestamp, log: &mut impl FnMut(&str)) -> anyhow::Result<BTreeMap<usize, f64>> {
         let step = self.town.step();
         let mut meters = TrueMeters::new(self.town, self.plays[0].world_mut(), LockStep::position(self.at, step));
         while self.at < until {
-            self.step(tell).await?;
+            self.step(log).await?;
             meters.read(self.plays[0].world_mut(), LockStep::position(self.at, step));
         }
         Ok(meters.used)
@@ -203,14 +203,14 @@ impl Copies<'_> {
         &mut self,
         client: &Client,
         trials: &[Started],
-        tell: &mut impl FnMut(&str),
+        log: &mut impl FnMut(&str),
     ) -> anyhow::Result<Vec<Option<v1::TrialGain>>> {
         let give_up = self.at + RESULT_DELAY_MAX;
         let mut gains = Vec::new();
         for Started { name, .. } in trials {
             let mut trial = client.trial(name).await?;
             while trial.result.is_none() && self.at < give_up {
-                self.step(tell).await?;
+                self.step(log).await?;
                 trial = client.trial(name).await?;
             }
             let main = trial.plan.unwrap_or_default().main_measure;
@@ -240,7 +240,7 @@ pub async fn fast_forward(
     town: TrialTown,
     seed: u64,
     span: Range<Timestamp>,
-    tell: &mut impl FnMut(&str),
+    log: &mut impl FnMut(&str),
 ) -> anyhow::Result<()> {
     let mut world = town.world("town", seed, span.start);
     let names = world.district_names();
@@ -248,10 +248,10 @@ pub async fn fast_forward(
     let metered: Vec<&str> = metered.map(|district| names[district].as_str()).collect();
     let play = town.begin(client, world).await?;
     let meter = town.meter().kind().name();
-    tell(&format!("{} is automatic; twins of the kind {meter} measure it in {}", town.service(), metered.join(", ")));
+    log(&format!("{} is automatic; twins of the kind {meter} measure it in {}", town.service(), metered.join(", ")));
     let mut copies = Copies { town, plays: vec![play], at: span.start };
     while copies.at < span.end - town.step() {
-        copies.step(tell).await?;
+        copies.step(log).await?;
         if let Some(service) = &copies.plays[0].ahead {
             bail!(MeritError::PastEnded { service: service.short() });
         }

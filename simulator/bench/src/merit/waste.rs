@@ -80,7 +80,7 @@ impl Score {
 
 impl WastePlan {
     /// Plays the days into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let recorded = self.bins.as_deref().map(RecordedBins::load).transpose()?;
         let mut options = CityOptions { devices: Some(self.devices), ..city(Preset::Aarhus, self.seed) };
         if recorded.as_ref().is_some_and(RecordedBins::has_readings) {
@@ -89,7 +89,7 @@ impl WastePlan {
         let mut world = dispatch::town(options, &KINDS, moment(0, 0)).of_waste(recorded);
         let moments = (0..LEARNING_DAYS + self.days).flat_map(|day| LOOKS.map(|minute| moment(day, minute)));
         let moments: Vec<_> = moments.chain([moment(LEARNING_DAYS + self.days, LOOKS[0])]).collect();
-        let metrics = Box::pin(dispatch::play(client, &["waste"], world.clone(), &moments, tell)).await?;
+        let metrics = Box::pin(dispatch::play(client, &["waste"], world.clone(), &moments, log)).await?;
         let planned = self.score(&metrics.into_iter().step_by(LOOKS.len()).collect::<Vec<_>>());
         let (bins, mut plot) =
             (world.bins(), Plot::over("Distance and overflows", "hours of overflow a day", "km a day"));
@@ -98,7 +98,7 @@ impl WastePlan {
             let (mut low, mut high, mut tried) = (0.0, 2.0, Vec::new());
             for _ in 0..BISECTIONS {
                 let level = f64::midpoint(low, high);
-                tell(&format!("fixed rounds that come at {:.0} % of a bin", level * 100.0));
+                log(&format!("fixed rounds that come at {:.0} % of a bin", level * 100.0));
                 let score = self.fixed_rounds(world.clone(), &bins, intervals, level);
                 *if score.overflow_h < planned.overflow_h { &mut low } else { &mut high } = level;
                 tried.push((level, score));
@@ -110,7 +110,7 @@ impl WastePlan {
                 plot.line(&format!("rounds of {intervals:?} days"), tried.iter().map(|(_, it)| (it.overflow_h, it.km)));
         }
         for days in 1..=COMMON_DAYS_MAX {
-            tell(&format!("fixed rounds to all bins, {days} days apart"));
+            log(&format!("fixed rounds to all bins, {days} days apart"));
             let score = self.fixed_rounds(world.clone(), &bins, &[1, days], f64::INFINITY);
             rounds.push(score);
             if score.overflow_h > planned.overflow_h {

@@ -29,16 +29,16 @@ pub struct WaterPlan {
 
 impl WaterPlan {
     /// Plays the days into the cluster of `client`.
-    pub async fn run(&self, client: &Client, tell: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
+    pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
         let start = midnight(date(2025, 2, 1));
         let kinds = &[WaterTank, WaterPump, WaterGauge, ElectricityPrice];
         let mut alone = town(&city(Preset::Village, self.seed), kinds, start, [start; 2]);
         let mut steps = LockStep::begin(client, alone.clone(), &[(SERVICE, WaterTank)], "advise").await?;
         steps.watch_releases(&[Signal::WaterPumpRunning]).await?;
-        let advice_days = advise(&mut steps, start, tell).await?;
+        let advice_days = advise(&mut steps, start, log).await?;
         set(client, SERVICE, &alone.district_names(), &[mode("automatic")]).await?;
         let from = start + DAY * (advice_days + 1);
-        steps.play(from, STEP, tell).await?.take_utility_metrics();
+        steps.play(from, STEP, log).await?.take_utility_metrics();
         alone.drive(from);
         alone.take_utility_metrics();
         let before_eur = counted(&steps, "gainMoney").await?;
@@ -47,7 +47,7 @@ impl WaterPlan {
         for step in 0..DAY_STEPS * self.days {
             let begin = from + STEP * step;
             let is_expensive = is_expensive(self.seed, begin);
-            sums[0].add(&steps.play(begin + STEP, STEP, tell).await?.take_utility_metrics(), is_expensive);
+            sums[0].add(&steps.play(begin + STEP, STEP, log).await?.take_utility_metrics(), is_expensive);
             alone.drive(begin + STEP);
             sums[1].add(&alone.take_utility_metrics(), is_expensive);
         }
@@ -75,9 +75,9 @@ impl WaterPlan {
 }
 
 /// Plays whole days from `start` until no service is learning, and returns their number.
-async fn advise(steps: &mut LockStep<'_>, start: Timestamp, tell: &mut impl FnMut(&str)) -> anyhow::Result<i32> {
+async fn advise(steps: &mut LockStep<'_>, start: Timestamp, log: &mut impl FnMut(&str)) -> anyhow::Result<i32> {
     for days in 1..=ADVICE_DAYS_MAX {
-        steps.play(start + DAY * days, STEP, tell).await?;
+        steps.play(start + DAY * days, STEP, log).await?;
         if !steps.twins(SERVICE).await?.iter().any(is_learning) {
             return Ok(days);
         }

@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn use_is_told_for_each_second() {
+    fn use_is_reported_for_each_second() {
         let (s, kib) = (Duration::from_secs, 1_024);
         let used = Usage { cpu: s(3), resident_bytes: kib, anonymous_bytes: 0, written_bytes: 10 * kib };
         let usage = Usage { cpu: s(6), resident_bytes: 2 * kib, anonymous_bytes: 0, written_bytes: 14 * kib };
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_look_at_a_process_tells_nothing_yet() {
+    fn the_first_sample_of_a_process_gives_no_usage_yet() {
         let dir = tempfile::tempdir().unwrap();
         let cluster = LocalCluster::at(&dir.path().join(LocalCluster::FILE));
         cluster.write(&[NodeProcess { id: 1, pid: std::process::id(), ..NodeProcess::default() }]).unwrap();

@@ -33,7 +33,7 @@ pub(crate) struct LittleResult {
 pub(super) async fn measure(
     plan: &ScalePlan,
     dir: &Path,
-    tell: &mut impl FnMut(&str),
+    log: &mut impl FnMut(&str),
 ) -> anyhow::Result<Vec<LittleResult>> {
     let readings = plan.rates.0.iter().map(|&readings_per_s| (f64::from(readings_per_s), 0.0));
     let commands = plan.commands.0.iter().map(|&commands_per_s| (plan.rate, f64::from(commands_per_s)));
@@ -45,7 +45,7 @@ pub(super) async fn measure(
     let mut measured = Vec::new();
     for (readings_per_s, commands_per_s) in loads {
         let result = one(plan, &cluster, readings_per_s, commands_per_s).await?;
-        tell(&result.to_string());
+        log(&result.to_string());
         measured.push(result);
     }
     cluster.pause().await?;

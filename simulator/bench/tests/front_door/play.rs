@@ -98,7 +98,7 @@ async fn a_lamp_obeys_a_repeated_command_once_and_reports_its_new_level() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_play_in_steps_goes_as_far_as_it_is_led_and_tells_how_many_orders_came() {
+async fn a_play_in_steps_goes_as_far_as_it_is_led_and_reports_how_many_orders_came() {
     let (world, lamp, delivery) = town();
     let (city, _nodes, client) = StubCity::start(vec![], Some((lamp, delivery))).await;
     let mut play = Player::prepare(&client, world, OPTIONS).await.unwrap().in_steps();

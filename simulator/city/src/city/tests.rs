@@ -39,7 +39,7 @@ fn number(city: &mut SimulatedCity, signal: Signal, at: Timestamp) -> f64 {
     shown(city, signal, at).number().unwrap()
 }
 
-fn tell(city: &mut SimulatedCity, kind: SimulatedKind, action: &str, arguments: &[(&str, Argument)], at: Timestamp) {
+fn execute(city: &mut SimulatedCity, kind: SimulatedKind, action: &str, arguments: &[(&str, Argument)], at: Timestamp) {
     let mut readings = Vec::new();
     let device = city.plan.device(kind, 0);
     assert_eq!(city.execute(device, &order(action, arguments), at, &mut readings), Ok(Obedience::Prompt));
@@ -53,7 +53,7 @@ fn a_dimmed_lamp_draws_less_and_its_energy_rises_slower() {
         |city: &mut SimulatedCity, minutes| number(city, Signal::LuminaireLifetimePowerConsumption, after(minutes));
     let before = energy(&mut city, 60);
     let full = energy(&mut city, 120) - before;
-    tell(&mut city, SimulatedKind::Luminaire, "set_level", &[("level", Argument::Number(50.0))], after(60));
+    execute(&mut city, SimulatedKind::Luminaire, "set_level", &[("level", Argument::Number(50.0))], after(60));
     let dimmed = energy(&mut city, 120) - before;
     // Two watts are consumed at any level.
     let rating = number(&mut city, Signal::LuminairePowerRating, after(61));
@@ -67,7 +67,7 @@ fn an_open_feeder_darkens_its_lamps_and_lightens_its_cabinet() {
     let mut city = village(None);
     let before = number(&mut city, Signal::CabinetTotalActivePower, after(10));
     let open = [("feeder", Argument::Number(1.0)), ("closed", Argument::Boolean(false))];
-    tell(&mut city, SimulatedKind::Cabinet, "switch_feeder", &open, after(10));
+    execute(&mut city, SimulatedKind::Cabinet, "switch_feeder", &open, after(10));
     assert!(number(&mut city, Signal::LuminaireActivePower, after(11)).abs() < 1e-9);
     let open_share = number(&mut city, Signal::CabinetTotalActivePower, after(11)) / before;
     assert!((open_share - 0.75).abs() < 0.03, "{open_share}");
@@ -77,7 +77,7 @@ fn an_open_feeder_darkens_its_lamps_and_lightens_its_cabinet() {
 fn a_battery_empties_at_the_ordered_power_and_stops_at_the_end() {
     let mut city = village(None);
     let capacity = number(&mut city, Signal::BatteryCapacity, after(1));
-    tell(&mut city, SimulatedKind::Battery, "set_power", &[("power", Argument::Number(capacity / 4.0))], after(0));
+    execute(&mut city, SimulatedKind::Battery, "set_power", &[("power", Argument::Number(capacity / 4.0))], after(0));
     assert!((number(&mut city, Signal::BatteryStateOfCharge, after(60)) - 25.0).abs() < 0.1);
     assert!((number(&mut city, Signal::BatteryActivePower, after(60)) - capacity / 4.0).abs() < 1e-9);
     assert!(number(&mut city, Signal::BatteryActivePower, after(180)).abs() < 1e-9, "it is empty");
@@ -90,7 +90,7 @@ fn a_charger_s_load_follows_its_limit() {
         .find(|minute| number(&mut city, Signal::EvChargerPowerActiveImport, after(*minute)) > 3_000.0)
         .unwrap();
     let limit = [("limit", Argument::Number(1_500.0))];
-    tell(&mut city, SimulatedKind::EvCharger, "set_charging_limit", &limit, after(charging));
+    execute(&mut city, SimulatedKind::EvCharger, "set_charging_limit", &limit, after(charging));
     assert!((number(&mut city, Signal::EvChargerPowerActiveImport, after(charging)) - 1_500.0).abs() < 1e-9);
     let register = number(&mut city, Signal::EvChargerEnergyActiveImportRegister, after(charging));
     let later = number(&mut city, Signal::EvChargerEnergyActiveImportRegister, after(charging + 2));
@@ -100,7 +100,7 @@ fn a_charger_s_load_follows_its_limit() {
 #[test]
 fn a_building_follows_its_set_point_slowly() {
     let mut city = village(None);
-    tell(&mut city, SimulatedKind::Building, "set_temperature", &[("setpoint", Argument::Number(26.0))], after(0));
+    execute(&mut city, SimulatedKind::Building, "set_temperature", &[("setpoint", Argument::Number(26.0))], after(0));
     let [soon, late] = [10, 24 * 60].map(|minutes| number(&mut city, Signal::BuildingTemperature, after(minutes)));
     assert!(soon < 22.5 && late > 25.0, "{soon} {late}");
 }
@@ -108,10 +108,10 @@ fn a_building_follows_its_set_point_slowly() {
 #[test]
 fn a_closed_valve_a_curtailed_plant_and_an_open_meter_stand_still() {
     let mut city = village(None);
-    tell(&mut city, SimulatedKind::WaterMeter, "set_valve", &[("open", Argument::Boolean(false))], after(0));
-    tell(&mut city, SimulatedKind::Solar, "set_power_limit", &[("limit", Argument::Number(0.0))], after(0));
+    execute(&mut city, SimulatedKind::WaterMeter, "set_valve", &[("open", Argument::Boolean(false))], after(0));
+    execute(&mut city, SimulatedKind::Solar, "set_power_limit", &[("limit", Argument::Number(0.0))], after(0));
     let open = [("closed", Argument::Boolean(false))];
-    tell(&mut city, SimulatedKind::ElectricityMeter, "set_disconnector", &open, after(0));
+    execute(&mut city, SimulatedKind::ElectricityMeter, "set_disconnector", &open, after(0));
     for register in [
         Signal::WaterMeterWaterConsumption,
         Signal::SolarEnergyGenerated,
@@ -126,7 +126,7 @@ fn a_closed_valve_a_curtailed_plant_and_an_open_meter_stand_still() {
 fn a_garage_that_lets_no_car_in_empties() {
     let mut city = village(None);
     let noon = 11 * 60;
-    tell(&mut city, SimulatedKind::Garage, "set_sign", &[("status", Argument::Text("closed".to_owned()))], after(noon));
+    execute(&mut city, SimulatedKind::Garage, "set_sign", &[("status", Argument::Text("closed".to_owned()))], after(noon));
     let [soon, late] =
         [noon + 1, noon + 240].map(|minutes| number(&mut city, Signal::GarageOccupiedSpotNumber, after(minutes)));
     assert!(late < 0.2 * soon, "{soon} {late}");
@@ -246,7 +246,7 @@ fn a_pump_lowers_the_water_at_its_station_and_it_comes_back() {
     let cloudburst = scenario(&format!("{HEAD}rain_mm_h = 60.0\n")).unwrap();
     let (mut alone, mut pumped) = (village(Some(&cloudburst)), village(Some(&cloudburst)));
     let full = [("speed", Argument::Number(100.0))];
-    tell(&mut pumped, SimulatedKind::Pump, "set_speed", &full, after(10));
+    execute(&mut pumped, SimulatedKind::Pump, "set_speed", &full, after(10));
     let mut lower = |minutes| {
         let [alone, pumped] =
             [&mut alone, &mut pumped].map(|city| number(city, Signal::FloodLevelCurrentLevel, after(minutes)));
@@ -256,7 +256,7 @@ fn a_pump_lowers_the_water_at_its_station_and_it_comes_back() {
     assert!(before.abs() < 0.05 && soon < 0.1 && peak > 0.25, "{before} {soon} {peak}");
     assert!(number(&mut pumped, Signal::PumpFlow, after(60)) >= 200.0);
     assert!(number(&mut pumped, Signal::PumpActivePower, after(60)) > 1.0);
-    tell(&mut pumped, SimulatedKind::Pump, "set_speed", &[("speed", Argument::Number(0.0))], after(60));
+    execute(&mut pumped, SimulatedKind::Pump, "set_speed", &[("speed", Argument::Number(0.0))], after(60));
     let levels = [60, 600].map(|minutes| {
         number(&mut alone, Signal::FloodLevelCurrentLevel, after(minutes))
             - number(&mut pumped, Signal::FloodLevelCurrentLevel, after(minutes))
@@ -268,7 +268,7 @@ fn a_pump_lowers_the_water_at_its_station_and_it_comes_back() {
 #[test]
 fn a_pump_that_has_nothing_left_runs_dry() {
     let mut city = village(None);
-    tell(&mut city, SimulatedKind::Pump, "set_speed", &[("speed", Argument::Number(100.0))], after(0));
+    execute(&mut city, SimulatedKind::Pump, "set_speed", &[("speed", Argument::Number(100.0))], after(0));
     let dry = Signal::PumpStatus.choice("runningDry");
     let times: Vec<i64> = (0..96).map(|quarter| quarter * 15).collect();
     let is_dry = times.iter().filter(|minutes| Some(shown(&mut city, Signal::PumpStatus, after(**minutes))) == dry);

@@ -21,8 +21,8 @@ use layout::{LaneUse, layouts};
 const WARM_UP_S: i64 = 15 * 60;
 /// For how long and how often the lanes of the phases are told, seconds. Reports can get lost, so a change is told
 /// twice.
-const TOLD_S: i64 = 4;
-const TOLD_EVERY_S: i64 = 300;
+const REPORTED_FOR_S: i64 = 4;
+const REPORTED_EVERY_S: i64 = 300;
 
 /// The share of vehicles that are buses behind their timetable. Assumed.
 const LATE_BUSES: f64 = 0.005;
@@ -224,19 +224,19 @@ impl Traffic {
     /// full. `None` if that is known: it is told after a change, after the start, and every five minutes.
     pub(crate) fn phase_lanes(&self, signal: Ordinal) -> Option<Vec<String>> {
         let junction = &self.junctions[signal as usize];
-        let is_told = self.is_told(junction.changed_s);
-        is_told.then(|| junction.layout.phases.iter().map(|lanes| junction.digits(*lanes)).collect())
+        let is_reported = self.is_reported(junction.changed_s);
+        is_reported.then(|| junction.layout.phases.iter().map(|lanes| junction.digits(*lanes)).collect())
     }
 
     /// For each phase, its shortest green in seconds; `None` as above.
     pub(crate) fn greens_min_s(&self, signal: Ordinal) -> Option<&[i64]> {
-        self.is_told(self.start_s).then(|| &*self.junctions[signal as usize].layout.greens_min_s)
+        self.is_reported(self.start_s).then(|| &*self.junctions[signal as usize].layout.greens_min_s)
     }
 
     /// Whether what changed at this second is reported now.
-    fn is_told(&self, changed_s: i64) -> bool {
+    fn is_reported(&self, changed_s: i64) -> bool {
         let now_s = self.next_s - 1;
-        now_s - changed_s.max(self.start_s) < TOLD_S || now_s.rem_euclid(TOLD_EVERY_S) < TOLD_S
+        now_s - changed_s.max(self.start_s) < REPORTED_FOR_S || now_s.rem_euclid(REPORTED_EVERY_S) < REPORTED_FOR_S
     }
 
     /// Length of the fixed plan's cycle.

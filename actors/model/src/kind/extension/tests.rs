@@ -61,7 +61,7 @@ fn what_is_new_comes_in_and_what_operators_changed_stays() {
 }
 
 #[test]
-fn what_is_taken_stays_and_is_told_with_the_reason() {
+fn what_is_taken_stays_and_is_reported_with_the_reason() {
     let base = changed(&[]);
     let stored = changed(&[
         ("blocked]}", "blocked]}\n  - {number: 3, name: owner, type: text}"),

@@ -244,7 +244,7 @@ mod tests {
         let mut violations = Violations::default();
         let answers = vec![Answer::of_status("no certificate", Ok(()), &[]), Answer { what: "y", wrong: None }];
         judge(2, answers, &mut violations);
-        let told: Vec<_> = violations.first.iter().map(ToString::to_string).collect();
-        assert_eq!(told, ["node 2 did not refuse no certificate: accepted"]);
+        let messages: Vec<_> = violations.first.iter().map(ToString::to_string).collect();
+        assert_eq!(messages, ["node 2 did not refuse no certificate: accepted"]);
     }
 }

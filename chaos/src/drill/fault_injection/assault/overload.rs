@@ -48,7 +48,7 @@ fn factor_of_round(round: u32) -> u32 {
 
 /// Answers to the callers of the flood.
 #[derive(Clone, Copy, Debug, Default)]
-struct Told {
+struct CallCounts {
     served: u64,
     /// Refused with a time to retry.
     refused: u64,
@@ -88,21 +88,21 @@ async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<FaultOutcome> {
         flooded
     };
     let (flooded, peaks) = tokio::join!(flooding, watch_memory(ctx, &stop));
-    let told = callers.join_all().await.into_iter().fold(Told::default(), Told::and);
+    let calls = callers.join_all().await.into_iter().fold(CallCounts::default(), CallCounts::and);
     let flooded = flooded?;
 
-    let mut outcome = FaultOutcome { acts: told.served + told.refused + told.other, ..FaultOutcome::default() };
+    let mut outcome = FaultOutcome { acts: calls.served + calls.refused + calls.other, ..FaultOutcome::default() };
     let violations = &mut outcome.violations;
     let goodput = flooded.rate_per_s;
     if goodput < GOODPUT_MIN * capacity {
         violations
             .disturbed(format!("{factor} times as much: {goodput:.0} readings/s, {capacity:.0} went through before"));
     }
-    let must_tell = CALLS_PER_FACTOR * factor > QUEUE_MAX;
-    if (must_tell && told.refused == 0) || told.refused_bluntly > 0 {
+    let must_refuse = CALLS_PER_FACTOR * factor > QUEUE_MAX;
+    if (must_refuse && calls.refused == 0) || calls.refused_bluntly > 0 {
         violations.broken(format!(
             "callers were refused as overloaded {} times with a retry delay, {} times without",
-            told.refused, told.refused_bluntly
+            calls.refused, calls.refused_bluntly
         ));
     }
     let (mut growth_max, mut peak_max) = (0, 0);
@@ -123,9 +123,9 @@ async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<FaultOutcome> {
         ("p99 ms", flooded.latency.p99_ms),
         ("last answer s", flooded.elapsed_s),
         ("stream disconnects", flooded.disconnects as f64),
-        ("calls served", told.served as f64),
-        ("calls refused with RetryInfo", told.refused as f64),
-        ("calls that failed otherwise", told.other as f64),
+        ("calls served", calls.served as f64),
+        ("calls refused with RetryInfo", calls.refused as f64),
+        ("calls that failed otherwise", calls.other as f64),
         ("growth MB", growth_max as f64 / 1e6),
         ("peak MB", peak_max as f64 / 1e6),
     ]
@@ -158,7 +158,7 @@ async fn send(load: Load, time: Duration) -> anyhow::Result<LoadReport> {
 }
 
 /// Writes to one device from many callers that never retry.
-async fn call_in_flood(config: &ClientConfig, factor: u32, stop: &CancellationToken) -> anyhow::Result<JoinSet<Told>> {
+async fn call_in_flood(config: &ClientConfig, factor: u32, stop: &CancellationToken) -> anyhow::Result<JoinSet<CallCounts>> {
     let mut callers = JoinSet::new();
     for _ in 0..CLIENTS {
         let client = Client::connect(ClientConfig { attempts_max: 1, ..config.clone() }).await?;
@@ -169,36 +169,36 @@ async fn call_in_flood(config: &ClientConfig, factor: u32, stop: &CancellationTo
     Ok(callers)
 }
 
-async fn call_again_and_again(client: Client, number: u32, stop: CancellationToken) -> Told {
-    let mut told = Told::default();
+async fn call_again_and_again(client: Client, number: u32, stop: CancellationToken) -> CallCounts {
+    let mut calls = CallCounts::default();
     let setpoint = 5.0 + f64::from(number % 250) / 10.0;
     let request = setting(PATCHED, [("temperatureSetpoint", setpoint.into())]);
     while !stop.is_cancelled() {
         let pause = match client.patch_desired(request.clone()).await {
             Ok(_) => {
-                told.served += 1;
+                calls.served += 1;
                 Duration::ZERO
             }
             Err(ApiError::NotApplied { reason: Some(ErrorReason::Overloaded), retry_after: Some(after), .. }) => {
-                told.refused += 1;
+                calls.refused += 1;
                 after
             }
             Err(ApiError::NotApplied { reason: Some(ErrorReason::Overloaded), retry_after: None, .. }) => {
-                told.refused_bluntly += 1;
+                calls.refused_bluntly += 1;
                 LOOK_INTERVAL
             }
             Err(error) => {
                 tracing::debug!(%error, "a call of the flood failed");
-                told.other += 1;
+                calls.other += 1;
                 LOOK_INTERVAL
             }
         };
         stop.run_until_cancelled(sleep(pause)).await;
     }
-    told
+    calls
 }
 
-impl Told {
+impl CallCounts {
     fn and(self, other: Self) -> Self {
         Self {
             served: self.served + other.served,

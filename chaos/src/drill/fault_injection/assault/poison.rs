@@ -73,7 +73,7 @@ async fn administer(ctx: Context<'_>) -> anyhow::Result<FaultOutcome> {
     }
     // The next leader runs the device's code again.
     poisoned.report(WHOLESOME).await?;
-    poisoned.judge_untold(&mut violations);
+    poisoned.check_undelivered(&mut violations);
     ctx.judge_same_leaders(&leaders, &mut violations).await?;
 
     judge_ends(&history.issued, CommandState::Succeeded, &mut violations);
@@ -152,7 +152,7 @@ struct Poisoned {
     stream: GatewayStream,
     events: GatewayEvents,
     attribute: u32,
-    told: Vec<String>,
+    delivered: Vec<String>,
 }
 
 impl Poisoned {
@@ -163,7 +163,7 @@ impl Poisoned {
         let name: DeviceName = format!("{DISTRICT}/devices/{}poisoned", run.prefix()).parse()?;
         register(client, vec![device(name.as_str(), KIND)]).await?;
         let (stream, events, _) = open_attached(client, GatewayOptions::default(), &[name.to_string()]).await?;
-        Ok(Self { name, stream, events, attribute, told: Vec::new() })
+        Ok(Self { name, stream, events, attribute, delivered: Vec::new() })
     }
 
     /// Reports `temperature`, which must be stored.
@@ -188,7 +188,7 @@ impl Poisoned {
 
     fn note(&mut self, event: &GatewayEvent) {
         if let GatewayEvent::Command(delivery) = event {
-            self.told.push(delivery.id.clone());
+            self.delivered.push(delivery.id.clone());
         }
     }
 
@@ -203,11 +203,11 @@ impl Poisoned {
         Ok(())
     }
 
-    fn judge_untold(mut self, violations: &mut Violations) {
+    fn check_undelivered(mut self, violations: &mut Violations) {
         while let Some(event) = self.events.next_now() {
             self.note(&event);
         }
-        for id in self.told {
+        for id in self.delivered {
             violations.broken(format!("{}/commands/{id} was delivered", self.name));
         }
     }

@@ -41,7 +41,7 @@ struct Surveyor<'a> {
 struct Outcome {
     shown: String,
     /// It has a value, and not one from empty registers, which suit any encoding.
-    is_telling: bool,
+    is_conclusive: bool,
     /// Follows the attribute's name in a warning.
     doubt: Option<String>,
 }
@@ -100,7 +100,7 @@ impl Surveyor<'_> {
         let moved = self.map.neighbour(rule.slot).map(outcome);
         if let Some(doubt) = doubt {
             let remedy = |key: String, other: Option<&Outcome>| {
-                let sound = other.filter(|other| other.is_telling && other.doubt.is_none());
+                let sound = other.filter(|other| other.is_conclusive && other.doubt.is_none());
                 sound.map(|other| format!(". With `{key}`, it is {}", other.shown)).unwrap_or_default()
             };
             let by_order = remedy(format!("word_order: {word_order}"), reordered.as_ref());
@@ -113,7 +113,7 @@ impl Surveyor<'_> {
     }
 
     fn outcome(&self, rule: &Rule, attribute: Option<&Attribute>, is_last: bool) -> Outcome {
-        let without_value = |shown: &str, doubt| Outcome { shown: shown.to_owned(), is_telling: false, doubt };
+        let without_value = |shown: &str, doubt| Outcome { shown: shown.to_owned(), is_conclusive: false, doubt };
         let words = match &self.replies[&rule.slot.block()] {
             Ok(words) => words,
             Err(error) => return without_value(failure(error), Some(self.unread(rule.slot, error))),
@@ -138,7 +138,7 @@ impl Surveyor<'_> {
         let number = rule.slot.decode(content);
         if rule.slot.r#type.is_float() && number != 0.0 && !FLOAT_SIZES.contains(&number.abs()) {
             let doubt = Some(format!("is the float {number:.1e}, which is no measurement"));
-            return Outcome { shown: format!("{number:.1e}"), is_telling: true, doubt };
+            return Outcome { shown: format!("{number:.1e}"), is_conclusive: true, doubt };
         }
         let shown = with_unit(&value, unit);
         let has_empty_low_word = !rule.slot.r#type.is_float() && content != 0 && content.trailing_zeros() >= 16;
@@ -146,7 +146,7 @@ impl Surveyor<'_> {
             Some(bound) => Some(format!("is {shown}, which is {bound}: check `type`, `factor`, `unit` and `missing`")),
             None => has_empty_low_word.then(|| format!("is {shown}, and its low word is 0, which is rare")),
         };
-        Outcome { shown, is_telling: content != 0, doubt }
+        Outcome { shown, is_conclusive: content != 0, doubt }
     }
 
     fn unread(&self, slot: Slot, error: &LineError) -> String {

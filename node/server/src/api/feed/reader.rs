@@ -50,8 +50,8 @@ pub(crate) struct Reader<'a> {
     identities: Identities,
     cursor: Cursor,
     /// The cursor that the subscriber knows, and since when.
-    told: Cursor,
-    told_at: Instant,
+    sent_cursor: Cursor,
+    sent_at: Instant,
     /// Failures since entries were last passed on.
     failures: u32,
 }
@@ -66,8 +66,8 @@ impl<'a> Reader<'a> {
         messages: mpsc::Sender<FeedMessage>,
     ) -> Self {
         let identities = Identities::default();
-        let told_at = Instant::now();
-        Self { city, shard, filter, messages, identities, cursor, told: cursor, told_at, failures: 0 }
+        let sent_at = Instant::now();
+        Self { city, shard, filter, messages, identities, cursor, sent_cursor: cursor, sent_at, failures: 0 }
     }
 
     /// Sends existing and new facts after the cursor, until the subscription ends.
@@ -80,7 +80,7 @@ impl<'a> Reader<'a> {
         let mut catalog = self.city.catalog();
         let mut feed = self.city.feed(self.shard, self.cursor.after());
         loop {
-            let tell_at = self.told_at + CURSOR_INTERVAL;
+            let send_at = self.sent_at + CURSOR_INTERVAL;
             tokio::select! {
                 entries = feed.next() => match entries {
                     Ok(entries) => {
@@ -102,7 +102,7 @@ impl<'a> Reader<'a> {
                     Err(failure) => feed = self.reopen(&failure).await?,
                 },
                 () = partition_check::cut_off(self.city, self.shard) => return Err(Some(status::no_replica(self.shard))),
-                () = sleep_until(tell_at), if self.told != self.cursor => self.send(self.bare_message()).await?,
+                () = sleep_until(send_at), if self.sent_cursor != self.cursor => self.send(self.bare_message()).await?,
             }
         }
     }
@@ -224,11 +224,11 @@ impl<'a> Reader<'a> {
     }
 
     async fn send(&mut self, message: FeedMessage) -> Result<(), End> {
-        let told = message.next.map_or(self.told, |next| Cursor::from_public(&next));
+        let sent_cursor = message.next.map_or(self.sent_cursor, |next| Cursor::from_public(&next));
         match timeout(SLOW_WAIT, self.messages.send(message)).await {
             Ok(Ok(())) => {
-                self.told = told;
-                self.told_at = Instant::now();
+                self.sent_cursor = sent_cursor;
+                self.sent_at = Instant::now();
                 Ok(())
             }
             Ok(Err(_)) => Err(None),

@@ -81,11 +81,11 @@ impl StreamContext {
     /// Sends a delivery for the device under `alias` to the client.
     pub(crate) fn deliver(&mut self, shard: ShardId, epoch: u64, alias: u32, delivery: message::Delivery) {
         let message = match delivery.delivery {
-            Some(message::delivery::Delivery::Command(told)) => {
-                Message::Command(command::delivery(told, alias, shard, epoch))
+            Some(message::delivery::Delivery::Command(payload)) => {
+                Message::Command(command::delivery(payload, alias, shard, epoch))
             }
-            Some(message::delivery::Delivery::Desired(told)) => {
-                Message::Desired(command::desired(told, alias, shard, epoch))
+            Some(message::delivery::Delivery::Desired(payload)) => {
+                Message::Desired(command::desired(payload, alias, shard, epoch))
             }
             Some(message::delivery::Delivery::MovedTo(_)) | None => return,
         };

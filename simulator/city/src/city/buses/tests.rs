@@ -52,7 +52,7 @@ fn it_does_not_matter_how_often_one_looks() {
 }
 
 #[test]
-fn a_bus_does_not_leave_before_the_time_that_it_is_told() {
+fn a_bus_does_not_leave_before_its_commanded_time() {
     let mut town = town();
     town.drive_buses(at(8.0));
     let visit = *town.buses.current(0);

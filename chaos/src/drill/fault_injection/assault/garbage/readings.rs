@@ -56,13 +56,13 @@ pub(super) async fn send(client: &Client, address: &str) -> anyhow::Result<Vec<A
     stream.close(ANSWER_MAX).await;
     for (index, (what, .., expected)) in (0..).zip(inputs) {
         let found = acknowledged.readings.iter().find(|reading| reading.index == index);
-        let told = found.map(|reading| (reading.outcome, reading.rejection));
-        let is_right = match (told, expected) {
+        let actual = found.map(|reading| (reading.outcome, reading.rejection));
+        let is_right = match (actual, expected) {
             (Some((ReadingOutcome::Rejected, reason)), Some(expected)) => reason == expected,
             (Some((outcome, _)), None) => outcome != ReadingOutcome::Rejected,
             _ => false,
         };
-        answers.push(Answer { what, wrong: (!is_right).then(|| format!("{told:?}")) });
+        answers.push(Answer { what, wrong: (!is_right).then(|| format!("{actual:?}")) });
     }
     Ok(answers)
 }

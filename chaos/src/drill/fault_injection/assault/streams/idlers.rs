@@ -98,7 +98,7 @@ async fn read_too_slowly(api: &Channel) -> anyhow::Result<Result<Vec<Position>, 
     };
     match timeout(READING_MAX, reading).await {
         Ok(Err(status)) if status.code() == Code::Aborted => Ok(Ok(cursors.into_values().collect())),
-        told => Ok(Err(format!("{told:?}"))),
+        other => Ok(Err(format!("{other:?}"))),
     }
 }
 
