@@ -21,7 +21,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
-use crate::drill::say;
+use crate::drill::log;
 use crate::journal::{Journal, Undo};
 use crate::run_directory::RunDirectory;
 use crate::script::{BUILT_IN, Script};
@@ -123,7 +123,7 @@ pub fn run() -> ExitCode {
     match cli.run() {
         Ok(code) => code,
         Err(error) => {
-            say(format_args!("error: {error:#}"));
+            log(format_args!("error: {error:#}"));
             ExitCode::FAILURE
         }
     }
@@ -171,11 +171,11 @@ async fn heal(cluster_file: &Path) -> anyhow::Result<ExitCode> {
         results.push(directory.close().await);
     }
     let undone: Vec<_> = results.iter().flatten().flatten().collect();
-    undone.iter().for_each(|undo| say(format_args!("done: {undo}")));
+    undone.iter().for_each(|undo| log(format_args!("done: {undo}")));
     let faults = undone.iter().filter(|undo| !matches!(undo, Undo::RemoveDevices { .. })).count();
     writeln!(std::io::stdout(), "{faults} {} undone", if faults == 1 { "fault was" } else { "faults were" })?;
     let errors: Vec<_> = results.into_iter().filter_map(Result::err).collect();
-    errors.iter().for_each(|error| say(format_args!("error: {error:#}")));
+    errors.iter().for_each(|error| log(format_args!("error: {error:#}")));
     Ok(if errors.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
@@ -189,7 +189,7 @@ async fn interruptible<T>(work: impl AsyncFnOnce(&CancellationToken) -> anyhow::
             () = stop => {}
             _ = hangups.recv() => {}
         }
-        say("stopping: faults are undone and promises checked; another Ctrl-C ends at once");
+        log("stopping: faults are undone and promises checked; another Ctrl-C ends at once");
         interrupt.cancel();
         // Wrappers such as `timeout` send their signal twice.
         tokio::time::sleep(std::time::Duration::from_secs(1)).await;

@@ -39,7 +39,7 @@ use crate::report::{Outcome, Report};
 use crate::script::{Script, Step};
 use crate::target::Target;
 use conductor::conduct;
-pub(crate) use console::say;
+pub(crate) use console::log;
 pub(crate) use edge::{EdgeDrill, EdgeReport, EdgeRound};
 pub(crate) use gateway::{RULES, Rule, Testbed, check_gateway};
 pub(crate) use health::until;

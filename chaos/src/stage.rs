@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_says_what_it_lacks() {
+    fn a_host_reports_what_it_lacks() {
         let tools = ["mount", "xfs_io"];
         assert_eq!(unable(false, &tools, |_| true).as_deref(), Some("it needs root"));
         let without = |tool: &str| tool != "xfs_io";
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn what_can_not_be_removed_is_said_and_what_was_not_made_is_nothing() {
+    fn what_can_not_be_removed_is_reported_and_what_was_not_made_is_nothing() {
         let data = tempfile::tempdir().unwrap();
         let launcher = data.path().join(LAUNCHER);
         remove_if_there(&launcher).unwrap();

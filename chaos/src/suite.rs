@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn every_row_says_how_and_with_what_outcome() {
+    fn every_row_shows_how_and_with_what_outcome() {
         let suite = suite([ran(true), skipped()]);
         let text = suite.to_string();
         assert!(text.contains("skipped: it needs root") && text.ends_with("PASSED in 9 s"), "{text}");

@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_tool_that_fails_says_why() {
+    async fn a_tool_that_fails_explains_why() {
         let failed = run(Command::new("sh").args(["-c", "echo busy >&2; exit 3"])).await.unwrap_err().to_string();
         assert_eq!(failed, "sh -c echo busy >&2; exit 3: busy (exit status: 3)");
         assert!(!is_installed("no-such-tool") && is_installed("sh"));

@@ -116,7 +116,7 @@ impl BackupArguments {
         json["states"] = added.states.into();
         json["new_bytes"] = added.bytes.into();
         json["notes"] = notes.into();
-        output.say(&json, text)?;
+        output.print(&json, text)?;
         Ok(if has_failed_part { ExitCode::FAILURE } else { ExitCode::SUCCESS })
     }
 }
@@ -205,7 +205,7 @@ impl CheckBackupArguments {
         json["shards"] = json!(recovery.shards());
         json["notes"] = json!(notes);
         notes.push(contents.to_string());
-        Output::new(self.json).say(&json, notes.join("\n"))?;
+        Output::new(self.json).print(&json, notes.join("\n"))?;
         let fails = recovery.has_failures() || (self.complete && !contents.missing_parts().is_empty());
         Ok(if fails { ExitCode::FAILURE } else { ExitCode::SUCCESS })
     }

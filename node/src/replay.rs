@@ -114,7 +114,7 @@ impl ReplayArguments {
         let written: Vec<String> = self.outputs().map(|path| path.display().to_string()).collect();
         let mut json = outcome.to_json();
         json["written"] = written.clone().into();
-        Output::new(self.json).say(&json, format!("{outcome}\nwrote {}", written.join(", ")))?;
+        Output::new(self.json).print(&json, format!("{outcome}\nwrote {}", written.join(", ")))?;
         Ok(ExitCode::SUCCESS)
     }
 

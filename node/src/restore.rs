@@ -155,16 +155,16 @@ impl RestoreArguments {
         }
         recovery.verify_state().await?;
         let planned = recovery.contents();
-        self.say(&planned)?;
-        self.say(format_args!("Lost: what happened after {}, and the feed.", time(planned.time_us)))?;
+        self.print(&planned)?;
+        self.print(format_args!("Lost: what happened after {}, and the feed.", time(planned.time_us)))?;
         let notes = recovery.notes();
-        notes.iter().try_for_each(|note| self.say(note))?;
+        notes.iter().try_for_each(|note| self.print(note))?;
         let filled = if self.dry_run { Vec::new() } else { self.fill(&mut recovery, cleans, &ports).await? };
-        recovery.notes().iter().skip(notes.len()).try_for_each(|note| self.say(note))?;
+        recovery.notes().iter().skip(notes.len()).try_for_each(|note| self.print(note))?;
 
         let contents = recovery.contents();
         if contents.missing_parts().iter().any(|part| !planned.missing_parts().contains(part)) {
-            self.say(format_args!("\nSome files could not be restored:\n{contents}"))?;
+            self.print(format_args!("\nSome files could not be restored:\n{contents}"))?;
         }
         if self.json {
             let mut json = contents_json(&contents);
@@ -196,11 +196,11 @@ impl RestoreArguments {
             recovery.check_portal_store(store, self.replace).await?;
         }
 
-        self.say("")?;
+        self.print("")?;
         let mut filled = Vec::new();
         if let Some(directory) = &self.settings_to {
             recovery.fill_settings(directory).await?;
-            self.say(format_args!("wrote the settings below {}, with their whole paths", directory.display()))?;
+            self.print(format_args!("wrote the settings below {}, with their whole paths", directory.display()))?;
             filled.push(directory.display().to_string());
         }
         if let Some(home) = &home {
@@ -212,21 +212,21 @@ impl RestoreArguments {
             let replaced = replaced.map(|aside| {
                 format!("; what it had, such as reports that citizens sent to it, is only in {}", aside.display())
             });
-            self.say(format_args!("filled {}{}", data_dir.display(), replaced.unwrap_or_default()))?;
+            self.print(format_args!("filled {}{}", data_dir.display(), replaced.unwrap_or_default()))?;
             filled.push(data_dir.display().to_string());
         }
         if let Some(store) = &store {
             recovery.fill_portal_store(store).await?;
-            self.say(format_args!("filled the portal's store {store}"))?;
+            self.print(format_args!("filled the portal's store {store}"))?;
             filled.push(store.clone());
         }
         remarks.dedup();
-        remarks.iter().try_for_each(|remark| self.say(remark))?;
-        self.say_next_steps(recovery, store.as_deref())?;
+        remarks.iter().try_for_each(|remark| self.print(remark))?;
+        self.print_next_steps(recovery, store.as_deref())?;
         Ok(filled)
     }
 
-    fn say_next_steps(&self, recovery: &Recovery, store: Option<&str>) -> std::io::Result<()> {
+    fn print_next_steps(&self, recovery: &Recovery, store: Option<&str>) -> std::io::Result<()> {
         let mut steps = Vec::new();
         if store.is_none() && recovery.has_portal_files() {
             steps.push("Where the portal runs, restore its store with --portal-store.".to_owned());
@@ -247,11 +247,11 @@ impl RestoreArguments {
         if !self.rehearse && (self.data.is_some() || !self.config.is_empty()) {
             steps.push("Check the state. No device is steered until you run `kvarter restore confirm`.".to_owned());
         }
-        steps.iter().try_for_each(|step| self.say(format_args!("next: {step}")))
+        steps.iter().try_for_each(|step| self.print(format_args!("next: {step}")))
     }
 
     /// Beside JSON, on standard error.
-    fn say(&self, line: impl std::fmt::Display) -> std::io::Result<()> {
+    fn print(&self, line: impl std::fmt::Display) -> std::io::Result<()> {
         if self.json { writeln!(std::io::stderr(), "{line}") } else { writeln!(std::io::stdout(), "{line}") }
     }
 }

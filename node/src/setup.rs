@@ -80,8 +80,8 @@ pub(crate) struct SetupArguments {
 
 impl SetupArguments {
     pub(crate) fn run(&self, languages: &Source) -> anyhow::Result<ExitCode> {
-        let said = self.write(languages)?;
-        writeln!(std::io::stdout(), "\n{said}")?;
+        let summary = self.write(languages)?;
+        writeln!(std::io::stdout(), "\n{summary}")?;
         Ok(ExitCode::SUCCESS)
     }
 

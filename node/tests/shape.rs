@@ -206,7 +206,7 @@ fn the_portal_includes_no_file_of_the_page() {
 }
 
 #[test]
-fn every_file_says_what_it_is() {
+fn every_file_has_a_module_comment() {
     for file in sources() {
         let text = std::fs::read_to_string(&file).unwrap();
         let opening = text.lines().next().and_then(|line| line.strip_prefix("//!"));

@@ -97,8 +97,8 @@ fn read(file: &Path) -> Result<Kind, String> {
     let text = fs::read_to_string(file).map_err(|error| format!("{}: {error}", file.display()))?;
     let mut kind = Kind { name: String::new(), attributes: Vec::new() };
     let mut section = "";
-    let is_said = |(_, line): &(u32, &str)| !line.trim().is_empty() && !line.trim_start().starts_with('#');
-    for (number, line) in (1..).zip(text.lines()).filter(is_said) {
+    let has_content = |(_, line): &(u32, &str)| !line.trim().is_empty() && !line.trim_start().starts_with('#');
+    for (number, line) in (1..).zip(text.lines()).filter(has_content) {
         let unknown = || format!("{}:{number}: this is not known to {}: {line}", file.display(), file!());
         let Some((key, value)) = line.split_once(':') else { continue };
         let value = value.trim();

@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_name_says_what_is_wrong() {
+    fn a_wrong_name_explains_what_is_wrong() {
         let error = "districts/a/devices/Lamp".parse::<DeviceName>().unwrap_err();
         assert_eq!(
             error.to_string(),

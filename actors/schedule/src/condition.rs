@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_condition_says_what_is_wrong() {
+    fn a_wrong_condition_explains_what_is_wrong() {
         let kind = Kind::from_yaml(GAUGE).unwrap();
         for (condition, fault) in [
             ("level > 1", "a condition is"),

@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn the_forecast_of_a_frozen_sensor_starts_from_when_it_froze_and_does_not_say_full() {
+    fn the_forecast_of_a_frozen_sensor_starts_from_when_it_froze_and_does_not_predict_full() {
         let mut street = street();
         for hour in 0..14 * 24 {
             report(&mut street, f64::from(hour.min(10 * 24) % 96) / 120.0);

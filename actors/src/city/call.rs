@@ -144,7 +144,7 @@ impl Inner {
             match attempt {
                 Attempt::Again(back, reason) => (request, failure) = (back, reason),
                 Attempt::Done(outcome) => {
-                    let is_answered = !matches!(&outcome, Err(said) if said.reason() == FailureReason::Unknown);
+                    let is_answered = !matches!(&outcome, Err(error) if error.reason() == FailureReason::Unknown);
                     if is_for_leader && is_answered {
                         forwarding.answered_by(node);
                     }
@@ -277,11 +277,11 @@ impl Inner {
         let mut kept = Vec::new();
         for answer in answers {
             match answer {
-                Ok(Reply::FeedRead(message::FeedRead { bounds: Some(said), .. })) => {
-                    kept.push(FeedBounds { first: LogIndex(said.first), applied: LogIndex(said.applied) });
+                Ok(Reply::FeedRead(message::FeedRead { bounds: Some(bounds), .. })) => {
+                    kept.push(FeedBounds { first: LogIndex(bounds.first), applied: LogIndex(bounds.applied) });
                 }
                 Ok(_) => {}
-                Err(said) => failure = Failure { reason: FailureReason::NotLeader.into(), ..said },
+                Err(error) => failure = Failure { reason: FailureReason::NotLeader.into(), ..error },
             }
         }
         FeedBounds::joined(kept).ok_or(failure)
@@ -329,10 +329,10 @@ impl Inner {
             match outcome_of(read_feed(&handle, read, deadline).await) {
                 Ok(Reply::FeedRead(answer)) => return Ok(answer),
                 Ok(_) => unreachable!("a feed is answered as a feed"),
-                Err(said) if said.reason() == FailureReason::Gone => (gone, lacking) = (Some(said), 1),
+                Err(error) if error.reason() == FailureReason::Gone => (gone, lacking) = (Some(error), 1),
                 Err(_) if handle.applied().0 < read.after => lacking = 1,
-                Err(said) => {
-                    failure = said;
+                Err(error) => {
+                    failure = error;
                     unheard.push(self.cluster.node());
                 }
             }
@@ -340,13 +340,13 @@ impl Inner {
         for node in self.other_replicas(shard) {
             match self.ask_feed(node, shard, read, deadline).await {
                 Attempt::Done(Ok(Reply::FeedRead(answer))) => return Ok(answer),
-                Attempt::Done(Err(said)) if said.reason() == FailureReason::Gone => {
-                    gone = Some(said);
+                Attempt::Done(Err(error)) if error.reason() == FailureReason::Gone => {
+                    gone = Some(error);
                     lacking += 1;
                 }
                 Attempt::Done(Ok(_)) => unheard.push(node),
-                Attempt::Done(Err(said)) | Attempt::Again(_, said) => {
-                    failure = Failure { reason: FailureReason::NotLeader.into(), ..said };
+                Attempt::Done(Err(error)) | Attempt::Again(_, error) => {
+                    failure = Failure { reason: FailureReason::NotLeader.into(), ..error };
                     unheard.push(node);
                 }
             }

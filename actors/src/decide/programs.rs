@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kvarter_control::{REASON, StoredReason, reason_as_advice};
 
 use crate::decide::releases::held_by;
-use crate::decide::services::{Metrics, Said, metric};
+use crate::decide::services::{Metrics, StepValue, metric};
 use crate::decide::{Decider, accept_desired};
 use crate::kind::{Attribute, Kind};
 use crate::message::{self, Failure, FailureReason, ServiceProgram, fact};
@@ -67,10 +67,10 @@ impl Decider<'_> {
         &self,
         service: &Kind,
         released: impl Iterator<Item = &'n str>,
-        said: &mut Vec<Said>,
+        reported: &mut Vec<StepValue>,
     ) {
         let general = format!("{}.released", service.name);
-        let explained: BTreeSet<_> = said.iter().map(|(device, number, _)| (*device, *number)).collect();
+        let explained: BTreeSet<_> = reported.iter().map(|(device, number, _)| (*device, *number)).collect();
         for twin in released.filter_map(|name| self.scratch.device_named(name)) {
             let Some(reason) = self.catalog.kind(twin.kind()).and_then(|kind| kind.attribute_named(REASON)) else {
                 continue;
@@ -79,14 +79,14 @@ impl Decider<'_> {
             if last.is_some_and(|last| last.service == service.name)
                 && !explained.contains(&(twin.number(), reason.number))
             {
-                said.push((twin.number(), reason.number, general.as_str().into()));
+                reported.push((twin.number(), reason.number, general.as_str().into()));
             }
         }
     }
 
     /// Marks the reasons among `said` as advice.
-    pub(super) fn mark_advice(&self, said: &mut [Said]) {
-        for (device, number, value) in said {
+    pub(super) fn mark_advice(&self, reported: &mut [StepValue]) {
+        for (device, number, value) in reported {
             if self.is_reason(*device, *number)
                 && let Some(reason) = value.text()
             {
@@ -100,12 +100,12 @@ impl Decider<'_> {
         &self,
         step: &message::StepService,
         refused: &[message::RefusedPart],
-        said: &mut Vec<Said>,
+        reported: &mut Vec<StepValue>,
     ) {
         let invalid =
             refused.iter().filter(|part| !part.transient).filter_map(|part| step.wishes.get(part.place as usize));
         let devices: BTreeSet<_> = invalid.filter_map(|patch| self.scratch.find(&patch.name)).collect();
-        said.retain(|(device, number, _)| !(devices.contains(device) && self.is_reason(*device, *number)));
+        reported.retain(|(device, number, _)| !(devices.contains(device) && self.is_reason(*device, *number)));
     }
 
     fn is_reason(&self, device: DeviceNumber, number: AttributeNumber) -> bool {

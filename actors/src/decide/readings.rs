@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kvarter_access::{Permission, Rights};
 
 use crate::decide::plausibility::{Candidate, Checked};
-use crate::decide::services::Said;
+use crate::decide::services::StepValue;
 use crate::decide::streams::{stream_id, stream_superseded, stream_unknown};
 use crate::decide::touched::Latest;
 use crate::decide::{Decider, PanicIsolation, THIS_ENTRY};
@@ -166,12 +166,12 @@ impl Decider<'_> {
     }
 
     /// Stores new values that a service derived for twins, as if they had reported them.
-    pub(super) fn record_derived(&mut self, said: &[(DeviceNumber, AttributeNumber, Value)], observed_us: i64) {
+    pub(super) fn record_derived(&mut self, reported: &[(DeviceNumber, AttributeNumber, Value)], observed_us: i64) {
         // Services observe nothing in the future, and have no time before their first fact.
         let observed_us = observed_us.clamp(CLOCK_MIN_US, self.now.0.max(CLOCK_MIN_US));
         let mut accepted = message::Readings { base_us: observed_us, ..Default::default() };
         let mut marks = Vec::new();
-        for (device, attribute, value) in said {
+        for (device, attribute, value) in reported {
             let (value, known) = (value.as_ref(), self.latest(*device, *attribute));
             if known.map_or(value == ValueRef::Text(""), |(_, fingerprint)| fingerprint == value.fingerprint()) {
                 continue;
@@ -189,7 +189,7 @@ impl Decider<'_> {
     }
 
     /// Lets the gains among a service's `metrics` begin at 0 if they are new, since history counts from the first value.
-    pub(super) fn begin_gains(&mut self, service: DeviceNumber, kind: &Kind, metrics: &[Said], observed_us: i64) {
+    pub(super) fn begin_gains(&mut self, service: DeviceNumber, kind: &Kind, metrics: &[StepValue], observed_us: i64) {
         let names = [GAIN_METRICS, POSSIBLE_GAIN_METRICS].into_iter().flatten();
         let mut zeros = Vec::new();
         for gain in names.filter_map(|name| kind.attribute_named(name)) {

@@ -27,7 +27,7 @@ pub const STEP_PARTS_MAX: usize = 20_000;
 pub(crate) const SERVICE_GONE_US: i64 = 60 * 1_000_000;
 
 /// A reported or derived value.
-pub(super) type Said = (DeviceNumber, AttributeNumber, Value);
+pub(super) type StepValue = (DeviceNumber, AttributeNumber, Value);
 
 /// The values that a step gives the twin of its service.
 pub(super) type Metrics = Vec<(AttributeNumber, Value)>;
@@ -50,7 +50,7 @@ impl Decider<'_> {
         }
         check_size(step)?;
         let mut metrics = values_of(&kind, &step.figures, "figures", |_| true)?;
-        let (mut said, unknown) = self.derived(step)?;
+        let (mut reported, unknown) = self.derived(step)?;
         let number = self.service_twin(step, &kind)?;
         let mode = setting::mode(&kind, self.scratch.device(number));
         let is_guarded =
@@ -59,9 +59,9 @@ impl Decider<'_> {
             if is_guarded { Guard::new(&self.scratch, self.catalog, &kind, step, mode) } else { Guard::default() };
         if let Some(program) = &mut program {
             programs::advance(program, step, &kind, &mut metrics);
-            self.explain_releases(&kind, guard.released(), &mut said);
+            self.explain_releases(&kind, guard.released(), &mut reported);
             if mode != Mode::Automatic {
-                self.mark_advice(&mut said);
+                self.mark_advice(&mut reported);
             }
         }
         let has_program = program.is_some();
@@ -88,7 +88,7 @@ impl Decider<'_> {
         refused.extend(unknown);
         let complaint = self.judge_refused(step, &mut refused);
         if has_program {
-            self.drop_refused_reasons(step, &refused, &mut said);
+            self.drop_refused_reasons(step, &refused, &mut reported);
         }
         if has_program && !kind.baseline.is_empty() {
             self.count_gains(step, &kind, mode, &self.effect_of(step, &refused), &mut metrics);
@@ -103,12 +103,12 @@ impl Decider<'_> {
         }
         metrics.extend(self.problem(step, &kind));
         guard.explain(&mut metrics);
-        self.finish_trials(&said);
-        said.extend(metrics.into_iter().map(|(attribute, value)| (number, attribute, value)));
+        self.finish_trials(&reported);
+        reported.extend(metrics.into_iter().map(|(attribute, value)| (number, attribute, value)));
         if !kind.baseline.is_empty() {
-            self.begin_gains(number, &kind, &said, step.observed_us);
+            self.begin_gains(number, &kind, &reported, step.observed_us);
         }
-        self.record_derived(&said, step.observed_us);
+        self.record_derived(&reported, step.observed_us);
         Ok(Reply::ServiceStepTaken(message::ServiceStepTaken { steered, refused, step: step_number }))
     }
 
@@ -153,9 +153,9 @@ impl Decider<'_> {
             self.store_program(&step.name, None);
         }
         let mode = setting::mode(kind, self.scratch.device(number));
-        let mut said = vec![(number, crate::kind::MODE_NUMBER, Value::Text(mode.name().into()))];
-        said.extend(self.problem(step, kind).map(|(attribute, value)| (number, attribute, value)));
-        self.record_derived(&said, self.now.0);
+        let mut reported = vec![(number, crate::kind::MODE_NUMBER, Value::Text(mode.name().into()))];
+        reported.extend(self.problem(step, kind).map(|(attribute, value)| (number, attribute, value)));
+        self.record_derived(&reported, self.now.0);
         Ok(Reply::ServiceStepTaken(message::ServiceStepTaken::default()))
     }
 
@@ -167,8 +167,8 @@ impl Decider<'_> {
     }
 
     /// The derived values for devices, and refusals for the devices that do not exist.
-    fn derived(&self, step: &message::StepService) -> Result<(Vec<Said>, Vec<message::RefusedPart>), Failure> {
-        let (mut said, mut unknown) = (Vec::new(), Vec::new());
+    fn derived(&self, step: &message::StepService) -> Result<(Vec<StepValue>, Vec<message::RefusedPart>), Failure> {
+        let (mut reported, mut unknown) = (Vec::new(), Vec::new());
         for (place, about) in (step.wishes.len() + step.commands.len() + step.records.len()..).zip(&step.derived) {
             let Some(device) = self.scratch.device_named(&about.name) else {
                 unknown.push(refused_part(place, "", Failure::device_not_found(&about.name)));
@@ -177,13 +177,13 @@ impl Decider<'_> {
             let kind = self.kind_of(device)?;
             self.check_may_derive(step, kind)?;
             if kind.is_trial() {
-                said.extend(trials::reported(step, device, kind, &about.figures)?);
+                reported.extend(trials::reported(step, device, kind, &about.figures)?);
                 continue;
             }
             let values = values_of(kind, &about.figures, "derived", |attribute| attribute.derived)?;
-            said.extend(values.into_iter().map(|(attribute, value)| (device.number(), attribute, value)));
+            reported.extend(values.into_iter().map(|(attribute, value)| (device.number(), attribute, value)));
         }
-        Ok((said, unknown))
+        Ok((reported, unknown))
     }
 
     /// Marks refusals that are not the service's error, and returns the rest as text for its twin.

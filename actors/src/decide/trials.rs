@@ -5,7 +5,7 @@ use kvarter_control::kinds::trial::{RESULT, STATUS, Status};
 
 use crate::authorization::forbidden;
 use crate::decide::Decider;
-use crate::decide::services::{Said, values_of};
+use crate::decide::services::{StepValue, values_of};
 use crate::message::{self, Failure};
 use crate::state::desired_values::DesiredValue;
 use crate::{Class, Kind, Priority, TwinRef, trials};
@@ -16,7 +16,7 @@ pub(super) fn reported(
     record: TwinRef<'_>,
     kind: &Kind,
     values: &[message::NamedValue],
-) -> Result<Vec<Said>, Failure> {
+) -> Result<Vec<StepValue>, Failure> {
     if !trials::is_of(record, &step.name) {
         return Err(forbidden("only the service of a trial reports its blocks and its result"));
     }
@@ -29,8 +29,8 @@ pub(super) fn reported(
 
 impl Decider<'_> {
     /// Closes the trials that get their result with these values.
-    pub(super) fn finish_trials(&mut self, said: &[Said]) {
-        for (number, ..) in said.iter().filter(|(_, attribute, _)| attribute.to_message() == RESULT.key.number) {
+    pub(super) fn finish_trials(&mut self, reported: &[StepValue]) {
+        for (number, ..) in reported.iter().filter(|(_, attribute, _)| attribute.to_message() == RESULT.key.number) {
             let Some((_, kind)) = self.device_with_kind(*number) else { continue };
             if kind.is_trial()
                 && let Some(status) = kind.attribute_named(STATUS.key.name)

@@ -165,7 +165,7 @@ async fn a_feed_whose_local_log_is_damaged_is_served_by_another_replica() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_feed_whose_entries_are_gone_says_so_although_a_replica_does_not_answer() {
+async fn a_feed_whose_entries_are_gone_reports_it_although_a_replica_does_not_answer() {
     let mut cluster = TestCity::new(3);
     cluster.start_all().await;
     let shard = ShardId(1);

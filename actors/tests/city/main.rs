@@ -180,7 +180,7 @@ async fn a_device_returns_to_its_gateway_when_the_node_of_a_newer_one_is_gone() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_is_cut_off_says_soon_that_nothing_was_applied() {
+async fn a_node_that_is_cut_off_reports_soon_that_nothing_was_applied() {
     let mut cluster = TestCity::new(3);
     let (city, shard) = cluster.begin().await;
     drop(Gateway::open(&city, shard, 7, &[LAMP]).await);
@@ -377,7 +377,7 @@ async fn a_full_inbox_refuses_at_once_and_what_it_took_is_answered() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_full_disk_takes_nothing_in_and_says_so_until_there_is_room() {
+async fn a_full_disk_takes_nothing_in_and_reports_it_until_there_is_room() {
     let mut cluster = TestCity::new(1);
     let disk = cluster.hosts[&1].disk.clone();
     disk.set_capacity(Some(256 << 20));

@@ -10,7 +10,7 @@ use crate::gateway::Gateway;
 use crate::{HOUSE, LAMP};
 
 #[tokio::test(start_paused = true)]
-async fn the_leader_closes_only_the_streams_that_their_node_says_it_does_not_serve() {
+async fn the_leader_closes_only_the_streams_that_their_node_reports_as_not_served() {
     let mut cluster = TestCity::new(3);
     let (_, shard) = cluster.begin().await;
     let follower = cluster.follower(shard).await;

@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_history_with_too_few_usable_days_says_how_many_it_has() {
+    fn a_history_with_too_few_usable_days_reports_how_many_it_has() {
         assert_eq!(announced(8, &[2]), Err(AnnounceError::ShortHistory { days: 3, days_min: 4 }));
     }
 

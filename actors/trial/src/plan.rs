@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_say_which_meters_and_how_many_weeks_would_work() {
+    fn errors_suggest_which_meters_and_how_many_weeks_would_work() {
         let error = |measure| counters(&DESIGN, "a", &[measure]).unwrap_err().to_string();
         assert!(error(Measure::Kind("pump")).ends_with("cabinet or electricity_meter"));
         assert!(error(Measure::Twin { name: "b/c", kind: "cabinet" }).contains("not in the service's district"));

@@ -9,7 +9,7 @@ use rustix::fs::{Access, access};
 use tokio_util::sync::CancellationToken;
 
 use super::interruptible;
-use crate::drill::{Site, say};
+use crate::drill::{Site, log};
 use crate::report::{Outcome, Report, junit, page};
 use crate::run_directory::RunDirectory;
 
@@ -52,7 +52,7 @@ impl Reports<'_> {
         interruptible(async |interrupt| {
             let directory = RunDirectory::create()?;
             let mut site = directory.site();
-            say("starting the cluster");
+            log("starting the cluster");
             let ran = work(&mut site, &directory, interrupt, report).await;
             let stopped = site.stop().await;
             let has_failed = (ran.is_err() && !interrupt.is_cancelled())
@@ -86,7 +86,7 @@ impl Reports<'_> {
         let logs = self.page_file().with_extension("logs");
         directory.save_logs(&logs).with_context(|| format!("cannot write {}", logs.display()))?;
         let whose = if report.rules.is_empty() { "nodes' logs" } else { "logs of the nodes and of each rule" };
-        say(format_args!("the {whose} are in {}", logs.display()));
+        log(format_args!("the {whose} are in {}", logs.display()));
         report.notes.push(format!("The {whose} are in {}.", logs.display()));
         Ok(())
     }
@@ -111,7 +111,7 @@ impl Reports<'_> {
                 continue;
             };
             std::fs::write(file, text).with_context(|| format!("cannot write {}", file.display()))?;
-            say(format_args!("wrote {}", file.display()));
+            log(format_args!("wrote {}", file.display()));
         }
         Ok(())
     }
@@ -119,7 +119,7 @@ impl Reports<'_> {
 
 /// A drill that has passed is then incomplete.
 pub(super) fn add_error(report: &mut Report, error: &anyhow::Error) {
-    say(format_args!("error: {error:#}"));
+    log(format_args!("error: {error:#}"));
     let earlier = report.reason.take().map(|reason| reason + " ").unwrap_or_default();
     report.reason = Some(format!("{earlier}{error:#}"));
     if report.outcome == Outcome::Passed {

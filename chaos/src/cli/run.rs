@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use super::plan::Plan;
 use super::reports::{ReportArgs, Reports, add_error};
 use super::{interruptible, step};
-use crate::drill::{Drill, say};
+use crate::drill::{Drill, log};
 use crate::journal::Undo;
 use crate::remote::{Remote, RemoteArgs};
 use crate::report::Report;
@@ -143,7 +143,7 @@ impl RunArgs {
             if let Err(error) = self.drill(&plan, &target, &directory, interrupt, report).await {
                 add_error(report, &error);
             }
-            say("retiring the drill's devices");
+            log("retiring the drill's devices");
             directory.close().await.map(drop)
         })
         .await
@@ -157,7 +157,7 @@ impl RunArgs {
         interrupt: &CancellationToken,
         report: &mut Report,
     ) -> anyhow::Result<()> {
-        say("registering the drill's devices");
+        log("registering the drill's devices");
         report.notes = plan.notes();
         let may_lose_majority = self.allow_majority_loss || target.cluster().is_some();
         let Plan { script, steps, workload, .. } = plan;

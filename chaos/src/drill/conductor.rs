@@ -71,7 +71,7 @@ pub(super) async fn conduct(drill: &Drill<'_>, ctx: Context<'_>, layout: &Layout
         active: RefCell::default(),
         findings: RefCell::default(),
     };
-    ctx.say("the load begins");
+    ctx.log("the load begins");
     tokio::select! {
         () = conductor.run_timeline() => {}
         _ = async { tokio::join!(ctx.show_status(), conductor.stop_early()) } => {}
@@ -107,7 +107,7 @@ impl Conductor<'_> {
 
     /// Ends the drill for a reason that is no failure of the cluster.
     fn abandon(&self, reason: String) {
-        self.ctx.say(&reason);
+        self.ctx.log(&reason);
         let Findings { incomplete, notes, .. } = &mut *self.findings.borrow_mut();
         match incomplete {
             None => *incomplete = Some(reason),
@@ -117,7 +117,7 @@ impl Conductor<'_> {
     }
 
     fn fail(&self, violation: String) {
-        self.ctx.say(&violation);
+        self.ctx.log(&violation);
         self.findings.borrow_mut().availability.broken(violation);
         self.stop.cancel();
     }
@@ -136,7 +136,7 @@ impl Conductor<'_> {
             Ok(begin) => {
                 result.recovery = Some(begin..Instant::now());
                 let took = span(begin.elapsed().as_secs_f64() * 1e3);
-                self.ctx.say(format_args!("{}: the cluster is healthy after {took}", result.title));
+                self.ctx.log(format_args!("{}: the cluster is healthy after {took}", result.title));
             }
             Err(error) => self.fail(format!("no recovery from “{}” within {RECOVERY_MAX:?}: {error:#}", result.title)),
         }
@@ -182,7 +182,7 @@ impl Conductor<'_> {
         let Step { line, round, .. } = *injection.step;
         let title = injection.title();
         let shards_led = injection.shards_led();
-        self.ctx.say(&title);
+        self.ctx.log(&title);
         let begin = Instant::now();
         let caused = injection.cause(&self.stop).await;
         let effect = injection.effect();
@@ -193,7 +193,7 @@ impl Conductor<'_> {
             (Ok(_), _) => {}
         }
         match injection.undo().await {
-            Ok(()) => self.ctx.say(format_args!("{title}: over")),
+            Ok(()) => self.ctx.log(format_args!("{title}: over")),
             Err(error) => self.abandon(format!("“{title}” was not undone: {error:#}.")),
         }
         let outcome = caused.unwrap_or_default();
@@ -271,7 +271,7 @@ impl Conductor<'_> {
             findings.notes.push(format!("“{title}” overlapped with another fault, so this does not count: {first}."));
         }
         findings.violations.append(violations);
-        findings.notes.extend(result.outcome.said.iter().map(|said| format!("“{title}”: {said}")));
+        findings.notes.extend(result.outcome.message.iter().map(|message| format!("“{title}”: {message}")));
         findings.notes.extend(self.lateness(step, &result));
         findings.ledgers.append(&mut result.outcome.ledgers);
         findings.concerns_history |= step.kind.fault.concerns_history();

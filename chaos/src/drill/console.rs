@@ -14,14 +14,14 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(5);
 /// Until the load has reported the second that has just ended.
 const STATUS_DELAY: Duration = Duration::from_millis(200);
 
-pub(crate) fn say(text: impl Display) {
+pub(crate) fn log(text: impl Display) {
     // A closed terminal must not keep a drill from undoing its faults.
     drop(writeln!(std::io::stderr(), "{text}"));
 }
 
 impl Context<'_> {
-    pub(super) fn say(self, text: impl Display) {
-        say(format_args!("{:>6}  {text}", clock(self.begin.elapsed().as_secs_f64())));
+    pub(super) fn log(self, text: impl Display) {
+        log(format_args!("{:>6}  {text}", clock(self.begin.elapsed().as_secs_f64())));
     }
 
     pub(super) async fn show_status(self) -> Infallible {
@@ -32,7 +32,7 @@ impl Context<'_> {
             let p99 = if acknowledged > 0 { span(latency.p99_ms) } else { "-".to_owned() };
             let leaders: Vec<_> =
                 self.observer.leaders().into_values().map(|id| node_name(&self.target.nodes, id)).collect();
-            self.say(format_args!("  {acknowledged:>6} readings/s, p99 {p99:>7}, leaders {}", leaders.join(" ")));
+            self.log(format_args!("  {acknowledged:>6} readings/s, p99 {p99:>7}, leaders {}", leaders.join(" ")));
         }
     }
 }

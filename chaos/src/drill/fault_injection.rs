@@ -80,7 +80,7 @@ pub(crate) struct FaultOutcome {
     /// Measured values, by name and unit.
     pub(super) metrics: BTreeMap<&'static str, f64>,
     /// The last message of a process that was refused, or why the fault ended early.
-    pub(super) said: Option<String>,
+    pub(super) message: Option<String>,
     pub(super) violations: Violations,
     /// Records of the fault injection's own devices, which are judged with the others.
     pub(super) ledgers: Vec<Ledger>,
@@ -170,7 +170,7 @@ impl<'a> FaultInjection<'a> {
     fn saw(&self, effect: impl Into<String>) {
         self.effect.borrow_mut().get_or_insert_with(|| {
             let effect = effect.into();
-            self.ctx.say(format_args!("{}: {effect}", self.title()));
+            self.ctx.log(format_args!("{}: {effect}", self.title()));
             Effect { how: effect, seen: Instant::now() }
         });
     }

@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 use self::round::Round;
 pub(crate) use self::rules::{RULES, Rule};
 pub(crate) use self::testbed::Testbed;
-use super::say;
+use super::log;
 use crate::check::Violation;
 use crate::report::{Outcome, Report, clock};
 
@@ -50,7 +50,7 @@ pub(crate) async fn check_gateway(
             report.notes.push(format!("The time was up. Check the remaining rules with `--rule {remaining}`."));
             break;
         }
-        say(format_args!("{:>6}  {}", clock(begin.elapsed().as_secs_f64()), rule.name));
+        log(format_args!("{:>6}  {}", clock(begin.elapsed().as_secs_f64()), rule.name));
         let running = Box::pin(Round::run(rule, command, testbed));
         let mut result = interrupt.run_until_cancelled(running).await.context("interrupted")??;
         let failed = report.rules.iter().filter(|earlier| earlier.outcome == Outcome::Failed);

@@ -33,8 +33,8 @@ pub(crate) struct StrikeRecord {
     #[serde(rename = "figures", skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) metrics: BTreeMap<&'static str, f64>,
     /// The last message of a process that was refused.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) said: Option<String>,
+    #[serde(rename = "said", skip_serializing_if = "Option::is_none")]
+    pub(crate) message: Option<String>,
 }
 
 impl fmt::Display for StrikeRecord {
@@ -49,7 +49,7 @@ impl fmt::Display for StrikeRecord {
             write!(f, "  {} acts", self.acts)?;
         }
         self.metrics.iter().try_for_each(|(name, value)| write!(f, ", {name} {value:.1}"))?;
-        self.said.iter().try_for_each(|said| write!(f, "  refused: {said}"))
+        self.message.iter().try_for_each(|message| write!(f, "  refused: {message}"))
     }
 }
 
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_report_says_how_often_was_struck_and_what_was_checked() {
+    fn a_report_shows_how_often_was_struck_and_what_was_checked() {
         let report = report(&[1, 2, 3], LoadReport::default(), Verdict::default());
         let text = report.to_string();
         assert!(text.contains("3 strikes"), "{text}");

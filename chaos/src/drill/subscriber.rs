@@ -257,18 +257,18 @@ mod tests {
     }
 
     #[test]
-    fn what_devices_said_is_found_in_messages_as_they_said_it() {
+    fn readings_are_found_in_messages_as_devices_sent_them() {
         let mut ledger = Ledger::new(vec![DEVICE.to_owned()], 1_700_000_000_123_456);
         let (first, second) = (ledger.send(), ledger.send());
         ledger.accept(first);
         ledger.accept(second);
         let mut read = Read::new(Run::new(7));
         read.follow(vec![Arc::clone(ledger.turns())]);
-        let said = |index, serial: Serial| reported(index, ledger.observed_us(serial), Turns::value(serial));
+        let reading_fact = |index, serial: Serial| reported(index, ledger.observed_us(serial), Turns::value(serial));
         let connected = |index| fact(index, fact::Fact::ConnectivityChanged(ConnectivityChanged { connected: true }));
-        assert!(read.take(&message(vec![connected(4), said(5, first)])));
+        assert!(read.take(&message(vec![connected(4), reading_fact(5, first)])));
         assert!(!read.take(&message(vec![connected(6)])), "nothing that was said");
-        assert!(read.take(&message(vec![said(7, second)])));
+        assert!(read.take(&message(vec![reading_fact(7, second)])));
         assert_eq!((read.feed.facts(), read.failure()), (4, Violations::default()));
         assert_eq!(read.feed.conclude(&[ledger], 2, 1), Violations::default());
     }

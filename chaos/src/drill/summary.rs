@@ -146,7 +146,7 @@ impl TrialResult {
     }
 
     fn strike(&self, step: &StepResult) -> StrikeRecord {
-        let FaultOutcome { taken_over, acts, metrics, said, .. } = &step.outcome;
+        let FaultOutcome { taken_over, acts, metrics, message, .. } = &step.outcome;
         let longest = longest(self.waits_during(step));
         StrikeRecord {
             round: step.round,
@@ -157,7 +157,7 @@ impl TrialResult {
             taken_over_ms: taken_over.map(millis),
             acts: *acts,
             metrics: metrics.clone(),
-            said: said.clone(),
+            message: message.clone(),
         }
     }
 

@@ -195,7 +195,7 @@ impl<'a> Trial<'a> {
         let injecting = async {
             let findings = faults(ctx).await;
             stop_load.cancel();
-            ctx.say("the load ends; checking the promises");
+            ctx.log("the load ends; checking the promises");
             (findings, Instant::now(), probe.waits_since(begin))
         };
         let loading = load.run(&stop_load, DRAIN_MAX, |now| progress_tx.send_modify(|last| *last = now));

@@ -181,7 +181,7 @@ async fn peers_answer_calls_and_leaders_leave_a_draining_node() {
 async fn a_call_waits_for_no_other_and_fails_alone() {
     let mut cluster = TestCluster::new(2, 1).formed().await;
     let node = Arc::clone(cluster.node(1));
-    let call = |said: &'static [u8]| node.call(NodeId(2), Bytes::from_static(said), WAIT_MAX);
+    let call = |payload: &'static [u8]| node.call(NodeId(2), Bytes::from_static(payload), WAIT_MAX);
     eventually("the other has told that it takes many calls", async || node.round_trip(NodeId(2)).is_some()).await;
     let mut unanswered = call(SILENCE);
     for _ in 0..3 {

@@ -71,7 +71,7 @@ impl PeerHandler for Echo {
         match &request[..] {
             SILENCE => std::future::pending().await,
             PANIC => std::panic::resume_unwind(Box::new("as it was asked to")),
-            said => format!("{from} said {}", String::from_utf8_lossy(said)).into(),
+            payload => format!("{from} said {}", String::from_utf8_lossy(payload)).into(),
         }
     }
 }

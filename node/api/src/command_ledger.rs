@@ -196,10 +196,10 @@ mod tests {
         let mut ledger = CommandLedger::new(CLOCK_BOUND);
         assert_eq!(ledger.admit(&lamp(1), &delivery(1, 1, 100), at(1)), Admission::Execute);
         assert_eq!(ledger.admit(&lamp(1), &delivery(2, 1, 100), at(1)), Admission::Execute);
-        let said = ledger.complete(&lamp(1), 4, "1".to_owned(), CommandOutcome::Succeeded, String::new());
+        let completed = ledger.complete(&lamp(1), 4, "1".to_owned(), CommandOutcome::Succeeded, String::new());
         // The stream is replaced before the acknowledgement arrives; on the next one another device is number 4.
         let again = |id: u8| CommandDelivery { alias: 7, ..delivery(id, 1, 100) };
-        let answer = CommandAcknowledgement { alias: 7, ..said };
+        let answer = CommandAcknowledgement { alias: 7, ..completed };
         assert_eq!(ledger.admit(&lamp(1), &again(1), at(2)), Admission::Answer(answer));
         assert_eq!(ledger.admit(&lamp(1), &again(2), at(2)), Admission::Executing);
         assert_eq!(ledger.admit(&lamp(2), &delivery(1, 1, 100), at(2)), Admission::Execute);

@@ -219,12 +219,12 @@ fn described(status: &Status) -> String {
 pub(crate) fn clock_advice(error: &dyn Error) -> &'static str {
     // The transport hides the types of these errors.
     let texts = || std::iter::successors(Some(error), |&cause| cause.source()).map(ToString::to_string);
-    let says = |phrase: &str| texts().any(|text| text.contains(phrase));
-    if says("certificate expired") {
+    let mentions = |phrase: &str| texts().any(|text| text.contains(phrase));
+    if mentions("certificate expired") {
         "; the node's certificate has expired: check the clocks, then renew it with `kvarter certs DIR`"
-    } else if says("certificate not valid yet") {
+    } else if mentions("certificate not valid yet") {
         "; the node's certificate is not valid yet: check the clocks, then renew it with `kvarter certs DIR --renew`"
-    } else if says("CertificateExpired") {
+    } else if mentions("CertificateExpired") {
         "; this client's certificate has expired or is not valid yet: check the clocks, then renew it with `kvarter certs DIR`"
     } else {
         ""

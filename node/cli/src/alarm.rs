@@ -167,11 +167,11 @@ async fn change(client: &Client, output: Output, name: &str, new_time: Change, n
         }
     };
     read().await?;
-    let mut said = vec![new_time];
-    said.extend((!note.is_empty()).then(|| set(alarm::NOTE, note)));
-    client.patch_desired(patch(full.as_str(), said)).await?;
+    let mut settings = vec![new_time];
+    settings.extend((!note.is_empty()).then(|| set(alarm::NOTE, note)));
+    client.patch_desired(patch(full.as_str(), settings)).await?;
     let alarm = read().await?;
-    Ok(output.say(&json!(alarm), format!("{name}: {}", word(&alarm.state)))?)
+    Ok(output.print(&json!(alarm), format!("{name}: {}", word(&alarm.state)))?)
 }
 
 async fn watch(client: &Client, output: Output, selection: &Selection) -> anyhow::Result<()> {
@@ -188,7 +188,7 @@ async fn watch(client: &Client, output: Output, selection: &Selection) -> anyhow
                 let severity = word(&alarm.severity);
                 let state = word(&alarm.state);
                 let text = format!("{since} {severity} {state}: {} ({})", alarm.summary(), alarm.name);
-                output.say(&json!(alarm), text)?;
+                output.print(&json!(alarm), text)?;
             }
         }
         tokio::time::sleep(LOOK_INTERVAL).await;

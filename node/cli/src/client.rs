@@ -153,7 +153,7 @@ impl NewCredential {
             })?;
             if grace.is_none() && is_valid(&own) {
                 return Ok(
-                    output.say(&to_json(own), format!("{} has the profile {} already", self.name, file.display()))?
+                    output.print(&to_json(own), format!("{} has the profile {} already", self.name, file.display()))?
                 );
             }
         }
@@ -202,7 +202,7 @@ impl NewCredential {
         if !subjects.has_role(&self.name) {
             lines.push(format!("it has no role yet: kvarter role grant ROLE {}", self.name));
         }
-        Ok(output.say(&to_json(&added), lines.join("\n"))?)
+        Ok(output.print(&to_json(&added), lines.join("\n"))?)
     }
 }
 
@@ -260,7 +260,7 @@ async fn revoke(subject: &str, id: &str, zone: &TimeZone, client: &Client, outpu
         }
     }
     let json = json!({ "revoked": revoked.iter().map(to_json).collect::<Vec<_>>(), "known": is_known });
-    output.say(&json, lines.join("\n"))?;
+    output.print(&json, lines.join("\n"))?;
     let is_locked_out = !revoked.is_empty() || (is_known && namesake.is_none());
     succeed_if(is_locked_out)
 }

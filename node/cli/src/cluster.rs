@@ -147,12 +147,12 @@ impl Call for ClusterCommand {
                 let status = client.cluster_status().await?;
                 let parts = parts::read_if_possible(client, &status).await;
                 let text = status_text(&status, parts.as_deref().unwrap_or_default());
-                output.say(&status_json(&status, parts.as_deref()), text)?;
+                output.print(&status_json(&status, parts.as_deref()), text)?;
                 succeed_if(is_healthy(&status))
             }
             ClusterCommand::Replicas { hash } => {
                 let replicas = client.local_replicas(hash).await?;
-                Ok(output.say(&replicas_json(&replicas), replicas_table(&replicas))?)
+                Ok(output.print(&replicas_json(&replicas), replicas_table(&replicas))?)
             }
             ClusterCommand::Actors { all } => actors::run(all, client, output).await,
             ClusterCommand::Drain { node, undo } => {
@@ -163,7 +163,7 @@ impl Call for ClusterCommand {
                 } else {
                     format!("node {id} is handing over its leaderships: see LEADS in `kvarter cluster status`")
                 };
-                Ok(output.say(&json!({ "node": id, "drained": !undo }), text)?)
+                Ok(output.print(&json!({ "node": id, "drained": !undo }), text)?)
             }
             ClusterCommand::Time { command: None } => time::show(client, output).await,
             ClusterCommand::Time { command: Some(command) } => command.run(client, output).await,
@@ -173,7 +173,7 @@ impl Call for ClusterCommand {
                 let id = node.id(client).await?;
                 client.declare_node_lost(id).await?;
                 let text = format!("the disk of node {id} is declared lost: a new node with its name replaces it");
-                Ok(output.say(&json!({ "node": id, "lost": true }), text)?)
+                Ok(output.print(&json!({ "node": id, "lost": true }), text)?)
             }
             ClusterCommand::Node(NodeCommand::Remove { node, wait }) => {
                 let id = node.id(client).await?;
@@ -182,7 +182,7 @@ impl Call for ClusterCommand {
                     return nodes::await_removal(client, output, id).await;
                 }
                 let text = format!("node {id} is leaving: `kvarter cluster status` shows its remaining replicas");
-                Ok(output.say(&json!({ "node": id, "leaving": true }), text)?)
+                Ok(output.print(&json!({ "node": id, "leaving": true }), text)?)
             }
         }
     }

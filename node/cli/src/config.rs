@@ -90,7 +90,7 @@ impl Call for ConfigCommand {
                 let own = own_kinds(client.stored_kinds().await?);
                 let kinds: Vec<_> = own.iter().map(json::kind).collect();
                 let json = json::fields!(settings: services, schedules, rotas, roles; "kinds": kinds);
-                Ok(output.say(&json, text(&settings, &own))?)
+                Ok(output.print(&json, text(&settings, &own))?)
             }
             Self::Apply { file, dry_run } => {
                 let text = std::fs::read_to_string(&file).with_context(|| file.display().to_string())?;
@@ -146,7 +146,7 @@ async fn grant_roles(wanted: &[Portable], dry_run: bool, client: &Client, output
         let has_ended = binding.until_time.is_some_and(|until| time::from_message(until) <= time::now());
         let text = format!("{}: role {}", binding.subject, binding::text(&binding, &zone));
         if !has_ended && (dry_run || client.grant_role(binding).await?) {
-            output.say(&json!({ "role": portable }), text)?;
+            output.print(&json!({ "role": portable }), text)?;
             count += 1;
         }
     }
@@ -211,7 +211,7 @@ async fn put_kinds(kinds: &[v1::Kind], dry_run: bool, client: &Client, output: O
         if !dry_run {
             client.put_kind(v1::Kind::clone(kind)).await?;
         }
-        output.say(&json!({ "kind": kind.name, "change": change }), format!("kind {}: {change}", kind.name))?;
+        output.print(&json!({ "kind": kind.name, "change": change }), format!("kind {}: {change}", kind.name))?;
     }
     Ok(changed.len())
 }
@@ -231,7 +231,7 @@ async fn set_services(
         let is_meant = |twin: &&Twin| twin.device.as_ref().is_some_and(|device| device.name == service);
         let Some(twin) = there.iter().find(is_meant) else {
             output
-                .say(&json!({ "service": name, "missing": true }), format!("{name}: there is no such service yet"))?;
+                .print(&json!({ "service": name, "missing": true }), format!("{name}: there is no such service yet"))?;
             missing += 1;
             continue;
         };
@@ -258,7 +258,7 @@ async fn set_services(
             let request = PatchDesiredRequest { name: service, set, priority, ..PatchDesiredRequest::default() };
             client.patch_desired(request).await?;
         }
-        output.say(&json!({ "service": name, "set": changes }), format!("{name}: {changes}"))?;
+        output.print(&json!({ "service": name, "set": changes }), format!("{name}: {changes}"))?;
     }
     Ok((changed, missing))
 }

@@ -43,7 +43,7 @@ impl Call for DataCommand {
                 let what = arguments.publish(client, &sets).await?;
                 let path = format!("/data/{}", arguments.id);
                 let json = json!({ "id": arguments.id, "path": path, "status": "published", "content": what });
-                Ok(output.say(&json, format!("published at {path} of the portal: {what}"))?)
+                Ok(output.print(&json, format!("published at {path} of the portal: {what}"))?)
             }
             Self::List => list(client, &sets, output).await,
             Self::Withdraw { id } => {
@@ -51,7 +51,7 @@ impl Call for DataCommand {
                 let record = record.with_context(|| format!("there is no data set `{id}`: see `kvarter data list`"))?;
                 let properties = named_values([kvarter_records::set(data_set::STATUS, Status::Withdrawn)]);
                 client.register_all(vec![Device { properties, ..record }]).await??;
-                Ok(output.say(&json!({ "id": id, "status": "withdrawn" }), format!("withdrew {id}"))?)
+                Ok(output.print(&json!({ "id": id, "status": "withdrawn" }), format!("withdrew {id}"))?)
             }
         }
     }

@@ -49,7 +49,7 @@ impl Call for DebugCommand {
         let create = || pack(File::create_new(&file)?, &files, now_us);
         create().with_context(|| file.display().to_string())?;
         let text = format!("{}: {} files, as of {}", file.display(), files.len(), timestamp(now_us));
-        Ok(output.say(&json!({ "file": file, "files": files.len() }), text)?)
+        Ok(output.print(&json!({ "file": file, "files": files.len() }), text)?)
     }
 }
 

@@ -121,7 +121,7 @@ impl DeviceArguments {
         let (gateway, deliveries) = Gateway::open_with(client, hand_back).await?;
         gateway.add_one(&self.name).await?;
         let text = format!("you are {}, a {}: type readings, e.g. {}", self.name.short(), kind.name, example(&kind));
-        output.say(&json!({ "device": self.name.to_string(), "kind": kind.name }), text)?;
+        output.print(&json!({ "device": self.name.to_string(), "kind": kind.name }), text)?;
         let commits = FuturesOrdered::new();
         let name = self.name.clone();
         let delay = self.delay.or(self.obey.then_some(Duration::ZERO));
@@ -132,7 +132,7 @@ impl DeviceArguments {
         let stored = totals.acknowledged.saturating_sub(totals.rejected);
         let text = format!("{stored} of {} readings are stored", totals.sent);
         let json = json!({ "sent": totals.sent, "acknowledged": totals.acknowledged, "stored": stored });
-        output.say(&json, text)?;
+        output.print(&json, text)?;
         let is_well = ended.map_err(|error| of_outage(error, totals.sent.saturating_sub(totals.acknowledged)))?;
         succeed_if(is_well && totals.acknowledged == totals.sent)
     }
@@ -190,7 +190,7 @@ impl Device {
                 line = lines.recv(), if has_lines => match line {
                     Some(line) => if let Err(error) = self.on_line(line.trim()).await {
                         is_well = false;
-                        self.output.say(&json!({ "error": error.to_string() }), format!("{error:#}"))?;
+                        self.output.print(&json!({ "error": error.to_string() }), format!("{error:#}"))?;
                     },
                     None => has_lines = false,
                 },
@@ -266,7 +266,7 @@ impl Device {
         arguments.sort_by_key(|argument| declared.clone().position(|it| it.name == argument.name));
         let text = format!("command {} ({id})", command::text(action, &arguments));
         let shown = json!({ "command": id, "action": action, "arguments": json::arguments(&arguments) });
-        self.output.say(&with_trace(shown, traceparent), text)?;
+        self.output.print(&with_trace(shown, traceparent), text)?;
         Ok(())
     }
 
@@ -284,7 +284,7 @@ impl Device {
                 json!({ "attribute": attribute.name, "reason": reason })
             });
             let shown = json!({ "refused": refused.len(), "readings": readings.collect::<Vec<_>>() });
-            self.output.say(&shown, lines.collect::<Vec<_>>().join("\n"))?;
+            self.output.print(&shown, lines.collect::<Vec<_>>().join("\n"))?;
         }
         Ok(refused.is_empty())
     }
@@ -294,7 +294,7 @@ impl Device {
             let Some(attribute) = self.kind.attributes.iter().find(|it| it.name == name) else { continue };
             if is_released {
                 let text = format!("released: {name} returns to the device's own control");
-                self.output.say(&with_trace(json!({ "released": name }), &traceparent), text)?;
+                self.output.print(&with_trace(json!({ "released": name }), &traceparent), text)?;
                 continue;
             }
             let until = until.map(|until| Timestamp::try_from(until).unwrap_or(Timestamp::MAX));
@@ -304,7 +304,7 @@ impl Device {
                 text = format!("{text} until {}", time::show(until, &self.zone));
                 shown["until"] = until.to_string().into();
             }
-            self.output.say(&with_trace(shown, &traceparent), text)?;
+            self.output.print(&with_trace(shown, &traceparent), text)?;
         }
         Ok(())
     }

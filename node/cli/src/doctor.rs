@@ -57,7 +57,7 @@ pub fn run(connection: &ConnectionArguments, is_json: bool, files: LocalFiles) -
             own.into_iter().chain([("cluster", of_failure(error))]).collect()
         }
     });
-    match Output::new(is_json).say(&diagnosis.json(), diagnosis.text()).map_err(anyhow::Error::from) {
+    match Output::new(is_json).print(&diagnosis.json(), diagnosis.text()).map_err(anyhow::Error::from) {
         Err(error) if !is_closed(&error) => Level::Unknown.exit_code().into(),
         _ => diagnosis.level().exit_code().into(),
     }

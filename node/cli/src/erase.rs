@@ -89,7 +89,7 @@ impl EraseArguments {
             "mentions": erasure.mentions.iter().map(to_json).collect::<Vec<_>>(),
             "files_clean_time": json::time(erasure.files_clean_time.as_ref()),
         );
-        Ok(output.say(&json, lines.join("\n"))?)
+        Ok(output.print(&json, lines.join("\n"))?)
     }
 }
 

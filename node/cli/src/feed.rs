@@ -97,7 +97,7 @@ pub(super) fn print_gap(gap: &Gap, output: Output) -> std::io::Result<()> {
     let (from, to) = (gap.from.as_ref(), gap.to.as_ref());
     let place = |position: Option<&Position>| position.map(cursor).unwrap_or_default();
     let text = format!("GAP: the facts after {} up to {} are no longer available", place(from), place(to));
-    output.say(&json!({ "gap": { "from": json::position(from), "to": json::position(to) } }), text)
+    output.print(&json!({ "gap": { "from": json::position(from), "to": json::position(to) } }), text)
 }
 
 pub(super) fn print_fact(fact: &Fact, zone: &TimeZone, output: Output) -> std::io::Result<()> {

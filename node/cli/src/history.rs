@@ -110,7 +110,7 @@ fn verify(dir: &Path, output: Output) -> anyhow::Result<()> {
     let shards: Vec<_> = summaries.iter().map(|(shard, summary)| summary.json(*shard)).collect();
     let mut table = Table::new(&["SHARD", "FILES", "FACTS", "GAPS", "AFTER", "UP TO", "STATE"]);
     summaries.iter().for_each(|(shard, summary)| summary.show(*shard, &mut table));
-    output.say(&json!({ "shards": shards }), table)?;
+    output.print(&json!({ "shards": shards }), table)?;
     let is_whole = !summaries.is_empty() && summaries.values().all(|summary| summary.damage.is_none());
     succeed_if(is_whole)
 }

@@ -140,7 +140,7 @@ impl Call for InboxCommand {
         let report = named.find(client).await?;
         let state =
             if is_reopened && !report.is_open() { "opens again in a few seconds".into() } else { report.state() };
-        Ok(output.say(&report.json(), format!("{}: {state}", report.record.local_name()))?)
+        Ok(output.print(&report.json(), format!("{}: {state}", report.record.local_name()))?)
     }
 }
 

@@ -210,7 +210,7 @@ impl Call for WithLanguages<'_, IncidentCommand> {
                 let file = out.unwrap_or_else(|| format!("{}.html", report.incident.local_name()).into());
                 std::fs::write(&file, incident_report::html(&report))
                     .with_context(|| format!("cannot write {}", file.display()))?;
-                Ok(output.say(&json!({ "file": file.display().to_string() }), format!("wrote {}", file.display()))?)
+                Ok(output.print(&json!({ "file": file.display().to_string() }), format!("wrote {}", file.display()))?)
             }
             IncidentCommand::Warning(command) => command.run(client, output).await,
             IncidentCommand::Playbook(command) => command.run(client, output, languages).await,
@@ -219,7 +219,7 @@ impl Call for WithLanguages<'_, IncidentCommand> {
 }
 
 fn confirm(output: Output, name: &str, outcome: &str) -> anyhow::Result<()> {
-    Ok(output.say(&json!({ "name": name, "outcome": outcome }), format!("{name}: {outcome}"))?)
+    Ok(output.print(&json!({ "name": name, "outcome": outcome }), format!("{name}: {outcome}"))?)
 }
 
 /// So that a report which is written next is complete.

@@ -103,7 +103,7 @@ impl Call for KindCommand {
                     let stored = client.stored_kinds().await?.into_iter().find(|stored| stored.name == kind.name);
                     kind = stored.context("the kind was removed meanwhile")?;
                 }
-                output.say(&json::kind(&kind), if yaml { yaml::text(&kind) } else { text(&kind) })?;
+                output.print(&json::kind(&kind), if yaml { yaml::text(&kind) } else { text(&kind) })?;
             }
             KindCommand::Put { file } => {
                 let text =
@@ -111,14 +111,14 @@ impl Call for KindCommand {
                 let kind = kvarter_model::Kind::from_yaml(&text).with_context(|| file.display().to_string())?;
                 let kind = client.put_kind(to_public(&kind)).await?;
                 let text = format!("kind {} is in the catalog, with {} attributes", kind.name, kind.attributes.len());
-                output.say(&json::kind(&kind), text)?;
+                output.print(&json::kind(&kind), text)?;
                 after_hold::warnings(&kind)
                     .iter()
                     .try_for_each(|warning| output.note(format!("warning: {warning}")))?;
             }
             KindCommand::Delete { kind } => {
                 client.delete_kind(&kind).await?;
-                output.say(&json!({ "kind": kind, "removed": true }), format!("kind {kind} is removed"))?;
+                output.print(&json!({ "kind": kind, "removed": true }), format!("kind {kind} is removed"))?;
             }
         }
         Ok(())

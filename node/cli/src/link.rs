@@ -75,7 +75,7 @@ impl Call for LinkCommand {
                 let name = &found.context("there is no such link: see `kvarter link list`")?.name;
                 set_status(client, name, Status::Revoked, None).await?;
                 let name = name.short();
-                Ok(output.say(&json!({ "name": name, "status": "revoked" }), format!("revoked {name}"))?)
+                Ok(output.print(&json!({ "name": name, "status": "revoked" }), format!("revoked {name}"))?)
             }
         }
     }
@@ -103,7 +103,7 @@ impl CreateArguments {
         let record = new_record::<kinds::Link>(name.as_str(), content);
         client.register_all(vec![record]).await??;
         set_status(client, &name, Status::Active, Some(self.validity)).await?;
-        Ok(output.say(&json!({ "name": name.short(), "url": url, "expires": format!("{expires:.0}") }), &url)?)
+        Ok(output.print(&json!({ "name": name.short(), "url": url, "expires": format!("{expires:.0}") }), &url)?)
     }
 }
 

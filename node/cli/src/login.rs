@@ -97,7 +97,7 @@ impl LoginArguments {
             Ok(client) => kvarter_kit::time::shown_zone(client, output).await,
             Err(_) => jiff::tz::TimeZone::UTC,
         };
-        output.say(&json, format!("logged in as {} until {}", session.name, kvarter_kit::time::show(end, &zone)))?;
+        output.print(&json, format!("logged in as {} until {}", session.name, kvarter_kit::time::show(end, &zone)))?;
         if let Err(error) = connected {
             writeln!(io::stderr(), "warning: {error}\n  check `endpoints` in {}", self.profile.display())?;
         }

@@ -48,7 +48,7 @@ impl Call for PageCommand {
             return personal_link(&person, valid, client, output).await;
         }
         let address = client.open_page(control, valid).await?;
-        Ok(output.say(&json!({ "address": address }), address)?)
+        Ok(output.print(&json!({ "address": address }), address)?)
     }
 }
 
@@ -58,7 +58,7 @@ async fn personal_link(person: &str, valid: Duration, client: &Client, output: O
     let link = client.personal_link(&person, valid).await?;
     let end = link.end_time.map(time::from_message).unwrap_or_default();
     let json = fields!(link: address, subject, credential, has_role; "end_time": end.to_string());
-    output.say(&json, &link.address)?;
+    output.print(&json, &link.address)?;
     // Only the link goes to standard output.
     let mut stderr = io::stderr();
     let zone = time::shown_zone(client, output).await;

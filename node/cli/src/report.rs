@@ -95,7 +95,7 @@ impl ReportArguments {
             json["indicators_csv"] = path.display().to_string().into();
             text += &format!("\nwrote {}", path.display());
         }
-        output.say(&json, text)?;
+        output.print(&json, text)?;
         Ok(())
     }
 }

@@ -35,6 +35,6 @@ impl ConfirmRestoreArguments {
         let restore = client.confirm_restore().await?;
         let time = restore.state_time.unwrap_or_default();
         let text = format!("the restore to {time} is confirmed; devices get orders within ten seconds");
-        Ok(output.say(&json::restore(&restore), text)?)
+        Ok(output.print(&json::restore(&restore), text)?)
     }
 }

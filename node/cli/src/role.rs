@@ -165,7 +165,7 @@ async fn grant(mut binding: RoleBinding, until: Option<&str>, client: &Client, o
     let is_changed = client.grant_role(binding.clone()).await?;
     let verb = if is_changed { "now has" } else { "already has" };
     let text = format!("{} {verb} the role {}", binding.subject, binding::text(&binding, &zone));
-    output.say(&json!({ "binding": binding::json(&binding), "changed": is_changed }), text)?;
+    output.print(&json!({ "binding": binding::json(&binding), "changed": is_changed }), text)?;
     let mut notes = doubts::of_subject(&binding.subject, &subjects, &status);
     notes.extend(doubts::of_limits(&binding, &subjects, &zone));
     if let Some(scope) = &binding.scope {
@@ -195,7 +195,7 @@ async fn revoke(binding: RoleBinding, client: &Client, output: Output) -> anyhow
         let hint = similar.map_or("`kvarter role list` shows who does".to_owned(), |it| format!("did you mean {it}?"));
         lines.push(format!("{subject} does not have the role `{role}`; {hint}"));
     }
-    Ok(output.say(&json!({ "revoked": revoked.iter().map(binding::json).collect::<Vec<_>>() }), lines.join("\n"))?)
+    Ok(output.print(&json!({ "revoked": revoked.iter().map(binding::json).collect::<Vec<_>>() }), lines.join("\n"))?)
 }
 
 async fn list(subject: &str, client: &Client, output: Output) -> anyhow::Result<()> {
@@ -241,6 +241,6 @@ async fn explain(request: ExplainAccessRequest, client: &Client, output: Output)
             if explanation.allowed { "These bindings allow it:" } else { "These bindings have another scope:" };
         text = format!("{text}\n{heading}\n{}", binding::table(&explanation.bindings, &time::city_zone(client).await?));
     }
-    output.say(&json!({ "allowed": explanation.allowed, "text": explanation.text, "bindings": bindings }), text)?;
+    output.print(&json!({ "allowed": explanation.allowed, "text": explanation.text, "bindings": bindings }), text)?;
     succeed_if(explanation.allowed)
 }

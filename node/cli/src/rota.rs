@@ -91,7 +91,7 @@ impl Call for RotaCommand {
             Self::Swap(arguments) => arguments.swap(client).await?,
             Self::Remove { name } => {
                 client.remove_rota(&name).await?;
-                return Ok(output.say(&json!({ "name": name, "change": "removed" }), format!("{name} is removed"))?);
+                return Ok(output.print(&json!({ "name": name, "change": "removed" }), format!("{name} is removed"))?);
             }
         }
         show::rotas(client, SHOWN_DAYS, output).await

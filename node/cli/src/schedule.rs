@@ -105,7 +105,7 @@ fn parse_day_count(text: &str) -> Result<u32, &'static str> {
 impl Call for ScheduleCommand {
     async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let done = |name: &str, change: &str, consequence: &str| -> anyhow::Result<()> {
-            Ok(output.say(&json!({ "name": name, "change": change }), format!("{name} is {change}{consequence}"))?)
+            Ok(output.print(&json!({ "name": name, "change": change }), format!("{name} is {change}{consequence}"))?)
         };
         match self {
             Self::Put(put) => put.run(client, output).await,
@@ -117,11 +117,11 @@ impl Call for ScheduleCommand {
                 let mut json = show::stored_json(&stored);
                 json["warnings"] = show::findings_json(&preview.warnings);
                 json["errors"] = show::findings_json(&preview.errors);
-                Ok(output.say(&json, show::with_state(&stored, &preview))?)
+                Ok(output.print(&json, show::with_state(&stored, &preview))?)
             }
             Self::Preview { named: Named { name }, period } => {
                 let preview = client.preview_schedule(PreviewScheduleRequest { name, ..period.request() }).await?;
-                Ok(output.say(&show::preview_json(&preview), show::days(&preview))?)
+                Ok(output.print(&show::preview_json(&preview), show::days(&preview))?)
             }
             Self::Pause(Named { name }) => {
                 client.pause_schedule(&name, true).await?;

@@ -259,7 +259,7 @@ async fn set(service: &str, settings: &[(String, String)], client: &Client, outp
         for (name, answer) in names.iter().zip(&answers) {
             let Ok(answer) = answer else { continue };
             let json = json!({ "service": name, "position": json::position(answer.position.as_ref()) });
-            output.say(&json, format!("{}: {changes}, from its next step within 30 s", short(name)))?;
+            output.print(&json, format!("{}: {changes}, from its next step within 30 s", short(name)))?;
         }
         if let Some(error) = answers.into_iter().find_map(Result::err) {
             return Err(error.into());

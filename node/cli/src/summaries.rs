@@ -58,7 +58,7 @@ impl Call for SummariesCommand {
         let mut request = UpdateSummaryPolicyRequest::default();
         match self {
             Self::Show => {
-                output.say(&to_json(&before), describe(&before))?;
+                output.print(&to_json(&before), describe(&before))?;
                 let mut devices = before.devices.iter().filter(|_| !output.is_json());
                 return Ok(devices.try_for_each(|device| output.line(format!("  {}", short(device))))?);
             }
@@ -80,7 +80,7 @@ impl Call for SummariesCommand {
         if needless > 0 {
             output.note(format!("not about people, so no selection is needed: {}", counted(needless, "device")))?;
         }
-        Ok(output.say(&to_json(&after), describe(&after))?)
+        Ok(output.print(&to_json(&after), describe(&after))?)
     }
 }
 

@@ -50,6 +50,6 @@ impl Call for TimetableCommand {
 impl Call for ImportArguments {
     async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let (json, text) = import(client, &self.feed, &self.selection, &self.district, self.dry_run).await?;
-        Ok(output.say(&json, text)?)
+        Ok(output.print(&json, text)?)
     }
 }

@@ -99,7 +99,7 @@ impl Call for WithLanguages<'_, TrialCommand> {
             TrialCommand::Show { named, blocks } => {
                 let trial = client.trial(&named.name).await?;
                 let kind = client.kind(trial.plan.as_ref().map_or("", |plan| &plan.kind)).await?;
-                Ok(output.say(&json::trial(&trial), show::with_state(&trial, &kind, blocks))?)
+                Ok(output.print(&json::trial(&trial), show::with_state(&trial, &kind, blocks))?)
             }
             TrialCommand::Stop(named) => {
                 let trial = client.stop_trial(&named.name).await?;
@@ -107,7 +107,7 @@ impl Call for WithLanguages<'_, TrialCommand> {
                     TrialState::Finished => "has already finished, and keeps its result",
                     _ => "is stopped, and has no result; its service steers again",
                 };
-                Ok(output.say(&json::trial(&trial), format!("{} {claim}", trial.name))?)
+                Ok(output.print(&json::trial(&trial), format!("{} {claim}", trial.name))?)
             }
             TrialCommand::Report(arguments) => arguments.run(languages, client, output).await,
         }
@@ -136,7 +136,7 @@ impl StartArguments {
         json["started"] = response.started.into();
         json["meter_uses"] = response.meter_uses.iter().map(json::meter_use).collect();
         json["warnings"] = response.warnings.into();
-        Ok(output.say(&json, lines.join("\n"))?)
+        Ok(output.print(&json, lines.join("\n"))?)
     }
 }
 

@@ -99,5 +99,5 @@ fn count(file: &Path, output: Output) -> anyhow::Result<()> {
     let text = format!(
         "{table}\n\nspent: {spent:.2} of {budget:.2}\nshare of each voter: {purse:.2}\nvoters with a winner: {satisfied_voters} of {voters}\n{comparison}"
     );
-    Ok(output.say(&json, text)?)
+    Ok(output.print(&json, text)?)
 }

@@ -35,6 +35,6 @@ impl WhoamiArguments {
         } else {
             binding::table(&caller.bindings, &kvarter_kit::time::city_zone(client).await?).to_string()
         });
-        Ok(output.say(&json, lines.join("\n"))?)
+        Ok(output.print(&json, lines.join("\n"))?)
     }
 }

@@ -132,16 +132,16 @@ pub async fn send_samples(config: &Config, output: Output) -> anyhow::Result<Exi
     let mut is_delivered = results.iter().all(Result::is_ok);
     for (receiver, result) in config.receivers.iter().zip(results) {
         match result {
-            Ok(()) => output.say(&receiver.log_entry("told", 1), format!("{receiver}: delivered"))?,
+            Ok(()) => output.print(&receiver.log_entry("told", 1), format!("{receiver}: delivered"))?,
             Err(error) => {
                 let text = format!("{receiver}: not delivered: {error:#}");
-                output.say(&receiver.log_entry("error", format!("{error:#}")), text)?;
+                output.print(&receiver.log_entry("error", format!("{error:#}")), text)?;
             }
         }
     }
     if let Some(heartbeat) = &config.heartbeat {
         if heartbeat::send(heartbeat, Log::Command(output)).await? {
-            output.say(&json!({ "receiver": "", "message": "heartbeat: delivered" }), "heartbeat: delivered")?;
+            output.print(&json!({ "receiver": "", "message": "heartbeat: delivered" }), "heartbeat: delivered")?;
         } else {
             is_delivered = false;
         }

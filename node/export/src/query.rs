@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_is_text_where_the_kind_says_so() {
+    fn a_number_is_text_where_the_kind_declares_text() {
         let attribute =
             Attribute { name: "description".to_owned(), r#type: ValueType::Text.into(), ..Default::default() };
         let condition = condition("description=4711").unwrap().to_message(&[attribute], &TimeZone::UTC).unwrap();

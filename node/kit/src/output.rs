@@ -20,7 +20,7 @@ impl Output {
     }
 
     /// Prints one result: an object for programs, or a text for people.
-    pub fn say(self, json: &Value, text: impl Display) -> io::Result<()> {
+    pub fn print(self, json: &Value, text: impl Display) -> io::Result<()> {
         if self.is_json { self.json(json) } else { self.line(text) }
     }
 

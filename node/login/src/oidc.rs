@@ -302,9 +302,9 @@ async fn fetch<T: DeserializeOwned>(request: RequestBuilder, address: &str) -> R
     }
     if !response.status().is_success() {
         let error: Value = serde_json::from_slice(&body).unwrap_or_default();
-        let said = ["error", "error_description"].into_iter().filter_map(|field| error[field].as_str());
+        let details = ["error", "error_description"].into_iter().filter_map(|field| error[field].as_str());
         let status = format!("HTTP {}", response.status());
-        return Err(unusable([status.as_str()].into_iter().chain(said).collect::<Vec<_>>().join(": ")));
+        return Err(unusable([status.as_str()].into_iter().chain(details).collect::<Vec<_>>().join(": ")));
     }
     serde_json::from_slice(&body).map_err(|error| unusable(error.to_string()))
 }

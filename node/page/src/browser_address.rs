@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_trusted_proxy_says_where_a_browser_is() {
+    fn only_a_trusted_proxy_sets_the_address_of_a_browser() {
         let proxies = Proxies::parse(&["10.0.0.0/24".to_owned(), "::1".to_owned()]).unwrap();
         let cases = [
             ("192.0.2.1", "198.51.100.1", "192.0.2.1"),

@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn incomplete_history_says_so_in_every_format() {
+    fn incomplete_history_is_marked_in_every_format() {
         for is_incomplete in [false, true] {
             let files = Files::of(Table { is_incomplete, ..Table::of_history(&[]) }, language("en"));
             assert_eq!(files.is_incomplete(), is_incomplete);

@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_runs_nowhere_once_its_renewals_end_whatever_its_status_says() {
+    fn a_part_runs_nowhere_once_its_renewals_end_regardless_of_its_status() {
         let at = |status, now_s| bins(status).condition(Timestamp::from_second(now_s).unwrap());
         assert_eq!(at(Status::Running, 1_030), Condition::Running);
         assert_eq!(at(Status::Failing, 1_030), Condition::Failing);

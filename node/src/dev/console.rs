@@ -29,7 +29,7 @@ impl Console {
     }
 
     /// Prints an event on a line of its own, which stays.
-    pub(super) fn say(&mut self, event: &dyn Display) -> io::Result<()> {
+    pub(super) fn print(&mut self, event: &dyn Display) -> io::Result<()> {
         self.erase()?;
         writeln!(self.output, "{event}")?;
         self.draw()

@@ -140,9 +140,9 @@ fn headlines(kinds: &[Kind], services: &[Twin]) -> BTreeMap<String, Headline> {
         let name = service.device.as_ref().map(|device| device.kind.as_str()).unwrap_or_default();
         let kind = kinds.iter().find(|kind| kind.name == name);
         let Some((kind, metric)) = kind.and_then(|kind| Some((kind, headline(kind)?))) else { continue };
-        let said = service.reported.iter().find(|said| said.attribute == metric.name);
+        let reported = service.reported.iter().find(|reported| reported.attribute == metric.name);
         let sum = headlines.entry(name.to_owned()).or_default();
-        sum.value += said.and_then(|said| said.value.as_ref()?.number()).unwrap_or(0.0);
+        sum.value += reported.and_then(|reported| reported.value.as_ref()?.number()).unwrap_or(0.0);
         sum.text = headline_text(kind, sum.value);
     }
     headlines

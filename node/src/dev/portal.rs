@@ -51,8 +51,8 @@ pub(super) fn start(
             }
             sleep(POLL_PAUSE).await;
         }
-        let said = std::fs::read_to_string(&log)?;
-        bail!("{} (from {})", said.lines().last().unwrap_or_default(), log.display())
+        let output = std::fs::read_to_string(&log)?;
+        bail!("{} (from {})", output.lines().last().unwrap_or_default(), log.display())
     };
     async { timeout(START_TIMEOUT, start).await.context("it takes too long")? }
 }

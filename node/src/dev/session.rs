@@ -109,7 +109,7 @@ impl Session {
     pub(super) async fn run(mut self, play: Option<Play>, languages: &Source) -> anyhow::Result<Option<Summary>> {
         let outcome = Box::pin(self.play(play, languages)).await;
         self.console.keep();
-        self.console.say(&"stopping the nodes")?;
+        self.console.print(&"stopping the nodes")?;
         let failures = self.failures;
         if let Some(portal) = &mut self.portal {
             portal.kill().await.context("the portal cannot be stopped")?;
@@ -127,7 +127,7 @@ impl Session {
 
     async fn play(&mut self, play: Option<Play>, languages: &Source) -> anyhow::Result<Option<Summary>> {
         let dir = self.home.dir().display().to_string();
-        self.console.say(&format_args!("certificates, data and logs are in {dir}"))?;
+        self.console.print(&format_args!("certificates, data and logs are in {dir}"))?;
         let config = Profile::load(&self.home.cluster().client_profile())?.client_config()?;
         let connected = Box::pin(self.drive_until_stop(connected(config, FORMATION_MAX))).await?;
         let Some(client) = connected else { return Ok(None) };
@@ -138,7 +138,7 @@ impl Session {
         formed.with_context(|| format!("the cluster did not form; the nodes' logs are in {dir}"))?;
 
         let Some(play) = play else {
-            self.console.say(&"the cluster has formed; it runs until Ctrl-C")?;
+            self.console.print(&"the cluster has formed; it runs until Ctrl-C")?;
             self.start_portal(&client).await?;
             self.show_page(&client).await?;
             self.drive_until_stop(std::future::pending::<()>()).await?;
@@ -146,7 +146,7 @@ impl Session {
         };
         let languages = languages.load();
         let (scene, devices) = (play.scene().to_owned(), play.device_count());
-        self.console.say(&format_args!("the cluster has formed; registering the {devices} devices of the {scene}"))?;
+        self.console.print(&format_args!("the cluster has formed; registering the {devices} devices of the {scene}"))?;
         let client = with_long_deadlines(&client).await?;
         let Some(prepared) = self.drive_until_stop(Box::pin(play.prepare(&client))).await? else { return Ok(None) };
         let mut prepared = prepared.context("the devices cannot be registered")?;
@@ -158,7 +158,7 @@ impl Session {
         if let Some(Err(error)) =
             self.drive_until_stop(Box::pin(kvarter_cli::publish_examples(&client, languages))).await?
         {
-            self.console.say(&format_args!("not all open data are published: {error:#}"))?;
+            self.console.print(&format_args!("not all open data are published: {error:#}"))?;
         }
         self.rate.look(self.started.elapsed(), prepared.readings_acknowledged());
         self.start_portal(&client).await?;
@@ -176,7 +176,7 @@ impl Session {
         let status = self.status();
         self.console.finish(&status)?;
         if !self.ending.with_play && !self.interrupts.stop.is_cancelled() {
-            self.console.say(&"the replay is over; the cluster runs until Ctrl-C")?;
+            self.console.print(&"the replay is over; the cluster runs until Ctrl-C")?;
             self.drive(self.interrupts.stop.clone().cancelled_owned()).await?;
         }
         Ok(Some(summary))
@@ -190,7 +190,7 @@ impl Session {
         languages: Languages,
     ) -> anyhow::Result<Option<()>> {
         if play.has_past() {
-            self.console.say(&"the town lives through its past: its services learn from three weeks of readings")?;
+            self.console.print(&"the town lives through its past: its services learn from three weeks of readings")?;
         }
         let learning = async {
             // While the town's time jumps, the devices that have not reported yet would count as silent.
@@ -200,7 +200,7 @@ impl Session {
         };
         let Some(()) = self.drive_until_stop(Box::pin(learning)).await?.transpose()? else { return Ok(None) };
         if play.has_past() {
-            self.console.say(&"the services steer the town up to the present")?;
+            self.console.print(&"the services steer the town up to the present")?;
         }
         let present = async {
             play.reach_present().await?;
@@ -215,9 +215,9 @@ impl Session {
             Some(Ok(portal)) => {
                 self.portal = Some(portal);
                 self.console
-                    .say(&format_args!("the portal for citizens is at http://{}", self.home.portal_address()))?;
+                    .print(&format_args!("the portal for citizens is at http://{}", self.home.portal_address()))?;
             }
-            Some(Err(error)) => self.console.say(&format_args!("the portal did not start: {error:#}"))?,
+            Some(Err(error)) => self.console.print(&format_args!("the portal did not start: {error:#}"))?,
             None => {}
         }
         Ok(())
@@ -227,10 +227,10 @@ impl Session {
         let citizens = Citizens::new(&self.home, &self.program, client);
         match self.drive_until_stop(Box::pin(citizens.propose())).await? {
             Some(Ok(Some(invitation))) => {
-                self.console.say(&invitation)?;
+                self.console.print(&invitation)?;
                 self.observers.spawn(citizens.vote());
             }
-            Some(Err(error)) => self.console.say(&format_args!("the town has no round of voting: {error:#}"))?,
+            Some(Err(error)) => self.console.print(&format_args!("the town has no round of voting: {error:#}"))?,
             Some(Ok(None)) | None => {}
         }
         Ok(())
@@ -239,8 +239,8 @@ impl Session {
     /// Prints a link to the city's page.
     async fn show_page(&mut self, client: &Client) -> anyhow::Result<()> {
         match self.drive_until_stop(client.open_page(true, PAGE_VALID)).await? {
-            Some(Ok(link)) => self.console.say(&format_args!("see the city at {link}"))?,
-            Some(Err(error)) => self.console.say(&format_args!("the city's page cannot be opened: {error}"))?,
+            Some(Ok(link)) => self.console.print(&format_args!("see the city at {link}"))?,
+            Some(Err(error)) => self.console.print(&format_args!("the city's page cannot be opened: {error}"))?,
             None => {}
         }
         Ok(())
@@ -265,7 +265,7 @@ impl Session {
                 _ = self.ticks.tick(), if !self.scene.is_empty() => self.show()?,
                 () = self.interrupts.stop.cancelled(), if !self.is_stopping => {
                     self.is_stopping = true;
-                    self.console.say(&"stopping when everything sent is acknowledged; Ctrl-C again kills")?;
+                    self.console.print(&"stopping when everything sent is acknowledged; Ctrl-C again kills")?;
                 }
                 () = self.interrupts.kill.cancelled() => return Ok(None),
             }
@@ -274,7 +274,7 @@ impl Session {
 
     fn note(&mut self, change: &ProcessChange) -> anyhow::Result<()> {
         self.failures += u64::from(change.is_failure());
-        Ok(self.console.say(change)?)
+        Ok(self.console.print(change)?)
     }
 
     fn show(&mut self) -> anyhow::Result<()> {

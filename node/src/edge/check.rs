@@ -44,7 +44,7 @@ impl CheckEdgeArguments {
             |fault: &FileFault| json!({ "file": file, "line": fault.line, "part": fault.part, "cause": fault.cause });
         let parts: Vec<_> = sound.iter().map(|part| json!({ "name": part.name, "runs": part.runs })).collect();
         let listed: Vec<_> = faults.iter().map(of_fault).collect();
-        Output::new(self.json).say(&json!({ "faults": listed, "parts": parts, "notes": notes }), lines.join("\n"))?;
+        Output::new(self.json).print(&json!({ "faults": listed, "parts": parts, "notes": notes }), lines.join("\n"))?;
         anyhow::ensure!(faults.is_empty(), "found {}", counted(listed.len(), "fault"));
         Ok(ExitCode::SUCCESS)
     }

@@ -81,7 +81,7 @@ impl EnrolArguments {
             "notes": enrolment.notes,
             "applied": is_applied,
         });
-        output.say(&json, summary)?;
+        output.print(&json, summary)?;
         Ok(ExitCode::SUCCESS)
     }
 }
@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_enrolment_that_fails_says_how_far_it_came() {
+    fn an_enrolment_that_fails_reports_how_far_it_came() {
         assert!(unfinished(4, 16).starts_with("made the first 4 of 16 changes; enrol again"));
         assert!(unfinished(0, 16).starts_with("nothing was changed"));
     }

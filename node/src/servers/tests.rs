@@ -78,8 +78,8 @@ fn a_successor_gets_the_settings_files_and_parts_but_its_own_key() {
     town.write("nodes/kv2/node.toml", &edited.replace("kv2.example:7401", "kv2.example:9401"));
     town.write("nodes/kv2/map.json", "{}");
     town.write(EDGE_FILE, "connect.pumps.servers = 'KV2.example' # cable\n[portal]\nservers = ['kv2', 'town']");
-    let said = town.call("replace kv2 kv4.example").unwrap();
-    assert!(said.contains(r#"zone = "hall""#) && said.contains("[connect.pumps] will run on kv4"), "{said}");
+    let output = town.call("replace kv2 kv4.example").unwrap();
+    assert!(output.contains(r#"zone = "hall""#) && output.contains("[connect.pumps] will run on kv4"), "{output}");
     assert!(town.read("nodes/kv4/node.toml").starts_with("zone = 'hall' # ours\n"));
     assert_eq!(settings(town.dir(), "kv1").cluster.join[2], "kv4.example:9401");
     assert_eq!(town.read("nodes/kv4/map.json"), "{}");
@@ -146,8 +146,8 @@ fn an_old_setup_command_neither_revives_nor_retires_a_server() {
     assert!(error.to_string().contains("more servers than it adds"), "{error}");
     assert_eq!(files(town.dir()), before);
 
-    let said = set_up(town.dir(), &[("--server", "kv1.example kv2.example kv4.example kv5.example")]).unwrap();
-    assert!(said.contains("retired kv3:"), "{said}");
+    let output = set_up(town.dir(), &[("--server", "kv1.example kv2.example kv4.example kv5.example")]).unwrap();
+    assert!(output.contains("retired kv3:"), "{output}");
     let before = files(town.dir());
     let error = set_up(town.dir(), &[]).unwrap_err().to_string();
     assert!(error.contains("kv3 is retired") && error.contains("kvarter server"), "{error}");

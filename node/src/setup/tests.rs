@@ -105,15 +105,15 @@ fn the_edge_accepts_its_file_with_and_without_the_examples() {
 #[test]
 fn keys_are_private_and_in_no_other_file() {
     let dir = tempfile::tempdir().unwrap();
-    let said = set_up(dir.path(), &[]).unwrap();
+    let output = set_up(dir.path(), &[]).unwrap();
     let is_key = |path: &Path| path.extension().is_some_and(|end| end == "key");
     let (keys, others): (Vec<_>, Vec<_>) = files(dir.path()).into_iter().partition(|(path, _)| is_key(path));
     assert_eq!(keys.len(), KEYS.len() + 5, "with those of three nodes, the operator and the authority");
     for (path, key) in &keys {
         assert_eq!(std::fs::metadata(path).unwrap().permissions().mode() & 0o777, 0o600, "{}", path.display());
-        assert!(!said.contains(key.trim()) && others.iter().all(|(_, text)| !text.contains(key.trim())));
+        assert!(!output.contains(key.trim()) && others.iter().all(|(_, text)| !text.contains(key.trim())));
     }
-    assert!(said.contains("backup-encryption.key") && said.contains("root@10.0.0.3:/etc/kvarter/"), "{said}");
+    assert!(output.contains("backup-encryption.key") && output.contains("root@10.0.0.3:/etc/kvarter/"), "{output}");
 }
 
 #[test]
@@ -154,7 +154,7 @@ fn repeating_it_adds_a_server_and_changes_nothing_else() {
     let before = files(dir);
 
     let servers = ("--server", "kv1.example kv2.example kv3=10.0.0.3 kv4.example");
-    let said = set_up(dir, &[servers, ("--town", "Odense")]).unwrap();
+    let output = set_up(dir, &[servers, ("--town", "Odense")]).unwrap();
     let mut after = files(dir);
     after.retain(|path, _| !path.starts_with(dir.join("nodes/kv4")));
     for text in after.values_mut() {
@@ -162,7 +162,7 @@ fn repeating_it_adds_a_server_and_changes_nothing_else() {
     }
     assert_eq!(after, before);
     assert_eq!(settings(dir, "kv1").cluster.join.len(), 4);
-    assert!(said.contains("kv1/node.toml, although"), "{said}");
+    assert!(output.contains("kv1/node.toml, although"), "{output}");
 
     let moved = set_up(dir, &[("--server", "kv1.example kv2.example kv3=10.0.0.9")]).unwrap_err();
     assert!(moved.to_string().contains("other hosts"), "{moved}");

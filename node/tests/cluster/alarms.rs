@@ -36,7 +36,7 @@ async fn receive(listener: TcpListener, received: Arc<Mutex<Vec<String>>>) {
     }
 }
 
-async fn says(boiler: &mut ChildStdin, reading: &str) {
+async fn enter_reading(boiler: &mut ChildStdin, reading: &str) {
     boiler.write_all(format!("{reading}\n").as_bytes()).await.unwrap();
 }
 
@@ -60,15 +60,15 @@ async fn each_change_of_an_alarm_is_sent_once() {
     };
 
     let mut sender = notifier(&cluster, files.path(), "told");
-    says(&mut typed, "pressure=3.2").await;
+    enter_reading(&mut typed, "pressure=3.2").await;
     has_received(&["raised yard/boiler"]).await;
     let shown = cluster.command(&["alarm", "acknowledge", "burst-yard-boiler", "--note", "on my way"]).await;
     assert_eq!(shown.trim(), "burst-yard-boiler: acknowledged");
     sender.kill().await.unwrap();
 
     // Within the hysteresis, and then over, while nobody tells it.
-    says(&mut typed, "pressure=2.8").await;
-    says(&mut typed, "pressure=2.4").await;
+    enter_reading(&mut typed, "pressure=2.8").await;
+    enter_reading(&mut typed, "pressure=2.4").await;
     let alarms = async || cluster.command(&["alarm", "list"]).await;
     cluster.eventually("it is over", async || (!alarms().await.contains("burst")).then_some(())).await;
     let mut sender = notifier(&cluster, files.path(), "told");
@@ -110,7 +110,7 @@ async fn alarms_follow_the_limits_and_rules_that_operators_set() {
         cluster.succeed(&["twin", "register", sump, "--kind", "sump"]).await;
         cluster.succeed(&["twin", "set", sump, "levelMax=2"]).await;
         let mut device = cluster.device(sump);
-        says(&mut device.stdin.take().unwrap(), "level=3").await;
+        enter_reading(&mut device.stdin.take().unwrap(), "level=3").await;
         assert!(device.wait().await.unwrap().success());
     }
     has_alarms(&sumps.map(|sump| (sump, "low", "level is 3, and the limit 2"))).await;

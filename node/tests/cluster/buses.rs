@@ -96,7 +96,7 @@ fn feed(minutes: &[u32]) -> tempfile::TempDir {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_import_does_what_its_dry_run_says_and_a_refused_one_changes_nothing() {
+async fn an_import_does_what_its_dry_run_shows_and_a_refused_one_changes_nothing() {
     let cluster = ProcessCluster::start_with(|settings| set(settings, "city", "district_devices_max", 3)).await;
     let import = async |minutes: &[u32], options: &[&str]| {
         let feed = feed(minutes);

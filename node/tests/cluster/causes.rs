@@ -4,7 +4,7 @@ use serde_json::Value as Json;
 use crate::test_harness::ProcessCluster;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_command_names_what_is_missing_by_a_code_and_says_how_to_list_it() {
+async fn a_command_names_what_is_missing_by_a_code_and_explains_how_to_list_it() {
     let cluster = ProcessCluster::single().await;
     cluster.command(&["twin", "register", "harbour/lamp-1", "--kind", "luminaire"]).await;
     for (arguments, cause, advice) in [

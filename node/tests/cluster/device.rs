@@ -10,7 +10,7 @@ use crate::test_harness::{ProcessCluster, TIMEOUT};
 const LAMP: &str = "yard/lamp";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn values_are_read_as_the_kind_says_and_refused_ones_are_named() {
+async fn values_are_read_as_the_kind_defines_and_refused_ones_are_named() {
     let cluster = ProcessCluster::single().await;
     cluster.command(&["twin", "register", "yard/order", "--kind", "work_order"]).await;
     cluster.command(&["twin", "set", "yard/order", "description=4711"]).await;
@@ -28,7 +28,7 @@ async fn values_are_read_as_the_kind_says_and_refused_ones_are_named() {
 }
 
 /// Reads lines until one contains `text`.
-async fn said(lines: &mut Lines<BufReader<ChildStdout>>, text: &str) {
+async fn await_line(lines: &mut Lines<BufReader<ChildStdout>>, text: &str) {
     let found = async { while !lines.next_line().await.unwrap().expect("it goes on").contains(text) {} };
     timeout(TIMEOUT, found).await.unwrap_or_else(|_| panic!("it never said: {text}"));
 }
@@ -41,18 +41,18 @@ async fn a_device_goes_on_after_a_second_gateway_and_after_it_was_retired() {
     let mut device = cluster.program(&["device", LAMP, "--obey"]);
     let mut device = device.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let (mut typed, mut lines) = (device.stdin.take().unwrap(), BufReader::new(device.stdout.take().unwrap()).lines());
-    said(&mut lines, "you are").await;
+    await_line(&mut lines, "you are").await;
 
     cluster.command(&["device", LAMP]).await;
     cluster.command(&["command", "send", LAMP, "set_level", "level=50", "--watch"]).await;
-    said(&mut lines, "set_level").await;
+    await_line(&mut lines, "set_level").await;
 
     cluster.command(&["twin", "retire", LAMP]).await;
     typed.write_all(b"dimmingLevel=1\n").await.unwrap();
-    said(&mut lines, "no longer registered").await;
+    await_line(&mut lines, "no longer registered").await;
     cluster.command(&register).await;
     typed.write_all(b"dimmingLevel=2\n").await.unwrap();
     drop(typed);
-    said(&mut lines, "readings are stored").await;
+    await_line(&mut lines, "readings are stored").await;
     assert_eq!(cluster.read(LAMP).await.unwrap().value("dimmingLevel"), Some(&2.0.into()));
 }

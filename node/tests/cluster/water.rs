@@ -26,11 +26,11 @@ async fn leaks_accepts_an_imported_network_and_follows_its_changes() {
         cluster.json(&arguments).await["twins"].take()
     };
     let accepts = async |expected: &str| {
-        let says_it = async || {
+        let is_shown = async || {
             let twin = cluster.read("water/leaks").await?;
             twin.value("network")?.text()?.starts_with(expected).then_some(())
         };
-        cluster.eventually(expected, says_it).await;
+        cluster.eventually(expected, is_shown).await;
     };
     assert_eq!(import(MODEL, "--dry-run").await, json!({ "new": 3, "changed": 0, "unchanged": 0 }));
     assert_eq!(import(MODEL, "--gauges=J-1,J-2").await, json!({ "new": 5, "changed": 0, "unchanged": 0 }));

@@ -4,7 +4,7 @@ use kvarter_actors::{Catalog, Class};
 use crate::repository;
 
 #[test]
-fn each_service_says_whether_it_has_met_real_recordings() {
+fn each_service_documents_whether_it_has_met_real_recordings() {
     let mut silent = Vec::new();
     for kind in Catalog::built_in().kinds().filter(|kind| kind.class == Class::Service) {
         let path = format!("node/docs/services/{}.md", kind.name);

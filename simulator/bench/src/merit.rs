@@ -241,8 +241,8 @@ async fn settled<T: PartialEq>(mut look: impl AsyncFnMut() -> anyhow::Result<T>)
 
 /// A number that a service reports.
 fn number_of(reported: &[v1::ReportedAttribute], service: &str, metric: &str) -> anyhow::Result<f64> {
-    let said = reported.iter().find(|said| said.attribute == metric).and_then(|said| said.value.as_ref());
-    said.and_then(v1::Value::number).with_context(|| format!("service `{service}` does not report `{metric}`"))
+    let value = reported.iter().find(|entry| entry.attribute == metric).and_then(|entry| entry.value.as_ref());
+    value.and_then(v1::Value::number).with_context(|| format!("service `{service}` does not report `{metric}`"))
 }
 
 impl Merit {
@@ -261,8 +261,8 @@ impl Merit {
     pub fn summary(&self) -> Value {
         let to_json = |metric: &Metric| {
             let values = self.ways.iter().zip(&metric.values).map(|(way, value)| ((*way).to_owned(), json!(value)));
-            let said = [("figure".to_owned(), json!(metric.name)), ("unit".to_owned(), json!(metric.unit))];
-            Value::Object(said.into_iter().chain(values).collect::<Map<_, _>>())
+            let fields = [("figure".to_owned(), json!(metric.name)), ("unit".to_owned(), json!(metric.unit))];
+            Value::Object(fields.into_iter().chain(values).collect::<Map<_, _>>())
         };
         let metrics: Vec<Value> = self.metrics.iter().map(to_json).collect();
         json!({ "service": self.service, "played": self.played, "figures": metrics })

@@ -98,7 +98,7 @@ impl Catalog {
 }
 
 /// Parts of descriptions that the first two releases did not have.
-const SAID_SINCE: [&str; 6] = [
+const ADDED_PHRASES: [&str; 6] = [
     " or its own past",
     " or their own past",
     "; a fraction in the source model",
@@ -219,8 +219,8 @@ impl Kind {
             if attribute.name == "heading" {
                 attribute.minimum = Some(0.0);
             }
-            for said_since in SAID_SINCE {
-                attribute.description = attribute.description.replace(said_since, "");
+            for phrase in ADDED_PHRASES {
+                attribute.description = attribute.description.replace(phrase, "");
             }
             if let Some(&(_, before)) = REWORDED.iter().find(|(now, _)| attribute.description == *now) {
                 before.clone_into(&mut attribute.description);

@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_rule_says_what_is_wrong() {
+    fn a_wrong_rule_explains_what_is_wrong() {
         let cases = [
             ("hot: temperature > 80", "must be `NAME SEVERITY: "),
             ("hot urgent: temperature > 80", "severity must be one of informational, "),

@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rough_gain_is_stored_and_stays_rough_until_a_file_with_a_baseline_says_otherwise() {
+    fn a_rough_gain_is_stored_and_stays_rough_until_a_file_with_a_baseline_replaces_it() {
         let exact = kind("gain").unwrap();
         let rough = Kind { rough: true, ..exact.clone() };
         assert_eq!(Kind::from_document(&rough.document_key(), &rough.to_document()).unwrap(), rough);

@@ -125,7 +125,7 @@ inputs:
     }
 
     #[test]
-    fn a_wrong_input_says_what_is_wrong() {
+    fn a_wrong_input_explains_what_is_wrong() {
         assert_eq!(put(FILLING), Ok(()));
         for (from, to, expected) in [
             ("class: service", "class: device", "inputs: belong to a service"),

@@ -62,7 +62,7 @@ mod tests {
     use crate::{Catalog, Kind};
 
     #[test]
-    fn a_wrong_interlock_says_what_is_wrong() {
+    fn a_wrong_interlock_explains_what_is_wrong() {
         let battery = Kind::clone(Catalog::built_in().kind("battery").unwrap());
         for (text, expected) in [
             ("powerSetpoint <= 0", "must be `WRITABLE <= "),

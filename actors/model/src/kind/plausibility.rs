@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wrong_rule_of_plausibility_says_what_is_wrong() {
+    fn a_wrong_rule_of_plausibility_explains_what_is_wrong() {
         for (fields, fault) in [
             ("type: text, plausible: {never: [0]}", "belongs to a number or integer"),
             ("type: number, derived: true, plausible: {never: [0]}", "that devices measure"),

@@ -113,7 +113,7 @@ fn a_vehicle_finishes_what_it_has_begun_after_its_shift_and_begins_nothing() {
 }
 
 #[test]
-fn a_tour_says_when_each_step_begins_and_how_far_it_is() {
+fn a_tour_shows_when_each_step_begins_and_how_far_it_is() {
     let tour = tours(&[truck()], &[bin(at(1e3, 0.0), 1e6)]).remove(0);
     let arrivals: Vec<_> = tour.arrivals.iter().map(|it| [it.at_s.round(), it.leg_m.round()]).collect();
     assert_eq!(arrivals, [[100.0, 1_300.0], [230.0, 1_300.0]]);

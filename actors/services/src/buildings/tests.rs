@@ -175,7 +175,7 @@ fn setpoints_at<const N: usize>(town: &mut Harness, now: &str, buildings: [&str;
 }
 
 #[test]
-fn on_a_public_holiday_a_building_has_its_sunday_hours_unless_it_says_otherwise() {
+fn on_a_public_holiday_a_building_has_its_sunday_hours_unless_configured_otherwise() {
     let mut town = town();
     town.configure(buildings::PUBLIC_HOLIDAYS, buildings::PublicHolidays::Denmark);
     for name in ["home", "library", "depot"] {
@@ -252,7 +252,7 @@ fn plan(town: &Harness) -> Vec<[f64; 2]> {
 }
 
 #[test]
-fn heating_starts_when_the_plan_says_and_each_phase_has_its_reason() {
+fn heating_starts_as_planned_and_each_phase_has_its_reason() {
     let mut town = town();
     town.set("hall", OPENING_HOURS, r#"["monday",10,16]"#);
     town.set("hall", building::SETBACK_TEMPERATURE, 18.0);

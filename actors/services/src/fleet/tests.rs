@@ -39,7 +39,7 @@ fn a_job_shows_its_progress_across_restarts() {
 }
 
 #[test]
-fn vans_say_why_they_drive_and_a_shared_way_is_counted_once_also_as_advice() {
+fn vans_report_why_they_drive_and_a_shared_way_is_counted_once_also_as_advice() {
     for (mode, prefix) in [(Mode::Automatic, ""), (Mode::Advise, "Advice only: ")] {
         let mut city = city();
         city.set_mode("city/fleet", mode);
@@ -128,7 +128,7 @@ fn only_clean_vehicles_are_sent_into_a_zone() {
 }
 
 #[test]
-fn a_job_without_a_destination_says_so_and_one_that_is_long_overdue_is_done() {
+fn a_job_without_a_destination_reports_it_and_one_that_is_long_overdue_is_done() {
     let mut city = city();
     city.register::<kinds::Job>("b/lacking", Some(at(0.0)));
     order(&mut city, "b/old", 100.0, 2e3);

@@ -77,7 +77,7 @@ fn the_battery_takes_an_overload_until_it_is_empty_and_then_the_heat_pump_gives_
 }
 
 #[test]
-fn a_battery_leaves_its_plan_for_an_overload_and_says_so() {
+fn a_battery_leaves_its_plan_for_an_overload_and_reports_it() {
     let mut city = city();
     assert_eq!(minute(&mut city, 60.0, 50.0), Some(0.0));
     assert_eq!(minute(&mut city, 110.0, 50.0), Some(20.0));

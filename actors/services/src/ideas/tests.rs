@@ -117,7 +117,7 @@ fn a_cancelled_round_frees_its_ideas() {
 }
 
 #[test]
-fn a_round_that_cannot_open_says_why() {
+fn a_round_that_cannot_open_explains_why() {
     let mut town = town_with_round();
     town.set(POND, idea::COST, 101);
     assert_eq!(stages_after(&mut town, 0), [Status::Ready; 2]);

@@ -130,7 +130,7 @@ fn a_work_order_has_the_id_of_the_node_even_if_other_twins_only_have_its_number(
 }
 
 #[test]
-fn it_says_what_it_accepts_and_leaves_out_before_any_reading() {
+fn it_reports_what_it_accepts_and_leaves_out_before_any_reading() {
     let mut town = Harness::new::<Leaks>();
     town.register::<WaterPipe>("valve", None);
     town.run();

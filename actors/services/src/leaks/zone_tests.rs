@@ -59,7 +59,7 @@ fn each_burst_has_its_own_work_order_until_it_is_repaired() {
 }
 
 #[test]
-fn a_lasting_step_becomes_usual_and_its_work_order_says_so() {
+fn a_lasting_step_becomes_usual_and_its_work_order_records_it() {
     let mut town = town(&["east"]);
     assert_eq!(pass(&mut town, 14 * DAY_H, leaking(30.0, 0.0)).len(), 1);
     let order = town.metric(leaks::WORK_ORDER).unwrap().to_owned();

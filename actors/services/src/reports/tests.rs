@@ -107,7 +107,7 @@ fn reports_of_one_lamp_share_their_work_and_its_end_answers_both() {
 }
 
 #[test]
-fn a_report_says_what_its_device_has_shown_but_not_that_a_gateway_is_gone() {
+fn a_report_mentions_what_its_device_has_shown_but_not_that_a_gateway_is_gone() {
     let mut town = town();
     for (name, rule, lamp) in [("city/x", "defective", "a/lamp-1"), ("city/y", "gateway_gone", "a/lamp-2")] {
         town.register::<Alarm>(name, None);
@@ -231,7 +231,7 @@ fn a_full_list_of_updates_keeps_its_numbers() {
 }
 
 #[test]
-fn it_says_why_it_cannot_answer() {
+fn it_explains_why_it_cannot_answer() {
     let mut town = reported_lamp();
     town.set(A, report::STATUS, Status::Open);
     town.set(WORK, work_order::STATUS, work_order::Status::Done);

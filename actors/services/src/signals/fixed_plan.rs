@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cars_wait_as_long_as_websters_formula_says() {
+    fn cars_wait_as_long_as_websters_formula_predicts() {
         // Two phases with a lane each, 360 cars an hour: loads of 0.2, a cycle of 38.3 s with 13.2 s of green each.
         let waiting = waiting_s(&[vec![1.0, 0.0], vec![0.0, 1.0]], &[0.1, 0.1], &[6.0; 2]);
         assert!((waiting[0] - 12.95).abs() < 0.01 && waiting[0] == waiting[1], "{waiting:?}");

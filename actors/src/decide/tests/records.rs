@@ -2,7 +2,7 @@
 
 use super::*;
 
-fn say(shard: &mut Shard, priority: Priority, status: &str) {
+fn set_status(shard: &mut Shard, priority: Priority, status: &str) {
     shard.patch(desiring("a/order", "status", ValueRef::Text(status), priority));
 }
 
@@ -14,23 +14,23 @@ fn status(shard: &Shard) -> Option<Value> {
 #[test]
 fn a_persons_word_stands_above_that_of_a_service() {
     let mut shard = Shard::with("work_order", &["a/order"]);
-    say(&mut shard, Priority::Service, "open");
+    set_status(&mut shard, Priority::Service, "open");
     assert_eq!(status(&shard), Some(Value::Text("open".into())));
-    say(&mut shard, Priority::Operator, "dismissed");
-    say(&mut shard, Priority::Service, "withdrawn");
-    say(&mut shard, Priority::Service, "open");
+    set_status(&mut shard, Priority::Operator, "dismissed");
+    set_status(&mut shard, Priority::Service, "withdrawn");
+    set_status(&mut shard, Priority::Service, "open");
     assert_eq!(status(&shard), Some(Value::Text("dismissed".into())));
 }
 
 #[test]
 fn a_closed_record_is_retired_after_its_time_and_an_open_one_never() {
     let mut shard = Shard::with("work_order", &["a/order"]);
-    say(&mut shard, Priority::Operator, "done");
+    set_status(&mut shard, Priority::Operator, "done");
     shard.sweep_after(29 * DAY);
-    say(&mut shard, Priority::Operator, "open");
+    set_status(&mut shard, Priority::Operator, "open");
     shard.sweep_after(300 * DAY);
     assert_eq!(status(&shard), Some(Value::Text("open".into())));
-    say(&mut shard, Priority::Operator, "done");
+    set_status(&mut shard, Priority::Operator, "done");
     shard.sweep_after(30 * DAY);
     assert_eq!(status(&shard), None);
     assert_eq!(shard.register([device("a/order", "work_order")]).outcomes[0].outcome, 1, "its name is free");

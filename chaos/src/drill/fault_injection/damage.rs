@@ -84,8 +84,8 @@ impl FaultInjection<'_> {
             outcome.violations.broken(format!("node {id} was admitted with {}", Damage::of_round(self.step.round)));
         }
         let log = std::fs::read_to_string(self.ctx.cluster().node_log(id));
-        outcome.said = log.ok().as_deref().and_then(last_line);
-        if outcome.said.is_none() {
+        outcome.message = log.ok().as_deref().and_then(last_line);
+        if outcome.message.is_none() {
             outcome.violations.broken(format!("node {id} exited without an error message"));
         }
         Ok(())

@@ -52,9 +52,9 @@ impl FaultInjection<'_> {
         let ended = timeout(END_MAX, second.output()).await;
         let ended = ended.with_context(|| format!("a second process of node {id} does not end"))??;
         outcome.acts += 1;
-        outcome.said = last_line(&String::from_utf8_lossy(&ended.stderr));
+        outcome.message = last_line(&String::from_utf8_lossy(&ended.stderr));
         if ended.status.code() != Some(REFUSED) {
-            let what = format!("a second process of node {id} ended with {}: {:?}", ended.status, outcome.said);
+            let what = format!("a second process of node {id} ended with {}: {:?}", ended.status, outcome.message);
             outcome.violations.broken(what);
         }
         Ok(())

@@ -81,7 +81,7 @@ impl FaultInjection<'_> {
         outcome.acts += 1;
         match client.await?.register(vec![device(&name, "waste_container")]).await {
             Err(ApiError::NotApplied { reason: Some(ErrorReason::DiskFull), retry_after: Some(_), message }) => {
-                outcome.said = Some(message);
+                outcome.message = Some(message);
             }
             other => {
                 let what = format!("node {} answered {other:?} while all disks were full", node.id);

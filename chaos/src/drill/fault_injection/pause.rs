@@ -39,8 +39,8 @@ impl Fault for Pause {
             tokio::select! {
                 outcome = injection.taken_over() => Ok(outcome),
                 () = wait_until_none_is_paused(injection) => {
-                    let said = "it ended early, since a watchdog or another fault ended or resumed the process.";
-                    Ok(FaultOutcome { said: Some(said.to_owned()), ..FaultOutcome::default() })
+                    let message = "it ended early, since a watchdog or another fault ended or resumed the process.";
+                    Ok(FaultOutcome { message: Some(message.to_owned()), ..FaultOutcome::default() })
                 }
             }
         };

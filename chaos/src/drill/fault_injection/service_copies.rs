@@ -80,7 +80,7 @@ impl Fault for ServiceCopies {
         if steps != state.step {
             outcome.violations.broken(format!("{} steps were committed, but the state has {steps}", state.step));
         }
-        outcome.said = Some(format!("the copies counted {heard} of {stored} readings in {steps} steps."));
+        outcome.message = Some(format!("the copies counted {heard} of {stored} readings in {steps} steps."));
         Ok(outcome)
     }
 }
@@ -108,7 +108,7 @@ impl<'a> Copies<'a> {
             let begin = Instant::now();
             holder = self.wait_for_holder_after(&holder).await?;
             let took = begin.elapsed();
-            injection.ctx.say(format_args!("{holder} has taken the service over after {took:.1?}"));
+            injection.ctx.log(format_args!("{holder} has taken the service over after {took:.1?}"));
             outcome.metrics.insert(metric_name, took.as_secs_f64());
             if took > TAKEOVER_MAX {
                 outcome.violations.broken(format!("no copy took the service over for {took:.1?}"));

@@ -118,8 +118,8 @@ impl Gateway {
             }
         }
         if !acknowledgements.is_empty() {
-            let said = CommandAcknowledgements { acknowledgements, releases: Vec::new() };
-            messages.push(connect_request::Message::Acknowledgements(said));
+            let message = CommandAcknowledgements { acknowledgements, releases: Vec::new() };
+            messages.push(connect_request::Message::Acknowledgements(message));
         }
         if !batch.is_empty() {
             let mut history = ctx.history.lock();

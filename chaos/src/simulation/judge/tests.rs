@@ -160,7 +160,7 @@ fn too_few_operations_do_not_pass() {
 }
 
 /// Like [`found`], as sentences.
-fn said(change: impl FnOnce(&mut History, &mut Replicas)) -> Vec<String> {
+fn messages(change: impl FnOnce(&mut History, &mut Replicas)) -> Vec<String> {
     found(change).iter().map(ToString::to_string).collect()
 }
 
@@ -170,7 +170,7 @@ fn about_the_last_reading(problem: &str) -> [String; 1] {
 
 #[test]
 fn a_reading_that_the_feed_loses_repeats_invents_or_has_out_of_order_is_named() {
-    let in_feeds = |change: fn(&mut Feed)| said(|history, replicas| feeds(history, replicas, change));
+    let in_feeds = |change: fn(&mut Feed)| messages(|history, replicas| feeds(history, replicas, change));
     let lost = in_feeds(|feed| feed.retain(|(index, _)| *index != 49));
     assert_eq!(lost, about_the_last_reading("acknowledged, but not in the feed"));
     let repeated = in_feeds(|feed| feed.insert(42, (50, part(49, 41).1)));
@@ -187,7 +187,7 @@ fn a_reading_that_the_feed_loses_repeats_invents_or_has_out_of_order_is_named() 
 #[test]
 fn a_reading_that_one_history_loses_repeats_or_changes_is_named() {
     let in_history =
-        |change: fn(&mut Vec<FoundReading>)| said(|history, _| change(history.recorded.get_mut(&(2, 1)).unwrap()));
+        |change: fn(&mut Vec<FoundReading>)| messages(|history, _| change(history.recorded.get_mut(&(2, 1)).unwrap()));
     let lost = in_history(|recorded| recorded.truncate(39));
     assert_eq!(lost, about_the_last_reading("acknowledged, but not in the history of node 2"));
     let repeated = in_history(|recorded| recorded.extend_from_within(39..));
@@ -201,8 +201,8 @@ fn totals_that_count_a_reading_twice_or_never_are_named() {
     let changes: [fn(&mut ReadingTotals); 3] =
         [|totals| totals.stored += 1, |totals| totals.duplicate += 1, |totals| totals.stored -= 1];
     for change in changes {
-        let said = said(|history, _| change(&mut history.totals[9].totals));
-        assert!(said.len() == 1 && said[0].contains("sent 10 readings, but shard 1 has counted"), "{said:?}");
+        let messages = messages(|history, _| change(&mut history.totals[9].totals));
+        assert!(messages.len() == 1 && messages[0].contains("sent 10 readings, but shard 1 has counted"), "{messages:?}");
     }
 }
 

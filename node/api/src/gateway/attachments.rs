@@ -134,16 +134,16 @@ mod tests {
         let (second_tx, mut second) = oneshot::channel();
         attachments.request((0..4).map(attachment).collect(), Some(first_tx));
         attachments.request(vec![attachment(4)], Some(second_tx));
-        let said = answer(&[(0, 1, ""), (1, 0, "no such district"), (2, 1, ""), (3, 1, "not registered")]);
-        assert_eq!(attachments.answer(said, &mut Redirects::default()), Ok(Vec::new()));
+        let response = answer(&[(0, 1, ""), (1, 0, "no such district"), (2, 1, ""), (3, 1, "not registered")]);
+        assert_eq!(attachments.answer(response, &mut Redirects::default()), Ok(Vec::new()));
         assert_eq!(first.try_recv().expect("answered").len(), 4);
 
         let devices: Vec<_> = (0..4).map(attachment).collect();
         assert_eq!(attachments.resume(), [devices, vec![attachment(4)]]);
         let lost = Detached { alias: 2, error: "retired".to_owned() };
-        let said = || answer(&[(0, 1, ""), (1, 0, "no such district"), (2, 1, "retired"), (3, 1, "not registered")]);
+        let response = || answer(&[(0, 1, ""), (1, 0, "no such district"), (2, 1, "retired"), (3, 1, "not registered")]);
         assert_eq!(
-            attachments.answer(said(), &mut Redirects::default()),
+            attachments.answer(response(), &mut Redirects::default()),
             Ok(vec![lost]),
             "what was refused before is no news"
         );

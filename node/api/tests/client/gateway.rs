@@ -144,7 +144,7 @@ async fn a_node_is_not_left_while_it_attaches_devices() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stream_that_is_forgotten_ends_and_says_why() {
+async fn a_stream_that_is_forgotten_ends_and_explains_why() {
     let (gateway, nodes) = Gateway::start(vec![Fate::LostAfter(3), Fate::Refused("STREAM_EXPIRED")], 400);
     let (stream, events) = open(&nodes, config(&nodes)).await;
     stream.attach(attachments(8)).await.expect("the stream lives");
@@ -187,22 +187,22 @@ async fn a_full_window_makes_send_wait() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_devices_said_is_said_again_after_a_loss() {
+async fn command_acknowledgements_are_sent_again_after_a_loss() {
     let (gateway, nodes) = Gateway::start(vec![Fate::LostAfter(2)], 400);
     let (stream, events) = open(&nodes, config(&nodes)).await;
     stream.attach(attachments(8)).await.expect("the stream lives");
-    let said = CommandAcknowledgement {
+    let sent = CommandAcknowledgement {
         alias: 3,
         id: "c-1".to_owned(),
         outcome: CommandOutcome::Succeeded.into(),
         detail: String::new(),
     };
-    stream.acknowledge(said.clone()).await.expect("the stream lives");
+    stream.acknowledge(sent.clone()).await.expect("the stream lives");
     stream.send(readings(8)).await.expect("the stream lives");
     drop(events);
     stream.drained().await.expect("the stream lives");
     let heard = gateway.shards().acknowledgements.clone();
-    assert!(heard.len() == 2 && heard.iter().all(|heard| *heard == said), "{heard:?}");
+    assert!(heard.len() == 2 && heard.iter().all(|heard| *heard == sent), "{heard:?}");
     gateway.check();
 }
 

@@ -175,8 +175,8 @@ impl Connection {
                 Request::Open(open) => self.open(&open).await,
                 Request::Attach(attach) => self.attach(attach).await,
                 Request::Readings(batch) => self.readings(batch).await,
-                Request::Acknowledgements(said) => {
-                    self.gateway.shards().acknowledgements.extend(said.acknowledgements);
+                Request::Acknowledgements(received) => {
+                    self.gateway.shards().acknowledgements.extend(received.acknowledgements);
                     Ok(())
                 }
             };
@@ -191,7 +191,7 @@ impl Connection {
         assert_eq!(open.stream.is_empty(), is_first, "a stream is resumed by its id");
         self.gateway.shards().openings.push((open.connection, self.certificate.clone()));
         if let Some(Fate::Refused(reason)) = self.fate {
-            return self.say(Err(refusal(Code::FailedPrecondition, reason))).await;
+            return self.send(Err(refusal(Code::FailedPrecondition, reason))).await;
         }
         self.answer(Response::Opened(StreamOpened {
             stream: "stream-1".to_owned(),
@@ -271,34 +271,34 @@ impl Connection {
     async fn answer(&mut self, message: Response) -> Result<(), Gone> {
         match self.fate {
             Some(Fate::LostAfter(answers)) if self.answers >= answers => {
-                self.say(Err(Status::unknown("the connection broke"))).await?;
+                self.send(Err(Status::unknown("the connection broke"))).await?;
                 return Err(Gone);
             }
             Some(Fate::Broken) if self.answers > 0 => {
                 let acknowledged = ReadingsAcknowledged { sequence: 99, ..ReadingsAcknowledged::default() };
-                return self.say(Ok(Response::Acknowledged(acknowledged))).await;
+                return self.send(Ok(Response::Acknowledged(acknowledged))).await;
             }
             Some(Fate::SilentAfter(answers)) if self.answers >= answers => std::future::pending().await,
             Some(Fate::Slow(time)) => sleep(time).await,
             Some(Fate::MovedAfter(answers)) if self.answers >= answers && !self.is_moving => {
                 self.is_moving = true;
-                self.say(Ok(Response::Moving(StreamMoving {}))).await?;
+                self.send(Ok(Response::Moving(StreamMoving {}))).await?;
             }
             Some(Fate::LedElsewhereAfter(answers)) if self.answers == answers => {
                 let endpoints = self.gateway.shards().endpoints.clone();
                 for endpoint in endpoints {
-                    self.say(Ok(Response::LeaderElsewhere(LeaderElsewhere { endpoint }))).await?;
+                    self.send(Ok(Response::LeaderElsewhere(LeaderElsewhere { endpoint }))).await?;
                 }
             }
             _ => {}
         }
         self.answers += 1;
-        self.say(Ok(message)).await
+        self.send(Ok(message)).await
     }
 
-    async fn say(&self, said: Result<Response, Status>) -> Result<(), Gone> {
-        let said = said.map(|message| ConnectResponse { message: Some(message) });
-        self.responses.send(said).await.map_err(|_closed| Gone)
+    async fn send(&self, response: Result<Response, Status>) -> Result<(), Gone> {
+        let response = response.map(|message| ConnectResponse { message: Some(message) });
+        self.responses.send(response).await.map_err(|_closed| Gone)
     }
 }
 

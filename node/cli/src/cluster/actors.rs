@@ -31,7 +31,7 @@ pub(super) async fn run(all: bool, client: &Client, output: Output) -> anyhow::R
     let answer = async |node: &NodeStatus| (node.id, ask(client, node).await.map_err(|error| format!("{error:#}")));
     let answers = join_all(status.nodes.iter().map(answer)).await;
     let shards: Vec<u32> = status.shards.iter().map(|it| it.shard).filter(|shard| *shard != META_SHARD).collect();
-    output.say(&nodes_json(&answers), text(&answers, &shards, all))?;
+    output.print(&nodes_json(&answers), text(&answers, &shards, all))?;
     succeed_if(answers.iter().all(|(_, answer)| answer.is_ok()))
 }
 

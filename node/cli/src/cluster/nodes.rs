@@ -64,7 +64,7 @@ pub(super) async fn scale(client: &Client, output: Output, count: u64) -> anyhow
         let status = client.cluster_status().await?;
         let Some(last) = surplus(&status, count)? else {
             let text = format!("only the first {count} nodes are left in the cluster: you can stop the others");
-            return Ok(output.say(&json!({ "nodes": count, "leaving": null }), text)?);
+            return Ok(output.print(&json!({ "nodes": count, "leaving": null }), text)?);
         };
         if last.state() != State::Leaving {
             client.remove_node(last.id).await?;
@@ -72,7 +72,7 @@ pub(super) async fn scale(client: &Client, output: Output, count: u64) -> anyhow
         let now = Some((last.id, last.replicas));
         if printed != now {
             let text = format!("{} is leaving: {} replicas still have to move", name(last), last.replicas);
-            output.say(&json!({ "nodes": count, "leaving": last.name, "replicas": last.replicas }), text)?;
+            output.print(&json!({ "nodes": count, "leaving": last.name, "replicas": last.replicas }), text)?;
             printed = now;
         }
         tokio::time::sleep(LOOK_PAUSE).await;
@@ -86,11 +86,11 @@ pub(super) async fn await_removal(client: &Client, output: Output, id: u64) -> a
         let status = client.cluster_status().await.context("the removal continues: see `kvarter cluster status`")?;
         let Some(node) = status.nodes.iter().find(|node| node.id == id) else {
             let text = format!("node {id} has left the cluster: you can stop it");
-            return Ok(output.say(&json!({ "node": id, "leaving": false, "replicas": 0 }), text)?);
+            return Ok(output.print(&json!({ "node": id, "leaving": false, "replicas": 0 }), text)?);
         };
         if reported != Some(node.replicas) {
             let text = format!("{} is leaving; replicas that still have to move: {}", name(node), node.replicas);
-            output.say(&json!({ "node": id, "leaving": true, "replicas": node.replicas }), text)?;
+            output.print(&json!({ "node": id, "leaving": true, "replicas": node.replicas }), text)?;
             reported = Some(node.replicas);
         }
         tokio::time::sleep(LOOK_PAUSE).await;
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_goes_where_too_few_would_be_left_or_names_say_too_little() {
+    fn nobody_goes_where_too_few_would_be_left_or_names_are_not_informative() {
         assert!(next(&status(&["k-0", "k-1", "k-2", "k-3"]), 2).is_err_and(|error| error.starts_with("2 nodes")));
         assert!(next(&status(&["a-0", "b-0", "a-1", "b-1"]), 1).is_err());
         assert_eq!(next(&status(&["k-0"]), 1), Ok(None), "a cluster that is small already");

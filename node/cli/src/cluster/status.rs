@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shard_that_moves_says_from_where() {
+    fn a_shard_that_moves_shows_from_where() {
         let mut shard =
             ShardStatus { replicas: vec![1, 2, 4], moving: true, leaving: vec![3], ..ShardStatus::default() };
         assert_eq!(replicas_text(&shard), "1,2,4 (from 3)");

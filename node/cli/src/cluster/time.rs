@@ -47,7 +47,7 @@ impl Call for TimeCommand {
         ensure!(yes || output::is_confirmed(question, advice)?, "nothing was changed");
         let now = Timestamp::now();
         client.confirm_time(now.into()).await?;
-        Ok(output.say(&json!({ "confirmed_time": now.to_string() }), format!("the time is confirmed: {shown}"))?)
+        Ok(output.print(&json!({ "confirmed_time": now.to_string() }), format!("the time is confirmed: {shown}"))?)
     }
 }
 
@@ -61,7 +61,7 @@ pub(super) async fn show(client: &Client, output: Output) -> anyhow::Result<()> 
         "jump_wait_s": calendar.jump_wait.map(|wait| wait.seconds),
         "nodes": status.nodes.iter().map(of_node).collect::<Vec<_>>(),
     });
-    Ok(output.say(&json, text(&status, Timestamp::now()))?)
+    Ok(output.print(&json, text(&status, Timestamp::now()))?)
 }
 
 fn offset(node: &NodeStatus) -> Option<SignedDuration> {

@@ -39,7 +39,7 @@ impl Call for UpgradeCommand {
                     version => format!(" at {version}"),
                 };
                 let text = format!("the cluster's version is held{at} until `kvarter cluster upgrade finish`");
-                Ok(output.say(&json!({ "upgrade_held": true }), text)?)
+                Ok(output.print(&json!({ "upgrade_held": true }), text)?)
             }
             Self::Finish => {
                 let FinishUpgradeResponse { cluster_version, cluster_version_max } = match client.finish_upgrade().await
@@ -55,7 +55,7 @@ impl Call for UpgradeCommand {
                 } else {
                     format!("the upgrade is finished: the cluster has version {cluster_version}")
                 };
-                Ok(output.say(&json!({ "upgrade_held": false, "cluster_version": cluster_version }), text)?)
+                Ok(output.print(&json!({ "upgrade_held": false, "cluster_version": cluster_version }), text)?)
             }
         }
     }

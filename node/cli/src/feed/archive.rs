@@ -29,5 +29,5 @@ pub(super) async fn run(arguments: &ArchiveArguments, client: &Client, output: O
 fn print(sealed: &SealedFile, output: Output) -> std::io::Result<()> {
     let (path, account) = (sealed.file.path.display().to_string(), &sealed.account);
     let next = json::position(Some(&account.next));
-    output.say(&fields!(account: facts, gaps; "sealed": path, "next": next), archive::sealed_text(sealed))
+    output.print(&fields!(account: facts, gaps; "sealed": path, "next": next), archive::sealed_text(sealed))
 }

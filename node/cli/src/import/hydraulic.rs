@@ -140,7 +140,7 @@ impl ModelArguments {
         lines.push(format!("places: {places}"));
         lines.extend(notes.iter().map(|(note, ids)| format!("{note}: {}", first_of(ids, EXAMPLES_MAX))));
         lines.push(if self.dry_run { "dry run: nothing was changed" } else { next_step }.to_owned());
-        Ok(output.say(&json, lines.join("\n"))?)
+        Ok(output.print(&json, lines.join("\n"))?)
     }
 }
 

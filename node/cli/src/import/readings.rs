@@ -37,6 +37,6 @@ pub(crate) struct ReadingsArguments {
 impl ReadingsArguments {
     pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let (json, text) = Box::pin(self.options.import(client, &self.file, self.dry_run)).await?;
-        Ok(output.say(&json, text)?)
+        Ok(output.print(&json, text)?)
     }
 }

@@ -82,7 +82,7 @@ impl ReportsArguments {
         let outcome =
             if self.dry_run { "nothing was changed" } else { "`kvarter inbox categories` shows the promises" };
         let summary = json!({ "reports": reports.len(), "categories": sender.codes, "dry_run": self.dry_run });
-        Ok(output.say(&summary, format!("{table}\n{outcome}"))?)
+        Ok(output.print(&summary, format!("{table}\n{outcome}"))?)
     }
 
     /// By the file's word for a category.
@@ -146,7 +146,7 @@ impl Sender<'_> {
             "wrote {sent} promises to {}; {undated} have no date, written as {NO_DATE_DAYS} days",
             path.display()
         );
-        Ok(output.say(&json!({ "reports": sent, "without_date": undated }), text)?)
+        Ok(output.print(&json!({ "reports": sent, "without_date": undated }), text)?)
     }
 
     /// Sends what was known of the reports when `today` began, and returns the promise for each.

@@ -116,6 +116,6 @@ impl StreetsArguments {
             "replaced": replaced, "missing": missing, "retired": retired, "import_again": to_repeat,
             "dry_run": self.dry_run,
         });
-        output.say(&json, lines.join("\n"))
+        output.print(&json, lines.join("\n"))
     }
 }

@@ -77,7 +77,7 @@ impl UndoArguments {
             }
             let mut described = to_json(import);
             described["kept"] = kept.into_iter().map(kept_to_json).collect();
-            output.say(&described, lines.join("\n"))?;
+            output.print(&described, lines.join("\n"))?;
         }
         Ok(())
     }

@@ -151,6 +151,6 @@ impl CitizenReport {
         rows.iter().filter(|(_, value)| !value.is_empty()).for_each(|(title, value)| table.row([title, value]));
         let mut all = self.json();
         all["comments"] = comments.into();
-        Ok(output.say(&all, table)?)
+        Ok(output.print(&all, table)?)
     }
 }

@@ -61,7 +61,7 @@ impl Rejection {
         twins.retain(|twin| self.is_unreviewed(twin) && period.contains(&arrival(twin)) && self.has_text(twin));
         if self.yes {
             self.reject(&twins, client).await?;
-            return Ok(output.say(&json!({ "rejected": twins.len() }), format!("{kind}s rejected: {}", twins.len()))?);
+            return Ok(output.print(&json!({ "rejected": twins.len() }), format!("{kind}s rejected: {}", twins.len()))?);
         }
         let mut table = Table::new(&["NAME", "ARRIVED", "TEXT"]);
         for twin in &twins {

@@ -85,7 +85,7 @@ impl PlaybookCommand {
                     (None, None) => bail!(missing(&name)),
                 };
                 let printable = document.replace(|sign: char| sign.is_control() && !"\n\t".contains(sign), "");
-                Ok(output.say(&serde_json::json!({ "name": name, "document": document }), printable.trim_end())?)
+                Ok(output.print(&serde_json::json!({ "name": name, "document": document }), printable.trim_end())?)
             }
             Self::Remove { name } => {
                 let record = record::read::<kinds::Playbook>(client, last_part(&Playbook::record(&name))).await?;

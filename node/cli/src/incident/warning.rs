@@ -125,7 +125,7 @@ pub(super) async fn has_sender(client: &Client) -> anyhow::Result<bool> {
 
 async fn print(client: &Client, output: Output, warning: &Warning) -> anyhow::Result<()> {
     let cap = warning.to_cap_in(&client.local_language().await?);
-    Ok(output.say(&json!({ "name": warning.name, "cap": cap }), cap.trim_end())?)
+    Ok(output.print(&json!({ "name": warning.name, "cap": cap }), cap.trim_end())?)
 }
 
 /// Closing an incident cancels no warning.

@@ -63,15 +63,15 @@ fn command(command: &CommandKind) -> String {
 /// With those fields that differ from their defaults.
 fn attribute(attribute: &Attribute) -> String {
     let (json, silent) = (json::attribute(attribute), json::attribute(&Attribute::default()));
-    let said = same_fields!(Attribute: names!()).into_iter().filter(|field| json[field] != silent[field]);
-    let said = said.map(|field| match (field, json[field].to_string()) {
+    let entries = same_fields!(Attribute: names!()).into_iter().filter(|field| json[field] != silent[field]);
+    let entries = entries.map(|field| match (field, json[field].to_string()) {
         ("type", name) => format!("type: {}", name.to_lowercase()),
         ("columns", _) => {
             format!("columns: [{}]", attribute.columns.iter().map(self::attribute).collect::<Vec<_>>().join(", "))
         }
         (_, value) => format!("{field}: {}", value.strip_suffix(".0").unwrap_or(&value)),
     });
-    format!("{{{}}}", said.collect::<Vec<_>>().join(", "))
+    format!("{{{}}}", entries.collect::<Vec<_>>().join(", "))
 }
 
 #[cfg(test)]

@@ -68,16 +68,16 @@ pub(crate) async fn apply(
         let outcome = if dry_run { client.check_rota(rota).await } else { client.put_rota(rota).await };
         if let Err(error @ ApiError::Rejected { .. }) = &outcome {
             output
-                .say(&json!({ "rota": name, "error": error.to_string() }), format!("rota {name}: skipped: {error}"))?;
+                .print(&json!({ "rota": name, "error": error.to_string() }), format!("rota {name}: skipped: {error}"))?;
             refused += 1;
             continue;
         }
         outcome?;
         let change = if known.is_some() { "changed" } else { "new" };
-        output.say(&json!({ "rota": name, "change": change }), format!("rota {name}: {change}"))?;
+        output.print(&json!({ "rota": name, "change": change }), format!("rota {name}: {change}"))?;
         for RotaSwap { days, .. } in removed {
             let text = format!("rota {name}: loses its swap of {days}, which is not in the file");
-            output.say(&json!({ "rota": name, "removed_swap": days }), text)?;
+            output.print(&json!({ "rota": name, "removed_swap": days }), text)?;
         }
         changed += 1;
     }

@@ -25,7 +25,7 @@ pub(super) async fn rotas(client: &Client, days: u32, output: Output) -> anyhow:
         lines.extend(rota.swaps.iter().map(swap_line));
         lines.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
         lines.push(format!("{}\n", table(&stored.shifts, &zone)));
-        output.say(&to_json(rota, &stored.shifts, &warnings), lines.join("\n"))?;
+        output.print(&to_json(rota, &stored.shifts, &warnings), lines.join("\n"))?;
     }
     if output.is_json() {
         return Ok(());

@@ -55,7 +55,7 @@ pub(crate) async fn apply(
         }
         if let Some(error) = preview.errors.first() {
             let text = format!("schedule {name}: skipped: {}: {}", error.field, error.message);
-            output.say(&json!({ "schedule": name, "error": error.message }), text)?;
+            output.print(&json!({ "schedule": name, "error": error.message }), text)?;
             refused += 1;
             continue;
         }
@@ -63,7 +63,7 @@ pub(crate) async fn apply(
             client.put_schedule(schedule).await?;
         }
         let change = if preview.exists { "changed" } else { "new" };
-        output.say(&json!({ "schedule": name, "change": change }), format!("schedule {name}: {change}"))?;
+        output.print(&json!({ "schedule": name, "change": change }), format!("schedule {name}: {change}"))?;
         changed += 1;
     }
     Ok((changed, refused))

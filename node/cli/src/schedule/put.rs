@@ -84,7 +84,7 @@ impl Put {
         if self.dry_run {
             let change = if preview.exists { "would be replaced" } else { "would be stored" };
             let text = format!("{}\n\n{}", show::described(change, &preview, None), show::days(&preview));
-            return Ok(output.say(&show::preview_json(&preview), text)?);
+            return Ok(output.print(&show::preview_json(&preview), text)?);
         }
         let put = client.put_schedule(schedule).await?;
         let change = match (put.changed, preview.exists) {
@@ -102,7 +102,7 @@ impl Put {
         let now = time::now();
         let mut switchings = preview.switchings.iter().chain(&preview.later_switching);
         let next = switchings.find(|switching| switching.time.is_some_and(|time| time::from_message(time) > now));
-        Ok(output.say(&json, show::described(change, &preview, next))?)
+        Ok(output.print(&json, show::described(change, &preview, next))?)
     }
 
     /// The kind that gives the typed values their types. Empty if there is none, which the preview then explains.

@@ -238,7 +238,7 @@ mod tests {
     use kvarter_api::v1::Value;
 
     use super::*;
-    use crate::service::tests::{kinds, saying, twin};
+    use crate::service::tests::{kinds, with_reported, twin};
 
     fn text(device: &Twin, service: Twin, records: Vec<Twin>) -> String {
         let kinds = kinds();
@@ -247,11 +247,11 @@ mod tests {
     }
 
     fn lighting(mode: &str) -> Twin {
-        saying(twin("quay/lighting", "lighting", &[]), Mode::ATTRIBUTE, mode)
+        with_reported(twin("quay/lighting", "lighting", &[]), Mode::ATTRIBUTE, mode)
     }
 
     fn lamp() -> Twin {
-        let mut lamp = saying(twin("quay/lamp", "luminaire", &[]), REASON, "lighting.daylight");
+        let mut lamp = with_reported(twin("quay/lamp", "luminaire", &[]), REASON, "lighting.daylight");
         lamp.reported[0].sentences = [("en".to_owned(), "Off, since there is daylight.".to_owned())].into();
         lamp
     }
@@ -292,8 +292,8 @@ mod tests {
     }
 
     #[test]
-    fn without_a_reason_it_says_what_the_service_lacks() {
-        let service = saying(lighting("advise"), FALLBACK, "there is no traffic_flow_sensor");
+    fn without_a_reason_it_reports_what_the_service_lacks() {
+        let service = with_reported(lighting("advise"), FALLBACK, "there is no traffic_flow_sensor");
         let shown = text(&twin("quay/lamp", "luminaire", &[]), service, Vec::new());
         assert!(shown.contains("No service has given a reason for it.\n  quay/lighting only advises"), "{shown}");
         assert!(shown.ends_with("fallback: there is no traffic_flow_sensor"), "{shown}");
@@ -301,7 +301,7 @@ mod tests {
 
     #[test]
     fn the_reason_of_a_service_that_is_off_comes_with_that_fact_and_with_open_work() {
-        let order = saying(twin("quay/repair-lamp", "work_order", &[]), "description", "It runs 9 K warmer.");
+        let order = with_reported(twin("quay/repair-lamp", "work_order", &[]), "description", "It runs 9 K warmer.");
         let shown = text(&lamp(), lighting("off"), vec![order]);
         assert!(shown.ends_with("is off, so it decides nothing\n\nwork_order quay/repair-lamp: It runs 9 K warmer."));
     }

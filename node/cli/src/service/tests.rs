@@ -66,7 +66,7 @@ fn reporting(mut twin: Twin, attribute: &str, value: impl Into<Value>, age_s: i6
     twin
 }
 
-pub(super) fn saying(twin: Twin, attribute: &str, value: impl Into<Value>) -> Twin {
+pub(super) fn with_reported(twin: Twin, attribute: &str, value: impl Into<Value>) -> Twin {
     reporting(twin, attribute, value, 0, Quality::Good)
 }
 
@@ -141,7 +141,7 @@ fn a_check_names_the_devices_that_cannot_be_handed_back() {
 
 #[test]
 fn a_check_names_what_is_missing_what_happens_and_the_command_that_supplies_it() {
-    let service = saying(twin("works/filling", "filling", &[]), "learning", "has learnt 1 of 7 days");
+    let service = with_reported(twin("works/filling", "filling", &[]), "learning", "has learnt 1 of 7 days");
     let pump = |name, tank: &str| twin(name, "water_pump", &[("tank", tank.into())]);
     let tower = twin("works/tower", "water_tank", &[]);
     let sound = tank("works/basin", 60.0, 10, Quality::Good);
@@ -254,7 +254,7 @@ fn a_short_check_counts_all_lacks_and_names_the_first_of_each_fault() {
 #[test]
 fn the_check_of_many_districts_with_many_devices_fits_one_screen() {
     let district = |district: usize| {
-        let service = saying(twin(&format!("d{district}/filling"), "filling", &[]), "problem", "too many");
+        let service = with_reported(twin(&format!("d{district}/filling"), "filling", &[]), "problem", "too many");
         let tanks = (0..200).map(|tank| twin(&format!("d{district}/t{tank}"), "water_tank", &[]));
         [service].into_iter().chain(tanks).collect()
     };
@@ -265,7 +265,7 @@ fn the_check_of_many_districts_with_many_devices_fits_one_screen() {
 }
 
 #[test]
-fn a_service_without_a_twin_says_how_it_starts() {
+fn a_service_without_a_twin_reports_how_it_starts() {
     let (text, json) = check(kinds().named("lighting").unwrap(), &[]);
     assert!(text.starts_with("lighting does not run yet\n"), "{text}");
     assert!(text.contains("lighting runs in a district with a luminaire"), "{text}");
@@ -278,12 +278,12 @@ fn a_basin_is_ready_with_its_volume_or_with_its_level_and_a_curve() {
     let basin = twin("dike/basin", "basin", &[("capacity", 500.0.into())]);
     let with_curve = twin("dike/basin", "basin", &[("capacity", 500.0.into()), ("volumeCurve", "[1,500]".into())]);
     let checked = |basin| check(kinds().named("flood").unwrap(), &[vec![twin("dike/flood", "flood", &[]), basin]]);
-    for lacking in [with_curve.clone(), saying(basin.clone(), "level", 0.2)] {
+    for lacking in [with_curve.clone(), with_reported(basin.clone(), "level", 0.2)] {
         let (text, json) = checked(lacking);
         assert!(text.starts_with("dike/flood (advise): lacks 1 required input\n"), "{text}");
         assert_eq!(json["ready"], false);
     }
-    for reporting in [saying(basin, "volume", 20.0), saying(with_curve, "level", 0.2)] {
+    for reporting in [with_reported(basin, "volume", 20.0), with_reported(with_curve, "level", 0.2)] {
         let (text, json) = checked(reporting);
         assert!(text.starts_with("dike/flood (advise): ready"), "{text}");
         assert_eq!(json["ready"], true);
@@ -292,13 +292,13 @@ fn a_basin_is_ready_with_its_volume_or_with_its_level_and_a_curve() {
 
 #[test]
 fn a_list_sums_the_districts_of_a_service() {
-    let lighting = |name, mode, saved: f64| saying(saying(twin(name, "lighting", &[]), "mode", mode), "gain", saved);
+    let lighting = |name, mode, saved: f64| with_reported(with_reported(twin(name, "lighting", &[]), "mode", mode), "gain", saved);
     let stopped = Some(ServiceActivity { running: false, failed: false, step_time: ago(600) });
     let services = [
         twin("a/flood", "flood", &[]),
-        Twin { activity: stopped, ..saying(twin("a/leaks", "leaks", &[]), "suspicions", 1) },
+        Twin { activity: stopped, ..with_reported(twin("a/leaks", "leaks", &[]), "suspicions", 1) },
         lighting("a/lighting", "automatic", 1.5),
-        saying(lighting("b/lighting", "off", 2.25), "fallback", "sensor: `intensity` is older than 15 min"),
+        with_reported(lighting("b/lighting", "off", 2.25), "fallback", "sensor: `intensity` is older than 15 min"),
     ];
     let expected = "\
 SERVICE   MODE                 HEALTH              RESULT
@@ -329,9 +329,9 @@ fn a_list_names_the_baseline_of_each_district_and_marks_a_rough_gain() {
         attributes: vec![gain],
         ..Kind::default()
     };
-    let mut named = saying(saying(twin("a/thrift", "thrift", &[]), "baseline", "thrift.timer"), "gain", 2.0);
+    let mut named = with_reported(with_reported(twin("a/thrift", "thrift", &[]), "baseline", "thrift.timer"), "gain", 2.0);
     named.reported[0].sentences = [("en".to_owned(), "a timer".to_owned())].into();
-    let advising = saying(twin("b/thrift", "thrift", &[]), "possibleGain", 5.0);
+    let advising = with_reported(twin("b/thrift", "thrift", &[]), "possibleGain", 5.0);
     let expected = "\
 SERVICE   MODE    HEALTH  RESULT
 a/thrift  advise  ok      saved 2 kWh, roughly
@@ -343,7 +343,7 @@ b/thrift: a rough estimate; the baseline in force now is waste";
 
 #[test]
 fn a_list_has_the_gain_of_a_service_whose_headline_is_another_metric() {
-    let waste = saying(twin("city/waste", "waste", &[]), "gain", 12.0);
+    let waste = with_reported(twin("city/waste", "waste", &[]), "gain", 12.0);
     let text = list::text(&[waste], &kinds(), false);
     assert!(text.contains("\nwaste: gained 12 km, a"), "{text}");
 }
@@ -352,8 +352,8 @@ fn a_list_has_the_gain_of_a_service_whose_headline_is_another_metric() {
 fn the_list_has_one_short_line_for_each_built_in_service() {
     let mut services = Vec::new();
     for kind in built_in().iter().filter(|kind| kind.class() == KindClass::Service) {
-        let service = saying(twin("a/service", &kind.name, &[]), &headline(kind).unwrap().name, 1_000);
-        services.push(saying(saying(service.clone(), "mode", "automatic"), "fallback", "some"));
+        let service = with_reported(twin("a/service", &kind.name, &[]), &headline(kind).unwrap().name, 1_000);
+        services.push(with_reported(with_reported(service.clone(), "mode", "automatic"), "fallback", "some"));
         services.extend(vec![service; 8]);
     }
     let text = list::text(&services, &kinds(), false);

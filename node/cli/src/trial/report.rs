@@ -63,6 +63,6 @@ impl ReportArguments {
         let page = kvarter_documents::trial::html(&trial, &kind, &kinds, &district_titles, language, &currency, title);
         write(&path, page.as_bytes())?;
         let json = json!({ "name": trial.name, "page": path.display().to_string() });
-        Ok(output.say(&json, format!("{}\nwrote {}", show::headline(&trial), path.display()))?)
+        Ok(output.print(&json, format!("{}\nwrote {}", show::headline(&trial), path.display()))?)
     }
 }

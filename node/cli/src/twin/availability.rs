@@ -83,7 +83,7 @@ impl TakeOut {
         };
         let listed = table(&devices, "ALARMS THAT ARE OFF", fate);
         if self.devices.dry_run {
-            return Ok(output.say(&to_json(&devices, true), format!("{listed}\nnothing is changed"))?);
+            return Ok(output.print(&to_json(&devices, true), format!("{listed}\nnothing is changed"))?);
         }
         let holds = self.choices(&devices)?;
         let devices =
@@ -94,7 +94,7 @@ impl TakeOut {
             format!("out of service until you run `kvarter twin put-back {}{station}`", self.devices.device.short()),
             "warning: this is no safety lock-out: isolate the plant on site before you work on it".to_owned(),
         ];
-        Ok(output.say(&to_json(&devices, false), lines.join("\n"))?)
+        Ok(output.print(&to_json(&devices, false), lines.join("\n"))?)
     }
 
     /// With a misspelt name, `all` would decide in its place.
@@ -150,7 +150,7 @@ impl RepairedDevices {
         } else {
             format!("{}\n{outcome}", table(&devices, "ALARMS THAT ARE ON AGAIN", |_, _| "end"))
         };
-        Ok(output.say(&to_json(&devices, dry_run), text)?)
+        Ok(output.print(&to_json(&devices, dry_run), text)?)
     }
 }
 
@@ -164,7 +164,7 @@ impl Exemption {
         for device in &self.devices {
             client.set_exemption(device, &self.service, !self.undo).await?;
             let answer = json!({ "device": device.to_string(), "service": self.service, "exempt": !self.undo });
-            output.say(&answer, format!("{} {state} from {}", device.short(), self.service))?;
+            output.print(&answer, format!("{} {state} from {}", device.short(), self.service))?;
         }
         Ok(())
     }

@@ -160,7 +160,7 @@ impl Change {
             "outranked_by": answer.outranked_by.iter().map(json::desired_value).collect::<Vec<_>>(),
             "warnings": warnings,
         });
-        Ok(output.say(&json, text)?)
+        Ok(output.print(&json, text)?)
     }
 }
 

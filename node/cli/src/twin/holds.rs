@@ -101,7 +101,7 @@ impl Holds {
                             released += 1;
                             let hold_text = super::hold_text(hold, &value::display(hold.value.as_ref()), &zone);
                             let text = format!("  {}  {} {hold_text}", short(&device), hold.attribute);
-                            output.say(&to_json(&twin, hold), text)?;
+                            output.print(&to_json(&twin, hold), text)?;
                         }
                         if super::release::is_impossible(&twin) {
                             let device = short(&device);
@@ -113,14 +113,14 @@ impl Holds {
                     Err(error) => {
                         failed += 1;
                         let text = format!("  {}  {error}", short(&device));
-                        output.say(&json!({ "device": device, "error": error.to_string() }), text)?;
+                        output.print(&json!({ "device": device, "error": error.to_string() }), text)?;
                     }
                 }
             }
         }
         let verb = if is_dry_run { "would be" } else { "are" };
         let text = format!("{released} values {verb} released, {failed} devices failed");
-        output.say(&json!({ "released": released, "failed": failed, "dry_run": is_dry_run }), text)?;
+        output.print(&json!({ "released": released, "failed": failed, "dry_run": is_dry_run }), text)?;
         let has_selection = self.place.is_some() || !self.query.is_all();
         if released + failed == 0
             && has_selection

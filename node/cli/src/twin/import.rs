@@ -47,13 +47,13 @@ impl ImportArguments {
         let summary = &import.summary;
         let print_refusal = |row: u64, reason: &str| {
             let text = format!("{} {row} is refused: {reason}", import.row_word());
-            output.say(&json!({ "row": row, "refused": reason }), text)
+            output.print(&json!({ "row": row, "refused": reason }), text)
         };
         if self.dry_run || (self.strict && summary.refused > 0) {
             import.pass(Purpose::Check, print_refusal).await?;
             let refused = summary.refused;
             ensure!(self.dry_run, "{}: refused rows: {refused}; nothing was changed because of --strict", summary.file);
-            output.say(&summary.json(), summary)?;
+            output.print(&summary.json(), summary)?;
             return succeed_if(refused == 0);
         }
         if !output.is_json() {
@@ -71,7 +71,7 @@ impl ImportArguments {
         if registered > 0 {
             output.note(undo_advice(client, import.id(), registered).await)?;
         }
-        output.say(&json, format!("{registered} devices registered, {unchanged} unchanged, {refused} refused"))?;
+        output.print(&json, format!("{registered} devices registered, {unchanged} unchanged, {refused} refused"))?;
         succeed_if(refused == 0)
     }
 }

@@ -72,7 +72,7 @@ impl Move {
         let is_blocked = effects.iter().any(|effect| effect.blocking);
         if self.dry_run || is_blocked || !self.is_confirmed(count, &effects)? {
             let verb = if is_blocked { "cannot move yet" } else { "would move" };
-            output.say(&answer(0), format!("{} {verb}; nothing is changed", counted(count)))?;
+            output.print(&answer(0), format!("{} {verb}; nothing is changed", counted(count)))?;
             return succeed_if(self.dry_run && !is_blocked);
         }
 
@@ -83,7 +83,7 @@ impl Move {
             let progress = client.move_devices(request.clone()).await;
             let remaining = progress.map_err(unfinished)?.remaining_count;
             if remaining == 0 {
-                return Ok(output.say(&answer(count), format!("moved {}", counted(count)))?);
+                return Ok(output.print(&answer(count), format!("moved {}", counted(count)))?);
             }
             writeln!(io::stderr(), "moved {} of {count}", count.saturating_sub(remaining))?;
         }

@@ -68,7 +68,7 @@ impl Registration {
         let outcome = if changed == 0 { "unchanged" } else { "registered" };
         let mut text = format!("{} is {outcome}{assignments}", self.device.short());
         text.extend(warnings.iter().map(|warning| format!("\nwarning: {warning}")));
-        output.say(&json!({ "device": self.device.as_str(), "outcome": outcome, "warnings": warnings }), text)?;
+        output.print(&json!({ "device": self.device.as_str(), "outcome": outcome, "warnings": warnings }), text)?;
         Ok(())
     }
 }

@@ -64,7 +64,7 @@ pub(super) async fn run(
         "warnings": warnings,
     });
     let lines: Vec<_> = lines.iter().map(|line| line.replace(char::is_control, " ")).collect();
-    Ok(output.say(&json, lines.join("\n"))?)
+    Ok(output.print(&json, lines.join("\n"))?)
 }
 
 /// The twin, after a connected gateway has had some time to confirm the releases.

@@ -41,7 +41,7 @@ impl Retirement {
             if self.free_name {
                 client.free_name(device).await?;
                 let text = format!("{} no longer leads to a moved device", device.short());
-                return Ok(output.say(&json!({ "device": device.to_string() }), text)?);
+                return Ok(output.print(&json!({ "device": device.to_string() }), text)?);
             }
             if self.dry_run {
                 // A misspelt name would seem to have no dependents.
@@ -51,7 +51,7 @@ impl Retirement {
             warn(vec![device.to_string()], client).await?;
             let position = json::position(client.retire(device).await?.position.as_ref());
             let text = format!("{} is retired", device.short());
-            return Ok(output.say(&json!({ "device": device.to_string(), "position": position }), text)?);
+            return Ok(output.print(&json!({ "device": device.to_string(), "position": position }), text)?);
         }
         let selection = TwinSelection {
             class: if self.query.kind.is_some() { KindClass::Unspecified } else { KindClass::Device },
@@ -61,7 +61,7 @@ impl Retirement {
         // It is no failure, since a repeated call finds none either.
         if devices.is_empty() {
             let text = format!("nothing is retired; {}", matches::none_text(&selection, client).await);
-            return Ok(output.say(&json!({ "retired": 0, "failed": 0 }), text)?);
+            return Ok(output.print(&json!({ "retired": 0, "failed": 0 }), text)?);
         }
         let names = devices.iter().map(|device| device.name.clone()).collect();
         if self.dry_run {
@@ -69,7 +69,7 @@ impl Retirement {
         }
         warn(names, client).await?;
         if !self.yes && !is_confirmed(devices.len())? {
-            output.say(&json!({ "retired": 0, "failed": 0 }), "nothing is retired")?;
+            output.print(&json!({ "retired": 0, "failed": 0 }), "nothing is retired")?;
             return Err(Unsuccessful.into());
         }
         let (mut retired, mut failed) = (0_u64, 0_u64);
@@ -89,12 +89,12 @@ impl Retirement {
                 Err(error) => {
                     failed += 1;
                     let text = format!("  {}  {error}", device.short());
-                    output.say(&json!({ "device": device.to_string(), "error": error.to_string() }), text)?;
+                    output.print(&json!({ "device": device.to_string(), "error": error.to_string() }), text)?;
                 }
             }
         }
         let text = format!("{retired} devices are retired, {failed} failed");
-        output.say(&json!({ "retired": retired, "failed": failed }), text)?;
+        output.print(&json!({ "retired": retired, "failed": failed }), text)?;
         succeed_if(failed == 0)
     }
 }
@@ -103,7 +103,7 @@ async fn preview(names: Vec<String>, client: &Client, output: Output) -> anyhow:
     let dependents = client.dependents(names).await?;
     let mut lines = effects::lines(&dependents, client).await;
     lines.push("nothing is retired".to_owned());
-    Ok(output.say(&json!({ "effects": effects::to_json(&dependents) }), lines.join("\n"))?)
+    Ok(output.print(&json!({ "effects": effects::to_json(&dependents) }), lines.join("\n"))?)
 }
 
 /// Names the dependents on standard error. Retiring also works with older nodes, and while another shard is down.

@@ -45,7 +45,7 @@ impl Exchange {
         let zone = time::shown_zone(client, output).await;
         let outcome =
             twin.sensor.as_ref().map_or_else(|| "it has this sensor already".to_owned(), |it| remark(it, &zone));
-        Ok(output.say(&json::twin(&twin), format!("{}: {outcome}", self.device.short()))?)
+        Ok(output.print(&json::twin(&twin), format!("{}: {outcome}", self.device.short()))?)
     }
 }
 

@@ -410,7 +410,7 @@ stops:
     }
 
     #[test]
-    fn a_service_says_that_it_runs_or_since_when_it_does_not() {
+    fn a_service_reports_that_it_runs_or_since_when_it_does_not() {
         let step_time = Some(prost_types::Timestamp { seconds: 60, nanos: 0 });
         let shown = |activity| text(&Twin { activity, ..Twin::default() }, "lighting");
         assert!(shown(Some(ServiceActivity { running: true, failed: false, step_time })).contains(", running, "));

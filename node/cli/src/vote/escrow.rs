@@ -57,7 +57,7 @@ impl EscrowArguments {
         };
         write().with_context(|| format!("cannot write {out}"))?;
         let public = secret.escrow().to_string();
-        output.say(&json!({ "public_key": public, "private_key_file": self.out }), &public)?;
+        output.print(&json!({ "public_key": public, "private_key_file": self.out }), &public)?;
         writeln!(io::stderr(), "Give the public key to `kvarter portal --vote-escrow`, and keep {out} offline.")?;
         Ok(())
     }
@@ -86,7 +86,7 @@ impl UnsealArguments {
              restore the store first, with `kvarter restore --portal-store`"
         );
         let text = format!("keys unsealed: {}; already present: {}", unsealed.len(), present.len());
-        output.say(&json!(unsealing), text)?;
+        output.print(&json!(unsealing), text)?;
         ensure!(failed.is_empty(), "cannot unseal {}", failed.join("; "));
         Ok(())
     }

@@ -72,7 +72,7 @@ impl ReadArguments {
         // The look-up of a cluster's name may still be waiting.
         runtime.shutdown_background();
         let report = report?;
-        output.say(&report.json(), &report)?;
+        output.print(&report.json(), &report)?;
         ensure!(!report.has_read_nothing, "the connector could read nothing with this mapping: see the warnings");
         Ok(())
     }

@@ -29,7 +29,7 @@ fn assert_has(page: &str, parts: &[&str]) {
 }
 
 #[test]
-fn the_page_says_what_was_saved_against_what_how_sure_that_is_and_what_else_changed() {
+fn the_page_explains_what_was_saved_against_what_how_sure_that_is_and_what_else_changed() {
     let english = [
         "Compared with a timer, the service saved 25 kWh a day.",
         "25.0 %",
@@ -64,7 +64,7 @@ fn an_interval_that_includes_zero_claims_no_saving() {
 }
 
 #[test]
-fn the_page_says_why_money_is_missing_and_that_the_measurement_goes_before_the_estimate() {
+fn the_page_explains_why_money_is_missing_and_that_the_measurement_goes_before_the_estimate() {
     let mut trial = finished();
     let result = trial.result.as_mut().unwrap();
     result.gains.truncate(1);
@@ -129,7 +129,7 @@ fn a_pair_with_two_marks_is_left_out_once() {
 }
 
 #[test]
-fn marks_of_the_same_blocks_are_said_to_be_so() {
+fn marks_of_the_same_blocks_are_labelled_as_such() {
     let mut trial = finished();
     assert!(!page(&trial, "en").contains("the same block"));
     let marks = [TrialMark::Interrupted, TrialMark::NoData];

@@ -96,7 +96,7 @@ impl<'a> Channel<'a> {
                 let pause = PAUSES.longest(failures).max(asked.unwrap_or_default().min(RETRY_AFTER_MAX));
                 let error = format!("{error:#}");
                 let text = format!("{}: failed, next attempt in {pause:?}: {error}", self.receiver);
-                self.log.say(&self.receiver.log_entry("error", &*error), text)?;
+                self.log.write(&self.receiver.log_entry("error", &*error), text)?;
                 if began.elapsed() + pause >= DELAY_MAX {
                     self.outcome.send_replace(Outcome::Failed(error));
                 }
@@ -241,7 +241,7 @@ impl<'a> Channel<'a> {
         if count > 0 {
             let text =
                 format!("{}: delivered {count} {}", self.receiver, if count == 1 { "change" } else { "changes" });
-            self.log.say(&self.receiver.log_entry("told", count), text)?;
+            self.log.write(&self.receiver.log_entry("told", count), text)?;
         }
         Ok(())
     }

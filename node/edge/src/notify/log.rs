@@ -15,9 +15,9 @@ pub(super) enum Log {
 }
 
 impl Log {
-    pub(super) fn say(self, json: &Value, text: impl Display) -> io::Result<()> {
+    pub(super) fn write(self, json: &Value, text: impl Display) -> io::Result<()> {
         match self {
-            Self::Command(output) => output.say(json, text)?,
+            Self::Command(output) => output.print(json, text)?,
             Self::Part => kvarter_kit::log(text),
         }
         Ok(())
@@ -25,6 +25,6 @@ impl Log {
 
     /// A failure that concerns no single receiver.
     pub(super) fn error(self, error: &str) -> io::Result<()> {
-        self.say(&json!({ "receiver": "", "error": error }), error)
+        self.write(&json!({ "receiver": "", "error": error }), error)
     }
 }

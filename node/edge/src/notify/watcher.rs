@@ -305,7 +305,7 @@ impl<'a> Watcher<'a> {
         for (receiver, _) in self.outcomes {
             if is_standby(roles.get(&receiver.record)) && !is_standby(self.view.borrow().roles.get(&receiver.record)) {
                 let message = "standing by, since another notifier delivers";
-                self.log.say(&receiver.log_entry("message", message), format!("{receiver}: {message}"))?;
+                self.log.write(&receiver.log_entry("message", message), format!("{receiver}: {message}"))?;
             }
         }
         Ok(())

@@ -70,7 +70,7 @@ fn a_list_is_the_same_however_it_is_saved() {
 }
 
 #[test]
-fn a_list_that_was_made_for_something_else_is_read_as_the_caller_says() {
+fn a_list_that_was_made_for_something_else_is_read_as_the_caller_specifies() {
     let list = "PoleNo;WGS84;Owner;Watt\nABC0012;56,1502 10,2101;City;60\n";
     let options = "--kind luminaire --district harbour --map id=poleno,place=WGS84 --label owner";
     let (devices, refused) = read(list.as_bytes(), options).unwrap();
@@ -132,7 +132,7 @@ fn a_property_is_found_by_name_title_or_map_and_converted_to_its_unit() {
 }
 
 #[test]
-fn a_column_means_for_each_row_what_its_kind_says() {
+fn a_column_means_for_each_row_what_its_kind_defines() {
     let list = "id,kind,capacity,tank\nTårn 1,water_tank,800,\nb,battery,50,\np,water_pump,large,Tårn 1\n";
     let [tank, battery, pump] = &devices(list, "--district works")[..] else { panic!("three rows") };
     assert_eq!((&tank.properties["capacity"], &battery.properties["capacity"]), (&800.0.into(), &50.0.into()));

@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_says_what_is_expected() {
+    fn an_error_states_what_is_expected() {
         for (kind, attribute, text, error) in [
             ("water_tank", "capacity", "500 l", "`500 l` is not a number of m³"),
             ("water_tank", "capacity", "1.100,5", "`1.100,5` is not a number of m³"),

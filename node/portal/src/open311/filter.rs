@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn filters_work_as_the_specification_says() {
+    fn filters_work_as_specified() {
         let cases = [
             ("jurisdiction_id=x&status=", "bc"),
             ("status=CLOSED", "b"),

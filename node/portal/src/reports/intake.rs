@@ -278,7 +278,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_limit_of_a_field_is_said_in_characters() {
+    fn the_limit_of_a_field_is_stated_in_characters() {
         let field = Attribute { bytes_max: 7, ..Attribute::default() };
         let stored = |typed| field_text(language("en"), &field, "Pole", typed);
         assert_eq!(stored("øøø1"), Ok("øøø1".to_owned()));

@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_time_in_which_the_round_was_open_is_said() {
+    fn only_the_time_in_which_the_round_was_open_is_shown() {
         let open = Timestamp::constant(100, 0)..Timestamp::constant(200, 0);
         let outside = [restore(10, Some(100)), restore(200, Some(300))];
         assert_eq!(periods(&open, &outside), []);
@@ -134,9 +134,9 @@ mod tests {
         }
         let counted = ["C".to_owned(), "D".to_owned()].into();
         let losses = Losses::find(&store, &after, &counted, &[], &[restore(60, Some(9_000))]).await.unwrap();
-        let said = losses.in_words(kvarter_languages::test_harness::language("en"), &TimeZone::UTC).join(" ");
-        assert!(said.contains("lost before the count: 2."), "{said}");
-        assert!(said.contains("from 1970-01-01 00:01 UTC to 1970-01-01 02:00 UTC"), "{said}");
+        let text = losses.in_words(kvarter_languages::test_harness::language("en"), &TimeZone::UTC).join(" ");
+        assert!(text.contains("lost before the count: 2."), "{text}");
+        assert!(text.contains("from 1970-01-01 00:01 UTC to 1970-01-01 02:00 UTC"), "{text}");
     }
 
     #[tokio::test(start_paused = true)]

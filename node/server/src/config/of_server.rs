@@ -17,13 +17,13 @@ pub fn address(host: &str, port: u16) -> String {
 pub fn settings_of_server(name: &str, host: &str, members: &[&str], further: &[(&str, Value)]) -> String {
     let quoted = |host: &str, port: u16| format!("\"{}\"", address(host, port));
     let join: Vec<_> = members.iter().map(|member| quoted(member, 7401)).collect();
-    let mut said = vec![
+    let mut explicit = vec![
         ("name", format!("\"{name}\"")),
         ("peer.address", quoted(host, 7401)),
         ("api.address", quoted(host, 7400)),
         ("cluster.join", format!("[{}]", join.join(", "))),
     ];
-    said.extend(further.iter().map(|(key, value)| (*key, value.to_string())));
+    explicit.extend(further.iter().map(|(key, value)| (*key, value.to_string())));
     let mut section = String::new();
     let mut text = String::new();
     for line in SAMPLE.lines() {
@@ -31,7 +31,7 @@ pub fn settings_of_server(name: &str, host: &str, members: &[&str], further: &[(
             section = format!("{begun}.");
         }
         let key = line.split_once(" = ").map(|(key, _value)| format!("{section}{key}")).unwrap_or_default();
-        let line = match said.iter().find(|(known, _value)| *known == key) {
+        let line = match explicit.iter().find(|(known, _value)| *known == key) {
             Some((_key, value)) => format!("{} = {value}", key.trim_start_matches(&section)),
             None if line.is_empty() || line.starts_with(['#', '[']) || KEPT.contains(&&*key) => line.to_owned(),
             None => format!("#{line}"),

@@ -58,10 +58,10 @@ pub(crate) fn add(draft: &mut Draft, facts: &message::Facts, state: &ShardState,
                     let value = argument.value.as_ref().and_then(ValueRef::from_message).map_or(Value::None, value_of);
                     format!(" {}={}", argument.name, text(&value))
                 });
-                let said = format!("{}{}", issued.action, arguments.collect::<String>());
+                let invocation = format!("{}{}", issued.action, arguments.collect::<String>());
                 let who = if issued.service.is_empty() { caller } else { &issued.service };
                 let series = draft.named_series(name, &issued.action);
-                draft.push(series, Event::Command, facts.time_us, &Value::Text(said.into()), who);
+                draft.push(series, Event::Command, facts.time_us, &Value::Text(invocation.into()), who);
             }
             Some(Logged::DeviceRetired(retired)) => {
                 let Some((name, kind)) = state.identity(DeviceNumber(retired.device)) else { continue };

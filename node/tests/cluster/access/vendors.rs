@@ -29,7 +29,7 @@ async fn limits_are_shown_and_exported(cluster: &ProcessCluster, vendor: &Progra
     let is_revoked = async || cluster.client().bindings("client:lumen").await.ok().filter(Vec::is_empty);
     cluster.eventually("the role is revoked", is_revoked).await;
     let apply = format!("config apply {file}");
-    let is_granted = async || Some(run(cluster, &apply).await).filter(|said| said.contains("holds up to 2h"));
+    let is_granted = async || Some(run(cluster, &apply).await).filter(|output| output.contains("holds up to 2h"));
     cluster.eventually("the role is granted again", is_granted).await;
     let is_known = async |node: &Client| node.caller().await.is_ok_and(|caller| !caller.bindings.is_empty());
     cluster.everywhere(&vendor.client, "the node knows the role", is_known).await;

@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn bits_say_whether_they_are_new() {
+    fn bits_report_whether_they_are_new() {
         let mut bits = Bits::default();
         assert!(bits.set(200) && !bits.set(200) && bits.is_set(200));
         assert!(!bits.is_set(199) && !bits.is_set(100_000));

@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_is_as_long_as_it_says() {
+    fn a_text_is_as_long_as_specified() {
         let value = |serial| Payload::Text.reading(&turns(), Serial(serial), 1).value.unwrap();
         let Value::Text(text) = value(12) else { panic!("a text") };
         assert_eq!(text.len(), TEXT_BYTES);

@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_has_every_plot_and_says_what_was_not_reached() {
+    fn a_page_has_every_plot_and_reports_what_was_not_reached() {
         let search = Some(SearchResult { p99_ms_bound: 100.0, rate_per_s: None });
         let study = LoadStudy { search, phases: vec![phase()], ..LoadStudy::default() };
         let page = study.page();

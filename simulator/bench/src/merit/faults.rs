@@ -86,9 +86,9 @@ impl Plant {
         }
         log(&format!("{service} controls {} copies of a district", worlds.len()));
         let plays = worlds.into_iter().map(|(world, case, local)| Box::pin(self.play(client, world, case, local)));
-        let (mut rows, said): (Vec<_>, Vec<_>) = try_join_all(plays).await?.into_iter().unzip();
-        for (row, complaints) in rows.iter_mut().zip(&said) {
-            row.naming = complaints.naming(&said[0]);
+        let (mut rows, all_complaints): (Vec<_>, Vec<_>) = try_join_all(plays).await?.into_iter().unzip();
+        for (row, complaints) in rows.iter_mut().zip(&all_complaints) {
+            row.naming = complaints.naming(&all_complaints[0]);
         }
         let played = format!("{service}, seed {seed}: one district for {:#} from {}.", self.duration, self.onset);
         Ok(FaultTable { service, played, scores: self.scores, rows })
@@ -147,7 +147,7 @@ impl Plant {
     ) -> anyhow::Result<(Row, Complaints)> {
         let mut steps = self.learn(client, world).await?;
         let mut samples = Samples::default();
-        let mut said = Complaints::default();
+        let mut collected = Complaints::default();
         let onset = self.onset_of(case);
         for end in self.steps() {
             let at = LockStep::position(end, self.step);
@@ -155,11 +155,11 @@ impl Plant {
             samples.take(self.scores, steps.report(end, self.step).await?, at, self.step);
             let services = steps.await_decisions().await?;
             steps.await_deliveries().await?;
-            if case.is_none() || !said.faulty.is_empty() {
-                said.texts.extend(services.iter().flat_map(complaints).map(|text| (end.duration_since(onset), text)));
+            if case.is_none() || !collected.faulty.is_empty() {
+                collected.texts.extend(services.iter().flat_map(complaints).map(|text| (end.duration_since(onset), text)));
             }
             if let Some(case) = case.filter(|_| end == onset) {
-                said.faulty = case.inject(steps.world_mut(), at)?;
+                collected.faulty = case.inject(steps.world_mut(), at)?;
             }
         }
         let undecided_steps = steps.undecided_steps;
@@ -176,7 +176,7 @@ impl Plant {
             kvarter: samples.sums_after(judged_from),
             local: local.sums_after(judged_from),
         };
-        Ok((row, said))
+        Ok((row, collected))
     }
 
     /// Lets the services observe the plant under its local control, and then makes them automatic.

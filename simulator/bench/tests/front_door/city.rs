@@ -246,9 +246,9 @@ impl Connection {
                 Request::Open(open) => self.open(open.stream).await,
                 Request::Attach(attach) => self.attach(attach).await,
                 Request::Readings(batch) => self.readings(batch).await,
-                Request::Acknowledgements(said) => {
-                    self.city.state().acknowledgements.extend(said.acknowledgements.clone());
-                    self.city.acknowledged.send_modify(|seen| *seen += said.acknowledgements.len());
+                Request::Acknowledgements(received) => {
+                    self.city.state().acknowledgements.extend(received.acknowledgements.clone());
+                    self.city.acknowledged.send_modify(|seen| *seen += received.acknowledgements.len());
                     Ok(())
                 }
             };
@@ -337,9 +337,9 @@ impl Connection {
     async fn answer(&mut self, message: Response) -> Result<(), Gone> {
         let breaks = self.break_after.is_some_and(|answers| self.answers >= answers);
         self.answers += 1;
-        let said = if breaks { Err(Status::unknown("the connection broke")) } else { Ok(Some(message)) };
-        let said = said.map(|message| v1::ConnectResponse { message });
-        self.responses.send(said).await.map_err(|_closed| Gone)?;
+        let response = if breaks { Err(Status::unknown("the connection broke")) } else { Ok(Some(message)) };
+        let response = response.map(|message| v1::ConnectResponse { message });
+        self.responses.send(response).await.map_err(|_closed| Gone)?;
         if breaks { Err(Gone) } else { Ok(()) }
     }
 }

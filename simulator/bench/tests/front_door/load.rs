@@ -42,7 +42,7 @@ async fn every_reading_of_a_load_is_counted_once_over_lost_connections() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn devices_that_report_in_rounds_say_what_follows_from_their_turns() {
+async fn devices_that_report_in_rounds_send_what_follows_from_their_turns() {
     let (city, _nodes, client) = StubCity::start(vec![], None).await;
     let names: Vec<String> = (0..3).map(|number| format!("districts/rounds/devices/{number}")).collect();
     let device =
@@ -61,7 +61,7 @@ async fn devices_that_report_in_rounds_say_what_follows_from_their_turns() {
     let ledger = rounds.into_ledger();
     assert_eq!((ledger.sent(), ledger.accepted_count()), (6, 6));
     let state = city.state();
-    let said: BTreeSet<(usize, i64, u64)> = (0..6)
+    let expected: BTreeSet<(usize, i64, u64)> = (0..6)
         .map(Serial)
         .map(|serial| (ledger.turns().turn(serial), ledger.observed_us(serial), Turns::value(serial).to_bits()))
         .collect();
@@ -69,7 +69,7 @@ async fn devices_that_report_in_rounds_say_what_follows_from_their_turns() {
         let turn = names.iter().position(|known| known == name).unwrap();
         observations.iter().map(move |(observed_us, bits)| (turn, *observed_us, *bits))
     });
-    assert_eq!(stored.collect::<BTreeSet<_>>(), said);
+    assert_eq!(stored.collect::<BTreeSet<_>>(), expected);
 }
 
 #[tokio::test(start_paused = true)]
@@ -114,8 +114,8 @@ async fn the_commands_of_a_load_are_delivered_once_each_and_obeyed() {
     assert!(commands.delivery.p50_ms > 0.0 && commands.accepted.latency.p50_ms > 0.0, "{commands:?}");
     assert_eq!((outcome.report.stored, outcome.report.errors), (4_000, 0));
     let state = city.state();
-    let succeeded = state.acknowledgements.iter().filter(|said| said.outcome() == v1::CommandOutcome::Succeeded);
-    let obeyed: BTreeSet<&String> = succeeded.map(|said| &said.id).collect();
+    let succeeded = state.acknowledgements.iter().filter(|answer| answer.outcome() == v1::CommandOutcome::Succeeded);
+    let obeyed: BTreeSet<&String> = succeeded.map(|answer| &answer.id).collect();
     assert_eq!(obeyed, state.commands.iter().collect());
     assert_eq!(obeyed.len(), 200);
 }

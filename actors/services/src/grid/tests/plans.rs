@@ -35,7 +35,7 @@ fn two_days_kw() -> impl Iterator<Item = f64> {
 }
 
 #[test]
-fn a_battery_charges_before_the_evening_tariff_and_says_so() {
+fn a_battery_charges_before_the_evening_tariff_and_reports_it() {
     let mut city = priced_city();
     city.forecast.tariffs = Tariffs::decode("[17,200, 21,10]");
     assert!(minute(&mut city, 30.0, 10.0) < Some(0.0));

@@ -103,7 +103,7 @@ fn new_levels_change_tomorrows_tour_only_until_the_plan_time_also_after_a_restar
 }
 
 #[test]
-fn a_bin_counts_as_emptied_by_its_sheet_until_its_sensor_says_otherwise() {
+fn a_bin_counts_as_emptied_by_its_sheet_until_its_sensor_contradicts_it() {
     let mut town = town(&["a/one"], &[(900.0, 0.9, 0.2)]);
     plan(&mut town);
     town.advance(Duration::from_hours(36));
@@ -197,7 +197,7 @@ fn a_truck_takes_only_its_kinds_of_waste_and_unloads_before_it_would_mix_them() 
 }
 
 #[test]
-fn a_bin_for_which_the_shift_has_no_room_says_so() {
+fn a_bin_for_which_the_shift_has_no_room_reports_it() {
     let mut town = town(&["a/one"], &[(900.0, 0.9, 0.5), (-9e3, 0.9, 0.5)]);
     town.set("a/one", fleet_vehicle::SHIFT_END, 6.5);
     plan(&mut town);

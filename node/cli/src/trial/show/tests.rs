@@ -73,7 +73,7 @@ fn a_gain_has_three_digits_and_money_has_cents() {
 }
 
 #[test]
-fn an_announcement_says_why_it_is_cautious() {
+fn an_announcement_explains_why_it_is_cautious() {
     let mut waiting = trial(TrialState::Waiting, None);
     let announcement = TrialAnnouncement { history_days: 7, ..TrialAnnouncement::default() };
     waiting.plan.as_mut().unwrap().announcement = Some(announcement);
@@ -92,7 +92,7 @@ fn too_few_pairs_come_with_their_number_and_advice() {
 }
 
 #[test]
-fn a_running_trial_says_when_it_has_lost_too_many_pairs() {
+fn a_running_trial_reports_when_it_has_lost_too_many_pairs() {
     for (pairs, is_lost) in [(5, true), (6, false)] {
         let mut running = trial(TrialState::Running, None);
         running.plan.as_mut().unwrap().pairs = pairs;
@@ -102,7 +102,7 @@ fn a_running_trial_says_when_it_has_lost_too_many_pairs() {
 }
 
 #[test]
-fn a_start_says_when_few_pairs_are_to_spare() {
+fn a_start_reports_when_few_pairs_are_to_spare() {
     let mut waiting = trial(TrialState::Waiting, None);
     assert_eq!(tightness(&waiting), None);
     waiting.plan.as_mut().unwrap().pairs = 7;

@@ -139,7 +139,7 @@ fn a_part_with_a_profile_gets_only_its_twin() {
 }
 
 #[test]
-fn a_part_that_runs_keeps_its_roles_until_it_runs_as_the_file_says() {
+fn a_part_that_runs_keeps_its_roles_until_it_runs_as_configured() {
     let running = |digest: &str| Enrolled { running: [("bins".to_owned(), digest.to_owned())].into(), ..enrolled() };
     let old = running("old");
     for (wanted, note) in [(file_of(Vec::new()), RUNS_WITHOUT_TABLE), (bins("first", &["quay"]), RUNS_OTHERWISE)] {

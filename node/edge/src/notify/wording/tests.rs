@@ -82,7 +82,7 @@ fn a_message_about_silence_has_the_time_of_the_last_reading() {
 }
 
 #[test]
-fn without_the_cluster_a_message_has_names_and_says_that_its_time_is_utc() {
+fn without_the_cluster_a_message_has_names_and_marks_its_time_as_utc() {
     let notice = Wording { language: language("en"), glossary: &Glossary::default() }.complete(raised([flood()]));
     assert_eq!(notice.subject, "Alarm (high): High water – quay/gauge");
     assert!(notice.text.contains("currentLevel is 1.25") && notice.text.ends_with("at 16:49 UTC\n"), "{notice:?}");

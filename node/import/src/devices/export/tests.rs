@@ -37,7 +37,7 @@ fn twin(device: Device) -> Twin {
 }
 
 #[test]
-fn a_row_has_properties_labels_and_reported_values_under_headings_that_say_so() {
+fn a_row_has_properties_labels_and_reported_values_under_matching_headings() {
     let mut bin = device("bin-1", "waste_container", &[("binCapacity", 1100.0.into())]);
     bin.title = Some("=Bøgevej".to_owned());
     bin.location = Some(Point { latitude: 56.15, longitude: 10.21 });
@@ -115,7 +115,7 @@ fn lines_lists_times_and_records_are_read_back_unchanged() {
 }
 
 #[test]
-fn empty_cells_remove_properties_only_in_a_file_that_says_so() {
+fn empty_cells_remove_properties_only_in_a_file_that_asks_for_it() {
     let changed = [device("lamp", "luminaire", &[("minimumLevel", 3.0.into())])];
     let plain = [device("lamp", "luminaire", &[])];
     for format in FORMATS {

@@ -101,7 +101,7 @@ fn exceptions_of_the_calendar_count() {
 }
 
 #[test]
-fn a_calendar_of_many_years_begins_now_and_says_where_it_is_cut() {
+fn a_calendar_of_many_years_begins_now_and_reports_where_it_is_cut() {
     let twins = with(&[("calendar.txt", &format!("{WEEK}\nw,1,1,0,0,0,0,0,20200101,99991231\n"))]).unwrap();
     let days = texts(&twins, "operatingDays")[0];
     assert_eq!((twins.period.first, &days[..8], days.len()), (date(2026, 12, 22), "10000011", 1_200));

@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_photo_goes_at_once_only_if_its_report_says_so() {
+    fn a_photo_goes_at_once_only_if_its_report_requires_it() {
         let erased = Owner { photo_ids: Vec::new(), has_links: false, ..open() };
         let expired = Owner { has_links: false, ..open() };
         assert_eq!(fate("1f", Some(&erased), None, TERMS), Fate::Delete);

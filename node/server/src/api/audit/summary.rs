@@ -76,7 +76,7 @@ impl<'a> Summary<'a> {
             let names = ["name", "new_name"].map(|field| text(field)?.parse::<DeviceName>().ok());
             let [Some(from), Some(to)] = names else { return };
             self.objects.extend([from.to_string(), to.to_string()]);
-            return self.say(format!("{}>{}", from.short(), to.short()));
+            return self.push_word(format!("{}>{}", from.short(), to.short()));
         }
         if descriptor.name().ends_with("TrialRequest") {
             return self.trial(message);
@@ -86,7 +86,7 @@ impl<'a> Summary<'a> {
             let choice = if message.has_field_by_name("keep") { "keep" } else { "hand_back" };
             let attribute = cut(&text("attribute").unwrap_or_default(), TEXT_CHARS);
             self.objects.insert(device.to_string());
-            return self.say(format!("{choice}={}:{attribute}", device.short()));
+            return self.push_word(format!("{choice}={}:{attribute}", device.short()));
         }
         // A desired value, an argument or a condition.
         let value_name = descriptor.get_field_by_name("value").and_then(|_| text("attribute").or_else(|| text("name")));
@@ -100,18 +100,18 @@ impl<'a> Summary<'a> {
                     let parent = text("parent").unwrap_or_default();
                     self.objects
                         .extend(devices.iter().filter_map(|device| object(&format!("{parent}/devices/{device}"))));
-                    self.say(format!("{name}={}", readings.len()));
+                    self.push_word(format!("{name}={}", readings.len()));
                 }
                 (name @ ("old_counts" | "new_counts"), _, _) => {
-                    self.say(name.to_owned());
+                    self.push_word(name.to_owned());
                     self.field(&field, name, value);
                 }
                 ("import_id", _, Value::String(id)) => self.words.insert(0, format!("import={}", cut(id, TEXT_CHARS))),
                 ("id", _, Value::String(id)) if descriptor.name().ends_with("ImportRequest") => {
-                    self.say(format!("id={}", cut(id, TEXT_CHARS)));
+                    self.push_word(format!("id={}", cut(id, TEXT_CHARS)));
                 }
                 ("service", _, Value::String(service)) if descriptor.name() == "SetExemptionRequest" => {
-                    self.say(format!("service={}", cut(service, TEXT_CHARS)));
+                    self.push_word(format!("service={}", cut(service, TEXT_CHARS)));
                 }
                 (name, _, _) if IGNORED.contains(&name) => {}
                 (name, _, _) => self.field(&field, name, value),
@@ -125,7 +125,7 @@ impl<'a> Summary<'a> {
         if message.descriptor().name() == "PauseScheduleRequest"
             && let Ok(v1::PauseScheduleRequest { paused, .. }) = message.transcode_to()
         {
-            return self.say(format!("paused={paused}"));
+            return self.push_word(format!("paused={paused}"));
         }
         let mut own_devices = Vec::new();
         for (field, value) in message.fields() {
@@ -139,7 +139,7 @@ impl<'a> Summary<'a> {
                 ("otherwise", _) => {
                     // A word is said once, but a value of `else` may repeat one of `set`.
                     let mut words = std::mem::take(&mut self.words);
-                    self.say("else".to_owned());
+                    self.push_word("else".to_owned());
                     self.field(&field, field.name(), value);
                     words.append(&mut self.words);
                     self.words = words;
@@ -150,7 +150,7 @@ impl<'a> Summary<'a> {
         // A search shows only the objects that it asks for. These come last, since they may fill the text.
         own_devices.retain(|device| DeviceName::from_short(&format!("{}/{device}", record.district())).is_ok());
         if !own_devices.is_empty() {
-            self.say(format!("devices={}", own_devices.join(",")));
+            self.push_word(format!("devices={}", own_devices.join(",")));
         }
     }
 
@@ -161,7 +161,7 @@ impl<'a> Summary<'a> {
                 ("service" | "name", Value::String(name)) => {
                     self.objects.extend(DeviceName::from_short(name).ok().map(String::from));
                 }
-                ("meters", Value::List(meters)) => self.say(format!("meters={}", meters.len())),
+                ("meters", Value::List(meters)) => self.push_word(format!("meters={}", meters.len())),
                 (name, _) => self.field(&field, name, value),
             }
         }
@@ -190,7 +190,7 @@ impl<'a> Summary<'a> {
             }
             Value::Message(message) => match message.descriptor().full_name() {
                 "kvarter.v1.Value" if self.is_full || self.value_count == VALUES_MAX => {
-                    return self.say(HIDDEN.to_owned());
+                    return self.push_word(HIDDEN.to_owned());
                 }
                 "kvarter.v1.Value" => {
                     self.value_count += 1;
@@ -215,7 +215,7 @@ impl<'a> Summary<'a> {
             Value::F64(value) => Some(value.to_string()),
         };
         let shown = cut(shown.as_deref().unwrap_or(HIDDEN), TEXT_CHARS + 1);
-        self.say(match field.name() {
+        self.push_word(match field.name() {
             "action" => shown,
             "hold_time" if shown == "0s" => "for the kind's default time".to_owned(),
             "hold_time" => format!("for {shown}"),
@@ -243,7 +243,7 @@ impl<'a> Summary<'a> {
         }
     }
 
-    fn say(&mut self, word: String) {
+    fn push_word(&mut self, word: String) {
         if !self.is_full && !self.words.contains(&word) {
             self.words.push(word);
             self.is_full = self.words.iter().map(|word| word.chars().count()).sum::<usize>() > SUMMARY_CHARS_MAX;

@@ -56,7 +56,7 @@ impl Bulk {
     /// gone. The returned status is for the caller.
     pub(crate) async fn run(self, progress: mpsc::Sender<IssueCommandsProgress>) -> Option<Status> {
         let mut page_token = String::new();
-        let mut said = IssueCommandsProgress::default();
+        let mut latest = IssueCommandsProgress::default();
         loop {
             let wave = tokio::select! {
                 () = progress.closed() => return None,
@@ -65,7 +65,7 @@ impl Bulk {
             let (outcomes, next) = match wave {
                 Ok(wave) => wave,
                 // The waves before were issued, whatever happened to this one.
-                Err(status) if said.wave > 0 && !self.is_dry_run => return Some(broken_off(&status)),
+                Err(status) if latest.wave > 0 && !self.is_dry_run => return Some(broken_off(&status)),
                 Err(status) => return Some(status),
             };
             let is_last = next.is_empty();
@@ -73,7 +73,7 @@ impl Bulk {
             if outcomes.is_empty() && !is_last {
                 continue;
             }
-            let mut totals = said.totals.unwrap_or_default();
+            let mut totals = latest.totals.unwrap_or_default();
             outcomes.iter().for_each(|(_, outcome)| wave::count(&mut totals, outcome));
             let state = if wave::failures(&totals) > self.failures_max {
                 State::Halted
@@ -82,13 +82,13 @@ impl Bulk {
             } else {
                 State::Running
             };
-            said = IssueCommandsProgress {
-                wave: said.wave + 1,
+            latest = IssueCommandsProgress {
+                wave: latest.wave + 1,
                 commands: outcomes.into_iter().map(|(device, outcome)| to_public(&device, outcome)).collect(),
                 totals: Some(totals),
                 state: state.into(),
             };
-            if progress.send(said.clone()).await.is_err() || state != State::Running {
+            if progress.send(latest.clone()).await.is_err() || state != State::Running {
                 return None;
             }
         }

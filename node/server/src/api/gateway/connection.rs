@@ -286,9 +286,9 @@ impl Connection {
                 self.spans.start(&batch, &self.stream);
                 return self.stream.readings(&batch);
             }
-            Some(connect_request::Message::Acknowledgements(said)) => {
-                self.stream.acknowledgements(said.acknowledgements)?;
-                return self.stream.confirmations(&said.releases);
+            Some(connect_request::Message::Acknowledgements(received)) => {
+                self.stream.acknowledgements(received.acknowledgements)?;
+                return self.stream.confirmations(&received.releases);
             }
             Some(connect_request::Message::Attach(attach)) => {
                 self.waiting = Some((attach, Instant::now() + route::DISTRICT_WAIT));
@@ -431,7 +431,7 @@ fn cost(request: &ConnectRequest) -> usize {
     let count = match &request.message {
         Some(connect_request::Message::Readings(batch)) => batch.readings.len(),
         Some(connect_request::Message::Attach(attach)) => attach.devices.len(),
-        Some(connect_request::Message::Acknowledgements(said)) => said.acknowledgements.len() + said.releases.len(),
+        Some(connect_request::Message::Acknowledgements(received)) => received.acknowledgements.len() + received.releases.len(),
         Some(connect_request::Message::Open(_)) | None => 0,
     };
     count.max(1)

@@ -48,9 +48,9 @@ pub fn requests(mut bytes: &[u8]) {
 fn take(stream: &mut Stream, request: ConnectRequest) -> Result<(), Ended> {
     match request.message {
         Some(connect_request::Message::Readings(batch)) => stream.readings(&batch),
-        Some(connect_request::Message::Acknowledgements(said)) => {
-            stream.acknowledgements(said.acknowledgements)?;
-            stream.confirmations(&said.releases)
+        Some(connect_request::Message::Acknowledgements(received)) => {
+            stream.acknowledgements(received.acknowledgements)?;
+            stream.confirmations(&received.releases)
         }
         Some(connect_request::Message::Attach(attach)) => {
             let attaching = attach.devices.into_iter().map(|device| {

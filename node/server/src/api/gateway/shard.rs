@@ -31,8 +31,8 @@ impl Shard {
     }
 
     pub(crate) fn answer(&mut self, request: Request) -> Result<Reply, Failure> {
-        if let Request::AcknowledgeCommands(said) = &request {
-            self.acknowledged.extend(said.acknowledgements.iter().cloned());
+        if let Request::AcknowledgeCommands(received) = &request {
+            self.acknowledged.extend(received.acknowledgements.iter().cloned());
         }
         let request = message::ShardRequest { request: Some(request), ..Default::default() };
         let limits = Limits::default();

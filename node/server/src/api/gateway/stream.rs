@@ -252,21 +252,21 @@ impl Stream {
             let problem = format!("{} at once, at most {MESSAGE_ACKNOWLEDGEMENTS_MAX}", acknowledgements.len());
             return Err(Ended::Misuse { field, problem });
         }
-        for said in acknowledgements {
-            if said.detail.len() > DETAIL_BYTES_MAX {
-                let problem = format!("detail of {} is longer than {DETAIL_BYTES_MAX} bytes", said.id);
+        for received in acknowledgements {
+            if received.detail.len() > DETAIL_BYTES_MAX {
+                let problem = format!("detail of {} is longer than {DETAIL_BYTES_MAX} bytes", received.id);
                 return Err(Ended::Misuse { field, problem });
             }
-            let outcome = match said.outcome() {
+            let outcome = match received.outcome() {
                 CommandOutcome::Succeeded => 1,
                 CommandOutcome::Failed => 2,
                 CommandOutcome::Unspecified => {
-                    return Err(Ended::Misuse { field, problem: format!("{} has no known outcome", said.id) });
+                    return Err(Ended::Misuse { field, problem: format!("{} has no known outcome", received.id) });
                 }
             };
             let acknowledgement =
-                message::Acknowledgement { id: said.id, outcome, detail: said.detail, ..Default::default() };
-            self.acknowledge(said.alias, acknowledgement);
+                message::Acknowledgement { id: received.id, outcome, detail: received.detail, ..Default::default() };
+            self.acknowledge(received.alias, acknowledgement);
         }
         self.advance();
         Ok(())
@@ -278,13 +278,13 @@ impl Stream {
             let problem = format!("{} at once, at most {MESSAGE_ACKNOWLEDGEMENTS_MAX}", confirmations.len());
             return Err(Ended::Misuse { field: "acknowledgements.releases", problem });
         }
-        for said in confirmations {
-            let Some(until) = said.until_time else {
-                let problem = format!("the release of attribute {} has no `until_time`", said.attribute);
+        for received in confirmations {
+            let Some(until) = received.until_time else {
+                let problem = format!("the release of attribute {} has no `until_time`", received.attribute);
                 return Err(Ended::Misuse { field: "acknowledgements.releases", problem });
             };
             let end_us = until.seconds.saturating_mul(1_000_000).saturating_add((until.nanos / 1_000).into());
-            self.acknowledge(said.alias, confirmation(said.attribute, end_us));
+            self.acknowledge(received.alias, confirmation(received.attribute, end_us));
         }
         self.advance();
         Ok(())

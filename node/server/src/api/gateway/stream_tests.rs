@@ -263,14 +263,14 @@ fn what_the_protocol_forbids_ends_the_stream() {
     assert!(misuse(fresh().attach(attachments())));
     let alias = Attaching { alias: 1_048_576, place: Err(String::new()), is_first: false };
     assert!(misuse(fresh().attach(vec![alias])));
-    let said = |outcome: CommandOutcome, detail: &str| CommandAcknowledgement {
+    let acknowledgement = |outcome: CommandOutcome, detail: &str| CommandAcknowledgement {
         id: "a".to_owned(),
         outcome: outcome.into(),
         detail: detail.to_owned(),
         ..Default::default()
     };
-    assert!(misuse(fresh().acknowledgements(vec![said(CommandOutcome::Unspecified, "")])));
-    assert!(misuse(fresh().acknowledgements(vec![said(CommandOutcome::Failed, &"x".repeat(257))])));
+    assert!(misuse(fresh().acknowledgements(vec![acknowledgement(CommandOutcome::Unspecified, "")])));
+    assert!(misuse(fresh().acknowledgements(vec![acknowledgement(CommandOutcome::Failed, &"x".repeat(257))])));
     let mut resumed = Stream::new(identity(), true);
     resumed.readings(&batch(7, &[0])).expect("batches before are acknowledged");
     assert!(misuse(resumed.readings(&batch(7, &[0]))));
@@ -426,13 +426,13 @@ fn a_release_waits_for_its_device_and_is_confirmed_for_a_gateway_that_confirms_n
 #[test]
 fn acknowledgements_of_commands_wait_for_their_devices_and_are_repeated() {
     let mut test_harness = Chain::new();
-    let said = |alias, id: &str| CommandAcknowledgement {
+    let acknowledgement = |alias, id: &str| CommandAcknowledgement {
         alias,
         id: id.to_owned(),
         outcome: CommandOutcome::Succeeded.into(),
         detail: String::new(),
     };
-    test_harness.stream.acknowledgements(vec![said(3, "a"), said(6, "refused"), said(77, "unknown")]).expect("good");
+    test_harness.stream.acknowledgements(vec![acknowledgement(3, "a"), acknowledgement(6, "refused"), acknowledgement(77, "unknown")]).expect("good");
     test_harness.run_effects();
     assert!(!test_harness.calls.iter().any(|(call, ..)| matches!(call, CallId::Outbox(_))));
     while !test_harness.calls.is_empty() {

@@ -136,8 +136,8 @@ mod tests {
     fn readings_do_not_wait_behind_the_acknowledgement_of_a_command() {
         let mut chain = waiting_chain();
         let outcome = CommandOutcome::Succeeded.into();
-        let said = CommandAcknowledgement { id: "c".to_owned(), outcome, ..Default::default() };
-        chain.stream.acknowledgements(vec![said]).unwrap();
+        let acknowledgement = CommandAcknowledgement { id: "c".to_owned(), outcome, ..Default::default() };
+        chain.stream.acknowledgements(vec![acknowledgement]).unwrap();
         chain.run_effects();
         let requests: Vec<_> = chain.calls.iter().map(|(_, _, request)| request).collect();
         assert!(matches!(requests[..], [Request::SubmitReadings(_), Request::AcknowledgeCommands(_)]));

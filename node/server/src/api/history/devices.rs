@@ -119,7 +119,7 @@ impl Cursor {
     ) -> Self {
         let mut points = std::mem::take(&mut page.points);
         if !periods.is_raw() {
-            points.retain(|point| says_something(point, attribute, device.interval_s));
+            points.retain(|point| is_informative(point, attribute, device.interval_s));
         }
         if periods.are_hours()
             && let Some(days_until_us) = page.sums_until_time.map(microseconds)
@@ -172,7 +172,7 @@ fn missing_page() -> Status {
 }
 
 /// Whether a point says something about its period. `device_s` is the expected interval of its device.
-fn says_something(point: &HistoryPoint, attribute: &Attribute, device_s: u32) -> bool {
+fn is_informative(point: &HistoryPoint, attribute: &Attribute, device_s: u32) -> bool {
     if point.count > 0 {
         return true;
     }
@@ -200,6 +200,6 @@ mod tests {
         point.begin_time.get_or_insert_default().seconds = 3_600;
         let catalog = Catalog::built_in();
         let level = catalog.kind("noise").unwrap().attribute_named("LAeq").unwrap();
-        assert_eq!([7_200, 300].map(|device_s| says_something(&point, level, device_s)), [true, false]);
+        assert_eq!([7_200, 300].map(|device_s| is_informative(&point, level, device_s)), [true, false]);
     }
 }

@@ -164,7 +164,7 @@ mod tests {
     use super::*;
     use crate::merit::faults::scores::TANK_LOW;
 
-    fn said(texts: &[(i64, &str)]) -> Complaints {
+    fn complaints_of(texts: &[(i64, &str)]) -> Complaints {
         let texts = texts.iter().map(|(after, text)| (SignedDuration::from_mins(*after), (*text).to_owned()));
         Complaints { texts: texts.collect(), faulty: vec!["pump-1".to_owned()] }
     }
@@ -172,14 +172,14 @@ mod tests {
     #[test]
     fn a_remark_that_is_also_made_without_the_fault_does_not_name_it() {
         let remark = "pump-1 has no rating, so it counts no gain";
-        let complaints = said(&[(20, remark), (40, format!("pump-1: `flow` is frozen, {remark}").as_str())]);
-        assert_eq!(complaints.naming(&said(&[(20, remark)])).after, Some(SignedDuration::from_mins(40)));
+        let complaints = complaints_of(&[(20, remark), (40, format!("pump-1: `flow` is frozen, {remark}").as_str())]);
+        assert_eq!(complaints.naming(&complaints_of(&[(20, remark)])).after, Some(SignedDuration::from_mins(40)));
     }
 
     #[test]
     fn only_a_detectable_fault_that_is_worse_than_local_control_fails() {
         let minutes = SignedDuration::from_mins;
-        let complaints = said(&[(15, "pump-10: `flow` is stale"), (45, "pump-1: `flow` is stale"), (60, "pump-1")]);
+        let complaints = complaints_of(&[(15, "pump-10: `flow` is stale"), (45, "pump-1: `flow` is stale"), (60, "pump-1")]);
         let naming = complaints.naming(&Complaints::default());
         let row = |fault, detected_within, low_min| Row {
             fault: Some(fault),
