@@ -121,8 +121,8 @@ pub(crate) enum Violation {
     FeedsDiffer { shard: u32, reader: String, index: Option<u64>, other_index: Option<u64> },
     #[error("{device} is not linearizable: {what}")]
     RegisterBroken { device: String, what: String },
-    #[error("{service} received {heard} readings, but {stored} were stored")]
-    ServiceMiscounted { service: String, heard: u64, stored: u64 },
+    #[error("{service} received {processed} readings, but {stored} were stored")]
+    ServiceMiscounted { service: String, processed: u64, stored: u64 },
     #[error("{device}: its hold ended by {ending:?}, and the device was not under local control when that was due")]
     NotHandedBack { device: String, ending: Ending },
     #[error("{device}: still under remote control, although its gateway was dead for longer than its watchdog waits")]

@@ -329,7 +329,7 @@ impl Peers {
         request.set_timeout(JOIN_TIMEOUT);
         let answer = tokio::time::timeout(JOIN_TIMEOUT, PeerClient::new(channel).join(request)).await;
         let answer = answer.map_err(|_elapsed| Status::deadline_exceeded("no answer in time"))?;
-        answer.map(tonic::Response::into_inner).inspect_err(|status| self.standing.hear(status))
+        answer.map(tonic::Response::into_inner).inspect_err(|status| self.standing.on_refusal(status))
     }
 
     /// Asks `node` for its identity. [`Peers::is_reachable`] relies on these calls.
@@ -341,11 +341,11 @@ impl Peers {
         let answer = tokio::time::timeout(CONNECT_TIMEOUT, client.identify(request))
             .await
             .map_err(|_elapsed| Status::deadline_exceeded(format!("{node} did not answer")))?
-            .inspect_err(|status| self.standing.hear(status))?
+            .inspect_err(|status| self.standing.on_refusal(status))?
             .into_inner();
-        self.heard_from(node);
+        self.mark_seen(node);
         if let Some(peer) = self.known.read().get(&node) {
-            peer.hear(&answer, asked, self.calendar.wall());
+            peer.on_probe_answer(&answer, asked, self.calendar.wall());
         }
         Ok(answer)
     }
@@ -366,7 +366,7 @@ pub(crate) async fn probe(peers: Arc<Peers>) {
         });
         let answers = futures::future::join_all(probes).await;
         peers.compare_clocks();
-        peers.standing.hear_round(&answers, Instant::now());
+        peers.standing.on_probe_round(&answers, Instant::now());
     }
 }
 

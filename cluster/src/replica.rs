@@ -201,7 +201,7 @@ impl Replica {
     }
 
     /// Records a report of the leader. Reports may arrive in any order, since each stays true.
-    pub(crate) fn hear(&self, confirmed: Confirmed) {
+    pub(crate) fn record_freshness(&self, confirmed: Confirmed) {
         if *self.applied.borrow() >= confirmed.committed {
             let mut fresh = self.fresh.lock();
             *fresh = (*fresh).max(Some(confirmed.at));
@@ -209,7 +209,7 @@ impl Replica {
     }
 
     /// The leader reports nothing, so the age is unknown from now on.
-    pub(crate) fn hear_nothing(&self) {
+    pub(crate) fn clear_freshness(&self) {
         *self.fresh.lock() = None;
     }
 

@@ -188,13 +188,13 @@ impl ShardHandle {
     /// it.
     pub fn staleness(&self) -> Option<Duration> {
         if self.leadership.borrow().is_ready {
-            self.hear_from_quorum();
+            self.record_quorum_confirmation();
         }
         self.replica.staleness()
     }
 
     /// Records when this node was last confirmed as leader.
-    fn hear_from_quorum(&self) {
+    fn record_quorum_confirmation(&self) {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         let is_alone = metrics.state.is_leader() && metrics.membership_config.voter_ids().eq([self.node.0]);
@@ -206,7 +206,7 @@ impl ShardHandle {
             Confirmed::of(&metrics)
         };
         if let Some(confirmed) = confirmed {
-            self.replica.hear(confirmed);
+            self.replica.record_freshness(confirmed);
         }
     }
 

@@ -27,7 +27,7 @@ const AUTHORITY_AGE_MAX: Duration = DAY.saturating_mul(3_650);
 const CLOCK_SLACK: Duration = Duration::from_secs(3_600);
 
 /// Within this time every node and client knows a new authority: kubelets check Secrets every minute or so.
-const HEARD_OF_MAX: Duration = Duration::from_secs(600);
+const PROPAGATION_MAX: Duration = Duration::from_secs(600);
 const AUTHORITY_NAME: &str = "kvarter authority";
 const PEM_END: &str = "-----END CERTIFICATE-----\n";
 
@@ -134,7 +134,7 @@ impl Authority {
     /// Whether every node and client trusts it by now, so that it may issue.
     pub(crate) fn is_known(&self, now: Moment) -> anyhow::Result<bool> {
         let begin = validity(&parse(&self.identity.certificate)?.parse_x509()?).0 + CLOCK_SLACK.as_secs();
-        Ok(!self.has_predecessors() || now >= begin + HEARD_OF_MAX.as_secs())
+        Ok(!self.has_predecessors() || now >= begin + PROPAGATION_MAX.as_secs())
     }
 
     /// A new authority, which also trusts this one and earlier ones. `now` may be wrong, so it drops only those that had

@@ -324,7 +324,7 @@ impl Inner {
         deadline: Instant,
     ) -> Result<message::FeedRead, Unserved> {
         let mut failure = Failure::new(FailureReason::NotLeader, format!("{shard} has no known replica"));
-        let (mut gone, mut lacking, mut unheard) = (None, 0, Vec::new());
+        let (mut gone, mut lacking, mut unanswered) = (None, 0, Vec::new());
         if let Some(handle) = self.cluster.shard(shard) {
             match outcome_of(read_feed(&handle, read, deadline).await) {
                 Ok(Reply::FeedRead(answer)) => return Ok(answer),
@@ -333,7 +333,7 @@ impl Inner {
                 Err(_) if handle.applied().0 < read.after => lacking = 1,
                 Err(error) => {
                     failure = error;
-                    unheard.push(self.cluster.node());
+                    unanswered.push(self.cluster.node());
                 }
             }
         }
@@ -344,17 +344,17 @@ impl Inner {
                     gone = Some(error);
                     lacking += 1;
                 }
-                Attempt::Done(Ok(_)) => unheard.push(node),
+                Attempt::Done(Ok(_)) => unanswered.push(node),
                 Attempt::Done(Err(error)) | Attempt::Again(_, error) => {
                     failure = Failure { reason: FailureReason::NotLeader.into(), ..error };
-                    unheard.push(node);
+                    unanswered.push(node);
                 }
             }
         }
         // If all are behind, they may just have been started.
         let Some(gone) = gone else { return Err(Unserved { failure, is_gone_at_most: false }) };
         let mut is_known = true;
-        for node in unheard {
+        for node in unanswered {
             if node != self.cluster.node() && self.is_behind(node, shard, read.after, deadline).await {
                 lacking += 1;
             } else {

@@ -84,7 +84,7 @@ impl Scheduling {
     /// Commits at most one step, and waits for the next turn. The error says why the shard has refused the step.
     async fn turn(&mut self) -> Result<(), String> {
         let began = Instant::now();
-        self.hear_others().await;
+        self.poll_other_shards().await;
         if self.with_planner(|planner, ctx| planner.is_idle(ctx)) {
             sleep_until(began + IDLE_TURN).await;
             return Ok(());
@@ -102,7 +102,7 @@ impl Scheduling {
     }
 
     /// Waits at most for one turn, and not at all while devices wait for their values.
-    async fn hear_others(&mut self) {
+    async fn poll_other_shards(&mut self) {
         if !has_schedules(&self.ctx.city.catalog.borrow()) {
             return;
         }

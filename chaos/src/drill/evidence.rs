@@ -59,7 +59,7 @@ pub(super) async fn examine(
         shards,
         commands: command_counts,
         registers: register_counts,
-        heard: 0,
+        service_readings: 0,
         history_values: 0,
     };
     let found = [

@@ -72,7 +72,8 @@ pub(crate) struct Checked {
     /// Desired attributes that were written and read.
     pub(crate) registers: RegisterCounts,
     /// Readings that services should have processed, each once.
-    pub(crate) heard: u64,
+    #[serde(rename = "heard")]
+    pub(crate) service_readings: u64,
     /// Values in the histories of all replicas, if the drill compared them.
     #[serde(rename = "told")]
     pub(crate) history_values: u64,
@@ -81,8 +82,8 @@ pub(crate) struct Checked {
 impl Checked {
     /// Number of operations that a checker compared.
     pub(crate) fn operations(&self) -> u64 {
-        let Self { readings, commands, registers, heard, history_values, .. } = self;
-        readings + heard + history_values + commands.issued + commands.deliveries + registers.writes + registers.reads
+        let Self { readings, commands, registers, service_readings, history_values, .. } = self;
+        readings + service_readings + history_values + commands.issued + commands.deliveries + registers.writes + registers.reads
     }
 }
 
@@ -149,14 +150,14 @@ impl fmt::Display for DrillReport {
             "load: {sent} readings sent, {stored} stored, {late} late, {duplicate} duplicate, {rejected} rejected, \
              {unanswered} unanswered"
         )?;
-        let Checked { readings, facts, twins, shards, commands, registers, heard, history_values } = self.checked;
+        let Checked { readings, facts, twins, shards, commands, registers, service_readings, history_values } = self.checked;
         let CommandCounts { issued, accepted, unknown, executed, deliveries, succeeded, expired } = commands;
         writeln!(
             f,
             "checked: {readings} acknowledged readings, {facts} facts, {twins} twins, replicas of {shards} shards,\n  \
              {issued} commands ({accepted} accepted, {unknown} with an initially unknown outcome, {deliveries} \
              deliveries, {executed} effects, {succeeded} succeeded, {expired} expired),\n  registers with {} writes, \
-             {} of unknown outcome, and {} reads; {heard} readings that services received; {history_values} values in \
+             {} of unknown outcome, and {} reads; {service_readings} readings that services received; {history_values} values in \
              histories\n",
             registers.writes, registers.unknown, registers.reads
         )?;

@@ -15,7 +15,7 @@ use super::{DRAIN_MAX, device};
 use crate::check::{Violation, Violations};
 
 /// Services of a district, each with a device, and the attribute that the service reads.
-const HEARD: [(&str, &str, &str); 4] = [
+const SERVICES: [(&str, &str, &str); 4] = [
     ("charging", "ev_charger", "powerActiveImport"),
     ("hot-spots", "noise", "LAeq"),
     ("lighting", "traffic_flow_sensor", "intensity"),
@@ -28,7 +28,7 @@ const LAMP: &str = "luminaire";
 
 const READING_INTERVAL: Duration = Duration::from_millis(100);
 /// For all services together; each stores its count within seconds.
-const HEARD_MAX: Duration = Duration::from_secs(90);
+const PROCESSING_MAX: Duration = Duration::from_secs(90);
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(super) struct Street {
@@ -43,17 +43,17 @@ impl Street {
     pub(super) async fn open(client: &Client) -> anyhow::Result<Self> {
         let stop = CancellationToken::new();
         let name = |kind: &str| format!("{DISTRICT}/devices/{}", kind.replace('_', "-"));
-        let kinds = HEARD.map(|(_, kind, _)| kind).into_iter().chain([LAMP]);
+        let kinds = SERVICES.map(|(_, kind, _)| kind).into_iter().chain([LAMP]);
         register(client, kinds.map(|kind| device(&name(kind), kind)).collect()).await?;
         let mut devices = JoinSet::new();
-        for (service, kind, attribute) in HEARD {
+        for (service, kind, attribute) in SERVICES {
             let known = client.kind(kind).await?.attributes;
             let number = known.iter().find(|known| known.name == attribute).map_or(0, |known| known.number);
             // One stream each, so that totals are for one attribute.
             let (stream, events, _) = open_attached(client, GatewayOptions::default(), &[name(kind)]).await?;
             let service = format!("{DISTRICT}/devices/{service}");
             // The service may remain from the drill before.
-            let before = heard(client, &service).await?;
+            let before = readings_processed(client, &service).await?;
             let reporting = report(stream, events, number, stop.clone());
             devices.spawn(async move { Ok((service, before..before + reporting.await?.stored)) });
         }
@@ -63,17 +63,17 @@ impl Street {
     /// Returns how many readings were stored for services, and reports services that processed more or fewer.
     pub(super) async fn finish(mut self) -> anyhow::Result<(u64, Violations)> {
         self.stop.cancel();
-        let give_up = Instant::now() + HEARD_MAX;
+        let give_up = Instant::now() + PROCESSING_MAX;
         let (mut all, mut found) = (0, Violations::default());
         while let Some(reported) = self.devices.join_next().await {
             let (service, counts) = reported??;
-            while heard(&self.client, &service).await? < counts.end && Instant::now() < give_up {
+            while readings_processed(&self.client, &service).await? < counts.end && Instant::now() < give_up {
                 sleep(LOOK_INTERVAL).await;
             }
             let stored = counts.end - counts.start;
-            let heard = heard(&self.client, &service).await?.saturating_sub(counts.start);
-            if heard != stored {
-                found.add(Violation::ServiceMiscounted { service, heard, stored });
+            let processed = readings_processed(&self.client, &service).await?.saturating_sub(counts.start);
+            if processed != stored {
+                found.add(Violation::ServiceMiscounted { service, processed, stored });
             }
             all += stored;
         }
@@ -83,11 +83,11 @@ impl Street {
 }
 
 /// The readings that `service` has processed.
-async fn heard(client: &Client, service: &str) -> anyhow::Result<u64> {
+async fn readings_processed(client: &Client, service: &str) -> anyhow::Result<u64> {
     let twin = kvarter_kit::or_empty(client.twin(&service.parse()?, Duration::ZERO).await)?.twin.unwrap_or_default();
-    let heard = twin.reported.into_iter().find(|reported| reported.attribute == READINGS_HEARD);
-    Ok(match heard.and_then(|heard| heard.value?.kind) {
-        Some(value::Kind::Integer(heard)) => heard.unsigned_abs(),
+    let attribute = twin.reported.into_iter().find(|reported| reported.attribute == READINGS_HEARD);
+    Ok(match attribute.and_then(|reported| reported.value?.kind) {
+        Some(value::Kind::Integer(processed)) => processed.unsigned_abs(),
         _ => 0,
     })
 }

@@ -177,7 +177,7 @@ impl TrialResult {
     }
 
     fn promises(&self) -> Vec<PromiseResult> {
-        let Checked { readings, facts, twins, shards, commands, registers, heard, history_values } = self.checked;
+        let Checked { readings, facts, twins, shards, commands, registers, service_readings, history_values } = self.checked;
         let faults = self.findings.steps.len() as u64;
         let all = [
             ("feed", "No acknowledged reading is lost or repeated", readings, "reading"),
@@ -185,7 +185,7 @@ impl TrialResult {
             ("twins", "Twins have their latest readings", twins, "probe"),
             ("commands", "A command takes effect once, and in time", commands.issued, "command"),
             ("registers", "Reads and writes are linearizable", registers.reads + registers.writes, "call"),
-            ("services", "Services process each reading once", heard, "reading"),
+            ("services", "Services process each reading once", service_readings, "reading"),
             ("replicas", "Replicas have the same state", shards, "shard"),
             ("history", "Each replica has the whole history", history_values, "value"),
             ("availability", "The cluster recovers, and answers the whole load", self.load.report.sent, "reading"),

@@ -202,7 +202,7 @@ impl<'a> Trial<'a> {
         let (mut load, (mut findings, end, waits)) = tokio::join!(Box::pin(loading), Box::pin(injecting));
         let observations = observer.finish();
 
-        let (history, heard) = tokio::join!(steering.finish(), street.finish());
+        let (history, service_readings) = tokio::join!(steering.finish(), street.finish());
         let mut availability = std::mem::take(&mut findings.availability);
         availability.append(check_answers(&load.report));
         for failure in load.failures.iter().chain(&history.failure) {
@@ -214,7 +214,7 @@ impl<'a> Trial<'a> {
             availability.broken(format!("nothing can be checked: {error:#}"));
             (Checked::default(), unchecked())
         });
-        checked.heard = enter(&mut verdict, "services", heard);
+        checked.service_readings = enter(&mut verdict, "services", service_readings);
         if findings.concerns_history {
             let compared = Box::pin(compare_histories(client, &health, &load.ledgers)).await;
             checked.history_values = enter(&mut verdict, "history", compared);

@@ -84,7 +84,7 @@ impl Peers {
             return Err(refused(reason));
         }
         if let Some(incarnation) = incarnation("kvarter-life")? {
-            self.incarnations.hear(from, incarnation, Instant::now())?;
+            self.incarnations.observe(from, incarnation, Instant::now())?;
         }
         Ok(from)
     }

@@ -16,7 +16,7 @@ use super::refusal::Refusal;
 use crate::{DamagedBytes, NodeId};
 
 /// A process that was silent for longer has ended or is suspended: a running one probes each peer twice a second.
-const HEARD_WITHIN: Duration = Duration::from_secs(2);
+const SILENCE_MAX: Duration = Duration::from_secs(2);
 
 /// One process of a node: how often the node was started from its disk, and a random number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,13 +60,13 @@ impl Incarnations {
     }
 
     /// Records that `incarnation` acts as `node`, unless another process does.
-    pub(super) fn hear(&self, node: NodeId, incarnation: Incarnation, now: Instant) -> Result<(), Status> {
+    pub(super) fn observe(&self, node: NodeId, incarnation: Incarnation, now: Instant) -> Result<(), Status> {
         let mut incarnations = self.0.lock();
         match incarnations.get(&node) {
             Some((latest, _)) if incarnation.is_superseded_by(*latest) => {
                 Err(Refusal::Superseded.status(superseded(node)))
             }
-            Some((latest, heard)) if *latest != incarnation && now.duration_since(*heard) < HEARD_WITHIN => {
+            Some((latest, seen_at)) if *latest != incarnation && now.duration_since(*seen_at) < SILENCE_MAX => {
                 let reason =
                     format!("another process runs as {node}, from the same disk or a copy of it: stop one of them");
                 Err(Refusal::Doubled.status(reason))
@@ -103,18 +103,18 @@ mod tests {
     #[test]
     fn a_node_is_one_process_until_that_is_silent() {
         let (incarnations, begin) = (Incarnations::default(), Instant::now());
-        let hear = |start, draw, after_ms| {
-            let heard = incarnations.hear(NODE, incarnation(start, draw), begin + Duration::from_millis(after_ms));
-            heard.map_err(|status| Refusal::of(&status).unwrap())
+        let observe = |start, draw, after_ms| {
+            let outcome = incarnations.observe(NODE, incarnation(start, draw), begin + Duration::from_millis(after_ms));
+            outcome.map_err(|status| Refusal::of(&status).unwrap())
         };
-        assert_eq!(hear(4, 1, 0), Ok(()));
-        assert_eq!(hear(5, 2, 500), Err(Refusal::Doubled));
-        assert_eq!(hear(4, 1, 1_000), Ok(()));
-        assert_eq!(hear(5, 2, 2_999), Err(Refusal::Doubled), "a refused process does not count as heard from");
+        assert_eq!(observe(4, 1, 0), Ok(()));
+        assert_eq!(observe(5, 2, 500), Err(Refusal::Doubled));
+        assert_eq!(observe(4, 1, 1_000), Ok(()));
+        assert_eq!(observe(5, 2, 2_999), Err(Refusal::Doubled), "a refused process does not count as heard from");
         assert_eq!(incarnations.latest(NODE), Some(incarnation(4, 1)));
-        assert_eq!(hear(5, 2, 3_000), Ok(()));
-        assert_eq!(hear(4, 1, 9_000), Err(Refusal::Superseded), "it was suspended meanwhile");
-        assert_eq!(hear(5, 3, 9_000), Err(Refusal::Superseded), "of a copy of the same disk");
-        assert_eq!(hear(6, 3, 9_000), Ok(()));
+        assert_eq!(observe(5, 2, 3_000), Ok(()));
+        assert_eq!(observe(4, 1, 9_000), Err(Refusal::Superseded), "it was suspended meanwhile");
+        assert_eq!(observe(5, 3, 9_000), Err(Refusal::Superseded), "of a copy of the same disk");
+        assert_eq!(observe(6, 3, 9_000), Ok(()));
     }
 }

@@ -67,7 +67,7 @@ impl Known {
     }
 
     /// Records its answer to the probe that was sent at `asked`. This node's own clock shows `wall` now.
-    pub(super) fn hear(&self, identity: &wire::Identity, asked: Instant, wall: Timestamp) {
+    pub(super) fn on_probe_answer(&self, identity: &wire::Identity, asked: Instant, wall: Timestamp) {
         let round_trip = asked.elapsed();
         // The first programs did not send a version.
         *self.identity.write() = wire::Identity { version: identity.version.max(1), ..identity.clone() };
@@ -227,7 +227,7 @@ impl Peers {
         answered.unwrap_or(self.begun).elapsed()
     }
 
-    pub(crate) fn heard_from(&self, node: NodeId) {
+    pub(crate) fn mark_seen(&self, node: NodeId) {
         if let Some(peer) = self.known.read().get(&node) {
             *peer.answered.lock() = Some(Instant::now());
         }

@@ -130,8 +130,8 @@ impl Way {
     }
 
     /// Handles the other replica's answer to an append of the leader of `term`.
-    fn hear(&self, term: u64, response: wire::AppendResponse) -> Result<AppendResult<Types>, RPCError<Types>> {
-        self.peers.heard_from(self.target);
+    fn on_append_response(&self, term: u64, response: wire::AppendResponse) -> Result<AppendResult<Types>, RPCError<Types>> {
+        self.peers.mark_seen(self.target);
         self.reporter.keep(self.target, response.stamp);
         let answer = append_result(response).map_err(|error| damaged(&error))?;
         acked_index::keep(&self.promises, self.shard, self.target, term, answer)
@@ -216,7 +216,7 @@ impl NetStreamAppend<Types> for Link {
                     };
                     match next {
                         Ok(response) => {
-                            let result = way.hear(term.load(Ordering::Relaxed), response);
+                            let result = way.on_append_response(term.load(Ordering::Relaxed), response);
                             let ends = !matches!(result, Ok(Ok(_)));
                             Some((result, (!ends).then_some((responses, upload, answered + 1))))
                         }
@@ -270,7 +270,7 @@ impl Heartbeats {
             Ok(response) => response.ok_or_else(gone)?.map_err(|status| rpc_error(&status))?,
             Err(_elapsed) => return Err(rpc_error(&Status::deadline_exceeded("no answer in time"))),
         };
-        let answer = way.hear(heartbeat.vote.leader_id().term, response)?;
+        let answer = way.on_append_response(heartbeat.vote.leader_id().term, response)?;
         if answer.is_ok() {
             self.stream = Some((requests, responses));
         }

@@ -107,7 +107,7 @@ impl Standing {
     }
 
     /// Expels this node if a refusal is conclusive even from a single node.
-    pub(super) fn hear(&self, status: &Status) {
+    pub(super) fn on_refusal(&self, status: &Status) {
         match Refusal::of(status) {
             Some(Refusal::Removed) => self.expel(Expulsion::Removed),
             Some(Refusal::Superseded) => self.expel(Expulsion::Refused { reason: status.message().to_owned() }),
@@ -118,7 +118,7 @@ impl Standing {
 
     /// Expels this node if most nodes and this one do not recognise each other, or if one has long reported another
     /// process of it. `answers` are those of one round of probes.
-    pub(super) fn hear_round<T>(&self, answers: &[(NodeId, Result<T, Status>)], now: Instant) {
+    pub(super) fn on_probe_round<T>(&self, answers: &[(NodeId, Result<T, Status>)], now: Instant) {
         let refusals = |refusal: Refusal| {
             let failures = answers.iter().filter_map(|(node, answer)| Some((*node, answer.as_ref().err()?)));
             failures.filter(move |(_, status)| Refusal::of(status) == Some(refusal))
@@ -186,7 +186,7 @@ mod tests {
             for node in callers {
                 drop(standing.called_by_stranger(NodeId(node), "this is another".to_owned()));
             }
-            standing.hear_round(&answers, Instant::now());
+            standing.on_probe_round(&answers, Instant::now());
             assert_eq!(standing.expulsion().is_some(), is_expelled, "{answers:?}");
         }
     }
@@ -198,7 +198,7 @@ mod tests {
         let (begin, half) = (Instant::now(), DOUBLED_MAX / 2 + Duration::from_millis(1));
         let is_expelled = |rounds: &[&[_]]| {
             let standing = Standing::default();
-            (0..).zip(rounds).for_each(|(number, round)| standing.hear_round(round, begin + half * number));
+            (0..).zip(rounds).for_each(|(number, round)| standing.on_probe_round(round, begin + half * number));
             standing.expulsion().is_some()
         };
         assert!(!is_expelled(&[&doubled, &doubled]));

@@ -128,15 +128,15 @@ impl PeerServer {
         use wire::append_response::Result as Answer;
         let (replica, stamper) = (Arc::clone(&self.replica), self.stamper);
         // The Raft core answers in order, and accepts no more before the oldest few dozen are answered.
-        let heard = Arc::new(Mutex::new(VecDeque::new()));
-        let hearing = Arc::clone(&heard);
+        let reports = Arc::new(Mutex::new(VecDeque::new()));
+        let incoming_reports = Arc::clone(&reports);
         let log = self.log.clone();
         let requests = requests.inspect(move |request| match request {
             Ok(request) if !request.entries.is_empty() => log.set_tick(Duration::from_millis(request.tick_ms.into())),
             Ok(_) | Err(_) => {}
         });
         let requests = well_formed(requests, broken).map(move |(request, word)| {
-            hearing.lock().push_back(word);
+            incoming_reports.lock().push_back(word);
             request
         });
         let raft = self.raft.clone();
@@ -146,15 +146,15 @@ impl PeerServer {
             .flatten()
             .map(move |answer| match answer {
                 Ok(result) => {
-                    let (now, heard) = (Instant::now(), heard.lock().pop_front());
-                    match (&result, heard) {
+                    let (now, report) = (Instant::now(), reports.lock().pop_front());
+                    match (&result, report) {
                         (Ok(_), Some(Some(word))) => {
                             if let Some(confirmed) = stamper.read(&word, now) {
-                                replica.hear(confirmed);
+                                replica.record_freshness(confirmed);
                             }
                         }
                         // A leader with an older program, which does not report this.
-                        (Ok(_), Some(None)) => replica.hear_nothing(),
+                        (Ok(_), Some(None)) => replica.clear_freshness(),
                         (Err(_), _) | (Ok(_), None) => {}
                     }
                     let result = match result {
@@ -255,7 +255,7 @@ impl Peer for PeerService {
 
     async fn identify(&self, request: Request<wire::IdentifyRequest>) -> Result<Response<wire::Identity>, Status> {
         let from = self.peers.authenticate(&request)?;
-        self.peers.heard_from(from);
+        self.peers.mark_seen(from);
         let groups = self.groups.read();
         let led = groups.iter().filter_map(|(shard, group)| {
             let term = group.led_term()?.0;

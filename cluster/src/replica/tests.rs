@@ -61,15 +61,15 @@ fn an_entry_that_is_read_before_its_index_is_published_is_read_once() {
 fn a_replica_knows_its_age_once_it_has_all_and_as_long_as_its_leaders_tell() {
     let replica = replica();
     let now = Instant::now();
-    let hear = |at| replica.hear(Confirmed { at, committed: LogIndex(1) });
-    hear(now);
+    let confirm = |at| replica.record_freshness(Confirmed { at, committed: LogIndex(1) });
+    confirm(now);
     assert_eq!(replica.staleness(), None, "it lacks the entry");
     apply_unpublished(&replica, 1);
     replica.applied.send_replace(LogIndex(1));
-    hear(now);
-    hear(now - Duration::from_secs(5));
+    confirm(now);
+    confirm(now - Duration::from_secs(5));
     assert_eq!(*replica.fresh.lock(), Some(now), "an older word takes nothing back");
-    replica.hear_nothing();
+    replica.clear_freshness();
     assert_eq!(replica.staleness(), None);
 }
 

@@ -48,8 +48,8 @@ async fn a_follower_whose_disk_went_back_in_time_is_refused_and_its_leader_goes_
     cluster.stop(follower).await;
     cluster.swap_disk(follower, old.kill());
     cluster.start(follower).await;
-    let heard = || cluster.shard(follower, SHARD).leadership().borrow().leader;
-    eventually("it hears its leader", async || heard() == Some(NodeId(leader))).await;
+    let known_leader = || cluster.shard(follower, SHARD).leadership().borrow().leader;
+    eventually("it hears its leader", async || known_leader() == Some(NodeId(leader))).await;
     for round in 0..20 {
         cluster.propose(SHARD, &format!("after-{round}")).await;
     }
@@ -152,8 +152,8 @@ async fn a_node_whose_disk_is_nearly_full_leads_nothing_until_there_is_room() {
     eventually("another node leads", async || is_full(&cluster, leader) && !cluster.leads(leader, SHARD)).await;
     // Peers may return the leadership until a probe tells them that the node is unfit. That probe carries the notice.
     cluster.node(leader).set_notice("full".into());
-    let has_heard = |node| cluster.node(node).notice(NodeId(leader)) == "full";
-    eventually("the others have heard", async || others(leader).into_iter().all(has_heard)).await;
+    let has_notice = |node| cluster.node(node).notice(NodeId(leader)) == "full";
+    eventually("the others have heard", async || others(leader).into_iter().all(has_notice)).await;
     cluster.propose_among(&others(leader), SHARD, "elsewhere").await;
     // Once the disk has space again, the other leader returns the leadership.
     cluster.disk(leader).set_capacity(Some(CAPACITY));

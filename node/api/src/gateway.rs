@@ -189,7 +189,7 @@ impl GatewayStream {
             recent: RecentAcknowledgements::default(),
             urgent: VecDeque::new(),
             resume: Resume::new(client.config().resume_deadline),
-            heard_at: Instant::now(),
+            progress_at: Instant::now(),
             ack_timeout: client.config().silence_max,
         };
         let mut task = JoinSet::new();

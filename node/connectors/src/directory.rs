@@ -71,7 +71,7 @@ struct Member {
 pub(crate) struct Contact {
     pub(crate) address: Address,
     /// When its last message arrived.
-    pub(crate) heard_at: Option<Timestamp>,
+    pub(crate) last_seen_at: Option<Timestamp>,
     /// Its source has said so.
     pub(crate) is_offline: bool,
 }
@@ -254,7 +254,7 @@ impl<'a> Directory<'a> {
                     let address = naming.stored_address(&name, &added.device);
                     entries.absent.remove(&name);
                     let readings = LastReadings::default();
-                    let has_route = naming.heard_address(&added.device).is_some();
+                    let has_route = naming.reported_address(&added.device).is_some();
                     let member =
                         Member { kind: added.kind, address, owns_id, is_own, has_route, is_new: false, readings };
                     entries.members.insert(name, member);
@@ -376,7 +376,7 @@ impl<'a> Directory<'a> {
         let entries = self.entries();
         let Member { address, readings, .. } = entries.members.get(name)?;
         let is_offline = readings.has(OFFLINE, &true.into());
-        Some(Contact { address: address.clone(), heard_at: readings.heard_at, is_offline })
+        Some(Contact { address: address.clone(), last_seen_at: readings.last_seen_at, is_offline })
     }
 
     /// Sends the orders of devices with new hardware there, also before it has reported.

@@ -264,7 +264,7 @@ impl Reported {
         }
         let mut fitted = Fitted::default();
         if stated_offline.is_none() {
-            note_heard(name, observation, &admitted.kind, arrived, directory);
+            note_arrival(name, observation, &admitted.kind, arrived, directory);
             fitted = observation.fit(&admitted.kind);
         }
         self.outcome.refusals.extend(fitted.refusals);
@@ -326,8 +326,8 @@ async fn queue(
 fn has_returned(name: &DeviceName, observation: &Observation, arrived: Timestamp, directory: &Directory<'_>) -> bool {
     let time = observation.time.unwrap_or(arrived);
     let was_offline = directory.with_readings(name, |last| last.was_offline_before(time)) == Some(true);
-    let is_heard = !observation.is_uncertain && observation.fields.iter().all(|field| field.name != OFFLINE);
-    (was_offline || directory.doubts_offline) && is_heard
+    let shows_online = !observation.is_uncertain && observation.fields.iter().all(|field| field.name != OFFLINE);
+    (was_offline || directory.doubts_offline) && shows_online
 }
 
 /// Notes what the source says of a device. Returns whether its twin is to be told: it is news, and the kind can show it.
@@ -354,14 +354,14 @@ fn note_offline(
 }
 
 /// Notes the arrival. Of a device's first message, names the fields that are not stored, once for each kind.
-fn note_heard(
+fn note_arrival(
     name: &DeviceName,
     observation: &Observation,
     kind: &Kind,
     arrived: Timestamp,
     directory: &Directory<'_>,
 ) {
-    let is_first = directory.with_readings(name, |last| last.heard_at.replace(arrived).is_none()) == Some(true);
+    let is_first = directory.with_readings(name, |last| last.last_seen_at.replace(arrived).is_none()) == Some(true);
     if is_first && observation.unstored_fields(kind).next().is_some() {
         let fields = listed(observation.unstored_fields(kind));
         let warning =

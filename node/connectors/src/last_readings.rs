@@ -19,7 +19,7 @@ pub(crate) struct LastReadings {
     /// One for each attribute.
     readings: Vec<LastReading>,
     /// When the device's last message arrived, if one has since the connector started.
-    pub(crate) heard_at: Option<Timestamp>,
+    pub(crate) last_seen_at: Option<Timestamp>,
     /// The number of that message, and whether a value of it got another time.
     message: u64,
     is_shifted: bool,

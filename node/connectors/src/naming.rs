@@ -285,14 +285,14 @@ impl Naming {
     }
 
     /// The address that this connector has stored from a message of the device.
-    pub(crate) fn heard_address(&self, device: &Device) -> Option<Address> {
+    pub(crate) fn reported_address(&self, device: &Device) -> Option<Address> {
         let route = device.route.as_ref().filter(|route| route.gateway == self.connector())?;
         Some(StoredAddress::of(route)?.address).filter(|address| !address.id.is_empty())
     }
 
     /// `None` also if the route's id is the name of another twin.
     fn routed_address(&self, name: &DeviceName, device: &Device) -> Option<Address> {
-        let address = self.heard_address(device)?;
+        let address = self.reported_address(device)?;
         match self.only_id(name, device) {
             Some(id) if self.senders.key(id) == self.senders.key(&address.id) => Some(address),
             // New hardware is expected in the same application.

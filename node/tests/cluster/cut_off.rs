@@ -26,7 +26,7 @@ async fn loss_of_stream(mut events: GatewayEvents) -> ApiError {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_waits_at_a_node_that_is_cut_off_hears_of_it() {
+async fn a_caller_that_waits_at_a_cut_off_node_is_notified() {
     let mut cluster = ProcessCluster::start().await;
     let lamp = cluster.register("district-1/lamp-1", KIND).await;
     // It stops resuming soon, so that the stream reports why it was disconnected.

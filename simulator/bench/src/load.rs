@@ -35,7 +35,7 @@ pub use commands::CommandDeliveries;
 use commands::{CommandReport, Commands};
 use course::{Course, Pace, Phase};
 use gateway::LoadGateway;
-use heard::Heard;
+use heard::AnswerRecorder;
 pub use heard::LoadSecond;
 pub use ledger::{Bits, Ledger};
 pub(crate) use payload::Payload;
@@ -202,13 +202,13 @@ impl Load {
                 outcomes = &mut sending => break outcomes,
                 _ = ticks.tick() => {
                     let elapsed = course.elapsed();
-                    let second = course.heard().last_second(elapsed);
-                    let Heard { sent, answered, disconnects, .. } = *course.heard();
+                    let second = course.recorder().last_second(elapsed);
+                    let AnswerRecorder { sent, answered, disconnects, .. } = *course.recorder();
                     progress(LoadProgress { elapsed, sent, acknowledged: answered, second, disconnects });
                 }
             }
         };
-        let mut outcome = LoadOutcome::new(gateways, copies, &self.plan, self.shards.len(), &mut course.heard());
+        let mut outcome = LoadOutcome::new(gateways, copies, &self.plan, self.shards.len(), &mut course.recorder());
         outcome.reads = reading.join_all().await.pop();
         (outcome.commands, outcome.deliveries) = ordering.join_all().await.pop().unzip();
         outcome

@@ -126,10 +126,10 @@ async fn await_desired_values(events: &mut GatewayEvents, devices: usize) -> any
         }
         Ok(())
     };
-    let Ok(heard) = timeout(DELIVERY_MAX, listening).await else {
+    let Ok(outcome) = timeout(DELIVERY_MAX, listening).await else {
         bail!("only {} of {devices} devices received their desired value within {} s", delivered.len(), DELIVERY_MAX.as_secs());
     };
-    heard
+    outcome
 }
 
 fn per(bytes: f64, devices: usize) -> f64 {

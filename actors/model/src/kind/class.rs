@@ -135,13 +135,13 @@ impl Kind {
             description: "What it would do now, while it only advises.".to_owned(),
             ..Attribute::new(ADVICE_NUMBER, ADVICE, ValueType::Text)
         };
-        let heard = Attribute {
+        let readings = Attribute {
             title: title("Readings processed"),
             description: "Readings that it has taken in since it began, each of them once.".to_owned(),
             summary: Summary::Counter.name().to_owned(),
             ..Attribute::new(READINGS_HEARD_NUMBER, READINGS_HEARD, ValueType::Integer)
         };
-        for common in [mode, advice, heard] {
+        for common in [mode, advice, readings] {
             if self.attributes.iter().all(|attribute| attribute.number != common.number) {
                 self.attributes.push(common);
             }

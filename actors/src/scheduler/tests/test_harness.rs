@@ -114,7 +114,7 @@ impl Town {
         self.sweep();
         // A sensor of another shard is asked for, read, and then reported to the other planner.
         for shard in [0, QUAY, 0, QUAY] {
-            self.hear(shard);
+            self.deliver_answers(shard);
             while let Some(step) = self.plan(shard) {
                 self.ask(shard, Request::StepSchedules(step));
             }
@@ -134,7 +134,7 @@ impl Town {
     }
 
     /// Gives a planner the answers of the other shard.
-    pub(super) fn hear(&mut self, shard: usize) {
+    pub(super) fn deliver_answers(&mut self, shard: usize) {
         if self.is_split {
             return;
         }

@@ -71,7 +71,7 @@ impl<'a> Year<'a> {
     /// The leader's last step is lost, or is applied without an answer.
     fn kill(&mut self, random: u64) {
         let now = self.town.now;
-        self.town.hear(QUAY);
+        self.town.deliver_answers(QUAY);
         if let Some(step) = self.town.plan(QUAY)
             && random.is_multiple_of(2)
         {

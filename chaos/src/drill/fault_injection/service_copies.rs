@@ -73,14 +73,14 @@ impl Fault for ServiceCopies {
         drop(until(RECOVERY_MAX, has_all).await);
         let state = client.service_state(&copies.service).await?;
         let Counts { readings, steps } = Counts::of(&state)?;
-        let (heard, stored) = (readings - before, totals.stored);
-        if heard != stored {
-            outcome.violations.add(Violation::ServiceMiscounted { service: SERVICE.to_owned(), heard, stored });
+        let (processed, stored) = (readings - before, totals.stored);
+        if processed != stored {
+            outcome.violations.add(Violation::ServiceMiscounted { service: SERVICE.to_owned(), processed, stored });
         }
         if steps != state.step {
             outcome.violations.broken(format!("{} steps were committed, but the state has {steps}", state.step));
         }
-        outcome.message = Some(format!("the copies counted {heard} of {stored} readings in {steps} steps."));
+        outcome.message = Some(format!("the copies counted {processed} of {stored} readings in {steps} steps."));
         Ok(outcome)
     }
 }

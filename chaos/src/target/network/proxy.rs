@@ -90,15 +90,15 @@ mod tests {
             let mut client = TcpStream::connect(proxy.address()).await.unwrap();
             let (mut accepted, _) = node.accept().await.unwrap();
             client.write_all(b"hello").await.unwrap();
-            let mut heard = [0; 5];
-            accepted.read_exact(&mut heard).await.unwrap();
-            assert_eq!(&heard, b"hello");
+            let mut received = [0; 5];
+            accepted.read_exact(&mut received).await.unwrap();
+            assert_eq!(&received, b"hello");
             proxy.silence();
             client.write_all(b"lost").await.unwrap();
             tokio::task::yield_now().await;
             proxy.cut();
-            assert!(matches!(accepted.read(&mut heard).await, Ok(0) | Err(_)), "what was held back never arrives");
-            assert!(matches!(client.read(&mut heard).await, Ok(0) | Err(_)), "cut off");
+            assert!(matches!(accepted.read(&mut received).await, Ok(0) | Err(_)), "what was held back never arrives");
+            assert!(matches!(client.read(&mut received).await, Ok(0) | Err(_)), "cut off");
         }
         proxy.block();
         let mut client = TcpStream::connect(proxy.address()).await.unwrap();

@@ -81,7 +81,7 @@ pub(super) struct Driver {
     pub(super) resume: Resume,
     pub(super) must_resume: Arc<AtomicBool>,
     /// When a reading was last acknowledged, a device was attached, or no reading was waiting.
-    pub(super) heard_at: Instant,
+    pub(super) progress_at: Instant,
     /// After this time without an acknowledgement, another node is tried. It doubles each time until something is
     /// acknowledged: otherwise an overloaded cluster would get all readings again before it has processed the first.
     pub(super) ack_timeout: Duration,

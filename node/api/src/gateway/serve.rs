@@ -48,11 +48,11 @@ impl Driver {
     pub(super) async fn serve(&mut self, connection: &mut Connection) -> End {
         let mut leaving: Leaving = None;
         let mut is_writable = true;
-        self.heard_at = Instant::now();
+        self.progress_at = Instant::now();
         let client = self.client.clone();
         let mut gate_closed = pin!(client.gate_closed());
         // Set again only when it has passed, since each acknowledgement postpones the time.
-        let mut silence = pin!(sleep_until(self.heard_at + self.ack_timeout));
+        let mut silence = pin!(sleep_until(self.progress_at + self.ack_timeout));
         loop {
             // `select!` may prefer a frame to the gate.
             if let Err(error) = client.check_gate() {
@@ -63,7 +63,7 @@ impl Driver {
             let has_frame = !is_moving && (!self.urgent.is_empty() || self.window.has_unsent());
             let is_waiting = self.window.has_waiting();
             if !is_waiting {
-                self.heard_at = Instant::now();
+                self.progress_at = Instant::now();
             }
             if is_moving && !is_waiting {
                 return end_of_responses(leaving);
@@ -76,7 +76,7 @@ impl Driver {
                 self.send_next(place);
                 continue;
             }
-            let silent_at = self.heard_at + self.ack_timeout;
+            let silent_at = self.progress_at + self.ack_timeout;
             if silent_at < silence.deadline() {
                 silence.as_mut().reset(silent_at);
             }
@@ -176,7 +176,7 @@ impl Driver {
                 // Readings wait behind all attachments, which would begin again on another node. A refusal is no
                 // progress, since it may not have reached a shard.
                 if answer.devices.iter().any(|device| device.error.is_empty()) {
-                    self.heard_at = Instant::now();
+                    self.progress_at = Instant::now();
                 }
                 self.follow_moves();
                 let detached = self.attachments.answer(answer, &mut lock(&self.redirects))?;
@@ -215,7 +215,7 @@ impl Driver {
         let news = self.window.acknowledge(acknowledged, Instant::now())?;
         self.totals.send_replace(self.window.totals());
         self.resume.succeed();
-        (self.heard_at, self.ack_timeout) = (Instant::now(), self.client.config().silence_max);
+        (self.progress_at, self.ack_timeout) = (Instant::now(), self.client.config().silence_max);
         if !news.readings.is_empty() {
             self.permits.add_permits(news.readings.len());
             self.outbox.push(GatewayEvent::Acknowledged(news));

@@ -114,7 +114,7 @@ async fn a_node_that_acknowledges_nothing_is_left() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_cluster_that_is_slower_than_expected_is_heard_in_the_end() {
+async fn a_cluster_that_is_slower_than_expected_is_waited_for() {
     let fates = vec![Fate::Slow(Duration::from_millis(300)); 20];
     let (gateway, nodes) = Gateway::start(fates, 400);
     let (stream, events) =
@@ -201,8 +201,8 @@ async fn command_acknowledgements_are_sent_again_after_a_loss() {
     stream.send(readings(8)).await.expect("the stream lives");
     drop(events);
     stream.drained().await.expect("the stream lives");
-    let heard = gateway.shards().acknowledgements.clone();
-    assert!(heard.len() == 2 && heard.iter().all(|heard| *heard == sent), "{heard:?}");
+    let received = gateway.shards().acknowledgements.clone();
+    assert!(received.len() == 2 && received.iter().all(|received| *received == sent), "{received:?}");
     gateway.check();
 }
 

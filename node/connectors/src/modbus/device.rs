@@ -322,7 +322,7 @@ impl PolledDevice {
             poll.unknown.extend(fields.iter().filter_map(|field| field.value.clone().err()));
             fields.retain(|field| field.value.is_ok());
         }
-        self.gaps.hear(&fields, now);
+        self.gaps.on_poll(&fields, now);
         self.finish_poll(model, poll, now);
         fields
     }

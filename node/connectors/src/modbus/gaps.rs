@@ -38,20 +38,20 @@ pub(super) struct Gaps {
     /// Since when the device is polled.
     began_at: Instant,
     /// When each attribute last had a value.
-    heard_at: BTreeMap<String, Instant>,
+    last_value_at: BTreeMap<String, Instant>,
     /// The attributes whose present gap is reported.
     reported: BTreeSet<String>,
 }
 
 impl Gaps {
     pub(super) fn new(now: Instant) -> Self {
-        Self { began_at: now, heard_at: BTreeMap::new(), reported: BTreeSet::new() }
+        Self { began_at: now, last_value_at: BTreeMap::new(), reported: BTreeSet::new() }
     }
 
     /// Takes the fields of a poll.
-    pub(super) fn hear(&mut self, fields: &[Field], now: Instant) {
+    pub(super) fn on_poll(&mut self, fields: &[Field], now: Instant) {
         for field in fields.iter().filter(|field| field.value.is_ok() && field.has_value()) {
-            self.heard_at.insert(field.name.clone(), now);
+            self.last_value_at.insert(field.name.clone(), now);
             self.reported.remove(&field.name);
         }
     }
@@ -61,7 +61,7 @@ impl Gaps {
     pub(super) fn overdue(&self, assignment: &Assignment, trusted: &[(String, Value)], now: Instant) -> Vec<Field> {
         let Assignment { mapping, kind, .. } = assignment;
         let gap = (mapping.poll * GAP_POLLS).max(GAP_SHORTEST);
-        let is_recent = |name: &str| self.heard_at.get(name).is_some_and(|at| now < *at + gap);
+        let is_recent = |name: &str| self.last_value_at.get(name).is_some_and(|at| now < *at + gap);
         let is_measured = |name: &str| kind.attributes.iter().any(|it| it.name == name && !it.property);
         let is_read = |name: &str| match mapping.registers() {
             Some(map) => map.reads(name),
@@ -103,8 +103,8 @@ mod tests {
         gaps.note_reported(speed.clone());
         assert_eq!(overdue(&gaps, 90), []);
 
-        gaps.hear(&speed, at(100));
-        gaps.hear(&[Field::new("speed", serde_json::Value::Null)], at(120));
+        gaps.on_poll(&speed, at(100));
+        gaps.on_poll(&[Field::new("speed", serde_json::Value::Null)], at(120));
         assert_eq!(overdue(&gaps, 129), []);
         assert_eq!(overdue(&gaps, 130), speed);
     }

@@ -93,9 +93,9 @@ impl Entry {
     }
 
     /// Whether it may still wait in the network, since the device has sent nothing after it.
-    fn may_wait(&self, heard_at: Option<Timestamp>) -> bool {
+    fn may_wait(&self, last_seen_at: Option<Timestamp>) -> bool {
         match self.progress {
-            Progress::Taken { at, .. } => heard_at.is_none_or(|heard_at| heard_at <= at),
+            Progress::Taken { at, .. } => last_seen_at.is_none_or(|last_seen_at| last_seen_at <= at),
             Progress::InFlight { .. } => true,
             Progress::New | Progress::Repeated => false,
         }
@@ -139,8 +139,8 @@ impl Holds {
     }
 
     /// Makes all due that a broker may have lost.
-    pub(super) fn renew_waiting(&mut self, heard_at: Option<Timestamp>) {
-        let waiting = self.entries.values_mut().filter(|entry| entry.may_wait(heard_at));
+    pub(super) fn renew_waiting(&mut self, last_seen_at: Option<Timestamp>) {
+        let waiting = self.entries.values_mut().filter(|entry| entry.may_wait(last_seen_at));
         waiting.for_each(|entry| entry.progress = Progress::New);
     }
 
@@ -158,8 +158,8 @@ impl Holds {
     }
 
     /// Whether a message about `subject` may still wait for the device.
-    pub(super) fn may_wait(&self, subject: Subject, heard_at: Option<Timestamp>) -> bool {
-        self.of(subject).any(|entry| entry.may_wait(heard_at))
+    pub(super) fn may_wait(&self, subject: Subject, last_seen_at: Option<Timestamp>) -> bool {
+        self.of(subject).any(|entry| entry.may_wait(last_seen_at))
     }
 
     /// Forgets the values whose end has passed, and returns the attributes of those that were never sent.
@@ -175,7 +175,7 @@ impl Holds {
     pub(super) fn take(
         &mut self,
         subject: Subject,
-        heard_at: Option<Timestamp>,
+        last_seen_at: Option<Timestamp>,
         rules: DownRules,
         now: Timestamp,
     ) -> Option<Draft> {
@@ -191,7 +191,7 @@ impl Holds {
         }
         let repeat_at = draft.deadline.unwrap_or(Timestamp::MAX).min(now + rules.repeat_after);
         for entry in self.of_mut(subject) {
-            let would_be_replaced = rules.replaces && entry.may_wait(heard_at);
+            let would_be_replaced = rules.replaces && entry.may_wait(last_seen_at);
             if subject == Subject::Values || entry.is_due() || would_be_replaced {
                 entry.progress = Progress::InFlight { repeat_at };
                 draft.holds.push(entry.hold.clone());

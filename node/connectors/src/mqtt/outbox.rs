@@ -271,7 +271,7 @@ impl<'a> Outbox<'a> {
             return Err("the source says that it is offline".to_owned());
         }
         let holds = self.devices.get(&command.device).map(|recipient| &recipient.holds);
-        let may_wait = |subject| holds.is_some_and(|holds| holds.may_wait(subject, contact.heard_at));
+        let may_wait = |subject| holds.is_some_and(|holds| holds.may_wait(subject, contact.last_seen_at));
         let appends = may_wait(Subject::Release) || may_wait(Subject::Values);
         let timing = Timing { now, deadline: Some(deadline), until: None, appends };
         let DeviceCommand { kind, action, arguments, .. } = command;
@@ -288,7 +288,7 @@ impl<'a> Outbox<'a> {
         if !self.devices[device].holds.is_due(subject) {
             return None;
         }
-        let Contact { address, heard_at, .. } = match self.contact(device) {
+        let Contact { address, last_seen_at, .. } = match self.contact(device) {
             Ok(contact) if contact.is_offline => {
                 self.devices.get_mut(device)?.trace.fail("offline");
                 self.pause(device, subject, OFFLINE_PAUSE);
@@ -302,8 +302,8 @@ impl<'a> Outbox<'a> {
         };
         self.set_stage(device, subject, Stage::InFlight);
         let holds = &mut self.devices.get_mut(device)?.holds;
-        let appends = subject == Subject::Values && holds.may_wait(Subject::Release, heard_at);
-        let Draft { holds, deadline, until } = holds.take(subject, heard_at, self.mapping.down_rules(), now)?;
+        let appends = subject == Subject::Values && holds.may_wait(Subject::Release, last_seen_at);
+        let Draft { holds, deadline, until } = holds.take(subject, last_seen_at, self.mapping.down_rules(), now)?;
         let timing = Timing { now, deadline, until, appends };
         let values = holds.iter().map(|hold| (hold.attribute.as_str(), &hold.value));
         let downlink = match subject {
@@ -393,8 +393,8 @@ impl<'a> Outbox<'a> {
     /// For messages that a broker has probably forgotten, or that a source has missed.
     pub(super) fn repeat_waiting(&mut self) {
         for device in self.devices.keys().cloned().collect::<Vec<_>>() {
-            let heard_at = self.directory.contact(&device).and_then(|contact| contact.heard_at);
-            self.devices.entry(device.clone()).and_modify(|recipient| recipient.holds.renew_waiting(heard_at));
+            let last_seen_at = self.directory.contact(&device).and_then(|contact| contact.last_seen_at);
+            self.devices.entry(device.clone()).and_modify(|recipient| recipient.holds.renew_waiting(last_seen_at));
             self.advance(&device);
         }
     }

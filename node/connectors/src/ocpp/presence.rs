@@ -84,8 +84,8 @@ async fn not_served_elsewhere(
     let twins = try_join_all(names.iter().map(|name| central.records.twin(name))).await?;
     let mut unserved = Vec::new();
     for (name, twin) in names.into_iter().zip(twins) {
-        let heard_at = directory.contact(&name).and_then(|contact| contact.heard_at).unwrap_or(started_at);
-        if !twin.is_some_and(|twin| sharing::has_returned_since(&twin, heard_at)) {
+        let last_seen_at = directory.contact(&name).and_then(|contact| contact.last_seen_at).unwrap_or(started_at);
+        if !twin.is_some_and(|twin| sharing::has_returned_since(&twin, last_seen_at)) {
             unserved.push(name);
         }
     }

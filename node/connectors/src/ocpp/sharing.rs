@@ -54,7 +54,7 @@ impl StationLink {
     pub(super) fn must_claim(&self, outlet: u32, twin: &Twin) -> bool {
         let state = self.station.state();
         let has_changed = twin.connectivity.as_ref() != state.claimed.get(&outlet);
-        has_changed && state.heard_at.is_some_and(|heard_at| is_unchanged_since(twin, heard_at))
+        has_changed && state.last_seen_at.is_some_and(|last_seen_at| is_unchanged_since(twin, last_seen_at))
     }
 
     /// Pings the station once for each attachment by another gateway. Its answer prompts a look, which claims the twin.

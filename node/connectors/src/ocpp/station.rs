@@ -58,7 +58,7 @@ pub(super) struct StationState {
     connection: Option<CancellationToken>,
     is_reported_offline: bool,
     /// When it last connected here, or sent a frame.
-    pub(super) heard_at: Option<Timestamp>,
+    pub(super) last_seen_at: Option<Timestamp>,
     /// That of each outlet's twin after this connector's last claim.
     pub(super) claimed: BTreeMap<u32, Connectivity>,
     /// That for which it was last asked whether it is still here.
@@ -148,13 +148,13 @@ impl Station {
             before.cancel();
         }
         state.is_reported_offline = false;
-        state.heard_at = Some(now);
+        state.last_seen_at = Some(now);
         state.connection.insert(CancellationToken::new()).clone()
     }
 
     pub(super) fn on_frame(&self, now: Timestamp) {
         let mut state = self.state();
-        state.heard_at = Some(now);
+        state.last_seen_at = Some(now);
         if std::mem::take(&mut state.is_asked) {
             self.changed.notify_one();
         }
@@ -205,7 +205,7 @@ impl StationState {
             outlet.twin = twin;
         }
         self.has_new_errors = false;
-        if self.heard_at.is_some_and(|heard_at| now.duration_since(heard_at) > SILENCE_MAX) {
+        if self.last_seen_at.is_some_and(|last_seen_at| now.duration_since(last_seen_at) > SILENCE_MAX) {
             self.allowances.clear();
         }
     }

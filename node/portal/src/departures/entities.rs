@@ -131,10 +131,10 @@ impl<'a> Network<'a> {
 
     /// Of several buses on one run or with one id, only the one that has reported last.
     fn journeys(&self, buses: &'a [Bus]) -> Vec<Journey<'a>> {
-        let mut heard: Vec<_> = buses.iter().filter(|bus| self.now_s - bus.seen_s <= SILENT_MAX_S).collect();
-        heard.sort_by_key(|bus| -bus.seen_s);
-        let runs = self.runs(&heard);
-        let mut journeys: Vec<_> = heard.into_iter().filter_map(|bus| Journey::of(bus, &runs[&*bus.trip])).collect();
+        let mut recent: Vec<_> = buses.iter().filter(|bus| self.now_s - bus.seen_s <= SILENT_MAX_S).collect();
+        recent.sort_by_key(|bus| -bus.seen_s);
+        let runs = self.runs(&recent);
+        let mut journeys: Vec<_> = recent.into_iter().filter_map(|bus| Journey::of(bus, &runs[&*bus.trip])).collect();
         let mut taken = BTreeSet::new();
         let mut ids = BTreeSet::new();
         journeys.retain(|Journey { bus, run, .. }| {

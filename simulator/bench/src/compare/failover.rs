@@ -27,10 +27,10 @@ pub(super) async fn measure<S: System>(system: &mut S, clients: &Clients) -> any
     let kill = async {
         sleep(BEFORE_KILL).await;
         let led = system.kill_leader().await?;
-        course.heard().forget_silences(course.elapsed());
+        course.recorder().forget_silences(course.elapsed());
         anyhow::Ok(led)
     };
     let ((), led) = tokio::join!(course.run(writers), kill);
-    let longest = course.heard().longest_silence(&led?, course.elapsed(), AFTER_KILL / 2);
+    let longest = course.recorder().longest_silence(&led?, course.elapsed(), AFTER_KILL / 2);
     Ok(longest.ok_or(CompareError::NoWrites { system: S::NAME })?)
 }

@@ -181,22 +181,22 @@ pub(crate) async fn measure<S: System>(
     let course = Course::begin(phase, &CancellationToken::new());
     course.run(writers).await;
     let after = system.usage()?;
-    let heard = course.heard();
-    if heard.measured == 0 {
-        let error = heard.last_error.clone();
+    let recorder = course.recorder();
+    if recorder.measured == 0 {
+        let error = recorder.last_error.clone();
         return Err(error.map_or(CompareError::NoWrites { system: S::NAME }, CompareError::Write).into());
     }
     // The nodes' resources cover the whole phase including its warm-up, and so do these records.
-    let accepted = heard.accepted.max(1) as f64;
+    let accepted = recorder.accepted.max(1) as f64;
     Ok(PhaseResult {
         shape,
         asked_per_s: pace.records_per_s(),
-        records_per_s: heard.measured as f64 / duration.as_secs_f64().max(1e-9),
-        latency: heard.latencies.summary(),
+        records_per_s: recorder.measured as f64 / duration.as_secs_f64().max(1e-9),
+        latency: recorder.latencies.summary(),
         cpu_us_per_record: after.cpu.saturating_sub(before.cpu).as_secs_f64() * 1e6 / accepted,
         written_bytes_per_record: after.written_bytes.saturating_sub(before.written_bytes) as f64 / accepted,
-        errors: heard.errors,
-        last_error: heard.last_error.clone(),
+        errors: recorder.errors,
+        last_error: recorder.last_error.clone(),
     })
 }
 

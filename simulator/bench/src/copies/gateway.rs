@@ -226,7 +226,7 @@ impl ReportSender<'_> {
         let readings = values.len() as u64;
         let place = self.sent.reserve().await?;
         let commit = self.copies.connection.gateway.report(&self.names[copy], observed.into(), values).await?;
-        self.course.heard().sent += readings;
+        self.course.recorder().sent += readings;
         place.send(SentReport { copy, due, observed, commit, _unanswered: self.unanswered.token() });
         Ok(())
     }

@@ -7,7 +7,7 @@ use kvarter_simulator::LatencySummary;
 use serde::Serialize;
 
 use super::course::{Course, Writer};
-use super::heard::{Group, Heard};
+use super::heard::{Group, AnswerRecorder};
 use super::report::REACHED;
 
 /// Concurrent calls. Further ones wait, and their latency includes the wait.
@@ -26,16 +26,16 @@ pub struct CallReport {
 }
 
 impl CallReport {
-    fn new(heard: &Heard, asked_per_s: f64) -> Self {
-        let answered = heard.accepted as f64;
-        let rate_per_s = if heard.last_answer.is_zero() { 0.0 } else { answered / heard.last_answer.as_secs_f64() };
+    fn new(recorder: &AnswerRecorder, asked_per_s: f64) -> Self {
+        let answered = recorder.accepted as f64;
+        let rate_per_s = if recorder.last_answer.is_zero() { 0.0 } else { answered / recorder.last_answer.as_secs_f64() };
         Self {
-            answered: heard.accepted,
-            errors: heard.errors,
+            answered: recorder.accepted,
+            errors: recorder.errors,
             asked_per_s,
             rate_per_s,
             is_rate_reached: rate_per_s >= REACHED * asked_per_s,
-            latency: heard.latencies.summary(),
+            latency: recorder.latencies.summary(),
         }
     }
 }
@@ -78,7 +78,7 @@ pub(super) async fn run<F: Future<Output = bool> + Send + 'static>(
     call: impl Fn(u64) -> F + Clone + Send + Sync + 'static,
 ) -> CallReport {
     course.run(std::iter::repeat_n(Caller(call), CALLS_MAX)).await;
-    CallReport::new(&course.heard(), course.phase.pace.records_per_s().unwrap_or_default())
+    CallReport::new(&course.recorder(), course.phase.pace.records_per_s().unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -168,10 +168,10 @@ impl Commands {
         }
         stream.close(CLOSE_TIMEOUT).await;
         let accepted = accepted.unwrap_or_default();
-        let heard = deliveries.heard();
-        let report = CommandReport { accepted, delivered: heard.accepted, delivery: heard.latencies.summary() };
+        let recorder = deliveries.recorder();
+        let report = CommandReport { accepted, delivered: recorder.accepted, delivery: recorder.latencies.summary() };
         let due = due_count(&course.phase, stopped_at, accepted.answered + accepted.errors);
-        (report, CommandDeliveries { due, latencies: heard.latencies.clone(), seconds: heard.seconds() })
+        (report, CommandDeliveries { due, latencies: recorder.latencies.clone(), seconds: recorder.seconds() })
     }
 }
 

@@ -3,7 +3,7 @@
 //!
 //! Start at [`Course`]. Its clients share the records, with one or more in a request. Records are due at even
 //! intervals, however the system answers, or as soon as a client is free. All clients report answers to one recorder
-//! ([`Heard`]), so differences between the results of two systems come from the systems.
+//! ([`AnswerRecorder`]), so differences between the results of two systems come from the systems.
 use std::future::Future;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::heard::{Group, Heard};
+use super::heard::{Group, AnswerRecorder};
 
 const ERROR_PAUSE: Duration = Duration::from_millis(20);
 /// Maximum wait for the answers to records that are written once.
@@ -111,14 +111,14 @@ pub(crate) struct Course {
     stop: CancellationToken,
     /// Number of the next record.
     next: Arc<AtomicU64>,
-    heard: Arc<Mutex<Heard>>,
+    recorder: Arc<Mutex<AnswerRecorder>>,
 }
 
 impl Course {
     /// Begins now, and ends early if `stop` is cancelled.
     pub(crate) fn begin(phase: Phase, stop: &CancellationToken) -> Self {
         let (stop, start) = (stop.clone(), Instant::now());
-        Self { phase, start, later: Duration::ZERO, stop, next: Arc::default(), heard: Arc::default() }
+        Self { phase, start, later: Duration::ZERO, stop, next: Arc::default(), recorder: Arc::default() }
     }
 
     /// Lets `writer` write a number of records, however long that takes. Fails if one of them was not accepted.
@@ -126,9 +126,9 @@ impl Course {
         let phase = Phase::new(Pace::Once { records }, records_per_request, Duration::MAX, ONCE_TIMEOUT);
         let course = Self::begin(phase, &CancellationToken::new());
         course.run([writer]).await;
-        let heard = course.heard();
-        let missing = || heard.last_error.clone().unwrap_or_else(|| "records have no answer".to_owned());
-        if heard.accepted == records { Ok(()) } else { Err(missing()) }
+        let recorder = course.recorder();
+        let missing = || recorder.last_error.clone().unwrap_or_else(|| "records have no answer".to_owned());
+        if recorder.accepted == records { Ok(()) } else { Err(missing()) }
     }
 
     /// The same phase with its own sequence of records, each due later by this time.
@@ -138,10 +138,10 @@ impl Course {
 
     /// Another phase with the same start, and its own recorder.
     pub(super) fn apart(&self, phase: Phase) -> Self {
-        Self { phase, heard: Arc::default(), ..self.beside(Duration::ZERO) }
+        Self { phase, recorder: Arc::default(), ..self.beside(Duration::ZERO) }
     }
 
-    /// Lets `writers` share the records. The results are in [`Course::heard`].
+    /// Lets `writers` share the records. The results are in [`Course::recorder`].
     pub(crate) async fn run(&self, writers: impl IntoIterator<Item = impl Writer>) {
         let mut writing = JoinSet::new();
         for writer in writers {
@@ -203,7 +203,7 @@ impl Course {
 
     /// Records whether each of some records was accepted that were `due` by a schedule of their own.
     pub(crate) fn answered_since(&self, due: Duration, answers: impl Iterator<Item = bool>) {
-        self.heard().answered(&self.phase, (Group(0), self.elapsed()), answers.map(|is_accepted| (due, is_accepted)));
+        self.recorder().answered(&self.phase, (Group(0), self.elapsed()), answers.map(|is_accepted| (due, is_accepted)));
     }
 
     /// All records of `request` are durable, in the Raft group `group`, or one of several.
@@ -215,22 +215,22 @@ impl Course {
     pub(super) fn answered(&self, request: &Request, group: Group, answers: impl Iterator<Item = (u32, bool)>) {
         let now = self.elapsed();
         let due = |index| self.due(request.first + u64::from(index)).unwrap_or(request.begun);
-        self.heard().answered(&self.phase, (group, now), answers.map(|(index, accepted)| (due(index), accepted)));
+        self.recorder().answered(&self.phase, (group, now), answers.map(|(index, accepted)| (due(index), accepted)));
     }
 
     /// Records that a request was not acknowledged; its records are perhaps written. Returns when the client may retry.
     pub(crate) async fn failed(&self, error: String) {
-        self.heard().failed(self.elapsed(), error);
+        self.recorder().failed(self.elapsed(), error);
         sleep(ERROR_PAUSE).await;
     }
 
     pub(super) fn disconnected(&self) {
-        self.heard().disconnected(self.elapsed());
+        self.recorder().disconnected(self.elapsed());
     }
 
     /// Hold the lock only briefly.
-    pub(crate) fn heard(&self) -> MutexGuard<'_, Heard> {
-        self.heard.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn recorder(&self) -> MutexGuard<'_, AnswerRecorder> {
+        self.recorder.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -258,45 +258,45 @@ mod tests {
         Phase { pace, records_per_request: 4, records_max: 4, warm_up: S, duration: 11 * S, drain_timeout: 10 * S }
     }
 
-    async fn drive(phase: Phase, clients: usize, service: Duration) -> Heard {
+    async fn drive(phase: Phase, clients: usize, service: Duration) -> AnswerRecorder {
         let course = Course::begin(phase, &CancellationToken::new());
         course.run((0..clients).map(|_| Slow { service })).await;
-        std::mem::take(&mut *course.heard())
+        std::mem::take(&mut *course.recorder())
     }
 
-    fn records_per_s(heard: &Heard) -> f64 {
-        heard.measured as f64 / 10.0
+    fn records_per_s(recorder: &AnswerRecorder) -> f64 {
+        recorder.measured as f64 / 10.0
     }
 
     #[tokio::test(start_paused = true)]
     async fn saturated_clients_ask_as_fast_as_answers_come() {
-        let heard = drive(phase(Pace::Saturating), 5, Duration::from_millis(10)).await;
+        let recorder = drive(phase(Pace::Saturating), 5, Duration::from_millis(10)).await;
         let expected = 5.0 * 4.0 * 100.0;
-        assert!((records_per_s(&heard) - expected).abs() < 0.15 * expected, "{}", records_per_s(&heard));
-        assert!((9.0..=12.0).contains(&heard.latencies.summary().p50_ms));
+        assert!((records_per_s(&recorder) - expected).abs() < 0.15 * expected, "{}", records_per_s(&recorder));
+        assert!((9.0..=12.0).contains(&recorder.latencies.summary().p50_ms));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_system_that_is_too_slow_can_not_hide_it() {
         // One client completes 400 records per second, but 800 are due. On average they wait for half the phase.
-        let heard = drive(phase(Pace::Steady { records_per_s: 800.0 }), 1, Duration::from_millis(10)).await;
-        assert!(heard.latencies.summary().p50_ms > 3_000.0, "{:?}", heard.latencies.summary());
-        assert!(records_per_s(&heard) < 410.0);
+        let recorder = drive(phase(Pace::Steady { records_per_s: 800.0 }), 1, Duration::from_millis(10)).await;
+        assert!(recorder.latencies.summary().p50_ms > 3_000.0, "{:?}", recorder.latencies.summary());
+        assert!(records_per_s(&recorder) < 410.0);
     }
 
     #[tokio::test(start_paused = true)]
     async fn latency_counts_from_when_each_record_was_due() {
         // At 400 records per second, a request of four is complete 7.5 ms after its first record.
-        let heard = drive(phase(Pace::Steady { records_per_s: 400.0 }), 8, Duration::from_millis(10)).await;
-        let summary = heard.latencies.summary();
+        let recorder = drive(phase(Pace::Steady { records_per_s: 400.0 }), 8, Duration::from_millis(10)).await;
+        let summary = recorder.latencies.summary();
         assert!((10.0..=19.5).contains(&summary.p50_ms) && summary.max_ms >= 16.5, "{summary:?}");
-        assert!((records_per_s(&heard) - 400.0).abs() < 5.0);
+        assert!((records_per_s(&recorder) - 400.0).abs() < 5.0);
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_warm_up_is_not_measured_and_nothing_is_due_after_the_end() {
-        let heard = drive(phase(Pace::Steady { records_per_s: 400.0 }), 8, Duration::from_millis(10)).await;
-        assert_eq!((heard.accepted, heard.latencies.count()), (4_400, 4_000));
+        let recorder = drive(phase(Pace::Steady { records_per_s: 400.0 }), 8, Duration::from_millis(10)).await;
+        assert_eq!((recorder.accepted, recorder.latencies.count()), (4_400, 4_000));
     }
 
     #[test]
@@ -340,7 +340,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_number_of_records_is_written_once_however_long_it_takes() {
-        let heard = drive(phase(Pace::Once { records: 4_002 }), 3, S).await;
-        assert_eq!((heard.accepted, heard.last_answer), (4_002, 334 * S));
+        let recorder = drive(phase(Pace::Once { records: 4_002 }), 3, S).await;
+        assert_eq!((recorder.accepted, recorder.last_answer), (4_002, 334 * S));
     }
 }

@@ -112,7 +112,7 @@ impl LoadGateway {
                     sent = &mut sending, if may_send => match sent {
                         Some(batch) => {
                             book.enter(batch);
-                            course.heard().sent += u64::from(batch.request.records);
+                            course.recorder().sent += u64::from(batch.request.records);
                             sending.set(send_next(Serial(book.ledger.sent())));
                         }
                         None => give_up = Some(Instant::now() + drain_timeout),
@@ -123,7 +123,7 @@ impl LoadGateway {
                             failure = Some(error);
                             break;
                         }
-                        Some(event) => book.hear(&event, course),
+                        Some(event) => book.on_event(&event, course),
                         None => break,
                     },
                     () = sleep_until(give_up.unwrap_or_else(Instant::now)), if give_up.is_some() => break,
@@ -159,7 +159,7 @@ impl Book {
         }
     }
 
-    fn hear(&mut self, event: &GatewayEvent, course: &Course) {
+    fn on_event(&mut self, event: &GatewayEvent, course: &Course) {
         match event {
             GatewayEvent::Acknowledged(acknowledgement) => self.acknowledge(acknowledgement, course),
             GatewayEvent::Disconnected(_) => course.disconnected(),

@@ -25,7 +25,7 @@ pub struct LoadSecond {
 
 /// All times are relative to the start of the load.
 #[derive(Debug, Default)]
-pub(crate) struct Heard {
+pub(crate) struct AnswerRecorder {
     pub(crate) sent: u64,
     pub(super) answered: u64,
     pub(crate) accepted: u64,
@@ -55,11 +55,11 @@ struct Seconds {
 /// Of one group.
 #[derive(Clone, Copy, Debug)]
 struct Silence {
-    heard: Duration,
+    since: Duration,
     longest: Duration,
 }
 
-impl Heard {
+impl AnswerRecorder {
     /// Records an answer of `group` at `now`: when each record was due, and whether it was accepted.
     pub(super) fn answered(
         &mut self,
@@ -67,9 +67,9 @@ impl Heard {
         (group, now): (Group, Duration),
         answers: impl Iterator<Item = (Duration, bool)>,
     ) {
-        let silence = self.groups.entry(group).or_insert(Silence { heard: now, longest: Duration::ZERO });
-        silence.longest = silence.longest.max(now.saturating_sub(silence.heard));
-        silence.heard = now;
+        let silence = self.groups.entry(group).or_insert(Silence { since: now, longest: Duration::ZERO });
+        silence.longest = silence.longest.max(now.saturating_sub(silence.since));
+        silence.since = now;
         self.last_answer = self.last_answer.max(now);
         let is_measured = (phase.warm_up..phase.duration).contains(&now);
         let second = self.seconds.advance(now);
@@ -111,7 +111,7 @@ impl Heard {
     /// Resets the longest silences to those that last at `now`.
     pub(crate) fn forget_silences(&mut self, now: Duration) {
         for silence in self.groups.values_mut() {
-            silence.longest = now.saturating_sub(silence.heard);
+            silence.longest = now.saturating_sub(silence.since);
         }
     }
 
@@ -125,7 +125,7 @@ impl Heard {
     ) -> Option<Duration> {
         let silences = groups.iter().filter_map(|group| self.groups.get(group));
         let longest = silences.map(|silence| {
-            let open = now.saturating_sub(silence.heard);
+            let open = now.saturating_sub(silence.since);
             if open > open_min { open } else { silence.longest }
         });
         longest.max()
@@ -173,29 +173,29 @@ mod tests {
 
     #[test]
     fn a_second_without_answers_stands_in_the_line_too() {
-        let mut heard = Heard::default();
-        heard.answered(&PHASE, (Group(1), ms(200)), [(ms(193), true), (ms(193), false)].into_iter());
-        heard.disconnected(ms(2_999));
-        let seconds = heard.seconds();
+        let mut recorder = AnswerRecorder::default();
+        recorder.answered(&PHASE, (Group(1), ms(200)), [(ms(193), true), (ms(193), false)].into_iter());
+        recorder.disconnected(ms(2_999));
+        let seconds = recorder.seconds();
         let counts: Vec<_> = seconds.iter().map(|second| (second.until_s, second.acknowledged)).collect();
         assert_eq!(counts, [(1, 2), (2, 0), (3, 0)]);
         assert_eq!((seconds[0].rejected, seconds[2].disconnects), (1, 1));
         assert!((seconds[0].latency.p50_ms - 7.0).abs() < 0.1);
-        assert_eq!(heard.last_second(ms(3_001)), seconds[2]);
+        assert_eq!(recorder.last_second(ms(3_001)), seconds[2]);
     }
 
     #[test]
     fn the_longest_silence_of_a_killed_leader_counts() {
-        let mut heard = Heard::default();
-        let hear = |heard: &mut Heard, answers: &[(u32, u64)]| {
+        let mut recorder = AnswerRecorder::default();
+        let record = |recorder: &mut AnswerRecorder, answers: &[(u32, u64)]| {
             for (group, at) in answers {
-                heard.answered(&PHASE, (Group(*group), ms(*at)), [(ms(*at), true)].into_iter());
+                recorder.answered(&PHASE, (Group(*group), ms(*at)), [(ms(*at), true)].into_iter());
             }
         };
-        hear(&mut heard, &[(1, 0), (2, 0), (3, 0), (1, 900), (2, 900), (3, 900)]);
-        heard.forget_silences(ms(1_000));
-        hear(&mut heard, &[(1, 1_700), (2, 1_010), (3, 4_000), (1, 1_720), (2, 5_000)]);
-        let longest = |group, now| heard.longest_silence(&BTreeSet::from([Group(group)]), ms(now), ms(6_000));
+        record(&mut recorder, &[(1, 0), (2, 0), (3, 0), (1, 900), (2, 900), (3, 900)]);
+        recorder.forget_silences(ms(1_000));
+        record(&mut recorder, &[(1, 1_700), (2, 1_010), (3, 4_000), (1, 1_720), (2, 5_000)]);
+        let longest = |group, now| recorder.longest_silence(&BTreeSet::from([Group(group)]), ms(now), ms(6_000));
         assert_eq!(longest(1, 1_730), Some(ms(800)), "from before the kill");
         assert_eq!(longest(1, 60_000), Some(ms(58_280)), "never heard again");
         assert_eq!(longest(9, 5_000), None);

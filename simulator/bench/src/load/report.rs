@@ -8,7 +8,7 @@ use kvarter_simulator::{Latencies, LatencySummary};
 use serde::Serialize;
 
 use super::gateway::LaneOutcome;
-use super::heard::Heard;
+use super::heard::AnswerRecorder;
 use super::{CallReport, CommandDeliveries, CommandReport, Ledger, LoadPlan, LoadSecond};
 use crate::copies::{CopyOutcome, Tally};
 
@@ -97,14 +97,14 @@ impl LoadOutcome {
         copies: Vec<CopyOutcome>,
         plan: &LoadPlan,
         shards: usize,
-        heard: &mut Heard,
+        recorder: &mut AnswerRecorder,
     ) -> Self {
         let of_copies = copies.iter().map(|gateway| gateway.totals);
         let totals: StreamTotals = gateways.iter().map(|gateway| gateway.totals).chain(of_copies).sum();
         let asked_per_s = plan.readings_per_s + copies.iter().map(|gateway| gateway.asked_per_s).sum::<f64>();
-        let (seconds, latencies) = (heard.seconds(), std::mem::take(&mut heard.latencies));
+        let (seconds, latencies) = (recorder.seconds(), std::mem::take(&mut recorder.latencies));
         let elapsed_s =
-            copies.iter().map(|gateway| gateway.duration).fold(heard.last_answer, Duration::max).as_secs_f64();
+            copies.iter().map(|gateway| gateway.duration).fold(recorder.last_answer, Duration::max).as_secs_f64();
         let acknowledged = totals.acknowledged as f64;
         let mut failures: Vec<String> =
             gateways.iter().filter_map(|gateway| gateway.failure.as_ref()).map(ToString::to_string).collect();
@@ -123,7 +123,7 @@ impl LoadOutcome {
             rate_per_s,
             is_rate_reached: rate_per_s.max(steady_rate_per_s(&seconds, plan)) >= REACHED * asked_per_s,
             latency: latencies.summary(),
-            disconnects: heard.disconnects,
+            disconnects: recorder.disconnects,
             errors: gateways.iter().map(|gateway| gateway.detached).sum::<u64>() + failures.len() as u64,
         };
         Self {

@@ -167,8 +167,8 @@ impl LoadPhase {
             self.seconds.iter().map(move |second| (f64::from(second.until_s), metric(second) as f64))
         };
         let latency = |metric: fn(&LoadSecond) -> f64| {
-            let heard = self.seconds.iter().filter(|second| second.acknowledged > 0);
-            heard.map(move |second| (f64::from(second.until_s), metric(second)))
+            let answered = self.seconds.iter().filter(|second| second.acknowledged > 0);
+            answered.map(move |second| (f64::from(second.until_s), metric(second)))
         };
         let end = self.duration_s.ceil();
         let asked = self.report.asked_per_s;

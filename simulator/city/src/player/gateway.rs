@@ -41,7 +41,7 @@ impl PlayerGateway {
         client: &Client,
         names: &[String],
         number: usize,
-        heard: mpsc::Sender<(usize, GatewayEvent)>,
+        forward_tx: mpsc::Sender<(usize, GatewayEvent)>,
         tasks: &mut GatewayTasks,
     ) -> Result<Self, EnrollError> {
         let (stream, events, _shards) = open_attached(client, GatewayOptions::default(), names).await?;
@@ -49,7 +49,7 @@ impl PlayerGateway {
         let outbox = Outbox::new(stream.batch_readings_max() as usize);
         let stream = Arc::new(stream);
         tasks.speakers.spawn(speak(Arc::clone(&stream), parcels));
-        tasks.listeners.spawn(listen(number, events, heard));
+        tasks.listeners.spawn(listen(number, events, forward_tx));
         Ok(Self { outbox, commands: CommandLedger::new(CLOCK_BOUND), stream, parcels: parcels_tx })
     }
 
@@ -94,9 +94,9 @@ async fn speak(stream: Arc<GatewayStream>, mut parcels: mpsc::Receiver<Parcel>) 
     }
 }
 
-async fn listen(number: usize, mut events: GatewayEvents, heard: mpsc::Sender<(usize, GatewayEvent)>) {
+async fn listen(number: usize, mut events: GatewayEvents, forward_tx: mpsc::Sender<(usize, GatewayEvent)>) {
     while let Some(event) = events.next().await {
-        if heard.send((number, event)).await.is_err() {
+        if forward_tx.send((number, event)).await.is_err() {
             return;
         }
     }

@@ -38,7 +38,7 @@ pub(super) struct Stage {
     catalog: SignalCatalog,
     assignment: GatewayAssignment,
     gateways: Vec<PlayerGateway>,
-    heard: mpsc::Receiver<(usize, GatewayEvent)>,
+    events: mpsc::Receiver<(usize, GatewayEvent)>,
     tasks: GatewayTasks,
     publisher: RecordPublisher,
     pace: Pace,
@@ -72,13 +72,13 @@ impl Stage {
     pub(super) async fn open(client: &Client, world: World, options: PlayOptions) -> Result<Self, PlayError> {
         let catalog = register_world(client, &world).await?;
         let assignment = GatewayAssignment { gateways: options.gateways.max(1) };
-        let (heard_tx, heard) = mpsc::channel(EVENTS_MAX);
+        let (events_tx, events) = mpsc::channel(EVENTS_MAX);
         let mut tasks = GatewayTasks::default();
         let mut gateways = Vec::new();
         for number in 0..assignment.gateways {
             let own = (number..world.device_count()).step_by(assignment.gateways as usize);
             let names: Vec<String> = own.map(|device| world.device(DeviceIndex(device)).name).collect();
-            gateways.push(PlayerGateway::open(client, &names, number as usize, heard_tx.clone(), &mut tasks).await?);
+            gateways.push(PlayerGateway::open(client, &names, number as usize, events_tx.clone(), &mut tasks).await?);
         }
         let (now, position) = (Instant::now(), world.start());
         let mut beats = interval(BEAT);
@@ -100,7 +100,7 @@ impl Stage {
             assignment,
             slow: Vec::new(),
             gateways,
-            heard,
+            events,
             tasks,
             publisher: RecordPublisher::new(client.clone()),
             position,
@@ -139,7 +139,7 @@ impl Stage {
     pub(super) async fn turn(&mut self, moves_on: bool) {
         tokio::select! {
             _ = self.beats.tick() => self.beat(moves_on),
-            Some((gateway, event)) = self.heard.recv() => self.hear(gateway, event),
+            Some((gateway, event)) = self.events.recv() => self.on_event(gateway, event),
         }
     }
 
@@ -241,7 +241,7 @@ impl Stage {
         }
     }
 
-    fn hear(&mut self, gateway: usize, event: GatewayEvent) {
+    fn on_event(&mut self, gateway: usize, event: GatewayEvent) {
         match event {
             GatewayEvent::Acknowledged(acknowledgement) => self.measure_latency(&acknowledgement),
             GatewayEvent::Command(delivery) => self.obey_command(gateway, delivery),
@@ -378,8 +378,8 @@ impl Stage {
     /// Closes the streams in order, and aborts those that do not finish by `give_up`.
     async fn close(mut self, give_up: Instant) -> (PlayStatus, PlayReport) {
         self.refresh_status();
-        let Self { mut world, gateways, mut tasks, heard, mut status, failures, .. } = self;
-        drop(heard);
+        let Self { mut world, gateways, mut tasks, events, mut status, failures, .. } = self;
+        drop(events);
         tasks.listeners.shutdown().await;
         // The speakers end when their channels close, and release their references to the streams.
         let streams: Vec<Arc<GatewayStream>> = gateways.into_iter().map(PlayerGateway::into_stream).collect();

@@ -57,8 +57,8 @@ proptest! {
         for alias in 0..9 {
             let Shard { state, stored, .. } = &test_harness.shards[&ShardId(1 + alias % SHARDS)];
             let twin = state.device_named(&format!("d/{alias}"));
-            let is_heard = stored.contains(&id(test_harness.batches.len() as u64, alias as usize));
-            prop_assert_eq!((is_heard, twin.is_some_and(|twin| twin.connectivity().0)), (twin.is_some(), twin.is_some()));
+            let is_stored = stored.contains(&id(test_harness.batches.len() as u64, alias as usize));
+            prop_assert_eq!((is_stored, twin.is_some_and(|twin| twin.connectivity().0)), (twin.is_some(), twin.is_some()));
         }
 
         let mut expected = BTreeMap::<ShardId, Vec<(i64, bool)>>::new();
