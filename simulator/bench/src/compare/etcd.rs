@@ -17,7 +17,7 @@ use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity
 use super::process::Process;
 use super::system::{Clients, System};
 use super::{CompareError, START_MAX};
-use crate::load::heard::Group;
+use crate::load::recorder::Group;
 use writer::EtcdWriter;
 
 /// The part of etcd's API used here, generated from `proto/etcd.proto`.

@@ -18,7 +18,7 @@ use super::system::{Clients, System};
 use super::{CompareError, START_MAX};
 use crate::load::course::Course;
 use crate::load::gateway::LoadGateway;
-use crate::load::heard::Group;
+use crate::load::recorder::Group;
 use crate::load::{Ledger, Payload};
 
 pub(super) const HINT: &str = "build it with `cargo build --release`, or name it with --kvarter";

@@ -5,7 +5,7 @@ use std::time::Duration;
 use kvarter_simulator::wall_clock;
 
 use crate::load::course::Writer;
-use crate::load::heard::Group;
+use crate::load::recorder::Group;
 use crate::load::{Ledger, Payload};
 use crate::resources::Usage;
 

@@ -7,7 +7,7 @@ use kvarter_simulator::LatencySummary;
 use serde::Serialize;
 
 use super::course::{Course, Writer};
-use super::heard::{Group, AnswerRecorder};
+use super::recorder::{Group, AnswerRecorder};
 use super::report::REACHED;
 
 /// Concurrent calls. Further ones wait, and their latency includes the wait.

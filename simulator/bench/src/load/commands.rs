@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep_until};
 use super::calls::{self, CallReport};
 use super::course::{Course, Phase, Request};
 use super::gateway::EVENTS_MAX;
-use super::heard::Group;
+use super::recorder::Group;
 use super::plan::registration;
 use super::{LoadPlan, LoadSecond};
 

@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::heard::{Group, AnswerRecorder};
+use super::recorder::{Group, AnswerRecorder};
 
 const ERROR_PAUSE: Duration = Duration::from_millis(20);
 /// Maximum wait for the answers to records that are written once.

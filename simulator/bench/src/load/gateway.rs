@@ -12,7 +12,7 @@ use kvarter_simulator::{EnrollError, open_attached};
 use tokio::time::{Instant, sleep_until};
 
 use super::course::{Course, Request, Writer};
-use super::heard::Group;
+use super::recorder::Group;
 use super::{Ledger, Payload, Serial, Turns};
 
 /// Buffered events of one stream: some seconds of acknowledgements.

@@ -8,7 +8,7 @@ use kvarter_simulator::{Latencies, LatencySummary};
 use serde::Serialize;
 
 use super::gateway::LaneOutcome;
-use super::heard::AnswerRecorder;
+use super::recorder::AnswerRecorder;
 use super::{CallReport, CommandDeliveries, CommandReport, Ledger, LoadPlan, LoadSecond};
 use crate::copies::{CopyOutcome, Tally};
 
