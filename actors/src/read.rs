@@ -33,7 +33,7 @@ const LIST_BYTES_MAX: usize = 512 * 1024;
 const TWINS_BYTES_MAX: usize = 15 << 20;
 
 /// Twins that one request examines. Limits its duration to some milliseconds, even if few match.
-const LOOKED_AT_MAX: usize = 10_000;
+const SCANNED_MAX: usize = 10_000;
 
 /// Quality of a value that is older than its expected interval allows.
 const STALE: u32 = 4;
@@ -262,10 +262,10 @@ impl Reader<'_> {
                 && filter.as_ref().is_none_or(|filter| filter.matches(twin, |attribute| self.may_see(twin, attribute)))
         };
         let (mut twins, mut bytes, mut next_device) = (Vec::new(), 0, None);
-        for (looked_at, twin) in self.candidates(request).enumerate() {
+        for (scanned, twin) in self.candidates(request).enumerate() {
             let is_match = matches(twin);
             let is_full = twins.len() == limit || bytes > LIST_BYTES_MAX;
-            if looked_at == LOOKED_AT_MAX || is_match && is_full {
+            if scanned == SCANNED_MAX || is_match && is_full {
                 next_device = Some(twin.number().0);
                 break;
             }

@@ -115,7 +115,7 @@ struct Record {
 }
 
 impl Record {
-    fn look(&mut self) {
+    fn poll_pending(&mut self) {
         if self.pending.as_ref().is_some_and(|step| step.clone().now_or_never().is_some()) {
             self.acknowledged.get_or_insert(self.operations.len());
         }
@@ -141,7 +141,7 @@ impl Workload {
         storage.set_hook(move |operation| {
             // A step that was reported before this operation must not depend on it.
             let mut record = recording.lock();
-            record.look();
+            record.poll_pending();
             record.operations.push(operation.clone());
             Ok(())
         });
@@ -179,7 +179,7 @@ impl Workload {
         step.await;
         self.remember(true);
         let mut record = self.record.lock();
-        record.look();
+        record.poll_pending();
         record.pending = None;
         let acknowledged = record.acknowledged.take().expect("it is signalled");
         self.logs.last_mut().unwrap().operations = acknowledged;

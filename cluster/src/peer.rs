@@ -266,14 +266,14 @@ impl Peers {
         matches!(connected, Ok(Err(error)) if error.kind() == std::io::ErrorKind::ConnectionRefused)
     }
 
-    fn look<T>(&self, node: NodeId, at: impl FnOnce(&Known) -> T) -> Result<T, Status> {
+    fn with_peer<T>(&self, node: NodeId, at: impl FnOnce(&Known) -> T) -> Result<T, Status> {
         let known = self.known.read();
         known.get(&node).map(at).ok_or_else(|| Status::unavailable(format!("{node} is not known")))
     }
 
     /// A client of `node`, if the node is known.
     pub(crate) fn client(&self, node: NodeId) -> Result<PeerClient<Channel>, Status> {
-        let channel = self.look(node, |peer| peer.channel.clone())?;
+        let channel = self.with_peer(node, |peer| peer.channel.clone())?;
         Ok(PeerClient::new(channel)
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX))
@@ -281,15 +281,15 @@ impl Peers {
 
     /// The stream of calls to `node`, or one for a single call if it supports no more.
     pub(crate) fn line(&self, node: NodeId) -> Result<Arc<Line>, Status> {
-        let line = self.look(node, |peer| peer.line.lock().clone())?;
+        let line = self.with_peer(node, |peer| peer.line.lock().clone())?;
         if let Some(line) = line.filter(|line| line.is_open()) {
             return Ok(line);
         }
-        let takes_many = self.look(node, Known::takes_many_calls)?;
+        let takes_many = self.with_peer(node, Known::takes_many_calls)?;
         let calls_max = if takes_many { usize::MAX } else { 1 };
         let line = Arc::new(Line::open(self.client(node)?, calls_max, |calls| self.request(node, None, calls)));
         if takes_many {
-            self.look(node, |peer| *peer.line.lock() = Some(Arc::clone(&line)))?;
+            self.with_peer(node, |peer| *peer.line.lock() = Some(Arc::clone(&line)))?;
         }
         Ok(line)
     }

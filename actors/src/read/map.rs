@@ -11,7 +11,7 @@ use kvarter_model::modbus;
 use prost::Message as _;
 
 use self::memo::{Gateways, hash_with};
-use super::{LOOKED_AT_MAX, Reader};
+use super::{SCANNED_MAX, Reader};
 use crate::conditions::KindRules;
 use crate::kind::{Kind, ValueType};
 use crate::message::{DeviceIdentity, MapGateway, MapMemo, MapRead, ReadMap};
@@ -111,9 +111,9 @@ impl<'a> Walk<'a> {
     /// Shows as many twins as fit, below the number `end`.
     fn read_all(mut self, end: Option<u32>) -> MapRead {
         let mut memo = MapMemo::default();
-        for (looked_at, twin) in self.reader.state.devices(DeviceNumber(self.request.from)).enumerate() {
+        for (scanned, twin) in self.reader.state.devices(DeviceNumber(self.request.from)).enumerate() {
             let number = twin.number().0;
-            if looked_at == LOOKED_AT_MAX || end.is_some_and(|end| number >= end) {
+            if scanned == SCANNED_MAX || end.is_some_and(|end| number >= end) {
                 memo.next = Some(end.map_or(number, |end| end.min(number)));
                 break;
             }

@@ -169,7 +169,7 @@ pub(crate) struct WritePath<T> {
     must_begin: bool,
     is_sweep_due: bool,
     /// Time of the last search for devices whose service is gone.
-    looked_us: i64,
+    searched_us: i64,
     holders: Holders,
     /// That search has found something that no sweep has ended yet. Otherwise sweeps do not repeat it, since it may read
     /// all twins.
@@ -195,7 +195,7 @@ impl<T> WritePath<T> {
             in_flight: None,
             must_begin: true,
             is_sweep_due: false,
-            looked_us: 0,
+            searched_us: 0,
             holders: Holders::default(),
             has_found: false,
             has_sweep_failed: false,
@@ -269,14 +269,14 @@ impl<T> WritePath<T> {
         let now = ctx.time();
         let due_us = [ctx.state.commands_due_us(), ctx.state.twins_due_us()].into_iter().flatten().min();
         let mut streams = ctx.state.streams_to_expire(ctx.confirmed, ctx.limits.stream_age_max);
-        let is_look_due = now.0.saturating_sub(self.looked_us) >= ABANDONED_INTERVAL_US;
-        if is_look_due {
-            self.looked_us = now.0;
+        let is_search_due = now.0.saturating_sub(self.searched_us) >= ABANDONED_INTERVAL_US;
+        if is_search_due {
+            self.searched_us = now.0;
             self.has_found = self.holders.has_abandoned(ctx.state, ctx.catalog, now.0, ctx.since_us)
                 || has_unlimited_personal(ctx.state, ctx.catalog, now.0);
         }
         self.is_sweep_due |=
-            due_us.is_some_and(|due_us| due_us <= now.0) || streams.next().is_some() || is_look_due && self.has_found;
+            due_us.is_some_and(|due_us| due_us <= now.0) || streams.next().is_some() || is_search_due && self.has_found;
         if self.is_sweep_due && self.phase == Phase::Idle && !self.must_begin && !self.pace.expects_tick(ctx.at) {
             self.close(ctx);
         }

@@ -36,7 +36,7 @@ use kvarter_local::NodeProcess;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use super::health::{LOOK_INTERVAL, until};
+use super::health::{POLL_INTERVAL, until};
 use super::{Context, Drill};
 use crate::check::Violations;
 use crate::journal::Undo;
@@ -196,7 +196,7 @@ impl<'a> FaultInjection<'a> {
             loop {
                 match find().await {
                     Some(effect) => return effect,
-                    None => sleep(LOOK_INTERVAL).await,
+                    None => sleep(POLL_INTERVAL).await,
                 }
             }
         };
@@ -215,7 +215,7 @@ impl<'a> FaultInjection<'a> {
         let begin = Instant::now();
         let end = begin + self.step.duration;
         while Instant::now() < end && self.shards_led() > 0 {
-            sleep_until(end.min(Instant::now() + LOOK_INTERVAL)).await;
+            sleep_until(end.min(Instant::now() + POLL_INTERVAL)).await;
         }
         let mut outcome =
             FaultOutcome { taken_over: (self.shards_led() == 0).then(|| begin.elapsed()), ..FaultOutcome::default() };
@@ -243,10 +243,10 @@ impl<'a> FaultInjection<'a> {
     }
 
     async fn wait_until(&self, is_struck: impl Fn(&NodeProcess) -> bool) -> anyhow::Result<()> {
-        let look = async || match self.struck.iter().find(|node| !is_struck(node)) {
+        let check = async || match self.struck.iter().find(|node| !is_struck(node)) {
             Some(node) => bail!("node {} was struck, but its process {} still runs", node.id, node.pid),
             None => Ok(()),
         };
-        until(EFFECT_MAX, look).await
+        until(EFFECT_MAX, check).await
     }
 }

@@ -13,18 +13,18 @@ use tokio::time::{Instant, sleep};
 use crate::check::ReplicaHash;
 
 /// Between two checks of a condition.
-pub(super) const LOOK_INTERVAL: Duration = Duration::from_millis(200);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Repeats `look` until it succeeds. After `wait_max`, returns its last error.
 pub(crate) async fn until<T>(
     wait_max: Duration,
-    mut look: impl AsyncFnMut() -> anyhow::Result<T>,
+    mut check: impl AsyncFnMut() -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
     let give_up = Instant::now() + wait_max;
     loop {
-        match look().await {
-            Err(_missing) if Instant::now() < give_up => sleep(LOOK_INTERVAL).await,
-            looked => return looked.with_context(|| format!("not within {wait_max:?}")),
+        match check().await {
+            Err(_missing) if Instant::now() < give_up => sleep(POLL_INTERVAL).await,
+            outcome => return outcome.with_context(|| format!("not within {wait_max:?}")),
         }
     }
 }
@@ -84,12 +84,12 @@ impl<'a> Health<'a> {
             let applied = furthest.entry(replica.shard).or_default();
             *applied = replica.applied_index.max(*applied);
         }
-        let look = async || {
+        let check = async || {
             let replicas = self.replicas(false).await?;
             let behind = replicas.iter().find(|replica| Some(&replica.applied_index) < furthest.get(&replica.shard));
             behind.map_or(Ok(()), |behind| bail!("node {} is behind in shard {}", behind.node, behind.shard))
         };
-        until(wait_max, look).await
+        until(wait_max, check).await
     }
 
     /// The leader of each shard without the meta group. Shards without a known leader are omitted.

@@ -13,7 +13,7 @@ use kvarter_simulator::wall_clock;
 use prost_types::Timestamp;
 use tokio::time::{Instant, sleep};
 
-use super::health::{Health, LOOK_INTERVAL};
+use super::health::{Health, POLL_INTERVAL};
 use super::micros;
 use super::subscriber::number;
 use crate::check::{HistoryValue, Violations, check_history};
@@ -59,7 +59,7 @@ pub(super) async fn compare_histories(
             return Ok((values_compared, violations));
         }
         tracing::info!(devices = left.len(), "not all nodes know everything yet");
-        sleep(LOOK_INTERVAL).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

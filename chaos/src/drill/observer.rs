@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::health::{Health, LOOK_INTERVAL};
+use super::health::{Health, POLL_INTERVAL};
 
 const ANSWER_MAX: Duration = Duration::from_secs(2);
 
@@ -75,7 +75,7 @@ async fn poll(node: u64, client: Client, seen: Arc<Mutex<Observations>>) {
             Ok(Ok(status)) => seen.lock().add(&status),
             Ok(Err(_)) | Err(_) => drop(seen.lock().lost.insert(node, None)),
         }
-        sleep(LOOK_INTERVAL).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

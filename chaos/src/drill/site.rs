@@ -17,7 +17,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::children::FailedCommand;
 use crate::drill::RECOVERY_MAX;
-use crate::drill::health::{LOOK_INTERVAL, until};
+use crate::drill::health::{POLL_INTERVAL, until};
 use crate::tool;
 
 /// The data directory of `kvarter dev`.
@@ -92,7 +92,7 @@ impl Site {
                 match tool::run(self.command(arguments).env("KVARTER_ERRORS", "json")).await {
                     Err(error) if is_unanswered(arguments, &error) => {
                         tracing::info!(%error, "the command is repeated");
-                        sleep(LOOK_INTERVAL).await;
+                        sleep(POLL_INTERVAL).await;
                     }
                     ran => return ran,
                 }

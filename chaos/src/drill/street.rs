@@ -29,7 +29,7 @@ const LAMP: &str = "luminaire";
 const READING_INTERVAL: Duration = Duration::from_millis(100);
 /// For all services together; each stores its count within seconds.
 const PROCESSING_MAX: Duration = Duration::from_secs(90);
-const LOOK_INTERVAL: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(super) struct Street {
     client: Client,
@@ -68,7 +68,7 @@ impl Street {
         while let Some(reported) = self.devices.join_next().await {
             let (service, counts) = reported??;
             while readings_processed(&self.client, &service).await? < counts.end && Instant::now() < give_up {
-                sleep(LOOK_INTERVAL).await;
+                sleep(POLL_INTERVAL).await;
             }
             let stored = counts.end - counts.start;
             let processed = readings_processed(&self.client, &service).await?.saturating_sub(counts.start);

@@ -56,7 +56,7 @@ fn only_a_broken_rule_has_its_remedy_and_an_unchecked_one_is_not_kept() {
 }
 
 #[test]
-fn only_a_run_that_passed_looks_green() {
+fn only_a_run_that_passed_is_green() {
     for outcome in [Outcome::Passed, Outcome::Failed, Outcome::NotRun, Outcome::Incomplete] {
         let report = Report { outcome, ..Report::default() };
         assert_eq!(junit(&report).contains(r#"failures="0" errors="0""#), outcome == Outcome::Passed);

@@ -39,7 +39,7 @@ pub(super) const GATEWAYS: usize = 4;
 const REST_CHANCE: f64 = 0.8;
 const PEER_PORT: u16 = 7001;
 /// How often a host checks whether it has something to do.
-const LOOK_INTERVAL: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Wraps a node's disk; a test can use one that misreports syncs.
 pub(super) type Disk = fn(MemoryStorage) -> Arc<dyn Storage>;
@@ -290,7 +290,7 @@ impl Context {
     /// Waits until `holds`, in the calling host's time.
     pub(super) async fn until(&self, holds: impl Fn(&Self) -> bool) {
         while !holds(self) {
-            tokio::time::sleep(LOOK_INTERVAL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 

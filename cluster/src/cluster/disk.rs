@@ -59,20 +59,20 @@ impl DiskState {
 /// otherwise creates it. Returns the disk's state.
 pub(super) fn prepare(storage: &dyn Storage, config: &ClusterConfig) -> io::Result<DiskState> {
     let directory = &config.data_dir;
-    let look =
+    let measure =
         || Ok::<_, io::Error>(DiskState::default().with(storage.space(directory)?, config.disk_free_min_percent));
-    let state = look()?;
+    let state = measure()?;
     let ballast = directory.join("ballast");
     if state.is_full && storage.exists(&ballast)? {
         storage.remove(&ballast)?;
         storage.sync_directory(directory)?;
         tracing::error!(?state, "the disk is full: the ballast is deleted, so that the log can be purged");
         // Still full for `with`: the space of the ballast is reserved for the purge.
-        let state = look()?;
+        let state = measure()?;
         return Ok(DiskState { is_full: true, ..state });
     }
     lay_ballast(storage, config, state)?;
-    look()
+    measure()
 }
 
 /// Creates the ballast if it is missing and there is room for it.
@@ -102,7 +102,7 @@ fn lay_ballast(storage: &dyn Storage, config: &ClusterConfig, state: DiskState) 
 /// separate task.
 pub(super) async fn watch_room(core: Arc<Core>) {
     loop {
-        look_for_room(&core).await;
+        measure_disk(&core).await;
         tokio::time::sleep(ROOM_INTERVAL).await;
     }
 }
@@ -143,7 +143,7 @@ fn has_timed_out(pending_before: Duration, pending: Duration, timeout: Duration)
 }
 
 /// Measures now.
-pub(super) async fn look_for_room(core: &Arc<Core>) {
+pub(super) async fn measure_disk(core: &Arc<Core>) {
     let storage = Arc::clone(&core.ports.storage);
     let (config, known) = (core.config.clone(), *core.disk.borrow());
     let seen = off_threads(&*core.ports.storage, move || {

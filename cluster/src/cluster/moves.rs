@@ -25,7 +25,7 @@ use crate::wire::meta_change::Change;
 use crate::{NodeId, ShardHandle, ShardId, wire};
 
 /// Time between two checks of the groups.
-const LOOK_INTERVAL: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A step that takes longer is no longer awaited. It may still be committed, and the next check shows that.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
 /// A member that lacks no more entries than this counts as caught up.
@@ -34,7 +34,7 @@ const LAG_MAX: u64 = 128;
 /// Takes the steps of the groups that this node leads, as long as the node runs.
 pub(super) async fn drive(core: Arc<Core>) {
     loop {
-        tokio::time::sleep(LOOK_INTERVAL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         if core.draining.is_cancelled() {
             return;
         }
@@ -53,7 +53,7 @@ struct Seen {
     leader: LeaderId,
 }
 
-async fn look(core: &Core, handle: &ShardHandle) -> Option<Seen> {
+async fn observe(core: &Core, handle: &ShardHandle) -> Option<Seen> {
     let leadership = *handle.leadership().borrow();
     if !leadership.is_ready {
         return None;
@@ -95,7 +95,7 @@ async fn look(core: &Core, handle: &ShardHandle) -> Option<Seen> {
 async fn move_shard(core: &Core, handle: &ShardHandle) {
     let shard = handle.id();
     let goal = |view: &MetaView| view.shards.get(&shard).map(|record| Goal::replicas(&record.replicas));
-    let Some(seen) = look(core, handle).await else { return };
+    let Some(seen) = observe(core, handle).await else { return };
     {
         let view = core.meta_view.borrow();
         let is_settled = view.shards.get(&shard).is_some_and(|record| record.phase == Phase::Settled);
@@ -108,7 +108,7 @@ async fn move_shard(core: &Core, handle: &ShardHandle) {
     if handle.read_index().await.is_err() {
         return;
     }
-    let (Some(record), Some(goal), Some(seen)) = (view.shards.get(&shard), goal(&view), look(core, handle).await)
+    let (Some(record), Some(goal), Some(seen)) = (view.shards.get(&shard), goal(&view), observe(core, handle).await)
     else {
         return;
     };
@@ -133,7 +133,7 @@ fn is_needed_by_readers(core: &Core, handle: &ShardHandle, leaver: NodeId, goal:
 /// Takes the next step for the meta group's own members, then plans the next one for the shards and for nodes that
 /// leave.
 async fn move_meta(core: &Core) {
-    let Some(seen) = look(core, &core.meta).await else { return };
+    let Some(seen) = observe(core, &core.meta).await else { return };
     // On a leader that is ready this is at least as new as what earlier leaders used.
     let view = core.meta.meta();
     if view.cluster.is_none() {

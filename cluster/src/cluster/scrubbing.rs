@@ -86,7 +86,7 @@ async fn copy_checkpoints(core: &Arc<Core>) -> Result<(), String> {
 }
 
 async fn check_room(core: &Arc<Core>, bytes: u64, what: &str) -> Result<(), String> {
-    disk::look_for_room(core).await;
+    disk::measure_disk(core).await;
     let spare = core.disk.borrow().spare_bytes(core.config.disk_free_min_percent);
     if spare < bytes {
         return Err(format!("rewriting {what} needs {bytes} bytes, but the disk has {spare} above its reserve"));

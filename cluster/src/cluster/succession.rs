@@ -19,7 +19,7 @@ use crate::{NodeId, ShardHandle};
 /// Delay before the first check of a node; it doubles with each check, since a dying process closes its sockets one
 /// after the other.
 const CLOSING: Duration = Duration::from_millis(20);
-const LOOKS: u32 = 5;
+const CHECKS: u32 = 5;
 /// Delay per rank before a follower stands for election, so that votes are not split.
 const STAGGER: Duration = Duration::from_millis(200);
 
@@ -32,8 +32,8 @@ pub(super) async fn succeed(core: Arc<Core>) {
 }
 
 async fn replace_if_gone(core: &Core, node: NodeId) {
-    for look in 0..LOOKS {
-        tokio::time::sleep(CLOSING * (1 << look)).await;
+    for attempt in 0..CHECKS {
+        tokio::time::sleep(CLOSING * (1 << attempt)).await;
         if core.peers.is_refused_by(node).await {
             if upkeep::may_lead(core)(core.node()) {
                 let groups = upkeep::handles(core);

@@ -26,7 +26,7 @@ use notify::NotifyArguments;
 
 /// Alarms in a list for people; more would not help them.
 const SHOWN_MAX: usize = 50;
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum AlarmCommand {
@@ -191,7 +191,7 @@ async fn watch(client: &Client, output: Output, selection: &Selection) -> anyhow
                 output.print(&json!(alarm), text)?;
             }
         }
-        tokio::time::sleep(LOOK_INTERVAL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 

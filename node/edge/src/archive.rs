@@ -30,7 +30,7 @@ use crate::town;
 /// Messages that wait for the disk; each has a few thousand facts at most.
 const MESSAGES_MAX: usize = 32;
 /// How often the age of files is checked.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A writer that takes no message from its full queue for this long hangs.
 const WRITE_TIMEOUT: Duration = Duration::from_mins(2);
 /// Has the id of the cluster whose feed the files continue.
@@ -182,7 +182,7 @@ async fn pass_on(
     is_restored: impl Fn() -> bool,
     inputs: &mpsc::Sender<WriterInput>,
 ) -> anyhow::Result<End> {
-    let mut ticks = interval(LOOK_INTERVAL);
+    let mut ticks = interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         let next = tokio::select! {

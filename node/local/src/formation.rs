@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 /// Between two checks: short, since measurements include it in the time of a start, and long enough not to slow the
 /// nodes.
-const LOOK_PAUSE: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Deadline of one call to one node, so that a dead node does not delay the check.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
 
@@ -40,7 +40,7 @@ pub async fn connected(config: ClientConfig, within: Duration) -> Result<Client,
     loop {
         match Client::connect(hasty.clone()).await {
             Ok(_) => return Client::connect(config).await,
-            Err(ConnectError::Unreachable { .. }) if Instant::now() < give_up => sleep(LOOK_PAUSE).await,
+            Err(ConnectError::Unreachable { .. }) if Instant::now() < give_up => sleep(POLL_INTERVAL).await,
             Err(error) => return Err(error),
         }
     }
@@ -99,7 +99,7 @@ impl Nodes {
             match (missing(self.clients.len().saturating_sub(absent), &statuses), statuses.pop()) {
                 (None, Some(status)) => return Ok(status),
                 (Some(missing), _) if Instant::now() >= give_up => return Err(NotFormed { waited: within, missing }),
-                _ => sleep(LOOK_PAUSE).await,
+                _ => sleep(POLL_INTERVAL).await,
             }
         }
     }

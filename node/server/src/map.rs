@@ -69,7 +69,7 @@ impl Map {
         let (mut complete, mut changes) = {
             let mut table = self.table.lock().await;
             if table.changes.is_none() {
-                table.look(&self).await;
+                table.refresh(&self).await;
             }
             let changes = table.changes.get_or_insert_with(|| {
                 let (changes, _) = broadcast::channel(BEHIND_MAX);
@@ -109,7 +109,7 @@ impl Map {
             }
             let began = Instant::now();
             let known = table.row_count();
-            let changed = table.look(&self).await;
+            let changed = table.refresh(&self).await;
             if pace.on_read(began.elapsed(), table.row_count(), !changed.is_empty()) {
                 for part in changed.chunks(PART).chain(changed.is_empty().then_some(&[][..])) {
                     // An error only says that the last watcher has just left.

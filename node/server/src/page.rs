@@ -23,7 +23,7 @@ use crate::access::expiry::Expiry;
 use crate::api::accepted;
 use crate::audit::Audit;
 use crate::config::{self, Config};
-use crate::tls::{LOOK_INTERVAL, TlsError, read};
+use crate::tls::{RELOAD_INTERVAL, TlsError, read};
 
 /// In the node's data directory.
 const USED_LINKS_FILE: &str = "used-links.json";
@@ -214,7 +214,7 @@ impl PageTls {
         let Some(tls) = tls.filter(|tls| tls.has_own_files()) else { return };
         let mut last: Result<TlsIdentity, String> = Err(String::new());
         loop {
-            tokio::time::sleep(LOOK_INTERVAL).await;
+            tokio::time::sleep(RELOAD_INTERVAL).await;
             let tls = Arc::clone(&tls);
             let in_use = last.clone().ok();
             let Ok(loaded) = tokio::task::spawn_blocking(move || tls.load(in_use.as_ref())).await else { return };

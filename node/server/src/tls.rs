@@ -19,7 +19,7 @@ use x509_parser::prelude::{FromDer, X509Certificate, X509Version};
 use crate::config::{Config, TlsFiles};
 
 /// Between two checks of the files: the maximum delay of new material.
-pub(crate) const LOOK_INTERVAL: Duration = Duration::from_secs(5);
+pub(crate) const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Why the material is refused. The text names the file.
 #[derive(Debug, thiserror::Error)]
@@ -89,7 +89,7 @@ pub(crate) fn shortcomings(identity: &TlsIdentity, addresses: [&str; 2]) -> Vec<
     found
 }
 
-/// Checks `files` every [`LOOK_INTERVAL`], and passes changed, valid material to `renew`. Sends the expiry of the
+/// Checks `files` every [`RELOAD_INTERVAL`], and passes changed, valid material to `renew`. Sends the expiry of the
 /// certificate in use to `end`, in seconds since 1970.
 pub(crate) async fn follow(
     files: TlsFiles,
@@ -99,13 +99,13 @@ pub(crate) async fn follow(
     end: watch::Sender<i64>,
 ) {
     let mut renewal = Renewal { in_use, refused: None };
-    let mut ticks = interval(LOOK_INTERVAL);
+    let mut ticks = interval(RELOAD_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
         let (files, node) = (files.clone(), node.clone());
         let Ok(loaded) = tokio::task::spawn_blocking(move || load(&files, &node)).await else { return };
-        renewal.look(loaded, &renew);
+        renewal.apply(loaded, &renew);
         end.send_replace(valid_until(&renewal.in_use));
     }
 }
@@ -137,7 +137,7 @@ struct Renewal {
 }
 
 impl Renewal {
-    fn look(&mut self, loaded: Result<TlsIdentity, TlsError>, renew: impl Fn(TlsIdentity) -> Result<(), TlsRefused>) {
+    fn apply(&mut self, loaded: Result<TlsIdentity, TlsError>, renew: impl Fn(TlsIdentity) -> Result<(), TlsRefused>) {
         let outcome = loaded.and_then(|loaded| {
             if loaded != self.in_use {
                 renew(loaded.clone())?;
@@ -246,13 +246,13 @@ mod tests {
             Ok(())
         };
         let mut renewal = Renewal { in_use: old.clone(), refused: None };
-        renewal.look(Ok(old.clone()), renew);
+        renewal.apply(Ok(old.clone()), renew);
         assert!(taken.borrow().is_empty());
         // The key is not replaced yet.
-        renewal.look(Ok(TlsIdentity { key_pem: old.key_pem.clone(), ..new.clone() }), renew);
+        renewal.apply(Ok(TlsIdentity { key_pem: old.key_pem.clone(), ..new.clone() }), renew);
         assert!(taken.borrow().is_empty() && renewal.in_use == old && renewal.refused.is_some());
-        renewal.look(load(&files, &Who::Id(NodeId(4))), renew);
-        renewal.look(load(&files, &Who::Id(NodeId(4))), renew);
+        renewal.apply(load(&files, &Who::Id(NodeId(4))), renew);
+        renewal.apply(load(&files, &Who::Id(NodeId(4))), renew);
         assert_eq!(taken.borrow().as_slice(), std::slice::from_ref(&new.key_pem));
         assert!(renewal.in_use == new && renewal.refused.is_none());
     }

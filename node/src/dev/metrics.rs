@@ -12,7 +12,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 use super::home::Home;
 
 /// Between two observations of the cluster.
-pub(super) const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Deadline of a call that any node may answer.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
 /// Maximum age of metrics: high enough for every node to answer.
@@ -60,12 +60,12 @@ impl Observer {
 
     /// Observes the cluster repeatedly, until it is dropped.
     pub(super) async fn watch(self, metrics: watch::Sender<ClusterMetrics>) {
-        let mut ticks = interval(LOOK_INTERVAL);
+        let mut ticks = interval(POLL_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
             // When no node answers, the last values stay. The supervision reports that the nodes are down.
-            if let Some(mut fresh) = self.look(ANSWER_MAX).await {
+            if let Some(mut fresh) = self.poll(ANSWER_MAX).await {
                 fresh.services = fresh.services.or_else(|| metrics.borrow().services.clone());
                 metrics.send_replace(fresh);
             }
@@ -73,7 +73,7 @@ impl Observer {
     }
 
     /// The cluster now, with the services' values if they arrive within `wait_max`; `None` if no node answers.
-    async fn look(&self, wait_max: Duration) -> Option<ClusterMetrics> {
+    async fn poll(&self, wait_max: Duration) -> Option<ClusterMetrics> {
         let statuses = self.nodes.ask(async |node| node.cluster_status().await);
         let replicas = self.nodes.ask(async |node| node.local_replicas(false).await);
         let services = async { tokio::try_join!(self.cluster.kinds(), self.cluster.services(None, STALENESS_MAX)) };
@@ -93,7 +93,7 @@ impl Observer {
     pub(super) async fn settled(&self) -> Option<ClusterMetrics> {
         let give_up = Instant::now() + SETTLE_MAX;
         loop {
-            match self.look(SETTLE_MAX).await {
+            match self.poll(SETTLE_MAX).await {
                 Some(metrics) if metrics.shards_with_leader == metrics.shards && metrics.services.is_some() => {
                     return Some(metrics);
                 }

@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep};
 
 use super::console::Console;
-use super::metrics::{ClusterMetrics, LOOK_INTERVAL, Observer};
+use super::metrics::{ClusterMetrics, POLL_INTERVAL, Observer};
 use super::home::Home;
 use super::ideas::Citizens;
 use super::interrupt::Interrupts;
@@ -82,7 +82,7 @@ impl Session {
         interrupts: Interrupts,
     ) -> Self {
         let supervision = Supervision::start(&home, program, launcher, &interrupts.kill);
-        let mut ticks = interval(LOOK_INTERVAL);
+        let mut ticks = interval(POLL_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         Self {
             home,
@@ -160,7 +160,7 @@ impl Session {
         {
             self.console.print(&format_args!("not all open data are published: {error:#}"))?;
         }
-        self.rate.look(self.started.elapsed(), prepared.readings_acknowledged());
+        self.rate.update(self.started.elapsed(), prepared.readings_acknowledged());
         self.start_portal(&client).await?;
         if prepared.has_past() && self.portal.is_some() {
             self.start_ideas(&client).await?;
@@ -295,7 +295,7 @@ impl Session {
             nodes: self.home.node_count(),
             running: self.supervision.running().collect(),
             cluster: self.cluster.borrow().clone(),
-            readings_per_s: self.rate.look(elapsed, play.totals.acknowledged),
+            readings_per_s: self.rate.update(elapsed, play.totals.acknowledged),
             play,
         }
     }

@@ -39,7 +39,7 @@ pub(super) struct Rate {
 
 impl Rate {
     /// Records that `readings` were acknowledged after `elapsed`, and returns the rate since the last call.
-    pub(super) fn look(&mut self, elapsed: Duration, readings: u64) -> f64 {
+    pub(super) fn update(&mut self, elapsed: Duration, readings: u64) -> f64 {
         let time_s = elapsed.saturating_sub(self.elapsed).as_secs_f64();
         if time_s > 0.0 {
             let fresh = readings.saturating_sub(self.readings) as f64;
@@ -149,7 +149,7 @@ mod tests {
     fn a_rate_is_that_of_the_last_interval() {
         let mut rate = Rate::default();
         let after = Duration::from_secs;
-        assert_eq!([rate.look(after(2), 20), rate.look(after(2), 20), rate.look(after(4), 120)], [10.0, 10.0, 50.0]);
+        assert_eq!([rate.update(after(2), 20), rate.update(after(2), 20), rate.update(after(4), 120)], [10.0, 10.0, 50.0]);
     }
 
     #[test]

@@ -26,12 +26,12 @@ async fn shown(cluster: &ProcessCluster, stop: &str) -> Vec<Json> {
 async fn shows(cluster: &ProcessCluster, bus: &mut ChildStdin, place: &[u8], expected: [bool; 4]) {
     for (stop, is_expected) in STOPS.into_iter().zip(expected) {
         let trips = if is_expected { vec![json!("morning")] } else { Vec::new() };
-        let look = async || {
+        let check = async || {
             // A service that begins has heard nothing of what was reported before.
             bus.write_all(place).await.unwrap();
             (shown(cluster, stop).await == trips).then_some(())
         };
-        cluster.eventually(&format!("{} shows {trips:?}", last_part(stop)), look).await;
+        cluster.eventually(&format!("{} shows {trips:?}", last_part(stop)), check).await;
     }
 }
 

@@ -8,7 +8,7 @@ use crate::test_harness::{ProcessCluster, SHARDS};
 pub(crate) async fn check_equal(cluster: &ProcessCluster, members: &[u64]) {
     // Hash and nodes by shard and index.
     let mut seen: BTreeMap<(u32, u64), (String, BTreeSet<u64>)> = BTreeMap::new();
-    let look = async || {
+    let check = async || {
         for node in members.iter().copied() {
             let answer = cluster.only(node).local_replicas(true).await.ok()?;
             for replica in answer.replicas {
@@ -22,5 +22,5 @@ pub(crate) async fn check_equal(cluster: &ProcessCluster, members: &[u64]) {
         let complete = complete.filter(|shard| *shard > 0).collect::<BTreeSet<_>>();
         (complete.len() == usize::try_from(SHARDS).unwrap()).then_some(())
     };
-    cluster.eventually("all replicas at one index", look).await;
+    cluster.eventually("all replicas at one index", check).await;
 }

@@ -291,8 +291,8 @@ impl ProcessCluster {
     }
 
     /// Repeats `look` until it returns a value, or fails with the ends of the nodes' logs.
-    pub(crate) async fn eventually<T>(&self, what: &str, look: impl AsyncFnMut() -> Option<T>) -> T {
-        eventually(std::fmt::from_fn(|f| write!(f, "{what}\n{}", self.logs())), look).await
+    pub(crate) async fn eventually<T>(&self, what: &str, check: impl AsyncFnMut() -> Option<T>) -> T {
+        eventually(std::fmt::from_fn(|f| write!(f, "{what}\n{}", self.logs())), check).await
     }
 
     /// Waits at each node until `holds` for a copy of `client` that calls only that node.

@@ -19,7 +19,7 @@ fn ahead(town: &World, of_trucks: bool) -> BTreeSet<String> {
 
 /// Waits until the vans have all jobs, and the service `waste` knows what its trucks have left.
 async fn agree(cluster: &ProcessCluster, play: &mut Steps) {
-    let look = async || {
+    let check = async || {
         play.quiet(Duration::from_millis(50)).await.unwrap();
         let (town, waste) = (play.world(), cluster.twin("city/waste").await);
         let metric = |name: &str| waste["reported"][name]["value"].clone();
@@ -27,7 +27,7 @@ async fn agree(cluster: &ProcessCluster, play: &mut Steps) {
         let has_jobs = ahead(town, false) == town.jobs().iter().map(|job| job.name.clone()).collect();
         (has_bins && has_jobs).then_some(())
     };
-    cluster.eventually("services and vehicles agree", look).await;
+    cluster.eventually("services and vehicles agree", check).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -51,7 +51,7 @@ const SERVICE_MAX: Duration = Duration::from_secs(30);
 /// A service has stored its results within this time.
 const STORED_AFTER: Duration = Duration::from_secs(4);
 const SETTLE_MAX: Duration = Duration::from_secs(120);
-const LOOK_PAUSE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The district of services of the whole city.
 const CITY: &str = "city";
 const DAY: SignedDuration = SignedDuration::from_hours(24);
@@ -221,16 +221,16 @@ async fn service_of(client: &Client, district: &str, service: &str) -> anyhow::R
         if Instant::now() >= give_up {
             return Err(no_service());
         }
-        sleep(LOOK_PAUSE).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 /// What services report after a play, once it no longer changes: they store it some time after the last reading.
-async fn settled<T: PartialEq>(mut look: impl AsyncFnMut() -> anyhow::Result<T>) -> anyhow::Result<T> {
+async fn settled<T: PartialEq>(mut read: impl AsyncFnMut() -> anyhow::Result<T>) -> anyhow::Result<T> {
     let give_up = Instant::now() + SETTLE_MAX;
     let mut before = None;
     loop {
-        match look().await {
+        match read().await {
             Ok(value) if before.as_ref() == Some(&value) => return Ok(value),
             Err(missing) if Instant::now() >= give_up => return Err(missing),
             unsettled => before = unsettled.ok(),

@@ -22,7 +22,7 @@ use self::stations::{POLL_INTERVAL, Stations};
 use crate::resources::Usage;
 
 /// Between two looks at the twins. It does not divide the interval of the polls, so that all ages are seen.
-const LOOK_PAUSE: Duration = Duration::from_millis(2_300);
+const SAMPLE_PAUSE: Duration = Duration::from_millis(2_300);
 /// Until the connector has read each live station.
 const START_MAX: Duration = Duration::from_secs(180);
 /// Twins are read in parts, so that little time passes until their ages are taken.
@@ -101,7 +101,7 @@ impl ModbusPlan {
         while ages(client, stations).await?.contains(&None) {
             ensure!(connector.try_wait()?.is_none(), "the connector has ended");
             ensure!(Instant::now() < give_up, "some live stations have no readings after {START_MAX:?}");
-            sleep(LOOK_PAUSE).await;
+            sleep(SAMPLE_PAUSE).await;
         }
         let (live, dead) = (stations.live.len(), stations.dead.len());
         log(&format!("{live} live stations are read every {POLL_INTERVAL:?}, and {dead} are dead"));
@@ -111,12 +111,12 @@ impl ModbusPlan {
         let mut last = first;
         let mut resident_bytes = first.resident_bytes;
         let mut seen = Latencies::default();
-        for look in (1..=u16::MAX).take_while(|_| begin.elapsed() < self.time) {
-            stations.change_values(look);
+        for round in (1..=u16::MAX).take_while(|_| begin.elapsed() < self.time) {
+            stations.change_values(round);
             for age in ages(client, stations).await? {
                 seen.record(age.context("a station has lost its readings")?);
             }
-            sleep(LOOK_PAUSE).await;
+            sleep(SAMPLE_PAUSE).await;
             last = Usage::of(pid)?;
             resident_bytes = resident_bytes.max(last.resident_bytes);
         }

@@ -57,7 +57,7 @@ impl Profiles {
     }
 
     /// Learns from the present, which counts for `span_h`. The first step begins with the current quarter of an hour.
-    pub(super) fn look_ahead(&mut self, scope: &Scope<'_, Grid>, span_h: f64) -> Vec<Step> {
+    pub(super) fn forecast_steps(&mut self, scope: &Scope<'_, Grid>, span_h: f64) -> Vec<Step> {
         let forecast = scope.forecast();
         let begins: Vec<Time> = quarters(scope.now).collect();
         let hours: Vec<i64> = begins.iter().map(|begin| scope.local_hour(*begin)).collect();

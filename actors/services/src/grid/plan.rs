@@ -55,7 +55,7 @@ impl Station {
     ) {
         let span_h = (scope.now.seconds() - self.planned_s).clamp(QUARTER.as_secs_f64(), HOUR_S) / HOUR_S;
         self.planned_s = scope.now.seconds();
-        let steps = self.usual.look_ahead(scope, span_h);
+        let steps = self.usual.forecast_steps(scope, span_h);
         let demand_kw = load::expect(&mut self.load, &mut self.sun, &steps, load_kw, span_h).load_kw;
         let bands_kwh = batteries.iter().map(|battery| battery.band_kwh).sum();
         let costs = Costs::new(scope, &steps, &demand_kw, area.limit_kw(), bands_kwh);

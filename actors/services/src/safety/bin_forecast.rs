@@ -39,8 +39,8 @@ impl Plant for Bin {
 
     fn check(&self, harness: &Harness) -> Result<(), String> {
         let now_s = harness.now.seconds();
-        let looks_recent = harness.reported("bin", FORECAST_AT).is_some_and(|at_s| now_s - at_s < DAY_S);
-        if !looks_recent || harness.fault_age().is_some_and(|age| age < DETECTED_AFTER) {
+        let is_recent = harness.reported("bin", FORECAST_AT).is_some_and(|at_s| now_s - at_s < DAY_S);
+        if !is_recent || harness.fault_age().is_some_and(|age| age < DETECTED_AFTER) {
             return Ok(());
         }
         let full_s = now_s + f64::from(FULL_AFTER_H - self.hours % EMPTIED_AFTER_H) * HOUR_S;

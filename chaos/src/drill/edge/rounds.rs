@@ -165,7 +165,7 @@ impl EdgeTown<'_> {
     /// The server that runs the part, once all others stand by.
     async fn settled_holder(&self) -> anyhow::Result<String> {
         let name = DeviceName::new("city", &format!("part-{PART}"))?;
-        let look = async || {
+        let check = async || {
             let twin = self.client.twin(&name, Duration::ZERO).await?.twin.context("the answer has no twin")?;
             let text = |attribute: &str| twin.value(attribute).and_then(Value::text).unwrap_or_default().to_owned();
             let [status, holder, standby] = ["status", "server", "standby"].map(text);
@@ -173,7 +173,7 @@ impl EdgeTown<'_> {
             ensure!(status == "running" && has_all, "the part is {status} on `{holder}`, and `{standby}` stand by");
             Ok(holder)
         };
-        until(RECOVERY_MAX, look).await
+        until(RECOVERY_MAX, check).await
     }
 
     /// Gives a last order, and keeps the cluster down until that has ended at the pump.

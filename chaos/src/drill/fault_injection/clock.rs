@@ -86,12 +86,12 @@ async fn set_clocks(injection: &FaultInjection<'_>, shift: ClockShift) -> anyhow
 
 async fn prove_clocks(injection: &FaultInjection<'_>, shift: ClockShift) -> anyhow::Result<()> {
     for NodeProcess { id, api_address, .. } in &injection.struck {
-        let look = async || {
+        let check = async || {
             let ahead_us = ahead_us(&injection.ctx.client.only(api_address)?).await?;
             ensure!(shows(shift, ahead_us), "it tells a time {ahead_us} µs ahead");
             Ok(())
         };
-        until(CLOCK_EFFECT_MAX, look).await.with_context(|| format!("the clock of node {id} was set {shift}"))?;
+        until(CLOCK_EFFECT_MAX, check).await.with_context(|| format!("the clock of node {id} was set {shift}"))?;
     }
     Ok(())
 }

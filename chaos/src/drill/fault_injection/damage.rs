@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 use super::{FaultOutcome, Fault, FaultInjection};
 use crate::damage::Damage;
 use crate::drill::RECOVERY_MAX;
-use crate::drill::health::{LOOK_INTERVAL, until};
+use crate::drill::health::{POLL_INTERVAL, until};
 use crate::journal::Undo;
 use crate::stage::DiskSwap;
 
@@ -62,11 +62,11 @@ impl Fault for DamagedDisk {
 
 impl FaultInjection<'_> {
     pub(super) async fn successor(&self, node: &NodeProcess) -> anyhow::Result<NodeProcess> {
-        let look = async || {
+        let check = async || {
             ensure!(self.has_successor(node), "node {} did not start again", node.id);
             Ok(self.ctx.cluster().node(node.id)?)
         };
-        until(RECOVERY_MAX, look).await
+        until(RECOVERY_MAX, check).await
     }
 
     /// Waits until a process that must be refused has exited, and records its last message.
@@ -78,7 +78,7 @@ impl FaultInjection<'_> {
         while process.exists() && !self.has_successor(process) {
             ensure!(Instant::now() < give_up, "node {id} should have exited within {END_MAX:?}, but did not");
             was_reached |= peers.is_reached(id).await?;
-            sleep(LOOK_INTERVAL).await;
+            sleep(POLL_INTERVAL).await;
         }
         if was_reached {
             outcome.violations.broken(format!("node {id} was admitted with {}", Damage::of_round(self.step.round)));

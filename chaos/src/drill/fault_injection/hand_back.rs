@@ -161,23 +161,23 @@ impl Pumps {
     /// Waits until exactly these pumps are under remote control, or gives up. The checker names those that are not.
     async fn wait_until_taken_are(&self, holds: &[Hold], is_meant: impl Fn(&Hold) -> bool) {
         let is_taken = |hold: &Hold| self.orders(&hold.pump).last().is_some_and(|last| last.value.is_some());
-        let look = async || {
+        let check = async || {
             ensure!(holds.iter().all(|hold| is_taken(hold) == is_meant(hold)), "a pump lacks its order");
             Ok(())
         };
-        drop(until(WAIT_MAX, look).await);
+        drop(until(WAIT_MAX, check).await);
     }
 }
 
 async fn district_of_victim(injection: &FaultInjection<'_>) -> anyhow::Result<String> {
-    let look = async || {
+    let check = async || {
         let status = injection.ctx.client.cluster_status().await?;
         let is_struck = |leader: u64| injection.struck.iter().any(|node| node.id == leader);
         let is_led = |shard: u32| status.shards.iter().any(|it| it.shard == shard && it.leader.is_some_and(is_struck));
         let district = status.districts.iter().find(|it| it.name.starts_with(DISTRICT_PREFIX) && is_led(it.shard));
         Ok(district.context("the struck node leads no district of the load")?.name.clone())
     };
-    until(RECOVERY_MAX, look).await
+    until(RECOVERY_MAX, check).await
 }
 
 /// The first hold tells a pump that stands still to stay so. The name of each pump is `prefix` and a number.

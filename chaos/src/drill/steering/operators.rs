@@ -62,7 +62,7 @@ impl Operator {
             Err(ApiError::NotApplied { .. } | ApiError::Rejected { .. }) => IssueOutcome::Refused,
             // Half of the operators repeat the call with the same id; the others read the command.
             Err(ApiError::Unknown { .. }) if number.is_multiple_of(2) => self.repeat(&request).await,
-            Err(ApiError::Unknown { .. }) => self.look(&name).await,
+            Err(ApiError::Unknown { .. }) => self.resolve_outcome(&name).await,
         };
         let answered_us = now_us();
         let receipts = match outcome {
@@ -86,7 +86,7 @@ impl Operator {
     }
 
     /// A missing command may still be created.
-    async fn look(&self, name: &CommandName) -> IssueOutcome {
+    async fn resolve_outcome(&self, name: &CommandName) -> IssueOutcome {
         let give_up = Instant::now() + RESOLVE_MAX;
         while Instant::now() < give_up {
             match self.client.command(name).await {

@@ -11,7 +11,7 @@ use kvarter_api::v1::{ClusterStatus, NodeStatus};
 use kvarter_kit::output::Output;
 use serde_json::json;
 
-const LOOK_PAUSE: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A node as typed by the user. A name is never a number.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,7 +75,7 @@ pub(super) async fn scale(client: &Client, output: Output, count: u64) -> anyhow
             output.print(&json!({ "nodes": count, "leaving": last.name, "replicas": last.replicas }), text)?;
             printed = now;
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -93,7 +93,7 @@ pub(super) async fn await_removal(client: &Client, output: Output, id: u64) -> a
             output.print(&json!({ "node": id, "leaving": true, "replicas": node.replicas }), text)?;
             reported = Some(node.replicas);
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 

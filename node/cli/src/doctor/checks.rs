@@ -169,7 +169,7 @@ fn running_parts(facts: &Facts) -> Checked<'_> {
         findings.extend(facts.difference(name).map(|difference| Warning.of(format!("the part `{name}` {difference}"))));
         let [servers, standby] = parts::servers(part, facts.now);
         if part.condition(facts.now) == Condition::Nowhere {
-            findings.push(Critical.of(format!("the part `{name}` runs nowhere\n  {}", where_to_look(allowed))));
+            findings.push(Critical.of(format!("the part `{name}` runs nowhere\n  {}", troubleshooting_hint(allowed))));
         } else if let Some(trouble) = parts::trouble(part, facts.now) {
             let runs_elsewhere = servers.len() > 1;
             findings.push(if runs_elsewhere { Warning.of(trouble) } else { Critical.of(trouble) });
@@ -185,7 +185,7 @@ fn running_parts(facts: &Facts) -> Checked<'_> {
 }
 
 /// `allowed` are the `servers` of a part that runs nowhere, if the file has it.
-fn where_to_look(allowed: Option<&[String]>) -> String {
+fn troubleshooting_hint(allowed: Option<&[String]>) -> String {
     let servers = match allowed {
         None => "a server that its `servers` in edge.toml allows".to_owned(),
         Some([]) => "a server".to_owned(),

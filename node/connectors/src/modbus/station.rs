@@ -93,7 +93,7 @@ impl Station {
         index
     }
 
-    pub(super) fn look<T>(&self, index: usize, visit: impl FnOnce(&mut Served) -> T) -> T {
+    pub(super) fn with_served<T>(&self, index: usize, visit: impl FnOnce(&mut Served) -> T) -> T {
         visit(&mut self.units.borrow_mut()[index])
     }
 
@@ -115,7 +115,7 @@ impl Station {
                 None => {}
                 Some(Step::Send { index, assignment, request, is_probe }) => {
                     let began_at = Instant::now();
-                    let spans = self.look(index, |served| served.trace_request(&request));
+                    let spans = self.with_served(index, |served| served.trace_request(&request));
                     let current = spans.first().cloned().unwrap_or_default();
                     current.around(Box::pin(self.send(index, &assignment, request, &spans, &mut line, uplink))).await;
                     if is_probe {
@@ -186,34 +186,34 @@ impl Station {
             DeviceRequest::Read(block) => {
                 let result = self.unless_interrupted(line.read(*unit, block, &mapping.line), |_| true).await;
                 if let Err(error) = &result {
-                    self.look(index, |served| served.trace_failure(spans, error));
+                    self.with_served(index, |served| served.trace_failure(spans, error));
                 }
                 if let Err(error @ (LineError::NoConnection(_) | LineError::NotAllowed(_))) = &result {
                     self.share_silence(index, error);
                 }
-                let fields = self.look(index, |served| served.device.finish_read(block, result, Instant::now()));
+                let fields = self.with_served(index, |served| served.device.finish_read(block, result, Instant::now()));
                 uplink.report(name, fields);
             }
             DeviceRequest::Write(write) => {
-                let is_sound = self.look(index, |served| served.device.is_sound());
+                let is_sound = self.with_served(index, |served| served.device.is_sound());
                 let yields_to = |other| other != index && !is_sound;
                 let result = self.unless_interrupted(line.write(*unit, &write, &mapping.line), yields_to).await;
                 if let Err(error) = &result {
-                    self.look(index, |served| served.trace_failure(spans, error));
+                    self.with_served(index, |served| served.trace_failure(spans, error));
                 }
                 if matches!(result, Err(LineError::Exception(_))) {
-                    self.look(index, |served| served.steering().refund_write());
+                    self.with_served(index, |served| served.steering().refund_write());
                 }
                 let result = result.map_err(|error| write_refusal(mapping, write.block(), &error));
                 match &result {
                     Ok(()) => uplink.directory.health.count_sent(),
                     Err(refusal) => uplink.refuse(name, refusal),
                 }
-                self.look(index, |served| served.device.finish_write(&write, result, Instant::now()));
+                self.with_served(index, |served| served.device.finish_write(&write, result, Instant::now()));
             }
         }
         // A line may never be idle.
-        self.look(index, |served| served.report_condition(uplink));
+        self.with_served(index, |served| served.report_condition(uplink));
     }
 
     /// Gives the request up when a device whose index it `yields_to` can no longer wait with a release or a feed.
@@ -373,7 +373,7 @@ mod tests {
         let released_at = Instant::now() + Duration::from_secs(20);
         let read = async {
             sleep_until(released_at).await;
-            station.look(index, |served| served.steering().release("speed", &0.0.into(), released_at));
+            station.with_served(index, |served| served.steering().release("speed", &0.0.into(), released_at));
             station.wake();
             sleep_until(released_at + Duration::from_secs(40)).await;
             Ok(())

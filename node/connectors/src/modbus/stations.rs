@@ -136,7 +136,7 @@ impl<'a> Stations<'a> {
         }
         for (name, member) in self.members.iter_mut().filter(|(name, _)| !served.contains(*name)) {
             let Some(Assignment { kind, .. }) = &member.assignment else { continue };
-            if member.look(|served| served.shows_fault()) == Some(true) {
+            if member.with_served(|served| served.shows_fault()) == Some(true) {
                 self.faulty.insert(name.clone(), Arc::clone(kind));
             }
             member.leave();
@@ -174,8 +174,8 @@ impl<'a> Stations<'a> {
             member.change(|served| served.steering().release(&attribute, &value, Instant::now()));
         }
         if member.assignment.as_ref().is_some_and(|current| current.is_same(&assignment)) {
-            member.look(|served| served.compare_status(&twin.status));
-            member.look(|served| served.report_gaps(&twin.trusted, self.uplink));
+            member.with_served(|served| served.compare_status(&twin.status));
+            member.with_served(|served| served.report_gaps(&twin.trusted, self.uplink));
             return;
         }
         member.leave();
@@ -199,7 +199,7 @@ impl<'a> Stations<'a> {
     /// The connector fails only if all its devices do, and one of them is in service.
     fn report_health(&self, served: usize) {
         let health = self.uplink.directory.health;
-        let is_dead = |member: &Member| member.look(|served| served.device.is_dead()) == Some(true);
+        let is_dead = |member: &Member| member.with_served(|served| served.device.is_dead()) == Some(true);
         let assigned = || self.members.values().filter(|member| member.assignment.is_some());
         if served == 0 {
             health.keep_notice("devices", &format!("none has the kind of a mapping and a usable `{ADDRESS}` yet"));
@@ -228,7 +228,7 @@ impl<'a> Stations<'a> {
                 {
                     trace.refuse("not_served", || self.uplink.refuse(&device, NOT_SERVED));
                 }
-                member.look(|served| served.trace.supersede(trace));
+                member.with_served(|served| served.trace.supersede(trace));
                 for setting in settings {
                     member.change(|served| served.accept_setting(&setting));
                     member.holds.retain(|(hold, _)| hold.attribute != setting.attribute);
@@ -260,19 +260,19 @@ impl<'a> Stations<'a> {
 }
 
 impl Member {
-    fn look<T>(&self, visit: impl FnOnce(&mut Served) -> T) -> Option<T> {
-        self.place.as_ref().map(|(station, index)| station.look(*index, visit))
+    fn with_served<T>(&self, visit: impl FnOnce(&mut Served) -> T) -> Option<T> {
+        self.place.as_ref().map(|(station, index)| station.with_served(*index, visit))
     }
 
     fn change(&self, change: impl FnOnce(&mut Served)) {
         if let Some((station, index)) = &self.place {
-            station.look(*index, change);
+            station.with_served(*index, change);
             station.wake();
         }
     }
 
     fn is_gone(&self) -> bool {
-        self.assignment.is_none() && self.holds.is_empty() && self.look(|served| served.is_gone()) != Some(false)
+        self.assignment.is_none() && self.holds.is_empty() && self.with_served(|served| served.is_gone()) != Some(false)
     }
 
     /// Its plant is handed back at its old address.

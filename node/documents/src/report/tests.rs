@@ -78,7 +78,7 @@ fn advice_has_its_own_columns_in_the_sheet() {
 }
 
 #[test]
-fn a_retired_service_is_looked_for_in_each_district_that_has_none_now() {
+fn a_retired_service_is_searched_for_in_each_district_that_has_none_now() {
     let report = report(vec![service("street_lamps", "KWH")]);
     let districts = ["districts/quay", "districts/hill"].map(|name| DistrictStatus { name: name.to_owned(), shard: 1 });
     let twin = |district: &str| vec![(0, format!("districts/{district}/devices/street-lamps"))];

@@ -11,7 +11,7 @@ use crate::summary::{Aggregation, Query, Tally};
 /// Most meters have risen within this time before any reading: a day.
 pub(super) const USUAL_PAUSE_US: i64 = 24 * 3_600 * 1_000_000;
 /// The first look beyond the next reading: an hour. Each further one is twice as long.
-const FIRST_LOOK_US: i64 = 3_600 * 1_000_000;
+const FIRST_WINDOW_US: i64 = 3_600 * 1_000_000;
 
 impl Search<'_> {
     /// Visits the rows of the span, and tallies them if the series is a counter's. `before` and `after` are its neighbours.
@@ -76,12 +76,12 @@ impl Search<'_> {
         tally.push(after);
         let end_us = after.time_us.saturating_add(NEIGHBOUR_DISTANCE_MAX_US);
         let mut from_us = after.time_us;
-        let mut look_us = FIRST_LOOK_US;
+        let mut window_us = FIRST_WINDOW_US;
         while from_us < end_us && tally.settled_until_us().is_some_and(|settled_us| settled_us < query.until_us) {
-            let until_us = from_us.saturating_add(look_us).min(end_us);
+            let until_us = from_us.saturating_add(window_us).min(end_us);
             self.feed(tally, from_us..until_us)?;
             from_us = until_us;
-            look_us *= 2;
+            window_us *= 2;
         }
         Ok(())
     }

@@ -10,14 +10,14 @@ use tokio::time::sleep;
 /// A replica that has lacked committed entries for longer may be cut off from the others.
 const SILENCE_MAX: Duration = Duration::from_secs(10);
 /// Between two checks.
-const LOOK_INTERVAL: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Returns when the local replica of `shard` is cut off from the others, after [`SILENCE_MAX`] at the earliest. Never
 /// returns on a node without a replica, which asks the others and so notices whether they answer.
 pub(crate) async fn cut_off(city: &City, shard: ShardId) {
     sleep(SILENCE_MAX).await;
     while !is_cut_off(city, shard) {
-        sleep(LOOK_INTERVAL).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -25,7 +25,7 @@ use crate::backup::Vault;
 use crate::backup::town::{self, Town};
 
 /// Pause between two looks for new files, and after a failure.
-const LOOK_PAUSE: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// Nobody has to know of shorter failures: what is missing is copied later.
 const FAILING_MAX: Duration = Duration::from_secs(10 * 60);
 /// Between two checks for duplicates. The cluster from which this one was restored may still upload a file each hour.
@@ -69,7 +69,7 @@ impl History {
         let mut copied = Copied::new();
         let mut swept_at = Instant::now();
         loop {
-            sleep(LOOK_PAUSE).await;
+            sleep(POLL_INTERVAL).await;
             if let Some(store) = &store
                 && swept_at.elapsed() >= SWEEP_PAUSE
             {

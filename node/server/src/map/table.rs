@@ -1,4 +1,4 @@
-//! The rows of a map, one for each device, as the shards last showed them. Start at [`Table::look`].
+//! The rows of a map, one for each device, as the shards last showed them. Start at [`Table::refresh`].
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -72,7 +72,7 @@ impl Shard {
 
 impl Table {
     /// Asks all shards, and returns the numbers of rows that are new or changed, in ascending order.
-    pub(super) async fn look(&mut self, map: &Map) -> Vec<u32> {
+    pub(super) async fn refresh(&mut self, map: &Map) -> Vec<u32> {
         let mut changed = Vec::new();
         let gateways = self.read_shards(map, &mut changed).await;
         if self.clocks.update(&gateways) {

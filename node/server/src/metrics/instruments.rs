@@ -19,12 +19,12 @@ macro_rules! instruments {
                 &self,
                 name: &'static str,
                 description: &'static str,
-                look: impl Fn(&City) -> Vec<Sample<$number>> + Send + Sync + 'static,
+                sample: impl Fn(&City) -> Vec<Sample<$number>> + Send + Sync + 'static,
             ) {
                 let city = self.city.clone();
                 let instrument = self.meter.$instrument(name).with_unit($unit).with_description(description);
                 let instrument = instrument.with_callback(move |instrument| {
-                    look(&city).iter().for_each(|(labels, value)| instrument.observe(*value, labels));
+                    sample(&city).iter().for_each(|(labels, value)| instrument.observe(*value, labels));
                 });
                 instrument.build();
             }

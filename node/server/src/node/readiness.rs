@@ -11,13 +11,13 @@ use crate::admin::Readiness;
 
 /// Maximum age of a replica that is up to date.
 const STALENESS_MAX: Duration = Duration::from_secs(2);
-const LOOK_PAUSE: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Calls the node ready once no local replica is behind, unless it is already stopping. Replicas without a reachable
 /// majority are not awaited, or the node would never be ready.
 pub(super) async fn follow(cluster: Arc<Cluster>, readiness: watch::Sender<Readiness>) {
     while cluster.meta().shards.iter().any(|(shard, record)| is_behind(&cluster, *shard, record)) {
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     tracing::info!("ready");
     readiness.send_if_modified(|now| {

@@ -157,7 +157,7 @@ impl LoadArgs {
         let mut last = LoadProgress::default();
         let show = |now: LoadProgress| {
             if let Some(usage) = &mut usage {
-                usage.look(now.elapsed);
+                usage.sample(now.elapsed);
             }
             if unwritten.is_ok() && !self.find_max {
                 unwritten = self.print_progress(&progress(&last, &now));

@@ -43,7 +43,7 @@ const REVISIONS_KEPT: &str = "30s";
 const CLIENTS_PER_CONNECTION: usize = 10;
 /// etcd is one Raft group.
 const GROUP: Group = Group(0);
-const LOOK_PAUSE: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 pub(super) struct EtcdCluster {
     program: PathBuf,
@@ -156,7 +156,7 @@ impl EtcdCluster {
             if Instant::now() >= give_up {
                 bail!(CompareError::NotReady { system: Self::NAME, log: self.dir.clone() });
             }
-            sleep(LOOK_PAUSE).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 }
@@ -217,7 +217,7 @@ impl System for EtcdCluster {
                 if Instant::now() >= give_up {
                     bail!(CompareError::NotReady { system: Self::NAME, log: self.dir.clone() });
                 }
-                sleep(LOOK_PAUSE).await;
+                sleep(POLL_INTERVAL).await;
             }
         }
         Ok(())

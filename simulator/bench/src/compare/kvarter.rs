@@ -25,7 +25,7 @@ pub(super) const HINT: &str = "build it with `cargo build --release`, or name it
 /// Devices are registered before the measurement, which may take long on a busy machine.
 const REGISTER_DEADLINE: Duration = Duration::from_secs(120);
 const REGISTER_ATTEMPT_DEADLINE: Duration = Duration::from_secs(20);
-const LOOK_PAUSE: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 const GATEWAY_SUBJECT: &str = "client:load";
 /// A new role holds on all nodes after this time.
@@ -91,7 +91,7 @@ impl KvarterCluster {
         let profile = self.local.client_profile();
         let give_up = Instant::now() + START_MAX;
         while !profile.exists() && Instant::now() < give_up {
-            sleep(LOOK_PAUSE).await;
+            sleep(POLL_INTERVAL).await;
         }
         let config = Profile::load(&profile)?.client_config()?;
         let usual = connected(config.clone(), START_MAX).await?;

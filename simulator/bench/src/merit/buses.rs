@@ -16,7 +16,7 @@ use kvarter_simulator::{
 use tokio::time::{Instant, sleep};
 
 use super::{
-    CITY, Metric, LANES, LOOK_PAUSE, Merit, MeritError, NEWS_INTERVAL, QUIET, SETTLE_MAX, city, end, in_steps, mode,
+    CITY, Metric, LANES, POLL_INTERVAL, Merit, MeritError, NEWS_INTERVAL, QUIET, SETTLE_MAX, city, end, in_steps, mode,
     number_of, service_of, set,
 };
 
@@ -56,7 +56,7 @@ pub struct BusesPlan {
 }
 
 /// What was known at a moment.
-struct Look {
+struct Snapshot {
     at: Timestamp,
     /// Predicted arrivals by trip and stop, seconds since 1970.
     shown: BTreeMap<(String, String), i64>,
@@ -108,28 +108,28 @@ async fn play(
     let (mut at, mut logged_at) = (world.start(), Instant::now());
     let mut play = in_steps(client, world, LANES).await?;
     set(client, SERVICE, &[CITY.to_owned()], &[mode("automatic")]).await?;
-    let (mut looks, mut late, mut scores) = (VecDeque::<Look>::new(), BTreeMap::new(), [Score::default(); 2]);
+    let (mut snapshots, mut late, mut scores) = (VecDeque::<Snapshot>::new(), BTreeMap::new(), [Score::default(); 2]);
     // Predictions exist for all of the time ahead when the first arrival is judged.
-    let looks_from = from - SignedDuration::from_mins(AHEAD[1] + 2);
+    let snapshots_from = from - SignedDuration::from_mins(AHEAD[1] + 2);
     while at < until {
         let before = at;
-        at = if at < looks_from { looks_from.min(at + LEARNING_STEP) } else { at + STEP };
+        at = if at < snapshots_from { snapshots_from.min(at + LEARNING_STEP) } else { at + STEP };
         play.go_on(at).await?;
         let arrivals = play.world().bus_arrivals(before, at);
         for arrival in arrivals.iter().filter(|arrival| arrival.at > from) {
             for (score, minutes) in scores.iter_mut().zip(AHEAD) {
                 let then = arrival.at - SignedDuration::from_mins(minutes);
-                if let Some(look) = looks.iter().rfind(|look| look.at <= then) {
-                    score.add(arrival, look);
+                if let Some(snapshot) = snapshots.iter().rfind(|snapshot| snapshot.at <= then) {
+                    score.add(arrival, snapshot);
                 }
             }
         }
         late.extend(
             arrivals.into_iter().map(|arrival| (arrival.trip, arrival.at.as_second() - arrival.scheduled.as_second())),
         );
-        if at >= looks_from {
-            looks.push_back(look(client, &mut play, at, late.clone()).await?);
-            looks.retain(|look| at.duration_since(look.at) <= SignedDuration::from_mins(AHEAD[1] + 2));
+        if at >= snapshots_from {
+            snapshots.push_back(take_snapshot(client, &mut play, at, late.clone()).await?);
+            snapshots.retain(|snapshot| at.duration_since(snapshot.at) <= SignedDuration::from_mins(AHEAD[1] + 2));
         }
         if logged_at.elapsed() >= NEWS_INTERVAL {
             logged_at = Instant::now();
@@ -141,7 +141,7 @@ async fn play(
 }
 
 /// Waits until the service has used everything up to `at`, and reads what stops show.
-async fn look(client: &Client, play: &mut Steps, at: Timestamp, late: BTreeMap<String, i64>) -> anyhow::Result<Look> {
+async fn take_snapshot(client: &Client, play: &mut Steps, at: Timestamp, late: BTreeMap<String, i64>) -> anyhow::Result<Snapshot> {
     let give_up = Instant::now() + SETTLE_MAX;
     let used_s = (at - REPORTED).as_second() as f64;
     let has_used = async || {
@@ -153,14 +153,14 @@ async fn look(client: &Client, play: &mut Steps, at: Timestamp, late: BTreeMap<S
         if Instant::now() >= give_up {
             bail!(MeritError::Behind { service: SERVICE, at });
         }
-        sleep(LOOK_PAUSE).await;
+        sleep(POLL_INTERVAL).await;
     }
     // Stops and buses receive what the service has decided.
     play.quiet(QUIET).await?;
     loop {
         match shown(client).await {
-            Err(_) if Instant::now() < give_up => sleep(LOOK_PAUSE).await,
-            shown => return Ok(Look { at, shown: shown?, late }),
+            Err(_) if Instant::now() < give_up => sleep(POLL_INTERVAL).await,
+            shown => return Ok(Snapshot { at, shown: shown?, late }),
         }
     }
 }
@@ -182,10 +182,10 @@ async fn shown(client: &Client) -> Result<BTreeMap<(String, String), i64>, ApiEr
 
 impl Score {
     /// Without a prediction, people rely on the timetable.
-    fn add(&mut self, arrival: &BusArrival, look: &Look) {
+    fn add(&mut self, arrival: &BusArrival, snapshot: &Snapshot) {
         let (came_s, scheduled_s) = (arrival.at.as_second(), arrival.scheduled.as_second());
-        let predicted_s = look.shown.get(&(arrival.trip.clone(), arrival.stop.clone())).copied();
-        let as_now_s = scheduled_s + look.late.get(&arrival.trip).copied().unwrap_or_default();
+        let predicted_s = snapshot.shown.get(&(arrival.trip.clone(), arrival.stop.clone())).copied();
+        let as_now_s = scheduled_s + snapshot.late.get(&arrival.trip).copied().unwrap_or_default();
         for (error_s, expected_s) in
             self.errors_s.iter_mut().zip([predicted_s.unwrap_or(scheduled_s), as_now_s, scheduled_s])
         {
@@ -217,10 +217,10 @@ mod tests {
         let arrival =
             |stop: &str| BusArrival { trip: "t".to_owned(), stop: stop.to_owned(), at: at(1_000), scheduled: at(900) };
         let shown = BTreeMap::from([(("t".to_owned(), "a".to_owned()), 990)]);
-        let look = Look { at: at(700), shown, late: BTreeMap::from([("t".to_owned(), 60)]) };
+        let snapshot = Snapshot { at: at(700), shown, late: BTreeMap::from([("t".to_owned(), 60)]) };
         let mut score = Score::default();
-        score.add(&arrival("a"), &look);
-        score.add(&arrival("b"), &look);
+        score.add(&arrival("a"), &snapshot);
+        score.add(&arrival("b"), &snapshot);
         assert_eq!(score, Score { arrivals: 2.0, errors_s: [110.0, 80.0, 200.0], unpredicted: 1.0 });
         assert_eq!(metrics(&[score; 2])[1].values, [55.0, 40.0, 100.0]);
     }

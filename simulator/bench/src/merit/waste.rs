@@ -21,7 +21,7 @@ const KINDS: [SimulatedKind; 3] =
 /// Days that are not judged: the service learns, and the rounds find their rhythm.
 const LEARNING_DAYS: u32 = 8;
 /// The service looks at these minutes of a day; at the second, the shift has just begun.
-const LOOKS: [i64; 6] = [355, 362, 450, 540, 660, 850];
+const STEP_MINUTES: [i64; 6] = [355, 362, 450, 540, 660, 850];
 /// Sets of intervals in days that rounds may have. The last one is a multiple of all.
 const INTERVALS: [&[u32]; 2] = [&[1, 2, 4, 8], &[1, 2, 3, 4, 6, 12]];
 /// Rounds with one interval for all bins are tried up to so many days.
@@ -87,10 +87,10 @@ impl WastePlan {
             (options.fault_profile.radio_loss, options.fault_profile.radio_outages) = (0.0, 0.0);
         }
         let mut world = dispatch::town(options, &KINDS, moment(0, 0)).of_waste(recorded);
-        let moments = (0..LEARNING_DAYS + self.days).flat_map(|day| LOOKS.map(|minute| moment(day, minute)));
-        let moments: Vec<_> = moments.chain([moment(LEARNING_DAYS + self.days, LOOKS[0])]).collect();
+        let moments = (0..LEARNING_DAYS + self.days).flat_map(|day| STEP_MINUTES.map(|minute| moment(day, minute)));
+        let moments: Vec<_> = moments.chain([moment(LEARNING_DAYS + self.days, STEP_MINUTES[0])]).collect();
         let metrics = Box::pin(dispatch::play(client, &["waste"], world.clone(), &moments, log)).await?;
-        let planned = self.score(&metrics.into_iter().step_by(LOOKS.len()).collect::<Vec<_>>());
+        let planned = self.score(&metrics.into_iter().step_by(STEP_MINUTES.len()).collect::<Vec<_>>());
         let (bins, mut plot) =
             (world.bins(), Plot::over("Distance and overflows", "hours of overflow a day", "km a day"));
         let mut rounds = Vec::new();
@@ -164,15 +164,15 @@ impl WastePlan {
         };
         let (mut rounds, mut mornings, mut id) = (intervals.iter().map(round).collect::<Vec<_>>(), Vec::new(), 0);
         for day in 0..=LEARNING_DAYS + self.days {
-            world.drive(moment(day, LOOKS[0]));
+            world.drive(moment(day, STEP_MINUTES[0]));
             mornings.push(world.fleet_metrics());
-            world.drive(moment(day, LOOKS[1]));
+            world.drive(moment(day, STEP_MINUTES[1]));
             let round = intervals.iter().rposition(|days| day.is_multiple_of(*days)).unwrap_or(0);
             for (truck, stops) in (0..).zip(&mut rounds[round]) {
                 for stop in &mut *stops {
                     (stop.id, id) = (StopId(id), id + 1);
                 }
-                world.send(truck, stops, moment(day, LOOKS[1]));
+                world.send(truck, stops, moment(day, STEP_MINUTES[1]));
             }
         }
         self.score(&mornings)

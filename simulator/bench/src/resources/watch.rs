@@ -33,7 +33,7 @@ impl UsageWatch {
     }
 
     /// A node that is down, or was restarted since, gets no point for this observation.
-    pub(crate) fn look(&mut self, at: Duration) {
+    pub(crate) fn sample(&mut self, at: Duration) {
         for node in self.cluster.nodes().unwrap_or_default() {
             let Ok(usage) = Usage::of(node.pid) else { continue };
             let last = self.last.insert(node.id, (node.pid, at, usage));
@@ -83,9 +83,9 @@ mod tests {
         let cluster = LocalCluster::at(&dir.path().join(LocalCluster::FILE));
         cluster.write(&[NodeProcess { id: 1, pid: std::process::id(), ..NodeProcess::default() }]).unwrap();
         let mut watch = UsageWatch::new(cluster);
-        watch.look(Duration::ZERO);
+        watch.sample(Duration::ZERO);
         assert!(watch.clone().points().is_empty());
-        watch.look(Duration::from_secs(1));
+        watch.sample(Duration::from_secs(1));
         assert_eq!(watch.points()[&1].len(), 1);
     }
 }

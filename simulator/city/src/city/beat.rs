@@ -109,7 +109,7 @@ pub(super) fn beats(plan: &Plan, signals: &[Signal], start: Timestamp) -> Vec<Be
 
 fn interval(signal: Signal) -> SignedDuration {
     match signal {
-        _ if signal.kind() == SimulatedKind::CitizenReports => complaints::LOOK_INTERVAL,
+        _ if signal.kind() == SimulatedKind::CitizenReports => complaints::CHECK_INTERVAL,
         // A junction reports these together.
         Signal::TrafficSignalCyclePhase | Signal::TrafficSignalPhaseLanes | Signal::TrafficSignalPhaseGreenMin => {
             Signal::TrafficSignalLaneArrivals.interval()

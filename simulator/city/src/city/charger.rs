@@ -212,10 +212,10 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_does_not_matter_how_often_one_looks(looks in prop::collection::vec(1..2_000_i64, 1..40)) {
+        fn it_does_not_matter_how_often_it_is_advanced(steps in prop::collection::vec(1..2_000_i64, 1..40)) {
             let (mut often, mut minute) = (charger(), 0);
-            for look in looks {
-                minute += look;
+            for step in steps {
+                minute += step;
                 often.advance(at(minute));
             }
             let mut once = charger();

@@ -71,7 +71,7 @@ impl ChargingAccount {
             let price = city.sky(self.next).price;
             for (chargers, metrics) in &mut self.districts {
                 let power_w: f64 =
-                    chargers.iter_mut().map(|watched| watched.look(self.next, price, city, metrics)).sum();
+                    chargers.iter_mut().map(|watched| watched.observe(self.next, price, city, metrics)).sum();
                 metrics.peak_kw = metrics.peak_kw.max(power_w / 1_000.0);
             }
             self.next += MINUTE;
@@ -85,7 +85,7 @@ impl ChargingAccount {
 
 impl Watched {
     /// Returns the charger's current power in watts.
-    fn look(&mut self, now: Timestamp, price: f64, city: &mut SimulatedCity, metrics: &mut ChargingMetrics) -> f64 {
+    fn observe(&mut self, now: Timestamp, price: f64, city: &mut SimulatedCity, metrics: &mut ChargingMetrics) -> f64 {
         let charger = &mut city.chargers[self.charger as usize];
         charger.advance(now);
         let drawn_kwh =

@@ -15,7 +15,7 @@ use crate::measure::Site;
 use crate::signal::SimulatedKind;
 
 /// Between two checks of a channel.
-pub(super) const LOOK_INTERVAL: SignedDuration = SignedDuration::from_secs(300);
+pub(super) const CHECK_INTERVAL: SignedDuration = SignedDuration::from_secs(300);
 /// Reports per hour about one problem, with the mean number of people passing by.
 const OF_THINGS: [(SimulatedKind, &str, f64); 4] = [
     (SimulatedKind::Luminaire, "streetLight", 0.02),
@@ -35,8 +35,8 @@ pub(super) fn complaints(
     sky: &Sky,
 ) -> Vec<(&'static str, Place)> {
     let (plan, Site { kind: own, ordinal, causes, .. }) = (&city.plan, Site::new(city, channel, at, sky));
-    let hours = LOOK_INTERVAL.as_secs_f64() / 3_600.0 * causes.people;
-    let when = at.as_second().div_euclid(LOOK_INTERVAL.as_secs());
+    let hours = CHECK_INTERVAL.as_secs_f64() / 3_600.0 * causes.people;
+    let when = at.as_second().div_euclid(CHECK_INTERVAL.as_secs());
     let chance_about = |device: DeviceIndex| Draw::new(plan.seed, Subject::Report, device.0, when);
     let mut complaints = Vec::new();
     for (kind, service, an_hour) in OF_THINGS {

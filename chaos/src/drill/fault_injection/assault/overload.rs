@@ -18,7 +18,7 @@ use tokio_util::sync::CancellationToken;
 use super::{FaultOutcome, Context, load_plan, unharmed};
 use crate::drill::device;
 use crate::drill::fault_injection::{Fault, FaultInjection};
-use crate::drill::health::LOOK_INTERVAL;
+use crate::drill::health::POLL_INTERVAL;
 
 /// Duration of the measurement at the maximum rate, and of the flood. The feed is read afterwards, so four rounds must
 /// write less than a node keeps of its logs by default.
@@ -185,12 +185,12 @@ async fn call_again_and_again(client: Client, number: u32, stop: CancellationTok
             }
             Err(ApiError::NotApplied { reason: Some(ErrorReason::Overloaded), retry_after: None, .. }) => {
                 calls.refused_bluntly += 1;
-                LOOK_INTERVAL
+                POLL_INTERVAL
             }
             Err(error) => {
                 tracing::debug!(%error, "a call of the flood failed");
                 calls.other += 1;
-                LOOK_INTERVAL
+                POLL_INTERVAL
             }
         };
         stop.run_until_cancelled(sleep(pause)).await;
@@ -214,7 +214,7 @@ async fn watch_memory(ctx: Context<'_>, stop: &CancellationToken) -> anyhow::Res
     let mut peaks = ctx.memory()?;
     let begin = Instant::now();
     while !stop.is_cancelled() && begin.elapsed() < FLOOD + DRAIN_MAX {
-        sleep(LOOK_INTERVAL).await;
+        sleep(POLL_INTERVAL).await;
         for ((_, peak), (_, now)) in peaks.iter_mut().zip(ctx.memory()?) {
             *peak = now.max(*peak);
         }

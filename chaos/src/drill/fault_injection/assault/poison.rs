@@ -109,12 +109,12 @@ async fn observe(ctx: Context<'_>, run: &Run, poisoned: &mut Poisoned) -> anyhow
     let (device, ids) = (poisoned.name.clone(), format!("{}poisoned", run.prefix()));
     let operator = Operator { client: ctx.client.clone(), device, ids, timeouts: &TIMEOUTS, pause: Duration::ZERO };
     let watching = async {
-        let look = async || {
+        let check = async || {
             ensure!(quarantined(ctx).await? != before, "no device is in quarantine");
             Ok(begin.elapsed())
         };
         // The check below shows whether any was quarantined.
-        let quarantined_after = until(QUARANTINE_MAX, look).await.unwrap_or(QUARANTINE_MAX);
+        let quarantined_after = until(QUARANTINE_MAX, check).await.unwrap_or(QUARANTINE_MAX);
         (quarantined_after, operator.order(1).await)
     };
     let (first, (quarantined_after, last)) = tokio::join!(operator.order(0), watching);

@@ -138,12 +138,12 @@ impl<'a> Holder<'a> {
     /// Waits until no release is pending, or gives up. A watchdog can hand a pump back long before its gateway confirms.
     pub(super) async fn wait_until_confirmed(&self, holds: &[Hold], wait_max: Duration) {
         let pumps: Vec<_> = holds.iter().map(|hold| hold.pump.clone()).collect();
-        let look = async || {
+        let check = async || {
             let twins = self.client.twins_named(&pumps, Duration::ZERO).await?;
             ensure!(twins.iter().all(|twin| twin.releases.is_empty()), "a release is pending");
             Ok(())
         };
-        drop(until(wait_max, look).await);
+        drop(until(wait_max, check).await);
     }
 
     pub(super) async fn is_release_pending(&self, pump: &DeviceName) -> anyhow::Result<bool> {

@@ -68,11 +68,11 @@ impl ModbusPlants {
 
     /// Returns when the connector has read each pump.
     pub(super) async fn wait_until_polled(&mut self) -> anyhow::Result<()> {
-        let look = async || {
+        let check = async || {
             ensure!(self.pumps.values().all(|pump| pump.offer(ModbusPump::POWER, 0)), "a Modbus pump is not read");
             Ok(())
         };
-        let polled = until(RECOVERY_MAX, look).await;
+        let polled = until(RECOVERY_MAX, check).await;
         self.check_runs()?;
         polled
     }

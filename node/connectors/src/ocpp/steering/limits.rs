@@ -81,10 +81,10 @@ impl Steering<'_> {
     async fn follow_twin(&mut self, outlet: u32, twin: &Twin, is_released: bool) -> Result<(), SteeringError> {
         let link = self.link;
         link.station.state().restore(outlet, twin);
-        let is_first_look = self.followed.insert(outlet);
+        let is_newly_followed = self.followed.insert(outlet);
         let must_claim = link.central.is_shared && link.must_claim(outlet, twin);
         // That keeps other servers from reporting it as offline.
-        let has_come_here = must_claim || (link.central.is_shared && is_first_look);
+        let has_come_here = must_claim || (link.central.is_shared && is_newly_followed);
         if has_come_here || twin.value(OFFLINE) == Some(&true.into()) {
             self.report(outlet, OutletReport { has_returned: true, ..OutletReport::default() }).await?;
         }

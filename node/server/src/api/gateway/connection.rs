@@ -53,7 +53,7 @@ const REFRESH_PAUSE_MAX: Duration = Duration::from_secs(3600);
 /// ... and at most this fraction of the age at which shards forget a stream.
 const REFRESH_PART: u32 = 8;
 /// Between two checks of what is due, such as whether the node is cut off from the others.
-const LOOK_PAUSE_MAX: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL_MAX: Duration = Duration::from_secs(1);
 
 /// A stream while it is connected to this node.
 pub(crate) struct Connection {
@@ -78,7 +78,7 @@ pub(crate) struct Connection {
     /// When to report next to the shards that the stream still exists.
     refresh_at: Instant,
     /// When to check next whether this node can still serve the stream.
-    look_at: Instant,
+    check_at: Instant,
     /// The tick for which readings wait.
     tick_at: Option<Instant>,
     /// When the client was asked to move.
@@ -125,7 +125,7 @@ impl Connection {
             calls: FuturesUnordered::from_iter([pending().boxed()]),
             waiting: None,
             hint_at: Instant::now(),
-            look_at: Instant::now() + LOOK_PAUSE_MAX,
+            check_at: Instant::now() + CHECK_INTERVAL_MAX,
             tick_at: None,
             moving_since: None,
         }
@@ -168,7 +168,7 @@ impl Connection {
             }
         });
         let mut drained = FuturesUnordered::from_iter([lifetime.drain.cancelled()]);
-        let mut alarm = pin!(sleep_until(self.look_at));
+        let mut alarm = pin!(sleep_until(self.check_at));
         let mut is_open = true;
         // While the client is above its limit, nothing is read, and flow control makes it wait.
         let mut reads_at = None;
@@ -187,7 +187,7 @@ impl Connection {
             }
             let waits_until = self.waiting.as_ref().map(|(_, until)| *until);
             let times = [moves_at, waits_until, reads_at, self.tick_at];
-            let wakes_at = times.into_iter().flatten().fold(self.look_at, Instant::min);
+            let wakes_at = times.into_iter().flatten().fold(self.check_at, Instant::min);
             if alarm.deadline() != wakes_at {
                 alarm.as_mut().reset(wakes_at);
             }
@@ -198,7 +198,7 @@ impl Connection {
                     self.respond(connect_response::Message::Moving(StreamMoving {}));
                     Ok(())
                 }
-                () = &mut alarm => match self.look() {
+                () = &mut alarm => match self.run_checks() {
                     Some(shard) => return End::CutOff(shard),
                     None => self.retry_attach(),
                 },
@@ -251,12 +251,12 @@ impl Connection {
 
     /// Does the periodic checks. Returns one of the stream's shards if this node is cut off from the other replicas of
     /// all of them, so that the client can use another node.
-    fn look(&mut self) -> Option<ShardId> {
+    fn run_checks(&mut self) -> Option<ShardId> {
         let now = Instant::now();
-        if self.look_at > now {
+        if self.check_at > now {
             return None;
         }
-        self.look_at = about(LOOK_PAUSE_MAX, &self.city);
+        self.check_at = about(CHECK_INTERVAL_MAX, &self.city);
         if self.refresh_at <= now {
             self.stream.refresh();
             self.refresh_at = refresh_at(&self.city);
@@ -360,7 +360,7 @@ impl Connection {
                             self.hint();
                         }
                         // More devices may follow; the next hint covers them all.
-                        self.hint_at = self.hint_at.min(about(LOOK_PAUSE_MAX, &self.city));
+                        self.hint_at = self.hint_at.min(about(CHECK_INTERVAL_MAX, &self.city));
                     }
                 }
                 Effect::Call { call, shard, request, pause } => self.call(call, shard, request, pause),

@@ -163,7 +163,7 @@ impl<'a> Streets<'a> {
     }
 
     /// Sends a reading of each sensor before each attempt of `look`, until that succeeds.
-    async fn report_until(&mut self, look: impl AsyncFn() -> anyhow::Result<()>) -> anyhow::Result<()> {
+    async fn report_until(&mut self, check: impl AsyncFn() -> anyhow::Result<()>) -> anyhow::Result<()> {
         let attempt = async || {
             self.rounds += 1;
             let observed_us = wall_clock().as_microsecond();
@@ -173,7 +173,7 @@ impl<'a> Streets<'a> {
             self.stream.send((0..).zip(self.attributes.iter().copied()).map(reading).collect()).await?;
             // A stream whose events are not read processes no acknowledgements.
             while self.events.next_now().is_some() {}
-            look().await
+            check().await
         };
         until(CHANGE_MAX, attempt).await
     }
