@@ -41,7 +41,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use crate::check::{ReplicaHash, Violation, Violations};
 use context::{Context, Disk, NODES, Phase, SHARDS, StoreCounts};
 use hosts::Hosts;
-use judge::{Evidence, Replicas, check_clocks, is_time_right, judge, pages};
+use judge::{Evidence, Replicas, check_clocks, is_time_right, pages, verify};
 use nemesis::Nemesis;
 
 const FORMING_MAX: Duration = Duration::from_secs(60);
@@ -125,7 +125,7 @@ fn simulate_on(seed: u64, disk: Disk) -> Outcome {
     let simulated_s = hosts.elapsed.as_secs_f64();
     drop(hosts);
     let mut violations = match &played {
-        Ok(replicas) => judge(&ctx.history.lock(), replicas),
+        Ok(replicas) => verify(&ctx.history.lock(), replicas),
         Err(reason) => broken_off(&ctx, reason),
     };
     violations.require("nemesis", "faults", nemesis.made().values().sum(), 1);

@@ -69,15 +69,15 @@ impl Decider<'_> {
             if has_exchanged && let Some(total) = self.continued_count(&reading) {
                 reading.value = Some(total);
             }
-            let judged = match isolation {
+            let evaluated = match isolation {
                 _ if checks_labels && !self.may_report(rights, reading.device) => Err(Rejection::Forbidden),
                 _ if has_exchanged && self.is_before_exchange(&reading) => Err(Rejection::BeforeExchange),
                 PanicIsolation::NoReading => Err(Rejection::Defect),
-                _ if reading.attribute >= UNCERTAIN_OFFSET => self.judge_uncertain(&reading),
-                PanicIsolation::Fast => self.judge(&reading),
-                PanicIsolation::EachReading => self.judge_guarded(&reading),
+                _ if reading.attribute >= UNCERTAIN_OFFSET => self.evaluate_uncertain(&reading),
+                PanicIsolation::Fast => self.evaluate(&reading),
+                PanicIsolation::EachReading => self.evaluate_guarded(&reading),
             };
-            let outcome = match judged {
+            let outcome = match evaluated {
                 Ok((outcome, valid, mark)) => {
                     if outcome != Outcome::Duplicate {
                         let Reading { device, observed_us, .. } = reading;
@@ -180,7 +180,7 @@ impl Decider<'_> {
             let observed_us = known.map_or(observed_us, |(last_us, _)| observed_us.max(last_us + 1));
             let attribute = attribute.to_message();
             let reading = Reading { device: *device, attribute, observed_us, value: Some(value) };
-            if let Ok((Outcome::Stored, valid, mark)) = self.judge(&reading) {
+            if let Ok((Outcome::Stored, valid, mark)) = self.evaluate(&reading) {
                 accepted.push(*device, valid.attribute, observed_us, valid.value);
                 marks.push(mark.0);
             }
@@ -235,7 +235,7 @@ impl Decider<'_> {
         self.append(message::Fact { fact: Some(fact::Fact::ReadingsReported(reported)), ..message::Fact::default() });
     }
 
-    fn judge<'r>(&mut self, reading: &Reading<'r>) -> Result<(Outcome, Valid<'r>, ReadingMark), Rejection> {
+    fn evaluate<'r>(&mut self, reading: &Reading<'r>) -> Result<(Outcome, Valid<'r>, ReadingMark), Rejection> {
         let (number, slot) = page::place(reading.device.0, recent::PER_PAGE);
         let index = self.scratch.recent.page(number).and_then(|page| page.kind(slot));
         let index = index.ok_or(Rejection::UnknownDevice)?;
@@ -264,16 +264,16 @@ impl Decider<'_> {
         Ok((outcome, valid, mark))
     }
 
-    /// Like `judge_guarded`, for a reading that its gateway calls uncertain. What a rule doubts stays in doubt.
+    /// Like `evaluate_guarded`, for a reading that its gateway calls uncertain. What a rule doubts stays in doubt.
     #[cold]
-    fn judge_uncertain<'r>(&mut self, reading: &Reading<'r>) -> Result<(Outcome, Valid<'r>, ReadingMark), Rejection> {
+    fn evaluate_uncertain<'r>(&mut self, reading: &Reading<'r>) -> Result<(Outcome, Valid<'r>, ReadingMark), Rejection> {
         let reading = Reading { attribute: reading.attribute - UNCERTAIN_OFFSET, ..*reading };
         let attribute = AttributeNumber::from_message(reading.attribute);
         let attribute = attribute.filter(|_| self.catalog.knows(WITHDRAWALS_VERSION));
         let attribute = attribute.ok_or(Rejection::UnknownAttribute)?;
         let trusted = self.trusted_number(reading.device, attribute);
         let was_doubted = self.last_checked(reading.device, attribute).is_some_and(Checked::is_doubted_by_rule);
-        let (outcome, valid, mark) = self.judge_guarded(&reading)?;
+        let (outcome, valid, mark) = self.evaluate_guarded(&reading)?;
         let mark = if was_doubted { mark.doubted() } else { mark.withdrawn() };
         if outcome == Outcome::Stored
             && mark.is_uncertain()
@@ -294,9 +294,9 @@ impl Decider<'_> {
     }
 
     /// Like `judge`, but a panic rejects the reading without side effects.
-    fn judge_guarded<'r>(&mut self, reading: &Reading<'r>) -> Result<(Outcome, Valid<'r>, ReadingMark), Rejection> {
+    fn evaluate_guarded<'r>(&mut self, reading: &Reading<'r>) -> Result<(Outcome, Valid<'r>, ReadingMark), Rejection> {
         let (kinds, touched) = (self.kinds.len(), self.touched.get(&reading.device).cloned());
-        PanicIsolation::EachReading.guarded(|| self.judge(reading)).unwrap_or_else(|_panic| {
+        PanicIsolation::EachReading.guarded(|| self.evaluate(reading)).unwrap_or_else(|_panic| {
             self.kinds.truncate(kinds);
             match touched {
                 Some(touched) => *self.touched.touch(reading.device) = touched,

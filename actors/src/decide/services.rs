@@ -86,7 +86,7 @@ impl Decider<'_> {
             Decider::new(&self.scratch, self.catalog, self.limits, self.now).steer(step, &guard)
         };
         refused.extend(unknown);
-        let complaint = self.judge_refused(step, &mut refused);
+        let complaint = self.classify_refusals(step, &mut refused);
         if has_program {
             self.drop_refused_reasons(step, &refused, &mut reported);
         }
@@ -187,7 +187,7 @@ impl Decider<'_> {
     }
 
     /// Marks refusals that are not the service's error, and returns the rest as text for its twin.
-    fn judge_refused(&self, step: &message::StepService, refused: &mut [message::RefusedPart]) -> String {
+    fn classify_refusals(&self, step: &message::StepService, refused: &mut [message::RefusedPart]) -> String {
         if refused.is_empty() {
             return listed(step.refused_elsewhere.iter().cloned(), step.refused_elsewhere.len());
         }

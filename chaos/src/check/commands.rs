@@ -195,7 +195,7 @@ impl CommandAudit {
         let mut counts = CommandCounts { deliveries: deliveries.commands.len() as u64, ..CommandCounts::default() };
         let known: HashMap<&str, &IssuedCommand> =
             issued.iter().map(|command| (command.name.as_str(), command)).collect();
-        self.judge_arrivals(deliveries, &known);
+        self.check_arrivals(deliveries, &known);
         let deadline_us =
             |delivery: &DeliveredCommand| Some(delivery.known_deadline_us(known.get(delivery.name.as_str())?));
         let effects = self.effects(&deliveries.commands, deadline_us);
@@ -203,7 +203,7 @@ impl CommandAudit {
         let mut seen_through = 0;
         for command in issued {
             counts.issued += 1;
-            self.judge_receipts(command);
+            self.check_receipts(command);
             let logged = self.logged.get(&command.name).copied();
             let effect = effects.get(command.name.as_str());
             match (command.outcome, logged) {
@@ -217,7 +217,7 @@ impl CommandAudit {
                     self.violations.add(Violation::EffectWithoutCommand { command: command.name.clone() });
                 }
                 (IssueOutcome::Accepted | IssueOutcome::Unknown, Some(state)) => {
-                    self.judge_end(command, state, effect);
+                    self.check_end(command, state, effect);
                     counts.accepted += 1;
                     counts.succeeded += u64::from(state == CommandState::Succeeded);
                     counts.expired += u64::from(state == CommandState::Expired);
@@ -236,12 +236,12 @@ impl CommandAudit {
 
     /// Checks what reaches a device, whatever it does with it, because a device without checks of its own relies on
     /// this.
-    fn judge_arrivals(&mut self, deliveries: &Deliveries, known: &HashMap<&str, &IssuedCommand>) {
+    fn check_arrivals(&mut self, deliveries: &Deliveries, known: &HashMap<&str, &IssuedCommand>) {
         let mut epochs = Epochs::default();
         let mut desired = deliveries.desired.iter().peekable();
         for (place, delivery) in deliveries.commands.iter().enumerate() {
             while let Some(earlier) = desired.next_if(|desired| desired.behind <= place) {
-                self.judge_desired(earlier, &mut epochs);
+                self.check_desired(earlier, &mut epochs);
             }
             let DeliveredCommand { name, connection, shard, epoch, arrived_us, held_up_max_us, .. } = delivery;
             if let Some(highest) = epochs.see(*connection, *shard, *epoch) {
@@ -263,10 +263,10 @@ impl CommandAudit {
                 self.violations.add(Violation::DeliveredAfterEnd { command: name.clone(), late_us });
             }
         }
-        desired.for_each(|desired| self.judge_desired(desired, &mut epochs));
+        desired.for_each(|desired| self.check_desired(desired, &mut epochs));
     }
 
-    fn judge_desired(&mut self, desired: &DeliveredDesired, epochs: &mut Epochs) {
+    fn check_desired(&mut self, desired: &DeliveredDesired, epochs: &mut Epochs) {
         let DeliveredDesired { device, connection, shard, epoch, .. } = desired;
         if let Some(highest) = epochs.see(*connection, *shard, *epoch) {
             let (device, epoch) = (device.clone(), *epoch);
@@ -311,7 +311,7 @@ impl CommandAudit {
         effects
     }
 
-    fn judge_receipts(&mut self, command: &IssuedCommand) {
+    fn check_receipts(&mut self, command: &IssuedCommand) {
         let name = || command.name.clone();
         for pair in command.receipts.windows(2) {
             let (last, next) = (pair[0], pair[1]);
@@ -332,7 +332,7 @@ impl CommandAudit {
     }
 
     /// Checks that the command's final state matches the device's action.
-    fn judge_end(&mut self, command: &IssuedCommand, state: CommandState, effect: Option<&Effect>) {
+    fn check_end(&mut self, command: &IssuedCommand, state: CommandState, effect: Option<&Effect>) {
         let deed = effect.map(|effect| effect.deed);
         let fits = match state {
             CommandState::Unspecified | CommandState::Accepted | CommandState::Delivered => {

@@ -78,12 +78,12 @@ mod tests {
 
     #[test]
     fn a_moved_pump_gets_no_outdated_order_and_a_release_only_at_the_end_of_its_hold() {
-        let judged = |orders: &[(u64, Option<f64>)]| check_edge(&[], &pump(orders)).first;
-        let outdated = judged(&[(1, Some(11.0)), (50, Some(10.0)), (104, RELEASE)]);
+        let violations = |orders: &[(u64, Option<f64>)]| check_edge(&[], &pump(orders)).first;
+        let outdated = violations(&[(1, Some(11.0)), (50, Some(10.0)), (104, RELEASE)]);
         assert!(matches!(outdated[..], [Violation::WrongValueDelivered { .. }]));
-        let needless = judged(&[(1, Some(10.0)), (40, RELEASE), (41, Some(10.0)), (104, RELEASE)]);
+        let needless = violations(&[(1, Some(10.0)), (40, RELEASE), (41, Some(10.0)), (104, RELEASE)]);
         assert!(matches!(needless[..], [Violation::ReleasedEarly { .. }]));
-        assert!(matches!(judged(&SOUND[..3])[..], [Violation::NotHandedBack { .. }]));
-        assert!(matches!(judged(&SOUND[3..])[..], [Violation::TooLittleSeen { .. }]));
+        assert!(matches!(violations(&SOUND[..3])[..], [Violation::NotHandedBack { .. }]));
+        assert!(matches!(violations(&SOUND[3..])[..], [Violation::TooLittleSeen { .. }]));
     }
 }

@@ -165,7 +165,7 @@ mod tests {
     }
 
     /// The violations if one device has got these orders, and the cluster could be reached from second 20 on.
-    fn judged(index: usize, got: &[(u64, Option<f64>)], has_gateway_run: bool) -> Vec<Violation> {
+    fn violations(index: usize, got: &[(u64, Option<f64>)], has_gateway_run: bool) -> Vec<Violation> {
         let mut plants = sound();
         plants[index].orders = orders(got);
         check_hand_back(&plants, Duration::from_secs(20), has_gateway_run).first
@@ -173,33 +173,33 @@ mod tests {
 
     #[test]
     fn a_device_must_be_handed_back_in_time_and_stay_so() {
-        assert_eq!(judged(RELEASED, &[(1, HELD), (50, RELEASE)], true), []);
-        assert_eq!(judged(RELEASED, &[(1, HELD), (12, RELEASE), (13, HELD), (14, RELEASE)], true), []);
+        assert_eq!(violations(RELEASED, &[(1, HELD), (50, RELEASE)], true), []);
+        assert_eq!(violations(RELEASED, &[(1, HELD), (12, RELEASE), (13, HELD), (14, RELEASE)], true), []);
         for got in [&[(1, HELD)][..], &[(1, HELD), (51, RELEASE)], &[(1, HELD), (12, RELEASE), (21, HELD)]] {
-            assert!(matches!(judged(RELEASED, got, true)[..], [Violation::NotHandedBack { .. }]), "{got:?}");
+            assert!(matches!(violations(RELEASED, got, true)[..], [Violation::NotHandedBack { .. }]), "{got:?}");
         }
     }
 
     #[test]
     fn a_gateway_that_runs_must_not_wait_for_the_cluster_to_end_an_expired_hold() {
         let late = [(1, HELD), (21, RELEASE)];
-        assert!(matches!(judged(EXPIRED, &late, true)[..], [Violation::NotHandedBack { ending: Ending::Expiry, .. }]));
-        assert_eq!(judged(EXPIRED, &late, false), []);
+        assert!(matches!(violations(EXPIRED, &late, true)[..], [Violation::NotHandedBack { ending: Ending::Expiry, .. }]));
+        assert_eq!(violations(EXPIRED, &late, false), []);
     }
 
     #[test]
     fn no_device_is_released_while_its_hold_lasts_or_without_one() {
-        assert!(matches!(judged(EXPIRED, &[(1, HELD), (9, RELEASE)], true)[..], [Violation::ReleasedEarly { .. }]));
+        assert!(matches!(violations(EXPIRED, &[(1, HELD), (9, RELEASE)], true)[..], [Violation::ReleasedEarly { .. }]));
         let interrupted = [(1, HELD), (15, RELEASE), (21, HELD)];
-        assert!(matches!(judged(ENDLESS, &interrupted, true)[..], [Violation::ReleasedEarly { .. }]));
-        assert!(matches!(judged(UNTOUCHED, &[(21, RELEASE)], true)[..], [Violation::SteeredWithoutHold { .. }]));
+        assert!(matches!(violations(ENDLESS, &interrupted, true)[..], [Violation::ReleasedEarly { .. }]));
+        assert!(matches!(violations(UNTOUCHED, &[(21, RELEASE)], true)[..], [Violation::SteeredWithoutHold { .. }]));
     }
 
     #[test]
     fn a_device_must_get_the_held_value_and_no_other() {
-        assert!(matches!(judged(ENDLESS, &[], true)[..], [Violation::NeverTaken { .. }]));
-        assert!(matches!(judged(RELEASED, &[(12, RELEASE)], true)[..], [Violation::NeverTaken { .. }]));
-        assert!(matches!(judged(ENDLESS, &[(1, HELD), (5, Some(0.0))], true)[..], [Violation::WrongValueDelivered { .. }]));
+        assert!(matches!(violations(ENDLESS, &[], true)[..], [Violation::NeverTaken { .. }]));
+        assert!(matches!(violations(RELEASED, &[(12, RELEASE)], true)[..], [Violation::NeverTaken { .. }]));
+        assert!(matches!(violations(ENDLESS, &[(1, HELD), (5, Some(0.0))], true)[..], [Violation::WrongValueDelivered { .. }]));
     }
 
     #[test]

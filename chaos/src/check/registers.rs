@@ -63,8 +63,8 @@ pub(crate) fn check_registers(histories: &[RegisterHistory], operations_min: u64
         counts.writes += history.applied().count() as u64;
         counts.unknown += history.unknown().count() as u64;
         counts.reads += history.reads.len() as u64;
-        history.judge_order(&mut violations);
-        history.judge_values(&mut violations);
+        history.check_order(&mut violations);
+        history.check_values(&mut violations);
     }
     violations.require("registers", "applied writes", counts.writes, operations_min);
     violations.require("registers", "reads", counts.reads, operations_min);
@@ -84,7 +84,7 @@ impl RegisterHistory {
     }
 
     /// An operation that was answered before another began must precede it in the log.
-    fn judge_order(&self, violations: &mut Violations) {
+    fn check_order(&self, violations: &mut Violations) {
         let writes = self.applied().map(|(position, write)| (write.called_us, write.answered_us, position, true));
         let reads = self.reads.iter().map(|read| (read.called_us, read.answered_us, read.position, false));
         let mut by_call: Vec<_> = writes.chain(reads).collect();
@@ -109,7 +109,7 @@ impl RegisterHistory {
     /// after it.
     ///
     /// A value that was read and then replaced must not return, and each position has only one value.
-    fn judge_values(&self, violations: &mut Violations) {
+    fn check_values(&self, violations: &mut Violations) {
         let mut applied: Vec<(FeedPosition, u64)> =
             self.applied().map(|(position, write)| (position, write.value)).collect();
         applied.sort_unstable();
@@ -177,7 +177,7 @@ mod tests {
         }
     }
 
-    fn judge(history: RegisterHistory) -> Vec<Violation> {
+    fn violations(history: RegisterHistory) -> Vec<Violation> {
         check_registers(&[history], 2).0.first
     }
 
@@ -192,14 +192,14 @@ mod tests {
         let mut stale = history();
         stale.reads[4] = read(240, 8, 2);
         let went_back = Violation::RegisterWentBack { device: "d".to_owned(), at: at(8), before: at(9) };
-        assert_eq!(judge(stale), [went_back]);
+        assert_eq!(violations(stale), [went_back]);
     }
 
     #[test]
     fn a_write_before_what_was_read_is_named() {
         let mut history = history();
         history.writes[2].outcome = WriteOutcome::Applied(at(7));
-        let found = judge(history);
+        let found = violations(history);
         assert!(matches!(found[0], Violation::RegisterWentBack { .. }), "{found:?}");
     }
 
@@ -209,16 +209,16 @@ mod tests {
         history.reads[4].value = Some(1);
         let wrong =
             Violation::RegisterShowsWrongValue { device: "d".to_owned(), at: at(12), shown: Some(1), written: 3 };
-        assert_eq!(judge(history.clone()), [wrong]);
+        assert_eq!(violations(history.clone()), [wrong]);
         history.reads[4].value = None;
-        assert!(matches!(judge(history)[..], [Violation::RegisterShowsWrongValue { shown: None, .. }]));
+        assert!(matches!(violations(history)[..], [Violation::RegisterShowsWrongValue { shown: None, .. }]));
     }
 
     #[test]
     fn an_overwritten_unknown_write_that_comes_back_is_named() {
         let mut history = history();
         history.reads[4].value = Some(2);
-        assert!(matches!(judge(history)[..], [Violation::RegisterShowsWrongValue { shown: Some(2), .. }]));
+        assert!(matches!(violations(history)[..], [Violation::RegisterShowsWrongValue { shown: Some(2), .. }]));
     }
 
     #[test]
@@ -227,43 +227,43 @@ mod tests {
         lost.reads = vec![read(120, 6, 2), read(140, 8, 1), read(220, 9, 3)];
         let wrong =
             Violation::RegisterShowsWrongValue { device: "d".to_owned(), at: at(8), shown: Some(1), written: 2 };
-        assert_eq!(judge(lost.clone()), [wrong]);
+        assert_eq!(violations(lost.clone()), [wrong]);
         // One unknown write overwrites the other, whose value then returns.
         lost.writes.insert(2, write(4, 110, WriteOutcome::Unknown));
         lost.reads = vec![read(120, 6, 2), read(140, 7, 4), read(160, 8, 2), read(220, 9, 3)];
-        assert!(matches!(judge(lost)[..], [Violation::RegisterShowsWrongValue { shown: Some(2), written: 4, .. }]));
+        assert!(matches!(violations(lost)[..], [Violation::RegisterShowsWrongValue { shown: Some(2), written: 4, .. }]));
     }
 
     #[test]
     fn two_values_at_one_position_are_named() {
         let mut torn = history();
         torn.reads = vec![read(120, 6, 1), read(140, 6, 2), read(220, 9, 3)];
-        assert!(matches!(judge(torn)[..], [Violation::RegisterShowsWrongValue { shown: Some(2), written: 1, .. }]));
+        assert!(matches!(violations(torn)[..], [Violation::RegisterShowsWrongValue { shown: Some(2), written: 1, .. }]));
     }
 
     #[test]
     fn an_unknown_write_may_come_late_but_not_before_its_call() {
         let mut late = history();
         late.reads = vec![read(20, 5, 1), read(220, 9, 3), read(240, 12, 2), read(260, 13, 2)];
-        assert_eq!(judge(late), []);
+        assert_eq!(violations(late), []);
         let mut early = history();
         early.reads[0] = read(20, 5, 2);
-        assert!(matches!(judge(early)[..], [Violation::RegisterShowsWrongValue { shown: Some(2), .. }]));
+        assert!(matches!(violations(early)[..], [Violation::RegisterShowsWrongValue { shown: Some(2), .. }]));
     }
 
     #[test]
     fn a_value_that_nobody_wrote_and_one_that_was_refused_are_named() {
         let mut invented = history();
         invented.reads[4].value = Some(77);
-        assert!(matches!(judge(invented)[..], [Violation::RegisterShowsWrongValue { shown: Some(77), .. }]));
+        assert!(matches!(violations(invented)[..], [Violation::RegisterShowsWrongValue { shown: Some(77), .. }]));
         let mut refused = history();
         refused.writes[1].outcome = WriteOutcome::Refused;
-        assert!(matches!(judge(refused)[..], [Violation::RegisterShowsWrongValue { shown: Some(2), .. }]));
+        assert!(matches!(violations(refused)[..], [Violation::RegisterShowsWrongValue { shown: Some(2), .. }]));
     }
 
     #[test]
     fn too_few_operations_are_no_pass() {
         let few = RegisterHistory { reads: vec![read(20, 5, 1)], ..history() };
-        assert!(matches!(judge(few)[..], [Violation::TooLittleSeen { checker: "registers", seen: 1, .. }]));
+        assert!(matches!(violations(few)[..], [Violation::TooLittleSeen { checker: "registers", seen: 1, .. }]));
     }
 }

@@ -61,7 +61,7 @@ pub(super) struct Replicas {
     pub(super) shards: u32,
 }
 
-pub(super) fn judge(history: &History, replicas: &Replicas) -> Violations {
+pub(super) fn verify(history: &History, replicas: &Replicas) -> Violations {
     let mut found = check_clocks(history);
     history.broken.iter().for_each(|what| found.broken(what.clone()));
     found.append(history.moves.conclude());

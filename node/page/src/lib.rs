@@ -167,7 +167,7 @@ impl Page {
     /// Answers a request of a browser or a program. Without a session, a browser can only log in.
     pub async fn answer(&self, request: Request<Body>, peer: IpAddr) -> Response {
         let neighbours = self.links.neighbours();
-        let origin = match origin::judge(request.headers(), request.uri(), &neighbours) {
+        let origin = match origin::validate(request.headers(), request.uri(), &neighbours) {
             Ok(origin) => origin,
             Err(origin::Foreign) if is_for_programs(request.uri().path()) => {
                 return HttpError::from(tonic::Status::permission_denied(FOREIGN_SITE)).into_response();

@@ -26,7 +26,7 @@ pub fn origin_of(address: &str, default_scheme: &str) -> Option<String> {
     (is_only_origin && matches!(url.scheme(), "http" | "https")).then_some(origin)
 }
 
-pub(crate) fn judge(headers: &HeaderMap, uri: &Uri, neighbours: &[Neighbour]) -> Result<Caller, Foreign> {
+pub(crate) fn validate(headers: &HeaderMap, uri: &Uri, neighbours: &[Neighbour]) -> Result<Caller, Foreign> {
     let Some(origin) = headers.get(ORIGIN) else { return Ok(Caller(None)) };
     let host = headers.get(HOST).and_then(|host| host.to_str().ok()).or(uri.authority().map(|it| it.as_str()));
     let text = origin.to_str().unwrap_or_default();

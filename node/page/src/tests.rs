@@ -129,7 +129,7 @@ fn the_page_may_call_its_node_through_a_proxy() {
     let is_allowed = |host: &'static str, site: &'static str| {
         let request = Request::post("/").header(ORIGIN, "https://city.example").header(HOST, host);
         let request = request.header("sec-fetch-site", site).body(()).unwrap();
-        origin::judge(request.headers(), request.uri(), &[]).is_ok()
+        origin::validate(request.headers(), request.uri(), &[]).is_ok()
     };
     assert!(is_allowed("city.example:443", ""));
     assert!(is_allowed("upstream", "same-origin"));
@@ -157,17 +157,17 @@ fn a_session_counts_at_nodes_that_know_the_signer() {
 fn only_pages_of_the_cluster_may_call() {
     let nodes = Arc::new(Two::default());
     let known = links("one", &nodes).neighbours();
-    let judge = |origin: &'static str| {
+    let is_with_credentials = |origin: &'static str| {
         let mut headers = HeaderMap::new();
         headers.insert(HOST, HeaderValue::from_static("two.example:7403"));
         headers.insert(ORIGIN, HeaderValue::from_static(origin));
         let mut allowed = HeaderMap::new();
-        origin::judge(&headers, &"/".parse().unwrap(), &known).ok()?.allow(&mut allowed);
+        origin::validate(&headers, &"/".parse().unwrap(), &known).ok()?.allow(&mut allowed);
         Some(allowed.contains_key("access-control-allow-origin"))
     };
-    assert_eq!(judge("https://two.example:7403"), Some(false));
-    assert_eq!(judge("https://one.example:7403"), Some(true));
-    assert_eq!([judge("https://evil.example"), judge("null")], [None, None]);
+    assert_eq!(is_with_credentials("https://two.example:7403"), Some(false));
+    assert_eq!(is_with_credentials("https://one.example:7403"), Some(true));
+    assert_eq!([is_with_credentials("https://evil.example"), is_with_credentials("null")], [None, None]);
 }
 
 #[test]

@@ -77,7 +77,7 @@ fn desired(epoch: u64, behind: usize) -> DeliveredDesired {
 }
 
 impl History {
-    fn judge(&self) -> Vec<Violation> {
+    fn violations(&self) -> Vec<Violation> {
         self.conclude().0.first
     }
 
@@ -107,18 +107,18 @@ fn a_right_history_passes_and_is_counted() {
 fn an_effect_twice_is_named() {
     let mut history = history();
     history.deliveries[1].deed = Some(Deed::Done);
-    assert_eq!(history.judge(), [Violation::EffectRepeated { command: name("done") }]);
+    assert_eq!(history.violations(), [Violation::EffectRepeated { command: name("done") }]);
 }
 
 #[test]
 fn a_late_effect_is_named_by_whichever_deadline_is_nearer() {
     let mut late = history();
     late.deliveries[0].arrived_us = 6 * SECOND_US + 1_000 + CLOCK_BOUND_US + 1;
-    assert!(matches!(late.judge()[..], [Violation::EffectLate { late_us, .. }] if late_us > CLOCK_BOUND_US));
+    assert!(matches!(late.violations()[..], [Violation::EffectLate { late_us, .. }] if late_us > CLOCK_BOUND_US));
     // A leader whose clock is ten minutes ahead puts a deadline in the delivery that is too late.
     let mut misled = late.clone();
     misled.deliveries[0].deadline_us += 600 * SECOND_US;
-    assert!(matches!(misled.judge()[..], [Violation::EffectLate { .. }]));
+    assert!(matches!(misled.violations()[..], [Violation::EffectLate { .. }]));
 }
 
 #[test]
@@ -126,10 +126,10 @@ fn a_delivery_of_a_deposed_leader_is_named_although_its_device_refuses_it() {
     let mut stale = history();
     stale.deliveries.push(delivered("failed", 2, 3 * SECOND_US, None));
     let command = name("failed");
-    assert_eq!(stale.judge(), [Violation::DeliveredStale { command, shard: 4, epoch: 2, highest: 3 }]);
+    assert_eq!(stale.violations(), [Violation::DeliveredStale { command, shard: 4, epoch: 2, highest: 3 }]);
     // The node of a new connection may not know the latest leader yet.
     stale.deliveries[3].connection = 1;
-    assert_eq!(stale.judge(), []);
+    assert_eq!(stale.violations(), []);
 }
 
 #[test]
@@ -138,18 +138,18 @@ fn a_desired_state_of_a_deposed_leader_is_named_although_its_device_refuses_it()
     // After the last command, which had epoch 3, and before it.
     stale.desired = vec![desired(2, 3)];
     let device = stale.desired[0].device.clone();
-    assert_eq!(stale.judge(), [Violation::DesiredStale { device, shard: 4, epoch: 2, highest: 3 }]);
+    assert_eq!(stale.violations(), [Violation::DesiredStale { device, shard: 4, epoch: 2, highest: 3 }]);
     stale.desired = vec![desired(2, 2)];
-    assert_eq!(stale.judge(), []);
+    assert_eq!(stale.violations(), []);
     stale.desired = vec![desired(4, 2)];
-    assert!(matches!(stale.judge()[..], [Violation::DeliveredStale { epoch: 3, highest: 4, .. }]));
+    assert!(matches!(stale.violations()[..], [Violation::DeliveredStale { epoch: 3, highest: 4, .. }]));
 }
 
 #[test]
 fn a_delivery_of_what_nobody_ordered_is_named_although_its_device_does_nothing() {
     let mut history = history();
     history.deliveries.push(delivered("invented", 3, 2 * SECOND_US, None));
-    assert_eq!(history.judge(), [Violation::DeliveredWithoutCommand { command: name("invented") }]);
+    assert_eq!(history.violations(), [Violation::DeliveredWithoutCommand { command: name("invented") }]);
 }
 
 #[test]
@@ -158,9 +158,9 @@ fn a_delivery_past_its_deadline_is_named_although_its_device_refuses_it() {
     let mut late = history();
     late.issued_mut("failed").receipts.clear();
     late.deliveries.push(delivered("failed", 3, 6 * SECOND_US + late_us, None));
-    assert_eq!(late.judge(), [Violation::DeliveredLate { command: name("failed"), late_us }]);
+    assert_eq!(late.violations(), [Violation::DeliveredLate { command: name("failed"), late_us }]);
     late.deliveries[3].held_up_max_us = 1;
-    assert_eq!(late.judge(), []);
+    assert_eq!(late.violations(), []);
 }
 
 #[test]
@@ -172,7 +172,7 @@ fn a_delivery_after_the_end_of_its_command_is_named() {
     late.issued_mut("failed").receipts[1].seen_us = ended_us;
     late.deliveries.push(delivered("failed", 3, ended_us + late_us, None));
     late.deliveries[3].deadline_us = 61 * SECOND_US;
-    assert_eq!(late.judge(), [Violation::DeliveredAfterEnd { command: name("failed"), late_us }]);
+    assert_eq!(late.violations(), [Violation::DeliveredAfterEnd { command: name("failed"), late_us }]);
 }
 
 #[test]
@@ -181,7 +181,7 @@ fn an_accepted_command_that_is_gone_is_named() {
     history.feed.retain(|(id, _)| *id != "unheard");
     let watched = CommandState::Expired;
     let differs = Violation::ReceiptDiffers { command: name("unheard"), watched, logged: None };
-    assert_eq!(history.judge(), [differs, Violation::CommandLost { command: name("unheard") }]);
+    assert_eq!(history.violations(), [differs, Violation::CommandLost { command: name("unheard") }]);
 }
 
 #[test]
@@ -190,14 +190,14 @@ fn a_command_that_does_not_end_is_named() {
     history.feed.pop();
     history.issued_mut("unheard").receipts.pop();
     let state = CommandState::Accepted;
-    assert_eq!(history.judge(), [Violation::CommandNotEnded { command: name("unheard"), state }]);
+    assert_eq!(history.violations(), [Violation::CommandNotEnded { command: name("unheard"), state }]);
 }
 
 #[test]
 fn a_backward_receipt_is_named() {
     let mut swapped = history();
     swapped.issued_mut("done").receipts.swap(0, 1);
-    assert!(swapped.judge().contains(&Violation::ReceiptWentBack {
+    assert!(swapped.violations().contains(&Violation::ReceiptWentBack {
         command: name("done"),
         last: CommandState::Delivered,
         next: CommandState::Accepted
@@ -205,11 +205,11 @@ fn a_backward_receipt_is_named() {
     let mut still = history();
     let receipts = &mut still.issued_mut("done").receipts;
     receipts[2].position = receipts[1].position;
-    assert!(matches!(still.judge()[..], [Violation::ReceiptWentBack { .. }]));
+    assert!(matches!(still.violations()[..], [Violation::ReceiptWentBack { .. }]));
     let mut reopened = history();
     reopened.feed.push(("failed", CommandState::Succeeded));
-    let judged = reopened.judge();
-    assert!(matches!(judged[0], Violation::CommandOutOfOrder { last: Some(CommandState::Failed), .. }), "{judged:?}");
+    let found = reopened.violations();
+    assert!(matches!(found[0], Violation::CommandOutOfOrder { last: Some(CommandState::Failed), .. }), "{found:?}");
 }
 
 #[test]
@@ -217,7 +217,7 @@ fn a_receipt_without_its_effect_is_named() {
     let mut history = history();
     history.deliveries[0].deed = None;
     let state = CommandState::Succeeded;
-    assert_eq!(history.judge()[0], Violation::ReceiptWithoutEffect { command: name("done"), state });
+    assert_eq!(history.violations()[0], Violation::ReceiptWithoutEffect { command: name("done"), state });
 }
 
 #[test]
@@ -225,36 +225,36 @@ fn a_delivery_of_a_deposed_leader_that_is_obeyed_is_named() {
     let mut history = history();
     (history.deliveries[2].connection, history.deliveries[2].epoch) = (1, 1);
     let stale = Violation::StaleDeliveryObeyed { command: name("failed"), shard: 4, epoch: 1, highest: 2 };
-    assert_eq!(history.judge(), [stale]);
+    assert_eq!(history.violations(), [stale]);
 }
 
 #[test]
 fn a_command_that_expires_before_its_time_is_named() {
     let mut history = history();
     history.issued_mut("unheard").receipts[1].seen_us = 2 * SECOND_US;
-    assert_eq!(history.judge(), [Violation::ExpiredEarly { command: name("unheard"), early_us: 4 * SECOND_US }]);
+    assert_eq!(history.violations(), [Violation::ExpiredEarly { command: name("unheard"), early_us: 4 * SECOND_US }]);
 }
 
 #[test]
 fn what_was_refused_must_not_be_there() {
     let mut history = history();
     history.issued_mut("done").outcome = IssueOutcome::Refused;
-    assert!(history.judge().contains(&Violation::RefusedCommandApplied { command: name("done") }));
+    assert!(history.violations().contains(&Violation::RefusedCommandApplied { command: name("done") }));
 }
 
 #[test]
 fn an_unknown_outcome_is_either_there_or_without_effect() {
     let mut there = history();
     there.issued_mut("done").outcome = IssueOutcome::Unknown;
-    assert_eq!(there.judge(), []);
+    assert_eq!(there.violations(), []);
     let mut absent = there.clone();
     absent.feed.retain(|(id, _)| *id != "done");
     absent.issued_mut("done").receipts.clear();
-    assert_eq!(absent.judge()[0], Violation::EffectWithoutCommand { command: name("done") });
+    assert_eq!(absent.violations()[0], Violation::EffectWithoutCommand { command: name("done") });
     let mut never = absent.clone();
     never.deliveries.retain(|delivery| delivery.name != name("done"));
     never.desired.clear();
-    assert!(matches!(never.judge()[..], [Violation::TooLittleSeen { seen: 1, expected: 2, .. }]));
+    assert!(matches!(never.violations()[..], [Violation::TooLittleSeen { seen: 1, expected: 2, .. }]));
 }
 
 #[test]
@@ -263,7 +263,7 @@ fn an_effect_that_nobody_ordered_is_named() {
     history.deliveries.push(delivered("invented", 3, 2 * SECOND_US, Some(Deed::Done)));
     let command = name("invented");
     let delivered = Violation::DeliveredWithoutCommand { command: command.clone() };
-    assert_eq!(history.judge(), [delivered, Violation::EffectWithoutCommand { command }]);
+    assert_eq!(history.violations(), [delivered, Violation::EffectWithoutCommand { command }]);
 }
 
 #[test]

@@ -46,13 +46,13 @@ async fn unharmed(
 ) -> anyhow::Result<FaultOutcome> {
     let before = ctx.cluster().nodes()?;
     let mut outcome = assault.await?;
-    ctx.judge_unharmed(&before, &mut outcome.violations)?;
+    ctx.check_unharmed(&before, &mut outcome.violations)?;
     Ok(outcome)
 }
 
 impl Context<'_> {
     /// Checks that none of the processes `before` has ended or was restarted.
-    pub(super) fn judge_unharmed(self, before: &[NodeProcess], violations: &mut Violations) -> anyhow::Result<()> {
+    pub(super) fn check_unharmed(self, before: &[NodeProcess], violations: &mut Violations) -> anyhow::Result<()> {
         let now = self.cluster().nodes()?;
         for node in before.iter().filter(|node| !now.contains(node) || !node.exists()) {
             violations.disturbed(format!("process {} of node {} has ended", node.pid, node.id));
@@ -67,7 +67,7 @@ impl Context<'_> {
     }
 
     /// Checks that every shard has the same leader and term as `before`.
-    async fn judge_same_leaders(self, before: &Leaderships, violations: &mut Violations) -> anyhow::Result<()> {
+    async fn check_same_leaders(self, before: &Leaderships, violations: &mut Violations) -> anyhow::Result<()> {
         for (shard, now) in self.health.leaderships().await? {
             let before = before.get(&shard);
             if before != Some(&now) {

@@ -53,7 +53,7 @@ impl Fault for DamagedDisk {
             } else {
                 injection.ctx.health.wait_until_whole(RECOVERY_MAX).await?;
                 injection.ctx.health.wait_until_in_step(RECOVERY_MAX).await?;
-                injection.ctx.judge_unharmed(&[successor], &mut outcome.violations)?;
+                injection.ctx.check_unharmed(&[successor], &mut outcome.violations)?;
             }
         }
         Ok(outcome)

@@ -28,7 +28,7 @@ impl Fault for Double {
         for node in &injection.struck {
             injection.double(node, &mut outcome).await?;
         }
-        injection.ctx.judge_unharmed(&before, &mut outcome.violations)?;
+        injection.ctx.check_unharmed(&before, &mut outcome.violations)?;
         Ok(outcome)
     }
 }

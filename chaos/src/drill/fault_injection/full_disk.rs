@@ -68,7 +68,7 @@ impl FaultInjection<'_> {
         if self.filler(node).has_ballast() {
             outcome.violations.broken(format!("node {} kept its ballast on a disk without room", node.id));
         }
-        self.ctx.judge_unharmed(&[successor], &mut outcome.violations)?;
+        self.ctx.check_unharmed(&[successor], &mut outcome.violations)?;
         Ok(outcome)
     }
 

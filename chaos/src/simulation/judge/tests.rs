@@ -135,7 +135,7 @@ fn sound() -> (History, Replicas) {
 fn found(change: impl FnOnce(&mut History, &mut Replicas)) -> Vec<Violation> {
     let (mut history, mut replicas) = sound();
     change(&mut history, &mut replicas);
-    let found = judge(&history, &replicas).first.into_iter();
+    let found = verify(&history, &replicas).first.into_iter();
     found.filter(|one| !matches!(one, Violation::TooLittleSeen { what: "accepted commands", .. })).collect()
 }
 

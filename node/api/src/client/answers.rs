@@ -68,7 +68,7 @@ impl<T> Answers<T> {
     /// Drops the stream and waits until it is time to open it again. Returns the error if it is time to give up.
     pub(super) async fn fail(&mut self, error: ApiError) -> Result<(), ApiError> {
         if let Some((id, _)) = self.stream.take() {
-            self.client.judge(id, &error);
+            self.client.note_error(id, &error);
             // A quiet stream receives nothing even when all is well, so its age counts. Other errors do not: a node may
             // take a while to report that it cannot serve the stream.
             if matches!(error.reason(), None | Some(ErrorReason::Draining | ErrorReason::Stopping)) {

@@ -144,7 +144,7 @@ impl Client {
             Err(_elapsed) => self.silent(id, attempt_timeout),
         };
         span.fail(trace::error_type(&error));
-        self.judge(id, &error);
+        self.note_error(id, &error);
         self.unlearn(district, &error);
         Err(error)
     }
@@ -165,7 +165,7 @@ impl Client {
     }
 
     /// Avoids a node for a while if the error may be caused by it.
-    pub(crate) fn judge(&self, id: EndpointId, error: &ApiError) {
+    pub(crate) fn note_error(&self, id: EndpointId, error: &ApiError) {
         self.note_refusal(error);
         if error.is_about_node() {
             self.leave(id);

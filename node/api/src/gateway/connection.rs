@@ -55,7 +55,7 @@ impl Connection {
         };
         match &opened {
             Ok(_) => client.endpoints().succeeded(id),
-            Err(error) => client.judge(id, error),
+            Err(error) => client.note_error(id, error),
         }
         opened
     }

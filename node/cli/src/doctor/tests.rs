@@ -170,7 +170,7 @@ fn each_problem_in_the_status_is_reported_once() {
 }
 
 #[test]
-fn a_complaint_is_judged_by_its_code_and_not_by_its_words() {
+fn a_complaint_is_classified_by_its_code_and_not_by_its_words() {
     let complaining = |complaint: &str, code: &str| {
         faults(|facts| {
             facts.status.nodes[0].complaints = vec![complaint.to_owned()];

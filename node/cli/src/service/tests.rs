@@ -189,7 +189,7 @@ fn each_fault_of_a_sensor_is_named() {
 }
 
 #[test]
-fn a_replay_is_judged_by_its_own_time_and_a_silent_district_by_the_clock() {
+fn a_replay_is_evaluated_by_its_own_time_and_a_silent_district_by_the_clock() {
     let replayed = |name, level, age_s| tank(name, level, 400 * DAY_S + age_s, Quality::Stale);
     let (text, json) = check_works([replayed("works/a", 50.0, 0), replayed("works/b", 50.0, 600)]);
     assert_eq!(json["ready"], true, "{text}");

@@ -112,7 +112,7 @@ impl LoadArgs {
         while let Some(rate) = search.next().filter(|_| !stop.is_cancelled()) {
             let name = format!("trial {}: {rate:.0} readings/s", study.phases.len() + 1);
             let report = self.phase(client, study, name, rate, TRIAL, TRIAL_WARM_UP, stop).await?;
-            search.tried(self.judge(&report, bound)?);
+            search.tried(self.evaluate(&report, bound)?);
         }
         let mut found = None;
         for _ in 0..CONFIRMATIONS_MAX {
@@ -120,7 +120,7 @@ impl LoadArgs {
             let name = format!("{} s at {rate:.0} readings/s", self.duration.as_secs_f64());
             let warm_up = self.warm_up.max(TRIAL_WARM_UP).min(self.duration / 2);
             let report = self.phase(client, study, name, rate, self.duration, warm_up, stop).await?;
-            if self.judge(&report, bound)? && !stop.is_cancelled() {
+            if self.evaluate(&report, bound)? && !stop.is_cancelled() {
                 found = Some(rate);
                 break;
             }
@@ -182,7 +182,7 @@ impl LoadArgs {
     }
 
     /// Prints and returns whether a trial has kept the bound.
-    fn judge(&self, report: &LoadReport, p99_ms_bound: f64) -> anyhow::Result<bool> {
+    fn evaluate(&self, report: &LoadReport, p99_ms_bound: f64) -> anyhow::Result<bool> {
         let LoadReport { asked_per_s, rate_per_s, is_rate_reached, latency, .. } = *report;
         let is_complete = report.errors == 0 && report.unanswered == 0 && report.rejected == 0;
         let is_kept = is_rate_reached && is_complete && latency.p99_ms <= p99_ms_bound;

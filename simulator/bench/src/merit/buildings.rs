@@ -63,21 +63,21 @@ struct Outcome {
 impl BuildingsPlan {
     /// Plays the days into the cluster of `client`.
     pub async fn run(&self, client: &Client, log: &mut impl FnMut(&str)) -> anyhow::Result<Merit> {
-        let judged = midnight(self.from)..midnight(self.from).checked_add(DAY * self.days).unwrap_or(Timestamp::MAX);
-        if judged.end > wall_clock() {
+        let evaluated = midnight(self.from)..midnight(self.from).checked_add(DAY * self.days).unwrap_or(Timestamp::MAX);
+        if evaluated.end > wall_clock() {
             bail!(MeritError::DayNotOver { day: self.from.saturating_add(DAY * (self.days - 1)) });
         }
-        let learnt = Box::pin(self.play(client, Hours::Learnt, &judged, log)).await?;
-        let entered = Box::pin(self.play(client, Hours::Entered, &judged, log)).await?;
+        let learnt = Box::pin(self.play(client, Hours::Learnt, &evaluated, log)).await?;
+        let entered = Box::pin(self.play(client, Hours::Entered, &evaluated, log)).await?;
 
         // The first of the two weeks before the judged days is the same for all fixed hours.
-        let mut world = self.world(&judged);
-        let settling = world.start()..judged.start - DAY * 7;
+        let mut world = self.world(&evaluated);
+        let settling = world.start()..evaluated.start - DAY * 7;
         BASELINE_OF_GAIN.drive(&mut world, settling.clone());
         let play = |hours: FixedHours| {
             let mut world = world.clone();
-            hours.drive(&mut world, settling.end..judged.start);
-            hours.drive(&mut world, judged.clone())
+            hours.drive(&mut world, settling.end..evaluated.start);
+            hours.drive(&mut world, evaluated.clone())
         };
         let allowed = discomfort(learnt.metrics).max(discomfort(entered.metrics)).max(DISCOMFORT_PERCENT);
         let (FixedHours { lead_h, setback_c, air_percent }, fixed) = FixedHours::tuned(play, allowed, log);
@@ -103,8 +103,8 @@ impl BuildingsPlan {
     }
 
     /// In new districts.
-    fn world(&self, judged: &Range<Timestamp>) -> World {
-        let start = judged.start - DAY * 14;
+    fn world(&self, evaluated: &Range<Timestamp>) -> World {
+        let start = evaluated.start - DAY * 14;
         town(&city(Preset::Village, self.seed), &KINDS, start, [start; 2])
     }
 
@@ -112,10 +112,10 @@ impl BuildingsPlan {
         &self,
         client: &Client,
         hours: Hours,
-        judged: &Range<Timestamp>,
+        evaluated: &Range<Timestamp>,
         log: &mut impl FnMut(&str),
     ) -> anyhow::Result<Outcome> {
-        let mut world = self.world(judged);
+        let mut world = self.world(evaluated);
         if hours == Hours::Entered {
             for building in world.devices_of(SimulatedKind::Building) {
                 world.inject(building, Signal::BuildingPeopleOccupancy, Fault::Silent, world.start());
@@ -123,11 +123,11 @@ impl BuildingsPlan {
         }
         let mut steps = LockStep::begin(client, world, &[(SERVICE, SimulatedKind::Building)], "automatic").await?;
         commission(client, &mut steps, hours).await?;
-        steps.play(judged.start - DAY * 7, HOUR * 6, log).await?;
+        steps.play(evaluated.start - DAY * 7, HOUR * 6, log).await?;
         steps.watch_releases(&[Signal::BuildingTemperatureSetpoint, Signal::BuildingAirFlow]).await?;
-        steps.play(judged.start, STEP * 2, log).await?.take_utility_metrics();
+        steps.play(evaluated.start, STEP * 2, log).await?.take_utility_metrics();
         let before_kwh = gain_kwh(&steps).await?;
-        let metrics = steps.play(judged.end, STEP, log).await?.take_utility_metrics();
+        let metrics = steps.play(evaluated.end, STEP, log).await?.take_utility_metrics();
         let gain_kwh = gain_kwh(&steps).await? - before_kwh;
         steps.end().await?;
         Ok(Outcome { metrics, gain_kwh })

@@ -166,15 +166,15 @@ impl Plant {
         let releases = steps.releases();
         steps.end().await?;
         let detected_within = case.and_then(|case| case.detected_within);
-        let judged_from = onset + detected_within.unwrap_or_default();
+        let evaluated_from = onset + detected_within.unwrap_or_default();
         let row = Row {
             fault: case.map(|case| case.name),
             detected_within,
             naming: Naming::default(),
             releases,
             undecided_steps,
-            kvarter: samples.sums_after(judged_from),
-            local: local.sums_after(judged_from),
+            kvarter: samples.sums_after(evaluated_from),
+            local: local.sums_after(evaluated_from),
         };
         Ok((row, collected))
     }

@@ -142,9 +142,9 @@ impl WastePlan {
 
     /// From the metrics of each morning.
     fn score(&self, mornings: &[FleetMetrics]) -> Score {
-        let judged = &mornings[LEARNING_DAYS as usize..];
+        let evaluated = &mornings[LEARNING_DAYS as usize..];
         let mean =
-            |of: fn(FleetMetrics) -> f64| (of(judged[self.days as usize]) - of(judged[0])) / f64::from(self.days);
+            |of: fn(FleetMetrics) -> f64| (of(evaluated[self.days as usize]) - of(evaluated[0])) / f64::from(self.days);
         Score {
             km: mean(|sum| sum.driven_km),
             overflow_h: mean(|sum| sum.overflow_h.into()),

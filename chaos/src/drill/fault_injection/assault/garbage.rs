@@ -97,12 +97,12 @@ async fn throw(ctx: Context<'_>) -> anyhow::Result<FaultOutcome> {
         answers.extend(readings::send(ctx.client, &node.api_address).await?);
 
         outcome.acts += answers.len() as u64;
-        judge(node.id, answers, &mut outcome.violations);
+        check_answers(node.id, answers, &mut outcome.violations);
     }
     Ok(outcome)
 }
 
-fn judge(node: u64, answers: Vec<Answer>, violations: &mut Violations) {
+fn check_answers(node: u64, answers: Vec<Answer>, violations: &mut Violations) {
     for Answer { what, wrong } in answers {
         if let Some(answer) = wrong {
             violations.broken(format!("node {node} did not refuse {what}: {answer}"));
@@ -220,13 +220,13 @@ mod tests {
         let stranger = stranger(&own).unwrap();
         let (address, serving) = port(&own).await;
         welcome(&address, &own).await.unwrap();
-        let judge = async |tls: &TlsIdentity| Answer::of_greeting("x", hello(&address, tls).await).wrong;
-        assert_eq!([judge(&stranger).await, judge(&anonymous(&own)).await], [None, None]);
-        assert_eq!(judge(&own).await.as_deref(), Some("let in, and answered"));
+        let wrong_answer = async |tls: &TlsIdentity| Answer::of_greeting("x", hello(&address, tls).await).wrong;
+        assert_eq!([wrong_answer(&stranger).await, wrong_answer(&anonymous(&own)).await], [None, None]);
+        assert_eq!(wrong_answer(&own).await.as_deref(), Some("let in, and answered"));
 
         let misfit = TlsIdentity { key_pem: b"no key".to_vec(), ..own.clone() };
         let distrustful = TlsIdentity { ca_pem: stranger.certificate_pem.clone(), ..stranger };
-        let unmade = [judge(&misfit).await, judge(&distrustful).await];
+        let unmade = [wrong_answer(&misfit).await, wrong_answer(&distrustful).await];
         drop(serving);
         // It keeps its port, and does not listen.
         let closed = TcpSocket::new_v4().unwrap();
@@ -243,7 +243,7 @@ mod tests {
     fn what_was_let_in_is_named() {
         let mut violations = Violations::default();
         let answers = vec![Answer::of_status("no certificate", Ok(()), &[]), Answer { what: "y", wrong: None }];
-        judge(2, answers, &mut violations);
+        check_answers(2, answers, &mut violations);
         let messages: Vec<_> = violations.first.iter().map(ToString::to_string).collect();
         assert_eq!(messages, ["node 2 did not refuse no certificate: accepted"]);
     }

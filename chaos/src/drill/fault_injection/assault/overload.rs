@@ -115,7 +115,7 @@ async fn flood(ctx: Context<'_>, factor: u32) -> anyhow::Result<FaultOutcome> {
             violations.broken(format!("node {node} needed {growth_bytes} bytes more"));
         }
     }
-    ctx.judge_same_leaders(&leaders, violations).await?;
+    ctx.check_same_leaders(&leaders, violations).await?;
     outcome.metrics = [
         ("times as much", f64::from(factor)),
         ("found readings/s", capacity),

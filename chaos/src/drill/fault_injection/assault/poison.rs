@@ -26,7 +26,7 @@ use crate::drill::fault_injection::{Fault, FaultInjection};
 use crate::drill::health::until;
 use crate::drill::steering::{Manner, Operator, Run, Steering};
 use crate::stage::POISON_NUMBER;
-use neighbours::{Sensors, judge_waits};
+use neighbours::{Sensors, check_waits};
 pub(crate) use supervision::Panics;
 
 const DISTRICT: &str = "districts/poison";
@@ -74,13 +74,13 @@ async fn administer(ctx: Context<'_>) -> anyhow::Result<FaultOutcome> {
     // The next leader runs the device's code again.
     poisoned.report(WHOLESOME).await?;
     poisoned.check_undelivered(&mut violations);
-    ctx.judge_same_leaders(&leaders, &mut violations).await?;
+    ctx.check_same_leaders(&leaders, &mut violations).await?;
 
-    judge_ends(&history.issued, CommandState::Succeeded, &mut violations);
+    check_ends(&history.issued, CommandState::Succeeded, &mut violations);
     let mut outcome = FaultOutcome { ledgers: vec![sensors.ledger], violations, ..FaultOutcome::default() };
     let ends = history.issued.iter().filter_map(|command| Some((command.called_us, command.receipts.last()?.seen_us)));
-    let readings = judge_waits("readings", &sensors.answered, poisoned_us, &mut outcome);
-    let commands = judge_waits("commands", &ends.collect::<Vec<_>>(), poisoned_us, &mut outcome);
+    let readings = check_waits("readings", &sensors.answered, poisoned_us, &mut outcome);
+    let commands = check_waits("commands", &ends.collect::<Vec<_>>(), poisoned_us, &mut outcome);
     outcome.metrics = [
         ("quarantined after s", quarantined_after.as_secs_f64()),
         ("neighbours' readings p99 ms before", readings[0]),
@@ -105,7 +105,7 @@ async fn observe(ctx: Context<'_>, run: &Run, poisoned: &mut Poisoned) -> anyhow
     let (poisoned_us, begin) = (wall_clock().as_microsecond(), Instant::now());
     poisoned.report(POISON_NUMBER).await?;
     let mut violations = Violations::default();
-    poisoned.judge_stored(ctx.client, &mut violations).await?;
+    poisoned.check_stored(ctx.client, &mut violations).await?;
     let (device, ids) = (poisoned.name.clone(), format!("{}poisoned", run.prefix()));
     let operator = Operator { client: ctx.client.clone(), device, ids, timeouts: &TIMEOUTS, pause: Duration::ZERO };
     let watching = async {
@@ -124,7 +124,7 @@ async fn observe(ctx: Context<'_>, run: &Run, poisoned: &mut Poisoned) -> anyhow
         violations.broken(format!("in quarantine are {found:?}, and not {} alone", poisoned.name));
     }
     // Commands of a device whose code fails expire without blocking others.
-    judge_ends(&[first, last], CommandState::Expired, &mut violations);
+    check_ends(&[first, last], CommandState::Expired, &mut violations);
     Ok(Observed { poisoned_us, quarantined_after, violations })
 }
 
@@ -137,7 +137,7 @@ async fn quarantined(ctx: Context<'_>) -> anyhow::Result<BTreeSet<String>> {
     Ok(devices)
 }
 
-fn judge_ends(commands: &[IssuedCommand], expected: CommandState, violations: &mut Violations) {
+fn check_ends(commands: &[IssuedCommand], expected: CommandState, violations: &mut Violations) {
     for IssuedCommand { name, receipts, .. } in commands {
         let end = receipts.last().map(|receipt| receipt.state);
         if end != Some(expected) {
@@ -193,7 +193,7 @@ impl Poisoned {
     }
 
     /// A poisoned reading is acknowledged, so it must be stored.
-    async fn judge_stored(&self, client: &Client, violations: &mut Violations) -> anyhow::Result<()> {
+    async fn check_stored(&self, client: &Client, violations: &mut Violations) -> anyhow::Result<()> {
         let twin = client.twin(&self.name, Duration::ZERO).await?.twin.unwrap_or_default();
         let reported = twin.reported.iter().find(|reported| reported.attribute == ATTRIBUTE);
         let shown = reported.and_then(|reported| reported.value.as_ref()?.kind.clone());

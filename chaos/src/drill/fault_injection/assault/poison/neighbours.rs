@@ -75,7 +75,7 @@ impl Sensors {
 
 /// Compares the waits for answers before and after the poison, from the times of requests and answers. Returns the 99th
 /// percentiles in milliseconds.
-pub(super) fn judge_waits(
+pub(super) fn check_waits(
     what: &str,
     answered: &[(i64, i64)],
     poisoned_us: i64,
@@ -104,24 +104,24 @@ pub(super) fn judge_waits(
 mod tests {
     use super::*;
 
-    fn judge(before_ms: i64, during_ms: i64, count: i64) -> FaultOutcome {
+    fn check(before_ms: i64, during_ms: i64, count: i64) -> FaultOutcome {
         let answered = (0..count).flat_map(|number| [(number, before_ms), (1_000 + number, during_ms)]);
         let answered: Vec<_> = answered.map(|(begun_us, ms)| (begun_us, begun_us + ms * 1_000)).collect();
         let mut outcome = FaultOutcome::default();
-        judge_waits("readings", &answered, 1_000, &mut outcome);
+        check_waits("readings", &answered, 1_000, &mut outcome);
         outcome
     }
 
     #[test]
     fn neighbours_that_wait_longer_than_noise_explains_are_noticed() {
-        assert_eq!(judge(10, 39, 200).violations.count, 0);
-        let slower = judge(10, 45, 200);
+        assert_eq!(check(10, 39, 200).violations.count, 0);
+        let slower = check(10, 45, 200);
         assert!(slower.violations.first[0].to_string().contains("p99 of readings"));
         assert_eq!((slower.violations.count, slower.acts), (1, 400));
     }
 
     #[test]
     fn few_neighbours_are_no_evidence() {
-        assert_eq!(judge(10, 10, 99).violations.count, 2);
+        assert_eq!(check(10, 10, 99).violations.count, 2);
     }
 }

@@ -18,7 +18,7 @@ use kvarter_api::{Client, DeviceName, GatewayEvents, GatewayOptions, GatewayStre
 use kvarter_simulator::{open_attached, register, wall_clock};
 use tokio::time::Instant;
 
-use super::{FaultOutcome, Context, DISTRICT, Poisoned, WHOLESOME, judge_ends, observe, unharmed};
+use super::{FaultOutcome, Context, DISTRICT, Poisoned, WHOLESOME, check_ends, observe, unharmed};
 use crate::drill::device;
 use crate::drill::fault_injection::{Fault, FaultInjection};
 use crate::drill::health::until;
@@ -73,9 +73,9 @@ async fn administer(ctx: Context<'_>) -> anyhow::Result<FaultOutcome> {
     if let Some(failure) = history.failure {
         bail!("the stream of the neighbours' buildings ended: {failure}");
     }
-    judge_ends(&history.issued, CommandState::Succeeded, violations);
+    check_ends(&history.issued, CommandState::Succeeded, violations);
     violations.require("strikes", "commands to neighbours", history.issued.len() as u64, 100);
-    ctx.judge_same_leaders(&leaders, violations).await?;
+    ctx.check_same_leaders(&leaders, violations).await?;
     outcome.acts = history.issued.len() as u64;
     outcome.metrics.insert("device quarantined after s", observed.quarantined_after.as_secs_f64());
     Ok(outcome)
