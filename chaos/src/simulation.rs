@@ -4,7 +4,7 @@
 //! Start at [`simulate`]. The nodes run `cluster`, `actors`, and the server's gateway sessions and history as in
 //! production, each as a `process` on one of the `hosts`. Only the interfaces to the outside differ: `ports`, `network`,
 //! and the cluster's own disk in memory. Gateways with lamps (`gateway`) and people (`desk`) use the city while
-//! `nemesis` causes faults. Then all faults are undone, and every shard must serve at every node. `judge` compares the
+//! `nemesis` causes faults. Then all faults are undone, and every shard must serve at every node. `verification` compares the
 //! clients' records (`history`) with the feeds, and with each node's files of history (`history_files`).
 //!
 //! The same seed produces the same trace. Some clusters first live through a `past`. Checkpoints are written and logs
@@ -17,7 +17,7 @@ mod desk;
 mod gateway;
 mod history;
 mod hosts;
-mod judge;
+mod verification;
 mod movers;
 mod nemesis;
 mod network;
@@ -41,7 +41,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use crate::check::{ReplicaHash, Violation, Violations};
 use context::{Context, Disk, NODES, Phase, SHARDS, StoreCounts};
 use hosts::Hosts;
-use judge::{Evidence, Replicas, check_clocks, is_time_right, pages, verify};
+use verification::{Evidence, Replicas, check_clocks, is_time_right, pages, verify};
 use nemesis::Nemesis;
 
 const FORMING_MAX: Duration = Duration::from_secs(60);

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use kvarter_actors::message::Facts;
 use kvarter_api::v1::ReadingTotals;
 
-use super::judge::MoveAudit;
+use super::verification::MoveAudit;
 use crate::check::{IssuedCommand, RegisterHistory};
 
 /// What identifies a reading.
