@@ -128,12 +128,12 @@ impl RegisterHistory {
                 overwritten.extend(read.value);
                 continue;
             };
-            let is_news = last_read.replace(read.position) != Some(read.position);
+            let is_new_position = last_read.replace(read.position) != Some(read.position);
             if read.value == Some(written) {
                 continue;
             }
             let came_late = |value: &u64| {
-                is_news
+                is_new_position
                     && !overwritten.contains(value)
                     && self.unknown().any(|write| write.value == *value && write.called_us < read.answered_us)
             };

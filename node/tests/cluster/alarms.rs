@@ -24,9 +24,9 @@ async fn receive(listener: TcpListener, received: Arc<Mutex<Vec<String>>>) {
     answer(&listener, |_, _| Ok("503 Busy")).await.unwrap();
     let take = |_head: &str, body: &[u8]| {
         let notice: Json = serde_json::from_slice(body).unwrap();
-        let news = notice["news"].as_array().unwrap().iter();
+        let changes = notice["news"].as_array().unwrap().iter();
         let words =
-            news.map(|one| format!("{} {}", one["event"].as_str().unwrap(), one["alarm"]["source"].as_str().unwrap()));
+            changes.map(|one| format!("{} {}", one["event"].as_str().unwrap(), one["alarm"]["source"].as_str().unwrap()));
         // The machine of the test may have a full disk, which is told, too.
         received.lock().unwrap().extend(words.filter(|words| words.ends_with("yard/boiler")));
         Ok("200 OK")

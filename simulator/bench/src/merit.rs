@@ -57,7 +57,7 @@ const CITY: &str = "city";
 const DAY: SignedDuration = SignedDuration::from_hours(24);
 const LANES: u32 = 3;
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
-const NEWS_INTERVAL: Duration = Duration::from_secs(10);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug)]
 pub struct Merit {
@@ -152,7 +152,7 @@ impl Scene {
             } else if at == from && turn == Turn::With {
                 set(client, service, &districts, &[mode("automatic")]).await?;
             }
-            if logged_at.elapsed() >= NEWS_INTERVAL {
+            if logged_at.elapsed() >= PROGRESS_INTERVAL {
                 logged_at = Instant::now();
                 let how = if steers { "controls" } else { "observes" };
                 log(&format!("{service} {how}, {at}: {} commands", play.orders()));

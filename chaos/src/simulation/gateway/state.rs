@@ -48,7 +48,7 @@ struct Lamp {
     /// The highest epoch in a delivery; deliveries with a lower one are refused.
     epoch: u64,
     /// Changed attributes that it still has to report.
-    news: BTreeMap<u32, f64>,
+    unreported: BTreeMap<u32, f64>,
     /// Commands that it still has to acknowledge.
     done: Vec<String>,
 }
@@ -63,7 +63,7 @@ impl Gateway {
         let history = ctx.history.lock();
         let mut sent = history.batches.get(&self.number).into_iter().flatten().flatten();
         sent.all(|reading| reading.is_acknowledged)
-            && self.lamps.iter().all(|lamp| lamp.news.is_empty() && lamp.done.is_empty())
+            && self.lamps.iter().all(|lamp| lamp.unreported.is_empty() && lamp.done.is_empty())
     }
 
     pub(super) fn has_lamps(&self) -> bool {
@@ -109,9 +109,9 @@ impl Gateway {
                 acknowledgements.push(CommandAcknowledgement { alias, id, outcome, detail: String::new() });
             }
             if is_load && random.random_bool(TEMPERATURE_CHANCE) {
-                lamp.news.insert(TEMPERATURE, f64::from(random.random_range(-20..40)));
+                lamp.unreported.insert(TEMPERATURE, f64::from(random.random_range(-20..40)));
             }
-            for (attribute, value) in std::mem::take(&mut lamp.news) {
+            for (attribute, value) in std::mem::take(&mut lamp.unreported) {
                 lamp.observed_us = ctx.time.now_us().max(lamp.observed_us + 1);
                 let observation = Observation { device: lamp.name.clone(), attribute, observed_us: lamp.observed_us };
                 batch.push(SentReading { observation, value, alias, shard: lamp.shard, is_acknowledged: false });
@@ -221,7 +221,7 @@ impl Gateway {
         let Some(lamp) = self.addressee(ctx, desired.alias, desired.epoch) else { return };
         for attribute in desired.attributes.into_iter().filter(|attribute| !attribute.released) {
             if let Some(value::Kind::Number(level)) = attribute.value.and_then(|value| value.kind) {
-                lamp.news.insert(attribute.attribute, level);
+                lamp.unreported.insert(attribute.attribute, level);
             }
         }
     }

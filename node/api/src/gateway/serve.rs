@@ -212,13 +212,13 @@ impl Driver {
 
     fn acknowledge(&mut self, acknowledged: &ReadingsAcknowledged) -> Result<(), InvalidAcknowledgement> {
         self.follow_moves();
-        let news = self.window.acknowledge(acknowledged, Instant::now())?;
+        let acknowledgement = self.window.acknowledge(acknowledged, Instant::now())?;
         self.totals.send_replace(self.window.totals());
         self.resume.succeed();
         (self.progress_at, self.ack_timeout) = (Instant::now(), self.client.config().silence_max);
-        if !news.readings.is_empty() {
-            self.permits.add_permits(news.readings.len());
-            self.outbox.push(GatewayEvent::Acknowledged(news));
+        if !acknowledgement.readings.is_empty() {
+            self.permits.add_permits(acknowledgement.readings.len());
+            self.outbox.push(GatewayEvent::Acknowledged(acknowledgement));
         }
         Ok(())
     }

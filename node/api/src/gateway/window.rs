@@ -118,7 +118,7 @@ impl<F> Window<F> {
             return Err(InvalidAcknowledgement::Uneven { sequence, indexes, outcomes });
         }
         let place = self.place(sequence);
-        let mut news = BatchAcknowledgement {
+        let mut acknowledgement = BatchAcknowledgement {
             sequence: BatchSequence(sequence),
             shard: *shard,
             readings: Vec::new(),
@@ -126,10 +126,10 @@ impl<F> Window<F> {
             elapsed: Duration::ZERO,
         };
         if let Some(Some(batch)) = place.and_then(|place| self.batches.get_mut(place)) {
-            news.readings = batch.acknowledge(acknowledged)?;
-            news.is_complete = batch.waiting == 0;
-            news.elapsed = now.saturating_duration_since(batch.called_at);
-            let count = u32::try_from(news.readings.len()).expect("not more than the batch has");
+            acknowledgement.readings = batch.acknowledge(acknowledged)?;
+            acknowledgement.is_complete = batch.waiting == 0;
+            acknowledgement.elapsed = now.saturating_duration_since(batch.called_at);
+            let count = u32::try_from(acknowledgement.readings.len()).expect("not more than the batch has");
             self.accounts.acknowledge(count);
             if shard.is_none() {
                 self.accounts.refuse(count);
@@ -138,14 +138,14 @@ impl<F> Window<F> {
         if let (Some(shard), Some(totals)) = (shard, &acknowledged.totals) {
             self.accounts.shard(*shard, *totals);
         }
-        if let Some(place) = place.filter(|_| news.is_complete) {
+        if let Some(place) = place.filter(|_| acknowledgement.is_complete) {
             self.batches[place] = None;
         }
         while self.batches.pop_front_if(|batch| batch.is_none()).is_some() {
             self.first += 1;
         }
         self.unsent = self.unsent.max(self.first);
-        Ok(news)
+        Ok(acknowledgement)
     }
 
     /// Index of the batch; `None` if it is not in the window.

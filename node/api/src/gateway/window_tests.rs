@@ -128,8 +128,8 @@ impl Client {
 
     fn answer(&mut self, server: &mut Server) -> bool {
         let Some(answer) = server.answers.pop_front() else { return false };
-        let news = self.window.acknowledge(&answer, self.now).expect("the server keeps the protocol");
-        for reading in news.readings {
+        let acknowledgement = self.window.acknowledge(&answer, self.now).expect("the server keeps the protocol");
+        for reading in acknowledgement.readings {
             let before = self.outcomes.insert((answer.sequence, reading.index), reading.outcome);
             assert_eq!(before, None, "reading {} of batch {} twice", reading.index, answer.sequence);
         }

@@ -36,9 +36,9 @@ async fn read_all(mut events: GatewayEvents) -> (BTreeSet<(u64, u32)>, Vec<Gatew
     let (mut acknowledged, mut others) = (BTreeSet::new(), Vec::new());
     while let Some(event) = events.next().await {
         match event {
-            GatewayEvent::Acknowledged(news) => {
-                for reading in news.readings {
-                    assert!(acknowledged.insert((news.sequence.0, reading.index)), "a reading was acknowledged twice");
+            GatewayEvent::Acknowledged(acknowledgement) => {
+                for reading in acknowledgement.readings {
+                    assert!(acknowledged.insert((acknowledgement.sequence.0, reading.index)), "a reading was acknowledged twice");
                 }
             }
             other => others.push(other),

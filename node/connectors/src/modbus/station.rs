@@ -345,14 +345,14 @@ impl Served {
         }
         let Assignment { name, kind, .. } = &self.device.assignment;
         let mut fields = condition.fields(writes, kind);
-        let mut is_news = !condition.error.is_empty();
+        let mut has_changed = !condition.error.is_empty();
         if let Some((shown, shown_writes)) = &self.shown {
             let shown_fields = shown.fields(*shown_writes, kind);
             fields.retain(|field| !shown_fields.contains(field));
-            is_news = *shown != condition;
+            has_changed = *shown != condition;
         }
         if uplink.report(name, fields) {
-            if is_news {
+            if has_changed {
                 uplink.note(name, &condition);
             }
             self.shown = Some((condition, writes));

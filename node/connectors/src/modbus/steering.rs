@@ -133,9 +133,9 @@ impl Steering {
     /// `last` is the value that has ended.
     pub(super) fn release(&mut self, attribute: &str, last: &Value, now: Instant) {
         let setpoint = self.setpoint(attribute, last, now);
-        let is_news = !setpoint.is_unconfirmed && setpoint.stage != Stage::Free;
+        let is_newly_unconfirmed = !setpoint.is_unconfirmed && setpoint.stage != Stage::Free;
         setpoint.is_unconfirmed = true;
-        if is_news {
+        if is_newly_unconfirmed {
             self.ask_for_poll(now);
         }
         self.desired.set(attribute, None);
@@ -283,7 +283,7 @@ impl Steering {
     }
 
     fn follow_desired(&mut self, now: Instant) {
-        let mut has_news = false;
+        let mut has_changes = false;
         for setpoint in &mut self.setpoints {
             let hold = self.desired.in_force(&setpoint.attribute);
             if hold != setpoint.hold {
@@ -294,10 +294,10 @@ impl Steering {
                 } else if !setpoint.is_current() {
                     self.outdated_at.get_or_insert(now);
                 }
-                has_news = true;
+                has_changes = true;
             }
         }
-        if has_news {
+        if has_changes {
             self.ask_for_poll(now);
         }
     }

@@ -78,7 +78,7 @@ impl Hold {
     }
 
     /// Whether a device that has got `earlier` has to get this, too. A service's renewal is news only if messages have the end.
-    fn is_news_after(&self, earlier: &Self, rules: DownRules) -> bool {
+    fn must_resend_after(&self, earlier: &Self, rules: DownRules) -> bool {
         let end_matters = self.is_released || self.is_persons || rules.states_end;
         self.value != earlier.value
             || self.is_released != earlier.is_released
@@ -107,17 +107,17 @@ impl Holds {
     pub(super) fn update(&mut self, holds: Vec<Hold>, rules: DownRules, now: Timestamp) -> bool {
         // A repeat is more than one interval away only after the time has jumped back.
         let is_due = |repeat_at: Timestamp| repeat_at <= now || repeat_at > now + rules.repeat_after;
-        let mut has_news = false;
+        let mut has_changes = false;
         for hold in holds {
-            let known = self.entries.get(&hold.attribute).filter(|known| !hold.is_news_after(&known.hold, rules));
-            has_news |= known.is_none();
+            let known = self.entries.get(&hold.attribute).filter(|known| !hold.must_resend_after(&known.hold, rules));
+            has_changes |= known.is_none();
             let progress = match known.map_or(Progress::New, |known| known.progress) {
                 Progress::Taken { repeat_at, .. } if !hold.is_released && is_due(repeat_at) => Progress::Repeated,
                 progress => progress,
             };
             self.entries.insert(hold.attribute.clone(), Entry { hold, progress });
         }
-        has_news
+        has_changes
     }
 
     /// Makes all values due if the device has another id now, since they went to the former one.

@@ -156,10 +156,10 @@ impl<'a> Outbox<'a> {
         recipient.releases.retain(|release| settings.iter().all(|it| it.attribute != release.attribute));
         let is_supported_release = |setting: &DesiredSetting| setting.is_released && self.mapping.can_release(&setting.attribute);
         recipient.releases.extend(settings.into_iter().filter(is_supported_release));
-        let has_news =
+        let has_changes =
             recipient.holds.update(holds, self.mapping.down_rules(), time::of(self.directory.client.clock()));
         for lane in &mut recipient.lanes {
-            if has_news && matches!(lane.stage, Stage::Paused(_)) {
+            if has_changes && matches!(lane.stage, Stage::Paused(_)) {
                 *lane = Lane::default();
             }
         }

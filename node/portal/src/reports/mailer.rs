@@ -78,8 +78,8 @@ fn plan<'a>(followers: &'a [Follower], reports: &'a [Report], calendar: Calendar
         let Some(report) = reports.get(&follower.report) else { return Some(Task::EndIfReportIsGone) };
         let may_send = !is_claimed(follower, calendar.now);
         if is_confirmed {
-            let has_news = report.updates.last().map(|update| update.number) > follower.mailed;
-            return (may_send && has_news).then_some(Task::SendUpdates(report));
+            let has_updates = report.updates.last().map(|update| update.number) > follower.mailed;
+            return (may_send && has_updates).then_some(Task::SendUpdates(report));
         }
         let count = unconfirmed.entry(mailbox(&follower.email)).or_default();
         *count += 1;

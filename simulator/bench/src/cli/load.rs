@@ -207,9 +207,9 @@ impl LoadArgs {
     }
 
     /// Prints progress, unless standard output is for a program.
-    fn print_progress(&self, news: &str) -> anyhow::Result<()> {
+    fn print_progress(&self, line: &str) -> anyhow::Result<()> {
         if !self.prints_json() {
-            writeln!(std::io::stdout(), "{news}")?;
+            writeln!(std::io::stdout(), "{line}")?;
         }
         Ok(())
     }

@@ -15,9 +15,9 @@ pub(super) async fn uninterrupted<T>(
 ) -> anyhow::Result<T> {
     let begun = Instant::now();
     let mut written = Ok(());
-    let mut log = |news: &str| {
+    let mut log = |line: &str| {
         if written.is_ok() {
-            written = writeln!(std::io::stderr(), "{:>5.0} s  {news}", begun.elapsed().as_secs_f64());
+            written = writeln!(std::io::stderr(), "{:>5.0} s  {line}", begun.elapsed().as_secs_f64());
         }
     };
     let mut tasks = JoinSet::new();

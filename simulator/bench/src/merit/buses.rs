@@ -16,7 +16,7 @@ use kvarter_simulator::{
 use tokio::time::{Instant, sleep};
 
 use super::{
-    CITY, Metric, LANES, POLL_INTERVAL, Merit, MeritError, NEWS_INTERVAL, QUIET, SETTLE_MAX, city, end, in_steps, mode,
+    CITY, Metric, LANES, POLL_INTERVAL, Merit, MeritError, PROGRESS_INTERVAL, QUIET, SETTLE_MAX, city, end, in_steps, mode,
     number_of, service_of, set,
 };
 
@@ -131,7 +131,7 @@ async fn play(
             snapshots.push_back(take_snapshot(client, &mut play, at, late.clone()).await?);
             snapshots.retain(|snapshot| at.duration_since(snapshot.at) <= SignedDuration::from_mins(AHEAD[1] + 2));
         }
-        if logged_at.elapsed() >= NEWS_INTERVAL {
+        if logged_at.elapsed() >= PROGRESS_INTERVAL {
             logged_at = Instant::now();
             log(&format!("{at}: {} arrivals judged", scores[0].arrivals));
         }

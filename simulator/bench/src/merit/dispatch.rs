@@ -7,7 +7,7 @@ use kvarter_api::{Client, TwinSelection, v1};
 use kvarter_simulator::{CityOptions, FleetMetrics, SimulatedKind, WatchedPart, World};
 use tokio::time::Instant;
 
-use super::{CITY, MeritError, NEWS_INTERVAL, SETTLE_MAX, end, in_steps, mode, service_of, set};
+use super::{CITY, MeritError, PROGRESS_INTERVAL, SETTLE_MAX, end, in_steps, mode, service_of, set};
 
 const PERIOD: Duration = Duration::from_millis(50);
 /// The first step that is seen may have begun before the last reading, and so may the second.
@@ -58,7 +58,7 @@ pub(super) async fn play(
         }
         play.quiet(PERIOD).await?;
         metrics.push(play.world().fleet_metrics());
-        if logged_at.elapsed() >= NEWS_INTERVAL {
+        if logged_at.elapsed() >= PROGRESS_INTERVAL {
             logged_at = Instant::now();
             log(&format!("{service} controls, {at}: {:.0} km", play.world().fleet_metrics().driven_km));
         }

@@ -9,7 +9,7 @@ use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection, v1};
 use kvarter_simulator::{CityOptions, PlayReport, Signal, SimulatedKind, Steps, WatchedPart, World, wall_clock};
 use tokio::time::{Instant, sleep};
 
-use super::{DAY, MeritError, NEWS_INTERVAL, end, in_steps, mode, service_of, set};
+use super::{DAY, MeritError, PROGRESS_INTERVAL, end, in_steps, mode, service_of, set};
 use holds::Holds;
 
 /// A service takes no step while all its devices are silent. Otherwise it decides within this real time, also on a busy
@@ -114,7 +114,7 @@ impl<'a> LockStep<'a> {
     ) -> anyhow::Result<&mut World> {
         while self.at < until {
             self.step(until.min(self.at + step), step).await?;
-            if self.logged_at.elapsed() >= NEWS_INTERVAL {
+            if self.logged_at.elapsed() >= PROGRESS_INTERVAL {
                 self.logged_at = Instant::now();
                 log(&format!("{}: {} commands", self.at, self.play.orders()));
             }

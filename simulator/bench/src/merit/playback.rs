@@ -8,7 +8,7 @@ use kvarter_api::{Client, DeviceName, DistrictName, GatewayOptions, GatewayStrea
 use kvarter_simulator::{SimulatedKind, open_attached, register, wall_clock};
 use tokio::time::{Instant, sleep};
 
-use super::{MeritError, NEWS_INTERVAL, DRAIN_TIMEOUT, SETTLE_MAX, mode, service_of, set};
+use super::{MeritError, PROGRESS_INTERVAL, DRAIN_TIMEOUT, SETTLE_MAX, mode, service_of, set};
 
 /// The first pause between two looks at the service. Later ones grow up to the second.
 const PAUSE_MIN: Duration = Duration::from_millis(15);
@@ -102,7 +102,7 @@ impl<'a> Playback<'a> {
         if totals.rejected > 0 {
             bail!(MeritError::NotPlayed { errors: totals.rejected, unanswered: 0 });
         }
-        if self.logged_at.elapsed() >= NEWS_INTERVAL {
+        if self.logged_at.elapsed() >= PROGRESS_INTERVAL {
             self.logged_at = Instant::now();
             log(&format!("{}: {} readings", self.at, totals.stored));
         }

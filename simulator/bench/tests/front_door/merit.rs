@@ -23,8 +23,8 @@ fn plan() -> LightingPlan {
 #[tokio::test(start_paused = true)]
 async fn a_service_that_orders_nothing_saves_nothing_and_both_plays_have_one_trace() {
     let (city, _nodes, client) = StubCity::start(vec![], None).await;
-    let mut news = Vec::new();
-    let merit = plan().run(&client, &mut |words: &str| news.push(words.to_owned())).await.unwrap();
+    let mut progress = Vec::new();
+    let merit = plan().run(&client, &mut |words: &str| progress.push(words.to_owned())).await.unwrap();
 
     assert_eq!(merit.value("2025-12-21 saved", "with"), Some(0.0));
     assert_eq!(merit.value("2025-12-21 dark streets with too little light", "with"), Some(0.0));

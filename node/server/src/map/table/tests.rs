@@ -34,9 +34,9 @@ fn watchers_hear_of_what_is_new_changed_and_gone() {
     changed.clear();
     table.take(ShardId(1), 0, &read(&[(1, NoContact), (2, Normal)], &["a/2"], None), &mut changed);
     assert_eq!(changed, [0, 1, 3]);
-    let news = table.update(&changed, 3);
-    assert_eq!(news.states, [Gone, NoContact, Normal].map(i32::from));
-    assert_eq!((&*news.names, news.new_from), ("a/2\n", 3));
+    let changes = table.update(&changed, 3);
+    assert_eq!(changes.states, [Gone, NoContact, Normal].map(i32::from));
+    assert_eq!((&*changes.names, changes.new_from), ("a/2\n", 3));
     let only_old = table.update(&[1], 4);
     assert_eq!((&*only_old.names, only_old.kinds.len()), ("", 0));
 }
