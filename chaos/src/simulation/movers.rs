@@ -1,5 +1,5 @@
 //! Lamps that are moved between districts while they report and are held. Each node reports for one of them and holds it,
-//! and moves any. [`super::judge::MoveAudit`] checks their twins.
+//! and moves any. [`super::verification::MoveAudit`] checks their twins.
 //!
 //! They call the shards directly, so the gateway protocol is not involved.
 

@@ -157,7 +157,7 @@ fn a_session_counts_at_nodes_that_know_the_signer() {
 fn only_pages_of_the_cluster_may_call() {
     let nodes = Arc::new(Two::default());
     let known = links("one", &nodes).neighbours();
-    let is_with_credentials = |origin: &'static str| {
+    let allows_origin = |origin: &'static str| {
         let mut headers = HeaderMap::new();
         headers.insert(HOST, HeaderValue::from_static("two.example:7403"));
         headers.insert(ORIGIN, HeaderValue::from_static(origin));
@@ -165,9 +165,9 @@ fn only_pages_of_the_cluster_may_call() {
         origin::validate(&headers, &"/".parse().unwrap(), &known).ok()?.allow(&mut allowed);
         Some(allowed.contains_key("access-control-allow-origin"))
     };
-    assert_eq!(is_with_credentials("https://two.example:7403"), Some(false));
-    assert_eq!(is_with_credentials("https://one.example:7403"), Some(true));
-    assert_eq!([is_with_credentials("https://evil.example"), is_with_credentials("null")], [None, None]);
+    assert_eq!(allows_origin("https://two.example:7403"), Some(false));
+    assert_eq!(allows_origin("https://one.example:7403"), Some(true));
+    assert_eq!([allows_origin("https://evil.example"), allows_origin("null")], [None, None]);
 }
 
 #[test]
